@@ -4,6 +4,7 @@
 
 mod join_set;
 
+use std::any::Any;
 use std::fmt;
 use std::future::poll_fn;
 use std::io;
@@ -101,6 +102,11 @@ where
     spawn(async move { function() })
 }
 
+/// Calls a function. It takes no time.
+pub fn block_in_place<T>(function: impl FnOnce() -> T) -> T {
+    function()
+}
+
 /// Lets other ready tasks run.
 pub async fn yield_now() {
     let mut has_yielded = false;
@@ -190,6 +196,24 @@ impl JoinError {
     #[must_use]
     pub fn is_panic(&self) -> bool {
         false
+    }
+
+    /// Payload of the task's panic.
+    ///
+    /// # Errors
+    /// Always, since the task has not panicked.
+    pub fn try_into_panic(self) -> Result<Box<dyn Any + Send>, JoinError> {
+        Err(self)
+    }
+
+    /// Payload of the task's panic, for code that asks [`JoinError::is_panic`] first.
+    ///
+    /// # Panics
+    /// Always, since the task has not panicked.
+    #[track_caller]
+    #[must_use]
+    pub fn into_panic(self) -> Box<dyn Any + Send> {
+        panic!("the task was cancelled, and has not panicked")
     }
 }
 

@@ -3,17 +3,18 @@
 //! Timers fire up to a millisecond late, as tokio's do.
 
 mod interval;
+mod timeout;
 
 use std::fmt;
-use std::future::poll_fn;
 use std::ops::{Add, AddAssign, Sub, SubAssign};
-use std::pin::{Pin, pin};
+use std::pin::Pin;
 use std::task::{Context, Poll};
 use std::time::SystemTime;
 
 use netsplit::{Span, Time};
 
 pub use self::interval::{Interval, MissedTickBehavior, interval, interval_at};
+pub use self::timeout::{Elapsed, Timeout, timeout, timeout_at};
 pub use std::time::Duration;
 
 use crate::context::{system, try_system};
@@ -207,45 +208,4 @@ impl Drop for Sleep {
     fn drop(&mut self) {
         self.cancel();
     }
-}
-
-/// Error of a [`timeout`] that has passed.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Elapsed(());
-
-impl fmt::Display for Elapsed {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("deadline has elapsed")
-    }
-}
-
-impl std::error::Error for Elapsed {}
-
-impl From<Elapsed> for std::io::Error {
-    fn from(elapsed: Elapsed) -> std::io::Error {
-        std::io::Error::new(std::io::ErrorKind::TimedOut, elapsed)
-    }
-}
-
-/// Waits for a future, at most for `duration`.
-///
-/// # Errors
-/// If it has not ended by then; it is dropped.
-pub async fn timeout<F: IntoFuture>(duration: Duration, future: F) -> Result<F::Output, Elapsed> {
-    timeout_at(Instant::now() + duration, future).await
-}
-
-/// Waits for a future, at most until `deadline`.
-///
-/// # Errors
-/// If it has not ended by then; it is dropped.
-pub async fn timeout_at<F: IntoFuture>(deadline: Instant, future: F) -> Result<F::Output, Elapsed> {
-    let (mut future, mut sleep) = (pin!(future.into_future()), pin!(sleep_until(deadline)));
-    poll_fn(|cx| {
-        if let Poll::Ready(output) = future.as_mut().poll(cx) {
-            return Poll::Ready(Ok(output));
-        }
-        sleep.as_mut().poll(cx).map(|()| Err(Elapsed(())))
-    })
-    .await
 }

@@ -51,6 +51,8 @@ enum Undo {
 pub(crate) struct Disk {
     pub(crate) names: BTreeMap<PathBuf, FileId>,
     pub(crate) files: BTreeMap<FileId, FileContent>,
+    /// Directories that this incarnation has created.
+    pub(crate) directories: BTreeSet<PathBuf>,
     last_file: FileId,
     /// Records of this step, and whether it asks for a flush.
     records: Vec<Record>,

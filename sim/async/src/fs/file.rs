@@ -4,6 +4,7 @@ use std::future::poll_fn;
 use std::io::{self, ErrorKind, SeekFrom};
 use std::path::Path;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::task::{Context, Poll};
 
@@ -11,14 +12,18 @@ use tokio::io::{AsyncRead, AsyncSeek, AsyncWrite, ReadBuf};
 
 use super::disk::{Batch, normalized};
 use super::record::{FileId, Record};
-use super::{Metadata, not_found, written};
+use super::{Metadata, directory, not_found, written};
 use crate::context::{system, try_system};
 
-/// An open file.
+/// Id of every directory that is opened. Those of files begin at 1.
+const DIRECTORY: FileId = 0;
+
+/// An open file, or a directory that was opened to be synced.
 #[derive(Debug)]
 pub struct File {
     file: FileId,
-    cursor: u64,
+    /// Position of the next read or write, which clones share.
+    cursor: Arc<AtomicU64>,
     options: OpenOptions,
     /// Batch of the last write, whose error comes with the next call; 0 for none.
     last_write: AtomicU64,
@@ -80,6 +85,11 @@ impl OpenOptions {
         self
     }
 
+    /// Does nothing: files have no permissions.
+    pub fn mode(&mut self, _: u32) -> &mut OpenOptions {
+        self
+    }
+
     /// Opens a file.
     ///
     /// # Errors
@@ -103,6 +113,10 @@ impl OpenOptions {
                     (file, Some(Record::SetLength { file, length }))
                 }
                 Some(file) => (file, None),
+                None if directory::exists(disk, &path) => match writes {
+                    true => return Err(ErrorKind::IsADirectory.into()),
+                    false => return Ok((DIRECTORY, None)),
+                },
                 None if options.create || options.create_new => {
                     let file = disk.new_file();
                     (file, Some(Record::Create { path, file }))
@@ -115,7 +129,7 @@ impl OpenOptions {
         })?;
         let file = File {
             file,
-            cursor: 0,
+            cursor: Arc::default(),
             options,
             last_write: AtomicU64::new(0),
             has_yielded: false,
@@ -151,6 +165,29 @@ impl File {
     #[must_use]
     pub fn options() -> OpenOptions {
         OpenOptions::new()
+    }
+
+    /// Another handle of the open file, with the same cursor.
+    ///
+    /// # Errors
+    /// That of an earlier write.
+    pub async fn try_clone(&self) -> io::Result<File> {
+        self.written().await?;
+        system(|system| {
+            if let Some(content) = system.disk.files.get_mut(&self.file) {
+                content.handles += 1;
+            }
+        });
+        Ok(File {
+            cursor: Arc::clone(&self.cursor),
+            last_write: AtomicU64::new(0),
+            has_yielded: false,
+            ..*self
+        })
+    }
+
+    fn cursor(&self) -> u64 {
+        self.cursor.load(Ordering::Relaxed)
     }
 
     /// Error of the last write, if there is one that was not reported.
@@ -216,7 +253,7 @@ impl File {
         self.check(true)?;
         Ok(Metadata {
             length: self.length(),
-            is_file: true,
+            is_file: self.file != DIRECTORY,
         })
     }
 
@@ -235,12 +272,15 @@ impl AsyncRead for File {
         into: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         self.check(self.options.read)?;
+        if self.file == DIRECTORY {
+            return Poll::Ready(Err(ErrorKind::IsADirectory.into()));
+        }
         self.has_yielded = !self.has_yielded;
         if self.has_yielded {
             cx.waker().wake_by_ref();
             return Poll::Pending;
         }
-        let (file, start) = (self.file, self.cursor);
+        let (file, start) = (self.file, self.cursor());
         let length = system(|system| {
             let content = system.disk.content(file)?;
             let rest = &content[content.len().min(start as usize)..];
@@ -248,14 +288,14 @@ impl AsyncRead for File {
             into.put_slice(&rest[..length]);
             io::Result::Ok(length)
         })?;
-        self.cursor += length as u64;
+        self.cursor.fetch_add(length as u64, Ordering::Relaxed);
         Poll::Ready(Ok(()))
     }
 }
 
 impl AsyncWrite for File {
     fn poll_write(
-        mut self: Pin<&mut Self>,
+        self: Pin<&mut Self>,
         _: &mut Context<'_>,
         data: &[u8],
     ) -> Poll<io::Result<usize>> {
@@ -266,12 +306,12 @@ impl AsyncWrite for File {
         let at = if self.options.append {
             self.length()
         } else {
-            self.cursor
+            self.cursor()
         };
         let file = self.file;
         let batch = system(|system| system.disk.write(file, at, data, &mut system.random));
         self.last_write.store(batch, Ordering::Relaxed);
-        self.cursor = at + data.len() as u64;
+        self.cursor.store(at + data.len() as u64, Ordering::Relaxed);
         Poll::Ready(Ok(data.len()))
     }
 
@@ -293,23 +333,24 @@ impl AsyncWrite for File {
 }
 
 impl AsyncSeek for File {
-    fn start_seek(mut self: Pin<&mut Self>, position: SeekFrom) -> io::Result<()> {
+    fn start_seek(self: Pin<&mut Self>, position: SeekFrom) -> io::Result<()> {
         let place = match position {
             SeekFrom::Start(place) => Some(place),
             SeekFrom::End(offset) => self.length().checked_add_signed(offset),
-            SeekFrom::Current(offset) => self.cursor.checked_add_signed(offset),
+            SeekFrom::Current(offset) => self.cursor().checked_add_signed(offset),
         };
-        self.cursor = place.ok_or_else(|| {
+        let place = place.ok_or_else(|| {
             io::Error::new(
                 ErrorKind::InvalidInput,
                 "the place is before the start of the file",
             )
         })?;
+        self.cursor.store(place, Ordering::Relaxed);
         Ok(())
     }
 
     fn poll_complete(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<u64>> {
-        Poll::Ready(Ok(self.cursor))
+        Poll::Ready(Ok(self.cursor()))
     }
 }
 

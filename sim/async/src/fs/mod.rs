@@ -8,16 +8,20 @@
 //! A full or failing disk gives errors where tokio's files give them: a write returns early, and its error comes with the next
 //! call. If a fault makes a record on disk unreadable, all files of that time fail to be read.
 //!
-//! Directories exist as soon as they are named.
+//! A file needs no directory to be created for it. A directory without files is forgotten at a restart.
 
+mod directory;
 pub(crate) mod disk;
 mod file;
 pub(crate) mod record;
 
 use std::future::poll_fn;
 use std::io::{self, ErrorKind};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
+pub use self::directory::{
+    DirEntry, ReadDir, create_dir, create_dir_all, read_dir, remove_dir, remove_dir_all,
+};
 pub use self::file::{File, OpenOptions};
 pub use self::record::{FileId, Record};
 
@@ -44,6 +48,34 @@ impl Metadata {
         self.length == 0
     }
 
+    /// Whether it is a file.
+    #[must_use]
+    pub fn is_file(&self) -> bool {
+        self.is_file
+    }
+
+    /// Whether it is a directory.
+    #[must_use]
+    pub fn is_dir(&self) -> bool {
+        !self.is_file
+    }
+
+    /// Type of the entry.
+    #[must_use]
+    pub fn file_type(&self) -> FileType {
+        FileType {
+            is_file: self.is_file,
+        }
+    }
+}
+
+/// Type of an entry of a directory.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct FileType {
+    is_file: bool,
+}
+
+impl FileType {
     /// Whether it is a file.
     #[must_use]
     pub fn is_file(&self) -> bool {
@@ -144,40 +176,14 @@ pub async fn remove_file(path: impl AsRef<Path>) -> io::Result<()> {
     .await
 }
 
-/// Does nothing: directories exist as soon as they are named.
+/// Copies the content of a file; returns its length.
 ///
 /// # Errors
-/// Never; tokio's can fail.
-pub async fn create_dir(_: impl AsRef<Path>) -> io::Result<()> {
-    Ok(())
-}
-
-/// Does nothing: directories exist as soon as they are named.
-///
-/// # Errors
-/// Never; tokio's can fail.
-pub async fn create_dir_all(_: impl AsRef<Path>) -> io::Result<()> {
-    Ok(())
-}
-
-/// Removes all files below a directory.
-///
-/// # Errors
-/// Those of the disk.
-pub async fn remove_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
-    for file in files_below(path.as_ref()) {
-        remove_file(file).await?;
-    }
-    Ok(())
-}
-
-fn files_below(path: &Path) -> Vec<PathBuf> {
-    let path = normalized(path);
-    system(|system| {
-        let names = system.disk.names.keys();
-        let below = names.filter(|name| name.starts_with(&path) && **name != path);
-        below.cloned().collect()
-    })
+/// As [`read`] and [`write()`].
+pub async fn copy(from: impl AsRef<Path>, to: impl AsRef<Path>) -> io::Result<u64> {
+    let content = read(from).await?;
+    write(to, &content).await?;
+    Ok(content.len() as u64)
 }
 
 /// Facts about a file or directory.
@@ -191,7 +197,7 @@ pub async fn metadata(path: impl AsRef<Path>) -> io::Result<Metadata> {
         let content = system.disk.files.get(file)?;
         Some(content.data.len() as u64)
     });
-    if length.is_none() && files_below(&path).is_empty() {
+    if length.is_none() && !system(|system| directory::exists(&system.disk, &path)) {
         return Err(not_found(&path));
     }
     Ok(Metadata {
@@ -206,51 +212,4 @@ pub async fn metadata(path: impl AsRef<Path>) -> io::Result<Metadata> {
 /// Never; tokio's can fail.
 pub async fn try_exists(path: impl AsRef<Path>) -> io::Result<bool> {
     Ok(metadata(path).await.is_ok())
-}
-
-/// Entries of a directory, from [`read_dir`].
-#[derive(Debug)]
-pub struct ReadDir(std::vec::IntoIter<PathBuf>);
-
-/// Entry of a directory.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct DirEntry(PathBuf);
-
-/// Lists a directory, in the order of names.
-///
-/// # Errors
-/// Never; tokio's can fail.
-pub async fn read_dir(path: impl AsRef<Path>) -> io::Result<ReadDir> {
-    let folder = normalized(path.as_ref());
-    let depth = folder.components().count() + 1;
-    let files = files_below(&folder).into_iter();
-    let mut entries: Vec<PathBuf> = files
-        .map(|file| file.components().take(depth).collect())
-        .collect();
-    entries.dedup();
-    Ok(ReadDir(entries.into_iter()))
-}
-
-impl ReadDir {
-    /// Next entry; `None` at the end.
-    ///
-    /// # Errors
-    /// Never; tokio's can fail.
-    pub async fn next_entry(&mut self) -> io::Result<Option<DirEntry>> {
-        Ok(self.0.next().map(DirEntry))
-    }
-}
-
-impl DirEntry {
-    /// Path of the entry.
-    #[must_use]
-    pub fn path(&self) -> PathBuf {
-        self.0.clone()
-    }
-
-    /// Name of the entry.
-    #[must_use]
-    pub fn file_name(&self) -> std::ffi::OsString {
-        self.0.file_name().unwrap_or_default().to_owned()
-    }
 }

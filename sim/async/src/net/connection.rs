@@ -141,7 +141,8 @@ impl Connection {
         result
     }
 
-    fn read_result(&self) -> Option<io::Result<()>> {
+    /// Result of the next read; `None` if the reader has to wait.
+    pub(crate) fn read_result(&self) -> Option<io::Result<()>> {
         if self.has_unread() || self.is_finished {
             return Some(Ok(()));
         }

@@ -6,10 +6,13 @@
 pub(crate) mod address;
 pub(crate) mod connection;
 pub(crate) mod network;
+mod readiness;
+mod socket;
 mod split;
 pub mod tcp;
 mod udp;
 
 pub use self::address::{ToSocketAddrs, lookup_host};
+pub use self::socket::TcpSocket;
 pub use self::tcp::{TcpListener, TcpStream};
 pub use self::udp::UdpSocket;

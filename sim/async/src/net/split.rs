@@ -63,23 +63,15 @@ impl OwnedReadHalf {
         write.shuts_down = false;
         Ok(self.0)
     }
-
-    /// Address of the other side.
-    ///
-    /// # Errors
-    /// If the connection is gone.
-    pub fn peer_addr(&self) -> io::Result<SocketAddr> {
-        self.0.peer_addr()
-    }
 }
 
 impl OwnedWriteHalf {
-    /// Address of the other side.
+    /// Joins the halves of a stream again.
     ///
     /// # Errors
-    /// If the connection is gone.
-    pub fn peer_addr(&self) -> io::Result<SocketAddr> {
-        self.stream.peer_addr()
+    /// If they belong to different streams.
+    pub fn reunite(self, read: OwnedReadHalf) -> Result<TcpStream, ReuniteError> {
+        read.reunite(self)
     }
 
     /// Drops the half without ending the data.
@@ -96,15 +88,55 @@ impl Drop for OwnedWriteHalf {
     }
 }
 
+macro_rules! half {
+    ($type:ty, $stream:tt) => {
+        impl AsRef<TcpStream> for $type {
+            fn as_ref(&self) -> &TcpStream {
+                &self.$stream
+            }
+        }
+
+        impl $type {
+            /// Own address.
+            ///
+            /// # Errors
+            /// If the connection is gone.
+            pub fn local_addr(&self) -> io::Result<SocketAddr> {
+                self.$stream.local_addr()
+            }
+
+            /// Address of the other side.
+            ///
+            /// # Errors
+            /// If the connection is gone.
+            pub fn peer_addr(&self) -> io::Result<SocketAddr> {
+                self.$stream.peer_addr()
+            }
+        }
+    };
+}
+
 macro_rules! read_half {
     ($type:ty) => {
+        half!($type, 0);
+
+        impl $type {
+            /// Reads without taking what it reads.
+            ///
+            /// # Errors
+            /// As a read.
+            pub async fn peek(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+                self.0.peek(buffer).await
+            }
+        }
+
         impl AsyncRead for $type {
             fn poll_read(
                 self: Pin<&mut Self>,
                 cx: &mut Context<'_>,
                 into: &mut ReadBuf<'_>,
             ) -> Poll<io::Result<()>> {
-                self.0.handle.poll_read(cx, into)
+                self.0.handle.poll_read(Some(cx.waker()), into)
             }
         }
     };
@@ -112,13 +144,15 @@ macro_rules! read_half {
 
 macro_rules! write_half {
     ($type:ty, $stream:tt) => {
+        half!($type, $stream);
+
         impl AsyncWrite for $type {
             fn poll_write(
                 self: Pin<&mut Self>,
                 cx: &mut Context<'_>,
                 data: &[u8],
             ) -> Poll<io::Result<usize>> {
-                self.$stream.handle.poll_write(cx, data)
+                self.$stream.handle.poll_write(Some(cx.waker()), data)
             }
 
             fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {

@@ -5,13 +5,14 @@ use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, Waker};
 
 use bytes::Bytes;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use super::address::ToSocketAddrs;
-use super::connection::{ConnectionId, Phase};
+use super::connection::{Connection, ConnectionId, Phase};
+use super::socket::ignored_options;
 pub use super::split::{OwnedReadHalf, OwnedWriteHalf, ReadHalf, ReuniteError, WriteHalf};
 use crate::context::{add_waker, system, try_system};
 use crate::message::Message;
@@ -31,16 +32,28 @@ fn closed() -> io::Error {
 }
 
 impl Handle {
+    /// Polls the connection, unless it is gone.
+    pub(super) fn with_connection(
+        &self,
+        poll: impl FnOnce(&mut Connection) -> Poll<io::Result<()>>,
+    ) -> Poll<io::Result<()>> {
+        system(|system| {
+            let connection = system.network.connections.get_mut(self.0);
+            poll(connection.ok_or_else(closed)?)
+        })
+    }
+
+    /// Reads what has arrived. If nothing has, `waker` is woken when it does.
     pub(super) fn poll_read(
         &self,
-        cx: &Context<'_>,
+        waker: Option<&Waker>,
         into: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         system(|system| {
             let connection = system.network.connections.get_mut(self.0);
             let connection = connection.ok_or_else(closed)?;
             let Some(result) = connection.read(into, &mut system.random) else {
-                connection.reader.wait(cx.waker());
+                waker.inspect(|waker| connection.reader.wait(waker));
                 return Poll::Pending;
             };
             if let Some(bytes) = connection.take_unreported() {
@@ -51,9 +64,7 @@ impl Handle {
     }
 
     fn poll_peek(&self, cx: &Context<'_>, into: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        system(|system| {
-            let connection = system.network.connections.get_mut(self.0);
-            let connection = connection.ok_or_else(closed)?;
+        self.with_connection(|connection| {
             let Some(result) = connection.peek(into) else {
                 connection.reader.wait(cx.waker());
                 return Poll::Pending;
@@ -62,12 +73,13 @@ impl Handle {
         })
     }
 
-    pub(super) fn poll_write(&self, cx: &Context<'_>, data: &[u8]) -> Poll<io::Result<usize>> {
+    /// Writes as much as the peer has room for. If it has none, `waker` is woken when it has.
+    pub(super) fn poll_write(&self, waker: Option<&Waker>, data: &[u8]) -> Poll<io::Result<usize>> {
         system(|system| {
             let connection = system.network.connections.get_mut(self.0);
             let connection = connection.ok_or_else(closed)?;
             let Some(room) = connection.room() else {
-                connection.writer.wait(cx.waker());
+                waker.inspect(|waker| connection.writer.wait(waker));
                 return Poll::Pending;
             };
             let length = room?.min(data.len());
@@ -137,9 +149,7 @@ impl TcpStream {
         let id = system(|system| system.network.connect(address))?;
         let stream = TcpStream::new(id);
         poll_fn(|cx| {
-            system(|system| {
-                let connection = system.network.connections.get_mut(id);
-                let connection = connection.ok_or_else(closed)?;
+            stream.handle.with_connection(|connection| {
                 if let Some(kind) = connection.error {
                     return Poll::Ready(Err(io::Error::from(kind)));
                 }
@@ -180,12 +190,9 @@ impl TcpStream {
         Ok(into.filled().len())
     }
 
-    /// Does nothing: each write leaves at once.
-    ///
-    /// # Errors
-    /// Never; tokio's can fail.
-    pub fn set_nodelay(&self, _: bool) -> io::Result<()> {
-        Ok(())
+    ignored_options! {
+        set_nodelay(bool);
+        set_ttl(u32);
     }
 
     /// Whether writes leave at once: always.
@@ -209,13 +216,19 @@ impl TcpStream {
     }
 }
 
+impl AsRef<TcpStream> for TcpStream {
+    fn as_ref(&self) -> &TcpStream {
+        self
+    }
+}
+
 impl AsyncRead for TcpStream {
     fn poll_read(
         self: Pin<&mut Self>,
         cx: &mut Context<'_>,
         into: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        self.handle.poll_read(cx, into)
+        self.handle.poll_read(Some(cx.waker()), into)
     }
 }
 
@@ -225,7 +238,7 @@ impl AsyncWrite for TcpStream {
         cx: &mut Context<'_>,
         data: &[u8],
     ) -> Poll<io::Result<usize>> {
-        self.handle.poll_write(cx, data)
+        self.handle.poll_write(Some(cx.waker()), data)
     }
 
     fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
@@ -250,7 +263,10 @@ impl TcpListener {
     /// # Errors
     /// `AddrInUse` if the port is taken; `AddrNotAvailable` if the address belongs to another node.
     pub async fn bind<A: ToSocketAddrs>(address: A) -> io::Result<TcpListener> {
-        let wanted = address.to_first_address()?;
+        TcpListener::listen(address.to_first_address()?)
+    }
+
+    pub(super) fn listen(wanted: SocketAddr) -> io::Result<TcpListener> {
         let address = system(|system| {
             let address = system.network.bind(wanted)?;
             if system.network.listeners.contains_key(&address.port()) {

@@ -1,12 +1,16 @@
 //! UDP sockets. Datagrams may be lost, duplicated and reordered.
 
+use std::collections::VecDeque;
 use std::future::poll_fn;
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::sync::OnceLock;
-use std::task::Poll;
+use std::task::{Poll, Waker};
+
+use bytes::Bytes;
 
 use super::address::{ToSocketAddrs, address_of};
+use super::readiness::or_would_block;
 use crate::context::{add_waker, system, try_system};
 
 /// Largest content of a datagram over IPv4.
@@ -58,7 +62,11 @@ impl UdpSocket {
         })
     }
 
-    fn peer(&self) -> io::Result<SocketAddr> {
+    /// Address that the socket is connected to.
+    ///
+    /// # Errors
+    /// `NotConnected` if there is none.
+    pub fn peer_addr(&self) -> io::Result<SocketAddr> {
         let peer = self.peer.get().copied();
         peer.ok_or_else(|| ErrorKind::NotConnected.into())
     }
@@ -68,7 +76,14 @@ impl UdpSocket {
     /// # Errors
     /// For a wrong address, or over 65,507 bytes. Its loss is no error.
     pub async fn send_to<A: ToSocketAddrs>(&self, data: &[u8], to: A) -> io::Result<usize> {
-        let to = to.to_first_address()?;
+        self.try_send_to(data, to.to_first_address()?)
+    }
+
+    /// Sends a datagram; the same as [`UdpSocket::send_to`], which never waits.
+    ///
+    /// # Errors
+    /// As [`UdpSocket::send_to`].
+    pub fn try_send_to(&self, data: &[u8], to: SocketAddr) -> io::Result<usize> {
         if data.len() > MAX_DATAGRAM {
             let text = format!(
                 "a datagram has at most {MAX_DATAGRAM} bytes, not {}",
@@ -85,7 +100,15 @@ impl UdpSocket {
     /// # Errors
     /// As [`UdpSocket::send_to`].
     pub async fn send(&self, data: &[u8]) -> io::Result<usize> {
-        self.send_to(data, self.peer()?).await
+        self.try_send(data)
+    }
+
+    /// Sends a datagram to the connected address; the same as [`UdpSocket::send`].
+    ///
+    /// # Errors
+    /// As [`UdpSocket::send_to`].
+    pub fn try_send(&self, data: &[u8]) -> io::Result<usize> {
+        self.try_send_to(data, self.peer_addr()?)
     }
 
     /// Receives the next datagram; what does not fit into the buffer is lost.
@@ -93,22 +116,74 @@ impl UdpSocket {
     /// # Errors
     /// Never; tokio's can fail.
     pub async fn recv_from(&self, buffer: &mut [u8]) -> io::Result<(usize, SocketAddr)> {
-        poll_fn(|cx| {
-            system(|system| {
-                let socket = system.network.datagrams.get_mut(&self.address.port());
-                let socket = socket.ok_or(ErrorKind::NotConnected)?;
-                while let Some((from, data)) = socket.received.pop_front() {
-                    if self.peer.get().is_none_or(|peer| *peer == from) {
-                        let length = data.len().min(buffer.len());
-                        buffer[..length].copy_from_slice(&data[..length]);
-                        return Poll::Ready(Ok((length, from)));
-                    }
-                }
-                add_waker(&mut socket.waiting, cx.waker());
-                Poll::Pending
-            })
+        poll_fn(|cx| self.receive(Some(cx.waker()), buffer)).await
+    }
+
+    /// Receives a datagram that has arrived.
+    ///
+    /// # Errors
+    /// `WouldBlock` if none has.
+    pub fn try_recv_from(&self, buffer: &mut [u8]) -> io::Result<(usize, SocketAddr)> {
+        or_would_block(self.receive(None, buffer))
+    }
+
+    /// Receives a datagram that has arrived from the connected address.
+    ///
+    /// # Errors
+    /// `WouldBlock` if none has, or if the socket is not connected.
+    pub fn try_recv(&self, buffer: &mut [u8]) -> io::Result<usize> {
+        self.peer_addr()?;
+        Ok(self.try_recv_from(buffer)?.0)
+    }
+
+    /// Waits until a datagram has arrived.
+    ///
+    /// # Errors
+    /// Never; tokio's can fail.
+    pub async fn readable(&self) -> io::Result<()> {
+        poll_fn(|cx| self.poll_next(Some(cx.waker()), |_| ())).await
+    }
+
+    /// Returns at once: a datagram can always be sent.
+    ///
+    /// # Errors
+    /// Never; tokio's can fail.
+    pub async fn writable(&self) -> io::Result<()> {
+        Ok(())
+    }
+
+    fn receive(
+        &self,
+        waker: Option<&Waker>,
+        buffer: &mut [u8],
+    ) -> Poll<io::Result<(usize, SocketAddr)>> {
+        self.poll_next(waker, |received| {
+            let (from, data) = received.pop_front().expect("a datagram has arrived");
+            let length = data.len().min(buffer.len());
+            buffer[..length].copy_from_slice(&data[..length]);
+            (length, from)
         })
-        .await
+    }
+
+    /// Hands the received datagrams to `take` if the first one is for this socket. Otherwise `waker` is woken by the next.
+    fn poll_next<T>(
+        &self,
+        waker: Option<&Waker>,
+        take: impl FnOnce(&mut VecDeque<(SocketAddr, Bytes)>) -> T,
+    ) -> Poll<io::Result<T>> {
+        system(|system| {
+            let socket = system.network.datagrams.get_mut(&self.address.port());
+            let socket = socket.ok_or(ErrorKind::NotConnected)?;
+            let is_foreign = |(from, _): &mut (SocketAddr, Bytes)| {
+                self.peer.get().is_some_and(|peer| peer != from)
+            };
+            while socket.received.pop_front_if(is_foreign).is_some() {}
+            if socket.received.is_empty() {
+                waker.inspect(|waker| add_waker(&mut socket.waiting, waker));
+                return Poll::Pending;
+            }
+            Poll::Ready(Ok(take(&mut socket.received)))
+        })
     }
 
     /// Receives the next datagram from the connected address.
@@ -116,7 +191,7 @@ impl UdpSocket {
     /// # Errors
     /// If the socket is not connected.
     pub async fn recv(&self, buffer: &mut [u8]) -> io::Result<usize> {
-        self.peer()?;
+        self.peer_addr()?;
         Ok(self.recv_from(buffer).await?.0)
     }
 

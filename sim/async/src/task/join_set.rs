@@ -2,7 +2,7 @@
 
 use std::future::poll_fn;
 use std::pin::Pin;
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, Waker};
 
 use super::{AbortHandle, JoinError, JoinHandle, spawn};
 
@@ -66,6 +66,28 @@ impl<T> JoinSet<T> {
         Poll::Pending
     }
 
+    /// Result of a task that has ended; `None` if none has.
+    pub fn try_join_next(&mut self) -> Option<Result<T, JoinError>> {
+        let place = self.tasks.iter().position(JoinHandle::is_finished)?;
+        let mut cx = Context::from_waker(Waker::noop());
+        match Pin::new(&mut self.tasks.remove(place)).poll(&mut cx) {
+            Poll::Ready(result) => Some(result),
+            Poll::Pending => None,
+        }
+    }
+
+    /// Waits for all tasks; returns their results in the order in which they are joined.
+    ///
+    /// # Panics
+    /// If one was aborted.
+    pub async fn join_all(mut self) -> Vec<T> {
+        let mut results = Vec::with_capacity(self.len());
+        while let Some(result) = self.join_next().await {
+            results.push(result.unwrap_or_else(|error| panic!("{error}")));
+        }
+        results
+    }
+
     /// Aborts all tasks, and waits until they have ended.
     pub async fn shutdown(&mut self) {
         self.abort_all();
@@ -84,6 +106,26 @@ impl<T: 'static> JoinSet<T> {
         let handle = task.abort_handle();
         self.tasks.push(task);
         handle
+    }
+
+    /// Starts a task; the same as [`JoinSet::spawn`].
+    #[track_caller]
+    pub fn spawn_local(&mut self, future: impl Future<Output = T> + 'static) -> AbortHandle {
+        self.spawn(future)
+    }
+
+    /// Runs a function as a task. It takes no time.
+    #[track_caller]
+    pub fn spawn_blocking(&mut self, function: impl FnOnce() -> T + 'static) -> AbortHandle {
+        self.spawn(async move { function() })
+    }
+}
+
+impl<T: 'static, F: Future<Output = T> + 'static> FromIterator<F> for JoinSet<T> {
+    fn from_iter<I: IntoIterator<Item = F>>(futures: I) -> JoinSet<T> {
+        JoinSet {
+            tasks: futures.into_iter().map(spawn).collect(),
+        }
     }
 }
 

@@ -85,12 +85,22 @@ impl Interval {
 
     /// Ticks next a period from now.
     pub fn reset(&mut self) {
-        self.sleep.as_mut().reset(Instant::now() + self.period);
+        self.reset_after(self.period);
     }
 
     /// Ticks next at once.
     pub fn reset_immediately(&mut self) {
-        self.sleep.as_mut().reset(Instant::now());
+        self.reset_after(Duration::ZERO);
+    }
+
+    /// Ticks next after this time.
+    pub fn reset_after(&mut self, after: Duration) {
+        self.reset_at(Instant::now() + after);
+    }
+
+    /// Ticks next at this instant.
+    pub fn reset_at(&mut self, deadline: Instant) {
+        self.sleep.as_mut().reset(deadline);
     }
 
     /// Time between two ticks.

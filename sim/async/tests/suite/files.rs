@@ -151,3 +151,48 @@ fn failed_sync_is_reported_once_and_the_next_one_succeeds() {
     });
     assert_eq!(ended, 4);
 }
+
+#[test]
+fn directory_is_created_listed_synced_and_removed() {
+    let ended = simulate!(1, 2, "", async |_: Node| {
+        let kind = |result: std::io::Result<()>| result.unwrap_err().kind();
+        assert!(!fs::try_exists("/data").await.unwrap());
+        fs::create_dir_all("/data/empty").await.unwrap();
+        assert!(fs::metadata("/data/empty").await.unwrap().is_dir());
+        assert_eq!(kind(fs::create_dir("data").await), ErrorKind::AlreadyExists);
+        fs::write("/data/a", "hello").await.unwrap();
+        assert_eq!(fs::copy("/data/a", "/data/b").await.unwrap(), 5);
+        for path in ["/data", "/data/empty", "."] {
+            File::open(path).await.unwrap().sync_all().await.unwrap();
+        }
+        let written = File::create("/data").await.map(drop);
+        assert_eq!(kind(written), ErrorKind::IsADirectory);
+        let (mut entries, mut found) = (fs::read_dir("/data").await.unwrap(), Vec::new());
+        while let Some(entry) = entries.next_entry().await.unwrap() {
+            let is_file = entry.file_type().await.unwrap().is_file();
+            found.push(format!("{} {is_file}", entry.path().display()));
+        }
+        assert_eq!(found, ["/data/a true", "/data/b true", "/data/empty false"]);
+        assert_eq!(
+            kind(fs::remove_dir("/data").await),
+            ErrorKind::DirectoryNotEmpty
+        );
+        fs::remove_dir_all("/data").await.unwrap();
+        assert!(!fs::try_exists("/data").await.unwrap());
+    });
+    assert_eq!(ended, 2);
+}
+
+#[test]
+fn clone_of_file_shares_its_cursor_and_outlives_it() {
+    let ended = simulate!(1, 2, "", async |_: Node| {
+        let mut file = File::create("log").await.unwrap();
+        let mut clone = file.try_clone().await.unwrap();
+        file.write_all(b"ab").await.unwrap();
+        drop(file);
+        clone.write_all(b"cd").await.unwrap();
+        clone.sync_data().await.unwrap();
+        assert_eq!(fs::read("log").await.unwrap(), b"abcd");
+    });
+    assert_eq!(ended, 2);
+}

@@ -3,7 +3,7 @@
 use std::io::ErrorKind;
 
 use netsplit_async::Node;
-use netsplit_async::net::{TcpListener, TcpStream, UdpSocket};
+use netsplit_async::net::{TcpListener, TcpSocket, TcpStream, UdpSocket};
 use netsplit_async::time::{Duration, Instant, sleep, timeout};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
@@ -125,4 +125,41 @@ fn datagrams_and_local_connections_reach_their_sockets() {
         assert_eq!(text, "me");
     });
     assert_eq!(ended, 4);
+}
+
+#[test]
+fn calls_that_must_not_wait_would_block_until_their_socket_is_ready() {
+    let ended = simulate!(2, 4, "", async |node: Node| {
+        let would_block =
+            |result: std::io::Result<usize>| result.unwrap_err().kind() == ErrorKind::WouldBlock;
+        let datagrams = UdpSocket::bind("0.0.0.0:53").await.unwrap();
+        if node.name == "n1" {
+            let socket = TcpSocket::new_v4().unwrap();
+            socket.set_reuseaddr(true).unwrap();
+            socket.bind("0.0.0.0:80".parse().unwrap()).unwrap();
+            let (stream, _) = socket.listen(16).unwrap().accept().await.unwrap();
+            datagrams.connect("n2:53").await.unwrap();
+            assert!(would_block(datagrams.try_recv(&mut [0; 8])));
+            datagrams.readable().await.unwrap();
+            assert_eq!(datagrams.try_recv(&mut [0; 8]).unwrap(), 4);
+            let ((read, _write), mut received) = (stream.into_split(), Vec::new());
+            loop {
+                read.readable().await.unwrap();
+                if read.try_read_buf(&mut received).unwrap() == 0 {
+                    break;
+                }
+            }
+            assert_eq!(received.len(), 65_537);
+        } else {
+            let stream = TcpStream::connect("n1:80").await.unwrap();
+            assert!(would_block(stream.try_read(&mut [0; 8])));
+            assert_eq!(stream.try_write(&vec![0; 70_000]).unwrap(), 65_536);
+            assert!(would_block(stream.try_write(b"x")));
+            sleep(Duration::from_millis(100)).await;
+            datagrams.send_to(b"read", "n1:53").await.unwrap();
+            stream.writable().await.unwrap();
+            assert_eq!(stream.try_write(b"x").unwrap(), 1);
+        }
+    });
+    assert_eq!(ended, 8);
 }

@@ -145,3 +145,31 @@ fn task_that_never_waits_is_reported_with_its_place() {
         .unwrap();
     });
 }
+
+#[test]
+fn timeout_counts_from_its_creation() {
+    let ended = simulate!(1, 2, "", async |_: Node| {
+        let start = Instant::now();
+        let late = timeout(Duration::from_millis(300), std::future::pending::<()>());
+        sleep(Duration::from_millis(200)).await;
+        assert!(late.await.is_err());
+        assert!((300..=301).contains(&start.elapsed().as_millis()));
+    });
+    assert_eq!(ended, 2);
+}
+
+#[test]
+fn join_set_returns_ended_tasks_without_waiting_and_all_in_order_of_their_end() {
+    let ended = simulate!(1, 2, "", async |_: Node| {
+        let after = async |millis| {
+            sleep(Duration::from_millis(millis)).await;
+            millis
+        };
+        let mut set: JoinSet<u64> = [30, 10, 20].map(after).into_iter().collect();
+        assert_eq!(set.try_join_next(), None);
+        sleep(Duration::from_millis(15)).await;
+        assert_eq!(set.try_join_next(), Some(Ok(10)));
+        assert_eq!(set.join_all().await, [20, 30]);
+    });
+    assert_eq!(ended, 2);
+}

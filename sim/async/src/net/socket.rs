@@ -1,0 +1,91 @@
+//! TCP socket that is configured before it listens or connects.
+
+use std::io::{self, ErrorKind};
+use std::net::SocketAddr;
+use std::sync::OnceLock;
+
+use super::tcp::{TcpListener, TcpStream};
+use crate::context::system;
+
+/// TCP socket that neither listens nor is connected yet. Its options have no effect: a port is free as soon as its listener is
+/// dropped, and each write leaves at once.
+#[derive(Debug, Default)]
+pub struct TcpSocket {
+    address: OnceLock<SocketAddr>,
+}
+
+/// Setters of options that the simulation does not have.
+macro_rules! ignored_options {
+    ($($name:ident($type:ty);)+) => { $(
+        /// Does nothing.
+        ///
+        /// # Errors
+        /// Never; tokio's can fail.
+        pub fn $name(&self, _: $type) -> io::Result<()> {
+            Ok(())
+        }
+    )+ };
+}
+pub(super) use ignored_options;
+
+impl TcpSocket {
+    /// Creates a socket.
+    ///
+    /// # Errors
+    /// Never; tokio's can fail.
+    pub fn new_v4() -> io::Result<TcpSocket> {
+        Ok(TcpSocket::default())
+    }
+
+    /// Creates a socket; the same as [`TcpSocket::new_v4`].
+    ///
+    /// # Errors
+    /// Never; tokio's can fail.
+    pub fn new_v6() -> io::Result<TcpSocket> {
+        TcpSocket::new_v4()
+    }
+
+    ignored_options! {
+        set_keepalive(bool);
+        set_nodelay(bool);
+        set_recv_buffer_size(u32);
+        set_reuseaddr(bool);
+        set_reuseport(bool);
+        set_send_buffer_size(u32);
+    }
+
+    /// Sets the address on which the socket will listen.
+    ///
+    /// # Errors
+    /// `AddrNotAvailable` if the address belongs to another node; `InvalidInput` if the socket has an address already.
+    pub fn bind(&self, address: SocketAddr) -> io::Result<()> {
+        let address = system(|system| system.network.bind(address))?;
+        let bound = self.address.set(address);
+        bound.map_err(|_| io::Error::new(ErrorKind::InvalidInput, "the socket is bound already"))
+    }
+
+    /// Own address; that of any interface with port 0 before [`TcpSocket::bind`].
+    ///
+    /// # Errors
+    /// Never; tokio's can fail.
+    pub fn local_addr(&self) -> io::Result<SocketAddr> {
+        let any = SocketAddr::from(([0; 4], 0));
+        Ok(self.address.get().copied().unwrap_or(any))
+    }
+
+    /// Listens on its address. The backlog is always that of Linux.
+    ///
+    /// # Errors
+    /// As [`TcpListener::bind`].
+    pub fn listen(self, _backlog: u32) -> io::Result<TcpListener> {
+        TcpListener::listen(self.local_addr()?)
+    }
+
+    /// Connects to a node, from a free port.
+    ///
+    /// # Errors
+    /// As [`TcpStream::connect`].
+    pub async fn connect(self, address: SocketAddr) -> io::Result<TcpStream> {
+        TcpStream::connect(address).await
+    }
+}
