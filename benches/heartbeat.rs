@@ -127,6 +127,7 @@ impl Mode for Heartbeat {
     const NAME: &'static str = "heartbeat";
     const ABOUT: &'static str = "all-to-all heartbeats without guarantees";
     const SERVERS: &'static [NodeClass] = &[NodeClass::alike(1..=1000)];
+    const READS_SYSTEM_CLOCK: bool = false;
     const OPERATIONS: &'static [Operation<Heartbeat>] = &[Operation {
         name: "echo",
         about: "get a response",

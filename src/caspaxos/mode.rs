@@ -100,6 +100,7 @@ impl Mode for CasPaxos {
     const ABOUT: &'static str =
         "CASPaxos key-value store, a compare-and-set quorum register per key; linearizable";
     const SERVERS: &'static [NodeClass] = &[NodeClass::alike(1..=MAX_VOTERS as u32)];
+    const READS_SYSTEM_CLOCK: bool = false;
     const OPERATIONS: &'static [Operation<CasPaxos>] = &operations();
     const ACTIONS: &'static [Action<CasPaxos>] = &[Action {
         operation: "acceptors",

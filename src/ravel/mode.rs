@@ -209,6 +209,7 @@ impl Mode for Ravel {
             number: 1..=raft::membership::MAX_NUMBER,
         },
     ];
+    const READS_SYSTEM_CLOCK: bool = false;
     const OPERATIONS: &'static [Operation<Ravel>] = &operations();
     const ACTIONS: &'static [Action<Ravel>] = &[
         Action {

@@ -59,6 +59,7 @@ impl Mode for SessionData {
         },
     ];
     const STREAMS: bool = true;
+    const READS_SYSTEM_CLOCK: bool = false;
     const OPERATIONS: &'static [Operation<SessionData>] = &[
         Operation {
             name: "look",

@@ -200,6 +200,7 @@ impl Mode for StickySession {
         class("cache", CACHE, 1..=100),
         class("backup", BACKUP, 1..=7),
     ];
+    const READS_SYSTEM_CLOCK: bool = false;
     const OPERATIONS: &'static [Operation<StickySession>] = &[
         Operation::new(
             "read",

@@ -46,6 +46,9 @@ pub trait Mode: Protocol {
     /// Whether the world holds outward effects back until the flushes asked for before them are done. Processes that wait for
     /// [`crate::Input::Flushed`] themselves, as async code does, turn it off: then only what waits for a flush is late.
     const HOLDS_EFFECTS: bool = true;
+    /// Whether its processes may read the time from the system, as code of other crates does. Under `--cfg madsim` that clock then
+    /// follows the simulated time, which costs a tenth of a simple event. Processes that use only [`crate::Now`] turn it off.
+    const READS_SYSTEM_CLOCK: bool = true;
     /// Bugs that a scenario can inject into its servers, to test that the checkers find them.
     const BUGS: &'static [InjectedBug<Self::Server>] = Self::MISTAKES;
     /// Bugs of real systems that some of [`Mode::BUGS`] repeat.

@@ -4,6 +4,7 @@ use std::borrow::Borrow;
 use std::cmp::Ordering;
 use std::fmt;
 use std::hash::{Hash, Hasher};
+use std::hint::select_unpredictable;
 use std::ops::{Bound, Index, RangeBounds};
 use std::vec;
 
@@ -306,18 +307,20 @@ impl<K: Ord, V> SortedMap<K, V> {
     }
 }
 
-/// Binary search: the place of a key, or the one at which to insert it, and whether the key is there.
+/// Binary search: the place of a key, or the one at which to insert it, and whether the key is there. No branch of the loop depends
+/// on a key, since the processor would guess half of them wrong.
 fn search<K: Borrow<Q>, V, Q: Ord + ?Sized>(chunk: &[(K, V)], key: &Q) -> (usize, bool) {
-    let (mut low, mut high) = (0, chunk.len());
-    while low < high {
-        let middle = (low + high) / 2;
-        match chunk[middle].0.borrow().cmp(key) {
-            Ordering::Less => low = middle + 1,
-            Ordering::Equal => return (middle, true),
-            Ordering::Greater => high = middle,
-        }
+    let (mut low, mut len) = (0, chunk.len());
+    if len == 0 {
+        return (0, false);
     }
-    (low, false)
+    while len > 1 {
+        let middle = low + len / 2;
+        low = select_unpredictable(chunk[middle].0.borrow() > key, low, middle);
+        len -= len / 2;
+    }
+    let order = chunk[low].0.borrow().cmp(key);
+    (low + usize::from(order.is_lt()), order.is_eq())
 }
 
 /// Place of a key in a [`SortedMap`], with its value if it has one.

@@ -30,6 +30,15 @@ pub struct Clock {
 
 const MILLION: i128 = 1_000_000;
 
+/// Quotient with a positive divisor. The first hours of a run fit into 64 bits, where a division takes a fraction of the time.
+#[inline]
+fn divide(dividend: i128, divisor: i128) -> i128 {
+    match (i64::try_from(dividend), i64::try_from(divisor)) {
+        (Ok(dividend), Ok(divisor)) => (dividend / divisor).into(),
+        _ => dividend / divisor,
+    }
+}
+
 impl Clock {
     /// Draws the drift and offset of a node's clocks.
     #[inline]
@@ -53,7 +62,7 @@ impl Clock {
     #[inline]
     fn counted(&self, world: Time) -> i128 {
         let nanos = i128::from(world.as_nanos());
-        nanos + nanos * i128::from(self.drift_ppm) / MILLION
+        nanos + divide(nanos * i128::from(self.drift_ppm), MILLION)
     }
 
     /// Steps the wall clock forward, or back if `nanos` is negative.
@@ -110,9 +119,9 @@ impl Clock {
         let rate = MILLION + i128::from(self.drift_ppm);
         // Readings are rounded towards simulated time: down for a fast clock, up for a slow one.
         let nanos = if self.drift_ppm > 0 {
-            (shows * MILLION + rate - 1) / rate
+            divide(shows * MILLION + rate - 1, rate)
         } else {
-            (shows - 1) * MILLION / rate + 1
+            divide((shows - 1) * MILLION, rate) + 1
         };
         u64::try_from(nanos).map_or(Time::NEVER, Time::from_nanos)
     }

@@ -8,15 +8,18 @@ use netsplit::{Cluster, DiskView, Incarnation, Mode, NodeId};
 use super::environment::Environment;
 use super::node::Node;
 
+/// Size of a table in which each letter has a place of its own by its last bits.
+const CLASSES: usize = 32;
+
 /// Index from node names to slots.
 pub(super) struct NodeIndex {
     /// By letter of the name: slot of the first node, and number of nodes.
-    classes: [(u32, u32); 26],
+    classes: [(u32, u32); CLASSES],
 }
 
 impl NodeIndex {
     pub(super) fn new(ids: &[NodeId]) -> NodeIndex {
-        let mut classes = [(0, 0); 26];
+        let mut classes = [(0, 0); CLASSES];
         for (slot, id) in ids.iter().enumerate() {
             let (first, count) = &mut classes[NodeIndex::class(*id)];
             if *count == 0 {
@@ -29,7 +32,7 @@ impl NodeIndex {
 
     #[inline]
     fn class(id: NodeId) -> usize {
-        id.letter() as usize - 'a' as usize
+        id.letter() as usize % CLASSES
     }
 
     #[inline]

@@ -57,9 +57,12 @@ pub(super) fn order_after_pause(draws: Key, inputs: &[PausedInput]) -> Vec<usize
 }
 
 impl Environment<'_> {
-    /// Occupies a processor with a message; returns the time at which the work is done.
+    /// Occupies a processor with a message, if messages take time; returns when the work is done.
     #[inline]
     pub(super) fn work(&mut self, slot: usize, bytes: usize) -> Time {
+        if !self.cpu_costs {
+            return self.now;
+        }
         let cpu = &mut self.machines[slot].cpu;
         let work = self.setup.cpu.takes(bytes) * cpu.slow.max();
         cpu.busy_until = cpu.busy_until.max(self.now) + work;

@@ -131,7 +131,6 @@ impl<R: Clone + Size> Disk<R> {
             .take()
             .expect("only a flush that was started ends");
         self.persist(covered);
-        self.cache.drain(..covered);
         self.falsely_flushed = 0;
         self.done = flush_id;
         flush_id
@@ -198,12 +197,14 @@ impl<R: Clone + Size> Disk<R> {
             .sum()
     }
 
+    /// Moves the first `count` writes from the cache to the disk.
     fn persist(&mut self, count: usize) {
-        for write in &self.cache[..count] {
+        for write in self.cache.drain(..count) {
             match write {
-                CachedWrite::Append(record) => self.durable.push(Ok(record.clone())),
+                CachedWrite::Append(record) => self.durable.push(Ok(record)),
                 CachedWrite::Replace(records) => {
-                    self.durable = records.iter().cloned().map(Ok).collect();
+                    self.durable.clear();
+                    self.durable.extend(records.into_iter().map(Ok));
                     self.generation += 1;
                 }
             }
@@ -221,7 +222,7 @@ impl<R: Clone + Size> Disk<R> {
             draw.also(1).below(writes + 1) as usize
         };
         self.persist(kept);
-        if let Some(CachedWrite::Append(_)) = self.cache.get(kept)
+        if let Some(CachedWrite::Append(_)) = self.cache.first()
             && draw.also(2).below(2) == 0
         {
             self.durable.push(Err(Damage::Torn));

@@ -19,7 +19,8 @@ impl<M: Mode> Nodes<'_, M> {
         to: u32,
         message: M::Message,
     ) {
-        let size_and_kind = (message.size() as u64) << 8 | message.kind() as u64;
+        let bytes = message.size();
+        let size_and_kind = (bytes as u64) << 8 | message.kind() as u64;
         env.add_to_digest(size_and_kind, from, to);
         let (sender, slot) = (from as usize, to as usize);
         let cut = env.network.is_cut(sender, slot);
@@ -32,7 +33,7 @@ impl<M: Mode> Nodes<'_, M> {
         env.stats.delivered += 1;
         if env.machines[slot].pause_faults == 0 && !self.is_busy(env, slot) {
             // The common case: it copies the message once less than `dispatch` does.
-            charge_cpu(env, slot, &message);
+            env.work(slot, bytes);
             self.step(env, slot, Input::Delivered(env.ids[sender], message));
         } else {
             self.dispatch(env, slot, Input::Delivered(env.ids[sender], message));
@@ -49,8 +50,9 @@ impl<M: Mode> Nodes<'_, M> {
     ) {
         if env.machines[slot].pause_faults == 0 && !self.is_busy(env, slot) {
             // The common case, as in `deliver`.
-            charge_cpu(env, slot, &message);
-            env.return_credit(self, slot, stream, message.size() as u32);
+            let bytes = message.size();
+            env.work(slot, bytes);
+            env.return_credit(self, slot, stream, bytes as u32);
             self.step(env, slot, Input::Arrived(stream, message));
         } else {
             self.dispatch(env, slot, Input::Arrived(stream, message));
@@ -188,11 +190,12 @@ impl<M: Mode> Nodes<'_, M> {
                 self.emit_held(env, slot, *flush_id);
             }
             Input::Delivered(_, message) => {
-                charge_cpu(env, slot, message);
+                env.work(slot, message.size());
             }
             Input::Arrived(stream, message) => {
-                charge_cpu(env, slot, message);
-                env.return_credit(self, slot, *stream, message.size() as u32);
+                let bytes = message.size();
+                env.work(slot, bytes);
+                env.return_credit(self, slot, *stream, bytes as u32);
             }
             Input::Opened { .. } | Input::Credit(..) | Input::Closed(..) => {}
             Input::Fired(_) | Input::Requested(..) | Input::Failed(_) => {}
@@ -206,16 +209,6 @@ impl<M: Mode> Nodes<'_, M> {
             }
         }
         self.step(env, slot, input);
-    }
-}
-
-/// Occupies a processor with a message, if messages take time; returns when that is done.
-#[inline]
-pub(super) fn charge_cpu(env: &mut Environment, slot: usize, message: &impl Size) -> Time {
-    if env.cpu_costs {
-        env.work(slot, message.size())
-    } else {
-        env.now
     }
 }
 

@@ -11,7 +11,6 @@ use tracing::{debug, trace};
 
 use super::any_message::AnyMessage;
 use super::cluster_view::View;
-use super::dispatch::charge_cpu;
 use super::environment::{EnvEvent, Environment};
 use super::fault::CrashPoint;
 use super::network::Delivery;
@@ -24,11 +23,31 @@ impl<M: Mode> Nodes<'_, M> {
     /// Executes the effects of a step in order, and then checks the invariants.
     #[inline]
     pub(super) fn execute_effects(&mut self, env: &mut Environment, slot: usize) {
-        env.machines[slot].last_flush = *self.out.last_flush();
-        env.machines[slot].stream_ids = *self.out.stream_ids();
+        let machine = &mut env.machines[slot];
+        machine.last_flush = *self.out.last_flush();
+        machine.stream_ids = *self.out.stream_ids();
         if self.observer.is_some() && !self.booting {
             self.notify_observer(env, slot);
         }
+        let has_effects = !self.out.effects().is_empty();
+        let executed = if has_effects {
+            self.execute_outbox(env, slot)
+        } else {
+            Ok(())
+        };
+        env.trace_status(self, slot);
+        self.stepping_node = None;
+        self.booting = false;
+        match executed {
+            Err(error) if !self.failing => self.report_failed_write(env, slot, error),
+            _ if slot < self.checked_servers => self.check_invariants(env, slot),
+            _ => {}
+        }
+    }
+
+    /// Executes the effects up to a crash or a failed write, and starts the flush that they have requested.
+    #[inline(never)]
+    fn execute_outbox(&mut self, env: &mut Environment, slot: usize) -> Result<(), DiskError> {
         let mut effects = std::mem::take(self.out.effects_mut());
         let mut failed = None;
         for effect in effects.drain(..) {
@@ -37,22 +56,20 @@ impl<M: Mode> Nodes<'_, M> {
             }
             failed = self.execute_effect(env, slot, effect).err();
         }
-        *self.out.effects_mut() = effects;
+        std::mem::swap(self.out.effects_mut(), &mut effects);
         self.start_flush(env, slot);
-        env.trace_status(self, slot);
-        self.stepping_node = None;
-        self.booting = false;
-        if let Some(error) = failed
-            && !std::mem::replace(&mut self.failing, true)
-        {
-            self.step(env, slot, Input::Failed(error));
-            self.failing = false;
-            return;
-        }
-        let ignored = env.setup.expect.ignores_invariants;
-        if !self.checks_invariants || ignored || slot >= env.servers {
-            return;
-        }
+        failed.map_or(Ok(()), Err)
+    }
+
+    #[cold]
+    fn report_failed_write(&mut self, env: &mut Environment, slot: usize, error: DiskError) {
+        self.failing = true;
+        self.step(env, slot, Input::Failed(error));
+        self.failing = false;
+    }
+
+    #[inline]
+    fn check_invariants(&mut self, env: &mut Environment, slot: usize) {
         let view = View {
             nodes: &self.all,
             env,
@@ -216,16 +233,18 @@ impl<M: Mode> Nodes<'_, M> {
 
     #[inline]
     fn send(&mut self, env: &mut Environment, slot: usize, to: NodeId, message: M::Message) {
-        if let Some(sent_at) = self.begin_send(env, slot, &message) {
+        let (kind, bytes) = (message.kind(), message.size());
+        if let Some(sent_at) = self.begin_send(env, slot, kind, bytes) {
             let receiver = env.node_index.slot(to);
-            self.put_on_link(env, sent_at, slot, receiver, message);
+            self.put_on_link(env, sent_at, (slot, receiver), (kind, bytes), message);
         }
     }
 
     #[inline]
     fn push(&mut self, env: &mut Environment, slot: usize, stream: StreamId, message: M::Message) {
-        if let Some(sent_at) = self.begin_send(env, slot, &message) {
-            let message = AnyMessage::new(message, &mut self.boxes);
+        let message = AnyMessage::new(message, &mut self.boxes);
+        let (kind, bytes) = (message.kind as usize, message.bytes as usize);
+        if let Some(sent_at) = self.begin_send(env, slot, kind, bytes) {
             env.push(self, slot, stream, sent_at, message);
         }
     }
@@ -237,17 +256,17 @@ impl<M: Mode> Nodes<'_, M> {
         &mut self,
         env: &mut Environment,
         slot: usize,
-        message: &M::Message,
+        kind: usize,
+        bytes: usize,
     ) -> Option<Time> {
-        let kind = message.kind();
         let here = |point: CrashPoint| matches!(point, CrashPoint::BeforeSend { kind: on, .. } if on == kind);
         if env.machines[slot].has_crash_trigger() && env.crashes_at(self, slot, &here) {
             return None;
         }
         let sent: &mut Traffic = counter(&mut env.stats.messages, kind, M::Message::KINDS);
         sent.messages += 1;
-        sent.bytes += message.size() as u64;
-        Some(charge_cpu(env, slot, message))
+        sent.bytes += bytes as u64;
+        Some(env.work(slot, bytes))
     }
 
     /// Sends a message over its link.
@@ -256,12 +275,11 @@ impl<M: Mode> Nodes<'_, M> {
         &mut self,
         env: &mut Environment,
         sent_at: Time,
-        sender: usize,
-        receiver: usize,
+        (sender, receiver): (usize, usize),
+        (kind, bytes): (usize, usize),
         message: M::Message,
     ) {
-        let kind = message.kind();
-        let bytes = || message.size() as u64;
+        let bytes = || bytes as u64;
         let delivery = env.network.send(sent_at, sender, receiver, kind, bytes);
         if env.traced {
             env.trace_delivery(
@@ -277,14 +295,14 @@ impl<M: Mode> Nodes<'_, M> {
             Delivery::Arrives(at, again) => {
                 if let Some(again) = again {
                     let message = message.clone();
-                    let event = Event::Deliver { from, to, message };
+                    let event = || Event::Deliver { from, to, message };
                     self.events.transmit(sender, receiver, again, event);
                 }
-                let event = Event::Deliver { from, to, message };
+                let event = || Event::Deliver { from, to, message };
                 self.events.transmit(sender, receiver, at, event);
             }
             Delivery::Corrupt(at) => {
-                let event = Event::Env(EnvEvent::CorruptMessage { from, to });
+                let event = || Event::Env(EnvEvent::CorruptMessage { from, to });
                 self.events.transmit(sender, receiver, at, event);
             }
             Delivery::Clogged => {
@@ -311,8 +329,10 @@ impl<M: Mode> Nodes<'_, M> {
         }
         let (host, flush) = (slot as u32, machine.disk_ordinal);
         let draw = machine.disk_draws.draw(flush);
-        let bytes = self.all[slot].disk.flushing_bytes();
-        let takes = env.setup.disk.flush_takes(draw, bytes) * machine.disk_faults.slow.max();
+        let has_bandwidth = env.setup.disk.bandwidth.is_some();
+        let bytes = has_bandwidth.then(|| self.all[slot].disk.flushing_bytes());
+        let takes = env.setup.disk.flush_takes(draw, bytes.unwrap_or(0));
+        let takes = takes * machine.disk_faults.slow.max();
         self.events
             .push(env.now + takes, Event::Flushed { host, flush });
     }

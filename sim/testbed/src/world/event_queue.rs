@@ -1,35 +1,32 @@
-//! Priority queue of simulation events: a radix heap (Ahuja, Mehlhorn, Orlin and Tarjan, 1990).
+//! Priority queue of simulation events: a timing wheel (Varghese and Lauck, 1987) in front of a radix heap.
 //!
-//! No event is queued before the time of the last one taken, so an event needs an exact position only when its time is
-//! near. Its bucket is the highest digit in which its time differs from the present time. When a bucket is next, its
-//! events move to finer buckets. All events of one time are in one bucket, and leave it in the order in which they were
-//! queued.
+//! Most events of a small cluster are due within milliseconds, and microseconds apart. The wheel has a cell for each such
+//! event, and finds the next one in two bitmaps, without a branch that depends on the times. The heap takes events beyond
+//! the wheel's horizon, and those that a later event displaces from their cell. So of the events of one time, those in the
+//! heap were queued first.
 //!
-//! Buckets hold the numbers of events, and the events stay in their slots, so that an event is copied once on its way in and
+//! Both hold the numbers of events, and the events stay in their slots, so that an event is copied once on its way in and
 //! once on its way out.
 
-use std::collections::VecDeque;
+mod radix_heap;
 
 use netsplit::Time;
 
-const DIGIT_BITS: u32 = 6;
-const DIGITS: usize = 1 << DIGIT_BITS;
-const LEVELS: usize = u64::BITS.div_ceil(DIGIT_BITS) as usize;
+use self::radix_heap::RadixHeap;
 
-/// Capacity that an emptied bucket keeps. Larger buckets free their memory.
-const KEPT_CAPACITY: usize = 1024;
+/// Binary logarithm of the nanoseconds that a cell covers: 16 us, and 67 ms for the whole wheel.
+const CELL_BITS: u32 = 14;
+/// Number of cells in a group, and of groups in the wheel: the bits of a bitmap.
+const WIDTH: usize = u64::BITS as usize;
+const CELLS: usize = WIDTH * WIDTH;
 
 /// Events ordered by time; events of the same time keep their order.
 #[derive(Debug)]
 pub struct EventQueue<E> {
-    /// Time of the last event taken, and the remaining events of that time.
+    /// Time of the last event taken.
     now: Time,
-    due: VecDeque<Slot>,
-    /// Later events, in [`DIGITS`] buckets a level. The level is the highest digit that differs from `now`, and the
-    /// bucket is the value of that digit.
-    later: Vec<Vec<(Time, Slot)>>,
-    /// For each level, a bitmap of the buckets that are not empty.
-    filled: [u64; LEVELS],
+    wheel: Box<Wheel>,
+    heap: RadixHeap,
     /// The queued events. Slots are used again, the last one that was emptied first.
     events: Vec<Option<E>>,
     empty: Vec<Slot>,
@@ -38,13 +35,65 @@ pub struct EventQueue<E> {
 /// Place of an event in the queue's memory.
 type Slot = u32;
 
+/// Events of the next [`WIDTH`] groups of cells, the present group included.
+#[derive(Debug)]
+struct Wheel {
+    /// Bitmap of the groups that have an event, and for each group a bitmap of its cells that have one.
+    groups: u64,
+    filled: [u64; WIDTH],
+    cells: [(Time, Slot); CELLS],
+}
+
+/// Number of the cell of a time, and of its group, both counted from time zero.
+#[inline]
+fn cell_and_group(at: Time) -> (u64, u64) {
+    let cell = at.as_nanos() >> CELL_BITS;
+    (cell, cell / WIDTH as u64)
+}
+
+impl Wheel {
+    /// Puts an event into its cell; returns the one that was there.
+    #[inline]
+    fn insert(&mut self, at: Time, slot: Slot) -> Option<(Time, Slot)> {
+        let cell = cell_and_group(at).0 as usize % CELLS;
+        let (group, bit) = (cell / WIDTH, 1 << (cell % WIDTH));
+        let displaced = (self.filled[group] & bit != 0).then(|| self.cells[cell]);
+        self.groups |= 1 << group;
+        self.filled[group] |= bit;
+        self.cells[cell] = (at, slot);
+        displaced
+    }
+
+    /// Takes the next event, if it is before `limit`.
+    #[inline]
+    fn pop_before(&mut self, now: Time, limit: Time) -> Option<(Time, Slot)> {
+        if self.groups == 0 {
+            return None;
+        }
+        let present = cell_and_group(now).1 as usize % WIDTH;
+        let ahead = self.groups.rotate_right(present as u32).trailing_zeros();
+        let group = (present + ahead as usize) % WIDTH;
+        let filled = self.filled[group];
+        let (at, slot) = self.cells[(group * WIDTH + filled.trailing_zeros() as usize) % CELLS];
+        if at >= limit {
+            return None;
+        }
+        self.filled[group] = filled & (filled - 1);
+        self.groups &= !(u64::from(self.filled[group] == 0) << group);
+        Some((at, slot))
+    }
+}
+
 impl<E> Default for EventQueue<E> {
     fn default() -> Self {
         EventQueue {
             now: Time::ZERO,
-            due: VecDeque::new(),
-            later: (0..LEVELS * DIGITS).map(|_| Vec::new()).collect(),
-            filled: [0; LEVELS],
+            wheel: Box::new(Wheel {
+                groups: 0,
+                filled: [0; WIDTH],
+                cells: [(Time::ZERO, 0); CELLS],
+            }),
+            heap: RadixHeap::new(),
             events: Vec::new(),
             empty: Vec::new(),
         }
@@ -58,71 +107,49 @@ impl<E> EventQueue<E> {
     /// If `at` is before the time of the last event taken.
     #[inline]
     pub fn push(&mut self, at: Time, event: E) {
-        assert!(at >= self.now, "nothing happens in the past");
-        let slot = match self.empty.pop() {
-            Some(slot) => {
-                self.events[slot as usize] = Some(event);
-                slot
-            }
-            None => {
-                self.events.push(Some(event));
-                (self.events.len() - 1) as Slot
-            }
-        };
-        self.place(at, slot);
+        self.push_with(at, || event);
     }
 
-    fn place(&mut self, at: Time, slot: Slot) {
-        let differs = at.as_nanos() ^ self.now.as_nanos();
-        let Some(highest) = differs.checked_ilog2() else {
-            self.due.push_back(slot);
-            return;
+    /// Queues an event that is built in its slot.
+    #[inline]
+    pub(super) fn push_with(&mut self, at: Time, event: impl FnOnce() -> E) {
+        let slot = self.reserve(at);
+        self.events[slot as usize].get_or_insert_with(event);
+    }
+
+    /// Queues an empty slot.
+    #[inline]
+    fn reserve(&mut self, at: Time) -> Slot {
+        assert!(at >= self.now, "nothing happens in the past");
+        let slot = self.empty.pop().unwrap_or_else(|| self.add_slot());
+        let is_near = cell_and_group(at).1 - cell_and_group(self.now).1 < WIDTH as u64;
+        // The heap reports `Time::NEVER` while it is empty, so the wheel could not hand out an event of that time.
+        let for_heap = match is_near && at < Time::NEVER {
+            true => self.wheel.insert(at, slot),
+            false => Some((at, slot)),
         };
-        let level = highest / DIGIT_BITS;
-        let digit = (at.as_nanos() >> (level * DIGIT_BITS)) as usize % DIGITS;
-        let level = level as usize;
-        self.filled[level] |= 1 << digit;
-        self.later[level * DIGITS + digit].push((at, slot));
+        if let Some((at, slot)) = for_heap {
+            self.heap.push(at, slot);
+        }
+        slot
+    }
+
+    #[cold]
+    fn add_slot(&mut self) -> Slot {
+        self.events.push(None);
+        (self.events.len() - 1) as Slot
     }
 
     /// Takes the next event, with its time.
     #[inline]
     pub fn pop(&mut self) -> Option<(Time, E)> {
-        if self.due.is_empty() {
-            let level = self.filled.iter().position(|filled| *filled != 0)?;
-            let digit = self.filled[level].trailing_zeros() as usize;
-            self.filled[level] &= !(1 << digit);
-            let first = level * DIGITS + digit;
-            if self.later[first].len() > 1 {
-                self.spread(first);
-            } else {
-                let (at, slot) = self.later[first].pop()?;
-                self.now = at;
-                return self.take(slot);
-            }
-        }
-        let slot = self.due.pop_front()?;
-        self.take(slot)
-    }
-
-    #[inline]
-    fn take(&mut self, slot: Slot) -> Option<(Time, E)> {
+        let (at, slot) = match self.wheel.pop_before(self.now, self.heap.earliest()) {
+            Some(next) => next,
+            None => self.heap.pop()?,
+        };
+        self.now = at;
         self.empty.push(slot);
-        let event = self.events[slot as usize].take()?;
-        Some((self.now, event))
-    }
-
-    /// Moves `now` to the earliest time in a bucket, and distributes the bucket's events over finer buckets. All other
-    /// buckets stay valid, because they differ from every time in this bucket in the same digit.
-    fn spread(&mut self, first: usize) {
-        let mut bucket = std::mem::take(&mut self.later[first]);
-        self.now = bucket.iter().map(|(at, _)| *at).min().unwrap_or(self.now);
-        for (at, slot) in bucket.drain(..) {
-            self.place(at, slot);
-        }
-        if bucket.capacity() <= KEPT_CAPACITY {
-            self.later[first] = bucket;
-        }
+        Some((at, self.events[slot as usize].take()?))
     }
 
     /// Number of queued events.
@@ -144,10 +171,17 @@ mod tests {
 
     use super::*;
 
-    /// Distances from zero to the end of time, near ones as often as far ones.
+    /// Distances from zero to the end of time, near ones as often as far ones. Multiples of half a wheel give equal times, of which
+    /// some are queued beyond the horizon and others within it.
     fn distances() -> impl Strategy<Value = u64> {
-        (0..=u64::BITS, any::<u64>())
-            .prop_map(|(bits, any)| any.checked_shr(u64::BITS - bits).unwrap_or(0))
+        let any_size = (0..=u64::BITS, any::<u64>())
+            .prop_map(|(bits, any)| any.checked_shr(u64::BITS - bits).unwrap_or(0));
+        let half_wheels = (0_u64..5).prop_map(|halves| (halves * CELLS as u64 / 2) << CELL_BITS);
+        prop_oneof![
+            any_size,
+            half_wheels,
+            0_u64..(2 * CELLS as u64) << CELL_BITS
+        ]
     }
 
     proptest! {

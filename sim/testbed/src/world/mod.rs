@@ -187,6 +187,8 @@ pub struct World<'a, M: Mode> {
     runtime: Runtime,
     /// Number of events so far.
     event_count: u64,
+    /// Whether a recovery phase follows the fault phase.
+    recovers: bool,
 }
 
 impl<'a, M: Mode> World<'a, M> {
@@ -208,7 +210,10 @@ impl<'a, M: Mode> World<'a, M> {
             history: History::default(),
             invariants: M::Invariants::default(),
             found_violations: Vec::new(),
-            checks_invariants: true,
+            checked_servers: match scenario.expect.ignores_invariants {
+                true => 0,
+                false => scenario.servers.len(),
+            },
             out: Outbox::new(),
             boxes: Boxes::default(),
             observer: None,
@@ -226,13 +231,14 @@ impl<'a, M: Mode> World<'a, M> {
             nodes,
             runtime,
             event_count: 0,
+            recovers: true,
         }
     }
 
     /// Turns invariants and the recovery phase off, for benchmarks.
     #[must_use]
     pub fn without_checks(mut self) -> World<'a, M> {
-        self.nodes.checks_invariants = false;
+        (self.nodes.checked_servers, self.recovers) = (0, false);
         self
     }
 
@@ -276,6 +282,7 @@ impl<'a, M: Mode> World<'a, M> {
             nodes,
             runtime,
             event_count,
+            recovers,
         } = self;
         env.begin(nodes);
         let pairs = env.servers * env.servers;
@@ -290,7 +297,9 @@ impl<'a, M: Mode> World<'a, M> {
                 break;
             };
             if at > env.now {
-                runtime.advance(at.since(env.now));
+                if M::READS_SYSTEM_CLOCK {
+                    runtime.advance(at.since(env.now));
+                }
                 env.now = at;
                 at_this_time = 0;
             }
@@ -309,7 +318,7 @@ impl<'a, M: Mode> World<'a, M> {
                     incarnation,
                 } => nodes.timer_event(env, host, index, incarnation),
                 Event::Flushed { host, flush } => nodes.flushed(env, host as usize, flush),
-                Event::Env(EnvEvent::RecoveryStart) if !nodes.checks_invariants => env.over = true,
+                Event::Env(EnvEvent::RecoveryStart) if !*recovers => env.over = true,
                 Event::Env(event) => env.handle(nodes, event),
             }
             let queued = nodes.events.len() + env.clogs.waiting();

@@ -510,21 +510,22 @@ fn with_packet_faults(
     departs: Time,
     latency: Span,
 ) -> Delivery {
-    if draw.also(1).hits(packet_faults.loss) {
+    let happens = |decision, chance| chance > Chance::default() && draw.also(decision).hits(chance);
+    if happens(1, packet_faults.loss) {
         return Delivery::Lost;
     }
     let mut arrival = departs + latency;
-    if draw.also(2).hits(packet_faults.reorder) {
+    if happens(2, packet_faults.reorder) {
         arrival += reorder_delay(distribution, draw);
     } else {
         arrival = arrival.max(*last);
         *last = arrival;
     }
-    if draw.also(7).hits(packet_faults.corrupt) {
+    if happens(7, packet_faults.corrupt) {
         return Delivery::Corrupt(arrival);
     }
-    let is_late = draw.also(8).hits(packet_faults.late_duplicate);
-    let again = is_late || draw.also(4).hits(packet_faults.duplicate);
+    let is_late = happens(8, packet_faults.late_duplicate);
+    let again = is_late || happens(4, packet_faults.duplicate);
     // Powers of two, so that copies of all ages arrive equally often.
     let factor = if is_late {
         1 << draw.also(9).below(u64::from(LATE_FACTOR.ilog2()) + 1)

@@ -38,8 +38,8 @@ pub(super) struct Nodes<'a, M: Mode> {
     pub(super) history: History<M>,
     pub(super) invariants: M::Invariants,
     pub(super) found_violations: Vec<InvariantViolation>,
-    /// Whether invariants are checked.
-    pub(super) checks_invariants: bool,
+    /// Number of servers after whose steps the invariants are checked: all or none.
+    pub(super) checked_servers: usize,
     pub(super) out: Outbox<M>,
     pub(super) boxes: Boxes<M::Message>,
     pub(super) observer: Option<&'a mut dyn Observer<M>>,
@@ -128,7 +128,7 @@ impl<M: Mode> Processes for Nodes<'_, M> {
 
     #[inline]
     fn transmit(&mut self, from: usize, to: usize, at: Time, event: EnvEvent) {
-        self.events.transmit(from, to, at, Event::Env(event));
+        self.events.transmit(from, to, at, || Event::Env(event));
     }
 
     fn external(&mut self) -> Option<&mut dyn ExternalSimulator> {
@@ -236,8 +236,9 @@ impl<M: Mode> Processes for Nodes<'_, M> {
         to: usize,
         message: AnyMessage,
     ) {
+        let kind_and_size = (message.kind as usize, message.bytes as usize);
         let message = message.unbox(&mut self.boxes);
-        self.put_on_link(env, sent_at, from, to, message);
+        self.put_on_link(env, sent_at, (from, to), kind_and_size, message);
     }
 
     fn invoke(

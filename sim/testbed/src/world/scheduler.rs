@@ -77,10 +77,16 @@ impl<P: Protocol> Scheduler<P> {
     /// Queues an event that one host sends to another. For the event queue, `at` is the time of arrival. An external
     /// network takes it for the time of sending, and adds its own latency.
     #[inline]
-    pub(super) fn transmit(&mut self, from: usize, to: usize, at: Time, event: Event<P>) {
+    pub(super) fn transmit(
+        &mut self,
+        from: usize,
+        to: usize,
+        at: Time,
+        event: impl FnOnce() -> Event<P>,
+    ) {
         match self {
-            Scheduler::Queue(events) => events.push(at, event),
-            Scheduler::External(nodes) => nodes.send(from, to, at, Box::new(event)),
+            Scheduler::Queue(events) => events.push_with(at, event),
+            Scheduler::External(nodes) => nodes.send(from, to, at, Box::new(event())),
         }
     }
 
