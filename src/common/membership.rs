@@ -71,8 +71,12 @@ impl ServerSet {
     /// The servers, in order.
     #[inline]
     pub fn iter(self) -> impl Iterator<Item = NodeId> {
-        let is_set = move |number: &u32| self.0 >> (number - 1) & 1 == 1;
-        (1..=MAX_NUMBER).filter(is_set).map(NodeId::server)
+        let mut left = self.0;
+        std::iter::from_fn(move || {
+            let lowest = (left != 0).then(|| NodeId::server(left.trailing_zeros() + 1));
+            left &= left.wrapping_sub(1);
+            lowest
+        })
     }
 
     /// Whether a majority of this set is in the other.
@@ -90,6 +94,7 @@ impl FromIterator<NodeId> for ServerSet {
 }
 
 /// The bit of a server; 0 for any other node.
+#[inline]
 fn bit(id: NodeId) -> u64 {
     if id.letter() == 'n' && id.number() <= MAX_NUMBER {
         1 << (id.number() - 1)
@@ -205,7 +210,8 @@ impl Members {
     /// Whether these servers are a quorum.
     #[inline]
     pub fn is_quorum(&self, servers: ServerSet) -> bool {
-        self.vote_result(servers, ServerSet::default()) == VoteResult::Won
+        let agrees = |half: ServerSet| half.is_empty() || half.has_majority_in(servers);
+        !self.all_voters().is_empty() && agrees(self.voters) && agrees(self.outgoing)
     }
 
     /// Result of a vote that some servers have granted and others refused.

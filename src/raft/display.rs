@@ -9,6 +9,7 @@ use super::message::Message;
 use super::request::Response;
 
 impl Size for Message {
+    #[inline]
     fn size(&self) -> usize {
         match self {
             Message::RequestVote { .. } => 25,

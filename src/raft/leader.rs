@@ -333,11 +333,26 @@ impl Server {
         self.members().reached_by_quorum(own.chain(followers))
     }
 
+    /// Whether [`Server::durable_on_quorum`] is past the commit index. After most responses it is not, and this sorts nothing.
+    fn is_quorum_past_commit(&self) -> bool {
+        let Role::Leader(leader) = &self.role else {
+            return false;
+        };
+        let own = (leader.durable > self.commit).then_some(self.me);
+        let followers = leader.followers.iter();
+        let ahead = followers.filter(|follower| follower.matched > self.commit);
+        let ahead: ServerSet = ahead.map(|follower| follower.id).chain(own).collect();
+        !ahead.is_empty() && self.members().is_quorum(ahead)
+    }
+
     /// Commits the entries that a quorum has on disk, if the last of them is of the current term. Entries of earlier terms are
     /// committed with it (Raft paper, section 5.4.2 and figure 8).
     fn advance_commit(&mut self, out: &mut Outbox<Raft>) {
+        if !self.is_quorum_past_commit() {
+            return;
+        }
         let index = self.durable_on_quorum();
-        if index > self.commit && self.durable.log.term_at(index) == Some(self.durable.term) {
+        if self.durable.log.term_at(index) == Some(self.durable.term) {
             self.release_uncommitted_bytes(index);
             self.commit_to(index, out);
             self.answer_reads(out);

@@ -267,6 +267,7 @@ impl Log {
 }
 
 impl Size for Entry {
+    #[inline]
     fn size(&self) -> usize {
         8 + match &self.command {
             Command::Noop => 1,

@@ -83,7 +83,8 @@ impl StateMachine {
             seq,
             result,
         };
-        match self.sessions.get(&session) {
+        let known = self.sessions.get_mut(&session);
+        match &known {
             Some(last) if last.seq > seq => return None,
             Some(last) if last.seq == seq => return Some(applied(ApplyResult::Ok(last.response))),
             None if may_have_expired(after, index, session_ttl) => {
@@ -100,7 +101,10 @@ impl StateMachine {
             index,
             response,
         };
-        self.sessions.insert(session, last);
+        match known {
+            Some(known) => *known = last,
+            None => drop(self.sessions.insert(session, last)),
+        }
         Some(applied(ApplyResult::Ok(response)))
     }
 
