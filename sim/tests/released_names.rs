@@ -93,6 +93,20 @@ fn released_scenarios_equal_current_ones() {
     assert_eq!(number, 14, "two files for each mode of release 0.1.0");
 }
 
+/// Files of release 0.1.0 whose injected bug a stricter invariant of today would report first.
+#[test]
+fn released_scenarios_still_show_violations_that_they_name() {
+    let folder = Path::new(SCENARIOS).with_file_name("failures_0_1_0");
+    let files: Vec<_> = fs::read_dir(folder).expect("it exists").collect();
+    assert_eq!(files.len(), 7);
+    for file in files {
+        let path = file.expect("it can be read").path();
+        let text = fs::read_to_string(&path).expect("it can be read");
+        let source = Source::new(path.display().to_string(), text);
+        netsplit_sim::assert_scenario(&modes::SHIPPED, &source);
+    }
+}
+
 /// Faults by the names of release 0.1.0, and by the present ones.
 const FAULTS: [[&str; 2]; 9] = [
     ["kill_host = 'n1'", "power_loss = 'n1'"],

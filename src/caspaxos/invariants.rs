@@ -27,6 +27,7 @@
 //! | `damaged_servers_take_no_part` | a server that has found its disk empty or corrupt handles no register |
 //! | `registers_know_the_acceptors` | the acceptors of a register are those of the server's configuration |
 //! | `ballots_name_their_incarnation` | the ballot of a proposal contains the incarnation of its proposer, so that it is not used twice |
+//! | `own_promise_precedes_proposal` | the promise of a proposer is on its own disk before another server accepts the proposal |
 //!
 //! Sources: the CASPaxos paper, and "Paxos Made Simple" (P1a, P2b and P2c). The version that one acceptor holds may
 //! decrease: a proposed change that was never chosen may be followed by another of the same version, or by none.
@@ -116,6 +117,7 @@ impl Invariants<CasPaxos> for CasPaxosInvariants {
         "damaged_servers_take_no_part",
         "registers_know_the_acceptors",
         "ballots_name_their_incarnation",
+        "own_promise_precedes_proposal",
     ];
     const DOCS: &'static [&'static str] = &[include_str!("invariants.rs")];
 
@@ -409,7 +411,7 @@ fn no_own_promise(key: Key, ballot: Ballot) -> InvariantViolation {
         "{key} {ballot} is accepted, but the disk of {} had not promised it before",
         ballot.node
     );
-    InvariantViolation::new("proposers_hold_durable_promises", evidence)
+    InvariantViolation::new("own_promise_precedes_proposal", evidence)
 }
 
 /// Text of a decision.

@@ -40,7 +40,6 @@ mod timeouts;
 
 use self::changes::{Changed, Changes};
 use self::membership::{CommittedMembers, count_voters};
-pub(super) use self::server::OF_SERVER;
 pub use self::server::ServerInvariants;
 use super::convergence::leader;
 use super::inspect::{InspectReplica, RaftSystem};
@@ -123,7 +122,6 @@ impl<M: RaftSystem> Invariants<M> for RaftInvariants {
         "leaders_hold_durable_votes",
         "leader_appends_noop",
         "log_matching",
-        "config_matches_log",
         "only_committed_entries_are_compacted",
         "leader_completeness",
         "state_machine_safety",
@@ -131,6 +129,7 @@ impl<M: RaftSystem> Invariants<M> for RaftInvariants {
         "only_current_term_committed_by_counting",
         "term_and_commit_never_decrease",
         "replicas_converge",
+        "config_matches_log",
     ];
 
     fn after_step(

@@ -16,7 +16,7 @@ use super::bugs;
 use super::client::Client;
 use super::convergence;
 use super::events::Event;
-use super::invariants::{OF_SERVER, ServerInvariants};
+use super::invariants::ServerInvariants;
 use super::liveness;
 use super::membership::MAX_VOTERS;
 use super::message::{Message, Timer};
@@ -69,6 +69,7 @@ impl Mode for Raft {
     const NAME: &'static str = "raft";
     const ABOUT: &'static str = "Raft replica group with a key-value store; linearizable";
     const SERVERS: &'static [NodeClass] = &[NodeClass::alike(1..=MAX_VOTERS as u32)];
+    const READS_SYSTEM_CLOCK: bool = false;
     const OPERATIONS: &'static [Operation<Raft>] = &operations();
     const ACTIONS: &'static [Action<Raft>] = &[
         Action {
@@ -153,7 +154,11 @@ impl Mode for Raft {
         },
         ..BenchProfile::DEFAULT
     };
-    const CONSEQUENCES: &'static [&'static str] = &OF_SERVER;
+    /// All but the first 12 invariants are new since release 0.1.0, or stricter.
+    const CONSEQUENCES: &'static [&'static str] =
+        <ServerInvariants as netsplit::Invariants<Raft>>::NAMES
+            .split_at(12)
+            .1;
     const OPTION_DOCS: &'static str = include_str!("options.rs");
     const MESSAGE_DOCS: &'static [&'static str] = &[include_str!("message.rs")];
     const EVENT_DOCS: &'static [&'static str] = &[include_str!("events.rs")];

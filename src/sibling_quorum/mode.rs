@@ -255,6 +255,7 @@ impl Mode for SiblingQuorum {
             number: 1..=15,
         },
     ];
+    const READS_SYSTEM_CLOCK: bool = false;
     const OPERATIONS: &'static [Operation<SiblingQuorum>] = request::OPERATIONS;
     const COMPARES_FLUSHES: bool = true;
     const ROLES: &'static [&'static str] = &[
@@ -265,8 +266,8 @@ impl Mode for SiblingQuorum {
         "controller",
         "coordinator",
     ];
-    /// Release 0.1.0 had the first 11 invariants.
-    const CONSEQUENCES: &'static [&'static str] = SiblingQuorumInvariants::NAMES.split_at(11).1;
+    /// All but the first 9 invariants are new since release 0.1.0, or stricter.
+    const CONSEQUENCES: &'static [&'static str] = SiblingQuorumInvariants::NAMES.split_at(9).1;
     const OPTION_DOCS: &'static str = include_str!("options.rs");
     const MESSAGE_DOCS: &'static [&'static str] = &[include_str!("message.rs")];
     const EVENT_DOCS: &'static [&'static str] = &[include_str!("events.rs")];

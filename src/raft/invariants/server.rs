@@ -81,7 +81,7 @@ pub(super) struct ServerHistory {
 }
 
 const OF_GROUP: &[&str] = <RaftInvariants as Invariants<Raft>>::NAMES;
-pub(crate) const OF_SERVER: [&str; 24] = [
+const OF_SERVER: [&str; 24] = [
     "compaction_keeps_durable_state",
     "restart_keeps_durable_state",
     "snapshot_matches_committed_log",
@@ -192,7 +192,9 @@ impl ServerInvariants {
             applied,
         } = self;
         let history = &mut servers[number - 1];
-        history.check_return(group, node, server, found);
+        if server.rejoin.is_some() || history.is_rejoining {
+            history.check_return(group, node, server, found);
+        }
         if changed.disk || changed.election {
             history.disk.check(group, cluster.disk(node), node, found);
         }
