@@ -1,4 +1,4 @@
-//! Growth of a run with its length and its number of clients: events, sent bytes and peak memory, for each mode.
+//! Growth of a run with its length, its number of clients and its number of keys: events, sent bytes and peak memory, for each mode.
 //!
 //! All are counted, so they are the same on every machine. Fails if memory grows faster than the events, if a long run keeps more than
 //! a kilobyte for each operation, or if a write sends more bytes the longer the run is.
@@ -37,8 +37,8 @@ enum Mix {
     WritesAndReads,
 }
 
-/// Runs a small cluster without faults, under the operations of the mode's benchmark, with a key for each client.
-fn run(mode: &str, mix: Mix, seconds: u32, clients: u32) -> Cost {
+/// Runs a small cluster without faults, under the operations of the mode's benchmark.
+fn run(mode: &str, mix: Mix, seconds: u32, (clients, keys): (u32, u32)) -> Cost {
     let shipped = SHIPPED.iter().find(|known| known.name() == mode);
     let shipped = shipped.expect("the mode is shipped");
     let (profile, operations) = (shipped.load(), shipped.operations());
@@ -61,7 +61,7 @@ fn run(mode: &str, mix: Mix, seconds: u32, clients: u32) -> Cost {
     };
     let text = format!(
         "mode = '{mode}'\nnodes = {nodes}\nseeds = '0..1'\nlength = '{seconds}s'\n\
-         [workload]\nclients = {clients}\nkeys = {clients}\nrate = '{}/s'\nmix = {{ {mix} }}\n[options]\n{}",
+         [workload]\nclients = {clients}\nkeys = {keys}\nrate = '{}/s'\nmix = {{ {mix} }}\n[options]\n{}",
         10 * clients,
         profile.options
     );
@@ -87,15 +87,24 @@ fn main() {
     };
     for mode in SHIPPED {
         let mode = mode.name();
-        let small = run(mode, Mix::WritesAndReads, seconds, 10);
+        let small = run(mode, Mix::WritesAndReads, seconds, (10, 10));
         // A store may remember something of each client for each key.
         for (what, most, large) in [
             (
                 "length",
                 1.2,
-                run(mode, Mix::WritesAndReads, 10 * seconds, 10),
+                run(mode, Mix::WritesAndReads, 10 * seconds, (10, 10)),
             ),
-            ("clients", 2.0, run(mode, Mix::WritesAndReads, seconds, 100)),
+            (
+                "clients",
+                2.0,
+                run(mode, Mix::WritesAndReads, seconds, (100, 100)),
+            ),
+            (
+                "keys",
+                1.0,
+                run(mode, Mix::WritesAndReads, seconds, (10, 100)),
+            ),
         ] {
             let events = large.events as f64 / small.events as f64;
             let bytes = large.bytes as f64 / small.bytes as f64;
@@ -108,13 +117,13 @@ fn main() {
                 "memory grows faster than the work"
             );
             assert!(
-                what == "clients" || seconds < 60 || each <= BYTES_PER_OPERATION,
+                what != "length" || seconds < 60 || each <= BYTES_PER_OPERATION,
                 "a long run keeps more than {BYTES_PER_OPERATION} bytes for each operation"
             );
         }
         // Some reads return all that was ever written under a key. A write has no reason to send that.
-        let short = run(mode, Mix::Writes, seconds, 10).sent_each();
-        let long = run(mode, Mix::Writes, 10 * seconds, 10).sent_each();
+        let short = run(mode, Mix::Writes, seconds, (10, 10)).sent_each();
+        let long = run(mode, Mix::Writes, 10 * seconds, (10, 10)).sent_each();
         println!(
             "{mode}: a write sends {short:.0} bytes, and {long:.0} in a run of 10 times the length"
         );

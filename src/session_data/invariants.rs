@@ -52,7 +52,7 @@ use netsplit::kv::Key;
 use netsplit::lossy_queue::LossyQueue;
 use netsplit::{Incarnation, NodeId, SortedMap};
 
-use self::clients::SpotChecks;
+use self::clients::{ClientTurns, SpotChecks};
 use self::delivery::{Calls, live_connections_kept};
 use self::meta::MetaLeaders;
 use self::owners::ConnectionOwners;
@@ -72,7 +72,7 @@ use super::store::StoredRegistration;
 #[derive(Default)]
 pub struct SessionDataInvariants {
     /// Stores of the data servers at their last steps.
-    last_seen: SortedMap<NodeId, DataServerView>,
+    last_seen: SortedMap<NodeId, Option<Box<DataServerView>>>,
     /// Newest stamp of each registration that a data server has ever stored, in any incarnation.
     newest: SortedMap<(NodeId, RegisterId), Stamp>,
     /// Data server that served a slot under a leader epoch.
@@ -81,6 +81,7 @@ pub struct SessionDataInvariants {
     contents: SortedMap<(Key, Version), Arc<Datum>>,
     owners: ConnectionOwners,
     clients: SpotChecks,
+    turns: ClientTurns,
     sessions: SessionServers,
     metas: MetaLeaders,
     v5: V5Servers,
@@ -156,9 +157,10 @@ impl Invariants<SessionData> for SessionDataInvariants {
             Some(Server::Data(data)) => self.data(cluster, id, data, found),
             Some(Server::Session(session)) => {
                 self.session(id, session, found);
-                self.clients.check(cluster, id, session, found);
+                let clients = self.turns.next(cluster.clients());
+                self.clients.check(cluster, clients, (id, session), found);
                 self.sessions.check(cluster, session, found);
-                live_connections_kept(cluster, (id, session), found);
+                live_connections_kept(cluster, clients, (id, session), found);
             }
             Some(Server::Meta(meta)) => self.metas.check(cluster, id, meta, &self.served, found),
             // The invariants of version 6 do not hold for version 5.
@@ -184,9 +186,14 @@ impl SessionDataInvariants {
         data: &Data,
         found: &mut Vec<InvariantViolation>,
     ) {
-        let mut seen = std::mem::take(self.last_seen.entry(id).or_default());
+        let mut seen = self
+            .last_seen
+            .entry(id)
+            .or_default()
+            .take()
+            .unwrap_or_default();
         if seen.incarnation != cluster.life(id) {
-            seen = DataServerView {
+            *seen = DataServerView {
                 incarnation: cluster.life(id),
                 ..DataServerView::default()
             };
@@ -251,7 +258,7 @@ impl SessionDataInvariants {
             ("a comparison response", response, options.reply_batch),
             found,
         );
-        *self.last_seen.entry(id).or_default() = seen;
+        *self.last_seen.entry(id).or_default() = Some(seen);
     }
 
     /// Checks the leader epochs after a new slot table, and discards the history of dropped slots.
@@ -263,6 +270,7 @@ impl SessionDataInvariants {
         found: &mut Vec<InvariantViolation>,
     ) {
         seen.slots.retain(|slot, _| data.slots.contains_key(slot));
+        seen.calls.on_slot_table(data);
         let mut stored = None;
         for (slot, replica) in &data.slots {
             let known = seen.slots.entry(*slot).or_default();

@@ -14,6 +14,9 @@ use super::record::{Content, Record, Usage};
 const RANGE_SIZE: usize = 12;
 const NODE_SIZE: usize = 4;
 
+/// Size in bytes that few frames exceed, so that their buffer does not have to grow.
+const USUAL_SIZE: usize = 512;
+
 /// Reason why an item was not added to a frame.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum EncodeError {
@@ -44,7 +47,7 @@ impl FrameWriter {
             header.size() <= capacity && capacity <= u32::MAX as usize,
             "a frame of {capacity} bytes has no room for its header, or its length does not fit into four bytes"
         );
-        let mut bytes = Vec::with_capacity(header.size());
+        let mut bytes = Vec::with_capacity(capacity.min(USUAL_SIZE));
         encode_header(header, 0, &mut bytes);
         assert_eq!(bytes.len(), header.size(), "size of the encoded header");
         FrameWriter {

@@ -58,13 +58,31 @@ use super::record::{Content, Stamp};
 /// Invariants, with the history that they compare with.
 #[derive(Default)]
 pub struct ZoneSyncInvariants {
-    /// State of each node at the last check.
-    seen: SortedMap<NodeId, Seen>,
+    /// State of each node at the last check. A check takes it out while it reads that of the others.
+    seen: ByNode<Option<Box<Seen>>>,
     /// Contents and TTLs under each stamp, as its writer held them. One stamp can have several: a node that lost its latest
     /// stamps in a crash may issue them again.
     written: SortedMap<(Module, Key, Stamp), Vec<(Content, u64)>>,
     /// For each node those whose frames are on their way to it: their records are checked when all have arrived.
-    due: SortedMap<NodeId, SortedSet<NodeId>>,
+    due: ByNode<SortedSet<NodeId>>,
+}
+
+/// A value for each node, by its number.
+#[derive(Default)]
+struct ByNode<T>(Vec<T>);
+
+impl<T: Default> ByNode<T> {
+    fn get(&self, id: NodeId) -> Option<&T> {
+        self.0.get(id.number() as usize - 1)
+    }
+
+    fn get_mut(&mut self, id: NodeId) -> &mut T {
+        let number = id.number() as usize;
+        if self.0.len() < number {
+            self.0.resize_with(number, T::default);
+        }
+        &mut self.0[number - 1]
+    }
 }
 
 /// State of a node at the last check.
@@ -132,11 +150,11 @@ impl Invariants<ZoneSync> for ZoneSyncInvariants {
         let Some(node) = cluster.server(id) else {
             return;
         };
-        let mut seen = std::mem::take(self.seen.entry(id).or_default());
+        let mut seen = self.seen.get_mut(id).take().unwrap_or_default();
         let incarnation = Some(cluster.life(id));
         let has_started = seen.incarnation != incarnation;
         if has_started {
-            seen = Seen {
+            *seen = Seen {
                 incarnation,
                 expired_until: node.expired_until,
                 compared: Some(node.last_compared),
@@ -174,7 +192,7 @@ impl Invariants<ZoneSync> for ZoneSyncInvariants {
             clients::check(cluster, found);
             let sent = seen.note_sent(id, node, found);
             for peer in sent {
-                self.due.entry(peer).or_default().insert(id);
+                self.due.get_mut(peer).insert(id);
             }
         }
         if let Some(before) = seen.compared.replace(node.last_compared) {
@@ -185,7 +203,7 @@ impl Invariants<ZoneSync> for ZoneSyncInvariants {
         {
             seen.sessions = None;
         }
-        *self.seen.entry(id).or_default() = seen;
+        *self.seen.get_mut(id) = Some(seen);
         self.check_received(cluster, id, found);
     }
 
@@ -197,7 +215,7 @@ impl Invariants<ZoneSync> for ZoneSyncInvariants {
         connections::check_counters(cluster, found);
         // The disk of a server that stays broken may flush nothing.
         for (id, node) in cluster.up().filter(|(id, _)| cluster.is_sound(*id)) {
-            if let Some(seen) = self.seen.get(&id) {
+            if let Some(Some(seen)) = self.seen.get(id) {
                 seen.state_file.check(cluster.disk(id), id, node, found);
             }
         }

@@ -10,6 +10,24 @@ use super::super::SessionData;
 use super::super::client::Client;
 use super::super::session::Session;
 
+/// Largest number of clients whose own state is checked in one step, so that a step takes no longer with more clients.
+const CLIENTS_PER_STEP: usize = 16;
+
+/// Rotation through all clients.
+#[derive(Default)]
+pub(super) struct ClientTurns {
+    next: usize,
+}
+
+impl ClientTurns {
+    /// The clients whose turn it is.
+    pub(super) fn next<'a>(&mut self, all: &'a [NodeId]) -> &'a [NodeId] {
+        let (start, end) = (self.next, all.len().min(self.next + CLIENTS_PER_STEP));
+        self.next = if end < all.len() { end } else { 0 };
+        &all[start..end]
+    }
+}
+
 /// Spot checks: with each step of a session server, one registration and one subscription of one of its clients. All of
 /// them at each step would take most of a run's time.
 #[derive(Default)]
@@ -28,8 +46,8 @@ impl SpotChecks {
     pub(super) fn check(
         &mut self,
         cluster: &impl Cluster<SessionData>,
-        id: NodeId,
-        session: &Session,
+        clients: &[NodeId],
+        (id, session): (NodeId, &Session),
         found: &mut Vec<InvariantViolation>,
     ) {
         // Without these, clocks and delayed requests decide what a session server holds.
@@ -37,11 +55,7 @@ impl SpotChecks {
         if !rules.order_by_connection || !rules.session_tombstones {
             return;
         }
-        for client in cluster
-            .clients()
-            .iter()
-            .filter_map(|id| cluster.client(*id))
-        {
+        for client in clients.iter().filter_map(|id| cluster.client(*id)) {
             check_connection(client, found);
         }
         let cursor = self.0.entry(id).or_default();

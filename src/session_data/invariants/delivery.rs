@@ -30,6 +30,12 @@ impl Calls {
         self.notifications_end(data, found);
     }
 
+    /// Forgets the batches of slots that a new slot table has taken away.
+    pub(super) fn on_slot_table(&mut self, data: &Data) {
+        self.applied
+            .retain(|(slot, _), _| data.slots.contains_key(slot));
+    }
+
     /// `batches_apply_in_order`: a data server applies no batch of a session process that is older than another one, or than the
     /// last comparison. It would bring back registrations that were withdrawn since.
     fn batches_apply_in_order(&mut self, data: &Data, found: &mut Vec<InvariantViolation>) {
@@ -53,8 +59,6 @@ impl Calls {
         {
             self.applied.clear();
         }
-        self.applied
-            .retain(|(slot, _), _| data.slots.contains_key(slot));
         if self.compared != data.last_calls {
             self.compared.clone_from(&data.last_calls);
         }
@@ -86,11 +90,12 @@ impl Calls {
 /// connection removes its registrations for a while.
 pub(super) fn live_connections_kept(
     cluster: &impl Cluster<SessionData>,
+    clients: &[NodeId],
     (id, session): (NodeId, &Session),
     found: &mut Vec<InvariantViolation>,
 ) {
     let allowed = session.config.options.client.misses;
-    let clients = cluster.clients().iter();
+    let clients = clients.iter();
     let clients = clients.filter_map(|id| Some((*id, cluster.client(*id)?.given_up?)));
     let own = session.connections.given_up.map(|given_up| (id, given_up));
     for (opener, given_up) in clients.chain(own) {

@@ -24,9 +24,10 @@ pub(super) fn missing_writes(client: &Client, timeline: u32, state: &State) -> O
             "{done} operations of {node}, but {acknowledged} were acknowledged"
         ));
     }
-    for (key, (shown_timeline, shown)) in client.shown() {
+    let shown = client.shown().iter();
+    for (key, (_, shown)) in shown.filter(|(_, (known, posts))| *known == timeline && *posts > 0) {
         let posts = state.rooms.get(key).map_or(0, |room| room.posts.len());
-        if *shown_timeline == timeline && posts < *shown {
+        if posts < *shown {
             return Some(format!(
                 "{posts} posts in {key}, but {node} has read {shown}"
             ));

@@ -8,7 +8,7 @@ use std::collections::VecDeque;
 
 use netsplit::invariant::{Cluster, InvariantViolation};
 use netsplit::kv::Key;
-use netsplit::{NodeId, SortedMap, StreamId};
+use netsplit::{NodeId, SortedMap, SortedSet, StreamId};
 
 use super::super::ZoneSync;
 use super::super::encode::EncodeError;
@@ -238,7 +238,10 @@ impl ZoneSyncInvariants {
         let Some(receiver) = cluster.server(id) else {
             return;
         };
-        for from in self.due.remove(&id).unwrap_or_default() {
+        if self.due.get(id).is_none_or(SortedSet::is_empty) {
+            return;
+        }
+        for from in std::mem::take(self.due.get_mut(id)) {
             let sender = cluster.server(from);
             let Some(sender) = sender else {
                 continue;
@@ -253,7 +256,7 @@ impl ZoneSyncInvariants {
                 continue;
             }
             if peer.stream.pushed.0 != incoming.received.0 {
-                self.due.entry(id).or_default().insert(from);
+                self.due.get_mut(id).insert(from);
                 continue;
             }
             let (reported, known) = (&peer.reported_unreachable, &state.unreachable);
@@ -280,7 +283,8 @@ impl ZoneSyncInvariants {
         (to, receiver): (NodeId, &Node),
         peer: &PeerReplication,
     ) -> Option<(&'static str, Record)> {
-        let mut seen = std::mem::take(self.seen.get_mut(&from)?);
+        let mut seen = self.seen.get_mut(from).take()?;
+        let of_receiver = self.seen.get(to).and_then(Option::as_deref);
         let mut missing = None;
         let link = seen.links.get_mut(&to);
         let link = link.filter(|link| link.stream == peer.stream.id);
@@ -292,7 +296,7 @@ impl ZoneSyncInvariants {
                 continue;
             };
             let (shared, history) = (&sender.shared[position], &seen.zones[position].history);
-            let received = Received::new(self.seen.get(&to), receiver, shared);
+            let received = Received::new(of_receiver, receiver, shared);
             let is_missing = |record: &&Record| {
                 received.as_ref().is_some_and(|received| {
                     received.lacks(record, sender) && is_sendable(record, shared, sender, peer)
@@ -320,7 +324,7 @@ impl ZoneSyncInvariants {
             missing = missing.or(lost.map(|record| (shared.module.zone(), *record)));
             progress.checked = progress.checked.max(sent);
         }
-        *self.seen.entry(from).or_default() = seen;
+        *self.seen.get_mut(from) = Some(seen);
         missing
     }
 }
