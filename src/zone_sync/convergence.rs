@@ -68,6 +68,21 @@ fn check_connections(nodes: &[(NodeId, &Node)]) -> Result<(), String> {
     Ok(())
 }
 
+/// Explanation of a difference by a full zone, which drops the records of its peers; empty if there is room.
+fn lack_of_room(module: Module, copies: [ZoneCopy<'_>; 2]) -> String {
+    let is_full = |copy: &&ZoneCopy<'_>| copy.zone.total() >= copy.zone.config().capacity;
+    let Some(ZoneCopy { id, zone, .. }) = copies.iter().find(is_full) else {
+        return String::new();
+    };
+    let option = match module {
+        Module::Keyval => "`keyval.capacity`, or set `keyval.overflows`",
+        Module::Sticky => "`sticky.capacity`",
+        Module::Limit => "`limit.capacity`",
+    };
+    let total = zone.total();
+    format!("; the zone of {id} is full with {total} records: raise {option}")
+}
+
 /// Compares two copies of a zone. Records that are expired by one of the clocks do not count: the other node still has them
 /// until its own clock is as far.
 fn compare(module: Module, reference: ZoneCopy<'_>, copy: ZoneCopy<'_>) -> Result<(), String> {
@@ -81,12 +96,13 @@ fn compare(module: Module, reference: ZoneCopy<'_>, copy: ZoneCopy<'_>) -> Resul
         if record.map(data) != theirs.map(data) {
             let shown = |record: Option<&Record>| record.map_or("none".into(), Record::to_string);
             return Err(format!(
-                "{}: the first record that differs is {} at {}, and {} at {}",
+                "{}: the first record that differs is {} at {}, and {} at {}{}",
                 module.zone(),
                 shown(record),
                 copy.id,
                 shown(theirs),
-                reference.id
+                reference.id,
+                lack_of_room(module, [copy, reference])
             ));
         }
         if record.is_none() {
