@@ -123,6 +123,7 @@ fn generator_options_are_valid() {
 #[test]
 fn mended_scenarios_pass() {
     let texts = [
+        include_str!("cases/admins_preempt_each_other.toml"),
         include_str!("cases/admission_returns_late.toml"),
         include_str!("cases/answer_waits_for_its_flush.toml"),
         include_str!("cases/change_of_members_needs_the_living.toml"),
@@ -147,6 +148,7 @@ fn mended_scenarios_pass() {
         include_str!("cases/new_member_has_the_newest_log.toml"),
         include_str!("cases/new_member_votes.toml"),
         include_str!("cases/new_owner_with_an_earlier_clock.toml"),
+        include_str!("cases/operator_asks_while_shards_move.toml"),
         include_str!("cases/operator_wants_a_lost_server.toml"),
         include_str!("cases/post_is_seen_and_lost.toml"),
         include_str!("cases/primary_forgets_its_epoch.toml"),

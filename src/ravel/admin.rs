@@ -3,6 +3,7 @@
 //! Every admin has the directory and can do all of the work. To avoid duplicates, an admin with a higher number acts only after
 //! the directory has not changed for some time.
 
+use std::collections::VecDeque;
 use std::sync::Arc;
 
 use netsplit::kv;
@@ -49,11 +50,13 @@ pub struct Admin {
     /// Known leader of each cluster.
     pub(super) leaders: SortedMap<ClusterId, Leader>,
     /// Sequence number of its last change of the register.
-    last_change: u64,
+    pub(super) last_change: u64,
     /// True while that change is not answered.
     is_changing: bool,
     /// Operator request that waits for that change.
-    pub(super) operator: Option<RequestId>,
+    pub(super) operator: Option<PendingRequest>,
+    /// Operator requests that wait for their turn, at most one of each operator.
+    queued_requests: VecDeque<PendingRequest>,
     /// Stages of migrations that are not recorded in the directory yet.
     progress: SortedMap<Epoch, ShardState>,
 }
@@ -68,6 +71,15 @@ pub(super) struct Leader {
 
 /// Identifier of an operator's request: operator, its incarnation, sequence number.
 type RequestId = (NodeId, Incarnation, u64);
+
+/// Request of an operator that has no response yet.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(super) struct PendingRequest {
+    pub(super) id: RequestId,
+    request: OperatorRequest,
+    /// Time from which the operator may ask the next admin. No change starts later, since that admin may refuse the request.
+    expires: Time,
+}
 
 impl Admin {
     pub(super) fn boot(
@@ -101,6 +113,7 @@ impl Admin {
             last_change: 0,
             is_changing: false,
             operator: None,
+            queued_requests: VecDeque::new(),
             progress: SortedMap::new(),
         };
         out.arm(Timer::Reconcile, config.options.reconcile_interval);
@@ -185,7 +198,7 @@ impl Admin {
         }
     }
 
-    /// Applies an operator's request to the directory. The operator sends it again until it gets a response.
+    /// Queues an operator's request. The operator sends it again until it gets a response.
     fn on_operator_request(
         &mut self,
         now: Now,
@@ -193,9 +206,34 @@ impl Admin {
         request: OperatorRequest,
         out: &mut Outbox<Ravel>,
     ) {
-        if self.is_changing {
-            return;
+        self.queued_requests.retain(|other| other.id.0 != id.0);
+        self.queued_requests.push_back(PendingRequest {
+            id,
+            request,
+            expires: now.mono + self.config.options.retry.min,
+        });
+        // A change of an outdated directory would fail, and a refusal would have an outdated reason.
+        if self.register.accepted().version > self.version {
+            self.read_directory(now, out);
         }
+        self.apply_queued_requests(now, out);
+    }
+
+    /// Applies queued requests until one of them starts a change. They go before the steps of migrations, which follow each other
+    /// without a pause and would starve them.
+    fn apply_queued_requests(&mut self, now: Now, out: &mut Outbox<Ravel>) {
+        while !self.is_changing
+            && let Some(pending) = self.queued_requests.pop_front()
+        {
+            if now.mono <= pending.expires {
+                self.apply_request(now, pending, out);
+            }
+        }
+    }
+
+    /// Applies an operator's request to the directory.
+    fn apply_request(&mut self, now: Now, pending: PendingRequest, out: &mut Outbox<Ravel>) {
+        let PendingRequest { id, request, .. } = pending;
         let (operator, life, seq) = id;
         let last = self.directory.operator_requests.get(&operator);
         if last.is_some_and(|last| *last >= (life, seq)) {
@@ -210,7 +248,7 @@ impl Admin {
             Ok(Some(next)) if self.changes_cluster_without_leader(&next) => {}
             Ok(Some(mut next)) => {
                 next.operator_requests.insert(operator, (life, seq));
-                self.update_directory(now, next, Some(id), out);
+                self.update_directory(now, next, Some(pending), out);
             }
             Ok(None) => respond(id, Response::Done, out),
             Err(error) => respond(id, Response::Refused(error), out),
@@ -384,7 +422,7 @@ impl Admin {
         &mut self,
         now: Now,
         to: Directory,
-        operator: Option<RequestId>,
+        operator: Option<PendingRequest>,
         out: &mut Outbox<Ravel>,
     ) {
         let from = self.version;
@@ -395,7 +433,7 @@ impl Admin {
         &mut self,
         now: Now,
         change: Change<Directory>,
-        operator: Option<RequestId>,
+        operator: Option<PendingRequest>,
         out: &mut Outbox<Ravel>,
     ) {
         (self.is_changing, self.operator) = (true, operator);
@@ -418,9 +456,9 @@ impl Admin {
     /// Continues from the chosen directory, whether or not its own change was made.
     fn on_answer(&mut self, now: Now, answer: &Answer<Directory>, out: &mut Outbox<Ravel>) {
         self.is_changing = false;
-        let operator = self.operator.take();
         let made = answer.made();
         let held = &answer.held;
+        let acts = held.version <= self.version && self.may_act(now);
         if held.version > self.version {
             (self.version, self.directory) = (held.version, held.value.clone());
             self.changed_at = now.mono;
@@ -437,14 +475,20 @@ impl Admin {
                 out.note(Event::ChangesDirectory(Box::new(self.directory.clone())));
                 self.reconcile(out);
             }
-        } else if self.may_act(now) {
+        } else if acts {
             // The answer confirms that this is the newest directory. Without it, an admin that is cut off from the others would
             // undo their later changes.
             self.reconcile(out);
-            self.record_progress(now, out);
         }
-        if let (Some(operator), Some(_)) = (operator, made) {
-            respond(operator, Response::Done, out);
+        match self.operator.take() {
+            Some(pending) if made.is_some() => respond(pending.id, Response::Done, out),
+            // Another admin came first. The request is applied to the directory that it has left.
+            Some(pending) => self.queued_requests.push_front(pending),
+            None => {}
+        }
+        self.apply_queued_requests(now, out);
+        if acts {
+            self.record_progress(now, out);
         }
     }
 

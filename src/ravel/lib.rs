@@ -57,6 +57,8 @@
 //! - Shards migrate by entries in the logs of both clusters, each with an epoch. Any admin can repeat a step, since one
 //!   whose epoch has passed has no effect. A transaction over both clusters would need locks and their recovery. Moving
 //!   whole Raft groups, as multi-Raft stores do, would need a group for each shard: 271 elections.
+//! - An admin applies the request of an operator before its next step of a migration, and again at once if another admin has
+//!   changed the directory first. Those steps follow each other without a pause, so a request that waited for a retry would starve.
 //! - Revisions begin with the epoch of the shard, so they grow over all clusters.
 //! - The invariants of [`raft`] check each cluster through a view that is a `Cluster<Raft>`, disks included.
 #![doc = include_str!("conformance.md")]

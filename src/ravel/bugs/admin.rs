@@ -97,12 +97,12 @@ pub(super) fn takes_new_cluster_for_dissolved(
 /// Tells an operator that its change is done, although another admin has changed the directory first.
 pub(super) fn acknowledges_lost_changes(server: &mut Server, now: Now, input: In, out: &mut Out) {
     let waiting = |server: &Server| match server {
-        Server::Admin(admin) => admin.operator,
+        Server::Admin(admin) => Some((admin.operator?.id, admin.last_change)),
         Server::Replica(_) => None,
     };
     let before = waiting(server);
     server.step(now, input, out);
-    let Some((operator, life, seq)) = before.filter(|_| waiting(server).is_none()) else {
+    let Some(((operator, life, seq), _)) = before.filter(|_| waiting(server) != before) else {
         return;
     };
     let is_response = |effect: &Effect<_>| {

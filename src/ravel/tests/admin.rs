@@ -1,5 +1,6 @@
 //! Changes of the directory, with two admins.
 
+use netsplit::Span;
 use netsplit::test_node::StepOutput;
 use netsplit_common::register::{self, Version};
 
@@ -86,4 +87,24 @@ fn repeated_operator_request_is_applied_once() {
         response: Response::Done,
     };
     assert_eq!(answer, done);
+}
+
+/// Delivers a request to the second admin while it reads the directory, and lets the read end after this time. Returns whether
+/// the directory was changed.
+fn applies_request_after(wait: Span) -> bool {
+    let mut admins = admins();
+    let read = admins[1].deliver(a(1), Message::DirectoryUpdated(Version(1)));
+    assert!(!starts_change(
+        &admins[1].deliver(NodeId::client(1), create())
+    ));
+    admins[1].advance(wait);
+    exchange(&mut admins, 1, &read);
+    matches!(&admins[1].process, Server::Admin(admin) if admin.version > Version(0))
+}
+
+#[test]
+fn busy_admin_applies_request_until_operator_asks_another() {
+    let retry = Options::default().retry.min;
+    assert!(applies_request_after(retry));
+    assert!(!applies_request_after(retry + Span::nanos(1)));
 }
