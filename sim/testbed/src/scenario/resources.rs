@@ -66,8 +66,8 @@ impl Machine {
     };
 
     const AWS_M5_LARGE: Machine = Machine {
-        about: "Amazon's m5.large with a gp3 volume: 0.75 Gbit/s that can be relied on, 125 MiB/s, a flush in one to \
-            two milliseconds; a quarter of the cores of the other class, so four times its cost a message.",
+        about: "Amazon's m5.large with a gp3 volume: the baseline rates of 0.75 Gbit/s for the network and 650 Mbit/s for the \
+            disk, a flush in one to two milliseconds; a quarter of the cores of the other class, so four times its cost a message.",
         cpu: CpuSetup {
             message: Span::micros(44),
             kib: Span::micros(2),
@@ -75,7 +75,7 @@ impl Machine {
         bandwidth: Some(750_000_000),
         disk: DiskSetup {
             flush: SpanRange::new(Span::micros(1000), Span::micros(2000)),
-            bandwidth: Some(125 << 20),
+            bandwidth: Some(650_000_000 / 8),
         },
         latency: SpanRange::new(Span::micros(100), Span::micros(300)),
     };
