@@ -70,6 +70,9 @@ impl Cluster {
                 .expect("the leader accepts a proposal");
         }
         self.settle();
+        // As in a round of our core, a heartbeat tells the followers of the last commit.
+        self.leader().raw.ping();
+        self.settle();
         for node in &self.nodes {
             assert_eq!(
                 node.applied,
@@ -135,6 +138,8 @@ impl Node {
             max_inflight_msgs: 256,
             max_size_per_msg: 1 << 20,
             batch_append,
+            // As TiKV runs it: followers learn of a commit by the next message.
+            skip_bcast_commit: true,
             ..Config::default()
         };
         let store =
