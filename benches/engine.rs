@@ -13,8 +13,10 @@ use netsplit_sim::world::World;
 use netsplit_sim::world::runtime::{Backend, start};
 
 use crate::heartbeat::Heartbeat;
+use crate::interleaved::{is_test, median, time};
 
 mod heartbeat;
+mod interleaved;
 #[path = "comparisons/madsim_endpoint.rs"]
 mod madsim_endpoint;
 
@@ -32,6 +34,24 @@ fn heartbeats(nodes: u32, seconds: u32, machine: &str) -> Scenario<Heartbeat> {
         "mode = 'heartbeat'\nnodes = {nodes}\nseeds = '0..1'\nduration = '{seconds}s'\nmachine = '{machine}'\n\
          [network]\nlatency = '1ms..10ms'\n[workload]\nclients = 1\nrate = '1/s'\nmix = {{ echo = 1 }}\n"
     ))
+}
+
+/// Prints how many times as many messages a second five nodes exchange here as through madsim's `Endpoint`: the median over turns, in
+/// each of which both meet the same load of the machine.
+fn ratio(_: &mut Criterion) {
+    let scenario = heartbeats(5, 600, "free");
+    let turn = |seed| {
+        let (ours, our_nanos) = time(|| {
+            start(seed, Backend::Default, &scenario.network, |runtime| {
+                World::new(&scenario, seed, runtime).run().delivered
+            })
+        });
+        let (theirs, their_nanos) = time(|| madsim_endpoint::heartbeats(5, 60, seed));
+        (ours as f64 / our_nanos) / (theirs as f64 / their_nanos)
+    };
+    let turns = if is_test() { 1 } else { 61 };
+    let ratio = median((0..turns).map(turn));
+    println!("heartbeats, 5 nodes: {ratio:.1} times the messages of madsim's Endpoint");
 }
 
 fn engine(c: &mut Criterion) {
@@ -122,5 +142,5 @@ fn standard_run(c: &mut Criterion) {
     group.finish();
 }
 
-criterion_group!(benches, engine, standard_run);
+criterion_group!(benches, ratio, engine, standard_run);
 criterion_main!(benches);

@@ -121,9 +121,10 @@ fn main() {
                 "a long run keeps more than {BYTES_PER_OPERATION} bytes for each operation"
             );
         }
-        // Some reads return all that was ever written under a key. A write has no reason to send that.
-        let short = run(mode, Mix::Writes, seconds, (10, 10)).sent_each();
-        let long = run(mode, Mix::Writes, 10 * seconds, (10, 10)).sent_each();
+        // Some reads return all that was ever written under a key. A write has no reason to send that. A periodic backup has, so both
+        // runs end before the first one, which `sticky_session` makes after a minute.
+        let short = run(mode, Mix::Writes, 5, (10, 10)).sent_each();
+        let long = run(mode, Mix::Writes, 50, (10, 10)).sent_each();
         println!(
             "{mode}: a write sends {short:.0} bytes, and {long:.0} in a run of 10 times the length"
         );
