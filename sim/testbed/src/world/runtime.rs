@@ -1,14 +1,14 @@
 //! Runtime below a simulation: none, or madsim. No other module of the testbed knows madsim.
 //!
 //! With `--cfg madsim`, a run executes on a fresh OS thread inside a madsim runtime whose clock follows the simulated
-//! time. Foreign code that reads the time, random numbers or a hash seed then gets a deterministic result. Without the
+//! time ([`netsplit::Mode::READS_SYSTEM_CLOCK`]). Foreign code that reads the time, random numbers or a hash seed then gets a deterministic result. Without the
 //! flag, the same event queue runs alone. Digests are equal, because all randomness, time and order come from the
 //! simulation. madsim is a dependency under `cfg(madsim)` only, which this workspace sets, so an external crate has
 //! nothing to set up.
 //!
 //! Message delivery does not go through madsim's network by default. That network has one latency for all links, no
-//! duplication, no settings for single links, and a minimum of 1 ms for each message, and a message costs nine to twelve
-//! times as much.
+//! duplication, no settings for single links, and a minimum of 1 ms for each message, and a message costs many times as
+//! much.
 //!
 //! With [`Backend::Madsim`], madsim executes the run: its nodes, clock and network replace the event queue and the
 //! simulated network. Processes, disks, clients, faults and checkers stay. This shows whether a protocol only works
