@@ -244,20 +244,7 @@ impl SessionDataInvariants {
             }
         }
         seen.calls.check(data, found);
-        let options = &data.config.options.data;
-        let changes = ("changes", data.notify_queue.waiting(), options.notify_queue);
-        check_queue(id, changes, found);
-        let (request, response) = data.batch_sizes;
-        check_message(
-            id,
-            ("a comparison request", request, options.compare_batch),
-            found,
-        );
-        check_message(
-            id,
-            ("a comparison response", response, options.reply_batch),
-            found,
-        );
+        check_bounds(id, data, found);
         *self.last_seen.entry(id).or_default() = Some(seen);
     }
 
@@ -525,6 +512,24 @@ fn live_registrations_kept(
         );
         found.push(InvariantViolation::new("live_registrations_kept", evidence));
     }
+}
+
+/// Checks the sizes of the queue and of the last messages of a data server.
+fn check_bounds(id: NodeId, data: &Data, found: &mut Vec<InvariantViolation>) {
+    let options = &data.config.options.data;
+    let changes = ("changes", data.notify_queue.waiting(), options.notify_queue);
+    check_queue(id, changes, found);
+    let (request, response) = data.batch_sizes;
+    check_message(
+        id,
+        ("a comparison request", request, options.compare_batch),
+        found,
+    );
+    check_message(
+        id,
+        ("a comparison response", response, options.reply_batch),
+        found,
+    );
 }
 
 fn check_queue(

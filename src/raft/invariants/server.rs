@@ -151,6 +151,7 @@ impl Invariants<Raft> for ServerInvariants {
 
 impl ServerHistory {
     /// Checks the return of a server that has lost its disk, when it takes part again and when it is a voter again.
+    #[inline]
     fn check_return(
         &mut self,
         group: &RaftInvariants,
@@ -158,6 +159,9 @@ impl ServerHistory {
         server: &Server,
         found: &mut Vec<InvariantViolation>,
     ) {
+        if server.rejoin.is_none() && !self.is_rejoining {
+            return;
+        }
         let awaits_removal = server.awaits_removal();
         if std::mem::replace(&mut self.awaits_removal, awaits_removal) && !awaits_removal {
             check_removed(group, node, server, found);
@@ -192,9 +196,7 @@ impl ServerInvariants {
             applied,
         } = self;
         let history = &mut servers[number - 1];
-        if server.rejoin.is_some() || history.is_rejoining {
-            history.check_return(group, node, server, found);
-        }
+        history.check_return(group, node, server, found);
         if changed.disk || changed.election {
             history.disk.check(group, cluster.disk(node), node, found);
         }

@@ -12,7 +12,7 @@ use tokio::io::{AsyncRead, AsyncSeek, AsyncWrite, ReadBuf};
 
 use super::disk::{Batch, normalized};
 use super::record::{FileId, Record};
-use super::{Metadata, directory, not_found, written};
+use super::{FileType, Metadata, directory, not_found, written};
 use crate::context::{system, try_system};
 
 /// Id of every directory that is opened. Those of files begin at 1.
@@ -253,7 +253,9 @@ impl File {
         self.check(true)?;
         Ok(Metadata {
             length: self.length(),
-            is_file: self.file != DIRECTORY,
+            file_type: FileType {
+                is_file: self.file != DIRECTORY,
+            },
         })
     }
 

@@ -32,7 +32,7 @@ use crate::context::{System, system};
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Metadata {
     length: u64,
-    is_file: bool,
+    file_type: FileType,
 }
 
 impl Metadata {
@@ -51,21 +51,19 @@ impl Metadata {
     /// Whether it is a file.
     #[must_use]
     pub fn is_file(&self) -> bool {
-        self.is_file
+        self.file_type.is_file()
     }
 
     /// Whether it is a directory.
     #[must_use]
     pub fn is_dir(&self) -> bool {
-        !self.is_file
+        self.file_type.is_dir()
     }
 
     /// Type of the entry.
     #[must_use]
     pub fn file_type(&self) -> FileType {
-        FileType {
-            is_file: self.is_file,
-        }
+        self.file_type
     }
 }
 
@@ -202,7 +200,9 @@ pub async fn metadata(path: impl AsRef<Path>) -> io::Result<Metadata> {
     }
     Ok(Metadata {
         length: length.unwrap_or(0),
-        is_file: length.is_some(),
+        file_type: FileType {
+            is_file: length.is_some(),
+        },
     })
 }
 

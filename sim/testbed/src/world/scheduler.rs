@@ -11,6 +11,10 @@ use super::network::LinkRule;
 use super::runtime::Runtime;
 
 /// Events of a run that are still to come.
+#[expect(
+    clippy::large_enum_variant,
+    reason = "a run has one, and reads its queue for each event"
+)]
 pub(super) enum Scheduler<P: Protocol> {
     /// The simulation's queue, in which every event has its time.
     Queue(EventQueue<Event<P>>),
