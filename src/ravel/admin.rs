@@ -55,7 +55,7 @@ pub struct Admin {
     is_changing: bool,
     /// Operator request that waits for that change.
     pub(super) operator: Option<PendingRequest>,
-    /// Operator requests that wait for their turn, at most one of each operator.
+    /// Operator requests that wait for their turn. A request that arrives replaces the queued ones of its operator.
     queued_requests: VecDeque<PendingRequest>,
     /// Stages of migrations that are not recorded in the directory yet.
     progress: SortedMap<Epoch, ShardState>,
