@@ -1,6 +1,6 @@
 //! Dispatch of an event to its process: at once, or when the host is neither paused nor busy.
 
-use netsplit::{DiskError, Incarnation, Input, Kinds, Mode, Size, StreamId, Time};
+use netsplit::{DiskError, Incarnation, Input, Kinds, Mode, Size, Time};
 use tracing::{debug, trace};
 
 use super::Event;
@@ -8,6 +8,7 @@ use super::environment::Environment;
 use super::fault::CrashPoint;
 use super::node::QueuedInput;
 use super::nodes::Nodes;
+use super::streams::FirstSegment;
 use super::timers::TimerEvent;
 
 impl<M: Mode> Nodes<'_, M> {
@@ -41,21 +42,12 @@ impl<M: Mode> Nodes<'_, M> {
     }
 
     #[inline]
-    pub(super) fn deliver_on_stream(
-        &mut self,
-        env: &mut Environment,
-        slot: usize,
-        stream: StreamId,
-        message: M::Message,
-    ) {
-        if env.machines[slot].pause_faults == 0 && !self.is_busy(env, slot) {
-            // The common case, as in `deliver`.
-            let bytes = message.size();
-            env.work(slot, bytes);
-            env.return_credit(self, slot, stream, bytes as u32);
-            self.step(env, slot, Input::Arrived(stream, message));
-        } else {
-            self.dispatch(env, slot, Input::Arrived(stream, message));
+    pub(super) fn deliver_on_stream(&mut self, env: &mut Environment, segment: FirstSegment) {
+        if M::STREAMS
+            && let Some((slot, message)) = env.segment_arrives(self, segment)
+        {
+            let message = message.unbox(&mut self.boxes);
+            self.step(env, slot, Input::Arrived(segment.stream, message));
         }
     }
 

@@ -23,7 +23,7 @@ use super::machine::Machine;
 use super::network::Network;
 use super::random::{Chance, Draw};
 use super::scheduler::ExternalSimulator;
-use super::streams::Streams;
+use super::streams::{FirstSegment, Streams};
 use super::{Gauges, Traffic};
 use crate::check::fault_log::FaultLog;
 use crate::scenario::Setup;
@@ -33,18 +33,8 @@ use crate::workload::GeneratedOp;
 pub(super) enum EnvEvent {
     /// A client's next operation is due.
     Invoke { client: u32 },
-    /// The first segment on one direction of a stream arrives.
-    Segment {
-        stream: StreamId,
-        direction: u8,
-        version: u32,
-    },
     /// The first segment on a blocked direction of a stream is sent again.
-    Retransmit {
-        stream: StreamId,
-        direction: u8,
-        version: u32,
-    },
+    Retransmit(FirstSegment),
     /// A corrupt message arrives.
     CorruptMessage { from: u32, to: u32 },
     /// A supervisor restarts a process that stopped.
@@ -81,8 +71,10 @@ pub(super) enum EnvInput {
 pub(super) trait Processes {
     /// Schedules an event.
     fn schedule(&mut self, at: Time, event: EnvEvent);
-    /// Schedules an event that one host sends to another.
-    fn transmit(&mut self, from: usize, to: usize, at: Time, event: EnvEvent);
+    /// Schedules the arrival of a segment that is at its receiver already, or comes in the packet of the one before it.
+    fn schedule_arrival(&mut self, at: Time, segment: FirstSegment);
+    /// Schedules the arrival of a segment that one host sends to another.
+    fn transmit(&mut self, from: usize, to: usize, at: Time, segment: FirstSegment);
     /// Nodes of the external simulator, if it executes this run.
     fn external(&mut self) -> Option<&mut dyn ExternalSimulator>;
 
@@ -160,6 +152,15 @@ pub(super) struct RunStats {
     pub(super) notes_before_faults: Vec<u64>,
     pub(super) goals: GoalProgress,
     pub(super) meeting: MeetingEvents,
+}
+
+impl RunStats {
+    #[inline]
+    pub(super) fn add_to_digest(&mut self, at: Time, kind: u64, a: u32, b: u32) {
+        self.digest.write_u64(at.as_nanos());
+        self.digest.write_u64(kind);
+        self.digest.write_u64(u64::from(a) << 32 | u64::from(b));
+    }
 }
 
 /// Simulation state that depends on no protocol.
@@ -270,10 +271,7 @@ impl<'a> Environment<'a> {
     /// Adds an event to the digest.
     #[inline]
     pub(super) fn add_to_digest(&mut self, kind: u64, a: u32, b: u32) {
-        let digest = &mut self.stats.digest;
-        digest.write_u64(self.now.as_nanos());
-        digest.write_u64(kind);
-        digest.write_u64(u64::from(a) << 32 | u64::from(b));
+        self.stats.add_to_digest(self.now, kind, a, b);
     }
 
     /// Reports a violation and ends the run: later violations would only be consequences of this one.
@@ -293,18 +291,7 @@ impl<'a> Environment<'a> {
     pub(super) fn handle(&mut self, nodes: &mut dyn Processes, event: EnvEvent) {
         match event {
             EnvEvent::Invoke { client } => self.invoke_next(nodes, client as usize),
-            EnvEvent::Segment {
-                stream,
-                direction,
-                version,
-            } => self.segment(nodes, stream, direction.into(), version),
-            EnvEvent::Retransmit {
-                stream,
-                direction,
-                version,
-            } => {
-                self.retransmit(nodes, stream, direction.into(), version);
-            }
+            EnvEvent::Retransmit(segment) => self.retransmit(nodes, segment),
             EnvEvent::CorruptMessage { from, to } => {
                 self.corrupt_message(from as usize, to as usize)
             }

@@ -61,6 +61,7 @@ use self::nodes::Nodes;
 pub use self::nodes::Observer;
 use self::runtime::Runtime;
 use self::scheduler::Scheduler;
+use self::streams::FirstSegment;
 use crate::check::fault_log::FaultLog;
 use crate::history::History;
 pub use crate::random;
@@ -113,6 +114,8 @@ enum Event<P: Protocol> {
         to: u32,
         message: P::Message,
     },
+    /// A segment of a stream arrives.
+    Segment(FirstSegment),
     Timer {
         host: u32,
         index: u32,
@@ -312,6 +315,7 @@ impl<'a, M: Mode> World<'a, M> {
             }
             match event {
                 Event::Deliver { from, to, message } => nodes.deliver(env, from, to, message),
+                Event::Segment(segment) => nodes.deliver_on_stream(env, segment),
                 Event::Timer {
                     host,
                     index,

@@ -14,6 +14,7 @@ use super::node::{Node, QueuedInput};
 use super::participant::Participant;
 use super::random::{Chance, Draw, Key, Purpose};
 use super::scheduler::{ExternalSimulator, Scheduler};
+use super::streams::FirstSegment;
 use super::{Event, Gauges};
 use crate::history::History;
 use crate::scenario::Scenario;
@@ -127,8 +128,14 @@ impl<M: Mode> Processes for Nodes<'_, M> {
     }
 
     #[inline]
-    fn transmit(&mut self, from: usize, to: usize, at: Time, event: EnvEvent) {
-        self.events.transmit(from, to, at, || Event::Env(event));
+    fn schedule_arrival(&mut self, at: Time, segment: FirstSegment) {
+        self.events.push(at, Event::Segment(segment));
+    }
+
+    #[inline]
+    fn transmit(&mut self, from: usize, to: usize, at: Time, segment: FirstSegment) {
+        self.events
+            .transmit(from, to, at, || Event::Segment(segment));
     }
 
     fn external(&mut self) -> Option<&mut dyn ExternalSimulator> {
@@ -167,8 +174,7 @@ impl<M: Mode> Processes for Nodes<'_, M> {
     fn dispatch_env_input(&mut self, env: &mut Environment, slot: usize, input: EnvInput) {
         let input = match input {
             EnvInput::Arrived(stream, message) => {
-                let message = message.unbox(&mut self.boxes);
-                return self.deliver_on_stream(env, slot, stream, message);
+                Input::Arrived(stream, message.unbox(&mut self.boxes))
             }
             EnvInput::Quit => Input::Quit,
             EnvInput::Resolved(servers) => Input::Resolved(servers),

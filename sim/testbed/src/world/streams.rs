@@ -15,15 +15,15 @@
 mod failures;
 mod stream;
 
-use netsplit::{CloseReason, StreamId, Time};
+use netsplit::{CloseReason, NodeId, StreamId, Time};
 use tracing::{debug, trace};
 
+pub(super) use self::stream::FirstSegment;
 use self::stream::{Direction, QueuedSegment, Segment, Stream, Transport};
 pub use self::stream::{INITIAL_RTO, MAX_RTO, MIN_RTO};
 use super::any_message::AnyMessage;
 use super::cluster_view::NodeIndex;
 use super::environment::{EnvInput, Environment, Processes};
-use super::network::Blocked;
 use super::random::Draw;
 use super::stream_table::StreamTable;
 
@@ -67,6 +67,11 @@ fn stream_at(
     stream.open[end].then_some((stream, end))
 }
 
+#[cold]
+fn window_exceeded(node: NodeId, id: StreamId, bytes: u32, credit: u32) -> ! {
+    panic!("{node} pushes {bytes} bytes into {id}, but its window has {credit} bytes left");
+}
+
 impl Environment<'_> {
     /// Opens a stream for a process.
     pub(super) fn open_stream(&mut self, nodes: &mut dyn Processes, slot: usize, id: StreamId) {
@@ -91,21 +96,30 @@ impl Environment<'_> {
         sent_at: Time,
         message: AnyMessage,
     ) {
-        let node = self.ids[slot];
+        if self.traced {
+            self.trace_push(slot, id, &message);
+        }
+        let (node, bytes) = (self.ids[slot], message.bytes);
         let (streams, mut transport) = self.transport(nodes);
         let Some((stream, end)) = stream_at(streams, slot, id) else {
-            trace!(target: "world", at = %transport.now, node = %node, "-> {id}, which is closed: {message}");
             return;
         };
-        let bytes = message.bytes;
         let credit = &mut stream.directions[end].credit;
-        assert!(
-            bytes <= *credit,
-            "{node} pushes {bytes} bytes into {id}, but its window has {credit} bytes left"
-        );
+        if bytes > *credit {
+            window_exceeded(node, id, bytes, *credit);
+        }
         *credit -= bytes;
-        trace!(target: "world", at = %transport.now, node = %node, to = %id.other(node), kind = message.name(), says = %message, stream = %id, "-> {id}: {message}");
         stream.enqueue(&mut transport, id, end, sent_at, Segment::Data(message));
+    }
+
+    #[cold]
+    fn trace_push(&mut self, slot: usize, id: StreamId, message: &AnyMessage) {
+        let node = self.ids[slot];
+        if self.stream_at(slot, id).is_some() {
+            trace!(target: "world", at = %self.now, node = %node, to = %id.other(node), kind = message.name(), says = %message, stream = %id, "-> {id}: {message}");
+        } else {
+            trace!(target: "world", at = %self.now, node = %node, "-> {id}, which is closed: {message}");
+        }
     }
 
     /// Closes a stream for a process, and drops its queued inputs.
@@ -185,13 +199,8 @@ impl Environment<'_> {
     }
 
     /// Sends the first segment of a direction again after its timeout.
-    pub(super) fn retransmit(
-        &mut self,
-        nodes: &mut dyn Processes,
-        id: StreamId,
-        direction: usize,
-        version: u32,
-    ) {
+    pub(super) fn retransmit(&mut self, nodes: &mut dyn Processes, first: FirstSegment) {
+        let (id, direction, version) = (first.stream, first.direction(), first.version);
         let (streams, mut transport) = self.transport(nodes);
         let Some(stream) = streams.get_mut(id) else {
             return;
@@ -209,84 +218,75 @@ impl Environment<'_> {
         }
     }
 
-    /// Handles the arrival of the first segment of a direction.
-    #[inline]
-    pub(super) fn segment(
+    /// Handles the arrival of the first segment of a direction. In the common case it has a message for a process that is free:
+    /// that is returned with the slot of the process, whose step must follow.
+    pub(super) fn segment_arrives(
         &mut self,
         nodes: &mut dyn Processes,
-        id: StreamId,
-        direction: usize,
-        version: u32,
-    ) {
-        let now = self.now;
+        first: FirstSegment,
+    ) -> Option<(usize, AnyMessage)> {
+        let (id, direction) = (first.stream, first.direction());
+        let half = self.streams.window / 2;
         let Streams { all, stalls, .. } = &mut self.streams;
         let streams = all.len();
-        let Some(stream) = all.get_mut(id) else {
-            return;
-        };
-        let (from, to) = (stream.ends[direction], stream.ends[1 - direction]);
-        let this = &mut stream.directions[direction];
-        if this.version != version {
-            return;
+        let stream = all.get_mut(id)?;
+        if stream.directions[direction].version != first.version {
+            return None;
         }
+        let (from, to) = (stream.ends[direction], stream.ends[1 - direction]);
+        let machine = &self.machines[to];
         let mut transport = Transport {
-            now,
+            now: self.now,
             network: &mut self.network,
             stalls,
             nodes,
         };
-        let dead = self.machines[to].powered_off && !self.machines[to].up;
-        let stalled = transport.is_stalled(stream.ends, direction);
-        if dead || stalled || transport.network.is_cut(from, to) {
-            this.in_flight = 0;
-            this.blocked = Some(if stalled {
-                Blocked::Held
-            } else {
-                Blocked::Lost
-            });
-            return stream.schedule_next(&mut transport, id, direction);
+        let is_dead = machine.powered_off && !machine.up;
+        if !stream.first_gets_through(&mut transport, id, direction, is_dead) {
+            return None;
         }
-        let Some(first) = this.segments.front_mut() else {
-            return;
-        };
-        let kind = first.segment.kind();
-        while first.at <= now && transport.network.loses_segment(from, to, kind) {
-            first.at += first.timeout;
-            first.timeout = (first.timeout * 2).min(MAX_RTO);
-        }
-        if first.at > now {
-            return stream.schedule_next(&mut transport, id, direction);
-        }
-        let Some(segment) = this.take_first(streams) else {
-            return;
-        };
+        let segment = stream.directions[direction].take_first(streams)?;
         stream.schedule_next(&mut transport, id, direction);
-        let is_open = stream.open[1 - direction];
-        self.add_to_digest(9 << 40, (id.number << 1) | direction as u32, to as u32);
-        match segment {
-            Segment::Data(message) if is_open => self.deliver(nodes, from, to, id, message),
-            segment => self.receive(nodes, id, direction, segment),
+        let number = (id.number << 1) | direction as u32;
+        self.stats
+            .add_to_digest(self.now, 9 << 40, number, to as u32);
+        let message = match segment {
+            Segment::Data(message) if stream.open[1 - direction] => message,
+            segment => {
+                self.receive(nodes, id, direction, segment);
+                return None;
+            }
+        };
+        // A message that no process takes in opens no window.
+        if machine.closing.contains(&id) {
+            return None;
         }
+        self.stats.delivered += 1;
+        if machine.pause_faults > 0 || self.cpu_costs || self.traced {
+            self.dispatch_message(nodes, (from, to), id, message);
+            return None;
+        }
+        if let Some(bytes) = stream.directions[direction].take_in(message.bytes, half) {
+            self.enqueue(nodes, id, 1 - direction, self.now, Segment::Credit(bytes));
+        }
+        Some((to, message))
     }
 
-    /// Hands a message to the process at an end that is open. A message that no process takes in opens no window.
-    #[inline]
-    fn deliver(
+    /// Hands a message to a process, which may have to wait for it.
+    #[inline(never)]
+    fn dispatch_message(
         &mut self,
         nodes: &mut dyn Processes,
-        from: usize,
-        to: usize,
+        (from, to): (usize, usize),
         id: StreamId,
         message: AnyMessage,
     ) {
-        if !self.machines[to].closing.contains(&id) {
-            trace!(target: "world", at = %self.now, node = %self.ids[to], from = %self.ids[from], stream = %id, "<- {id}: {message}");
-            self.stats.delivered += 1;
-            nodes.dispatch_env_input(self, to, EnvInput::Arrived(id, message));
-        }
+        trace!(target: "world", at = %self.now, node = %self.ids[to], from = %self.ids[from], stream = %id, "<- {id}: {message}");
+        nodes.dispatch_env_input(self, to, EnvInput::Arrived(id, message));
     }
 
     /// Handles a segment without a message, or one that arrives at a closed end.
+    #[inline(never)]
     fn receive(
         &mut self,
         nodes: &mut dyn Processes,
@@ -375,11 +375,8 @@ impl Environment<'_> {
         let Some((stream, end)) = self.stream_at(slot, id) else {
             return;
         };
-        let incoming = &mut stream.directions[1 - end];
-        incoming.unreturned_credit += bytes;
-        if incoming.unreturned_credit >= half {
-            let unreturned_credit = std::mem::take(&mut incoming.unreturned_credit);
-            self.enqueue(nodes, id, end, self.now, Segment::Credit(unreturned_credit));
+        if let Some(bytes) = stream.directions[1 - end].take_in(bytes, half) {
+            self.enqueue(nodes, id, end, self.now, Segment::Credit(bytes));
         }
     }
 }

@@ -1,6 +1,7 @@
 //! Failures of streams: crashes of processes and machines, resets, stalls, and the end of the fault phase.
 
 use super::*;
+use crate::world::network::Blocked;
 
 impl Environment<'_> {
     /// Ends the streams of a process that crashed. A random prefix of its segments in flight arrives. Then its system

@@ -21,7 +21,8 @@ pub const MAX_RTO: Span = Span::secs(120);
 const MAX_KEPT_BUFFERS: usize = 10_000;
 const MAX_KEPT_CAPACITY: usize = 16;
 
-/// Segment of a stream.
+/// Segment of a stream. With a tag of one byte it is copied in pieces that straddle its fields, which stalls the processor.
+#[repr(u64)]
 pub(super) enum Segment {
     Open,
     Accept,
@@ -49,6 +50,23 @@ impl Segment {
             Segment::Data(message) => message.bytes.into(),
             _ => 0,
         }
+    }
+}
+
+/// First segment of a direction of a stream, as an event refers to it.
+#[derive(Clone, Copy)]
+pub(in crate::world) struct FirstSegment {
+    pub(in crate::world) stream: StreamId,
+    is_to_opener: bool,
+    /// See [`Direction::version`].
+    pub(super) version: u32,
+}
+
+impl FirstSegment {
+    /// Index of the direction.
+    #[inline]
+    pub(super) fn direction(self) -> usize {
+        self.is_to_opener.into()
     }
 }
 
@@ -108,6 +126,16 @@ impl Direction {
         }
     }
 
+    /// Reference to the first segment, for an event.
+    #[inline]
+    fn first(&self, stream: StreamId, direction: usize) -> FirstSegment {
+        FirstSegment {
+            stream,
+            is_to_opener: direction == 1,
+            version: self.version,
+        }
+    }
+
     /// Loses all segments except for the first `in_flight` ones.
     pub(super) fn truncate(&mut self, in_flight: usize) {
         self.segments.truncate(in_flight);
@@ -120,7 +148,7 @@ impl Direction {
     }
 
     /// Takes the first segment, which has arrived. `streams` is the number of all streams.
-    #[inline]
+    #[inline(always)]
     pub(super) fn take_first(&mut self, streams: usize) -> Option<Segment> {
         let first = self.segments.pop_front()?;
         self.in_flight -= 1;
@@ -128,9 +156,22 @@ impl Direction {
         if self.segments.is_empty()
             && (streams > MAX_KEPT_BUFFERS || self.segments.capacity() > MAX_KEPT_CAPACITY)
         {
-            self.segments = VecDeque::new();
+            self.free_buffer();
         }
         Some(first.segment)
+    }
+
+    /// Counts bytes that the receiver has taken in; returns the credit to give back, once that is at least `unit`.
+    #[inline]
+    pub(super) fn take_in(&mut self, bytes: u32, unit: u32) -> Option<u32> {
+        self.unreturned_credit += bytes;
+        let is_due = self.unreturned_credit >= unit;
+        is_due.then(|| std::mem::take(&mut self.unreturned_credit))
+    }
+
+    #[inline(never)]
+    fn free_buffer(&mut self) {
+        self.segments = VecDeque::new();
     }
 }
 
@@ -218,8 +259,43 @@ impl Stream {
             segment,
         });
         if !is_blocked && this.segments.len() == 1 {
-            self.schedule_next(transport, id, direction);
+            this.version += 1;
+            self.schedule_first(transport, id, direction, at);
         }
+    }
+
+    /// Whether the first segment of a direction, which is due, arrives. If not, its next try is scheduled.
+    #[inline]
+    pub(super) fn first_gets_through(
+        &mut self,
+        transport: &mut Transport<'_>,
+        id: StreamId,
+        direction: usize,
+        is_receiver_dead: bool,
+    ) -> bool {
+        let (from, to) = (self.ends[direction], self.ends[1 - direction]);
+        let this = &mut self.directions[direction];
+        let is_stalled = transport.is_stalled(self.ends, direction);
+        if is_receiver_dead || is_stalled || transport.network.is_cut(from, to) {
+            this.in_flight = 0;
+            this.blocked = Some(match is_stalled {
+                true => Blocked::Held,
+                false => Blocked::Lost,
+            });
+        } else if let Some(first) = this.segments.front_mut() {
+            let (kind, now) = (first.segment.kind(), transport.now);
+            while first.at <= now && transport.network.loses_segment(from, to, kind) {
+                first.at += first.timeout;
+                first.timeout = (first.timeout * 2).min(MAX_RTO);
+            }
+            if first.at <= now {
+                return true;
+            }
+        } else {
+            return false;
+        }
+        self.schedule_next(transport, id, direction);
+        false
     }
 
     /// Sends the waiting segments of a direction, up to the first that is blocked.
@@ -260,21 +336,28 @@ impl Stream {
     ) {
         let this = &mut self.directions[direction];
         this.version += 1;
-        let Some(queued) = this.segments.front() else {
-            return;
-        };
+        if let Some(first) = this.segments.front() {
+            let arrives = first.at;
+            self.schedule_first(transport, id, direction, arrives);
+        }
+    }
+
+    #[inline]
+    fn schedule_first(
+        &mut self,
+        transport: &mut Transport<'_>,
+        id: StreamId,
+        direction: usize,
+        arrives: Time,
+    ) {
+        let this = &mut self.directions[direction];
         if this.in_flight == 0 {
             return self.schedule_retransmission(transport, id, direction);
         }
         // The segment may have arrived long ago, behind one that was lost.
-        let at = queued.at.max(transport.now);
-        let segment = EnvEvent::Segment {
-            stream: id,
-            direction: direction as u8,
-            version: this.version,
-        };
-        if queued.at <= this.last_sent {
-            return transport.nodes.schedule(at, segment);
+        let (at, segment) = (arrives.max(transport.now), this.first(id, direction));
+        if arrives <= this.last_sent {
+            return transport.nodes.schedule_arrival(at, segment);
         }
         this.last_sent = at;
         let (from, to) = (self.ends[direction], self.ends[1 - direction]);
@@ -307,6 +390,7 @@ impl Stream {
     }
 
     /// Schedules a retransmission for the timeout after `sent_at`, and doubles the next one.
+    #[cold]
     fn retransmit_after_timeout(
         &mut self,
         transport: &mut Transport<'_>,
@@ -315,11 +399,7 @@ impl Stream {
         sent_at: Time,
     ) {
         let this = &mut self.directions[direction];
-        let retry = EnvEvent::Retransmit {
-            stream,
-            direction: direction as u8,
-            version: this.version,
-        };
+        let retry = EnvEvent::Retransmit(this.first(stream, direction));
         transport.nodes.schedule(sent_at + this.rto, retry);
         this.rto = (this.rto * 2).min(MAX_RTO);
     }
