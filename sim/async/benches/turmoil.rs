@@ -1,7 +1,12 @@
 //! The same async code on netsplit and on turmoil: a server of accounts, and peers that make deposits over a connection for each
 //! account. Both worlds give the same balances, and netsplit checks the run as it does with any service.
 //!
-//! A message takes 20 ms on average, as by default in turmoil. The other settings of turmoil are the defaults too.
+//! A message takes 20 ms on average, as by default in turmoil. The other settings of turmoil are the defaults too. It steps every
+//! host in each millisecond, so its time grows with the number of hosts; the ratio is the median over turns, in each of which both
+//! meet the same load of the machine.
+
+#[path = "../../../benches/interleaved.rs"]
+mod interleaved;
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -14,6 +19,8 @@ use netsplit_async::{Async, Node, Operations, Service, expose};
 use netsplit_sim::run::{Runnable, Verdict};
 use netsplit_sim::world::runtime::Backend;
 use netsplit_sim::{Source, modes};
+
+use crate::interleaved::{is_test, median, time};
 
 const ACCOUNTS: u64 = 48;
 const DEPOSITS: u64 = 250;
@@ -192,7 +199,7 @@ fn run_on_turmoil(peers: u64) -> Balances {
 fn compare(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("messages");
     group.throughput(Throughput::Elements(MESSAGES));
-    for peers in [1, 3, 8] {
+    for peers in [1, 2, 3, 4, 8] {
         let text = format!(
             "mode = 'accounts'\nnodes = {}\nseeds = '1..2'\nduration = '10s'\nnetwork = {{ latency = '0ms..40ms' }}\n\
              workload = {{ clients = 1, rate = '1/s', mix = {{ nothing = 1 }} }}\n",
@@ -204,6 +211,9 @@ fn compare(criterion: &mut Criterion) {
         let balances = run_on_netsplit(&*scenario);
         assert_eq!(balances.len() as u64, ACCOUNTS);
         assert!(balances == run_on_turmoil(peers), "the balances differ");
+        let turn = |_| time(|| run_on_turmoil(peers)).1 / time(|| run_on_netsplit(&*scenario)).1;
+        let ratio = median((0..if is_test() { 1 } else { 61 }).map(turn));
+        println!("{peers} peers: {ratio:.1} times the messages of turmoil");
         group.bench_function(format!("netsplit, {peers} peers"), |bencher| {
             bencher.iter(|| run_on_netsplit(&*scenario));
         });

@@ -31,8 +31,9 @@ impl Default for SeededState {
 impl BuildHasher for SeededState {
     type Hasher = FxHasher;
 
+    #[inline]
     fn build_hasher(&self) -> FxHasher {
-        let mut hasher = FxHasher::default();
+        let mut hasher = const { FxHasher::default() };
         hasher.write_u64(self.0);
         hasher
     }

@@ -101,18 +101,35 @@ impl System {
     }
 }
 
-/// Makes a process the current one until it is dropped.
-pub(crate) struct Entered(Option<Rc<Context>>);
+/// Means of a process to become the current one: a handle that changes places with that of the thread, so that no step counts
+/// references.
+pub(crate) struct Entry(Option<Rc<Context>>);
 
-#[inline]
-pub(crate) fn enter(context: &Rc<Context>) -> Entered {
-    Entered(CURRENT.replace(Some(Rc::clone(context))))
+impl Entry {
+    pub(crate) fn new(context: &Rc<Context>) -> Entry {
+        Entry(Some(Rc::clone(context)))
+    }
+
+    /// Makes the process the current one until the result is dropped.
+    #[inline]
+    pub(crate) fn enter(&mut self) -> Entered<'_> {
+        self.swap();
+        Entered(self)
+    }
+
+    #[inline]
+    fn swap(&mut self) {
+        CURRENT.with_borrow_mut(|current| std::mem::swap(current, &mut self.0));
+    }
 }
 
-impl Drop for Entered {
+/// Time during which a process is the current one.
+pub(crate) struct Entered<'a>(&'a mut Entry);
+
+impl Drop for Entered<'_> {
     #[inline]
     fn drop(&mut self) {
-        CURRENT.set(self.0.take());
+        self.0.swap();
     }
 }
 
@@ -124,6 +141,7 @@ pub(crate) fn current() -> Option<Rc<Context>> {
 /// Calls the system of the current process; `None` without one.
 ///
 /// `call` must not run code of the guest, which could call the system again.
+#[inline]
 pub(crate) fn try_system<R>(call: impl FnOnce(&mut System) -> R) -> Option<R> {
     CURRENT.with_borrow(|context| {
         let context = context.as_ref()?;
@@ -136,6 +154,7 @@ pub(crate) fn try_system<R>(call: impl FnOnce(&mut System) -> R) -> Option<R> {
 /// # Panics
 /// Without one.
 #[track_caller]
+#[inline]
 pub(crate) fn system<R>(call: impl FnOnce(&mut System) -> R) -> R {
     try_system(call).unwrap_or_else(|| panic!("{NO_PROCESS}"))
 }

@@ -56,12 +56,17 @@ impl Woken {
 
     #[inline]
     fn add(&self, id: TaskId) {
-        let relaxed = Ordering::Relaxed;
-        let added = self.first.compare_exchange(NO_TASK, id, relaxed, relaxed);
-        if added.is_err() {
-            self.lock_others().push(id);
-            self.has_others.store(true, relaxed);
+        if self.first.load(Ordering::Relaxed) == NO_TASK {
+            self.first.store(id, Ordering::Relaxed);
+        } else {
+            self.add_other(id);
         }
+    }
+
+    #[inline(never)]
+    fn add_other(&self, id: TaskId) {
+        self.lock_others().push(id);
+        self.has_others.store(true, Ordering::Relaxed);
     }
 
     fn lock_others(&self) -> MutexGuard<'_, Vec<TaskId>> {
@@ -201,6 +206,9 @@ impl Executor {
     pub(crate) fn run(&self, mut draw_below: impl FnMut(usize) -> usize) {
         let (mut ready, mut last) = (self.ready.borrow_mut(), 0);
         for _ in 0..MAX_POLLS_AT_ONE_TIME {
+            if ready.is_empty() && self.woken.is_empty() {
+                return;
+            }
             let only = if ready.is_empty() {
                 self.woken.take_only()
             } else {
@@ -221,6 +229,7 @@ impl Executor {
     }
 
     /// Takes the next one of several ready tasks.
+    #[inline(never)]
     fn take_next(
         &self,
         ready: &mut Vec<TaskId>,

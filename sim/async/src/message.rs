@@ -2,7 +2,6 @@
 
 use std::fmt;
 
-use bytes::Bytes;
 use netsplit::Size;
 
 /// Message between two processes.
@@ -15,7 +14,7 @@ pub enum Message {
         /// Port of the receiver.
         to: u16,
         /// Content.
-        data: Bytes,
+        data: Vec<u8>,
     },
     /// First message of the accepting side: the ports on which its process listens. With it, a connection takes one round trip,
     /// as the handshake of TCP does, and is refused as early.
@@ -28,7 +27,7 @@ pub enum Message {
         to: u16,
     },
     /// Bytes of a stream.
-    Data(Bytes),
+    Data(Vec<u8>),
     /// Number of bytes that the receiving process has read, and for which there is room again.
     Window(u32),
     /// End of the data in one direction.
@@ -46,6 +45,7 @@ netsplit::kinds! { Message {
 
 /// Headers of TCP and UDP are not counted: what has no content always fits into a window.
 impl Size for Message {
+    #[inline]
     fn size(&self) -> usize {
         match self {
             Message::Datagram { data, .. } | Message::Data(data) => data.len(),

@@ -13,7 +13,7 @@ use netsplit::{
 };
 use rustc_hash::FxHasher;
 
-use crate::context::{Context, System, enter};
+use crate::context::{Context, Entry, System};
 use crate::executor::Executor;
 use crate::fs::Record;
 use crate::fs::disk::Disk;
@@ -39,17 +39,16 @@ type Outcomes<R> = Arc<Mutex<Vec<(OpId, Outcome<R>)>>>;
 /// A server or client of async code.
 pub struct AsyncProcess<S: Service> {
     pub(crate) context: Rc<Context>,
+    entry: Entry,
     /// Operations of a client.
     operations: OperationQueue<S::Request>,
     /// Outcomes that the tasks of a client have reported in this step; `None` for a server.
     outcomes: Option<Outcomes<S::Response>>,
-    /// Calls into the network that become effects. Empty between two steps.
-    calls: Vec<Call>,
     /// Deadline for which a timer is armed.
     armed: Option<Time>,
     /// Whether the main future has returned, or a signal has ended the process.
     ended: Option<&'static str>,
-    /// Hash of all inputs and effects. The digest of a run contains it, and so every byte that the process has sent or written.
+    /// Hash of all effects. The digest of a run contains it, and so every byte that the process has sent or written.
     trace: FxHasher,
 }
 
@@ -71,21 +70,23 @@ impl<S: Service> Process for AsyncProcess<S> {
         let random = Random::new(*out.boot_seed());
         let mut system = System::new(me, &config.servers, now, random);
         system.disk = Disk::recover(disk);
+        let context = Rc::new(Context {
+            executor: Executor::new(S::TASK_ORDER),
+            system: RefCell::new(system),
+            exposed: RefCell::default(),
+        });
+        let mut entry = Entry::new(&context);
         let mut process = AsyncProcess {
-            context: Rc::new(Context {
-                executor: Executor::new(S::TASK_ORDER),
-                system: RefCell::new(system),
-                exposed: RefCell::default(),
-            }),
+            entry: Entry::new(&context),
+            context,
             operations: OperationQueue::default(),
             outcomes: None,
-            calls: Vec::new(),
             armed: None,
             ended: None,
             trace: FxHasher::default(),
         };
         let node = Node::new(me, &config.servers, life, &config.options);
-        let entered = enter(&process.context);
+        let entered = entry.enter();
         if me.is_client() {
             let outcomes = Outcomes::default();
             process.outcomes = Some(Arc::clone(&outcomes));
@@ -100,7 +101,6 @@ impl<S: Service> Process for AsyncProcess<S> {
     }
 
     fn step(&mut self, now: Now, input: Input<Async<S>>, out: &mut Outbox<Async<S>>) {
-        input.hash(&mut self.trace);
         if self.take(now, input) {
             self.run(out);
         } else {
@@ -170,7 +170,7 @@ impl<S: Service> AsyncProcess<S> {
     }
 
     fn run_tasks(&mut self) {
-        let _entered = enter(&self.context);
+        let _entered = self.entry.enter();
         if self.ended.is_none() {
             let system = &self.context.system;
             let draw_below = |end| system.borrow_mut().random.below(end);
@@ -191,8 +191,9 @@ impl<S: Service> AsyncProcess<S> {
     fn add_effects(&mut self, out: &mut Outbox<Async<S>>) {
         let mut system = self.context.system.borrow_mut();
         let system = &mut *system;
-        std::mem::swap(&mut self.calls, &mut system.network.calls);
-        for call in self.calls.drain(..) {
+        // Taken one by one, since a call may need the network.
+        system.network.calls.reverse();
+        while let Some(call) = system.network.calls.pop() {
             match call {
                 Call::Open(id, node) => system.network.open(id, || out.open(node)),
                 Call::Push(stream, message) => out.push(stream, message),
@@ -244,7 +245,7 @@ impl<S: Service> AsyncProcess<S> {
 impl<S: Service> Drop for AsyncProcess<S> {
     /// A crash: destructors of the guest still find their process, but what they do has no effect.
     fn drop(&mut self) {
-        let _entered = enter(&self.context);
+        let _entered = self.entry.enter();
         self.context.executor.clear();
         drop(self.context.exposed.take());
     }

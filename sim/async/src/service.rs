@@ -70,7 +70,7 @@ pub trait Service: Sized + 'static {
     }
 
     /// Whether the service makes progress with only this many of its servers. Default: it needs all.
-    fn can_make_progress(servers: usize, up: usize) -> bool {
+    fn can_make_progress(_options: &Self::Options, servers: usize, up: usize) -> bool {
         up == servers
     }
 
@@ -160,7 +160,7 @@ impl<K: KeyValue> Service for K {
         kv::observed_value(request, response)
     }
 
-    fn can_make_progress(servers: usize, up: usize) -> bool {
+    fn can_make_progress((): &(), servers: usize, up: usize) -> bool {
         <K as KeyValue>::can_make_progress(servers, up)
     }
 }
@@ -273,7 +273,7 @@ impl<S: Service> Mode for Async<S> {
     }
 
     fn can_make_progress(config: &Config<Self>, _: &impl Cluster<Self>, core: &[NodeId]) -> bool {
-        S::can_make_progress(config.servers.len(), core.len())
+        S::can_make_progress(&config.options, config.servers.len(), core.len())
     }
 
     fn calm_budget(_: &Config<Self>) -> Span {

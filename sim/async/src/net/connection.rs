@@ -4,7 +4,6 @@ use std::collections::VecDeque;
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 
-use bytes::{Buf, Bytes};
 use netsplit::{NodeId, StreamId};
 use tokio::io::ReadBuf;
 
@@ -15,6 +14,9 @@ pub(crate) type ConnectionId = u64;
 
 /// Number of bytes that a process may leave unread: the receive buffer.
 const RECEIVE_BUFFER: u32 = 64 << 10;
+
+/// Largest capacity of a buffer that a connection keeps for its next write.
+const MAX_SPARE: usize = 4 << 10;
 
 /// Other end of a connection.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -44,7 +46,11 @@ pub(crate) struct Connection {
     pub(crate) remote: SocketAddr,
     /// Reason why nothing more arrives or leaves.
     pub(crate) error: Option<ErrorKind>,
-    received: VecDeque<Bytes>,
+    /// What each write of the peer has brought, and the number of bytes of the first that were read.
+    received: VecDeque<Vec<u8>>,
+    taken: usize,
+    /// Buffer that was read, for the next write: requests and responses then allocate nothing.
+    spare: Vec<u8>,
     /// Whether all that the peer sends has arrived.
     pub(crate) is_finished: bool,
     /// Number of bytes that were read and not yet reported to the peer.
@@ -72,6 +78,8 @@ impl Connection {
             remote,
             error: None,
             received: VecDeque::new(),
+            taken: 0,
+            spare: Vec::new(),
             is_finished: false,
             unreported: 0,
             peer_room: RECEIVE_BUFFER,
@@ -92,7 +100,8 @@ impl Connection {
         self.wake();
     }
 
-    pub(crate) fn receive(&mut self, data: Bytes) {
+    #[inline]
+    pub(crate) fn receive(&mut self, data: Vec<u8>) {
         if !data.is_empty() {
             self.received.push_back(data);
             self.reader.wake();
@@ -106,7 +115,8 @@ impl Connection {
 
     /// Copies received bytes into a buffer without taking them; `None` if the reader has to wait.
     pub(crate) fn peek(&self, into: &mut ReadBuf<'_>) -> Option<io::Result<()>> {
-        for data in &self.received {
+        for (place, data) in self.received.iter().enumerate() {
+            let data = &data[if place == 0 { self.taken } else { 0 }..];
             let length = data.len().min(into.remaining());
             into.put_slice(&data[..length]);
         }
@@ -115,33 +125,58 @@ impl Connection {
 
     /// Takes received bytes into a buffer; `None` if the reader has to wait. One read in eight stops early, since code must not
     /// take what it reads at once for a message.
+    #[inline]
     pub(crate) fn read(
         &mut self,
         into: &mut ReadBuf<'_>,
         random: &mut Random,
     ) -> Option<io::Result<()>> {
-        let result = self.read_result();
+        let Some(first) = self.received.front() else {
+            return self.read_result();
+        };
         let mut limit = into.remaining();
-        if limit > 1 && !self.received.is_empty() && random.one_in(8) {
-            limit = 1 + random.below(limit.min(self.received[0].len()));
-            limit = limit.min(into.remaining());
+        if limit > 1 && random.one_in(8) {
+            limit = 1 + random.below(limit.min(first.len() - self.taken));
         }
+        self.take(into, limit);
+        Some(Ok(()))
+    }
+
+    /// Takes up to `limit` received bytes into a buffer.
+    #[inline]
+    fn take(&mut self, into: &mut ReadBuf<'_>, mut limit: usize) {
         while limit > 0
-            && let Some(first) = self.received.front_mut()
+            && let Some(first) = self.received.front()
         {
-            let length = first.len().min(limit);
-            into.put_slice(&first[..length]);
-            first.advance(length);
+            let unread = &first[self.taken..];
+            let length = unread.len().min(limit);
+            into.put_slice(&unread[..length]);
             limit -= length;
             self.unreported += length as u32;
-            if first.is_empty() {
-                self.received.pop_front();
+            self.taken += length;
+            if self.taken == first.len() {
+                self.taken = 0;
+                let read = self.received.pop_front().unwrap_or_default();
+                if read.capacity() <= MAX_SPARE {
+                    self.spare = read;
+                }
             }
         }
-        result
+    }
+
+    /// Copies bytes that are sent, and takes them off the room that there is.
+    #[inline]
+    pub(crate) fn copy_to_send(&mut self, data: &[u8]) -> Vec<u8> {
+        self.peer_room -= data.len() as u32;
+        self.credit -= data.len() as u32;
+        let mut copy = std::mem::take(&mut self.spare);
+        copy.clear();
+        copy.extend_from_slice(data);
+        copy
     }
 
     /// Result of the next read; `None` if the reader has to wait.
+    #[inline]
     pub(crate) fn read_result(&self) -> Option<io::Result<()>> {
         if self.has_unread() || self.is_finished {
             return Some(Ok(()));
@@ -156,6 +191,7 @@ impl Connection {
     }
 
     /// Number of bytes that can be sent now; `None` if the writer has to wait.
+    #[inline]
     pub(crate) fn room(&self) -> Option<io::Result<usize>> {
         if self.has_finished {
             return Some(Err(ErrorKind::BrokenPipe.into()));

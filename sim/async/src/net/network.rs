@@ -5,7 +5,6 @@ use std::io::{self, ErrorKind};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::task::Waker;
 
-use bytes::Bytes;
 use netsplit::{CloseReason, NodeId, StreamId};
 
 use super::address::{address_of, node_at};
@@ -39,7 +38,7 @@ pub(crate) struct Listener {
 /// UDP socket.
 #[derive(Default)]
 pub(crate) struct Datagrams {
-    pub(crate) received: VecDeque<(SocketAddr, Bytes)>,
+    pub(crate) received: VecDeque<(SocketAddr, Vec<u8>)>,
     pub(crate) waiting: Vec<Waker>,
 }
 
@@ -171,7 +170,11 @@ impl Network {
     #[inline]
     pub(crate) fn push_to(&mut self, peer: Peer, message: Message) {
         match peer {
-            Peer::Remote(_, Some(stream)) => self.calls.push(Call::Push(stream, message)),
+            // `extend` builds the call in its place, and `push` would build it on the stack first.
+            Peer::Remote(_, Some(stream)) => {
+                let call = std::iter::once_with(|| Call::Push(stream, message));
+                self.calls.extend(call);
+            }
             Peer::Local(other) => self.receive(other, message),
             Peer::Remote(_, None) | Peer::None => {}
         }
@@ -246,9 +249,15 @@ impl Network {
         self.connections.get_mut(*id)
     }
 
+    #[inline]
     pub(crate) fn arrived(&mut self, stream: StreamId, message: Message) {
-        if let Some(id) = self.streams.get(&stream) {
-            self.receive(*id, message);
+        let Some(id) = self.streams.get(&stream).copied() else {
+            return;
+        };
+        match (message, self.connections.get_mut(id)) {
+            // The common case, which needs no call.
+            (Message::Data(data), Some(connection)) => connection.receive(data),
+            (message, _) => self.receive(id, message),
         }
     }
 
@@ -317,7 +326,7 @@ impl Network {
     /// Sends a datagram.
     pub(crate) fn send(&mut self, from: u16, to: SocketAddr, data: &[u8]) -> io::Result<()> {
         let node = self.node(to)?;
-        let (data, to) = (Bytes::copy_from_slice(data), to.port());
+        let (data, to) = (data.to_vec(), to.port());
         let message = Message::Datagram { from, to, data };
         if node == self.me {
             self.delivered(node, message);

@@ -7,7 +7,6 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
-use bytes::Bytes;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use super::address::ToSocketAddrs;
@@ -44,6 +43,7 @@ impl Handle {
     }
 
     /// Reads what has arrived. If nothing has, `waker` is woken when it does.
+    #[inline]
     pub(super) fn poll_read(
         &self,
         waker: Option<&Waker>,
@@ -74,6 +74,7 @@ impl Handle {
     }
 
     /// Writes as much as the peer has room for. If it has none, `waker` is woken when it has.
+    #[inline]
     pub(super) fn poll_write(&self, waker: Option<&Waker>, data: &[u8]) -> Poll<io::Result<usize>> {
         system(|system| {
             let connection = system.network.connections.get_mut(self.0);
@@ -84,9 +85,7 @@ impl Handle {
             };
             let length = room?.min(data.len());
             if length > 0 {
-                connection.peer_room -= length as u32;
-                connection.credit -= length as u32;
-                let (peer, data) = (connection.peer, Bytes::copy_from_slice(&data[..length]));
+                let (peer, data) = (connection.peer, connection.copy_to_send(&data[..length]));
                 system.network.push_to(peer, Message::Data(data));
             }
             Poll::Ready(Ok(length))
@@ -223,6 +222,7 @@ impl AsRef<TcpStream> for TcpStream {
 }
 
 impl AsyncRead for TcpStream {
+    #[inline]
     fn poll_read(
         self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -233,6 +233,7 @@ impl AsyncRead for TcpStream {
 }
 
 impl AsyncWrite for TcpStream {
+    #[inline]
     fn poll_write(
         self: Pin<&mut Self>,
         cx: &mut Context<'_>,

@@ -7,8 +7,6 @@ use std::net::SocketAddr;
 use std::sync::OnceLock;
 use std::task::{Poll, Waker};
 
-use bytes::Bytes;
-
 use super::address::{ToSocketAddrs, address_of};
 use super::readiness::or_would_block;
 use crate::context::{add_waker, system, try_system};
@@ -169,12 +167,12 @@ impl UdpSocket {
     fn poll_next<T>(
         &self,
         waker: Option<&Waker>,
-        take: impl FnOnce(&mut VecDeque<(SocketAddr, Bytes)>) -> T,
+        take: impl FnOnce(&mut VecDeque<(SocketAddr, Vec<u8>)>) -> T,
     ) -> Poll<io::Result<T>> {
         system(|system| {
             let socket = system.network.datagrams.get_mut(&self.address.port());
             let socket = socket.ok_or(ErrorKind::NotConnected)?;
-            let is_foreign = |(from, _): &mut (SocketAddr, Bytes)| {
+            let is_foreign = |(from, _): &mut (SocketAddr, Vec<u8>)| {
                 self.peer.get().is_some_and(|peer| peer != from)
             };
             while socket.received.pop_front_if(is_foreign).is_some() {}

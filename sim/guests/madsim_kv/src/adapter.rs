@@ -74,7 +74,7 @@ impl Service for MadsimKv {
         kv::observed_value(request, response)
     }
 
-    fn can_make_progress(servers: usize, up: usize) -> bool {
+    fn can_make_progress(_: &Options, servers: usize, up: usize) -> bool {
         up > servers / 2
     }
 }

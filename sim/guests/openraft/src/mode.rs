@@ -2,7 +2,10 @@
 
 use std::rc::Rc;
 
-use netsplit::{Cluster, Guarantee, InvariantViolation, NodeId, Operation, Role, kv};
+use netsplit::{
+    Cluster, GeneratorConfig, Guarantee, InvariantViolation, NodeId, Operation, Role, Span,
+    SpanRange, kv,
+};
 use netsplit_async::{Async, AsyncProcess, Memory, Node, Operations, Service};
 use openraft::ServerState;
 
@@ -20,6 +23,27 @@ impl Service for OpenRaft {
     const OPERATIONS: &'static [Operation<Async<OpenRaft>>] = &kv::operations();
     const ROLES: &'static [&'static str] = &["leader", "follower", "candidate", "learner"];
     const INVARIANTS: &'static [&'static str] = invariants::NAMES;
+    const GENERATOR: GeneratorConfig = GeneratorConfig {
+        options: &[
+            &[
+                "",
+                "snapshot_interval = 50\ncatch_up_entries = 5",
+                "snapshot_interval = 5\ncatch_up_entries = 0",
+            ],
+            &[
+                "",
+                "membership_interval = \"200ms\"",
+                "membership_interval = \"1500ms\"\nvoters = 3",
+            ],
+            &["", "transfer_interval = \"700ms\""],
+            &["", "", "report_delay = \"5ms\""],
+            &["", "pre_vote = true"],
+        ],
+        // At most fifty election timeouts.
+        storm: SpanRange::new(Span::secs(5), Span::secs(15)),
+        target: Some("leader"),
+        ..GeneratorConfig::DEFAULT
+    };
 
     type Request = kv::Request;
     type Response = kv::Response;
@@ -48,8 +72,9 @@ impl Service for OpenRaft {
         kv::observed_value(request, response)
     }
 
-    fn can_make_progress(servers: usize, up: usize) -> bool {
-        up > servers / 2
+    /// An operator who changes the voters takes any servers, also those that are down.
+    fn can_make_progress(options: &Options, servers: usize, up: usize) -> bool {
+        up == servers || (up > servers / 2 && options.membership_interval.is_none())
     }
 
     fn role(server: &AsyncProcess<OpenRaft>) -> Option<Role> {
