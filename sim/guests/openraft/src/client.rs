@@ -19,9 +19,10 @@ pub(crate) async fn run(node: Node<Options>, mut operations: Operations<OpenRaft
     let connect = |server: usize| Connection::new(node.servers[server].clone());
     let any = || random::below(node.servers.len() as u64) as usize;
     let mut connection = connect(any());
+    let client = node.name.parse().expect("a client has the name of a node");
     while let Some(operation) = operations.next().await {
         let request = Request::Client(Command {
-            client: node.name.clone(),
+            client,
             operation: operation.id(),
             request: operation.request,
         });

@@ -42,7 +42,9 @@ impl RaftInvariants {
         found: &mut Vec<InvariantViolation>,
     ) {
         let number = replica.metrics().id;
-        self.replicas.insert(number, Rc::clone(replica));
+        if !(self.replicas.get(&number)).is_some_and(|known| Rc::ptr_eq(known, replica)) {
+            self.replicas.insert(number, Rc::clone(replica));
+        }
         for applied in replica.machine.take_history() {
             let is_first = !self.committed.contains_key(&applied.entry.log_id.index);
             if is_first {

@@ -10,8 +10,8 @@
 //! `alpha_28` for releases 25 to 28, and `alpha_24`.
 //!
 //! ```text
-//! cargo update openraft --precise 0.10.0-alpha.24
-//! cargo run --release -p netsplit-openraft --features alpha_24 -- run sim/guests/openraft/scenarios/quorum.toml
+//! cargo update openraft@0.10.0-alpha.37 --precise 0.10.0-alpha.24
+//! cargo run --profile bench -p netsplit-openraft --features alpha_24 -- run sim/guests/openraft/scenarios/quorum.toml
 //! git checkout Cargo.lock
 //! ```
 
@@ -55,6 +55,8 @@ fn scenarios() -> Vec<Source> {
         "crashes.toml",
         "empty_log.toml",
         "late_reports.toml",
+        "long_round_trips.toml",
+        "only_voter.toml",
         "partitions.toml",
         "power_failures.toml",
         "quorum.toml",

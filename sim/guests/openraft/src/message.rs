@@ -38,10 +38,12 @@ pub(crate) enum ClientResponse {
 }
 
 pub(crate) async fn send(stream: &mut TcpStream, message: &impl Serialize) -> io::Result<()> {
-    let content = serde_json::to_vec(message)?;
-    let length = u32::try_from(content.len()).map_err(io::Error::other)?;
-    let mut frame = length.to_be_bytes().to_vec();
-    frame.extend(content);
+    const HEADER: usize = size_of::<u32>();
+    let mut frame = Vec::with_capacity(512);
+    frame.extend([0; HEADER]);
+    serde_json::to_writer(&mut frame, message)?;
+    let length = u32::try_from(frame.len() - HEADER).map_err(io::Error::other)?;
+    frame[..HEADER].copy_from_slice(&length.to_be_bytes());
     stream.write_all(&frame).await
 }
 
@@ -69,12 +71,16 @@ impl Connection {
         }
     }
 
-    async fn connect(&mut self) -> io::Result<TcpStream> {
-        let connecting = self.connecting.get_or_insert_with(|| {
+    /// Begins to connect, unless that is under way.
+    pub(crate) fn begin_connecting(&mut self) -> &mut JoinHandle<io::Result<TcpStream>> {
+        self.connecting.get_or_insert_with(|| {
             let server = self.server.clone();
             spawn(async move { timeout(CONNECT, TcpStream::connect((server, PORT))).await? })
-        });
-        let result = connecting.await;
+        })
+    }
+
+    async fn connect(&mut self) -> io::Result<TcpStream> {
+        let result = self.begin_connecting().await;
         self.connecting = None;
         result?
     }

@@ -36,6 +36,10 @@ impl Connection {
         option: &RPCOption,
     ) -> Result<R, RPCError<Types>> {
         let response = timeout(option.hard_ttl(), self.call(&request)).await;
+        if response.is_err() {
+            // The time of the next call may be too short for a handshake and a round trip together.
+            self.begin_connecting();
+        }
         response
             .unwrap_or_else(|elapsed| Err(elapsed.into()))
             .map_err(rpc_error)

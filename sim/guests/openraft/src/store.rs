@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt;
 
+use netsplit::NodeId;
 use netsplit::kv::{Key, Request, Response, Revision, Value};
 use serde::{Deserialize, Serialize};
 
@@ -10,7 +11,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub(crate) struct Command {
     /// Name of the client, which has one operation at a time.
-    pub(crate) client: String,
+    pub(crate) client: NodeId,
     /// Number of the operation, which grows.
     pub(crate) operation: u32,
     pub(crate) request: Request,
@@ -51,7 +52,7 @@ pub(crate) struct Store {
     /// Value of each key with the revision of its last write; `None` for a deleted one.
     keys: BTreeMap<Key, (Option<Value>, u64)>,
     /// Last operation of each client, and its reply.
-    sessions: BTreeMap<String, (u32, Reply)>,
+    sessions: BTreeMap<NodeId, (u32, Reply)>,
 }
 
 impl Store {
@@ -68,7 +69,7 @@ impl Store {
         }
         let reply = self.execute(&command.request);
         let session = (command.operation, reply);
-        self.sessions.insert(command.client.clone(), session);
+        self.sessions.insert(command.client, session);
         reply
     }
 
@@ -95,7 +96,7 @@ mod tests {
     fn put(operation: u32, name: u64) -> Command {
         let value = Value { name, bytes: 1 };
         Command {
-            client: "c1".into(),
+            client: NodeId::client(1),
             operation,
             request: Request::Put(Key(1), value),
         }

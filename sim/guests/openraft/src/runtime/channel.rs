@@ -1,6 +1,5 @@
 //! tokio's channels and mutex under openraft's traits. They need no runtime, and wake their tasks in order.
 
-use futures_util::TryFutureExt;
 use openraft::OptionalSend;
 use openraft::async_runtime::{
     Mpsc, MpscReceiver, MpscSender, MpscWeakSender, Oneshot, OneshotSender, SendError, TryRecvError,
@@ -39,8 +38,15 @@ impl Mpsc for Queue {
 }
 
 impl<T: OptionalSend> MpscSender<Queue, T> for QueueSender<T> {
-    fn send(&self, message: T) -> impl Future<Output = Result<(), SendError<T>>> {
-        self.0.send(message).map_err(|error| SendError(error.0))
+    /// Waits for room before it moves the message, which is large.
+    async fn send(&self, message: T) -> Result<(), SendError<T>> {
+        match self.0.reserve().await {
+            Ok(room) => {
+                room.send(message);
+                Ok(())
+            }
+            Err(_) => Err(SendError(message)),
+        }
     }
 
     fn downgrade(&self) -> QueueWeakSender<T> {

@@ -22,9 +22,7 @@ struct Shared<T> {
 
 impl<T> Shared<T> {
     fn wake(&self) {
-        for waker in self.waiting.take() {
-            waker.wake();
-        }
+        self.waiting.borrow_mut().drain(..).for_each(Waker::wake);
     }
 
     fn changed(&self) {
