@@ -126,6 +126,7 @@ fn mended_scenarios_pass() {
         include_str!("cases/admins_preempt_each_other.toml"),
         include_str!("cases/admission_returns_late.toml"),
         include_str!("cases/answer_waits_for_its_flush.toml"),
+        include_str!("cases/ballot_is_chosen_after_the_next.toml"),
         include_str!("cases/change_of_members_needs_the_living.toml"),
         include_str!("cases/clocks_frozen_at_a_rewrite.toml"),
         include_str!("cases/cluster_changes_before_it_forms.toml"),
@@ -148,7 +149,9 @@ fn mended_scenarios_pass() {
         include_str!("cases/new_member_has_the_newest_log.toml"),
         include_str!("cases/new_member_votes.toml"),
         include_str!("cases/new_owner_with_an_earlier_clock.toml"),
+        include_str!("cases/only_flush_is_a_lie.toml"),
         include_str!("cases/operator_asks_while_shards_move.toml"),
+        include_str!("cases/operators_wait_for_each_other.toml"),
         include_str!("cases/operator_wants_a_lost_server.toml"),
         include_str!("cases/post_is_seen_and_lost.toml"),
         include_str!("cases/primary_forgets_its_epoch.toml"),
@@ -158,7 +161,9 @@ fn mended_scenarios_pass() {
         include_str!("cases/room_in_every_acknowledgement.toml"),
         include_str!("cases/shards_move_again.toml"),
         include_str!("cases/short_lived_record_hides_an_older_one.toml"),
+        include_str!("cases/slow_clock_hides_a_tombstone.toml"),
         include_str!("cases/slot_table_that_no_server_received.toml"),
+        include_str!("cases/slow_messages_hold_others_up.toml"),
         include_str!("cases/stale_list_outlives_its_fault.toml"),
     ];
     for text in texts {

@@ -1,7 +1,5 @@
 //! Model of the disks, with which the invariants compare the state of the processes.
 
-use std::sync::Arc;
-
 use netsplit::process::Damage;
 use netsplit::{Cluster, DiskView, NodeId, SortedMap};
 use netsplit_common::register::{self, Ballot, Held, Version};
@@ -18,11 +16,12 @@ pub(super) struct DiskModel {
     /// Generation of each disk, and the number of records that were read.
     read: SortedMap<NodeId, (u32, usize)>,
     replicas: SortedMap<(NodeId, GroupId), ReplicaOnDisk>,
-    /// Last value that each controller has accepted, by group.
-    accepted: SortedMap<(GroupId, NodeId), Accepted>,
+    /// Controllers that have accepted each ballot, from the chosen one on. A ballot is chosen once a majority has accepted it, also
+    /// if the first of them has accepted a higher one before the last has it on disk.
+    acceptors: SortedMap<(GroupId, Ballot), Vec<NodeId>>,
     /// Highest ballots that each controller has promised and accepted, also on a disk that it has lost.
     ballots: SortedMap<(GroupId, NodeId), (Ballot, Ballot)>,
-    /// Newest chosen configuration of each group: a majority of a location's controllers has it on disk. Before it its epoch,
+    /// Newest chosen configuration of each group: a majority of a location's controllers has had it on disk. Before it its epoch,
     /// rank and version, by which configurations are ordered.
     chosen: SortedMap<GroupId, ((Epoch, u8, Version), GroupConfig)>,
     /// Newest epoch of each group whose primary has recorded that it is the primary.
@@ -33,9 +32,6 @@ pub(super) struct DiskModel {
     pub(super) truncated: Vec<(NodeId, GroupId, Position)>,
     empty: ReplicaOnDisk,
 }
-
-/// Value that a controller has accepted, with its ballot.
-type Accepted = (Ballot, Arc<Held<GroupConfig>>);
 
 /// Durable state of one group at a managing node.
 #[derive(Default)]
@@ -151,11 +147,13 @@ impl DiskModel {
                 }
             }
             Record::Register(group, register::Record::Accepted(ballot, held)) => {
-                let latest = (*ballot, Arc::clone(held));
-                self.accepted.insert((*group, server), latest);
+                let acceptors = self.acceptors.entry((*group, *ballot)).or_default();
+                if !acceptors.contains(&server) {
+                    acceptors.push(server);
+                }
                 let (promised, accepted) = self.ballots_of(*group, server);
                 (*promised, *accepted) = ((*promised).max(*ballot), (*accepted).max(*ballot));
-                self.update_chosen(cluster, *group, *ballot);
+                self.update_chosen(cluster, *group, *ballot, held);
             }
             Record::Register(group, register::Record::Promised(ballot)) => {
                 let (promised, _) = self.ballots_of(*group, server);
@@ -175,24 +173,23 @@ impl DiskModel {
         cluster: &impl Cluster<SiblingQuorum>,
         group: GroupId,
         ballot: Ballot,
+        held: &Held<GroupConfig>,
     ) {
-        let first = |group| (GroupId(group), NodeId::new('a', 1));
-        let with_ballot = self
-            .accepted
-            .range(first(group.0)..first(group.0 + 1))
-            .filter(|(_, (accepted, _))| *accepted == ballot);
-        let count = with_ballot.clone().count();
-        let Some((_, (_, held))) = with_ballot.clone().next() else {
-            return;
-        };
+        let count = self.acceptors.get(&(group, ballot)).map_or(0, Vec::len);
         let locations = Self::locations(cluster);
         let shared_by = location(ballot.node, locations);
         let is_member =
             |id: &&NodeId| is_controller(**id) && location(**id, locations) == shared_by;
         let members = cluster.servers().iter().filter(is_member).count();
+        if 2 * count <= members {
+            return;
+        }
+        self.acceptors.retain(|(of, other), _| {
+            *of != group || *other >= ballot || location(other.node, locations) != shared_by
+        });
         let newer = (held.value.epoch, held.value.rank(shared_by), held.version);
         let known = self.chosen.get(&group);
-        if 2 * count > members && known.is_none_or(|(known, _)| *known < newer) {
+        if known.is_none_or(|(known, _)| *known < newer) {
             let chosen = (newer, held.value.clone());
             let members = |config: &GroupConfig| (config.primary, config.members_version);
             let new = members(&held.value);

@@ -83,17 +83,34 @@ fn lack_of_room(module: Module, copies: [ZoneCopy<'_>; 2]) -> String {
     format!("; the zone of {id} is full with {total} records: raise {option}")
 }
 
+impl ZoneCopy<'_> {
+    /// Whether this copy refuses a record for a newer one, which has expired at `expired_until` but not yet by its own clock.
+    fn hides(&self, record: &Record, expired_until: u64) -> bool {
+        self.zone.stored(record.key).is_some_and(|own| {
+            let is_expiring =
+                (self.node.expired_until + 1..=expired_until).contains(&own.deadline());
+            is_expiring && own.stamp > record.stamp
+        })
+    }
+}
+
 /// Compares two copies of a zone. Records that are expired by one of the clocks do not count: the other node still has them
-/// until its own clock is as far.
+/// until its own clock is as far. Nor do the older records that they hide for so long.
 fn compare(module: Module, reference: ZoneCopy<'_>, copy: ZoneCopy<'_>) -> Result<(), String> {
     let expired_until = copy.node.expired_until.max(reference.node.expired_until);
     let is_live = |record: &&Record| record.deadline() > expired_until;
     let mut records = copy.zone.iter().filter(is_live);
     let mut expected = reference.zone.iter().filter(is_live);
-    loop {
-        let (record, theirs) = (records.next(), expected.next());
+    let (mut record, mut theirs) = (records.next(), expected.next());
+    while record.is_some() || theirs.is_some() {
         let data = |record: &Record| (record.key, record.stamp, record.content);
-        if record.map(data) != theirs.map(data) {
+        if record.map(data) == theirs.map(data) {
+            (record, theirs) = (records.next(), expected.next());
+        } else if record.is_some_and(|record| reference.hides(record, expired_until)) {
+            record = records.next();
+        } else if theirs.is_some_and(|theirs| copy.hides(theirs, expired_until)) {
+            theirs = expected.next();
+        } else {
             let shown = |record: Option<&Record>| record.map_or("none".into(), Record::to_string);
             return Err(format!(
                 "{}: the first record that differs is {} at {}, and {} at {}{}",
@@ -105,8 +122,6 @@ fn compare(module: Module, reference: ZoneCopy<'_>, copy: ZoneCopy<'_>) -> Resul
                 lack_of_room(module, [copy, reference])
             ));
         }
-        if record.is_none() {
-            return Ok(());
-        }
     }
+    Ok(())
 }

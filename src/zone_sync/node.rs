@@ -136,7 +136,10 @@ impl Process for Node {
             Input::Resolved(nodes) => self.on_resolved(&nodes, now, out),
             Input::Quit => self.on_quit(now, out),
             Input::Fired(timer) => self.on_timer(timer, now, out),
-            Input::Flushed(flush) => self.on_flushed(flush, out),
+            Input::Flushed(flush) => {
+                self.state_file.is_confirmed.0 = true;
+                self.on_flushed(flush, out);
+            }
             Input::Failed(error) => {
                 out.note(Event::DiskFailed(error));
                 out.stop("its disk failed");

@@ -65,6 +65,8 @@ pub struct StateFile {
     is_dirty: bool,
     /// Whether the file was written since the last flush. Invariants read it.
     pub(super) is_unflushed: HistoryVariable<bool>,
+    /// Whether the disk has reported a flush since the file was last written. Invariants read it.
+    pub(super) is_confirmed: HistoryVariable<bool>,
 }
 
 impl StateFile {
@@ -74,6 +76,7 @@ impl StateFile {
             changes,
             is_dirty: false,
             is_unflushed: HistoryVariable(false),
+            is_confirmed: HistoryVariable(false),
         }
     }
 
@@ -94,6 +97,7 @@ impl StateFile {
     pub fn on_append(&mut self) {
         self.changes += 1;
         self.is_unflushed.0 = true;
+        self.is_confirmed.0 = false;
         self.is_dirty = true;
     }
 

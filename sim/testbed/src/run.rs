@@ -312,7 +312,8 @@ fn check_run<M: Mode>(
         converged,
         ..
     } = result;
-    log.set_usual_delays(scenario.usual_delays());
+    let interval = Span::nanos(result.ended.as_nanos() / result.delivered.max(1));
+    log.set_usual_delays(scenario.usual_delays(interval));
     let missed = unknown.len();
     let complete = converged.is_some();
     check_guarantees(

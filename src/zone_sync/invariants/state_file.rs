@@ -89,8 +89,10 @@ impl SeenStateFile {
             return;
         }
         let waits = options.interval * self.intervals;
+        // A disk that lies reports a flush which makes nothing durable, and no other one follows without a change.
+        let is_overdue = waits > PATIENCE && !node.state_file.is_confirmed.0;
         if self.rewritten == Some(disk.generation) {
-            if waits > PATIENCE {
+            if is_overdue {
                 let evidence = format!(
                     "{id} has rewritten its state file {waits} ago, and that is not durable"
                 );
@@ -100,7 +102,7 @@ impl SeenStateFile {
         }
         let durable = disk.records.len() + self.torn;
         let pending = node.state_file.changes().saturating_sub(durable);
-        if self.at_start == Some(durable) && waits > PATIENCE {
+        if self.at_start == Some(durable) && is_overdue {
             let evidence = format!(
                 "{id} has appended {pending} changes to its state file for {waits}, and none of them is durable"
             );

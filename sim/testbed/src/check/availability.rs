@@ -3,7 +3,7 @@
 //! An operation that its client gave up counts as not answered. It is checked if no server, no link and not its client had a
 //! fault from `recovery` before its invocation until the bound was over. The start of the run counts as a fault. Faults after
 //! the bound excuse nothing. Requests of operators that are in progress meanwhile extend the bound: each may depose the server that was
-//! about to respond.
+//! about to respond. If they extend it beyond the time at which the client gave up, the operation shows nothing.
 
 use netsplit::{NodeId, OpId, Span, Time};
 
@@ -22,6 +22,8 @@ pub struct ServedRequest {
     pub invoked_at: Time,
     /// When it was answered; none if it failed, is open, or has an unknown outcome.
     pub answered_at: Option<Time>,
+    /// When its client stopped waiting, if it had no response.
+    pub given_up_at: Option<Time>,
 }
 
 /// Bounds of a mode.
@@ -60,7 +62,9 @@ pub fn check(
             return false;
         }
         let due = from + within(request);
+        let is_extended = due > from + bounds.within;
         !is_answered_by(due)
+            && !(is_extended && request.given_up_at.is_some_and(|at| at < due))
             && due <= faults.run_end()
             && fault_free.contains(from, due)
             && !fault_free.client_disturbed(request.client, from, due)
@@ -72,6 +76,7 @@ pub fn check(
             op,
             invoked_at,
             answered_at,
+            ..
         } = request;
         let answer = answered_at.map_or("no response".into(), |at| {
             format!("a response only after {}", at.since(*invoked_at))
@@ -103,6 +108,7 @@ mod tests {
             op: OpId(0),
             invoked_at: ms(invoked),
             answered_at: answered.map(ms),
+            given_up_at: None,
         }
     }
 
@@ -146,6 +152,28 @@ mod tests {
                 let result = check(&[request(200, Some(answered))], operators, &faults, BOUNDS);
                 assert_eq!(matches!(result, CheckResult::Violated(_)), expected);
             }
+        }
+    }
+
+    #[test]
+    fn request_that_is_given_up_before_its_extended_bound_is_excused() {
+        let mut faults = FaultLog::new(vec![n(1), n(2)]);
+        faults.run_ended(ms(1000));
+        let by_operator = [ServedRequest {
+            op: OpId(1),
+            ..request(200, Some(250))
+        }];
+        for (operators, given_up, expected) in [
+            (&by_operator[..], 319, false),
+            (&by_operator[..], 320, true),
+            (&[], 250, true),
+        ] {
+            let request = ServedRequest {
+                given_up_at: Some(ms(given_up)),
+                ..request(200, None)
+            };
+            let result = check(&[request], operators, &faults, BOUNDS);
+            assert_eq!(matches!(result, CheckResult::Violated(_)), expected);
         }
     }
 

@@ -139,11 +139,13 @@ impl<P: Protocol> History<P> {
         let chosen = self.by_id().filter(|(op, _)| is_chosen(&op.request));
         let requests = chosen.map(|(operation, op)| {
             let answered = response(operation).and_then(|(_, returned)| returned);
+            let ended_at = operation.ended.as_ref().map(|(moment, _)| moment.at);
             ServedRequest {
                 client: operation.client,
                 op,
                 invoked_at: operation.invoked.at,
                 answered_at: answered.map(|moment| moment.at),
+                given_up_at: ended_at.filter(|_| answered.is_none()),
             }
         });
         requests.collect()

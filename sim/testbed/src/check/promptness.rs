@@ -69,6 +69,7 @@ mod tests {
                 op: OpId(number as u32),
                 invoked_at,
                 answered_at: Some(invoked_at + Span::millis(takes)),
+                given_up_at: None,
             }
         };
         let requests: Vec<_> = (0..60).map(request).collect();

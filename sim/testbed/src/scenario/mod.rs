@@ -45,7 +45,6 @@ use crate::world::clock::ClockSetup;
 use crate::world::cpu::CpuSetup;
 use crate::world::disk::DiskSetup;
 use crate::world::fault::FaultSpec;
-use crate::world::latency::Latency;
 use crate::world::network::NetworkSetup;
 use crate::world::recovery::RecoveryScope;
 use crate::world::target::Zones;
@@ -174,16 +173,18 @@ impl Setup {
         self.servers.iter().copied().chain(clients).collect()
     }
 
-    /// Longest usual delays without faults; none if work costs time, since requests queue up then.
-    pub(crate) fn usual_delays(&self) -> Option<UsualDelays> {
+    /// Longest usual delays without faults, if a message is sent in each `interval`; none if work costs time, since requests queue
+    /// up then.
+    pub(crate) fn usual_delays(&self, interval: Span) -> Option<UsualDelays> {
         let network = &self.network;
         if self.cpu.counts() || network.capacity.is_some() {
             return None;
         }
         let between = network.between.iter().map(|(.., latency)| latency);
         let latencies = between.chain([&network.latency, &network.client_latency]);
+        let usual = latencies.map(|latency| latency.usual_max(interval));
         Some(UsualDelays {
-            message: latencies.map(Latency::usual_max).max().unwrap_or_default(),
+            message: usual.max().unwrap_or_default(),
             flush: self.disk.flush.max,
         })
     }

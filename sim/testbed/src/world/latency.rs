@@ -33,12 +33,19 @@ pub enum Latency {
 pub const MAX_MEANS: u64 = 16;
 
 impl Latency {
-    /// Latency that fewer than one message in twenty exceeds.
-    pub fn usual_max(&self) -> Span {
+    /// Latency that few messages exceed, if one is sent in each `interval`.
+    ///
+    /// Links keep the order of their messages, so all that follow a slow one wait for it. Rare slow messages count as usual if
+    /// one of them can be on its way for a quarter of the time.
+    pub fn usual_max(&self, interval: Span) -> Span {
+        let is_usual = |slow: &SpanRange, share: &Chance| {
+            let per_million = u128::from(slow.max.as_nanos()) * u128::from(share.0);
+            share.0 >= 50_000 || per_million >= 250_000 * u128::from(interval.as_nanos())
+        };
         match self {
             Latency::Uniform(range) => range.max,
             Latency::Exponential { least, mean } => *least + *mean * 3,
-            Latency::Bimodal { slow, share, .. } if share.0 >= 50_000 => slow.max,
+            Latency::Bimodal { slow, share, .. } if is_usual(slow, share) => slow.max,
             Latency::Bimodal { usual, .. } => usual.max,
         }
     }
@@ -142,6 +149,18 @@ mod tests {
         assert!((6_830..7_030).contains(&median), "{median}");
         assert!(all[0] >= 500 && *all.last().unwrap() <= distribution.max().as_nanos());
         assert!(all[0] < 510 && *all.last().unwrap() > 90_000);
+    }
+
+    #[test]
+    fn rare_slow_messages_are_usual_on_busy_links() {
+        let range = |min, max| SpanRange::new(Span::millis(min), Span::millis(max));
+        let distribution = Latency::Bimodal {
+            usual: range(1, 5),
+            slow: range(200, 500),
+            share: Chance(10_000),
+        };
+        assert_eq!(distribution.usual_max(Span::millis(21)), Span::millis(5));
+        assert_eq!(distribution.usual_max(Span::millis(20)), Span::millis(500));
     }
 
     #[test]
