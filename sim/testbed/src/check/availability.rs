@@ -63,8 +63,9 @@ pub fn check(
         }
         let due = from + within(request);
         let is_extended = due > from + bounds.within;
+        let was_awaited = !is_extended || request.given_up_at.is_none_or(|at| at >= due);
         !is_answered_by(due)
-            && !(is_extended && request.given_up_at.is_some_and(|at| at < due))
+            && was_awaited
             && due <= faults.run_end()
             && fault_free.contains(from, due)
             && !fault_free.client_disturbed(request.client, from, due)
