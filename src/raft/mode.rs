@@ -213,7 +213,13 @@ impl Mode for Raft {
             }
             // A removed server does not know the leader, and clients that read everywhere come to it too.
             if has_large_messages && !options.follower_reads {
-                promises.push(Guarantee::prompt(request::view, 8, 2, recovery));
+                promises.push(Guarantee::Prompt {
+                    view: request::view,
+                    messages: 8,
+                    flushes: 2,
+                    is_operator_request: request::is_admin,
+                    recovery,
+                });
             }
         }
         promises

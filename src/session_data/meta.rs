@@ -325,7 +325,7 @@ impl Meta {
             return;
         }
         let known = known.filter(|known| known.incarnation == incarnation);
-        // An older heartbeat may arrive after the one that announced the stop.
+        // An older heartbeat may arrive after the one that announced the stop, or a newer table.
         let was_stopping = known.is_some_and(|known| known.is_stopping);
         // A server that receives nothing renews no lease: others have to take over its slots.
         let is_live = heartbeat.is_answered || known.is_some();
@@ -333,7 +333,7 @@ impl Meta {
         let live = LiveServer {
             incarnation,
             last: last.map_or(now.mono, |known| known.last),
-            table: heartbeat.table,
+            table: known.map_or(heartbeat.table, |known| known.table.max(heartbeat.table)),
             migrating: heartbeat.migrating,
             is_stopping: heartbeat.is_stopping || was_stopping,
         };

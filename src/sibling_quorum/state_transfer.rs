@@ -36,9 +36,9 @@ pub struct StateTransferReceiver {
     /// Resources received so far.
     machine: StateMachine,
     /// For each part, its last key and the log position of its state, ordered by key.
-    parts: Vec<(Key, Seq)>,
-    /// Log position at which there were no resources behind the last key.
-    end_as_of: Seq,
+    pub(super) parts: Vec<(Key, Seq)>,
+    /// Log position at which there were no resources behind the last key; none until the last part has arrived.
+    pub(super) end_as_of: Option<Seq>,
     /// True if a part or a replay was received since [`StateTransferReceiver::take_recently_active`].
     recently_active: bool,
     /// Position up to which updates are replayed; none before the first replay.
@@ -52,7 +52,7 @@ impl StateTransferReceiver {
             next_part: 0,
             machine: StateMachine::default(),
             parts: Vec::new(),
-            end_as_of: Seq(0),
+            end_as_of: None,
             recently_active: true,
             replayed: None,
         }
@@ -61,9 +61,17 @@ impl StateTransferReceiver {
     /// Log position of the received state of a resource, whether the resource existed or not.
     fn as_of(&self, key: Key) -> Seq {
         let place = self.parts.partition_point(|(last, _)| *last < key);
-        self.parts
-            .get(place)
-            .map_or(self.end_as_of, |(_, as_of)| *as_of)
+        let as_of = self.parts.get(place).map(|(_, as_of)| *as_of);
+        as_of.or(self.end_as_of).unwrap_or_default()
+    }
+
+    /// Log position of the oldest part; none until all have arrived.
+    ///
+    /// The primary goes by acknowledgements, which a former incarnation of this node may have sent. After a restart, late
+    /// duplicates can bring the first parts again, and the primary's next message does not follow them.
+    fn complete_as_of(&self) -> Option<Seq> {
+        let parts = self.parts.iter().map(|(_, as_of)| *as_of);
+        self.end_as_of.map(|end| parts.fold(end, Seq::min))
     }
 
     /// Returns whether the transfer has made progress since the previous call.
@@ -81,7 +89,7 @@ impl StateTransferReceiver {
             self.parts.push((*key, as_of));
         }
         if last {
-            self.end_as_of = as_of;
+            self.end_as_of = Some(as_of);
         }
         self.next_part += 1;
         self.recently_active = true;
@@ -360,7 +368,12 @@ impl Replica {
         let ReplicaRole::Joining(transfer) = &mut self.role else {
             return;
         };
-        if transfer.copy != copy || transfer.replayed.is_some_and(|upto| upto != prev) {
+        let follows = match transfer.replayed {
+            Some(upto) => upto == prev,
+            None => (transfer.complete_as_of())
+                .is_some_and(|as_of| prev <= as_of || !rules.record_before_copy),
+        };
+        if transfer.copy != copy || !follows {
             return;
         }
         let mut seq = prev;
@@ -393,6 +406,7 @@ impl Replica {
         let needs_replay = self.rules().replay_before_active;
         if let ReplicaRole::Joining(transfer) = &mut self.role
             && transfer.copy == copy
+            && transfer.end_as_of.is_some()
             && (transfer.replayed == Some(at.seq) || !needs_replay)
         {
             self.machine = std::mem::take(&mut transfer.machine);

@@ -164,10 +164,14 @@ impl Database {
         }
     }
 
-    /// Returns whether log data that was sent to an incarnation can be used. After the loss of the disk, data for an earlier
-    /// incarnation is not enough: its sender took earlier entries for replicated.
+    /// Returns whether log data that was sent to an incarnation can be used.
+    ///
+    /// After the loss of the disk, data for an earlier incarnation is not enough: its sender took earlier entries for replicated.
+    /// And the lease must not name this database: then the sender is a deposed master, and with its data this database would
+    /// go on in its own timeline as if it had lost nothing.
     fn accepts(&self, to: Incarnation) -> bool {
-        !self.lost_disk || to == self.me.incarnation
+        let names_other = |seen: ObservedLease| seen.lease.master != Some(self.me.node);
+        !self.lost_disk || (to == self.me.incarnation && self.lease.is_some_and(names_other))
     }
 
     /// Appends entries of the master.

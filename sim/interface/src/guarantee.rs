@@ -168,6 +168,8 @@ pub enum Guarantee<P: Protocol> {
         messages: u64,
         /// Largest number of flushes that it needs one after another.
         flushes: u64,
+        /// Whether a request is an operator's. Operations during it and right after it do not count: they look for the new leader.
+        is_operator_request: fn(&P::Request) -> bool,
         /// Time without faults, so that the system has recovered. The start of the run counts as a fault.
         recovery: Span,
     },
@@ -311,12 +313,13 @@ impl<P: Protocol> Guarantee<P> {
         }
     }
 
-    /// Promptness of operations that need so many messages and flushes.
+    /// Promptness of operations that need so many messages and flushes, in a system that no operator changes.
     pub fn prompt(view: View<P>, messages: u64, flushes: u64, recovery: Span) -> Guarantee<P> {
         Guarantee::Prompt {
             view,
             messages,
             flushes,
+            is_operator_request: |_| false,
             recovery,
         }
     }

@@ -221,9 +221,15 @@ pub(super) fn executes_what_it_logs(server: &mut Server, now: Now, mut input: In
     server.step(now, input, out);
 }
 
-pub(super) fn replays_what_it_has(server: &mut Server, now: Now, mut input: In, out: &mut Out) {
-    if let Some(Payload::StateTransfer { upto, .. }) = payload_mut(&mut input) {
-        *upto = Seq(0);
+pub(super) fn replays_what_it_has(server: &mut Server, now: Now, input: In, out: &mut Out) {
+    if let Some(&Payload::Replay { prev, .. }) = payload(&input)
+        && let Some(replica) = backup(server, &input)
+        && let ReplicaRole::Joining(transfer) = &mut replica.role
+    {
+        let parts = transfer.parts.iter_mut().map(|(_, as_of)| as_of);
+        for as_of in parts.chain(&mut transfer.end_as_of) {
+            *as_of = prev.min(*as_of);
+        }
     }
     server.step(now, input, out);
 }

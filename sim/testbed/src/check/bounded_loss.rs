@@ -22,8 +22,8 @@
 //! An append may survive several failovers before it is lost. It was present in the timeline in which it was
 //! acknowledged, and in every timeline in which a read returns it. It is certainly lost in the first timeline in which
 //! a read does not return it. Between the two its state is not known. So the second rule uses the appends up to the
-//! last timeline in which the value was present, and the third rule the responses from the first one in which it was
-//! lost.
+//! last timeline in which the value was present, and the third rule the responses in those in which a read does not
+//! return it: a timeline that begins with an older copy may have the value again.
 
 use std::fmt;
 
@@ -222,9 +222,14 @@ impl<'a> LossChecker<'a> {
     fn unreported(&self, loss: &Loss) -> Option<String> {
         let client = loss.append.client;
         let responses = self.responses.get(&client)?;
+        let is_lost_in = |timeline: u32| {
+            let branches = self.branches.get(&(loss.append.key, timeline));
+            branches.is_some_and(|it| read_without(it, loss.append, loss.acknowledged).is_some())
+        };
         let must_report = |response: &&&LogResponse| {
             response.invoked.order > loss.acknowledged.order
                 && response.timeline >= loss.read.timeline
+                && is_lost_in(response.timeline)
         };
         let later = responses.partition_point(|it| it.returned.order <= loss.acknowledged.order);
         let response = responses[later..].iter().find(must_report)?;

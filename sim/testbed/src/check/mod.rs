@@ -303,6 +303,7 @@ pub fn check<P: Protocol>(
             view,
             messages,
             flushes,
+            is_operator_request,
             recovery,
         } => {
             let Some(delays) = faults.usual_delays() else {
@@ -311,7 +312,8 @@ pub fn check<P: Protocol>(
             let within = delays.message * messages + delays.flush * flushes;
             let history = &histories.history;
             let requests = history.served_requests(|request| view(request, None).is_some());
-            promptness::check(&requests, faults, within, recovery)
+            let by_operators = history.served_requests(is_operator_request);
+            promptness::check(&requests, &by_operators, faults, within, recovery)
         }
     }
 }

@@ -4,7 +4,7 @@
 //! or to send on what it has, only makes operations slower. The median shows it, and a few slow operations do not matter: they may
 //! wait for each other, for a lost message or for an election.
 
-use netsplit::Span;
+use netsplit::{Span, Time};
 
 use super::CheckResult;
 use super::availability::ServedRequest;
@@ -23,18 +23,21 @@ pub struct UsualDelays {
     pub flush: Span,
 }
 
-/// Checks the operations that began and ended while no server had a fault.
+/// Checks the operations that began and ended while no server had a fault, and no request of an operator was in progress or had just ended.
 pub fn check(
     requests: &[ServedRequest],
+    by_operators: &[ServedRequest],
     faults: &FaultLog,
     within: Span,
     recovery: Span,
 ) -> CheckResult {
     let fault_free = FaultFree::new(faults, recovery);
+    let operators = OperatorsAtWork::new(by_operators, within, faults.run_end());
     let latency = |request: &ServedRequest| {
         let (from, until) = (request.invoked_at, request.answered_at?);
         let counts = fault_free.contains(from, until)
-            && !fault_free.client_disturbed(request.client, from, until);
+            && !fault_free.client_disturbed(request.client, from, until)
+            && !operators.overlap(from, until);
         counts.then(|| until.since(from))
     };
     let mut latencies: Vec<Span> = requests.iter().filter_map(latency).collect();
@@ -51,6 +54,26 @@ pub fn check(
     ))
 }
 
+/// For each request of an operator, in their order, its beginning and the latest time until which it or an earlier one delays others.
+struct OperatorsAtWork(Vec<(Time, Time)>);
+
+impl OperatorsAtWork {
+    fn new(requests: &[ServedRequest], aftermath: Span, run_end: Time) -> OperatorsAtWork {
+        let mut latest = Time::ZERO;
+        let span = |request: &ServedRequest| {
+            let ended = request.answered_at.or(request.given_up_at);
+            latest = latest.max(ended.unwrap_or(run_end) + aftermath);
+            (request.invoked_at, latest)
+        };
+        OperatorsAtWork(requests.iter().map(span).collect())
+    }
+
+    fn overlap(&self, from: Time, until: Time) -> bool {
+        let begun = self.0.partition_point(|(begins, _)| *begins <= until);
+        self.0[..begun].last().is_some_and(|(_, ends)| from < *ends)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use netsplit::{NodeId, OpId};
@@ -60,7 +83,7 @@ mod tests {
     use crate::check::fault_log::Scope;
 
     /// Result for operations that take 10 ms each, and `slow` ones that take 50 ms.
-    fn result(slow: usize, fault: bool) -> CheckResult {
+    fn result(slow: usize, fault: bool, by_operators: &[ServedRequest]) -> CheckResult {
         let request = |number: usize| {
             let invoked_at = ms(1_000 + 100 * number as u64);
             let takes = if number < slow { 50 } else { 10 };
@@ -79,17 +102,33 @@ mod tests {
             faults.fault_ended(Scope::Node(n(1)), ms(6_000));
         }
         faults.run_ended(ms(10_000));
-        check(&requests, &faults, Span::millis(20), Span::millis(100))
+        let (within, recovery) = (Span::millis(20), Span::millis(100));
+        check(&requests, by_operators, &faults, within, recovery)
     }
 
     #[test]
     fn fewer_than_half_of_the_operations_may_be_slow() {
-        assert_eq!(result(29, false), CheckResult::Holds);
-        assert!(matches!(result(30, false), CheckResult::Violated(_)));
+        assert_eq!(result(29, false, &[]), CheckResult::Holds);
+        assert!(matches!(result(30, false, &[]), CheckResult::Violated(_)));
     }
 
     #[test]
     fn operations_during_a_fault_do_not_count() {
-        assert_eq!(result(60, true), CheckResult::Holds);
+        assert_eq!(result(60, true, &[]), CheckResult::Holds);
+    }
+
+    #[test]
+    fn operations_right_after_a_request_of_an_operator_do_not_count() {
+        // The first of the 30 slow operations begins at 1000.
+        for (answered, holds) in [(980, false), (981, true)] {
+            let request = ServedRequest {
+                client: c(2),
+                op: OpId(100),
+                invoked_at: ms(900),
+                answered_at: Some(ms(answered)),
+                given_up_at: None,
+            };
+            assert_eq!(result(30, false, &[request]) == CheckResult::Holds, holds);
+        }
     }
 }

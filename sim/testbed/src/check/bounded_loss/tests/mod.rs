@@ -243,8 +243,14 @@ fn next_response_reports_a_lost_append() {
 }
 
 #[test]
-fn loss_is_reported_only_from_the_timeline_that_shows_it() {
-    for (timeline, violated) in [(1, false), (2, false), (3, true), (4, true)] {
+fn loss_is_reported_only_in_timelines_that_show_it() {
+    for (returned, violated) in [(&[][..], true), (&[7], false)] {
+        let [appended, seen, next] = next_response(ms(5_000), 3);
+        let again = read(2, ms(6_000), returned).in_timeline(3);
+        let found = found([appended, seen, next, again], &failover());
+        assert_eq!(found.is_some(), violated, "{returned:?}");
+    }
+    for (timeline, violated) in [(1, false), (2, false), (3, true), (4, false)] {
         let [appended, seen, next] = next_response(ms(5_000), timeline);
         let found = found([appended, seen.in_timeline(3), next], &failover());
         assert_eq!(found.is_some(), violated, "{timeline}");
