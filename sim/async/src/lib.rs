@@ -40,6 +40,7 @@
 //! [profile.dev]
 //! opt-level = 1                  # without optimisation runs take five to ten times as long
 //! debug = "line-tables-only"
+//! lto = "off"                    # builds faster, and runs take a tenth longer
 //! [profile.dev.package."*"]
 //! debug = false                  # of a backtrace your own lines are enough
 //! ```
@@ -116,6 +117,7 @@
 //! | `tokio::select!` without `biased;` | [`select!`], with the same syntax |
 //! | `futures::select!` | `futures::select_biased!`, or [`select!`] |
 //! | `std::collections::HashMap` and `HashSet`, where their order matters | [`collections`], or a `BTreeMap` |
+//! | `tokio::sync::watch` with several receivers | nothing: the seed orders the tasks that it wakes |
 //! | `std::time::Instant::now` | [`time::Instant::now`] |
 //! | `std::time::SystemTime::now` | [`time::system_time`] |
 //! | `rand::rng()`, `getrandom` | a generator with [`random::seed`], or [`random::fill`] |
@@ -132,7 +134,7 @@
 //! * *Time* jumps from event to event.
 //! * *Streams* deliver all bytes in order, in pieces of any size, with back pressure. A crash of the peer resets them; a lost
 //!   machine or a partition only makes them wait.
-//! * *Files* survive a crash as far as they were synced, with any part of what follows ([`fs`]).
+//! * *Files* survive a crash as far as each was synced, with any part of what follows ([`fs`]).
 //! * *Stopping*: a process that listens ([`signal`]) finishes by itself, any other one ends at once. One that returns from
 //!   `server` is started again.
 

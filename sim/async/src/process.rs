@@ -67,9 +67,10 @@ impl<S: Service> Process for AsyncProcess<S> {
         disk: &[Result<Record, Damage>],
         out: &mut Outbox<Async<S>>,
     ) -> AsyncProcess<S> {
-        let random = Random::new(*out.boot_seed());
+        let seed = *out.boot_seed();
+        let random = Random::new(seed);
         let mut system = System::new(me, &config.servers, now, random);
-        system.disk = Disk::recover(disk);
+        system.disk = Disk::recover(disk, Random::new(!seed));
         let context = Rc::new(Context {
             executor: Executor::new(S::TASK_ORDER),
             system: RefCell::new(system),

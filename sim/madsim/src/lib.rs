@@ -29,6 +29,7 @@
 //!
 //! [profile.dev]
 //! opt-level = 1                  # without optimisation runs take five to ten times as long
+//! lto = "off"                    # builds faster, and runs take a tenth longer
 //! ```
 //!
 //! madsim simulates only if it is built with its flag. In `.cargo/config.toml`:

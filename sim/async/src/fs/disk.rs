@@ -12,6 +12,7 @@ use std::vec::Drain;
 use bytes::Bytes;
 use netsplit::{Damage, DiskError, FlushId, Size};
 
+use super::page_cache::PageCache;
 use super::record::{FileId, Record};
 use crate::random::Random;
 
@@ -54,6 +55,7 @@ pub(crate) struct Disk {
     /// Directories that this incarnation has created.
     pub(crate) directories: BTreeSet<PathBuf>,
     last_file: FileId,
+    page_cache: PageCache,
     /// Records of this step, and whether it asks for a flush.
     records: Vec<Record>,
     wants_flush: bool,
@@ -102,13 +104,15 @@ pub(crate) fn normalized(path: &Path) -> PathBuf {
 
 impl Disk {
     /// Reads the disk at the start of the process. A torn record was never complete, and is left out.
-    pub(crate) fn recover(records: &[Result<Record, Damage>]) -> Disk {
+    pub(crate) fn recover(records: &[Result<Record, Damage>], random: Random) -> Disk {
+        let (page_cache, on_disk) = PageCache::recover(records, random);
         let mut disk = Disk {
             batch: 1,
+            page_cache,
+            logged: records.iter().flatten().map(Size::size).sum(),
             ..Disk::default()
         };
-        for record in records.iter().flatten() {
-            disk.logged += record.size();
+        for record in on_disk {
             disk.apply(record);
         }
         disk.compacts_at = MIN_COMPACTED.max(2 * disk.live_size());
@@ -144,7 +148,7 @@ impl Disk {
     pub(crate) fn change(&mut self, record: Record) -> Batch {
         let undo = self.apply(&record);
         self.undo.push(undo);
-        self.records.push(record);
+        self.records.push(self.page_cache.record_of(record));
         self.last_change = self.batch;
         self.batch
     }
@@ -214,6 +218,8 @@ impl Disk {
                 let removed = self.names.remove(path);
                 Undo::Names(vec![(path.clone(), removed)])
             }
+            Record::Cached { change, .. } => self.apply(change),
+            Record::WriteBack { .. } => Undo::Nothing,
         }
     }
 
@@ -243,14 +249,20 @@ impl Disk {
 
     /// Flushes all changes, as the operating system does in time when their process has ended; returns whether some are left.
     pub(crate) fn write_back(&mut self) -> bool {
+        for record in self.page_cache.write_back_all() {
+            self.change(record);
+        }
         let is_dirty = self.last_change > self.synced;
         let flushing = self.flushes.back().map_or(0, |(_, batch)| *batch);
         self.wants_flush |= is_dirty && self.last_change > flushing;
         is_dirty
     }
 
-    /// Asks for a flush at the end of this step.
-    pub(crate) fn sync(&mut self) -> Batch {
+    /// Writes a file back, and asks for a flush at the end of this step.
+    pub(crate) fn sync(&mut self, file: FileId) -> Batch {
+        if let Some(record) = self.page_cache.write_back(file) {
+            self.change(record);
+        }
         self.wants_flush = true;
         self.batch
     }
@@ -335,6 +347,8 @@ impl Disk {
         let named: BTreeSet<FileId> = self.names.values().copied().collect();
         self.files
             .retain(|file, content| content.handles > 0 || named.contains(file));
+        let files = &self.files;
+        self.page_cache.retain(|file| files.contains_key(&file));
     }
 
     /// The flush of the last batch has this id.
@@ -438,12 +452,13 @@ mod tests {
         let mut rewrites = 0;
         for seed in 0..4 {
             let mut random = Random::new(seed);
-            let mut disk = Disk::recover(&[]);
+            let mut disk = Disk::recover(&[], Random::new(!seed));
             let mut durable: Vec<Result<Record, Damage>> = Vec::new();
             for _ in 0..100 {
                 let before = shown(&disk);
                 (0..=random.below(3)).for_each(|_| change(&mut disk, &mut random));
                 let after = shown(&disk);
+                disk.write_back();
                 let WriteBatch {
                     records,
                     replaces_all,
@@ -461,7 +476,7 @@ mod tests {
                     rewrites += 1;
                 }
                 durable.extend(records);
-                assert!(shown(&Disk::recover(&durable)) == after);
+                assert!(shown(&Disk::recover(&durable, Random::default())) == after);
             }
         }
         assert!(rewrites > 4, "{rewrites}");
@@ -471,9 +486,9 @@ mod tests {
     fn corrupt_record_makes_files_unreadable_and_torn_one_does_not() {
         let path = PathBuf::from("a");
         let create = Ok(Record::Create { path, file: 1 });
-        let torn = Disk::recover(&[create.clone(), Err(Damage::Torn)]);
+        let torn = Disk::recover(&[create.clone(), Err(Damage::Torn)], Random::default());
         assert_eq!(torn.content(1).unwrap(), b"");
-        let rotten = Disk::recover(&[create, Err(Damage::Rotten)]);
+        let rotten = Disk::recover(&[create, Err(Damage::Rotten)], Random::default());
         assert!(rotten.content(1).is_err());
     }
 }

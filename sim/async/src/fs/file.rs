@@ -216,17 +216,17 @@ impl File {
         }
     }
 
-    /// Makes durable all that was written.
+    /// Makes durable all that was written to this file.
     ///
     /// # Errors
     /// If a write has failed, or the sync. What was written before a failed sync can be lost, even if a later one succeeds.
     pub async fn sync_data(&self) -> io::Result<()> {
         self.check(true)?;
-        let batch: Batch = system(|system| system.disk.sync());
+        let batch: Batch = system(|system| system.disk.sync(self.file));
         poll_fn(|cx| system(|system| system.disk.poll_synced(batch, cx.waker()))).await
     }
 
-    /// Makes durable all that was written; the same as [`File::sync_data`].
+    /// Makes durable all that was written to this file; the same as [`File::sync_data`].
     ///
     /// # Errors
     /// As [`File::sync_data`].

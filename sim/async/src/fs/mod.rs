@@ -1,9 +1,11 @@
 //! Files, with the names of `tokio::fs`, on the simulated disk of the node.
 //!
-//! A write is visible at once, and durable after [`File::sync_data`] or [`File::sync_all`]. A crash keeps any prefix of
-//! the changes since then, over all files, and can cut the last write in two. That is the order of a journaling file system, and
-//! a sync covers all files: code that forgets to sync a directory passes, if it syncs any file after it has created or renamed one.
-//! A crash of the process alone loses unsynced changes too.
+//! A write is visible at once, and durable after [`File::sync_data`] or [`File::sync_all`] of its file. A crash keeps any prefix of a
+//! file's changes since then, and can cut the last write in two. So a file that was renamed without a sync can be empty under its new
+//! name. A crash of the process alone loses unsynced changes too.
+//!
+//! Names change in order, as in a journaling file system, and every sync makes them durable: code that forgets to sync a directory
+//! passes, if it syncs any file after it has created or renamed one.
 //!
 //! A full or failing disk gives errors where tokio's files give them: a write returns early, and its error comes with the next
 //! call. If a fault makes a record on disk unreadable, all files of that time fail to be read.
@@ -13,6 +15,7 @@
 mod directory;
 pub(crate) mod disk;
 mod file;
+mod page_cache;
 pub(crate) mod record;
 
 use std::future::poll_fn;
@@ -23,7 +26,7 @@ pub use self::directory::{
     DirEntry, ReadDir, create_dir, create_dir_all, read_dir, remove_dir, remove_dir_all,
 };
 pub use self::file::{File, OpenOptions};
-pub use self::record::{FileId, Record};
+pub use self::record::{DirtyId, FileId, Record};
 
 use self::disk::{Batch, normalized};
 use crate::context::{System, system};

@@ -11,6 +11,9 @@ use crate::message::Preview;
 /// Number of a file, which it keeps when it is renamed.
 pub type FileId = u64;
 
+/// Number of the changes that a file has in the page cache, from one sync to the next.
+pub type DirtyId = u64;
+
 /// A change of the file system. A crash keeps any prefix of those that no sync has covered.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Record {
@@ -49,14 +52,30 @@ pub enum Record {
         /// Name.
         path: PathBuf,
     },
+    /// A change of a file's content stays in the page cache. It is lost unless a [`Record::WriteBack`] of its number follows.
+    Cached {
+        /// Number that it shares with the following changes of the file.
+        dirty: DirtyId,
+        /// The change.
+        change: Box<Record>,
+    },
+    /// The changes of a file leave the page cache.
+    WriteBack {
+        /// File.
+        file: FileId,
+        /// Their number.
+        dirty: DirtyId,
+    },
 }
 
 impl Size for Record {
     /// With 16 bytes for what the file system notes of a change.
     fn size(&self) -> usize {
-        16 + match self {
-            Record::Write { data, .. } => data.len(),
-            _ => 0,
+        match self {
+            Record::Write { data, .. } => 16 + data.len(),
+            Record::Cached { change, .. } => change.size(),
+            Record::WriteBack { .. } => 0,
+            _ => 16,
         }
     }
 }
@@ -71,6 +90,8 @@ impl fmt::Display for Record {
                 write!(f, "rename {} to {}", from.display(), to.display())
             }
             Record::Remove { path } => write!(f, "remove {}", path.display()),
+            Record::Cached { change, .. } => write!(f, "{change}, to the page cache"),
+            Record::WriteBack { file, .. } => write!(f, "#{file} from the page cache"),
         }
     }
 }

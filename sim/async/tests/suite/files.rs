@@ -112,6 +112,36 @@ fn crash_keeps_synced_lines_and_can_cut_the_last_one() {
     );
 }
 
+/// Replaces a file again and again under crashes, and syncs its directory; returns how often a restart has found it incomplete.
+macro_rules! incomplete_after_rename {
+    ($syncs_file:expr) => {{
+        static INCOMPLETE: Count = Count::new();
+        let faults = "fault = [{ at = '500ms', every = '200ms', for = '10ms', crash = 'n1' }]";
+        simulate!(1, 2, faults, async |_: Node| {
+            if fs::read("state").await.is_ok_and(|bytes| bytes != b"whole") {
+                INCOMPLETE.add();
+            }
+            for _ in 0..50 {
+                let mut file = File::create("state.new").await.unwrap();
+                file.write_all(b"whole").await.unwrap();
+                if $syncs_file {
+                    file.sync_all().await.unwrap();
+                }
+                fs::rename("state.new", "state").await.unwrap();
+                File::open(".").await.unwrap().sync_all().await.unwrap();
+                sleep(Duration::from_millis(10)).await;
+            }
+        });
+        INCOMPLETE.get()
+    }};
+}
+
+#[test]
+fn sync_of_a_directory_does_not_make_the_content_of_a_file_durable() {
+    assert!(incomplete_after_rename!(false) > 0);
+    assert_eq!(incomplete_after_rename!(true), 0);
+}
+
 #[test]
 fn write_to_a_full_disk_fails_with_the_next_call_and_changes_nothing() {
     let faults = "fault = [{ at = '1s', for = '1s', disk_full = 'n1' }]";

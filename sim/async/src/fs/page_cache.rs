@@ -1,0 +1,87 @@
+//! Changes of a file that only a sync of that file makes durable.
+//!
+//! The disk of the world is one log, and a flush covers all of it. So such changes are marked in the log, and a later record says that
+//! they were written back. Without that record a restart leaves them out, and so does every later restart.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use netsplit::Damage;
+
+use super::record::{DirtyId, FileId, Record};
+use crate::random::Random;
+
+/// One write in so many stays in the page cache, and all later changes of its file with it.
+const STAYS_ONE_IN: usize = 4;
+
+/// The files whose newest changes are only in memory.
+#[derive(Default)]
+pub(crate) struct PageCache {
+    dirty: BTreeMap<FileId, DirtyId>,
+    last: DirtyId,
+    random: Random,
+}
+
+impl PageCache {
+    /// An empty cache at the start of a process, and the changes that have reached the disk, in order.
+    pub(crate) fn recover(
+        records: &[Result<Record, Damage>],
+        random: Random,
+    ) -> (PageCache, impl Iterator<Item = &Record>) {
+        let (mut written_back, mut last) = (BTreeSet::new(), 0);
+        for record in records.iter().flatten() {
+            if let Record::Cached { dirty, .. } | Record::WriteBack { dirty, .. } = record {
+                last = last.max(*dirty);
+            }
+            if let Record::WriteBack { dirty, .. } = record {
+                written_back.insert(*dirty);
+            }
+        }
+        let is_on_disk = move |record: &&Record| match record {
+            Record::Cached { dirty, .. } => written_back.contains(dirty),
+            _ => true,
+        };
+        let dirty = BTreeMap::new();
+        let cache = PageCache {
+            dirty,
+            last,
+            random,
+        };
+        (cache, records.iter().flatten().filter(is_on_disk))
+    }
+
+    /// The record of a change: marked, if the change stays in the cache.
+    pub(crate) fn record_of(&mut self, change: Record) -> Record {
+        let (Record::Write { file, .. } | Record::SetLength { file, .. }) = change else {
+            return change;
+        };
+        let is_write = matches!(change, Record::Write { .. });
+        if is_write && !self.dirty.contains_key(&file) && self.random.one_in(STAYS_ONE_IN) {
+            self.last += 1;
+            self.dirty.insert(file, self.last);
+        }
+        match self.dirty.get(&file) {
+            Some(&dirty) => {
+                let change = Box::new(change);
+                Record::Cached { dirty, change }
+            }
+            None => change,
+        }
+    }
+
+    /// The record that writes a file back, if it has changes in the cache.
+    pub(crate) fn write_back(&mut self, file: FileId) -> Option<Record> {
+        let dirty = self.dirty.remove(&file)?;
+        Some(Record::WriteBack { file, dirty })
+    }
+
+    /// The records that write all files back.
+    pub(crate) fn write_back_all(&mut self) -> impl Iterator<Item = Record> + use<> {
+        let dirty = std::mem::take(&mut self.dirty).into_iter();
+        dirty.map(|(file, dirty)| Record::WriteBack { file, dirty })
+    }
+
+    /// Forgets the files that no longer exist.
+    pub(crate) fn retain(&mut self, exists: impl Fn(FileId) -> bool) {
+        self.dirty.retain(|file, _| exists(*file));
+    }
+}
