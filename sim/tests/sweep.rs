@@ -251,6 +251,32 @@ fn shrinker_goes_on_from_another_seed_with_fewer_faults() {
     assert_eq!(smallest.faults(), 1, "{}", smallest.source().text);
 }
 
+/// Whenever the budget ends, the many partitions of the run have not replaced the one that is written.
+#[test]
+fn shrinker_does_not_multiply_repeated_faults() {
+    let text = "
+        mode = 'raft'
+        nodes = 3
+        seeds = '0..1'
+        duration = '30s'
+        bug = 'serves_stale_read'
+        workload = { clients = 4, rate = '100/s', mix = { put = 1, get = 1 } }
+        fault = [{ at = '1s', every = '2s', for = '1s', partition = ['leader', 'others'] }]
+    ";
+    let source = Source::new("repeated.toml", text);
+    for events in (1..=12).map(|step| step * 40_000) {
+        let shrinker = Shrinker {
+            modes: &modes::SHIPPED,
+            threads: 1,
+            events,
+            enough: &|| false,
+        };
+        let first = shrinker.first(&source, 0).expect("it can be read");
+        let smallest = shrinker.shrink(first.expect("it fails"), |_| {});
+        assert!(smallest.faults() <= 4, "{}", smallest.source().text);
+    }
+}
+
 #[test]
 fn shrinker_ignores_passing_scenario() {
     let shrinker = Shrinker {

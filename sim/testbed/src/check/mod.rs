@@ -43,6 +43,7 @@ mod test_util;
 mod tests;
 pub mod ttl;
 pub mod unique_ids;
+mod value_sizes;
 pub mod violation_time;
 
 use std::fmt;
@@ -140,8 +141,23 @@ pub const BUDGET: u64 = 2_000_000;
 
 /// Checks a guarantee. `complete` states that the run reached its end, where every key is read once more after
 /// recovery.
-#[expect(clippy::too_many_lines, reason = "an arm for each guarantee")]
 pub fn check<P: Protocol>(
+    guarantee: &Guarantee<P>,
+    histories: &mut CheckerHistories<'_, P>,
+    faults: &FaultLog,
+    complete: bool,
+) -> CheckResult {
+    let mut result = run_checker(guarantee, histories, faults, complete);
+    if let CheckResult::Violated(evidence) = &mut result
+        && let Some(changed) = value_sizes::first_changed(guarantee, histories)
+    {
+        evidence.extend(["\n", &changed]);
+    }
+    result
+}
+
+#[expect(clippy::too_many_lines, reason = "an arm for each guarantee")]
+fn run_checker<P: Protocol>(
     guarantee: &Guarantee<P>,
     histories: &mut CheckerHistories<'_, P>,
     faults: &FaultLog,

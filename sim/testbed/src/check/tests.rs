@@ -1,9 +1,9 @@
-//! Guarantees whose checkers are in the crate `netsplit`.
+//! Guarantees whose checkers are in the crate `netsplit`, and evidence that is added for several checkers.
 
-use netsplit::kv::{Request, Response, Revision};
+use netsplit::kv::{self, Request, Response, Revision, Value};
 use netsplit::{Guarantee, NodeId, Outcome, SequentialChecker, SequentialModel};
 
-use super::test_util::{KEY, evidence, ms, no_faults, value};
+use super::test_util::{KEY, assert_evidence, evidence, ms, no_faults, value};
 use super::{CheckerHistories, check};
 use crate::history::History;
 use crate::kv_mode::KvMode;
@@ -43,4 +43,28 @@ fn lock_is_taken_once() {
     };
     assert!(is_violated(put));
     assert!(!is_violated(delete));
+}
+
+#[test]
+fn values_that_differ_only_in_size_are_told_apart() {
+    let mut history = History::<KvMode>::default();
+    let shorter = Value { name: 1, bytes: 8 };
+    for (request, response) in [
+        (Request::Put(KEY, value(1)), Response::Written(Revision(1))),
+        (
+            Request::Get(KEY),
+            Response::Found(Some(shorter), Revision(1)),
+        ),
+    ] {
+        let op = history.invoke(ms(5), NodeId::client(1), request);
+        history.end(ms(5), op, Outcome::Ok(response));
+    }
+    for guarantee in [Guarantee::Linearizable, Guarantee::Genuine] {
+        let mut histories = CheckerHistories::new(&history);
+        let result = check(&guarantee(kv::view), &mut histories, &no_faults(), true);
+        assert_evidence(
+            evidence(result),
+            "v1 was written with 16 bytes and read with 8",
+        );
+    }
 }

@@ -16,6 +16,7 @@ use super::{FINE, Testbed, UNKNOWN, VIOLATION, print, threads, try_target, write
 use crate::explore::failure_groups::{FailureGroup, FailureGroups};
 use crate::explore::result_lines;
 use crate::explore::sweep::SeedResult;
+use crate::report::list_item;
 use crate::scenario::seed_range;
 
 /// Seeds with several digests that are listed.
@@ -210,7 +211,7 @@ impl Testbed<'_> {
             smallest.mode, smallest.seed
         );
         for (broken, evidence) in &smallest.violated {
-            let _ = writeln!(text, "  {broken} {evidence}");
+            let _ = writeln!(text, "{}", list_item(&format!("{broken} {evidence}")));
         }
         text + &self.replay_line(smallest)
     }

@@ -11,7 +11,7 @@ use super::{Testbed, check, code, print, threads, write};
 use crate::explore::shrink::Shrinker;
 use crate::modes;
 use crate::report::trace::{self, TraceFilter};
-use crate::report::{TimeRange, timeline, verdict};
+use crate::report::{TimeRange, list_item, timeline, verdict};
 use crate::run::{Run, Runnable, Verdict};
 use crate::scenario::Source;
 use crate::world::runtime::Backend;
@@ -245,7 +245,7 @@ fn summary(scenario: &dyn Runnable, run: &Run) -> String {
     lines.extend(
         run.violations
             .iter()
-            .map(|violation| format!("  VIOLATED {violation}")),
+            .map(|violation| list_item(&format!("VIOLATED {violation}"))),
     );
     lines.extend(run.unknown.iter().map(|why| format!("  UNKNOWN {why}")));
     if run.verdict() == Verdict::Holds {

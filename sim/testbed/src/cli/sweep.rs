@@ -17,6 +17,7 @@ use crate::explore::determinism;
 use crate::explore::result_lines;
 use crate::explore::sweep::{self, SeedResult, Shard};
 use crate::modes::AnyMode;
+use crate::report::list_item;
 use crate::run::Runnable;
 use crate::scenario::seed_range;
 use crate::world::runtime::Backend;
@@ -275,7 +276,8 @@ impl Testbed<'_> {
                     .map_err(|error| miette::miette!("no run could be made again: {error}"))?;
             let mut text = format!("\n{}, seed {seed}:\n", mode.name());
             for (broken, evidence) in &swept.violated {
-                text += &format!("  {broken} {evidence}\n");
+                text += &list_item(&format!("{broken} {evidence}"));
+                text.push('\n');
             }
             text += &match differs.first() {
                 None => "  the same in a fresh process\n".to_owned(),

@@ -30,6 +30,11 @@ impl TimeRange {
     }
 }
 
+/// An item of a list. Its further lines are indented more, so that they are not taken for other items.
+pub(crate) fn list_item(text: &str) -> String {
+    format!("  {}", text.replace('\n', "\n    "))
+}
+
 /// Number with its noun: `1 fault`, `2 faults`.
 pub fn counted(number: u64, noun: &str) -> String {
     let ending = if number == 1 { "" } else { "s" };

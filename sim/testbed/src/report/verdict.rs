@@ -7,6 +7,7 @@ use std::sync::LazyLock;
 use comfy_table::{CellAlignment, Table, presets};
 use netsplit::Span;
 
+use super::list_item;
 use crate::run::{Run, Runnable, Summary, Verdict, percentile, served_per_second};
 use crate::scenario::Source;
 use crate::world::runtime::Backend;
@@ -178,7 +179,7 @@ pub fn failures(rows: &[(&dyn Runnable, Summary)], program: &str, backend: Backe
         if let Some((seed, found)) = &summary.first_failing {
             let _ = writeln!(text, "\n{}, seed {seed}:", title(scenario.source()));
             found.iter().for_each(|what| {
-                let _ = writeln!(text, "  {what}");
+                let _ = writeln!(text, "{}", list_item(what));
             });
             let again = replay(program, scenario.source(), *seed, backend);
             let _ = writeln!(text, "  {again}");

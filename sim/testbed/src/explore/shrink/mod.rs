@@ -2,7 +2,8 @@
 //!
 //! Delta debugging (Zeller) on the scenario file. A step removes something, such as a fault, a server or half of a duration,
 //! and is kept if the same guarantee is still violated. First whole faults are removed with their targets as written, since
-//! `leader` also fits a smaller system. Then targets and times are replaced by those of the run, and reduced further.
+//! `leader` also fits a smaller system. Then targets and times are replaced by those of the run, and reduced further. That makes
+//! a fault of each repetition; if too many of them stay, the scenario with the faults as written is the result.
 //!
 //! Removing a part changes the random choices after it, so a step that does not fail under its seed is tried with a few
 //! others.
@@ -32,6 +33,9 @@ const OTHER_SEEDS: u64 = 1000;
 /// Budget of simulation events to find such a seed: a few seconds.
 const OTHER_SEEDS_EVENTS: u64 = 10_000_000;
 
+/// Number of faults that a result may have although an earlier step had fewer: one at a fixed time reads better than a repeated one.
+const FEW_FAULTS: usize = 4;
+
 /// Number of protocol events that a kept scenario requires under `expect.sometimes`.
 const REQUIRED_EVENTS: usize = 3;
 
@@ -53,6 +57,11 @@ impl Failure {
     /// Number of faults.
     pub fn faults(&self) -> usize {
         self.document.faults().len()
+    }
+
+    /// Whether it is a better result than the one of an earlier step.
+    fn replaces(&self, earlier: &Failure) -> bool {
+        self.faults() <= earlier.faults().max(FEW_FAULTS)
     }
 
     /// Number of faults that began before the violation.
@@ -138,13 +147,24 @@ impl Shrinker<'_> {
 
     /// The same, but shrinking may start from another seed of the scenario. A step removes one thing at a time, so shrinking
     /// stops early where a failure needs several faults; under another seed one fault is often enough.
+    ///
+    /// The search for such a seed can take all the time there is. So a quick pass comes first, whose result is kept unless a smaller
+    /// one is found.
     pub fn shrink_with_other_seeds(
         &self,
         first: &Failure,
         mut on_progress: impl FnMut(&Failure),
     ) -> Failure {
+        let mut events = self.events;
+        let quick = self.reduce(first.clone(), &SEEDS[..1], &mut events, &mut on_progress);
+        if quick.faults_before() <= 1 {
+            return self.shrink(quick, on_progress);
+        }
         let one = self.with_one_fault(first);
-        let start = one.unwrap_or_else(|| self.fewest_faults(first));
+        let other = one.unwrap_or_else(|| self.fewest_faults(first));
+        let other = self.reduce(other, &SEEDS[..1], &mut self.events.clone(), |_| {});
+        let size = |failure: &Failure| (failure.faults_before(), failure.run.events);
+        let start = std::cmp::min_by_key(quick, other, size);
         on_progress(&start);
         self.shrink(start, on_progress)
     }
@@ -200,6 +220,7 @@ impl Shrinker<'_> {
                 .first_with_same_failure(&best, &[expecting], events)
                 .unwrap_or(best);
         }
+        let mut result = best.clone();
         for seeds in passes {
             let mut before = None;
             while before.as_ref() != Some(&best.document) && *events > 0 && !(self.enough)() {
@@ -207,12 +228,22 @@ impl Shrinker<'_> {
                 for step in Step::ALL {
                     while let Some(smaller) = self.try_step(step, *seeds, &best, events) {
                         best = smaller;
-                        on_progress(&best);
+                        if best.replaces(&result) {
+                            result.clone_from(&best);
+                            on_progress(&result);
+                        }
                     }
                 }
             }
         }
-        best
+        if result.document != best.document {
+            for step in [Step::Length, Step::Times] {
+                while let Some(smaller) = self.try_step(step, 1, &result, events) {
+                    result = smaller;
+                }
+            }
+        }
+        result
     }
 
     /// Tries a step; `None` if the failure is gone.

@@ -1,0 +1,59 @@
+//! Values that a read returns with another size than they were written with. A value is printed by its name alone, so the evidence of
+//! a checker would show two different values alike.
+
+use netsplit::kv::{Request, Value};
+use netsplit::{Guarantee, Protocol, SortedMap};
+
+use super::{Call, CheckerHistories};
+
+/// A sentence about the first such value among the operations that a guarantee is about.
+pub(super) fn first_changed<P: Protocol>(
+    guarantee: &Guarantee<P>,
+    histories: &mut CheckerHistories<'_, P>,
+) -> Option<String> {
+    match *guarantee {
+        Guarantee::Linearizable(view)
+        | Guarantee::Durable(view)
+        | Guarantee::Genuine(view)
+        | Guarantee::Monotonic(view)
+        | Guarantee::NewestWins { view, .. }
+        | Guarantee::ReadYourWrites { view, .. }
+        | Guarantee::SessionOrder { view, .. }
+        | Guarantee::Expires(view) => {
+            let calls = histories.calls(view);
+            let written = |call: &Call| match call.request {
+                Request::Put(_, value) | Request::Cas(_, _, value) => Some(value),
+                Request::Get(_) | Request::Delete(_) => None,
+            };
+            let read = calls.iter().filter_map(Call::read_value);
+            compare(calls.iter().filter_map(written), read)
+        }
+        Guarantee::Registry { view, .. } => {
+            let history = histories.history.registry_history(view);
+            let written = history.updates.iter().filter_map(|update| update.value);
+            let found = history.reads.iter().flat_map(|read| read.found.iter());
+            compare(written, found.map(|(_, value)| *value))
+        }
+        Guarantee::ExactlyOnce(view) => {
+            let history = histories.history.log_history(view);
+            let written = history.appends.iter().map(|append| append.value);
+            let read = history.reads.iter().flat_map(|read| read.values.iter());
+            compare(written, read.copied())
+        }
+        _ => None,
+    }
+}
+
+fn compare(
+    written: impl Iterator<Item = Value>,
+    mut read: impl Iterator<Item = Value>,
+) -> Option<String> {
+    let sizes: SortedMap<u64, u32> = written.map(|value| (value.name, value.bytes)).collect();
+    read.find_map(|value| {
+        let size = sizes.get(&value.name).filter(|it| **it != value.bytes)?;
+        Some(format!(
+            "{value} was written with {size} bytes and read with {}: these are two values",
+            value.bytes
+        ))
+    })
+}
