@@ -88,13 +88,13 @@
 //! # From a bug to a regression test
 //!
 //! The register has one injected bug, `backup_skips_flush`: a backup acknowledges entries that it did not flush. In
-//! `sim/examples/register`, a sweep runs generated scenarios until one fails, and names its seed:
+//! `sim/examples/register`, a sweep runs generated scenarios, and names the seeds that fail:
 //!
 //! ```text
 //! cargo run --release -- sweep register --bug backup_skips_flush
 //! ```
 //!
-//! The scenario of that seed is shrunk to a minimal one, with a description at the top:
+//! The scenario of such a seed is shrunk to a minimal one, with a description at the top:
 //!
 //! ```text
 //! cargo run --release -- sweep register --bug backup_skips_flush --print-scenario SEED > found.toml

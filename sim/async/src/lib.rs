@@ -94,7 +94,7 @@
 //! # From a bug to a regression test
 //!
 //! Every service has the injected bug `skip_sync`: `sync_data` returns before anything is on disk. It shows whether the scenarios
-//! would notice a missing sync. A sweep generates scenarios until one fails, and names its seed; that one is shrunk to a minimal
+//! would notice a missing sync. A sweep generates scenarios, and names the seeds that fail; one of them is shrunk to a minimal
 //! scenario, and replayed:
 //!
 //! ```text
@@ -105,6 +105,25 @@
 //! ```
 //!
 //! A test of one line keeps a scenario: `netsplit_sim::assert_scenario(&[&Async::new(Store)], &source)`.
+//!
+//! # A replicated service with `hyper`
+//!
+//! `sim/guests/kv_http/` is a primary with backups that speak HTTP through `hyper`, as published. `src/service/` is the whole service.
+//! `src/production.rs` and `src/simulated.rs` are its two programs: each has a `main` and an `rt`, and the second also the adapter.
+//! `hyper` needs no runtime of its own: a connection is a future over a `TcpStream` in `TokioIo`, which the service spawns.
+//!
+//! With `skip_sync` its servers answer before a write is on disk. In the checkout:
+//!
+//! ```text
+//! cargo run -p netsplit-kv-http -- sweep kv_http --bug skip_sync --seeds 0..20
+//! cargo run -p netsplit-kv-http -- sweep kv_http --bug skip_sync --print-scenario 8 > found.toml
+//! cargo run -p netsplit-kv-http -- shrink found.toml --out small.toml
+//! cargo run -p netsplit-kv-http -- replay small.toml --html run.html
+//! ```
+//!
+//! The sweep names seed 8, where a read misses a write that was acknowledged before. `small.toml` begins with a description of what is
+//! left of its faults. `run.html` is the timeline: the requests and responses of HTTP, the writes that no flush follows, the crash, and
+//! the read.
 //!
 //! # What makes a run repeatable
 //!

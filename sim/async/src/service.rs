@@ -29,6 +29,9 @@ pub trait Service: Sized + 'static {
     const ABOUT: &'static str;
     /// Allowed number of servers.
     const SERVERS: RangeInclusive<u32> = 1..=9;
+    /// Faults that it does not survive, and that generated scenarios leave out: [`CRASHES`](netsplit::generator::CRASHES) if it keeps
+    /// nothing on disk.
+    const EXCLUDED_FAULTS: &'static [&'static str] = &[];
     /// Operations that a workload can mix.
     const OPERATIONS: &'static [netsplit::Operation<Async<Self>>];
     /// Order in which the ready tasks of a process run.
@@ -115,6 +118,9 @@ pub trait KeyValue: Sized + 'static {
     const ABOUT: &'static str = "key-value store; linearizable";
     /// Allowed number of servers.
     const SERVERS: RangeInclusive<u32> = 1..=9;
+    /// Faults that it does not survive, and that generated scenarios leave out: [`CRASHES`](netsplit::generator::CRASHES) if it keeps
+    /// nothing on disk.
+    const EXCLUDED_FAULTS: &'static [&'static str] = &[];
 
     /// The `main` of a server.
     fn server(node: Node) -> impl Future<Output = ()> + 'static;
@@ -132,6 +138,7 @@ impl<K: KeyValue> Service for K {
     const NAME: &'static str = K::NAME;
     const ABOUT: &'static str = K::ABOUT;
     const SERVERS: RangeInclusive<u32> = K::SERVERS;
+    const EXCLUDED_FAULTS: &'static [&'static str] = K::EXCLUDED_FAULTS;
     const OPERATIONS: &'static [netsplit::Operation<Async<K>>] = &kv::operations();
 
     type Request = kv::Request;
@@ -250,6 +257,7 @@ impl<S: Service> Mode for Async<S> {
     const ROLES: &'static [&'static str] = S::ROLES;
     const STREAMS: bool = true;
     const HOLDS_EFFECTS: bool = false;
+    const EXCLUDED_FAULTS: &'static [&'static str] = S::EXCLUDED_FAULTS;
     const GENERATOR: GeneratorConfig = S::GENERATOR;
     const BUGS: &'static [InjectedBug<AsyncProcess<S>>] = &[InjectedBug::new(
         "skip_sync",

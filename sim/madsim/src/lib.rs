@@ -63,7 +63,7 @@
 //!  crashes   pass        16    13239      81       40    14.1     21.9         76.6  726ms 20%     3.2              -
 //! ```
 //!
-//! All commands work as for any mode: `sweep store` generates scenarios until one fails, `shrink` makes a failing one minimal, and
+//! All commands work as for any mode: `sweep store` generates scenarios and names those that fail, `shrink` makes a failing one minimal, and
 //! `replay --trace` or `--html` shows a run. They always run the service on madsim, so `--host madsim` may be left out. A test of one
 //! line keeps a scenario: `netsplit_sim::assert_scenario(&[&Madsim::new(Store)], &source)`.
 //!

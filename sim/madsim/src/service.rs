@@ -26,6 +26,9 @@ pub trait Service: Sized + 'static {
     const ABOUT: &'static str;
     /// Allowed number of servers.
     const SERVERS: RangeInclusive<u32> = 1..=9;
+    /// Faults that it does not survive, and that generated scenarios leave out: [`CRASHES`](netsplit::generator::CRASHES) if it keeps
+    /// nothing on disk.
+    const EXCLUDED_FAULTS: &'static [&'static str] = &[];
     /// Operations that a workload can mix.
     const OPERATIONS: &'static [netsplit::Operation<Guest<Self>>];
     /// Recovery timeout: how long after the last fault new operations succeed. madsim tries a broken link again after up to ten
@@ -93,6 +96,7 @@ impl<K: KeyValue> Service for K {
     const NAME: &'static str = K::NAME;
     const ABOUT: &'static str = K::ABOUT;
     const SERVERS: RangeInclusive<u32> = K::SERVERS;
+    const EXCLUDED_FAULTS: &'static [&'static str] = K::EXCLUDED_FAULTS;
     const OPERATIONS: &'static [netsplit::Operation<Guest<K>>] = &kv::operations();
 
     type Request = kv::Request;
@@ -177,7 +181,8 @@ impl<S: Service> Mode for Guest<S> {
     const SERVERS: &'static [NodeClass] = &[NodeClass::alike(S::SERVERS)];
     const OPERATIONS: &'static [netsplit::Operation<Self>] = S::OPERATIONS;
     const HOLDS_EFFECTS: bool = false;
-    const EXCLUDED_FAULTS: &'static [&'static str] = unsupported::GENERATED;
+    const EXCLUDED_FAULTS: &'static [&'static str] =
+        &unsupported::generated_and(S::EXCLUDED_FAULTS);
     const GENERATOR: GeneratorConfig = S::GENERATOR;
 
     type Server = GuestProcess<S>;

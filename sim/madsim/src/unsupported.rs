@@ -52,7 +52,7 @@ const KEYS: &[(&str, &str)] = &[
 ];
 
 /// Faults that generated scenarios leave out.
-pub(crate) const GENERATED: &[&str] = &[
+const GENERATED: &[&str] = &[
     "duplicate",
     "reorder",
     "corrupt",
@@ -65,6 +65,15 @@ pub(crate) const GENERATED: &[&str] = &[
     "step_clock",
     "freeze_clock",
 ];
+
+/// [`GENERATED`] and the faults that a service excludes. A constant cannot choose its length, so the first name fills the rest.
+pub(crate) const fn generated_and(own: &[&'static str]) -> [&'static str; 64] {
+    let mut all = [GENERATED[0]; 64];
+    let (generated, rest) = all.split_at_mut(GENERATED.len());
+    generated.copy_from_slice(GENERATED);
+    rest.split_at_mut(own.len()).0.copy_from_slice(own);
+    all
+}
 
 const PROCESSOR: &str = "madsim's processors take no time";
 const DISK: &str = "madsim's files are in memory: they have no faults, and a crash loses nothing";

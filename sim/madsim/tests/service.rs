@@ -125,6 +125,16 @@ fn generated_scenarios_have_supported_parts_only() {
 }
 
 #[test]
+fn generated_scenarios_leave_out_what_the_service_excludes() {
+    let has = |mode: &dyn AnyMode, key: &str| {
+        (0..100).any(|seed| mode.draw(seed, None).unwrap().text.contains(key))
+    };
+    assert!(has(&Madsim::new(Ends::<false>), "\ncrash ="));
+    assert!(!has(&Madsim::new(Ends::<true>), "\ncrash ="));
+    assert!(!has(&Madsim::new(Ends::<true>), "\ndisk_full ="));
+}
+
+#[test]
 fn seed_decides_the_run() {
     let mode = Madsim::new(Store);
     let fault = "[[fault]]\nat = \"1s..2s\"\nfor = \"100ms\"\ncrash = \"all\"";
@@ -139,6 +149,7 @@ struct Ends<const PANICS: bool>;
 
 impl<const PANICS: bool> KeyValue for Ends<PANICS> {
     const NAME: &'static str = "ends";
+    const EXCLUDED_FAULTS: &'static [&'static str] = if PANICS { &["crash"] } else { &[] };
 
     async fn server(_: Node) {
         let task = tokio::spawn(async {

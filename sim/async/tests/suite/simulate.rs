@@ -11,6 +11,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use netsplit::{Cluster, Guarantee, InvariantViolation, NodeId, OpKind, Operation, Role};
 use netsplit_async::{Async, AsyncProcess, Memory, Node, Operations, Service, TaskOrder};
+use netsplit_sim::modes::AnyMode;
 use serde::{Deserialize, Serialize};
 
 /// A number that servers of any run count up.
@@ -70,6 +71,7 @@ impl<const SPAWNED: bool> Service for Case<SPAWNED> {
         TaskOrder::Random
     };
 
+    const EXCLUDED_FAULTS: &'static [&'static str] = if SPAWNED { &["crash"] } else { &[] };
     const ROLES: &'static [&'static str] = &["leader"];
     const INVARIANTS: &'static [&'static str] = &["numbers_never_decrease"];
 
@@ -169,6 +171,15 @@ pub(crate) fn run(
         }
     }
     ended.get()
+}
+
+#[test]
+fn generated_scenarios_leave_out_what_the_service_excludes() {
+    let has_crashes = |mode: &dyn AnyMode| {
+        (0..100).any(|seed| mode.draw(seed, None).unwrap().text.contains("\ncrash ="))
+    };
+    assert!(has_crashes(&Async::new(Case::<false>)));
+    assert!(!has_crashes(&Async::new(Case::<true>)));
 }
 
 /// Return value of a case: `()`, or whether its process stops.
