@@ -137,6 +137,7 @@ fn mended_scenarios_pass() {
         include_str!("cases/deposed_master_fills_an_empty_disk.toml"),
         include_str!("cases/disk_is_read_again.toml"),
         include_str!("cases/duplicate_after_its_session.toml"),
+        include_str!("cases/duplicate_is_written_with_a_newer_stamp.toml"),
         include_str!("cases/follower_with_large_entries.toml"),
         include_str!("cases/late_heartbeat_names_an_older_table.toml"),
         include_str!("cases/late_hello_at_a_former_server.toml"),
@@ -176,6 +177,18 @@ fn mended_scenarios_pass() {
         let scenario = modes::read(&modes::SHIPPED, &source).expect("it is valid");
         let run = scenario.run_inline(scenario.seeds().start);
         assert_eq!(run.violations, [], "{text}");
+    }
+}
+
+/// Without the rule version 5 shows older states after a late repetition, as it did under seed 92012398.
+#[test]
+fn generated_scenarios_of_version_5_have_no_late_repetitions() {
+    let seeds = (0..300).chain([92_012_398]);
+    let drawn = seeds.map(|seed| SessionData.draw(seed, None).expect("it is drawn").text);
+    let ring: Vec<String> = drawn.filter(|text| text.contains("\"ring\"")).collect();
+    assert!(ring.len() > 10, "{}", ring.len());
+    for text in ring {
+        assert!(text.contains("rules.repeat_newest_only = true"), "{text}");
     }
 }
 

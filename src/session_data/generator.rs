@@ -32,8 +32,8 @@ const SMALL_BATCHES: &str = "data.compare_batch = 7\ndata.reply_batch = 3";
 /// Queues and messages with room for a few items.
 const SMALL_QUEUES: &str = "session.write_queue = 5\nsession.retry_queue = 2\nsession.pushes = 40\ndata.notify_queue = 4\ndata.notify_batch = 2\nclient.batch = 2";
 
-/// Version 5 without late repetitions, which bring older states back when all faults are over.
-const RING: &str = "generation = \"ring\"\nrules.repeat_newest_only = true";
+/// Version 5.
+const RING: &str = "generation = \"ring\"";
 
 /// Version 5 with renewals every few seconds and leases of less than a minute.
 const SHORT_RENEWALS: &str = "ring = { renew = \"10s\", first_renew_from = \"3s\", first_renew_to = \"6s\", silence = \"2s\", publish_retries = [\"1s\"], client_off_retries = [\"500ms\"], snapshot_retries = [\"1s\"], renew_retries = [\"1s\"], ttl = \"40s\", renew_enable = \"5s\", session_disconnect = \"6s\", client_off_delay = \"200ms\", sweep = \"20s\", clean_delay = \"10s\" }";
@@ -48,7 +48,12 @@ pub(super) const GENERATOR: GeneratorConfig = GeneratorConfig {
         "{ session = 4, data = 4, meta = 3 }",
     ],
     options: &[
-        &["slots = 8", "slots = 32"],
+        // Late repetitions of version 5 bring older states back when all faults are over. The rule against them is not in the themes
+        // of version 5, whose lines are drawn one by one. Version 6 does not read it.
+        &[
+            "slots = 8\nrules.repeat_newest_only = true",
+            "slots = 32\nrules.repeat_newest_only = true",
+        ],
         &[
             "",
             "data.follower_compare_interval = \"20s\"",

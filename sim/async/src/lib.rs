@@ -121,8 +121,8 @@
 //! cargo run -p netsplit-kv-http -- replay small.toml --html run.html
 //! ```
 //!
-//! The sweep names seed 8, where a read misses a write that was acknowledged before. `small.toml` begins with a description of what is
-//! left of its faults. `run.html` is the timeline: the requests and responses of HTTP, the writes that no flush follows, the crash, and
+//! In seed 8 a read misses a write that was acknowledged before. Its 16 faults shrink to one crash of a single server.
+//! `run.html` is the timeline: the requests and responses of HTTP, the writes that no flush follows, the crash, and
 //! the read.
 //!
 //! # What makes a run repeatable

@@ -34,6 +34,8 @@ pub struct FaultLog {
     crashes: SortedMap<NodeId, Vec<Time>>,
     graceful_stops: SortedMap<NodeId, Vec<Time>>,
     client_restarts: SortedMap<NodeId, Vec<Time>>,
+    /// When each client sent a message that the network duplicated.
+    duplicates: SortedMap<NodeId, Vec<Time>>,
     /// Start of the recovery phase, for the servers that stay broken.
     broken: SortedMap<NodeId, Time>,
     max_clock_skew: Span,
@@ -234,6 +236,13 @@ impl FaultLog {
         self.crashes.entry(client).or_default().push(at);
     }
 
+    /// Logs that the network duplicates a message. Only those of clients are kept.
+    pub fn message_duplicated(&mut self, sender: NodeId, at: Time) {
+        if !self.servers.contains(&sender) {
+            self.duplicates.entry(sender).or_default().push(at);
+        }
+    }
+
     /// Logs that a crashed client restarted.
     pub fn client_restarted(&mut self, client: NodeId, at: Time) {
         self.client_restarts.entry(client).or_default().push(at);
@@ -308,6 +317,13 @@ impl FaultLog {
     /// Delays that the world has without faults; none if they depend on the load.
     pub fn usual_delays(&self) -> Option<UsualDelays> {
         self.usual_delays
+    }
+
+    /// Returns true if the network duplicated a message that a client sent in a span, without its end.
+    pub fn has_duplicated(&self, client: NodeId, from: Time, until: Time) -> bool {
+        let all = self.duplicates.get(&client).map_or(&[][..], Vec::as_slice);
+        let first = all.get(all.partition_point(|at| *at < from));
+        first.is_some_and(|at| *at < until)
     }
 
     /// The end of the run.

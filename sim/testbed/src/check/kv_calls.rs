@@ -4,6 +4,7 @@ use netsplit::kv::{Key, Request, Response, Revision, Value};
 use netsplit::{SortedMap, Span, Time};
 
 use super::Call;
+use super::fault_log::FaultLog;
 
 /// Groups calls by their keys.
 pub(super) fn by_key(calls: &[Call]) -> SortedMap<Key, KeyCalls<'_>> {
@@ -30,6 +31,13 @@ impl Call {
             Some(Response::Written(revision)) => Some(revision),
             _ => None,
         }
+    }
+
+    /// Returns true if it is a write whose request the network duplicated: it may have been done again, under a newer revision.
+    fn may_be_written_twice(&self, faults: &FaultLog) -> bool {
+        let until = self.returned_at.unwrap_or(Time::NEVER);
+        self.written_revision().is_some()
+            && faults.has_duplicated(self.client, self.invoked_at, until)
     }
 
     /// The revision that the response returned from the store.
@@ -98,14 +106,16 @@ impl<'a> KeyCalls<'a> {
     ///
     /// A delete that may be newer than the write explains that, and so does a newer write that may have expired, or the
     /// write itself. A call of unknown outcome may be newer than any other, and so may a write that several servers may
-    /// have done.
-    pub(super) fn explains_absence(&self, read: &Call, write: &Call, skew: Span) -> bool {
+    /// have done, or one server twice.
+    pub(super) fn explains_absence(&self, read: &Call, write: &Call, faults: &FaultLog) -> bool {
+        let skew = faults.max_clock_skew();
         let at = read.returned_at.unwrap_or(Time::NEVER);
         let may_be_newer = |other: &Call| match other.response {
             None => !other.request.is_read(),
             Some(_) => {
                 self.newest_revision(other) >= write.written_revision()
                     || other.server.is_none() && other.written_revision().is_some()
+                    || other.may_be_written_twice(faults)
             }
         };
         self.calls.iter().any(|other| {
@@ -121,7 +131,13 @@ impl<'a> KeyCalls<'a> {
     /// server that never received that write still replicates the older value. Where clocks are skewed, an equal time
     /// to live is enough: the clock that ended the newer value may be ahead, and that of the server with the older one
     /// behind.
-    pub(super) fn explains_older_value(&self, read: &Call, revision: Revision, skew: Span) -> bool {
+    pub(super) fn explains_older_value(
+        &self,
+        read: &Call,
+        revision: Revision,
+        faults: &FaultLog,
+    ) -> bool {
+        let skew = faults.max_clock_skew();
         let at = read.returned_at.unwrap_or(Time::NEVER);
         let Some(found) = read.read_value() else {
             return false;
@@ -130,7 +146,9 @@ impl<'a> KeyCalls<'a> {
         let ttl = self.calls.iter().find(writes_it).and_then(|it| it.life);
         let is_newer = |other: &Call| match other.response {
             None => true,
-            Some(_) => self.newest_revision(other) >= Some(revision),
+            Some(_) => {
+                self.newest_revision(other) >= Some(revision) || other.may_be_written_twice(faults)
+            }
         };
         self.calls.iter().any(|other| {
             let ends_before = |newer| ttl.is_none_or(|older| newer < older + skew * 2);

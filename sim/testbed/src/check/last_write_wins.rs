@@ -77,10 +77,11 @@ impl FinalRead<'_> {
         let is_due =
             |write: &&Call| self.must_return(write) && !write.may_have_expired(returned_at, skew);
         let write = newer.into_iter().find(is_due)?;
-        if key_calls.explains_older_value(self.read, write.written_revision()?, skew) {
+        if key_calls.explains_older_value(self.read, write.written_revision()?, self.faults) {
             return None;
         }
-        let is_removed = || write.is_delete() || key_calls.explains_absence(self.read, write, skew);
+        let is_removed =
+            || write.is_delete() || key_calls.explains_absence(self.read, write, self.faults);
         if found.is_none() && is_removed() {
             return None;
         }

@@ -25,12 +25,11 @@ pub fn check(calls: &[Call], faults: &FaultLog) -> CheckResult {
         }
     }
     let keys = by_key(calls);
-    let skew = faults.max_clock_skew();
     let mut violations = Vec::new();
     for ((key, server, _), calls) in incarnations {
         let is_excused = |call: &Call, before: &Call| {
             let key_calls = keys.get(&key);
-            key_calls.is_some_and(|it| it.explains_older_value(call, revision_of(before), skew))
+            key_calls.is_some_and(|it| it.explains_older_value(call, revision_of(before), faults))
         };
         check_incarnation(server, calls, is_excused, &mut violations);
     }

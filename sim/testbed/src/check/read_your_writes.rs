@@ -105,9 +105,9 @@ impl Read<'_> {
             return None;
         }
         let is_excused = if self.found_nothing {
-            write.is_delete() || key_calls.explains_absence(self.call, write, skew)
+            write.is_delete() || key_calls.explains_absence(self.call, write, faults)
         } else {
-            key_calls.explains_older_value(self.call, write.written_revision()?, skew)
+            key_calls.explains_older_value(self.call, write.written_revision()?, faults)
         };
         if is_excused {
             return None;

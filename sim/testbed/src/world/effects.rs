@@ -294,6 +294,7 @@ impl<M: Mode> Nodes<'_, M> {
         match delivery {
             Delivery::Arrives(at, again) => {
                 if let Some(again) = again {
+                    env.log.message_duplicated(env.ids[sender], env.now);
                     let message = message.clone();
                     let event = || Event::Deliver { from, to, message };
                     self.events.transmit(sender, receiver, again, event);
