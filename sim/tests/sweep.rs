@@ -270,7 +270,7 @@ fn shrinker_does_not_multiply_repeated_faults() {
     let text = "
         mode = 'raft'
         nodes = 3
-        seeds = '0..1'
+        seeds = '1..2'
         duration = '30s'
         bug = 'serves_stale_read'
         workload = { clients = 4, rate = '100/s', mix = { put = 1, get = 1 } }
@@ -284,7 +284,7 @@ fn shrinker_does_not_multiply_repeated_faults() {
             events,
             enough: &|| false,
         };
-        let first = shrinker.first(&source, 0).expect("it can be read");
+        let first = shrinker.first(&source, 1).expect("it can be read");
         let smallest = shrinker.shrink(first.expect("it fails"), |_| {});
         assert!(smallest.faults() <= 4, "{}", smallest.source().text);
     }

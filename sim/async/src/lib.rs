@@ -122,8 +122,7 @@
 //! ```
 //!
 //! In seed 8 a read misses a write that was acknowledged before. Its 16 faults shrink to one crash of a single server.
-//! `run.html` is the timeline: the requests and responses of HTTP, the writes that no flush follows, the crash, and
-//! the read.
+//! `run.html` is the timeline: the requests and responses of HTTP, the writes that no flush follows, the crash, and the read.
 //!
 //! # What makes a run repeatable
 //!

@@ -1,7 +1,9 @@
 use netsplit::{Damage, Now, Outbox, Process};
 
+use super::master::{LEASE_OF_D1, lease_result};
 use super::*;
 use crate::log::Record;
+use crate::master_lease::MasterLease;
 use crate::store::State;
 
 const FIRST: Change = Change::NewMaster { timeline: 0 };
@@ -68,7 +70,7 @@ fn replica_replaces_entries_that_its_master_does_not_have() {
 }
 
 #[test]
-fn replica_without_its_disk_ignores_entries_for_an_earlier_incarnation() {
+fn replica_without_its_disk_takes_entries_only_from_the_present_master_and_for_itself() {
     let config = Arc::new(config(|_| {}));
     let (now, me) = (Now::default(), Incarnation(1));
     let mut replica = TestNode {
@@ -76,11 +78,22 @@ fn replica_without_its_disk_ignores_entries_for_an_earlier_incarnation() {
         now,
         out: Outbox::new(),
     };
-    let mut message = log_entries(0, &[entry(1, FIRST)]);
-    replica.deliver(D1, message.clone()).assert_effects("");
+    let for_earlier_incarnation = log_entries(0, &[entry(1, FIRST)]);
+    let mut message = for_earlier_incarnation.clone();
     if let Message::LogEntries { to, .. } = &mut message {
         *to = me;
     }
+    replica.deliver(D1, message.clone()).assert_effects("");
+    let own = MasterLease {
+        master: Some(D2),
+        ..LEASE_OF_D1
+    };
+    lease_result(&mut replica, 1, own);
+    replica.deliver(D1, message.clone()).assert_effects("");
+    lease_result(&mut replica, 2, LEASE_OF_D1);
+    replica
+        .deliver(D1, for_earlier_incarnation)
+        .assert_effects("");
     replica.deliver(D1, message).assert_effects(
         "write 1:1 new master, timeline 0
          rewrite with 2 records

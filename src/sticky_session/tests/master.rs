@@ -8,7 +8,7 @@ use crate::message::{ConnectionDigest, Query, Timer};
 use crate::options::OnWrite;
 
 /// Lets a database send its next lease request, and answers it with this lease.
-fn lease_result(
+pub(super) fn lease_result(
     database: &mut TestNode<Server>,
     version: u64,
     lease: MasterLease,
@@ -28,7 +28,7 @@ fn lease_result(
     database.deliver(B1, result)
 }
 
-const LEASE_OF_D1: MasterLease = MasterLease {
+pub(super) const LEASE_OF_D1: MasterLease = MasterLease {
     epoch: 1,
     master: Some(D1),
     ids_until: 1_000,

@@ -3,7 +3,7 @@
 use netsplit::kv::{self, Request, Response, Revision, Value};
 use netsplit::{Guarantee, NodeId, Outcome, SequentialChecker, SequentialModel};
 
-use super::test_util::{KEY, assert_evidence, evidence, ms, no_faults, value};
+use super::test_util::{KEY, evidence, ms, no_faults, value};
 use super::{CheckerHistories, check};
 use crate::history::History;
 use crate::kv_mode::KvMode;
@@ -62,9 +62,8 @@ fn values_that_differ_only_in_size_are_told_apart() {
     for guarantee in [Guarantee::Linearizable, Guarantee::Genuine] {
         let mut histories = CheckerHistories::new(&history);
         let result = check(&guarantee(kv::view), &mut histories, &no_faults(), true);
-        assert_evidence(
-            evidence(result),
-            "v1 was written with 16 bytes and read with 8",
-        );
+        let evidence = evidence(result).expect("it is violated");
+        let sizes = "\nv1 was written with 16 bytes and read with 8";
+        assert!(evidence.contains(sizes), "{evidence}");
     }
 }
