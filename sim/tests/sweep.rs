@@ -163,6 +163,7 @@ fn mended_scenarios_pass() {
         include_str!("cases/primary_forgets_its_epoch.toml"),
         include_str!("cases/repetition_behind_a_newer_change.toml"),
         include_str!("cases/replica_lacks_the_last_entry.toml"),
+        include_str!("cases/requests_outlive_their_operators.toml"),
         include_str!("cases/requests_start_rounds.toml"),
         include_str!("cases/room_in_every_acknowledgement.toml"),
         include_str!("cases/shards_move_again.toml"),

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use netsplit::kv::Key;
-use netsplit::{NodeId, Outbox, SortedSet, SpanRange};
+use netsplit::{NodeId, Outbox, SortedSet, SpanRange, Time};
 use netsplit_common::membership::{Members, ServerSet};
 use netsplit_common::register::{
     Action, Answer, Change, ChangeId, ChangeOutcome, Decision, Register, Version, carry_out,
@@ -47,6 +47,8 @@ pub(super) struct ChangeState {
 pub(super) struct AcceptorRequest {
     pub(super) id: ChangeId,
     pub(super) acceptors: ServerSet,
+    /// Time by which the operator has given it up.
+    expires: Time,
 }
 
 /// Step of a coordinator.
@@ -181,6 +183,7 @@ impl Server {
 
     pub(super) fn on_admin_request(
         &mut self,
+        now: Time,
         id: ChangeId,
         acceptors: ServerSet,
         out: &mut Outbox<CasPaxos>,
@@ -195,10 +198,20 @@ impl Server {
         }
         // An operator waits for one response at a time.
         requests.retain(|request| request.id.by != id.by);
-        requests.push(AcceptorRequest { id, acceptors });
+        requests.push(AcceptorRequest {
+            id,
+            acceptors,
+            expires: now + self.config.options.operation_timeout,
+        });
         if self.change.step.is_none() && !self.is_changing() {
             self.begin_step(false, out);
         }
+    }
+
+    /// Forgets the requests that their operators have given up; a change that is decided goes on. Each change copies all keys,
+    /// so a queue of such requests would keep replacing the acceptors long after anybody wants it.
+    pub(super) fn expire_admin_requests(&mut self, now: Time) {
+        self.change.requests.retain(|request| request.expires > now);
     }
 
     /// Asks for the confirmations that the next step needs. There is none if no operator waits, unless this server coordinates

@@ -108,15 +108,16 @@ impl Process for Server {
         server
     }
 
-    fn step(&mut self, _: Now, input: Input<CasPaxos>, out: &mut Outbox<CasPaxos>) {
+    fn step(&mut self, now: Now, input: Input<CasPaxos>, out: &mut Outbox<CasPaxos>) {
         self.last_key = None;
+        self.expire_admin_requests(now.mono);
         match input {
             Input::Delivered(from, message) => {
                 let is_rejected = message
                     .configuration()
                     .is_some_and(|theirs| !self.has_same_configuration(from, theirs, out));
                 if !is_rejected {
-                    self.on_message(from, message, out);
+                    self.on_message(now, from, message, out);
                 }
             }
             Input::Fired(Timer::Register(key)) => {
@@ -207,7 +208,7 @@ impl Server {
         }
     }
 
-    fn on_message(&mut self, from: NodeId, message: Message, out: &mut Outbox<CasPaxos>) {
+    fn on_message(&mut self, now: Now, from: NodeId, message: Message, out: &mut Outbox<CasPaxos>) {
         match message {
             Message::Register(_, key, message) => {
                 let actions = self.register(key).on_message(from, message);
@@ -238,7 +239,7 @@ impl Server {
                 acceptors,
             } => {
                 let by = from;
-                self.on_admin_request(ChangeId { by, life, seq }, acceptors, out);
+                self.on_admin_request(now.mono, ChangeId { by, life, seq }, acceptors, out);
             }
             // Messages to clients.
             Message::Response { .. } | Message::AdminResponse { .. } => {}

@@ -1,7 +1,7 @@
 //! Steps of a coordinator and of the other servers while the acceptors change.
 
-use netsplit::OpId;
 use netsplit::process::{Input, Outcome, Size};
+use netsplit::{OpId, Span};
 use netsplit_common::membership::{Members, ServerSet};
 
 use super::super::configuration::Configuration;
@@ -232,6 +232,21 @@ fn change_does_not_begin_without_a_majority_of_the_new_acceptors() {
     let given_up = server.fire(Timer::AcceptorChange);
     given_up.assert_effects("disarm AcceptorChange");
     assert_eq!(server.process.change.step, None);
+}
+
+#[test]
+fn request_that_its_operator_has_given_up_does_not_begin() {
+    let begins_after = |wait| {
+        let mut server = server_of_four(1, &[]);
+        let joint = configuration(1, &[1, 2, 4], &[1, 2, 3]);
+        server.deliver(n(2), Message::Configuration(joint));
+        server.deliver(c(1), admin_request(1, &[2, 3, 4]));
+        let new = Message::Configuration(configuration(2, &[1, 2, 4], &[]));
+        let output = server.advance(wait).deliver(n(2), new);
+        output.to_string().contains("confirm")
+    };
+    assert!(begins_after(Span::millis(4999)));
+    assert!(!begins_after(Span::secs(5)));
 }
 
 #[test]
