@@ -9,12 +9,20 @@ use rustc_hash::FxBuildHasher;
 use super::clock::Clock;
 use super::random::Key;
 
+/// Number of timers from which a process uses the indices of idle ones again. One that names a timer after each of its calls would
+/// otherwise keep them all.
+const REUSE_FROM: usize = 1024;
+
 /// Timers of a process. Each has at most one queued event, at or before its due time. So a timer that is set again and
 /// again, as an election timeout is, adds no events to the queue.
 pub(super) struct Timers<T> {
     timers: Vec<TimerState<T>>,
     /// Index of each timer, by its hash: a node of a large mesh has several timers for each other node.
     indices: HashTable<u32>,
+    /// Indices that belong to no timer.
+    free: Vec<u32>,
+    /// Number of indices at which idle timers are forgotten next.
+    limit: usize,
     draws: Key,
     drawn: u64,
 }
@@ -43,6 +51,8 @@ impl<T: Copy + Eq + Hash> Timers<T> {
         Timers {
             timers: Vec::new(),
             indices: HashTable::new(),
+            free: Vec::new(),
+            limit: REUSE_FROM,
             draws,
             drawn: 0,
         }
@@ -77,16 +87,39 @@ impl<T: Copy + Eq + Hash> Timers<T> {
     }
 
     fn add(&mut self, timer: T) -> usize {
-        let index = self.timers.len();
-        self.timers.push(TimerState {
-            timer,
-            due: Time::NEVER,
-            queued: Time::NEVER,
-        });
+        if self.free.is_empty() && self.timers.len() >= self.limit {
+            self.forget_idle();
+        }
+        let index = if let Some(index) = self.free.pop() {
+            self.timers[index as usize].timer = timer;
+            index as usize
+        } else {
+            self.timers.push(TimerState {
+                timer,
+                due: Time::NEVER,
+                queued: Time::NEVER,
+            });
+            self.timers.len() - 1
+        };
         let hash_of = |index: &u32| hash(&self.timers[*index as usize].timer);
         self.indices
             .insert_unique(hash(&timer), index as u32, hash_of);
         index
+    }
+
+    /// Frees the indices of timers that are not set and have no event. An event that was replaced by an earlier one may still name
+    /// such an index; it is as void for the next timer there as it was for its own.
+    #[cold]
+    fn forget_idle(&mut self) {
+        let Timers { timers, free, .. } = self;
+        let is_idle = |index: u32| {
+            let TimerState { due, queued, .. } = timers[index as usize];
+            due == Time::NEVER && queued == Time::NEVER
+        };
+        // Not in the order of the table, which depends on the platform.
+        free.extend((0..timers.len() as u32).filter(|index| is_idle(*index)));
+        self.indices.retain(|index| !is_idle(*index));
+        self.limit = self.limit.max(2 * self.indices.len());
     }
 
     #[inline]
@@ -138,6 +171,7 @@ impl<T: Copy + Eq + Hash> Timers<T> {
     pub(super) fn clear(&mut self) {
         self.timers.clear();
         self.indices.clear();
+        self.free.clear();
     }
 }
 
@@ -201,6 +235,34 @@ mod tests {
         timers.make_due(0, at(50));
         assert_eq!(timers.set('e', exactly(10), at(50), &CLOCK()), None);
         assert_eq!(timers.on_event(0, at(50)), TimerEvent::Postponed(at(60)));
+    }
+
+    #[test]
+    fn timers_that_are_over_are_forgotten() {
+        let mut timers = Timers::new(Key::new(1, Purpose::Timer(0)));
+        let (lasting, end) = timers.set(0, exactly(1 << 20), at(0), &CLOCK()).unwrap();
+        for call in 1..10 * REUSE_FROM as u64 {
+            let (index, due) = timers.set(call, exactly(1), at(call), &CLOCK()).unwrap();
+            assert_eq!(timers.on_event(index, due), TimerEvent::Due(call));
+        }
+        assert_eq!(timers.timers.len(), REUSE_FROM);
+        assert_eq!(timers.on_event(lasting, end), TimerEvent::Due(0));
+    }
+
+    #[test]
+    fn replaced_event_does_not_fire_the_next_timer_at_its_index() {
+        let mut timers = Timers::new(Key::new(1, Purpose::Timer(0)));
+        timers.set(0, exactly(10), at(0), &CLOCK());
+        timers.set(0, exactly(1), at(0), &CLOCK());
+        assert_eq!(timers.on_event(0, at(1)), TimerEvent::Due(0));
+        for call in 1..REUSE_FROM {
+            timers.set(call, exactly(100), at(1), &CLOCK());
+        }
+        let next = timers.set(REUSE_FROM, exactly(19), at(1), &CLOCK());
+        assert_eq!(next, Some((0, at(20))));
+        timers.cancel(0);
+        assert_eq!(timers.on_event(0, at(10)), TimerEvent::Void);
+        assert_eq!(timers.on_event(0, at(20)), TimerEvent::Due(REUSE_FROM));
     }
 
     #[test]
