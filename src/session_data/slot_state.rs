@@ -194,6 +194,9 @@ impl Data {
             let Some(progress) = replica.leader_progress() else {
                 continue;
             };
+            if migrate && progress.compared.len() + 1 < all.len() {
+                continue;
+            }
             let mut missing = all
                 .iter()
                 .filter(|process| !progress.compared.contains(process));

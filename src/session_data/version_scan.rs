@@ -117,26 +117,26 @@ pub(super) trait VersionScan: SubscriptionServer {
                 .slot_versions
                 .known(*slot)
                 .filter(|_| digest_first);
+            let Some(services) = subscriptions.services.in_slot(*slot) else {
+                continue;
+            };
             // A known slot version implies version 6, where one leader serves the whole slot: one service suffices to find
             // it.
-            let keys = subscriptions.services.of(*slot);
-            let keys: Vec<Key> = keys.take(slot_version.map_or(usize::MAX, |_| 1)).collect();
-            for key in keys {
-                let Some((leader, address)) = self.serves(key) else {
-                    continue;
-                };
-                let to_leader = requests.entry(leader).or_default();
-                if let Some(slot_version) = slot_version {
+            if let Some(slot_version) = slot_version {
+                let first = services.keys().next().copied();
+                if let Some((leader, _)) = first.and_then(|key| self.serves(key)) {
+                    let to_leader = requests.entry(leader).or_default();
                     to_leader.slot_versions.insert(*slot, slot_version);
-                } else if let Some(service) = self.parts().0.services.get(key) {
-                    // A subscriber may have seen a newer version at another session server.
-                    let shown = service.subscribers.values().max().copied().flatten();
-                    let known = service.version().max(shown).unwrap_or_default();
-                    let (_, all) = to_leader
-                        .scans
-                        .entry(address.slot)
-                        .or_insert((address, Vec::new()));
-                    all.push((key, known));
+                }
+                continue;
+            }
+            let known = services.iter();
+            let known: Vec<_> = known.map(|(key, it)| (*key, it.newest_version())).collect();
+            for (key, version) in known {
+                if let Some((leader, address)) = self.serves(key) {
+                    let scans = &mut requests.entry(leader).or_default().scans;
+                    let (_, all) = scans.entry(address.slot).or_insert((address, Vec::new()));
+                    all.push((key, version));
                 }
             }
         }

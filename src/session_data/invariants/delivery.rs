@@ -16,9 +16,7 @@ use super::super::session::Session;
 pub(super) struct Calls {
     /// Last call of each session process whose batch was applied, by slot.
     applied: SortedMap<(SlotId, ProcessId), CallId>,
-    /// Last call of each session process at the last comparison of all slots, before the present step.
-    compared: SortedMap<ProcessId, CallId>,
-    /// For each pending notification, how often it was sent.
+    /// For each pending notification and some that have ended, how often it was sent.
     notified: SortedMap<CallId, u32>,
 }
 
@@ -41,7 +39,8 @@ impl Calls {
     fn batches_apply_in_order(&mut self, data: &Data, found: &mut Vec<InvariantViolation>) {
         if let Some((slot, process, call)) = data.applied {
             let last = self.applied.entry((slot, process)).or_insert(call);
-            let newest = (*last).max(self.compared.get(&process).copied().unwrap_or(call));
+            // A step that applies a batch ends no comparison.
+            let newest = (*last).max(data.last_calls.get(&process).copied().unwrap_or(call));
             *last = call.max(*last);
             if newest > call {
                 let evidence = format!(
@@ -58,9 +57,6 @@ impl Calls {
             .any(|one| one.cause == ChangeCause::Lease)
         {
             self.applied.clear();
-        }
-        if self.compared != data.last_calls {
-            self.compared.clone_from(&data.last_calls);
         }
     }
 
@@ -79,7 +75,8 @@ impl Calls {
                 found.push(InvariantViolation::new("notifications_end", evidence));
             }
         }
-        if self.notified.len() > data.notifications.len() {
+        // Not for each one that ends: there is one for each session server.
+        if !data.notified.is_empty() && self.notified.len() > 2 * data.notifications.len() {
             self.notified
                 .retain(|call, _| data.notifications.contains_key(call));
         }

@@ -2,12 +2,16 @@
 
 use netsplit::SortedMap;
 use netsplit::invariant::{Cluster, InvariantViolation};
+use netsplit::kv::Key;
 
 use super::super::SessionData;
 use super::super::ids::{Epoch, ProcessId, SlotId, Version};
 use super::super::message::BatchItem;
 use super::super::server::Server;
 use super::super::session::{AnsweredComparison, PendingCall, Session};
+
+/// Largest number of services that are checked in one step, so that a step takes no longer with more services.
+const SERVICES_PER_STEP: usize = 8;
 
 /// Checks of session servers, with their history of the run.
 #[derive(Default)]
@@ -20,6 +24,8 @@ struct History {
     compared: SortedMap<SlotId, Epoch>,
     /// Slot of the next spot check. All slots at each step would take most of a run's time.
     next: u32,
+    /// First service of that slot which is not checked yet.
+    service: u32,
 }
 
 impl SessionServers {
@@ -45,8 +51,12 @@ impl SessionServers {
         if session.answered.is_some() && rules.in_order {
             superseded_changes_are_dropped(session, found);
         }
-        scanned_services_are_known(cluster, session, SlotId(history.next), found);
-        history.next = (history.next + 1) % session.config.options.slots;
+        let from = (SlotId(history.next), Key(history.service));
+        (history.next, history.service) =
+            match scanned_services_are_known(cluster, session, from, found) {
+                Some(service) => (history.next, service.0),
+                None => ((history.next + 1) % session.config.options.slots, 0),
+            };
     }
 }
 
@@ -102,33 +112,27 @@ fn superseded_changes_are_dropped(session: &Session, found: &mut Vec<InvariantVi
 
 /// `scanned_services_are_known`: a session server that counts a slot version as known has the versions of all subscribed services
 /// up to there, or is about to fetch them. Otherwise the next scans would not find them.
+///
+/// Checks some services of a slot from this one on, and returns the first that is left.
 fn scanned_services_are_known(
     cluster: &impl Cluster<SessionData>,
     session: &Session,
-    slot: SlotId,
+    (slot, from): (SlotId, Key),
     found: &mut Vec<InvariantViolation>,
-) {
+) -> Option<Key> {
     let subscriptions = &session.subscriptions;
-    let Some(known) = subscriptions.slot_versions.known(slot) else {
-        return;
-    };
-    let Some((leader, _)) = session.address(slot) else {
-        return;
-    };
-    let Some(Server::Data(data)) = cluster.server(leader) else {
-        return;
+    let known = subscriptions.slot_versions.known(slot)?;
+    let (leader, _) = session.address(slot)?;
+    let Server::Data(data) = cluster.server(leader)? else {
+        return None;
     };
     let replica = data.slots.get(&slot).filter(|replica| replica.serves());
-    let Some(replica) = replica.filter(|one| one.slot_version(data.me.incarnation) == known) else {
-        return;
-    };
-    for key in subscriptions.services.of(slot) {
+    let replica = replica.filter(|one| one.slot_version(data.me.incarnation) == known)?;
+    let mut services = subscriptions.services.in_slot(slot)?.range(from..);
+    for (&key, service) in services.by_ref().take(SERVICES_PER_STEP) {
         let served = replica.store.group(key).map(|group| group.version);
         let served = served.filter(|version| *version > Version::default());
-        if let Some(service) = subscriptions.services.get(key)
-            && !service.is_fetching()
-            && served > service.version()
-        {
+        if !service.is_fetching() && served > service.version() {
             let text =
                 |version: Option<Version>| version.map_or("nothing".into(), |it| it.to_string());
             let (has, served) = (text(service.version()), text(served));
@@ -142,4 +146,5 @@ fn scanned_services_are_known(
             ));
         }
     }
+    services.next().map(|(key, _)| *key)
 }

@@ -126,6 +126,14 @@ impl SubscribedServices {
         keys.unwrap_or_default().copied()
     }
 
+    /// Services of a slot with their subscribers; none if it has no such services.
+    pub(in super::super) fn in_slot(
+        &self,
+        slot: SlotId,
+    ) -> Option<&SortedMap<Key, SubscribedService>> {
+        self.by_slot.get(&slot)
+    }
+
     /// Slots with subscribed services.
     pub fn slots(&self) -> impl Iterator<Item = SlotId> {
         self.by_slot.keys().copied()
@@ -139,6 +147,12 @@ impl SubscribedServices {
 impl SubscribedService {
     pub(in super::super) fn version(&self) -> Option<Version> {
         self.datum.as_ref().map(|datum| datum.version)
+    }
+
+    /// Newest version that is known here. A subscriber may have seen a newer one than the fetched, at another session server.
+    pub(in super::super) fn newest_version(&self) -> Version {
+        let shown = self.subscribers.values().max().copied().flatten();
+        self.version().max(shown).unwrap_or_default()
     }
 
     /// Whether a fetch is scheduled or pending. Invariants read it.
