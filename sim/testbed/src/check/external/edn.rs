@@ -173,6 +173,12 @@ impl<'a> Reader<'a> {
         Some(closing)
     }
 
+    /// Returns true if a value may follow.
+    pub(super) fn has_value(&mut self) -> bool {
+        self.skip_blanks();
+        !matches!(self.rest().as_bytes(), [] | [b')' | b']' | b'}', ..])
+    }
+
     /// Returns true if nothing is left but the closing bracket of the entered list.
     pub(super) fn is_at_end(&mut self, closing: Option<char>) -> bool {
         self.skip_blanks();
@@ -187,7 +193,75 @@ impl<'a> Reader<'a> {
     }
 
     /// Parses the next value; none before a closing bracket, and at the end.
+    #[inline(always)]
     pub(super) fn next(&mut self) -> Result<Option<Form<'a>>, ScenarioError> {
+        match self.simple_atom() {
+            Some(form) => Ok(Some(form)),
+            None => self.any_value(),
+        }
+    }
+
+    /// Parses the next value if it is a map, and hands over its entries one by one. Returns its position; none for anything else,
+    /// and after an error.
+    #[inline]
+    pub(super) fn map(
+        &mut self,
+        mut entry: impl FnMut(Form<'a>, Form<'a>),
+    ) -> Option<Range<usize>> {
+        self.skip_blanks();
+        let start = self.at;
+        if !self.rest().starts_with('{') {
+            // It may have a tag.
+            let Form { kind, at } = self.any_value().ok()??;
+            let FormKind::Map(entries) = kind else {
+                return None;
+            };
+            for (key, value) in entries {
+                entry(key, value);
+            }
+            return Some(at);
+        }
+        (self.at, self.depth) = (start + 1, self.depth + 1);
+        while let Some(key) = self.next().ok()? {
+            if self.json {
+                self.colon().ok()?;
+            }
+            entry(key, self.next().ok()??);
+        }
+        if !self.rest().starts_with('}') {
+            return None;
+        }
+        (self.at, self.depth) = (self.at + 1, self.depth - 1);
+        Some(start..self.at)
+    }
+
+    /// Parses the next value if it is a keyword, a symbol or a number in ASCII, as nearly all of a history is.
+    #[inline(always)]
+    fn simple_atom(&mut self) -> Option<Form<'a>> {
+        let bytes = &self.source.text.as_bytes()[..self.end];
+        let mut start = self.at;
+        while is_blank(*bytes.get(start)?) {
+            start += 1;
+        }
+        if !bytes[start].is_ascii_alphanumeric() && bytes[start] != b':' {
+            return None;
+        }
+        let mut end = start + 1;
+        while IS_IN_TOKEN[usize::from(*bytes.get(end)?)] {
+            end += 1;
+        }
+        if !bytes[end].is_ascii() {
+            return None;
+        }
+        self.at = end;
+        let kind = atom(&self.source.text[start..end]);
+        Some(Form {
+            kind,
+            at: start..end,
+        })
+    }
+
+    fn any_value(&mut self) -> Result<Option<Form<'a>>, ScenarioError> {
         loop {
             self.skip_blanks();
             let start = self.at;
@@ -199,7 +273,7 @@ impl<'a> Reader<'a> {
                     continue;
                 }
                 [b'#', b'{', ..] => FormKind::Set(self.elements(2, '}')?.into()),
-                [b'#', b'#', ..] => self.atom(),
+                [b'#', b'#', ..] => atom(self.token()),
                 [b'#', ..] => {
                     self.at += 1;
                     if !self.rest().starts_with('"') {
@@ -211,7 +285,7 @@ impl<'a> Reader<'a> {
                 [b'[', ..] => FormKind::List(self.elements(1, ']')?.into()),
                 [b'{', ..] => FormKind::Map(self.entries()?.into()),
                 [b'"', ..] => FormKind::Text(self.text()?),
-                _ => self.atom(),
+                _ => atom(self.token()),
             };
             let at = start..self.at;
             return Ok(Some(Form { kind, at }));
@@ -307,15 +381,6 @@ impl<'a> Reader<'a> {
         Err(self.problem(start..start + 1, "this string never ends"))
     }
 
-    fn atom(&mut self) -> FormKind<'a> {
-        let token = self.token();
-        match token.strip_prefix(':') {
-            Some(name) => FormKind::Keyword(name),
-            None if token == "nil" || token == "null" => FormKind::Nil,
-            None => FormKind::Plain(plain(token)),
-        }
-    }
-
     /// Reads up to a delimiter. The first character belongs to the token in any case, and so does a character after
     /// `\`.
     fn token(&mut self) -> &'a str {
@@ -324,7 +389,7 @@ impl<'a> Reader<'a> {
         let mut len: usize = rest.chars().take(first).map(char::len_utf8).sum();
         while let Some(&byte) = rest.as_bytes().get(len) {
             if byte.is_ascii() {
-                if is_blank(byte) || b";()[]{}\"".contains(&byte) {
+                if !IS_IN_TOKEN[usize::from(byte)] {
                     break;
                 }
                 len += 1;
@@ -422,8 +487,30 @@ pub(super) fn number_of_event(text: &str, place: usize) -> Option<usize> {
     found.filter(|_| is_shared)
 }
 
+/// For each byte, whether it is an ASCII character that does not end a token.
+static IS_IN_TOKEN: [bool; 256] = {
+    let (mut all, mut byte) = ([false; 256], 0_u8);
+    while byte.is_ascii() {
+        let is_sign = matches!(byte, b';' | b'(' | b')' | b'[' | b']' | b'{' | b'}' | b'"');
+        all[byte as usize] = !is_sign && !is_blank(byte);
+        byte += 1;
+    }
+    all
+};
+
+/// The value of a token.
+#[inline(always)]
+fn atom(token: &str) -> FormKind<'_> {
+    match token.as_bytes() {
+        [b':', ..] => FormKind::Keyword(&token[1..]),
+        b"nil" | b"null" => FormKind::Nil,
+        [b'+', ..] | [.., b'N'] => FormKind::Plain(plain(token)),
+        _ => FormKind::Plain(token),
+    }
+}
+
 /// Whether an ASCII character separates values.
-fn is_blank(byte: u8) -> bool {
+const fn is_blank(byte: u8) -> bool {
     matches!(byte, b' ' | b',' | b'\t'..=b'\r')
 }
 

@@ -64,74 +64,97 @@ pub(super) fn from_values<'a>(
 }
 
 /// Reads an event, which has this number among all values of the file; none if its process is no client.
-pub(super) fn from_value<'a>(
+fn from_value<'a>(
     source: &'a Source,
     form: Form<'a>,
     number: u32,
 ) -> Result<Option<Event<'a>>, ScenarioError> {
-    if !matches!(form.kind, FormKind::Map(_)) {
+    let FormKind::Map(entries) = form.kind else {
         let message = format!(
             "{} is no event of a history",
             super::render::short(&form.to_string())
         );
         return Err(ScenarioError::new(source, Some(form.at), message).help(EVENT_HELP));
-    }
-    let at = form.at.clone();
-    let (parts, unread) = parts(form);
-    let [process, kind, f, value, key, time, ..] = parts;
-    for (part, name) in [&process, &kind, &f].into_iter().zip(PARTS) {
-        if part.is_none() {
-            let message = format!("this event has no `{name}`");
-            return Err(ScenarioError::new(source, Some(at), message).help(EVENT_HELP));
-        }
-    }
-    let (Some(process), Some(kind), Some(f)) = (process, kind, f) else {
-        return Ok(None);
     };
-    let Some(event) = event(source, [process, kind, f], value, at.clone())? else {
-        return Ok(None);
-    };
-    let event = Event {
-        number,
-        key,
-        time,
-        unread,
-        ..event
-    };
-    if event.key.is_none()
-        && event
-            .unread
-            .iter()
-            .any(|name| bare(name).eq_ignore_ascii_case("k"))
-    {
-        let message = "the key of an operation is written `key`, and this event has `k`";
-        return Err(ScenarioError::new(source, Some(at), message).label("rename `k` to `key`"));
+    let mut parts = Parts::default();
+    for (name, value) in entries {
+        parts.add(&name, value);
     }
-    Ok(Some(event))
+    parts.take_event(source, form.at, number)
 }
 
-/// The parts of an event, in the order of [`PARTS`], and the names of all others. A name in the usual letter case comes before one in
-/// another.
-fn parts<'a>(event: Form<'a>) -> ([Option<Form<'a>>; PARTS.len()], Vec<&'a str>) {
-    let (mut parts, mut unread) = <([Option<Form<'a>>; PARTS.len()], Vec<&'a str>)>::default();
-    let mut is_usual = [false; PARTS.len()];
-    let FormKind::Map(entries) = event.kind else {
-        return (parts, unread);
-    };
-    for (name, value) in entries {
-        let Some(name) = name.name() else { continue };
-        let usual = PARTS.iter().position(|part| *part == name);
+/// The entries of the map of an event.
+#[derive(Default)]
+pub(super) struct Parts<'a> {
+    /// In the order of [`PARTS`].
+    known: [Option<Form<'a>>; PARTS.len()],
+    /// Whether each was named in the usual letter case, which comes before another.
+    is_usual: [bool; PARTS.len()],
+    /// The names of all others.
+    unread: Vec<&'a str>,
+}
+
+impl<'a> Parts<'a> {
+    #[inline]
+    pub(super) fn add(&mut self, name: &Form<'a>, value: Form<'a>) {
+        let Some(name) = name.name() else { return };
+        let usual = position_of(&PARTS, name);
         let in_any_case = |part: &&str| bare(name).eq_ignore_ascii_case(part);
         let Some(place) = usual.or_else(|| PARTS.iter().position(in_any_case)) else {
-            unread.push(name);
-            continue;
+            return self.unread.push(name);
         };
-        if parts[place].is_none() || usual.is_some() && !is_usual[place] {
-            parts[place] = Some(value);
-            is_usual[place] = usual.is_some();
+        if self.known[place].is_none() || usual.is_some() && !self.is_usual[place] {
+            self.known[place] = Some(value);
+            self.is_usual[place] = usual.is_some();
         }
     }
-    (parts, unread)
+
+    /// Makes the event at this position, with this number among all values of the file; none if its process is no client. No parts
+    /// are left.
+    #[inline]
+    pub(super) fn take_event(
+        &mut self,
+        source: &'a Source,
+        at: Range<usize>,
+        number: u32,
+    ) -> Result<Option<Event<'a>>, ScenarioError> {
+        if let Some(place) = self.known[..3].iter().position(Option::is_none) {
+            let message = format!("this event has no `{}`", PARTS[place]);
+            return Err(ScenarioError::new(source, Some(at), message).help(EVENT_HELP));
+        }
+        let [process, kind, f, value, key, time, index, error] = &mut self.known;
+        (*index, *error) = (None, None);
+        let (value, key, time) = (value.take(), key.take(), time.take());
+        let unread = std::mem::take(&mut self.unread);
+        let (Some(process), Some(kind), Some(f)) = (process.take(), kind.take(), f.take()) else {
+            return Ok(None);
+        };
+        let Some((process, kind)) = client_and_type(source, &process, &kind)? else {
+            return Ok(None);
+        };
+        let is_k = |name: &&str| bare(name).eq_ignore_ascii_case("k");
+        if key.is_none() && unread.iter().any(is_k) {
+            let message = "the key of an operation is written `key`, and this event has `k`";
+            return Err(ScenarioError::new(source, Some(at), message).label("rename `k` to `key`"));
+        }
+        Ok(Some(Event {
+            process,
+            kind,
+            f,
+            key,
+            value,
+            time,
+            at,
+            number,
+            unread,
+        }))
+    }
+}
+
+/// The place of a name among some constant ones. Inlined, it compares words and calls nothing.
+#[inline(always)]
+fn position_of<const N: usize>(names: &[&str; N], name: &str) -> Option<usize> {
+    (0..N).find(|place| names[*place] == name)
 }
 
 /// Reads the events in lines of text. Only lines about a numbered process count.
@@ -149,10 +172,18 @@ pub(super) fn from_lines(source: &Source) -> Result<Vec<Event<'_>>, ScenarioErro
                 (forms.next()?, forms.next()?, forms.next()?)
             {
                 let value = forms.next()?;
-                if let Some(mut event) = event(source, [process, kind, f], value, at)? {
-                    event.number = number;
-                    events.push(event);
-                }
+                let known = client_and_type(source, &process, &kind)?;
+                events.extend(known.map(|(process, kind)| Event {
+                    process,
+                    kind,
+                    f,
+                    key: None,
+                    value,
+                    time: None,
+                    at,
+                    number,
+                    unread: Vec::new(),
+                }));
             }
         }
         start = end;
@@ -181,47 +212,39 @@ fn event_in(line: &str, is_log: bool) -> Option<usize> {
     is_event.then(|| line.len() - message.len())
 }
 
-/// An event from its process, type, function and value; none if the process is no client.
-fn event<'a>(
-    source: &'a Source,
-    [process, kind, f]: [Form<'a>; 3],
-    value: Option<Form<'a>>,
-    at: Range<usize>,
-) -> Result<Option<Event<'a>>, ScenarioError> {
+/// The process and the type of an event; none if the process is no client.
+#[inline]
+fn client_and_type<'a>(
+    source: &Source,
+    process: &Form<'a>,
+    kind: &Form<'a>,
+) -> Result<Option<(&'a str, &'static str)>, ScenarioError> {
     let process = match process.kind {
         FormKind::Keyword(_) | FormKind::Text("nemesis" | ":nemesis") => return Ok(None),
         FormKind::Plain(name) | FormKind::Text(name) => name,
         _ => {
             let message = format!("{process} is no process");
-            return Err(ScenarioError::new(source, Some(process.at), message)
-                .help("a process is a number or a name, as in :process 0"));
+            return Err(
+                ScenarioError::new(source, Some(process.at.clone()), message)
+                    .help("a process is a number or a name, as in :process 0"),
+            );
         }
     };
     let name = kind.name().map(bare);
-    let known = name.and_then(|name| {
-        TYPES
-            .into_iter()
-            .find(|known| known.eq_ignore_ascii_case(name))
+    let place = name.and_then(|name| {
+        let in_any_case = |known: &&str| known.eq_ignore_ascii_case(name);
+        position_of(&TYPES, name).or_else(|| TYPES.iter().position(in_any_case))
     });
-    let Some(known) = known else {
+    let Some(place) = place else {
         let name = name.map_or_else(|| kind.to_string(), str::to_owned);
+        let at = Some(kind.at.clone());
         return Err(ScenarioError::unknown(
             source,
-            Some(kind.at),
+            at,
             "type of event",
             &name,
             TYPES,
         ));
     };
-    Ok(Some(Event {
-        process,
-        kind: known,
-        f,
-        key: None,
-        value,
-        time: None,
-        at,
-        number: 0,
-        unread: Vec::new(),
-    }))
+    Ok(Some((process, TYPES[place])))
 }

@@ -5,7 +5,7 @@ use std::ops::Range;
 use netsplit::SortedSet;
 
 use super::edn::{Form, FormKind, Reader};
-use super::events::{self, Event};
+use super::events::{self, Event, Parts};
 use super::pairing::Pairing;
 use super::porcupine;
 use super::timestamp::Timestamp;
@@ -77,9 +77,11 @@ pub(super) fn read(source: &Source) -> Result<RecordedHistory<'_>, ScenarioError
     if events::is_lines(&source.text) {
         return pair_events(source, events::from_lines(source)?, "line");
     }
-    if let Some(recorded) = read_in_one_pass(source) {
-        return Ok(recorded);
-    }
+    read_in_one_pass(source).map_or_else(|| read_values(source), Ok)
+}
+
+/// Parses the whole file, and then reads the events or operations in its values.
+fn read_values(source: &Source) -> Result<RecordedHistory<'_>, ScenarioError> {
     let mut forms = Reader::of(source, 0..source.text.len()).all()?;
     if let [Form { kind, .. }] = &mut forms[..]
         && let FormKind::List(all) = kind
@@ -95,21 +97,21 @@ pub(super) fn read(source: &Source) -> Result<RecordedHistory<'_>, ScenarioError
 
 /// Reads events in the order of the file, and keeps one at a time in memory: all of them need eight times as much as the file.
 ///
-/// None for any other file, and for one with an error, which [`read`] then finds again.
+/// None for any other file, and for one with an error, which [`read_values`] then finds again.
 fn read_in_one_pass(source: &Source) -> Option<RecordedHistory<'_>> {
     let mut reader = Reader::of(source, 0..source.text.len());
     let closing = reader.enter_list();
     let mut pairing = Pairing::new(source, "event");
-    let (mut offsets, mut numbers): (Vec<usize>, Vec<u32>) = Default::default();
-    let (mut last_time, mut last_start, mut has_own_lines) = (None, None, true);
-    let mut number = 0;
-    while let Some(form) = reader.next().ok()? {
+    let (mut lines, mut numbers): (Vec<u32>, Vec<u32>) = Default::default();
+    let (mut last_time, mut last_start, mut has_own_lines) = (None, 0, true);
+    let (mut parts, mut number, mut line) = (Parts::default(), 0, 1);
+    while reader.has_value() {
+        let at = reader.map(|name, value| parts.add(&name, value))?;
         number += 1;
-        let start = form.at.start;
-        if let Some(last) = last_start.replace(start) {
-            has_own_lines &= source.text[last..start].contains('\n');
-        }
-        let Some(event) = events::from_value(source, form, number).ok()? else {
+        let line_ends = line_ends(&source.text[last_start..at.start]);
+        has_own_lines &= number == 1 || line_ends > 0;
+        (line, last_start) = (line + line_ends, at.start);
+        let Some(event) = parts.take_event(source, at, number).ok()? else {
             continue;
         };
         let time = event.time.as_ref().and_then(Timestamp::of);
@@ -118,14 +120,14 @@ fn read_in_one_pass(source: &Source) -> Option<RecordedHistory<'_>> {
         }
         last_time = time.or(last_time);
         pairing.add(event, numbers.len() as u64, &numbers).ok()?;
-        offsets.push(start);
+        lines.push(line);
         numbers.push(number);
     }
     if !reader.is_at_end(closing) {
         return None;
     }
     let (places, unit) = match has_own_lines {
-        true => (lines(source, offsets.into_iter()), "line"),
+        true => (lines, "line"),
         false => (numbers, "event"),
     };
     Some(RecordedHistory {
@@ -151,12 +153,23 @@ pub(super) fn unit(source: &Source, forms: &[Form<'_>], otherwise: &'static str)
 pub(super) fn lines(source: &Source, places: impl Iterator<Item = usize>) -> Vec<u32> {
     let (mut line, mut counted) = (1, 0);
     let line_of = |place: usize| {
-        let between = &source.text.as_bytes()[counted..place];
-        line += between.iter().filter(|byte| **byte == b'\n').count() as u32;
+        line += line_ends(&source.text[counted..place]);
         counted = place;
         line
     };
     places.map(line_of).collect()
+}
+
+fn line_ends(text: &str) -> u32 {
+    // Sums of one byte are taken many at a time.
+    let in_chunk = |chunk: &[u8]| {
+        chunk
+            .iter()
+            .map(|byte| u8::from(*byte == b'\n'))
+            .sum::<u8>()
+    };
+    let chunks = text.as_bytes().chunks(u8::MAX.into());
+    chunks.map(|chunk| u32::from(in_chunk(chunk))).sum()
 }
 
 impl RecordedHistory<'_> {
@@ -338,4 +351,59 @@ pub(super) fn find_keys<'a>(
         (operation.key, operation.input) = (Some(key), value);
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    const HISTORIES: [&str; 3] = [
+        "{:process 0, :type :invoke, :f :write, :value [k +7N]}\n{:process 0 :type :ok :f :write :value nil}",
+        "[#jepsen.history.Op{:process 0, :type :invoke, :f :read} {:Process 0, :type :OK, :f :read, :value é1}]",
+        "{\"process\":0,\"type\":\"invoke\",\"f\":\"add\",\"value\":1}\n{\"process\": \"nemesis\", \"type\": 1, \"f\": null}",
+    ];
+
+    const INSERTIONS: [&str; 14] = [
+        "#_x ",
+        "#tag ",
+        "{",
+        "}",
+        "]",
+        ";x\n",
+        "\n",
+        ",",
+        "\u{a0}",
+        "é",
+        "N",
+        ":",
+        " :value 2 ",
+        "//\n",
+    ];
+
+    #[test]
+    fn usual_events_are_read_in_one_pass() {
+        for text in HISTORIES {
+            let source = Source::new("history", text);
+            let operations = read_in_one_pass(&source).map(|read| read.operations.len());
+            assert_eq!(operations, Some(1), "{text}");
+        }
+    }
+
+    proptest! {
+        #[test]
+        fn one_pass_reads_what_the_values_hold(
+            text in prop::sample::select(&HISTORIES[..]),
+            insertion in prop::sample::select(&INSERTIONS[..]),
+            place: prop::sample::Index,
+        ) {
+            let (before, after) = text.split_at(text.floor_char_boundary(place.index(text.len() + 1)));
+            let source = Source::new("history", format!("{before}{insertion}{after}"));
+            if let Some(in_one_pass) = read_in_one_pass(&source) {
+                let of_values = read_values(&source).expect("it is valid");
+                prop_assert_eq!(format!("{in_one_pass:?}"), format!("{of_values:?}"));
+            }
+        }
+    }
 }

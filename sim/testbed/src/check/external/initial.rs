@@ -80,7 +80,7 @@ pub(super) fn notations(model: Model, given: &str) -> Result<[String; 2], Scenar
         _ => format!("\"{given}\""),
     };
     Ok(match &forms[..] {
-        [form] => [super::register::text(model, form), quoted],
+        [form] => [super::register::text(model, form).into_owned(), quoted],
         _ => [quoted.clone(), quoted],
     })
 }

@@ -79,9 +79,7 @@ mod tests;
 mod timestamp;
 mod unique_ids;
 
-use std::fmt;
-
-use netsplit::{SortedMap, SortedSet};
+use std::fmt::{self, Write};
 
 use clap::ValueEnum;
 
@@ -144,6 +142,9 @@ impl Model {
 
 /// The name of an operation as the models write it, whatever its letter case in the file.
 fn operation_name(f: &str) -> &str {
+    if matches!(f, "read" | "write" | "cas" | "get" | "put") {
+        return f;
+    }
     let all = Model::value_variants().iter();
     let mut all = all.flat_map(|model| model.operations());
     let f = edn::bare(f);
@@ -275,15 +276,18 @@ fn check_operations(
 
 /// The indices of the operations by key, in the order of the file.
 fn by_key(operations: &[Operation<'_>]) -> Vec<(String, Vec<usize>)> {
-    let mut slots: SortedMap<String, usize> = SortedMap::new();
+    let mut slots = register::Values::default();
     let mut keys: Vec<(String, Vec<usize>)> = Vec::new();
+    let mut key = String::new();
     for (position, operation) in operations.iter().enumerate() {
-        let key = operation.key.as_ref().map(ToString::to_string);
-        let key = key.unwrap_or_default();
-        let slot = *slots.entry(key.clone()).or_insert_with(|| {
-            keys.push((key, Vec::new()));
-            keys.len() - 1
-        });
+        key.clear();
+        if let Some(form) = &operation.key {
+            let _cannot_fail = write!(key, "{form}");
+        }
+        let slot = slots.number(&key) as usize;
+        if slot == keys.len() {
+            keys.push((key.clone(), Vec::new()));
+        }
         keys[slot].1.push(position);
     }
     keys
@@ -299,13 +303,12 @@ fn unknown(source: &Source, model: Model, operation: &Operation<'_>) -> Scenario
 /// As in `history.edn: 8 operations by 4 processes, 1 of unknown outcome; as register`.
 fn summary(source: &Source, model: Model, recorded: &RecordedHistory<'_>, keys: usize) -> String {
     let operations = &recorded.operations;
-    let count =
-        |end: fn(&Outcome<'_>) -> bool| operations.iter().filter(|one| end(&one.end)).count();
-    let (failed, open) = (
-        count(|end| *end == Outcome::Failed),
-        count(|end| *end == Outcome::Unknown),
-    );
-    let processes: SortedSet<&str> = operations.iter().map(|one| one.process).collect();
+    let (mut failed, mut open, mut processes) = (0, 0, register::Values::default());
+    for operation in operations {
+        failed += usize::from(matches!(operation.end, Outcome::Failed));
+        open += usize::from(matches!(operation.end, Outcome::Unknown));
+        processes.number(operation.process);
+    }
     let plural = |number: usize| if number == 1 { "" } else { "s" };
     let number = operations.len();
     let mut summary = format!("{}: {number} operation{}", source.path, plural(number));

@@ -4,6 +4,7 @@
 //! more write, before all others, sets the initial value. So `nil` is a value like any other that can be written and
 //! compared, and a register can be checked from any initial value.
 
+use std::borrow::Cow;
 use std::hash::{Hash, Hasher};
 
 use hashbrown::HashTable;
@@ -61,8 +62,8 @@ pub(super) struct Values {
     texts: String,
     /// The end of each.
     ends: Vec<usize>,
-    /// The numbers, by the hashes of their texts.
-    numbers: HashTable<u32>,
+    /// The numbers, by the hashes of their texts. Each has its hash with it, so that the table grows without reading the texts.
+    numbers: HashTable<(u32, u32)>,
 }
 
 impl Values {
@@ -73,37 +74,40 @@ impl Values {
         let number = self.ends.len() as u32;
         self.texts.push_str(text);
         self.ends.push(self.texts.len());
-        let Values {
-            texts,
-            ends,
-            numbers,
-        } = self;
-        let hash = |number: &u32| hash_of(text_at(texts, ends, *number));
-        numbers.insert_unique(hash_of(text), number, hash);
+        let (hash, hash_in) = (hash_of(text), |&(_, hash): &(u32, u32)| widen(hash));
+        self.numbers
+            .insert_unique(widen(hash), (number, hash), hash_in);
         number
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.ends.len()
     }
 
     /// The number of a text that has one.
     pub(super) fn known(&self, text: &str) -> Option<u32> {
-        let is_same = |number: &u32| self.text(*number) == text;
-        self.numbers.find(hash_of(text), is_same).copied()
+        let hash = hash_of(text);
+        let is_same = |&(number, its): &(u32, u32)| its == hash && self.text(number) == text;
+        let found = self.numbers.find(widen(hash), is_same);
+        found.map(|(number, _)| *number)
     }
 
     pub(super) fn text(&self, number: u32) -> &str {
-        text_at(&self.texts, &self.ends, number)
+        let number = number as usize;
+        let start = number.checked_sub(1).map_or(0, |before| self.ends[before]);
+        &self.texts[start..self.ends[number]]
     }
 }
 
-fn text_at<'a>(texts: &'a str, ends: &[usize], number: u32) -> &'a str {
-    let number = number as usize;
-    let start = number.checked_sub(1).map_or(0, |before| ends[before]);
-    &texts[start..ends[number]]
+/// The table reads the highest bits of a hash as well as the lowest.
+fn widen(hash: u32) -> u64 {
+    u64::from(hash) << 32 | u64::from(hash)
 }
 
-fn hash_of(text: &str) -> u64 {
+fn hash_of(text: &str) -> u32 {
     let mut hasher = FxHasher::default();
     text.hash(&mut hasher);
-    hasher.finish()
+    hasher.finish() as u32
 }
 
 /// The operations on one register.
@@ -127,7 +131,7 @@ impl Register {
         initial: Option<&str>,
     ) -> Result<Register, ScenarioError> {
         let (mut values, mut written) = (Values::default(), SortedSet::new());
-        let mut ops = Vec::new();
+        let mut ops = Vec::with_capacity(positions.len());
         for &position in positions {
             let operation = &operations[position];
             let effect = effect(source, model, operation, &mut values)?;
@@ -314,10 +318,10 @@ fn effect(
 
 /// The text by which a value is compared. In a key-value store `nil` and the empty string both mean absent, since a
 /// store with appends starts with either. Strings lose their quotes, so that they can be concatenated.
-pub(super) fn text(model: Model, form: &Form<'_>) -> String {
+pub(super) fn text<'a>(model: Model, form: &Form<'a>) -> Cow<'a, str> {
     match (model, &form.kind) {
-        (Model::Kv, FormKind::Nil) => String::new(),
-        (Model::Kv, FormKind::Text(text)) => (*text).to_owned(),
-        _ => form.to_string(),
+        (Model::Kv, FormKind::Nil) => "".into(),
+        (Model::Kv, FormKind::Text(text)) | (_, FormKind::Plain(text)) => (*text).into(),
+        _ => form.to_string().into(),
     }
 }

@@ -52,14 +52,14 @@ pub(super) fn check(history: &KeyHistory, calls: Calls<'_>) -> KeyResult {
             return Err(overlap(history, calls, &one, &two));
         }
     }
-    for inner in &history.versions {
+    let is_backward = |version: &&Version| version.last_invoked < version.first_returned;
+    for inner in history.versions.iter().filter(is_backward) {
         // No two positions are equal, but the start of the history and its first invocation may both be 0: hence `<=`.
         let before = forward.partition_point(|zone| zone.first_returned <= inner.last_invoked);
         let Some(outer) = before.checked_sub(1).map(|at| forward[at]) else {
             continue;
         };
-        let is_backward = inner.last_invoked < inner.first_returned;
-        if is_backward && inner.first_returned < outer.last_invoked {
+        if inner.first_returned < outer.last_invoked {
             let outer = history.versions[outer.version as usize];
             return Err(inside(history, calls, &outer, inner));
         }

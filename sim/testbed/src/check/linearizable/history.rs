@@ -363,6 +363,7 @@ impl KeyHistory {
     }
 
     fn count_writers(&mut self) {
+        self.by_value.reserve(self.loose.len());
         for &index in &self.loose {
             let value = self.ops[index as usize].value;
             let writers = self.by_value.entry(value).or_insert(Writers {
