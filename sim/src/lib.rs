@@ -28,9 +28,12 @@
 //! lto = "off"                    # builds faster, and runs take a tenth longer
 //! [profile.dev.package."*"]
 //! debug = false                  # of a backtrace your own lines are enough
+//! incremental = false
+//! opt-level = 0                  # halves the first build
 //! ```
 //!
-//! Without the default features the shipped protocols are not built.
+//! Without the default features the shipped protocols are not built. Delete the last line once your tests take longer than you like
+//! to wait: runs are then four times as fast. Sweeps are best run with `--release`.
 //!
 //! You write
 //!

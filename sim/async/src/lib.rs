@@ -43,6 +43,7 @@
 //! lto = "off"                    # builds faster, and runs take a tenth longer
 //! [profile.dev.package."*"]
 //! debug = false                  # of a backtrace your own lines are enough
+//! incremental = false
 //! ```
 //!
 //! ```ignore

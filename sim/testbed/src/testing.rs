@@ -9,7 +9,7 @@ use crate::world::runtime::Backend;
 
 /// Asserts that a scenario of one of these modes ends as it expects, on its own seeds.
 ///
-/// Without optimisation a run takes five to ten times as long: set `opt-level = 2` under `[profile.test]`.
+/// Without optimisation a run takes five to ten times as long: set `opt-level = 1` under `[profile.dev]`.
 ///
 /// # Panics
 /// If the scenario is invalid, or not everything is as expected; with the failures, and the command that replays them.
