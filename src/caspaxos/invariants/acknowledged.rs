@@ -5,7 +5,7 @@ use std::cmp::Ordering;
 use netsplit::invariant::{Cluster, InvariantViolation};
 use netsplit::{Incarnation, NodeId, SortedMap};
 use netsplit_common::membership::{Members, ServerSet};
-use netsplit_common::register::{Ballot, Version};
+use netsplit_common::register::{Ballot, ChangeId, Version};
 
 use super::{CasPaxosInvariants, describe};
 use crate::mode::CasPaxos;
@@ -18,6 +18,9 @@ pub(super) struct Acknowledged {
     writes: Vec<AnsweredChange>,
     /// Answered reads whose state was not yet on the disks of a quorum, with the server that answered and its acceptors.
     reads: Vec<(AnsweredRead, NodeId, Members)>,
+    /// For each client and server, the last read that the server has answered with a state that a quorum has on disk. A server
+    /// answers a repeated request again, and the client may have taken any of these answers.
+    durable_reads: SortedMap<(NodeId, NodeId), (Incarnation, u64)>,
     /// Last change of the acceptors of each operator whose end was checked.
     changes: SortedMap<NodeId, (Incarnation, u64)>,
 }
@@ -29,15 +32,20 @@ impl Acknowledged {
             self.writes.retain(|other| other.id != change.id);
             self.writes.push(change.clone());
         }
+        let Some(read) = server.last_read.0.filter(|read| read.chosen == chosen) else {
+            return;
+        };
         // The initial state is on every disk.
-        if let Some(read) = server.last_read.0
-            && read.chosen == chosen
-            && chosen.ballot != Ballot::ZERO
-        {
-            self.reads
-                .retain(|(other, by, _)| (other.id, *by) != (read.id, server.me));
+        if chosen.ballot == Ballot::ZERO {
+            self.set_durable(read.id, server.me);
+        } else {
             self.reads.push((read, server.me, server.acceptors()));
         }
+    }
+
+    fn set_durable(&mut self, read: ChangeId, server: NodeId) {
+        let last = self.durable_reads.entry((read.by, server)).or_default();
+        *last = read.sequence().max(*last);
     }
 }
 
@@ -108,34 +116,43 @@ impl CasPaxosInvariants {
             proposal.map_or(ServerSet::default(), |proposal| proposal.holders)
         };
         let lost = lost_disks(cluster);
-        let mut reads = std::mem::take(&mut self.acknowledged.reads);
-        reads.retain(|(AnsweredRead { id, chosen }, by, acceptors)| {
+        let reads = std::mem::take(&mut self.acknowledged.reads);
+        for &(read @ AnsweredRead { id, chosen }, by, acceptors) in &reads {
             let is_held = |invariants: &CasPaxosInvariants| {
-                acceptors.is_quorum(holders(invariants, *chosen).union(lost))
+                let mut answers = reads.iter();
+                invariants.acknowledged.durable_reads.get(&(id.by, by)) == Some(&id.sequence())
+                    || answers.any(|(other, server, acceptors)| {
+                        (other.id, *server) == (id, by)
+                            && acceptors.is_quorum(holders(invariants, other.chosen).union(lost))
+                    })
             };
-            let Some(client) = cluster.client(id.by).filter(|_| !is_held(self)) else {
-                return false;
+            if is_held(self) {
+                self.acknowledged.set_durable(id, by);
+                continue;
+            }
+            let Some(client) = cluster.client(id.by) else {
+                continue;
             };
             // The client may have asked several servers, and has taken the first response.
-            let is_taken = client.answered_by.0 == Some(*by);
+            let is_taken = client.answered_by.0 == Some(by);
             match client.last_answered().cmp(&id.sequence()) {
-                Ordering::Less => return true,
-                Ordering::Equal
-                    if is_taken && !self.holds_on_disk(cluster, found, is_held) =>
-                {
+                Ordering::Less => self.acknowledged.reads.push((read, by, acceptors)),
+                Ordering::Equal if !is_taken => {}
+                Ordering::Equal if self.holds_on_disk(cluster, found, is_held) => {
+                    self.acknowledged.set_durable(id, by);
+                }
+                Ordering::Equal => {
                     let ChosenBallot { key, ballot } = chosen;
                     let evidence = format!(
                         "{} has read {key} {ballot}, but only {} have it on disk, of the acceptors {acceptors}",
                         id.by,
-                        holders(self, *chosen)
+                        holders(self, chosen)
                     );
                     found.push(InvariantViolation::new("read_is_durable", evidence));
                 }
-                _ => {}
+                Ordering::Greater => {}
             }
-            false
-        });
-        self.acknowledged.reads.append(&mut reads);
+        }
     }
 
     /// An operator who knows that the acceptors have changed can switch the old ones off: a majority of the new ones has left them.
