@@ -90,7 +90,8 @@ impl Rule<'_> {
             && creation.invoked_at > known_at
             && self.is_replicated(server, known.invoked_at, known_at)
             && self.is_undisturbed(creation.invoked_at, created_at)
-            && self.survives(used_at, created_at)
+            // The server may stop while its response is on the way.
+            && self.survives(known.invoked_at, created_at)
     }
 
     /// Returns true if there was no fault but crashes in a span and before it, and the servers were connected at the start.
@@ -211,6 +212,17 @@ mod tests {
         faults.crashed(n(1), ms(2_020));
         faults.restarted(n(1), ms(2_500));
         assert!(!holds(&moved(2_000, 3_000), &faults));
+    }
+
+    #[test]
+    fn last_server_takes_its_sessions_along_before_its_response_arrives() {
+        let mut faults = no_faults();
+        faults.stopped_gracefully(n(1), ms(2_005));
+        for (server, at) in [(2, 1_900), (3, 1_900), (1, 2_005)] {
+            faults.crashed(n(server), ms(at));
+            faults.restarted(n(server), ms(2_500));
+        }
+        assert!(holds(&moved(2_000, 4_000), &faults));
     }
 
     #[test]
