@@ -20,8 +20,12 @@ use super::request::ChangeError;
 use super::server::Server;
 use super::storage::Record;
 
-/// Maximum number of keys that a coordinator reads at once. Each read preempts the proposals of its key.
-const KEYS_AT_ONCE: usize = 8;
+/// Number of rounds in which a coordinator tries to read all keys. If it takes much longer, other servers take it for dead and
+/// read them too, and all preempt each other.
+const COPY_ROUNDS: usize = 8;
+
+/// Least and largest number of keys that a coordinator reads at once. Each read preempts the proposals of its key.
+const KEYS_AT_ONCE: (usize, usize) = (8, 128);
 
 /// Number of times that a coordinator asks future acceptors before it gives a change up.
 const PROBES: u32 = 5;
@@ -68,6 +72,8 @@ pub(super) enum ChangeStep {
     /// Reads all keys in the joint configuration, so that the new acceptors have them.
     Copying {
         left: Vec<Key>,
+        /// Number of reads at once.
+        window: usize,
         /// Sequence numbers of the reads in progress.
         reading: SortedSet<u64>,
     },
@@ -322,7 +328,9 @@ impl Server {
             }
         } else if quorum.is_joint() {
             out.note(Event::CopiesKeys(keys.len()));
+            let (least, most) = KEYS_AT_ONCE;
             self.change.step = Some(ChangeStep::Copying {
+                window: keys.len().div_ceil(COPY_ROUNDS).clamp(least, most),
                 left: keys.into_iter().collect(),
                 reading: SortedSet::new(),
             });
@@ -337,8 +345,12 @@ impl Server {
     /// majority of the new acceptors, has it already (the CASPaxos paper, section 2.3).
     fn copy_next(&mut self, out: &mut Outbox<CasPaxos>) {
         while let ChangeState { step, seq, .. } = &mut self.change.0
-            && let Some(ChangeStep::Copying { left, reading }) = step
-            && reading.len() < KEYS_AT_ONCE
+            && let Some(ChangeStep::Copying {
+                left,
+                window,
+                reading,
+            }) = step
+            && reading.len() < *window
             && let Some(key) = left.pop()
         {
             *seq += 1;
@@ -347,7 +359,7 @@ impl Server {
             let actions = self.register(key).ask(id, Change::Read);
             self.carry_out(key, actions, out);
         }
-        if let Some(ChangeStep::Copying { left, reading }) = &self.change.step
+        if let Some(ChangeStep::Copying { left, reading, .. }) = &self.change.step
             && left.is_empty()
             && reading.is_empty()
         {

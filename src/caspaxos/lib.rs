@@ -68,7 +68,8 @@
 //! *There is one change at a time*, since the register decides each epoch once: a second operator is refused. The identifier of
 //! the request goes into the register, so a retry at another server does not make the change again. If the coordinator crashes,
 //! a server that has seen the joint configuration reads the register after a while and goes on from there. A request that
-//! has waited for `operation_timeout` is dropped, as its operator has given it up.
+//! has waited for `operation_timeout` is dropped, as its operator has given it up. Beyond a thousand keys the time of a change
+//! grows with their number, and operators need a longer `retry` and `operation_timeout`.
 #![doc = include_str!("conformance.md")]
 
 mod acceptor_change;

@@ -216,6 +216,17 @@ fn coordinator_reads_keys_before_it_leaves_the_old_acceptors() {
 }
 
 #[test]
+fn coordinator_reads_more_keys_at_once_if_there_are_many() {
+    for (keys, at_once) in [(20, 8), (300, 38), (5000, 128)] {
+        let (mut server, joint) = coordinator();
+        let keys: Vec<Key> = (0..keys).map(Key).collect();
+        let output = server.deliver(n(2), confirmed(Some(&joint), 2, &keys));
+        let prepares = output.messages().filter(|(to, _)| *to == n(2));
+        assert_eq!(prepares.count(), at_once);
+    }
+}
+
+#[test]
 fn change_does_not_begin_without_a_majority_of_the_new_acceptors() {
     let mut server = server_of_four(1, &[]);
     server.deliver(c(1), admin_request(1, &[2, 3, 4]));
