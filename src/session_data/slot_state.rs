@@ -165,20 +165,13 @@ impl Data {
             rules.serve_without_last_session,
             rules.clean_before_serving,
         );
-        // No slot is served while two listed processes are missing. This is called for each comparison, so it has to be cheap.
+        // This is called for each comparison, and to find all session processes takes long.
         let listed = self.heartbeats.server_list.sessions.len();
-        let may_serve = |(id, replica): (&SlotId, &SlotReplica)| match &replica.role {
-            SlotRole::Leader(progress) if !progress.serves => {
-                (!migrate || progress.compared.len() + 1 >= listed).then_some(*id)
-            }
-            _ => None,
-        };
-        let waiting: Vec<SlotId> = self.slots.iter().filter_map(may_serve).collect();
         // A new meta leader distributes the slot table of an earlier term before it publishes a list of servers. An older list than
         // the table may lack session processes.
         let (table, list) = (&self.heartbeats.table, &self.heartbeats.server_list);
         let has_list = list.epoch > Epoch::default() && list.epoch.term >= table.epoch.term;
-        if waiting.is_empty() || !has_list {
+        if !has_list || self.nearly_compared_slots(listed).is_empty() {
             return;
         }
         let all = self.sessions();
@@ -186,7 +179,7 @@ impl Data {
             let options = &self.config.options.data;
             (options.force_after, options.force_tries)
         };
-        for id in waiting {
+        for id in self.nearly_compared_slots(all.len()) {
             let Some(replica) = self.slots.get_mut(&id) else {
                 continue;
             };
@@ -194,9 +187,6 @@ impl Data {
             let Some(progress) = replica.leader_progress() else {
                 continue;
             };
-            if migrate && progress.compared.len() + 1 < all.len() {
-                continue;
-            }
             let mut missing = all
                 .iter()
                 .filter(|process| !progress.compared.contains(process));
@@ -237,6 +227,18 @@ impl Data {
                 self.on_visible_change(now, id, service, out);
             }
         }
+    }
+
+    /// Slots that this server leads and does not serve yet, except those that wait for two or more of so many session processes.
+    fn nearly_compared_slots(&self, sessions: usize) -> Vec<SlotId> {
+        let migrate = self.config.options.rules.migrate;
+        let may_serve = |(id, replica): (&SlotId, &SlotReplica)| match &replica.role {
+            SlotRole::Leader(progress) if !progress.serves => {
+                (!migrate || progress.compared.len() + 1 >= sessions).then_some(*id)
+            }
+            _ => None,
+        };
+        self.slots.iter().filter_map(may_serve).collect()
     }
 
     /// Session processes that hold registrations, in order: those on the list, and those that are connected.
