@@ -32,8 +32,8 @@
 //! opt-level = 0                  # halves the first build
 //! ```
 //!
-//! Without the default features the shipped protocols are not built. Delete the last line once your tests take longer than you like
-//! to wait: runs are then four times as fast. Sweeps are best run with `--release`.
+//! Without the default features the shipped protocols are not built. Once your tests take long, delete `opt-level = 0`: runs are
+//! then four times as fast. Sweeps are best run with `--release`.
 //!
 //! You write
 //!

@@ -75,7 +75,7 @@ impl Calls {
                 found.push(InvariantViolation::new("notifications_end", evidence));
             }
         }
-        // Not for each one that ends: there is one for each session server.
+        // Ended ones are removed in bulk: to look for each would take time for each session server.
         if !data.notified.is_empty() && self.notified.len() > 2 * data.notifications.len() {
             self.notified
                 .retain(|call, _| data.notifications.contains_key(call));
