@@ -350,7 +350,10 @@ impl RavelInvariants {
         found: &mut Vec<InvariantViolation>,
     ) {
         for shard in new.iter() {
-            if let Some(other) = self.owners.by_shard.insert(shard, id) {
+            // A cluster that is uncertain may have frozen the shard. If it has not, that shows when it commits the freeze again.
+            if let Some(other) = self.owners.by_shard.insert(shard, id)
+                && !self.owners.uncertain.contains(&other)
+            {
                 let evidence = format!("{other} and {id} both serve shard {}", shard.0);
                 found.push(InvariantViolation::new("one_owner_per_shard", evidence));
             }
