@@ -46,10 +46,14 @@ impl ReplicaStatus {
     }
 
     /// Records the position that the replica reports. A report of an earlier incarnation is ignored: the replica may have
-    /// lost that data since.
+    /// lost that data since. What it has lost is missing from now on, or it would keep up as long as nothing is appended.
     pub fn on_report(&mut self, incarnation: Incarnation, position: LogPosition, now: Time) {
         if incarnation < self.incarnation {
             return;
+        }
+        if incarnation > self.incarnation && position < self.position {
+            let since = self.missing.front().map_or(now, |(_, since)| *since);
+            self.missing.push_front((self.position, since));
         }
         if incarnation > self.incarnation || position > self.position {
             self.position = position;

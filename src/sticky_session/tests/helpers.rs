@@ -159,6 +159,20 @@ fn replica_status_ignores_reports_of_an_earlier_incarnation() {
 }
 
 #[test]
+fn replica_that_has_lost_its_log_falls_behind_though_nothing_is_appended() {
+    let (mut replica, options) = (behind(), Database::default());
+    replica.on_report(Incarnation(0), position(2), at(300));
+    let most = 1_000 + (options.max_lag + options.replica_silence()).as_nanos() / 1_000_000;
+    for now in [1_000, most] {
+        replica.on_report(Incarnation(1), LogPosition::default(), at(now));
+    }
+    assert!(replica.keeps_up(at(most), &options));
+    assert!(!replica.keeps_up(at(most + 1), &options));
+    replica.on_report(Incarnation(1), position(2), at(most + 1));
+    assert!(replica.keeps_up(at(most + 1), &options));
+}
+
+#[test]
 fn replica_is_complete_when_it_has_the_entries_from_before_replies_waited_for_it() {
     let mut replica = behind();
     replica.sync_from = Some(position(2));
