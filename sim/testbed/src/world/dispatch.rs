@@ -4,6 +4,7 @@ use netsplit::{DiskError, Incarnation, Input, Kinds, Mode, Size, Time};
 use tracing::{debug, trace};
 
 use super::Event;
+use super::digest_tag;
 use super::environment::Environment;
 use super::fault::CrashPoint;
 use super::node::QueuedInput;
@@ -99,7 +100,7 @@ impl<M: Mode> Nodes<'_, M> {
             }
             TimerEvent::Due(timer) => {
                 trace!(target: "world", at = %env.now, node = %env.ids[slot], part = "timer", "fires {timer:?}");
-                env.add_to_digest(1 << 40, slot as u32, index as u32);
+                env.add_to_digest(digest_tag::TIMER, slot as u32, index as u32);
                 self.step(env, slot, Input::Fired(timer));
             }
         }
@@ -116,7 +117,7 @@ impl<M: Mode> Nodes<'_, M> {
             let flush_id = node.disk.fail(machine.disk_draws.draw(flush));
             debug!(target: "world", at = %env.now, node = %machine.id, part = "disk", unflushed = node.disk.unflushed() as u64, "a flush fails");
             node.drop_held(done, flush_id);
-            env.add_to_digest(8 << 40, slot as u32, flush_id.0 as u32);
+            env.add_to_digest(digest_tag::FAILED_FLUSH, slot as u32, flush_id.0 as u32);
             self.start_flush(env, slot);
             self.dispatch(env, slot, Input::Failed(DiskError::Flush(flush_id)));
             return;
@@ -129,7 +130,7 @@ impl<M: Mode> Nodes<'_, M> {
         trace!(target: "world", at = %env.now, node = %machine.id, part = "disk", unflushed = node.disk.unflushed() as u64, "flushed, {} writes wait", node.disk.unflushed());
         let before = machine.reported_flush.replace(flush_id);
         let late = before.filter(|_| machine.disk_faults.reordered_flushes > 0);
-        env.add_to_digest(2 << 40, slot as u32, flush_id.0 as u32);
+        env.add_to_digest(digest_tag::FLUSH, slot as u32, flush_id.0 as u32);
         env.stats.flushes += 1;
         self.start_flush(env, slot);
         self.dispatch(env, slot, Input::Flushed(flush_id));
@@ -193,7 +194,7 @@ impl<M: Mode> Nodes<'_, M> {
             Input::Fired(_) | Input::Requested(..) | Input::Failed(_) => {}
             Input::Quit => {
                 debug!(target: "world", at = %env.now, node = %env.ids[slot], "is asked to stop");
-                env.add_to_digest(10 << 40, slot as u32, 0);
+                env.add_to_digest(digest_tag::STOP_REQUEST, slot as u32, 0);
             }
             Input::Resolved(servers) => {
                 env.trace_lookup_result(slot, servers);
@@ -221,7 +222,7 @@ impl Environment<'_> {
     /// Drops a message that arrived corrupt, as its receiver's checksum shows.
     #[cold]
     pub(super) fn corrupt_message(&mut self, from: usize, to: usize) {
-        self.add_to_digest(7 << 40, from as u32, to as u32);
+        self.add_to_digest(digest_tag::CORRUPT_MESSAGE, from as u32, to as u32);
         let machine = &self.machines[to];
         if machine.up {
             let sender = self.ids[from];

@@ -8,6 +8,7 @@
 use netsplit::{Incarnation, NodeId, SortedSet, Span, SpanRange};
 use tracing::{debug, trace};
 
+use super::digest_tag;
 use super::environment::{EnvEvent, EnvInput, Environment, Processes};
 use super::random::{Key, Purpose};
 use crate::check::fault_log::Scope;
@@ -204,10 +205,10 @@ impl Environment<'_> {
             names.join(" ")
         };
         debug!(target: "world", at = %self.now, node = %self.ids[slot], "lookup returns {names}");
-        self.add_to_digest(11 << 40, slot as u32, servers.len() as u32);
-        servers
-            .iter()
-            .for_each(|server| self.add_to_digest(11 << 40, slot as u32, server.number()));
+        self.add_to_digest(digest_tag::LOOKUP, slot as u32, servers.len() as u32);
+        servers.iter().for_each(|server| {
+            self.add_to_digest(digest_tag::LOOKUP, slot as u32, server.number())
+        });
     }
 }
 

@@ -11,6 +11,7 @@ use tracing::{debug, trace};
 
 use super::any_message::AnyMessage;
 use super::cluster_view::View;
+use super::digest_tag;
 use super::environment::{EnvEvent, Environment};
 use super::fault::CrashPoint;
 use super::network::Delivery;
@@ -168,7 +169,7 @@ impl<M: Mode> Nodes<'_, M> {
                 env.stats.goals.add(M::Note::KINDS[kind], goals);
                 env.stats.meeting.add(env.now, kind);
                 debug!(target: "note", at = %env.now, node = %machine.id, "{note}");
-                env.add_to_digest(12 << 40, slot as u32, kind as u32);
+                env.add_to_digest(digest_tag::PROTOCOL_EVENT, slot as u32, kind as u32);
                 if env.schedule.has_triggers() {
                     env.event_happened(self, slot, kind);
                 }

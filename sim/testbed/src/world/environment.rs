@@ -156,9 +156,9 @@ pub(super) struct RunStats {
 
 impl RunStats {
     #[inline]
-    pub(super) fn add_to_digest(&mut self, at: Time, kind: u64, a: u32, b: u32) {
+    pub(super) fn add_to_digest(&mut self, at: Time, tag: u64, a: u32, b: u32) {
         self.digest.write_u64(at.as_nanos());
-        self.digest.write_u64(kind);
+        self.digest.write_u64(tag);
         self.digest.write_u64(u64::from(a) << 32 | u64::from(b));
     }
 }
@@ -268,10 +268,10 @@ impl<'a> Environment<'a> {
         all
     }
 
-    /// Adds an event to the digest.
+    /// Adds an event to the digest: its `digest_tag`, and two numbers that identify it.
     #[inline]
-    pub(super) fn add_to_digest(&mut self, kind: u64, a: u32, b: u32) {
-        self.stats.add_to_digest(self.now, kind, a, b);
+    pub(super) fn add_to_digest(&mut self, tag: u64, a: u32, b: u32) {
+        self.stats.add_to_digest(self.now, tag, a, b);
     }
 
     /// Reports a violation and ends the run: later violations would only be consequences of this one.

@@ -13,6 +13,7 @@ mod effects;
 use netsplit::{NodeId, SortedMap, Span, SpanRange, Time};
 use tracing::info;
 
+use super::digest_tag;
 use super::environment::{EnvEvent, Environment, Processes};
 use super::fault::{CrashKind, EventTrigger, Fault, FaultSpec};
 use super::random::{Key, Purpose, Stream};
@@ -480,7 +481,7 @@ impl Environment<'_> {
         }
         let kind = this.kind.clone();
         let groups = this.parts[part].groups.clone();
-        self.add_to_digest(5 << 40 | u64::from(on), fault as u32, part as u32);
+        self.add_to_digest(digest_tag::FAULT | u64::from(on), fault as u32, part as u32);
         self.apply(nodes, &kind, (fault, part), &groups, on);
         if kind.is_instant() {
             self.schedule.faults[fault].affected = true;

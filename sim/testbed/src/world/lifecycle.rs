@@ -3,6 +3,7 @@
 use netsplit::{Now, SortedSet, Span};
 use tracing::{debug, info, trace};
 
+use super::digest_tag;
 use super::environment::{EnvEvent, Environment, Processes};
 use super::random::{Key, Purpose};
 
@@ -108,7 +109,7 @@ impl Environment<'_> {
             || machine.broken;
         if !machine.up && !kept {
             let incarnation = machine.incarnation.0;
-            self.add_to_digest(6 << 40, slot as u32, incarnation);
+            self.add_to_digest(digest_tag::RESTART, slot as u32, incarnation);
             nodes.boot(self, slot);
         }
     }

@@ -21,6 +21,7 @@ pub mod clock;
 mod clog;
 mod cluster_view;
 pub mod cpu;
+mod digest_tag;
 pub mod disk;
 mod dispatch;
 pub mod dns;

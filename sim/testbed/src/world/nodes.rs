@@ -9,6 +9,7 @@ use tracing::debug;
 use super::any_message::{AnyMessage, Boxes};
 use super::cluster_view::View;
 use super::cpu::{PausedInput, order_after_pause};
+use super::digest_tag;
 use super::environment::{EnvEvent, EnvInput, Environment, Processes};
 use super::node::{Node, QueuedInput};
 use super::participant::Participant;
@@ -102,7 +103,7 @@ impl<M: Mode> Nodes<'_, M> {
         outcome: Outcome<M::Response>,
     ) {
         debug!(target: "world", at = %env.now, node = %env.ids[slot], completes = op.0, %outcome, "completes {op}: {outcome}");
-        env.add_to_digest(4 << 40, slot as u32, op.0);
+        env.add_to_digest(digest_tag::RESPONSE, slot as u32, op.0);
         let client = slot.checked_sub(env.servers);
         let open = &mut env.clients.open;
         let asked = client.and_then(|client| open[client].take_if(|(open, _)| *open == op));
@@ -265,7 +266,7 @@ impl<M: Mode> Processes for Nodes<'_, M> {
         let history = &mut self.history;
         let op = history.invoke_operation(env.now, id, generated.operation, request.clone());
         debug!(target: "world", at = %env.now, node = %id, invokes = op.0, %request, "invokes {op}: {request}");
-        env.add_to_digest(3 << 40, slot as u32, op.0);
+        env.add_to_digest(digest_tag::INVOCATION, slot as u32, op.0);
         env.clients.open[client] = Some((op, generated));
         self.dispatch(env, slot, Input::Requested(op, request));
     }

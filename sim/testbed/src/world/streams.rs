@@ -23,6 +23,7 @@ use self::stream::{Direction, QueuedSegment, Segment, Stream, Transport};
 pub use self::stream::{INITIAL_RTO, MAX_RTO, MIN_RTO};
 use super::any_message::AnyMessage;
 use super::cluster_view::NodeIndex;
+use super::digest_tag;
 use super::environment::{EnvInput, Environment, Processes};
 use super::random::Draw;
 use super::stream_table::StreamTable;
@@ -249,7 +250,7 @@ impl Environment<'_> {
         stream.schedule_next(&mut transport, id, direction);
         let number = (id.number << 1) | direction as u32;
         self.stats
-            .add_to_digest(self.now, 9 << 40, number, to as u32);
+            .add_to_digest(self.now, digest_tag::SEGMENT, number, to as u32);
         let message = match segment {
             Segment::Data(message) if stream.open[1 - direction] => message,
             segment => {
