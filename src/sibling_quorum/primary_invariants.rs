@@ -97,9 +97,11 @@ impl PrimaryHistory {
             let me = replica.me;
             let evidence = match requested {
                 Some(at) => format!(
-                    "the lease of {me} was requested at {at} for {length}, but ends at {until}"
+                    "the lease of {me} was requested at {at} by its clock for {length}, but ends at {until}"
                 ),
-                None => format!("{me} has a lease until {until}, but has not requested it"),
+                None => {
+                    format!("{me} has a lease until {until} by its clock, but has not requested it")
+                }
             };
             found.push(InvariantViolation::new(
                 "lease_runs_from_its_request",

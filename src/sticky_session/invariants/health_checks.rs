@@ -27,7 +27,7 @@ impl HealthChecks {
                     known.filter(|known| known.last_heard != at || known.down_after.is_some())
                 {
                     let evidence = format!(
-                        "{me} heard {server} at {at}, but counts its silence from {}",
+                        "{me} heard {server} at {at} by its clock, but counts its silence from {}",
                         known.last_heard
                     );
                     found.push(InvariantViolation::new(NO_EARLY_DETECTION, evidence));
@@ -94,8 +94,7 @@ pub(super) fn check_answer(me: ProcessId, server: &AppServer, found: &mut Vec<In
     if silent.is_some_and(|silent| silent <= most) != is_healthy {
         let result = if is_healthy { "passed" } else { "failed" };
         let heard = silent.map_or("never".into(), |silent| format!("{silent} before"));
-        let evidence =
-            format!("{me} {result} a health check at {at}, and had heard a master {heard}");
+        let evidence = format!("{me} {result} a health check, and had heard a master {heard}");
         found.push(InvariantViolation::new(HEALTH, evidence));
     }
 }

@@ -101,7 +101,7 @@ impl LeaseRequests {
             && master.lease_until > *requested + options.database.leader_lease
         {
             let evidence = format!(
-                "{me} requested the lease at {requested} for {}, but trusts it until {}",
+                "{me} requested the lease at {requested} by its clock for {}, but trusts it until {}",
                 options.database.leader_lease, master.lease_until
             );
             found.push(InvariantViolation::new(LEASE_FROM_REQUEST, evidence));

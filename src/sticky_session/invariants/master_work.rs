@@ -123,8 +123,8 @@ impl MasterChecks {
         // The lease counts from its request, which says whether the replica keeps up.
         if master.lease_until.since(wait.since) > most + options.leader_lease {
             let evidence = format!(
-                "{me} waits for {}, which has had the log up to {} only since {}, though it renewed its lease more than {most} later",
-                database.peer, wait.position, wait.since
+                "{me} waits for {}, which has the log only up to {}, though it renewed its lease after more than {most} without progress",
+                database.peer, wait.position
             );
             found.push(InvariantViolation::new(REPLICA_DROPPED, evidence));
         }
@@ -142,8 +142,7 @@ fn check_heard(me: ProcessId, master: &MasterState, found: &mut Vec<InvariantVio
         *incarnation > server.incarnation || (*incarnation, *heard) == (server.incarnation, now)
     });
     if !is_known {
-        let evidence =
-            format!("{me} heard {server} at {now}, but does not count its silence from then");
+        let evidence = format!("{me} has heard {server}, but does not count its silence from now");
         found.push(InvariantViolation::new(NO_EARLY_DETECTION, evidence));
     }
 }

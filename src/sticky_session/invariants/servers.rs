@@ -28,7 +28,7 @@ pub(super) fn check_client_connections(
         && let Some(at) = at.filter(|at| known.last_heard != *at)
     {
         let evidence = format!(
-            "{me} heard {connection} at {at}, but counts its silence from {}",
+            "{me} heard {connection} at {at} by its clock, but counts its silence from {}",
             known.last_heard
         );
         found.push(InvariantViolation::new(NO_EARLY_DETECTION, evidence));
