@@ -128,11 +128,12 @@ fn of_calls(calls: &[Call]) -> Vec<KeyHistory> {
     histories.into_values().collect()
 }
 
-/// Each client has its own value under each key.
-fn of_registry(dealings: &RegistryHistory) -> Vec<KeyHistory> {
+/// Each client has its own value under each key. A read without it shows the last withdrawal that began before the read ended.
+fn of_registry(history: &RegistryHistory) -> Vec<KeyHistory> {
     let mut histories: SortedMap<Key, SortedMap<NodeId, KeyHistory>> = SortedMap::new();
     let mut orders: SortedMap<Value, u64> = SortedMap::new();
-    for change in &dealings.updates {
+    let mut withdrawals: SortedMap<(Key, NodeId), Vec<u64>> = SortedMap::new();
+    for change in &history.updates {
         let order = change.invoked.order;
         let of_key = histories.entry(change.key).or_default();
         let history_of_key = of_key.entry(change.client).or_default();
@@ -141,12 +142,22 @@ fn of_registry(dealings: &RegistryHistory) -> Vec<KeyHistory> {
             .changes
             .extend(acknowledged.map(|at| (at.at, order)));
         orders.extend(change.value.map(|value| (value, order)));
+        if change.value.is_none() {
+            let of_client = withdrawals.entry((change.key, change.client)).or_default();
+            of_client.insert(of_client.partition_point(|other| *other < order), order);
+        }
     }
-    for look in &dealings.reads {
+    for look in &history.reads {
         for (client, history_of_key) in histories.get_mut(&look.key).into_iter().flatten() {
             let is_theirs = |(whose, _): &&(NodeId, Value)| whose == client;
             let shown = look.found.iter().find(is_theirs);
-            let order = shown.and_then(|(_, value)| orders.get(value)).copied();
+            let order = match shown {
+                Some((_, value)) => orders.get(value).copied(),
+                None => withdrawals.get(&(look.key, *client)).and_then(|all| {
+                    let begun = all.partition_point(|order| *order < look.returned.order);
+                    all[..begun].last().copied()
+                }),
+            };
             history_of_key
                 .reads
                 .push((look.invoked.at, order.unwrap_or_default()));
@@ -183,4 +194,53 @@ fn of_logs(history: &LogHistory) -> Vec<KeyHistory> {
         }
     }
     histories.into_values().collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use netsplit::OpId;
+
+    use super::*;
+    use crate::check::service_registry::{RegistryRead, RegistryUpdate};
+    use crate::history::Moment;
+
+    fn second(order: u64) -> Moment {
+        let at = Time::ZERO + Span::secs(order);
+        Moment { at, order }
+    }
+
+    /// Staleness of a read that finds nothing at 20 s, after updates that are acknowledged at 2 s, 4 s and so on.
+    fn age_of_empty_read(values: &[Option<Value>]) -> Option<Span> {
+        let (client, op, key) = (NodeId::new('c', 1), OpId(1), Key(0));
+        let update = |(value, turn): (&Option<Value>, u64)| RegistryUpdate {
+            client,
+            op,
+            key,
+            value: *value,
+            invoked: second(2 * turn - 1),
+            acknowledged: Some(second(2 * turn)),
+        };
+        let history = RegistryHistory {
+            updates: values.iter().zip(1..).map(update).collect(),
+            reads: vec![RegistryRead {
+                client,
+                op,
+                key,
+                found: [].into(),
+                invoked: second(20),
+                returned: second(21),
+            }],
+        };
+        let oldest = of_registry(&history).pop()?.oldest_answer()?;
+        Some(oldest.age)
+    }
+
+    #[test]
+    fn empty_read_of_a_registry_is_as_new_as_the_last_withdrawal() {
+        let published = |name| Some(Value { name, bytes: 16 });
+        assert_eq!(age_of_empty_read(&[published(1)]), Some(Span::secs(18)));
+        assert_eq!(age_of_empty_read(&[published(1), None]), None);
+        let again = [published(1), None, published(2)];
+        assert_eq!(age_of_empty_read(&again), Some(Span::secs(14)));
+    }
 }
