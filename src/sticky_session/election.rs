@@ -281,7 +281,15 @@ impl Database {
                 }
                 self.send_replicated(now, out);
             }
-            _ if lease.renewals > 0 || now.mono >= until => {}
+            _ if lease.renewals > 0 => {}
+            // It has won the epoch too late to lead it. So nobody has leased worker ids in it.
+            _ if now.mono >= until => {
+                if let Some((epoch, _)) = &mut self.last_led
+                    && *epoch + 1 == lease.epoch
+                {
+                    *epoch = lease.epoch;
+                }
+            }
             _ => {
                 let before = before.map_or(MasterLease::FIRST, |before| before.lease);
                 self.become_master(now, until, (before, lease), out);
