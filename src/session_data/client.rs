@@ -35,6 +35,8 @@ pub struct Client {
     pub(super) subscriptions: SortedMap<Key, Subscription>,
     /// Current operation.
     operation: Option<(OpId, Request)>,
+    /// Whether the timer is set to repeat requests from before the current operation. New requests must not put it off.
+    has_backlog: bool,
     /// Connection that was given up last because of a timeout, in its last state. Invariants read it.
     pub(super) given_up: Option<Connection>,
     /// Connection of the last acknowledgement or push since the present one was established. Invariants read it.
@@ -83,6 +85,7 @@ impl Process for Client {
             publications: SortedMap::new(),
             subscriptions: SortedMap::new(),
             operation: None,
+            has_backlog: false,
             given_up: None,
             heard: None,
         };
@@ -321,6 +324,7 @@ impl Client {
         let Some(connection) = self.connection.up() else {
             return;
         };
+        let is_all = services == ALL;
         let publications = self.publications.range(services.clone());
         let publications = publications.filter(|(_, one)| !one.acknowledged);
         let changes = publications.map(|(service, one)| match one.value {
@@ -334,11 +338,17 @@ impl Client {
             ClientRequest::Subscribe(*service, version)
         });
         let requests: Vec<ClientRequest> = changes.chain(subscriptions).collect();
+        if is_all {
+            let current = self.operation.map(|(_, request)| request.service());
+            self.has_backlog = requests.iter().any(|one| Some(one.service()) != current);
+        }
         if requests.is_empty() {
             return;
         }
         let options = &self.config.options.client;
-        out.arm(Timer::RegisterAgain, options.invoke);
+        if is_all || !self.has_backlog {
+            out.arm(Timer::RegisterAgain, options.invoke);
+        }
         for requests in requests.chunks(options.batch) {
             out.send(
                 connection.to,
@@ -383,6 +393,7 @@ impl Client {
             return;
         };
         out.note(Event::ClientTimeout(request));
+        self.request_pending(ALL, out);
         let outcome = match request {
             Request::Look(_) => Outcome::Failed,
             Request::Publish(..) | Request::Withdraw(_) => Outcome::Unknown,

@@ -59,6 +59,8 @@
 //! - A slot whose leader died cannot be read until another server has compared (W6.8), and dead clients are shown until
 //!   their lease expires (W6.9). Both are the price of not removing live registrations; `within_i13_*` and `within_i14_*`
 //!   measure how long they last.
+//! - Tombstones must outlast the delay of a batch. Only the batches of one session process are ordered: that of a client's former
+//!   session server can undo a withdrawal whose tombstone has expired (`batch_of_a_former_session_outlives_the_tombstones`).
 //! - Slots move whatever the age of their followers' copies (not W6.11), since a leader compares before it serves.
 //! - A session server with a full queue refuses a registration and does not store it (not W6.12).
 //! - Programming errors of the real code (W5.6, W5.7) are not part of the design and are left out.

@@ -1,9 +1,9 @@
 //! Unit tests of clients.
 
-use netsplit::{Input, OpId};
+use netsplit::{Effect, Input, OpId};
 
 use super::super::client::Client;
-use super::super::message::ClientRequest;
+use super::super::message::{ClientRequest, Timer};
 use super::super::request::Request;
 use super::*;
 
@@ -47,6 +47,20 @@ fn client_repeats_registration_that_session_server_lost() {
         deliver_mismatch(&mut registered(), &[]),
         [ClientRequest::Publish(SERVICE, 1, value(1))]
     );
+}
+
+#[test]
+fn new_operation_does_not_put_off_the_repetition_of_earlier_requests() {
+    let sets_timer = |client: &mut TestNode<Client>| {
+        let publish = Request::Publish(OTHER, value(2));
+        let output = client.step(Input::Requested(OpId(2), publish));
+        let mut effects = output.effects().iter();
+        effects.any(|effect| matches!(effect, Effect::Arm(Timer::RegisterAgain, _)))
+    };
+    assert!(sets_timer(&mut registered()));
+    let mut client = registered();
+    deliver_mismatch(&mut client, &[]);
+    assert!(!sets_timer(&mut client));
 }
 
 #[test]
