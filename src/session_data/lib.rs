@@ -35,7 +35,7 @@
 //! *Guarantees:* a registration that was acknowledged to a client is held by its session server for as long as the two are
 //! connected. Without faults, data servers hold exactly what session servers hold, subscribers are shown exactly that, and
 //! every loss is repaired; [`options::Options`] computes the bounds (`lag`, `gone`, `recovery`). A subscriber is never
-//! shown a registration that no client made, nor an older state of a registration than before.
+//! shown a registration that no client made, nor, while tombstones outlast delayed batches, an older state than before.
 //!
 //! *Not guaranteed:* that a registration is shown at every instant (it may lapse while its session server is unreachable);
 //! that a withdrawn one disappears at once; reads while a slot has no leader, or one that has not compared yet; that a
