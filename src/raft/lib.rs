@@ -110,9 +110,10 @@ pub use request::{Request, Response};
 pub use server::{Role, Server};
 pub use storage::Record;
 
-/// The path of release 0.1.0, which this mode's own files use too.
 pub use netsplit_common::membership;
 
-/// Paths of release 0.1.0.
+/// Names of release 0.1.0.
 #[doc(hidden)]
-pub use self::{events::Event as Note, message as note, mode as cluster};
+pub use self::{
+    Event as Note, RaftModel as SmallRaft, Role as Standing, message as note, mode as cluster,
+};

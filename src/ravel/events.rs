@@ -15,7 +15,7 @@ use super::shard_migration::MigrationCommand;
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Event {
     /// Replica: event of a Raft server.
-    Raft(ClusterId, raft::Note),
+    Raft(ClusterId, raft::Event),
     /// Admin: its change of the directory was made.
     ChangesDirectory(Box<Directory>),
     /// Replica: it joins a cluster.
@@ -37,7 +37,7 @@ pub enum Event {
 }
 
 /// Kinds of Raft's events; they come first.
-const RAFT: &[&str] = <raft::Note as Kinds>::KINDS;
+const RAFT: &[&str] = <raft::Event as Kinds>::KINDS;
 
 /// Kinds of all other events. Events of the disk count as Raft's.
 const OWN: [&str; 5] = [

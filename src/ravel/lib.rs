@@ -91,3 +91,7 @@ pub use options::Options;
 pub use request::{Request, Response};
 pub use server::Server;
 pub use storage::Record;
+
+/// Names of release 0.1.0.
+#[doc(hidden)]
+pub use self::{Event as Note, mode as cluster};

@@ -267,7 +267,7 @@ impl Replica {
                 Effect::Arm(timer, within) => out.arm(Timer::Raft(cluster, timer), within),
                 Effect::Disarm(timer) => out.disarm(Timer::Raft(cluster, timer)),
                 Effect::Note(event) => {
-                    let is_elected = matches!(event, raft::Note::BecomesLeader(_));
+                    let is_elected = matches!(event, raft::Event::BecomesLeader(_));
                     out.note(Event::Raft(cluster, event));
                     if is_elected && (self.config.options.repeated_notices || !self.has_announced) {
                         self.has_announced = true;

@@ -128,3 +128,7 @@ mod wire_size;
 pub mod write_queue;
 
 pub use mode::SessionData;
+
+/// Names of release 0.1.0.
+#[doc(hidden)]
+pub use self::mode as cluster;

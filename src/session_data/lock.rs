@@ -5,7 +5,7 @@ use std::fmt;
 use netsplit::NodeId;
 use netsplit::process::{Damage, Size};
 use netsplit::recovery::{RecoveryError, readable};
-use netsplit_common::register::{self, Words};
+use netsplit_common::register;
 
 use super::SessionData;
 use super::ids::ProcessId;
@@ -48,7 +48,7 @@ pub fn recover(
 /// Adapter from the lock's register to the messages, records and timers of this protocol.
 pub struct RegisterHost;
 
-impl Words<Lock> for RegisterHost {
+impl register::RegisterHost<Lock> for RegisterHost {
     type Protocol = SessionData;
 
     fn message(&self, message: register::Message<Lock>) -> Message {

@@ -6,7 +6,8 @@ use netsplit::process::{Config, Damage, DiskError, Input, Role};
 use netsplit::recovery::RecoveryError;
 use netsplit::{Incarnation, NodeId, Now, Outbox, SortedMap, Span, SpanRange, Time};
 use netsplit_common::register::{
-    Act, Answer, Change, ChangeId, Fate, Pace, Register, Verdict, Version, carry_out,
+    Action, Answer, Change, ChangeId, ChangeOutcome, Decision, Register, Timeouts, Version,
+    carry_out,
 };
 
 use super::SessionData;
@@ -18,7 +19,7 @@ use super::slot_assignment::assign_slots;
 use super::slot_table::{ServerList, SlotTable};
 
 /// Timeouts of the lock's register. The source uses a database and names no figures.
-const PACE: Pace = Pace {
+const REGISTER_TIMEOUTS: Timeouts = Timeouts {
     patience: SpanRange::new(Span::millis(100), Span::millis(200)),
     backoff: SpanRange::new(Span::millis(5), Span::millis(50)),
 };
@@ -123,7 +124,13 @@ impl Meta {
         let mut meta = Meta {
             me,
             config: Arc::clone(config),
-            register: Register::new(me.node, &metas, me.incarnation, Lock::default(), PACE),
+            register: Register::new(
+                me.node,
+                &metas,
+                me.incarnation,
+                Lock::default(),
+                REGISTER_TIMEOUTS,
+            ),
             last_read: None,
             accepted: (Lock::default(), Time::ZERO),
             requested_at: None,
@@ -223,7 +230,7 @@ impl Meta {
                 };
                 Change::Swap { from: version, to }
             }
-            _ => Change::Look,
+            _ => Change::Read,
         };
         self.requested_at = Some(now.mono);
         self.requests += 1;
@@ -245,7 +252,7 @@ impl Meta {
             && now.mono.since(since) < self.config.options.meta.leader_lease
     }
 
-    fn carry_out(&mut self, now: Now, actions: Vec<Act<Lock>>, out: &mut Outbox<SessionData>) {
+    fn carry_out(&mut self, now: Now, actions: Vec<Action<Lock>>, out: &mut Outbox<SessionData>) {
         for answer in carry_out(actions, &RegisterHost, out) {
             self.on_answer(now, &answer, out);
         }
@@ -262,7 +269,7 @@ impl Meta {
             let since = if accepted == lock { since } else { now.mono };
             self.last_read = Some((version, lock, since));
         }
-        let made = matches!(answer.outcome, Fate::Decided(Verdict::Made(_)));
+        let made = matches!(answer.outcome, ChangeOutcome::Decided(Decision::Made(_)));
         if lock.holder != Some(self.me) || !made {
             // Another server holds the lock, or is about to.
             if lock.holder != Some(self.me) {

@@ -32,7 +32,7 @@ pub(super) enum Purpose {
 /// Adapter from the register of a group to this protocol's messages, records and timers.
 struct RegisterHost(GroupId);
 
-impl register::Words<GroupConfig> for RegisterHost {
+impl register::RegisterHost<GroupConfig> for RegisterHost {
     type Protocol = SiblingQuorum;
 
     fn message(&self, message: register::Message<GroupConfig>) -> Message {
@@ -85,7 +85,7 @@ impl GroupController {
     /// Reads the configuration from the register, unless a read is pending.
     pub(super) fn read_config(&mut self, now: Now, out: &mut Outbox<SiblingQuorum>) {
         if !self.is_pending(|purpose| *purpose == Purpose::Read) {
-            self.submit(now, Purpose::Read, Change::Look, out);
+            self.submit(now, Purpose::Read, Change::Read, out);
         }
     }
 
@@ -128,11 +128,11 @@ impl GroupController {
     pub(super) fn carry_out(
         &mut self,
         now: Now,
-        mut actions: Vec<register::Act<GroupConfig>>,
+        mut actions: Vec<register::Action<GroupConfig>>,
         out: &mut Outbox<SiblingQuorum>,
     ) {
         if !self.config.options.rules.controllers_remember {
-            actions.retain(|action| !matches!(action, register::Act::Write(_)));
+            actions.retain(|action| !matches!(action, register::Action::Write(_)));
         }
         for answer in register::carry_out(actions, &RegisterHost(self.group), out) {
             self.on_decided(now, answer, out);

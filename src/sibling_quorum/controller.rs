@@ -6,7 +6,7 @@ use std::sync::Arc;
 use netsplit::process::{Config, Damage, Input, Role};
 use netsplit::recovery::{RecoveryError, readable};
 use netsplit::{Incarnation, NodeId, Now, Outbox, SortedMap, Span, SpanRange, Time};
-use netsplit_common::register::{Change, Pace, Register, Version};
+use netsplit_common::register::{Change, Register, Timeouts, Version};
 
 use super::SiblingQuorum;
 use super::config_register::Purpose;
@@ -67,7 +67,7 @@ pub(super) struct AdminRequest {
 }
 
 /// Timeouts of the register. They are short, since its members are in one location.
-const REGISTER_TIMEOUTS: Pace = Pace {
+const REGISTER_TIMEOUTS: Timeouts = Timeouts {
     patience: SpanRange::new(Span::millis(100), Span::millis(200)),
     backoff: SpanRange::new(Span::millis(5), Span::millis(20)),
 };
@@ -199,7 +199,7 @@ impl GroupController {
             handed_over: Epoch(1),
         };
         out.arm(Timer::CheckPrimary(group), config.options.heartbeat);
-        controller.submit(now, Purpose::Read, Change::Look, out);
+        controller.submit(now, Purpose::Read, Change::Read, out);
         controller
     }
 

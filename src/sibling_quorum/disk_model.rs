@@ -2,7 +2,7 @@
 
 use netsplit::process::Damage;
 use netsplit::{Cluster, DiskView, NodeId, SortedMap};
-use netsplit_common::register::{self, Ballot, Held, Version};
+use netsplit_common::register::{self, Ballot, RegisterState, Version};
 
 use super::SiblingQuorum;
 use super::group_config::{CopyId, GroupConfig, is_controller, location};
@@ -173,7 +173,7 @@ impl DiskModel {
         cluster: &impl Cluster<SiblingQuorum>,
         group: GroupId,
         ballot: Ballot,
-        held: &Held<GroupConfig>,
+        held: &RegisterState<GroupConfig>,
     ) {
         let count = self.acceptors.get(&(group, ballot)).map_or(0, Vec::len);
         let locations = Self::locations(cluster);

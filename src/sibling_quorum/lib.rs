@@ -146,3 +146,9 @@ pub use options::{Options, Rules};
 pub use request::{Request, RequestId, Response};
 pub use server::Server;
 pub use storage::Record;
+
+/// Names of release 0.1.0.
+#[doc(hidden)]
+pub use self::{
+    Event as Note, Payload as Word, SiblingQuorumModel as SmallSiblings, mode as cluster,
+};

@@ -10,7 +10,7 @@ use netsplit::kv::{self, Key, Value};
 use netsplit::small_world::{Bounds, Next, Often, Question, SmallWorld};
 use netsplit::sorted::sort_few;
 use netsplit::{Cluster, Config, Incarnation, InvariantViolation, NodeId, Time};
-use netsplit_common::register::{self, Ballot, Held};
+use netsplit_common::register::{self, Ballot, RegisterState};
 
 use super::SiblingQuorum;
 use super::controller::GroupController;
@@ -236,7 +236,7 @@ impl SmallWorld for SiblingQuorumModel {
         if let Some((group, held)) = newest {
             let mut value = held.value.clone();
             canonicalize_config(&mut value);
-            let held = Arc::new(Held::formatted(value));
+            let held = Arc::new(RegisterState::formatted(value));
             let record = register::Record::Accepted(Ballot::ZERO, held);
             canonical.push(Record::Register(*group, record));
         }
@@ -367,7 +367,7 @@ fn canonicalize_controller(controller: &mut GroupController) {
     let mut value = acceptor.held.value.clone();
     canonicalize_config(&mut value);
     canonicalize_config(&mut controller.known);
-    acceptor.held = Arc::new(Held::formatted(value));
+    acceptor.held = Arc::new(RegisterState::formatted(value));
     (acceptor.promised, acceptor.accepted) = (Ballot::ZERO, Ballot::ZERO);
 }
 

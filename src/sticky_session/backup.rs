@@ -5,7 +5,9 @@ use std::sync::Arc;
 use netsplit::process::{Config, Damage, Input};
 use netsplit::recovery::{RecoveryError, readable};
 use netsplit::{NodeId, Outbox, Span, SpanRange};
-use netsplit_common::register::{self, Act, Fate, Pace, Register, Verdict, Words, carry_out};
+use netsplit_common::register::{
+    self, Action, ChangeOutcome, Decision, Register, Timeouts, carry_out,
+};
 
 use super::StickySession;
 use super::events::Event;
@@ -16,7 +18,7 @@ use super::message::{Message, Timer};
 use super::store::State;
 
 /// Timeouts of the register.
-const PACE: Pace = Pace {
+const REGISTER_TIMEOUTS: Timeouts = Timeouts {
     patience: SpanRange::new(Span::millis(100), Span::millis(200)),
     backoff: SpanRange::new(Span::millis(5), Span::millis(50)),
 };
@@ -33,7 +35,7 @@ pub struct BackupStore {
 /// Adapter from the register's messages and records to those of this protocol.
 struct RegisterHost;
 
-impl Words<MasterLease> for RegisterHost {
+impl register::RegisterHost<MasterLease> for RegisterHost {
     type Protocol = StickySession;
 
     fn message(&self, message: register::Message<MasterLease>) -> Message {
@@ -58,8 +60,13 @@ impl BackupStore {
     ) -> BackupStore {
         let stores = config.servers.iter().copied();
         let stores: Vec<NodeId> = stores.filter(|id| id.letter() == BACKUP).collect();
-        let mut register =
-            Register::new(me.node, &stores, me.incarnation, MasterLease::FIRST, PACE);
+        let mut register = Register::new(
+            me.node,
+            &stores,
+            me.incarnation,
+            MasterLease::FIRST,
+            REGISTER_TIMEOUTS,
+        );
         let mut newest = None;
         // A member that has lost its promises could break them, so it must not take part again.
         match readable(disk, Record::is_identity) {
@@ -96,13 +103,13 @@ impl BackupStore {
     pub(super) fn step(&mut self, input: Input<StickySession>, out: &mut Outbox<StickySession>) {
         match input {
             Input::Delivered(from, Message::LeaseRegister(message)) => {
-                let acts = self.register.on_message(from, message);
-                self.carry_out(acts, out);
+                let actions = self.register.on_message(from, message);
+                self.carry_out(actions, out);
             }
             Input::Delivered(_, Message::LeaseRequest(id, change)) => {
                 self.register.withdraw_before(id);
-                let acts = self.register.ask(id, change);
-                self.carry_out(acts, out);
+                let actions = self.register.ask(id, change);
+                self.carry_out(actions, out);
             }
             Input::Delivered(from, Message::StoreBackup(position, state)) => {
                 self.store(position, state, out);
@@ -113,8 +120,8 @@ impl BackupStore {
                 out.send(from, Message::Backup(self.newest.clone()));
             }
             Input::Fired(Timer::Register) => {
-                let acts = self.register.on_alarm();
-                self.carry_out(acts, out);
+                let actions = self.register.on_alarm();
+                self.carry_out(actions, out);
             }
             Input::Failed(error) => {
                 out.note(Event::DiskFailed(error));
@@ -127,11 +134,11 @@ impl BackupStore {
     }
 
     /// Carries out the register's actions, and sends the results to the databases that asked.
-    fn carry_out(&self, acts: Vec<Act<MasterLease>>, out: &mut Outbox<StickySession>) {
-        for answer in carry_out(acts, &RegisterHost, out) {
+    fn carry_out(&self, actions: Vec<Action<MasterLease>>, out: &mut Outbox<StickySession>) {
+        for answer in carry_out(actions, &RegisterHost, out) {
             let result = Message::LeaseResult {
                 id: answer.id,
-                made: matches!(answer.outcome, Fate::Decided(Verdict::Made(_))),
+                made: matches!(answer.outcome, ChangeOutcome::Decided(Decision::Made(_))),
                 version: answer.held.version,
                 lease: answer.held.value,
             };

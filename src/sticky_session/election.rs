@@ -97,7 +97,7 @@ impl Database {
         out: &mut Outbox<StickySession>,
     ) -> register::Change<MasterLease> {
         let Some(ObservedLease { version, lease, .. }) = self.lease else {
-            return register::Change::Look;
+            return register::Change::Read;
         };
         let to = if let Some(master) = &self.master {
             let options = &self.config.options.database;
@@ -129,7 +129,7 @@ impl Database {
                 ..lease
             }
         } else {
-            return register::Change::Look;
+            return register::Change::Read;
         };
         register::Change::Swap { from: version, to }
     }

@@ -113,6 +113,8 @@ pub mod store;
 mod tests;
 pub mod worker_ids;
 
-#[doc(hidden)]
-pub use mode as cluster;
 pub use mode::StickySession;
+
+/// Names of release 0.1.0.
+#[doc(hidden)]
+pub use self::mode as cluster;

@@ -138,6 +138,10 @@ pub use record::{Content, Record, Stamp, Usage, newer};
 pub use request::{Request, Response};
 pub use zone::{MergeResult, WriteResult, Zone, ZoneConfig};
 
-/// The name of [`mode`] in release 0.1.0.
+/// Names of release 0.1.0.
 #[doc(hidden)]
-pub use mode as cluster;
+pub use self::{
+    DecodeError as Garbage, EncodeError as NoFit, EncodedFrame as Sealed, Event as Note,
+    FrameKind as What, MergeResult as Merged, RangeDigest as RangeSum, SharedZone as Shared,
+    WriteResult as Written, ZoneConfig as Rules, mode as cluster,
+};

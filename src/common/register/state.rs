@@ -190,7 +190,7 @@ impl<V: fmt::Display> fmt::Display for Change<V> {
     }
 }
 
-/// Alias for the modes that use this name.
+/// Name of release 0.1.0.
 #[expect(non_upper_case_globals, reason = "it stands for a variant")]
 #[doc(hidden)]
 impl<V> Change<V> {

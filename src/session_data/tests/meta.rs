@@ -1,7 +1,7 @@
 //! Unit tests of meta servers; in most of them there is only one.
 
 use netsplit::{Effect, SortedMap, Span};
-use netsplit_common::register::{self, Ballot, Held, Version};
+use netsplit_common::register::{self, Ballot, RegisterState, Version};
 
 use super::super::lock::Lock;
 use super::super::message::{Heartbeat, Timer};
@@ -248,7 +248,7 @@ fn meta_server_does_not_read_lock_that_another_renews() {
             term: 1,
             renewals,
         };
-        Arc::new(Held {
+        Arc::new(RegisterState {
             version: Version(1 + u64::from(renewals)),
             value,
             latest: SortedMap::new(),

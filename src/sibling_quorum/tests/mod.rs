@@ -11,7 +11,7 @@ use netsplit::outbox::Effect;
 use netsplit::process::{Config, Damage, Input};
 use netsplit::test_node::{START, TestNode};
 use netsplit::{Incarnation, NodeId, Span};
-use netsplit_common::register::{self, Ballot, Held};
+use netsplit_common::register::{self, Ballot, RegisterState};
 
 use super::controller::GroupController;
 use super::events;
@@ -47,7 +47,7 @@ trait TestServer {
         &mut self,
         from: NodeId,
         count: u64,
-        holds: Option<(Ballot, Held<GroupConfig>)>,
+        holds: Option<(Ballot, RegisterState<GroupConfig>)>,
     ) -> StepOutput;
 
     /// Delivers another controller's acceptance of the ballot with this count.
@@ -83,7 +83,7 @@ impl TestServer for TestNode<Server> {
         &mut self,
         from: NodeId,
         count: u64,
-        holds: Option<(Ballot, Held<GroupConfig>)>,
+        holds: Option<(Ballot, RegisterState<GroupConfig>)>,
     ) -> StepOutput {
         let own = self.group().register.accepted().clone();
         let (accepted, held) = holds.unwrap_or((Ballot::ZERO, own));

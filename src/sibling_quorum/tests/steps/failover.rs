@@ -1,6 +1,6 @@
 //! Failover at a controller.
 
-use netsplit_common::register::{Ballot, Held, Version};
+use netsplit_common::register::{Ballot, RegisterState, Version};
 
 use super::super::super::failover::Failover;
 use super::*;
@@ -242,12 +242,12 @@ fn previous_primary_becomes_the_last_backup() {
 }
 
 /// Ballot and value with which `l2` has opened epoch 2.
-fn opened_by_another() -> (Ballot, Held<GroupConfig>) {
+fn opened_by_another() -> (Ballot, RegisterState<GroupConfig>) {
     let ballot = Ballot {
         node: l(2),
         ..ballot(2)
     };
-    let held = Held {
+    let held = RegisterState {
         version: Version(1),
         value: group_config(1, 3).without_primary(),
         latest: [].into(),
@@ -306,7 +306,7 @@ fn controller_waits_again_for_a_lease_whose_renewal_it_has_read() {
         ..group_config(1, 3)
     };
     controller.receive(m(2), Payload::StaleEpoch(Epoch(2)));
-    controller.promises_register(l(2), 3, Some((ballot, Held { value, ..held })));
+    controller.promises_register(l(2), 3, Some((ballot, RegisterState { value, ..held })));
     controller.accepts_register(l(3), 3).assert_effects(
         "disarm ConfigRegister(GroupId(0))
          arm LeaseExpired(GroupId(0)) within 5.5s
