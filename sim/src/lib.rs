@@ -123,8 +123,8 @@ pub mod sans_io;
 pub mod shipped;
 
 pub use netsplit_testbed::{
-    AnyMode, Source, assert_scenario, bench, check, cli, explore, history, main, report, run,
-    scenario, small_world, testing, workload, world,
+    AnyMode, Source, assert_scenario, bench, check, cli, explore, generate, history, main, report,
+    run, scenario, small_world, testing, workload, world,
 };
 
 /// Names of release 0.1.0.

@@ -146,6 +146,7 @@ fn testbed_names_no_mode() {
         "sim/testbed/src/workload",
         "sim/testbed/src/check",
         "sim/testbed/src/scenario",
+        "sim/testbed/src/generate",
         "sim/testbed/src/explore",
         "sim/testbed/src/report",
         "sim/testbed/src/small_world",
@@ -168,6 +169,53 @@ fn testbed_names_no_mode() {
         "netsplit::register",
     ];
     assert_absent(&folders, &modes, &[]);
+}
+
+/// Modules of the testbed, from the bottom up.
+const LAYERS: [&str; 18] = [
+    "plural",
+    "source",
+    "history",
+    "random",
+    "workload",
+    "check",
+    "scenario",
+    "world",
+    "service",
+    "generate",
+    "small_world",
+    "run",
+    "modes",
+    "explore",
+    "bench",
+    "report",
+    "cli",
+    "testing",
+];
+
+#[test]
+fn testbed_modules_import_only_lower_ones() {
+    let layer = |text: &str| {
+        let module = text.split(|c: char| !c.is_alphabetic() && c != '_').next();
+        LAYERS.iter().position(|layer| Some(*layer) == module)
+    };
+    let mut upward = BTreeSet::new();
+    for (path, lines) in code(&["sim/testbed/src"]) {
+        let file = path.trim_start_matches("sim/testbed/src/");
+        let Some(from) = layer(file) else {
+            assert!(
+                ["lib.rs", "kv_mode.rs"].contains(&file),
+                "{file} has no layer"
+            );
+            continue;
+        };
+        // Names of an earlier release stand where they stood then.
+        let lines = lines.windows(2).filter(|pair| pair[0] != "#[doc(hidden)]");
+        let imports = lines.flat_map(|pair| pair[1].split("crate::").skip(1));
+        let higher = imports.filter_map(layer).filter(|to| *to > from);
+        upward.extend(higher.map(|to| (LAYERS[from], LAYERS[to])));
+    }
+    assert_eq!(upward, BTreeSet::from([("scenario", "world")]));
 }
 
 #[test]

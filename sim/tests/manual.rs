@@ -7,9 +7,9 @@ use std::process::Command;
 
 use jsonschema::Validator;
 use netsplit_sim::modes::{self, AnyMode};
+use netsplit_sim::report::{editor_schema, schema};
 use netsplit_sim::run::Runnable;
-use netsplit_sim::scenario::schema_docs::SchemaDocs;
-use netsplit_sim::scenario::{ScenarioError, Source, editor_schema};
+use netsplit_sim::scenario::{ScenarioError, Source};
 use netsplit_sim::shipped;
 use serde_json::{Map, Value, json};
 
@@ -328,7 +328,7 @@ fn examples_in_manual_are_valid() {
     }
     assert_eq!(whole, 2, "examples that are whole");
     assert!(
-        blocks.len() > SchemaDocs::of(&modes).faults().len(),
+        blocks.len() > schema::docs(&modes).faults().len(),
         "{} examples",
         blocks.len()
     );
@@ -336,7 +336,7 @@ fn examples_in_manual_are_valid() {
 
 #[test]
 fn every_fault_is_in_manual_and_list() {
-    let (manual, form) = (manual(), SchemaDocs::of(&modes::SHIPPED));
+    let (manual, form) = (manual(), schema::docs(&modes::SHIPPED));
     let list = printed(&["list"]);
     let common = form.of_every_fault();
     let table = form.named("Fault")["properties"]
@@ -381,7 +381,7 @@ fn tables_in_manual_have_rows() {
 
 #[test]
 fn flap_is_accepted_except_where_manual_excludes_it() {
-    let (form, modes) = (SchemaDocs::of(&modes::SHIPPED), modes::SHIPPED);
+    let (form, modes) = (schema::docs(&modes::SHIPPED), modes::SHIPPED);
     let common = form.of_every_fault();
     let flap = common
         .iter()
@@ -412,7 +412,7 @@ fn flap_is_accepted_except_where_manual_excludes_it() {
 
 #[test]
 fn every_key_has_a_description() {
-    let docs = SchemaDocs::of(&modes::SHIPPED);
+    let docs = schema::docs(&modes::SHIPPED);
     let schema = docs.root();
     let definitions = schema["definitions"]
         .as_object()

@@ -13,6 +13,9 @@ use netsplit::sibling_quorum::SiblingQuorum;
 use netsplit::sticky_session::StickySession;
 use netsplit::zone_sync::ZoneSync;
 use netsplit::{Invariants, Kinds, Mode};
+use netsplit::{
+    caspaxos, raft, ravel, register, session_data, sibling_quorum, sticky_session, zone_sync,
+};
 use netsplit_sim::world::runtime::Backend;
 use netsplit_sim::{Source, modes, shipped};
 
@@ -105,6 +108,71 @@ fn released_scenarios_still_show_violations_that_they_name() {
         let source = Source::new(path.display().to_string(), text);
         netsplit_sim::assert_scenario(&modes::SHIPPED, &source);
     }
+}
+
+#[test]
+fn released_names_run_a_scenario() {
+    use netsplit_sim::explore::draw::draw;
+    use netsplit_sim::play::{Play, Tally, Verdict};
+    use netsplit_sim::report::transcript::{self, Wanted};
+    use netsplit_sim::scenario::problem::Problem;
+    use netsplit_sim::world::ground::Footing;
+
+    let source: Result<Source, Problem> = draw::<CasPaxos>(3, None);
+    let source = source.expect("it is generated");
+    let scenario: Box<dyn Play> = modes::read(&modes::SHIPPED, &source).expect("it is valid");
+    let run = scenario.play(3, Footing::Plain);
+    assert_eq!(run.digest, scenario.run(3, Backend::Default).digest);
+    assert_eq!(run.digest, scenario.play_here(3).digest);
+    let (heard, text) =
+        transcript::text(Wanted::story(), || scenario.play_heard(3, Footing::Plain));
+    assert!(heard.digest == run.digest && !text.is_empty());
+    assert_eq!(scenario.sees(), scenario.sometimes());
+    assert_eq!(scenario.promised(), scenario.recovery_timeout());
+    assert_eq!(Tally::of(&*scenario, &[run], true).verdict, Verdict::Holds);
+    netsplit_sim::prove::prove(&modes::SHIPPED, &source);
+}
+
+/// Each pair compiles only if both names are of one type.
+macro_rules! same_types {
+    ($($former:ty = $current:ty),* $(,)?) => {
+        $(const _: fn($former) -> $current = |same| same;)*
+    };
+}
+
+same_types! {
+    caspaxos::Note = caspaxos::Event,
+    caspaxos::cluster::CasPaxos = CasPaxos,
+    raft::Note = raft::Event,
+    raft::SmallRaft = raft::RaftModel,
+    raft::Standing = raft::Role,
+    raft::cluster::Raft = Raft,
+    ravel::Note = ravel::Event,
+    ravel::cluster::Ravel = Ravel,
+    register::Act<u8> = register::Action<u8>,
+    register::Deed = register::ProposerEvent,
+    register::Fate<u8> = register::ChangeOutcome<u8>,
+    register::Held<u8> = register::RegisterState<u8>,
+    register::Latest<u8> = register::LastChange<u8>,
+    register::Pace = register::Timeouts,
+    register::Verdict<u8> = register::Decision<u8>,
+    session_data::cluster::SessionData = SessionData,
+    sibling_quorum::Note = sibling_quorum::Event,
+    sibling_quorum::SmallSiblings = sibling_quorum::SiblingQuorumModel,
+    sibling_quorum::Word = sibling_quorum::Payload,
+    sibling_quorum::cluster::SiblingQuorum = SiblingQuorum,
+    sticky_session::cluster::StickySession = StickySession,
+    zone_sync::Garbage = zone_sync::DecodeError,
+    zone_sync::Merged = zone_sync::MergeResult,
+    zone_sync::NoFit = zone_sync::EncodeError,
+    zone_sync::Note = zone_sync::Event,
+    zone_sync::RangeSum = zone_sync::RangeDigest,
+    zone_sync::Rules = zone_sync::ZoneConfig,
+    zone_sync::Sealed = zone_sync::EncodedFrame,
+    zone_sync::Shared = zone_sync::SharedZone,
+    zone_sync::What = zone_sync::FrameKind,
+    zone_sync::Written = zone_sync::WriteResult,
+    zone_sync::cluster::ZoneSync = ZoneSync,
 }
 
 /// Faults by the names of release 0.1.0, and by the present ones.

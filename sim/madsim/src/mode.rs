@@ -5,8 +5,8 @@ use std::marker::PhantomData;
 use std::ops::Range;
 
 use netsplit::{BenchProfile, Guarantee, Mode, NodeId, OpKind, RealBug, Span};
-use netsplit_sim::bench::measure::{Measured, measure};
 use netsplit_sim::check::Call;
+use netsplit_sim::run::{Measured, measure};
 use netsplit_sim::run::{Run, Runnable};
 use netsplit_sim::scenario::{Scenario, ScenarioError};
 use netsplit_sim::world::World;

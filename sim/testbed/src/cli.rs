@@ -4,6 +4,7 @@ mod bench;
 mod check;
 mod ci;
 mod detect_bugs;
+mod determinism;
 mod event_pairs;
 mod files;
 mod interrupt;
@@ -28,10 +29,9 @@ use miette::Report;
 use self::files::{create, file, try_target, write, wrong};
 use crate::explore;
 use crate::modes::{self, AnyMode};
-use crate::report::{diagnostic, list, manual, verdict};
+use crate::report::{diagnostic, editor_schema, list, manual, schema, verdict};
 use crate::run::{Run, Runnable, Summary, Verdict};
-use crate::scenario::schema_docs::SchemaDocs;
-use crate::scenario::{Source, editor_schema, nearest, scenario_seeds};
+use crate::scenario::{Source, nearest, scenario_seeds};
 use crate::world::runtime::Backend;
 
 /// Budget of events for all shipped scenarios: a minute and a half on two slow cores at 250,000 events a second each.
@@ -326,7 +326,7 @@ impl Testbed<'_> {
         let twice = twice && is_whole;
         let divergences = if twice {
             let bar = progress(jobs.len() as u64);
-            explore::determinism::check(scenarios, &jobs, &runs, backend, threads, || bar.inc(1))
+            determinism::check(scenarios, &jobs, &runs, backend, threads, || bar.inc(1))
                 .map_err(|error| miette::miette!("a run could not be repeated: {error}"))?
         } else {
             Vec::new()
@@ -477,7 +477,7 @@ fn list(modes: &[&dyn AnyMode], only: Option<&str>) -> Result<u8, Report> {
         Some(name) => vec![find_mode(modes, name)?],
         None => modes.to_vec(),
     };
-    print(&list::render(&wanted, &SchemaDocs::of(modes)));
+    print(&list::render(&wanted, &schema::docs(modes)));
     Ok(FINE)
 }
 

@@ -14,25 +14,34 @@ pub mod bench;
 pub mod check;
 pub mod cli;
 pub mod explore;
+pub mod generate;
 pub mod history;
 #[cfg(test)]
 mod kv_mode;
 pub mod modes;
+mod plural;
 pub mod random;
 pub mod report;
 pub mod run;
 pub mod scenario;
 pub mod service;
 pub mod small_world;
+mod source;
 pub mod testing;
 pub mod workload;
 pub mod world;
 
 pub use cli::main;
 pub use modes::AnyMode;
-pub use scenario::Source;
+pub use source::Source;
 pub use testing::assert_scenario;
 
 /// The name of [`assert_scenario`] in release 0.1.0.
 #[doc(hidden)]
-pub use testing::assert_scenario as prove;
+pub use self::prove::prove;
+
+/// Path of release 0.1.0.
+#[doc(hidden)]
+pub mod prove {
+    pub use crate::testing::assert_scenario as prove;
+}

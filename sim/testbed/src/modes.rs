@@ -3,15 +3,12 @@
 use netsplit::{BenchProfile, Config, Kinds, Mode, NodeClass, OpKind, RealBug};
 use serde_json::{Map, Value};
 
-use crate::explore::generate;
+use crate::generate;
 use crate::run::Runnable;
 use crate::scenario::{
-    ModeInfo, Scenario, ScenarioError, Source, default_config, default_servers, kind_docs,
-    option_docs, schema,
+    ModeInfo, Scenario, ScenarioError, Source, USUAL_SERVERS, default_config, default_servers,
+    kind_docs, option_docs, schema,
 };
-
-/// Number of servers of each class in descriptions of a mode, if it can have as many.
-pub(crate) const USUAL_SERVERS: u32 = 3;
 
 /// A mode as a trait object. Every [`Mode`] implements it.
 pub trait AnyMode: Sync {
@@ -43,7 +40,7 @@ pub trait AnyMode: Sync {
     fn real_bugs(&self) -> &'static [RealBug];
     /// Injected bug of this present or former name.
     fn find_bug(&self, name: &str) -> Option<&'static str>;
-    /// Schema definitions in which modes differ, by the names of those that they replace in [`crate::scenario::schema::of`].
+    /// Schema definitions in which modes differ, by the names of those that they replace in [`crate::report::schema::of`].
     fn schema(&self) -> Map<String, Value>;
     /// Description for `netsplit list`, by heading.
     fn describe(&self) -> Vec<(&'static str, Vec<String>)>;

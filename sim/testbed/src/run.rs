@@ -1,5 +1,6 @@
 //! Running a scenario under one seed.
 
+mod measure;
 mod summary;
 
 use std::ops::Range;
@@ -9,8 +10,8 @@ use serde::{Deserialize, Serialize};
 
 use netsplit::{Guarantee, Kinds, Mode, NodeId, Outcome, Span, Time, Violation};
 
+pub use self::measure::{Measured, measure};
 pub use self::summary::{Summary, per_mille, percentile, served_per_second};
-use crate::bench::measure::{self, Measured};
 use crate::check::fault_log::FaultLog;
 use crate::check::outage::Outages;
 use crate::check::{self, Call, CheckResult, CheckerHistories, violation_time};
@@ -20,6 +21,10 @@ use crate::service::Service;
 use crate::world::event_pairs::EventPairs;
 use crate::world::runtime::{self, Backend, Runtime};
 use crate::world::{FORBIDDEN_EVENT, FaultRecord, Gauges, RunResult, SHORT_OUTAGES, World};
+
+/// Names of release 0.1.0.
+#[doc(hidden)]
+pub use self::{Runnable as Play, Summary as Tally};
 
 /// Verdict on a run, or on all runs of a scenario. In tables it is `pass`, `UNKNOWN` or `FAIL`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
@@ -150,6 +155,28 @@ pub trait Runnable: Send + Sync {
     }
     /// History of client operations for an external checker of linearizability; `None` if the mode does not guarantee it.
     fn history(&self, seed: u64) -> Option<Vec<Call>>;
+
+    // Names of release 0.1.0.
+    #[doc(hidden)]
+    fn play(&self, seed: u64, backend: Backend) -> Run {
+        self.run(seed, backend)
+    }
+    #[doc(hidden)]
+    fn play_here(&self, seed: u64) -> Run {
+        self.run_inline(seed)
+    }
+    #[doc(hidden)]
+    fn play_heard(&self, seed: u64, backend: Backend) -> Run {
+        self.run_traced(seed, backend)
+    }
+    #[doc(hidden)]
+    fn sees(&self) -> &[usize] {
+        self.sometimes()
+    }
+    #[doc(hidden)]
+    fn promised(&self) -> Span {
+        self.recovery_timeout()
+    }
 }
 
 impl<M: Mode> Runnable for Scenario<M> {
@@ -215,7 +242,7 @@ impl<M: Mode> Runnable for Scenario<M> {
     }
 
     fn measure(&self, seed: u64, from: Span) -> Measured {
-        measure::measure(self, seed, from, Runtime::plain())
+        measure(self, seed, from, Runtime::plain())
     }
 
     fn fault_phase(&self) -> Span {

@@ -1,14 +1,30 @@
-//! Errors in scenario files: what is wrong, where, and what would be right.
+//! Files that a user gives, and errors in them: what is wrong, where, and what would be right.
 
 use std::fmt;
 use std::ops::Range;
 
 use miette::{Diagnostic, LabeledSpan, NamedSource, SourceCode};
 
-use super::schema_docs::SchemaDocs;
-use super::{Source, schema};
+/// Text of a scenario file, or of a recorded history.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Source {
+    /// Path as the user named it.
+    pub path: String,
+    /// Content.
+    pub text: String,
+}
 
-/// An error in a scenario file.
+impl Source {
+    /// A text with its path.
+    pub fn new(path: impl Into<String>, text: impl Into<String>) -> Source {
+        Source {
+            path: path.into(),
+            text: text.into(),
+        }
+    }
+}
+
+/// An error in a scenario file, or in a recorded history.
 #[derive(Clone, Debug)]
 pub struct ScenarioError(Box<Parts>);
 
@@ -100,144 +116,6 @@ impl ScenarioError {
             known => format!("known: {}", known.join(", ")),
         })
     }
-
-    /// An error of the TOML parser.
-    pub fn toml(source: &Source, error: &toml::de::Error) -> ScenarioError {
-        let place = error.span();
-        let begins = place
-            .as_ref()
-            .and_then(|place| source.text.get(place.start..));
-        match begins
-            .and_then(|rest| rest.chars().next())
-            .and_then(lookalike)
-        {
-            Some((message, help)) => ScenarioError::new(source, place, message).help(help),
-            None => ScenarioError::from_deserialiser(source, error.message(), place),
-        }
-    }
-
-    /// Translates an error of a deserialiser into the terms of scenario files.
-    pub(super) fn from_deserialiser(
-        source: &Source,
-        message: &str,
-        place: Option<Range<usize>>,
-    ) -> ScenarioError {
-        let message = message.trim();
-        if let Some((name, known)) = unknown_name(message) {
-            if let Some(help) = misplaced(&name, &known) {
-                let message = format!("`{name}` is not a key here");
-                return ScenarioError::new(source, place, message).help(help);
-            }
-            return ScenarioError::unknown(
-                source,
-                place,
-                "key here",
-                &name,
-                known.iter().map(String::as_str),
-            );
-        }
-        let begins = |text| {
-            let rest = place
-                .as_ref()
-                .and_then(|place| source.text.get(place.start..));
-            rest.is_some_and(|rest: &str| rest.starts_with(text))
-        };
-        if begins("[fault]") {
-            let message = "a scenario has a list of faults, and this is a single table";
-            return ScenarioError::new(source, place, message).help("write [[fault]]");
-        }
-        if let Some(field) = message
-            .strip_prefix("missing field `")
-            .and_then(|rest| rest.strip_suffix('`'))
-        {
-            let place = place.filter(|place| place.len() < source.text.len());
-            return ScenarioError::new(source, place, format!("the key `{field}` is missing"))
-                .help(format!("add `{field} = ...`"));
-        }
-        // Rust's names for numbers are not the user's.
-        let message = message.replace(
-            "expected u32",
-            "expected a whole number from 0 to 4294967295",
-        );
-        let message = message.replace("expected usize", "expected a whole number, 0 or more");
-        let message = message.replace("expected f64", "expected a number");
-        // These say nothing of the form that a text or a number is to have.
-        let bare = ["expected a string", "expected a number"];
-        let is_bare = bare.iter().any(|end| message.ends_with(end));
-        let begins = place.as_ref().filter(|_| is_bare).map(|place| place.start);
-        let key = begins.and_then(|begins| key_before(&source.text, begins));
-        let problem = ScenarioError::new(source, place, message);
-        match key.and_then(|key| Some((key, schema::about(key)?))) {
-            Some((key, about)) => problem.help(format!("`{key}` is {about}")),
-            None => problem,
-        }
-    }
-}
-
-/// Message and correction for a character that looks like another one, as word processors and web pages put it there.
-fn lookalike(c: char) -> Option<(String, &'static str)> {
-    let code = u32::from(c);
-    let (what, help) = match c {
-        '\u{201c}'..='\u{201f}' | '\u{ab}' | '\u{bb}' | '\u{2018}'..='\u{201b}' => {
-            (format!("`{c}` is a typographic quotation mark"), "write \"")
-        }
-        '\u{200b}'..='\u{200f}' | '\u{2060}' | '\u{feff}' | '\u{ad}' => (
-            format!("here is an invisible character, U+{code:04X}"),
-            "delete it",
-        ),
-        _ if c.is_whitespace() && !c.is_ascii() => (
-            format!("here is a special space, U+{code:04X}"),
-            "write an ordinary space",
-        ),
-        _ if c.is_control() && !c.is_whitespace() => (
-            format!("here is a control character, U+{code:04X}"),
-            "delete it",
-        ),
-        _ => return None,
-    };
-    Some((what, help))
-}
-
-/// Correction for a key that is known, but not in this table.
-fn misplaced(name: &str, known_here: &[String]) -> Option<String> {
-    let docs = SchemaDocs::of(&[]);
-    let is_here = known_here.iter().any(|known| known == name);
-    let is_of_file = docs.keys(docs.root()).iter().any(|key| key.name == name);
-    let is_fault = known_here.iter().any(|known| known == "partition");
-    match name {
-        "restart" | "kill" | "reboot" if is_fault => Some(
-            "a process that goes down and is restarted is `crash`, a machine `power_loss`, all in turn `rolling`".into(),
-        ),
-        _ if is_here || !is_of_file => None,
-        "duration" if is_fault => Some("the duration of a fault is `for`".into()),
-        _ => Some(format!(
-            "`{name}` belongs to the whole file: write it above the first [table]"
-        )),
-    }
-}
-
-/// Key whose value begins here.
-fn key_before(text: &str, place: usize) -> Option<&str> {
-    let before = text.get(..place)?.trim_end().strip_suffix('=')?.trim_end();
-    let begins = before.rfind(|c: char| !c.is_alphanumeric() && c != '_' && c != '-');
-    before.get(begins.map_or(0, |other| other + 1)..)
-}
-
-/// Parts of serde's message "unknown field `x`, expected one of `a`, `b`".
-fn unknown_name(message: &str) -> Option<(String, Vec<String>)> {
-    let prefixes = ["unknown field `", "unknown variant `"];
-    let mut rest = prefixes
-        .iter()
-        .filter_map(|prefix| message.strip_prefix(prefix));
-    let rest = rest.next()?;
-    let (name, rest) = rest.split_once('`')?;
-    let known = rest
-        .split('`')
-        .skip(1)
-        .step_by(2)
-        .map(str::to_owned)
-        .collect();
-    Some((name.to_owned(), known))
 }
 
 /// Nearest known name, if any is similar.

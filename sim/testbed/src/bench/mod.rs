@@ -6,7 +6,6 @@
 
 pub mod baseline;
 pub mod matrix;
-pub mod measure;
 
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;

@@ -16,7 +16,14 @@ use std::fmt;
 
 use netsplit::{NodeId, SortedMap, SortedSet, Span, Time};
 
-use super::promptness::UsualDelays;
+/// Longest usual delays of a world without faults.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct UsualDelays {
+    /// Of a message between two nodes.
+    pub message: Span,
+    /// Of a flush.
+    pub flush: Span,
+}
 
 /// Faults of the servers and clients of a run.
 ///

@@ -14,15 +14,6 @@ use super::fault_log::FaultLog;
 /// Number of operations from which on their median means something.
 const FEWEST: usize = 30;
 
-/// Longest usual delays of a world without faults.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct UsualDelays {
-    /// Of a message between two nodes.
-    pub message: Span,
-    /// Of a flush.
-    pub flush: Span,
-}
-
 /// Checks the operations that began and ended while no server had a fault, and no request of an operator was in progress or had just ended.
 pub fn check(
     requests: &[ServedRequest],

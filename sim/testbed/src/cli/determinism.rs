@@ -5,7 +5,7 @@ use std::ops::ControlFlow;
 use std::process::{Command, Stdio};
 use std::{env, io};
 
-use super::{Job, in_order};
+use crate::explore::{Job, in_order};
 use crate::report::trace::{self, TraceFilter};
 use crate::run::{Run, Runnable};
 use crate::world::runtime::Backend;
@@ -14,18 +14,18 @@ use crate::world::runtime::Backend;
 const CONTEXT: usize = 4;
 
 /// A run with another digest in a fresh process.
-pub struct Divergence {
+pub(super) struct Divergence {
     /// Run.
-    pub job: Job,
+    pub(super) job: Job,
     /// First event that differs, with the events before it; ready to print.
-    pub story: String,
+    pub(super) story: String,
 }
 
 /// Repeats every run in a process of its own, and returns those that differ, in the order of `jobs`.
 ///
 /// # Errors
 /// If this program cannot be started again.
-pub fn check(
+pub(super) fn check(
     scenarios: &[Box<dyn Runnable>],
     jobs: &[Job],
     runs: &[Run],

@@ -11,9 +11,9 @@ use hashbrown::HashSet;
 use miette::Report;
 use rustc_hash::FxBuildHasher;
 
+use super::determinism;
 use super::summary::SweepSummary;
 use super::{FINE, Testbed, UNKNOWN, event_pairs, find_mode, interrupt, print, progress, threads};
-use crate::explore::determinism;
 use crate::explore::result_lines;
 use crate::explore::sweep::{self, SeedResult, Shard};
 use crate::modes::AnyMode;

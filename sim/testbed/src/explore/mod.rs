@@ -2,9 +2,7 @@
 
 pub mod budget;
 pub mod bug_detection;
-pub mod determinism;
 pub mod failure_groups;
-pub mod generate;
 pub mod result_lines;
 pub mod shrink;
 pub mod sweep;
@@ -18,6 +16,12 @@ use std::time::Instant;
 
 use crate::run::{Run, Runnable};
 use crate::world::runtime::Backend;
+
+/// Path of release 0.1.0.
+#[doc(hidden)]
+pub mod draw {
+    pub use crate::generate::generate as draw;
+}
 
 /// A run: index of the scenario, and seed.
 pub type Job = (usize, u64);

@@ -400,7 +400,7 @@ mod tests {
 
     #[test]
     fn generator_covers_every_kind_of_fault() {
-        let form = SchemaDocs::of(&[]);
+        let form = SchemaDocs::common();
         let mut known: Vec<&str> = form.faults().iter().map(|fault| fault.key.name).collect();
         let mut generated = KINDS.map(key_of).to_vec();
         known.sort_unstable();

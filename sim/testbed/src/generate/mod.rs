@@ -17,7 +17,7 @@ use std::fmt::Write as _;
 
 use netsplit::{Mode, NodeClass, OpKind, Span};
 
-pub(super) use self::rng::Rng;
+use self::rng::Rng;
 use self::theme::Themed;
 use crate::scenario::{ModeInfo, ScenarioError, Source};
 

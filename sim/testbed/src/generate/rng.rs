@@ -5,11 +5,11 @@ use netsplit::{Span, SpanRange};
 use crate::random::{Key, Purpose, Stream};
 
 /// Random source of one scenario.
-pub(in crate::explore) struct Rng(Stream);
+pub(super) struct Rng(Stream);
 
 impl Rng {
     /// Source for a seed; `attempt` counts the scenarios that the mode has refused.
-    pub(in crate::explore) fn new(seed: u64, attempt: u32) -> Rng {
+    pub(super) fn new(seed: u64, attempt: u32) -> Rng {
         Rng(Key::new(seed, Purpose::Scenario(attempt)).stream())
     }
 
@@ -19,17 +19,17 @@ impl Rng {
     }
 
     /// Uniform in `0..n`.
-    pub(in crate::explore) fn below(&mut self, n: usize) -> usize {
+    pub(super) fn below(&mut self, n: usize) -> usize {
         self.0.next_draw().below(n as u64) as usize
     }
 
     /// Uniform, both ends included.
-    pub(in crate::explore) fn between(&mut self, least: u32, most: u32) -> u32 {
+    pub(super) fn between(&mut self, least: u32, most: u32) -> u32 {
         least + self.below((most - least) as usize + 1) as u32
     }
 
     /// True with this probability, in percent.
-    pub(in crate::explore) fn often(&mut self, in_a_hundred: usize) -> bool {
+    pub(super) fn often(&mut self, in_a_hundred: usize) -> bool {
         self.below(100) < in_a_hundred
     }
 
@@ -37,12 +37,12 @@ impl Rng {
     ///
     /// # Panics
     /// If there is none.
-    pub(in crate::explore) fn one<T: Clone>(&mut self, of: &[T]) -> T {
+    pub(super) fn one<T: Clone>(&mut self, of: &[T]) -> T {
         of[self.below(of.len())].clone()
     }
 
     /// This many of these, or all if there are fewer, in random order.
-    pub(in crate::explore) fn some<T>(&mut self, of: Vec<T>, count: usize) -> Vec<T> {
+    pub(super) fn some<T>(&mut self, of: Vec<T>, count: usize) -> Vec<T> {
         let mut some = self.0.shuffled(of);
         some.truncate(count);
         some
@@ -50,7 +50,7 @@ impl Rng {
 
     /// A length of time with two digits. Each power of two is as likely as the others, so short ones are as frequent as long
     /// ones.
-    pub(in crate::explore) fn span(&mut self, least: Span, most: Span) -> Span {
+    pub(super) fn span(&mut self, least: Span, most: Span) -> Span {
         let (least, most) = (least.as_nanos().max(1), most.as_nanos().max(1));
         let octaves = (most / least).max(1).ilog2() as usize + 1;
         let from = least << self.below(octaves);
@@ -61,7 +61,7 @@ impl Rng {
     }
 
     /// A range of lengths of time.
-    pub(in crate::explore) fn range(&mut self, least: Span, most: Span) -> SpanRange {
+    pub(super) fn range(&mut self, least: Span, most: Span) -> SpanRange {
         let (one, other) = (self.span(least, most), self.span(least, most));
         SpanRange::new(one.min(other), one.max(other))
     }

@@ -9,8 +9,9 @@
 use netsplit::SortedMap;
 use serde_json::{Map, Value, json};
 
-use super::schema::{self, DEFINITIONS, name_of};
+use super::schema;
 use crate::modes::AnyMode;
+use crate::scenario::schema::{DEFINITIONS, name_of};
 
 /// Schema of scenarios of these modes.
 pub fn of(modes: &[&dyn AnyMode]) -> Value {

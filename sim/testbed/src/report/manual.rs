@@ -13,7 +13,7 @@ const PROSE: &str = include_str!("manual.md");
 
 /// The reference of the file format, as Markdown, with a table of these modes.
 pub fn render(modes: &[&dyn AnyMode]) -> String {
-    let form = SchemaDocs::of(modes);
+    let form = super::schema::docs(modes);
     let of_every_fault = form.of_every_fault();
     let parts = [
         ("{{values}}", values(&form)),

@@ -3,16 +3,26 @@
 pub mod bug_detection;
 pub mod ci;
 pub mod diagnostic;
+pub mod editor_schema;
 mod key_filter;
 pub mod list;
 pub mod manual;
 pub mod results;
+pub mod schema;
 pub mod throughput;
 pub mod timeline;
 pub mod trace;
 pub mod verdict;
 
 use netsplit::Time;
+
+pub use crate::plural::counted;
+
+/// Path of release 0.1.0.
+#[doc(hidden)]
+pub mod transcript {
+    pub use super::trace::{TraceFilter as Wanted, VARIABLE, of, text};
+}
 
 /// Part of a run, both ends included. Without ends it is the whole run.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
@@ -33,10 +43,4 @@ impl TimeRange {
 /// An item of a list. Its further lines are indented more, so that they are not taken for other items.
 pub(crate) fn list_item(text: &str) -> String {
     format!("  {}", text.replace('\n', "\n    "))
-}
-
-/// Number with its noun: `1 fault`, `2 faults`.
-pub fn counted(number: u64, noun: &str) -> String {
-    let ending = if number == 1 { "" } else { "s" };
-    format!("{number} {noun}{ending}")
 }

@@ -73,7 +73,7 @@ impl Validator<'_> {
         let faults = self.faults(file)?;
         let [what] = <[Fault; 1]>::try_from(faults).map_err(|faults| {
             let message = format!("a fault has one effect, and this one has {}", faults.len());
-            let form = SchemaDocs::of(&[]);
+            let form = SchemaDocs::common();
             let known: Vec<&str> = form.faults().iter().map(|fault| fault.key.name).collect();
             let help = match faults.len() {
                 0 => format!("one of {}", known.join(", ")),

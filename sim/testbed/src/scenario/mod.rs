@@ -3,9 +3,7 @@
 mod alternatives;
 mod deserializer;
 pub mod document;
-pub mod editor_schema;
 mod effect;
-pub mod error;
 mod fault_file;
 mod faults;
 mod file;
@@ -21,6 +19,7 @@ pub mod schema;
 pub mod schema_docs;
 mod steps;
 mod targets;
+mod toml_errors;
 mod validator;
 mod values;
 
@@ -30,16 +29,14 @@ use std::sync::Arc;
 use netsplit::{Config, InjectedBug, Mode, NodeId, Span};
 
 pub(crate) use self::effect::cut_to_phase;
-pub use self::error::ScenarioError;
-#[doc(hidden)]
-pub use self::error::ScenarioError as Problem;
-pub(crate) use self::error::nearest;
 pub use self::mode_info::Contract;
-pub(crate) use self::mode_info::{ModeInfo, default_config, default_servers};
+pub(crate) use self::mode_info::{ModeInfo, USUAL_SERVERS, default_config, default_servers};
 pub(crate) use self::resources::Machine;
 use self::validator::Validator;
 pub(crate) use self::validator::{scenario_seeds, seed_range};
-use crate::check::promptness::UsualDelays;
+use crate::check::fault_log::UsualDelays;
+pub(crate) use crate::source::nearest;
+pub use crate::source::{ScenarioError, Source};
 use crate::workload::WorkloadConfig;
 use crate::world::clock::ClockSetup;
 use crate::world::cpu::CpuSetup;
@@ -49,23 +46,14 @@ use crate::world::network::NetworkSetup;
 use crate::world::recovery::RecoveryScope;
 use crate::world::target::Zones;
 
-/// Text of a scenario file.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Source {
-    /// Path as the user named it.
-    pub path: String,
-    /// Content.
-    pub text: String,
-}
+/// Names of release 0.1.0.
+#[doc(hidden)]
+pub use self::problem::Problem;
 
-impl Source {
-    /// A text with its path.
-    pub fn new(path: impl Into<String>, text: impl Into<String>) -> Source {
-        Source {
-            path: path.into(),
-            text: text.into(),
-        }
-    }
+/// Path of release 0.1.0.
+#[doc(hidden)]
+pub mod problem {
+    pub use crate::source::{ScenarioError as Problem, nearest};
 }
 
 /// A scenario of a mode.

@@ -10,6 +10,9 @@ use serde_json::Value;
 use super::{Scenario, ScenarioError, Setup, Source};
 use crate::world::WORLD_GUARANTEES;
 
+/// Number of servers of each class in descriptions of a mode, if it can have as many.
+pub(crate) const USUAL_SERVERS: u32 = 3;
+
 /// Constants of a [`Mode`], and its answers to what depends on options.
 pub(crate) struct ModeInfo {
     pub(crate) name: &'static str,

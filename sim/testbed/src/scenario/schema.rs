@@ -1,6 +1,6 @@
-//! JSON Schema of scenario files, for the manual and error messages. [`super::editor_schema`] makes the one for editors of it.
+//! JSON Schema of scenario files, for the manual and error messages.
 //!
-//! It is generated from the types that read the file. Definitions in which modes differ are replaced for each mode.
+//! It is generated from the types that read the file. Each mode has replacements for the definitions in which modes differ.
 
 use netsplit::{NodeClass, SpanRange};
 use schemars::Schema;
@@ -9,29 +9,16 @@ use schemars::transform::RecursiveTransform;
 use serde_json::{Map, Value, json};
 
 use super::file::File;
-use super::mode_info::ModeInfo;
+use super::mode_info::{ModeInfo, USUAL_SERVERS};
 use super::option_docs;
 use super::values::RANGE;
-use crate::modes::{AnyMode, USUAL_SERVERS};
 
-/// Schema of scenarios of these modes.
-pub fn of(modes: &[&dyn AnyMode]) -> Value {
-    let mut schema = common();
-    let names: Vec<&str> = modes.iter().map(|mode| mode.name()).collect();
-    let narrowed = |mode: &&dyn AnyMode| {
-        json!({
-            "if": { "properties": { "mode": { "const": mode.name() } }, "required": ["mode"] },
-            "then": narrowed(&schema, &schema[DEFINITIONS], &mode.schema()),
-        })
-    };
-    let all: Value = modes.iter().map(narrowed).collect();
-    schema[DEFINITIONS]["Mode"]["enum"] = json!(names);
-    schema["allOf"] = all;
-    schema
-}
+/// Path of release 0.1.0.
+#[doc(hidden)]
+pub use crate::report::schema::of;
 
 /// Schema without a mode.
-pub(super) fn common() -> Value {
+pub(crate) fn common() -> Value {
     SchemaSettings::draft07()
         .with_transform(RecursiveTransform(as_toml))
         .into_generator()
@@ -40,7 +27,7 @@ pub(super) fn common() -> Value {
 }
 
 /// Key of the definitions.
-pub(super) const DEFINITIONS: &str = "definitions";
+pub(crate) const DEFINITIONS: &str = "definitions";
 
 /// Adapts a schema to TOML, which has no null: optional values may be left out. Paragraphs become one line.
 fn as_toml(schema: &mut Schema) {
@@ -67,7 +54,7 @@ fn as_toml(schema: &mut Schema) {
 }
 
 /// Name of the definition that a part of the schema refers to.
-pub(super) fn name_of(part: &Value) -> Option<&str> {
+pub(crate) fn name_of(part: &Value) -> Option<&str> {
     let reference = part
         .get("$ref")
         .or_else(|| part.get("allOf")?.get(0)?.get("$ref"));
@@ -86,25 +73,6 @@ pub(super) fn about(key: &str) -> Option<String> {
         return None;
     };
     Some(definitions[form].get("description")?.as_str()?.to_owned())
-}
-
-/// Replacements of a mode for the definitions below a part of the schema.
-fn narrowed(part: &Value, definitions: &Value, words: &Map<String, Value>) -> Option<Value> {
-    if let Some(name) = name_of(part) {
-        return match words.get(name) {
-            Some(words) => Some(words.clone()),
-            None => narrowed(&definitions[name], definitions, words),
-        };
-    }
-    if let Some(items) = part.get("items") {
-        return narrowed(items, definitions, words).map(|items| json!({ "items": items }));
-    }
-    let narrower = |(key, part): (&String, &Value)| {
-        narrowed(part, definitions, words).map(|part| (key.clone(), part))
-    };
-    let keys = part.get("properties")?.as_object()?.iter();
-    let keys: Map<String, Value> = keys.filter_map(narrower).collect();
-    (!keys.is_empty()).then(|| json!({ "properties": keys }))
 }
 
 /// Definitions in which a mode differs.

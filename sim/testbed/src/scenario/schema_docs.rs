@@ -3,7 +3,6 @@
 use serde_json::Value;
 
 use super::schema::{self, name_of};
-use crate::modes::AnyMode;
 
 /// Schema of scenario files.
 pub struct SchemaDocs(Value);
@@ -33,9 +32,14 @@ pub struct Fault<'a> {
 }
 
 impl SchemaDocs {
-    /// Schema for these modes; with none, what all modes share.
-    pub fn of(modes: &[&dyn AnyMode]) -> SchemaDocs {
-        SchemaDocs(schema::of(modes))
+    /// Documentation in a schema.
+    pub(crate) fn new(schema: Value) -> SchemaDocs {
+        SchemaDocs(schema)
+    }
+
+    /// Documentation of the keys that all modes share.
+    pub(crate) fn common() -> SchemaDocs {
+        SchemaDocs(schema::common())
     }
 
     /// Schema of the whole file.

@@ -11,7 +11,7 @@ use crate::check::bounded_loss::{self, LostAppends};
 use crate::check::fault_log::FaultLog;
 use crate::check::outage::{Outage, Outages};
 use crate::history::{History, Operation, outcomes_of};
-use crate::report::counted;
+use crate::plural::counted;
 use crate::scenario::Scenario;
 
 /// Service of one run.

@@ -52,7 +52,8 @@ use model::ModelState;
 /// Names of release 0.1.0.
 #[doc(hidden)]
 pub use self::{
-    SearchLimits as Effort, SearchResult as Explored, explore_with_bug as explore_mistaken,
+    Model as Stage, SearchLimits as Effort, SearchResult as Explored,
+    explore_with_bug as explore_mistaken,
 };
 
 /// Limits of the search.

@@ -9,7 +9,7 @@ use netsplit::{SortedMap, SortedSet};
 use super::edn::{Form, FormKind};
 use super::history::Outcome;
 use super::porcupine::{Effect, Entry};
-use crate::scenario::{ScenarioError, Source};
+use crate::source::{ScenarioError, Source};
 
 /// Notes for the user about the result.
 pub(super) const NOTE: &str =

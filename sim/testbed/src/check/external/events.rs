@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use super::edn::{Form, FormKind, Reader, bare};
-use crate::scenario::{ScenarioError, Source};
+use crate::source::{ScenarioError, Source};
 
 /// The expected form of an event, for error messages.
 pub(super) const EVENT_HELP: &str =

@@ -9,7 +9,7 @@ use super::events::{self, Event, Parts};
 use super::pairing::Pairing;
 use super::porcupine;
 use super::timestamp::Timestamp;
-use crate::scenario::{ScenarioError, Source};
+use crate::source::{ScenarioError, Source};
 
 /// Operation of a client.
 #[derive(Clone, Debug)]

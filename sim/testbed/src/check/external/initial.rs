@@ -7,7 +7,7 @@ use super::Model;
 use super::edn::Reader;
 use super::register::{Effect, Register};
 use crate::check::CheckResult;
-use crate::scenario::{ScenarioError, Source};
+use crate::source::{ScenarioError, Source};
 
 /// The number of keys that a suggestion names.
 const MAX_SUGGESTED: usize = 3;

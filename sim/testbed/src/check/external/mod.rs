@@ -87,7 +87,7 @@ pub use self::file::decode;
 use self::history::{Operation, Outcome, RecordedHistory};
 pub use self::initial::InitialValue;
 use super::CheckResult;
-use crate::scenario::{ScenarioError, Source};
+use crate::source::{ScenarioError, Source};
 
 /// The limit of states for each check while a counterexample is minimized. There are many such checks, and one without
 /// a result costs at most one more operation in the counterexample.

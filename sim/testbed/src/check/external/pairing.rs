@@ -7,7 +7,7 @@ use netsplit::SortedMap;
 use super::edn::{Form, FormKind};
 use super::events::{EVENT_HELP, Event};
 use super::history::{Operation, Outcome};
-use crate::scenario::{ScenarioError, Source, nearest};
+use crate::source::{ScenarioError, Source, nearest};
 
 /// Operations that write their value.
 const WRITES: [&str; 2] = ["write", "put"];

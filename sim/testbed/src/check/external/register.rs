@@ -18,7 +18,7 @@ use super::history::{Operation, Outcome};
 use super::{MINIMIZE_BUDGET, Model, initial, order};
 use crate::check::linearizable::{self, Calls};
 use crate::check::{Call, CheckResult};
-use crate::scenario::{ScenarioError, Source};
+use crate::source::{ScenarioError, Source};
 
 /// Effect of an operation on its register, with the numbers of values.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -5,7 +5,7 @@ use super::minimize::Counterexample;
 use super::register::Register;
 use super::{Model, initial, minimize, render, set, unique_ids};
 use crate::check::CheckResult;
-use crate::scenario::{ScenarioError, Source};
+use crate::source::{ScenarioError, Source};
 
 /// The number of anomalies that the evidence shows in full.
 const MAX_SHOWN: usize = 3;

@@ -15,7 +15,7 @@ use netsplit::{SortedMap, SortedSet};
 use super::Model;
 use super::edn::{Form, FormKind};
 use super::history::{Operation, Outcome, RecordedHistory};
-use crate::scenario::{ScenarioError, Source};
+use crate::source::{ScenarioError, Source};
 
 /// Violation of the rule by one element.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -8,7 +8,7 @@ mod properties;
 use super::{Model, check};
 use crate::check::{BUDGET, CheckResult};
 use crate::report::diagnostic;
-use crate::scenario::Source;
+use crate::source::Source;
 
 /// The result for a file.
 #[track_caller]
