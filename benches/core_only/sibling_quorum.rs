@@ -28,7 +28,7 @@ impl Core for SiblingQuorum {
         let epoch = config.epoch;
         let renewal = 1;
         for payload in [
-            Payload::Promote(config),
+            Payload::Promote(Box::new(config)),
             Payload::LeaseRenewed { epoch, renewal },
         ] {
             let group = GROUP;

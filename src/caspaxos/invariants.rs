@@ -45,7 +45,7 @@ use netsplit::kv::Key;
 use netsplit::process::Damage;
 use netsplit::{Incarnation, NodeId, SortedMap};
 use netsplit_common::membership::{Members, ServerSet};
-use netsplit_common::register::{self, Ballot, Decision};
+use netsplit_common::register::{self, Ballot, Decision, Register};
 
 use super::configuration::{Configuration, initial_members};
 use super::mode::CasPaxos;
@@ -153,9 +153,10 @@ impl Invariants<CasPaxos> for CasPaxosInvariants {
             history.unflushed.clear();
             history.answered = 0;
         }
-        servers::check(server, life, history.is_damaged, found);
-        if let Some(key) = server.last_key {
-            self.check_register(cluster, node, server, key, found);
+        let register = server.last_key.and_then(|key| server.registers.get(&key));
+        servers::check(server, register, life, history.is_damaged, found);
+        if let Some((key, register)) = server.last_key.zip(register) {
+            self.check_register(cluster, node, key, register, found);
         }
         let (answered, last) = server.answered;
         let before = std::mem::replace(&mut self.servers[number - 1].answered, answered);
@@ -168,6 +169,7 @@ impl Invariants<CasPaxos> for CasPaxosInvariants {
 
 impl CasPaxosInvariants {
     /// Reads the new records of a disk.
+    #[inline]
     fn read_disk(
         &mut self,
         cluster: &impl Cluster<CasPaxos>,
@@ -180,6 +182,20 @@ impl CasPaxosInvariants {
             [records @ .., Err(Damage::Torn)] => records,
             records => records,
         };
+        if records.len() != self.servers[node.number() as usize - 1].read {
+            self.read_records(cluster, node, records, found);
+        }
+    }
+
+    /// Reads a disk with another number of records than before.
+    #[inline(never)]
+    fn read_records(
+        &mut self,
+        cluster: &impl Cluster<CasPaxos>,
+        node: NodeId,
+        records: &[Result<Record, Damage>],
+        found: &mut Vec<InvariantViolation>,
+    ) {
         let initial = self.configurations.initial();
         let history = &mut self.servers[node.number() as usize - 1];
         // A wiped disk starts again with its first record. Promises of before the wipe remain binding.
@@ -248,17 +264,15 @@ impl CasPaxosInvariants {
         &mut self,
         cluster: &impl Cluster<CasPaxos>,
         node: NodeId,
-        server: &Server,
         key: Key,
+        register: &Register<Content>,
         found: &mut Vec<InvariantViolation>,
     ) {
-        let Some(register) = server.registers.get(&key) else {
-            return;
-        };
         let ServerHistory {
             ballots, unflushed, ..
         } = &mut self.servers[node.number() as usize - 1];
-        let before = ballots.get(&key).copied().unwrap_or_default();
+        let ballots = ballots.entry(key).or_default();
+        let before = *ballots;
         let accepted = register.accepted_ballot();
         if accepted != before.accepted {
             unflushed.push((key, accepted));
@@ -273,7 +287,7 @@ impl CasPaxosInvariants {
                 before.own
             },
         };
-        ballots.insert(key, now);
+        *ballots = now;
         if now.promised < before.promised || now.accepted < before.accepted {
             let evidence = format!(
                 "{node} had promised {key} {} and accepted {}, and has now promised {} and accepted {}",

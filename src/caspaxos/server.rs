@@ -7,13 +7,14 @@ use netsplit::process::{Config, Damage, Input, Process, Role};
 use netsplit::recovery::RecoveryError;
 use netsplit::{Incarnation, NodeId, Now, Outbox, SortedMap};
 use netsplit_common::history_variable::HistoryVariable;
+use netsplit_common::membership::Members;
 use netsplit_common::optional_state::OptionalState;
 use netsplit_common::register::{
     Action, Answer, Ballot, Change, ChangeId, ChangeOutcome, Decision, Register, carry_out,
 };
 
 use super::acceptor_change::ChangeState;
-use super::configuration::initial_acceptors;
+use super::configuration::{initial_acceptors, initial_members};
 use super::events::Event;
 use super::message::{KeyRegister, Message, Timer};
 use super::mode::CasPaxos;
@@ -158,14 +159,17 @@ impl Process for Server {
 impl Server {
     /// Register of a key, created with its initial state if needed.
     pub(super) fn register(&mut self, key: Key) -> &mut Register<Content> {
-        let acceptors = (!self.has_fixed_acceptors()).then(|| self.acceptors());
         let Server {
-            me, life, config, ..
+            me,
+            life,
+            config,
+            change,
+            ..
         } = self;
         let new = || {
             let (servers, timeouts) = (&config.servers, config.options.timeouts());
             let mut register = Register::new(*me, servers, *life, Content::default(), timeouts);
-            if let Some(acceptors) = acceptors {
+            if let Some(acceptors) = replaced_acceptors(config, change) {
                 let _no_proposal = register.set_acceptors(acceptors);
             }
             register
@@ -175,8 +179,7 @@ impl Server {
 
     /// Whether all servers are acceptors, and always have been.
     fn has_fixed_acceptors(&self) -> bool {
-        let initial = initial_acceptors(&self.config).len();
-        self.change.configuration.is_none() && initial == self.config.servers.len()
+        replaced_acceptors(&self.config, &self.change).is_none()
     }
 
     /// Replays a record from disk.
@@ -296,6 +299,15 @@ impl Server {
                 out.send(by, message);
             }
         }
+    }
+}
+
+/// Present acceptors; none if all servers are acceptors, and always have been.
+fn replaced_acceptors(config: &Config<CasPaxos>, change: &ChangeState) -> Option<Members> {
+    match &change.configuration {
+        Some(configuration) => Some(configuration.acceptors),
+        None if initial_acceptors(config).len() == config.servers.len() => None,
+        None => Some(initial_members(config)),
     }
 }
 

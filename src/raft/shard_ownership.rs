@@ -102,7 +102,14 @@ impl ShardSet {
 
     /// The shards, in order.
     pub fn iter(&self) -> impl Iterator<Item = Shard> {
-        Shard::all().filter(|shard| self.contains(*shard))
+        let words = self.0.into_iter().zip((0..).step_by(64));
+        words.flat_map(|(mut word, first): (u64, u16)| {
+            std::iter::from_fn(move || {
+                let lowest = (word != 0).then(|| word.trailing_zeros() as u16)?;
+                word &= word - 1;
+                Some(Shard(first + lowest))
+            })
+        })
     }
 
     /// Number of shards.

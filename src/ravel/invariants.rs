@@ -31,7 +31,7 @@ use netsplit::process::Damage;
 use netsplit::{Incarnation, NodeId, SortedMap, SortedSet};
 use raft::log::{Command, Entry, Index, Session};
 use raft::membership::Members;
-use raft::shard_ownership::{Epoch, Shard, ShardSet, ShardState};
+use raft::shard_ownership::{Epoch, SHARDS, Shard, ShardSet, ShardState};
 use raft::snapshot::SnapshotItem;
 use raft::{self, Raft, RaftInvariants};
 
@@ -57,19 +57,33 @@ pub struct RavelInvariants {
 }
 
 /// Owners of the shards by the logs of the clusters.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 struct ShardOwners {
-    /// Cluster that serves each shard.
-    by_shard: SortedMap<Shard, ClusterId>,
+    /// Cluster that serves each shard, by its number.
+    by_shard: Vec<Option<ClusterId>>,
     /// Clusters of which a replica has crashed since the last known commit. It may have committed more in the step in which it
     /// crashed, and nobody sees that before the entry is committed again.
     uncertain: SortedSet<ClusterId>,
 }
 
+impl Default for ShardOwners {
+    fn default() -> ShardOwners {
+        ShardOwners {
+            by_shard: vec![None; SHARDS.into()],
+            uncertain: SortedSet::default(),
+        }
+    }
+}
+
 impl ShardOwners {
+    /// Cluster that serves a shard.
+    fn of(&mut self, shard: Shard) -> &mut Option<ClusterId> {
+        &mut self.by_shard[usize::from(shard.0)]
+    }
+
     /// Whether a cluster may serve a shard.
     fn may_serve(&self, cluster: ClusterId, shard: Shard) -> bool {
-        self.by_shard.get(&shard) == Some(&cluster) || self.uncertain.contains(&cluster)
+        self.by_shard[usize::from(shard.0)] == Some(cluster) || self.uncertain.contains(&cluster)
     }
 }
 
@@ -107,7 +121,7 @@ pub struct DiskModel {
 pub struct ClusterView<'a, C> {
     all: &'a C,
     cluster: ClusterId,
-    servers: Vec<NodeId>,
+    servers: &'a [NodeId],
     disks: &'a SortedMap<NodeId, DiskModel>,
 }
 
@@ -317,11 +331,11 @@ impl RavelInvariants {
         let mut gained: SortedMap<Epoch, Vec<Shard>> = SortedMap::new();
         let mut lost = gained.clone();
         for (shard, state) in server.state_machine.shards().iter() {
-            let owner = self.owners.by_shard.get(&shard).copied();
+            let owner = self.owners.of(shard);
             let shards = match state.state {
-                ShardState::Serving if owner != Some(id) => &mut gained,
-                ShardState::Frozen | ShardState::Dropped if owner == Some(id) => {
-                    self.owners.by_shard.remove(&shard);
+                ShardState::Serving if *owner != Some(id) => &mut gained,
+                ShardState::Frozen | ShardState::Dropped if *owner == Some(id) => {
+                    *owner = None;
                     &mut lost
                 }
                 _ => continue,
@@ -351,7 +365,7 @@ impl RavelInvariants {
     ) {
         for shard in new.iter() {
             // A cluster that is uncertain may have frozen the shard. If it has not, that shows when it commits the freeze again.
-            if let Some(other) = self.owners.by_shard.insert(shard, id)
+            if let Some(other) = self.owners.of(shard).replace(id)
                 && !self.owners.uncertain.contains(&other)
             {
                 let evidence = format!("{other} and {id} both serve shard {}", shard.0);
@@ -431,11 +445,13 @@ impl<'a, C: Cluster<Ravel>> ClusterView<'a, C> {
         cluster: ClusterId,
         disks: &'a SortedMap<NodeId, DiskModel>,
     ) -> ClusterView<'a, C> {
-        let replicas = all.servers().iter().copied();
+        // Servers are grouped by class.
+        let servers = all.servers();
+        let admins = servers.partition_point(|id| id.letter() == ADMIN);
         ClusterView {
             all,
             cluster,
-            servers: replicas.filter(|id| id.letter() != ADMIN).collect(),
+            servers: &servers[admins..],
             disks,
         }
     }
@@ -456,7 +472,7 @@ impl<'a, C: Cluster<Ravel>> ClusterView<'a, C> {
 
 impl<C: Cluster<Ravel>> Cluster<Raft> for ClusterView<'_, C> {
     fn servers(&self) -> &[NodeId] {
-        &self.servers
+        self.servers
     }
 
     fn server(&self, id: NodeId) -> Option<&raft::Server> {

@@ -207,7 +207,7 @@ impl GroupController {
             && self.known.location == self.location()
             && !self.primary_heard
         {
-            self.send(primary, Payload::Promote(self.known.clone()), out);
+            self.send(primary, Payload::Promote(Box::new(self.known.clone())), out);
         }
     }
 
@@ -234,7 +234,11 @@ impl GroupController {
             return;
         }
         for controller in controllers(&self.config, self.known.location) {
-            self.send(controller, Payload::Handover(self.known.clone()), out);
+            self.send(
+                controller,
+                Payload::Handover(Box::new(self.known.clone())),
+                out,
+            );
         }
     }
 
@@ -244,7 +248,7 @@ impl GroupController {
     }
 
     pub(super) fn send_config(&self, to: NodeId, out: &mut Outbox<SiblingQuorum>) {
-        self.send(to, Payload::Config(self.known.clone()), out);
+        self.send(to, Payload::Config(Box::new(self.known.clone())), out);
     }
 
     pub(super) fn send(&self, to: NodeId, payload: Payload, out: &mut Outbox<SiblingQuorum>) {

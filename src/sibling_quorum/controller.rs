@@ -216,7 +216,7 @@ impl GroupController {
                 self.carry_out(now, actions, out);
             }
             Payload::HandedOver(epoch) => self.handed_over = self.handed_over.max(epoch),
-            Payload::Handover(group_config) => self.on_handover(now, from, group_config, out),
+            Payload::Handover(group_config) => self.on_handover(now, from, *group_config, out),
             // Another location is in charge: this controller only tells clients what it knows.
             _ if self.known.location != self.location() && from.is_client() => {
                 self.send_config(from, out);

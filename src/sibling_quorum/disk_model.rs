@@ -13,8 +13,8 @@ use super::storage::{DurableState, Record};
 /// Model of all disks, up to the records that were read.
 #[derive(Default)]
 pub(super) struct DiskModel {
-    /// Generation of each disk, and the number of records that were read.
-    read: SortedMap<NodeId, (u32, usize)>,
+    /// Generation of each disk, and the number of records that were read, in the order of the servers.
+    read: Vec<(u32, usize)>,
     replicas: SortedMap<(NodeId, GroupId), ReplicaOnDisk>,
     /// Controllers that have accepted each ballot, from the chosen one on. A ballot is chosen once a majority has accepted it, also
     /// if the first of them has accepted a higher one before the last has it on disk.
@@ -65,14 +65,45 @@ impl ReplicaOnDisk {
 impl DiskModel {
     /// Reads the new records on a server's disk.
     pub(super) fn read(&mut self, cluster: &impl Cluster<SiblingQuorum>, server: NodeId) {
+        if let Some(place) = cluster.servers().iter().position(|id| *id == server) {
+            self.read_if_changed(cluster, place, server);
+        }
+    }
+
+    /// Reads all disks: a node that crashed right after it has sent a message has taken no step since, so its disk was not read.
+    pub(super) fn read_all(&mut self, cluster: &impl Cluster<SiblingQuorum>) {
+        for (place, server) in cluster.servers().iter().enumerate() {
+            self.read_if_changed(cluster, place, *server);
+        }
+    }
+
+    #[inline]
+    fn read_if_changed(
+        &mut self,
+        cluster: &impl Cluster<SiblingQuorum>,
+        place: usize,
+        server: NodeId,
+    ) {
+        let disk = cluster.disk(server);
+        let present = (disk.generation, disk.records.len());
+        if self.read.get(place) != Some(&present) || disk.records.is_empty() {
+            self.read_new_records(cluster, place, server);
+        }
+    }
+
+    #[inline(never)]
+    fn read_new_records(
+        &mut self,
+        cluster: &impl Cluster<SiblingQuorum>,
+        place: usize,
+        server: NodeId,
+    ) {
         let DiskView {
             generation,
             records,
         } = cluster.disk(server);
-        let (known, mut read) = self.read.get(&server).copied().unwrap_or_default();
-        if (known, read) == (generation, records.len()) && read > 0 {
-            return;
-        }
+        self.read.resize(cluster.servers().len(), (0, 0));
+        let (known, mut read) = self.read[place];
         if known != generation {
             read = 0;
             for replica in self.replicas_of(server) {
@@ -100,7 +131,7 @@ impl DiskModel {
             self.replicas_of(server)
                 .for_each(|replica| replica.is_lost = true);
         }
-        self.read.insert(server, (generation, records.len()));
+        self.read[place] = (generation, records.len());
     }
 
     fn replicas_of(&mut self, server: NodeId) -> impl Iterator<Item = &mut ReplicaOnDisk> {

@@ -57,6 +57,7 @@ use super::server::Server;
 pub struct SiblingQuorumInvariants {
     disks: DiskModel,
     groups: SortedMap<GroupId, GroupHistory>,
+    nodes: SortedMap<(NodeId, GroupId), NodeHistory>,
     controllers: SortedMap<(NodeId, GroupId), ControllerHistory>,
 }
 
@@ -73,8 +74,6 @@ struct GroupHistory {
     requires_quorum: bool,
     /// Entries of all logs by epoch and position, with the epoch of the entry before.
     logged: SortedMap<(Epoch, Seq), (Epoch, Entry)>,
-    /// State of each node after its last step.
-    nodes: SortedMap<NodeId, NodeHistory>,
 }
 
 /// Accepted entry.
@@ -149,7 +148,7 @@ impl Invariants<SiblingQuorum> for SiblingQuorumInvariants {
             replica.primary_epoch().is_some() || epoch > self.disks.led(replica.group)
         };
         if node.replicas.iter().any(needs_all_disks) {
-            self.read_all_disks(cluster);
+            self.disks.read_all(cluster);
         }
         for replica in &node.replicas {
             let history = self.groups.entry(replica.group).or_default();
@@ -158,7 +157,8 @@ impl Invariants<SiblingQuorum> for SiblingQuorumInvariants {
                 incarnation: cluster.life(id),
                 replica,
             };
-            history.check(&step, found);
+            let before = self.nodes.entry((id, replica.group)).or_default();
+            history.check(before, &step, found);
         }
     }
 
@@ -190,12 +190,6 @@ impl Invariants<SiblingQuorum> for SiblingQuorumInvariants {
 }
 
 impl SiblingQuorumInvariants {
-    /// Reads all disks: a node that crashed right after it has sent a message has taken no step since, so its disk was not read.
-    fn read_all_disks(&mut self, cluster: &impl Cluster<SiblingQuorum>) {
-        let servers = cluster.servers().iter();
-        servers.for_each(|server| self.disks.read(cluster, *server));
-    }
-
     fn check_controller(
         &mut self,
         cluster: &impl Cluster<SiblingQuorum>,
@@ -204,7 +198,7 @@ impl SiblingQuorumInvariants {
     ) {
         let mut groups = controller.groups.iter();
         if groups.any(|group| group.failover.has_new_epoch()) {
-            self.read_all_disks(cluster);
+            self.disks.read_all(cluster);
         }
         for group in &controller.groups {
             let history = self.controllers.entry((id, group.group)).or_default();
@@ -219,7 +213,7 @@ impl SiblingQuorumInvariants {
         found: &mut Vec<InvariantViolation>,
     ) {
         if !self.disks.reconfigured.is_empty() {
-            self.read_all_disks(cluster);
+            self.disks.read_all(cluster);
         }
         for (group, before) in std::mem::take(&mut self.disks.reconfigured) {
             let history = self.groups.get(&group);
@@ -246,6 +240,27 @@ impl SiblingQuorumInvariants {
     }
 }
 
+/// The promised epoch must not be older than the one on disk, nor than the one before the step.
+fn check_promise(node: &mut NodeHistory, step: &Step<'_>, found: &mut Vec<InvariantViolation>) {
+    let replica = step.replica;
+    let before = std::mem::replace(&mut node.promised, replica.durable.promised);
+    let on_disk = step.disks.replica(replica.me, replica.group);
+    let before = if on_disk.is_lost {
+        before
+    } else {
+        before.max(on_disk.promised)
+    };
+    let promised = node.promised;
+    let in_log = replica.durable.log.last().epoch;
+    if promised < before.max(in_log) {
+        let evidence = format!(
+            "{} has promised epoch {before} and its log ends in epoch {in_log}, but it is in epoch {promised}",
+            replica.me
+        );
+        found.push(InvariantViolation::new("promises_never_decrease", evidence));
+    }
+}
+
 /// Replica after a step of its node.
 pub(super) struct Step<'a> {
     pub(super) disks: &'a DiskModel,
@@ -261,9 +276,13 @@ impl GroupHistory {
         Some(Position { epoch, seq: *seq })
     }
 
-    fn check(&mut self, step: &Step<'_>, found: &mut Vec<InvariantViolation>) {
+    fn check(
+        &mut self,
+        node: &mut NodeHistory,
+        step: &Step<'_>,
+        found: &mut Vec<InvariantViolation>,
+    ) {
         let replica = step.replica;
-        let node = self.nodes.entry(replica.me).or_default();
         let before = std::mem::replace(&mut node.incarnation, step.incarnation);
         if before != step.incarnation {
             node.promised = Epoch(0);
@@ -272,12 +291,11 @@ impl GroupHistory {
             node.primary = PrimaryHistory::default();
             check_restart(step, found);
         }
-        self.check_promise(step, found);
-        self.check_new_primary(step, found);
-        self.check_log(step, found);
-        self.check_accepted(step, found);
+        check_promise(node, step, found);
+        self.check_new_primary(node, step, found);
+        self.check_log(node, step, found);
+        self.check_accepted(node, step, found);
         if let ReplicaRole::Primary(state) = &replica.role {
-            let node = self.nodes.entry(replica.me).or_default();
             node.primary.check(step, state, found);
         }
         let out_of_order = replica.machine.out_of_order;
@@ -294,33 +312,15 @@ impl GroupHistory {
         }
     }
 
-    /// The promised epoch must not be older than the one on disk, nor than the one before the step.
-    fn check_promise(&mut self, step: &Step<'_>, found: &mut Vec<InvariantViolation>) {
-        let replica = step.replica;
-        let node = self.nodes.entry(replica.me).or_default();
-        let before = std::mem::replace(&mut node.promised, replica.durable.promised);
-        let on_disk = step.disks.replica(replica.me, replica.group);
-        let before = if on_disk.is_lost {
-            before
-        } else {
-            before.max(on_disk.promised)
-        };
-        let promised = node.promised;
-        let in_log = replica.durable.log.last().epoch;
-        if promised < before.max(in_log) {
-            let evidence = format!(
-                "{} has promised epoch {before} and its log ends in epoch {in_log}, but it is in epoch {promised}",
-                replica.me
-            );
-            found.push(InvariantViolation::new("promises_never_decrease", evidence));
-        }
-    }
-
-    fn check_log(&mut self, step: &Step<'_>, found: &mut Vec<InvariantViolation>) {
+    fn check_log(
+        &mut self,
+        node: &mut NodeHistory,
+        step: &Step<'_>,
+        found: &mut Vec<InvariantViolation>,
+    ) {
         let replica = step.replica;
         let log = &replica.durable.log;
         let rules = replica.rules();
-        let node = self.nodes.entry(replica.me).or_default();
         if node.last == log.last()
             || !rules.no_log_gaps
             || rules.truncate_log != TruncateLog::AtConflict
@@ -371,9 +371,13 @@ impl GroupHistory {
     }
 
     /// Checks a node that has become the primary in this step.
-    fn check_new_primary(&mut self, step: &Step<'_>, found: &mut Vec<InvariantViolation>) {
+    fn check_new_primary(
+        &mut self,
+        node: &mut NodeHistory,
+        step: &Step<'_>,
+        found: &mut Vec<InvariantViolation>,
+    ) {
         let replica = step.replica;
-        let node = self.nodes.entry(replica.me).or_default();
         let before = std::mem::replace(&mut node.primary_epoch, replica.primary_epoch());
         let Some(epoch) = replica
             .primary_epoch()
@@ -408,10 +412,14 @@ impl GroupHistory {
         }
     }
 
-    fn check_accepted(&mut self, step: &Step<'_>, found: &mut Vec<InvariantViolation>) {
+    fn check_accepted(
+        &mut self,
+        node: &mut NodeHistory,
+        step: &Step<'_>,
+        found: &mut Vec<InvariantViolation>,
+    ) {
         let replica = step.replica;
         let (me, accepted) = (replica.me, replica.accepted);
-        let node = self.nodes.entry(me).or_default();
         let before = std::mem::replace(&mut node.accepted, accepted);
         let copy = std::mem::replace(&mut node.copy, replica.durable.copy);
         // A new copy may be older than the previous one.

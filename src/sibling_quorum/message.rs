@@ -33,7 +33,7 @@ pub struct Message {
     pub payload: Payload,
 }
 
-/// Content of a message.
+/// Content of a message. Configurations are boxed: they are rare, and would make every message slow to move.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Payload {
     /// Client to managing node, or operator to controller: operation to execute once.
@@ -68,7 +68,7 @@ pub enum Payload {
     /// Backup to client: this replica is older than the client's read token, or has no copy.
     StaleReplica(RequestId),
     /// Controller to any node: the recorded configuration of the group.
-    Config(GroupConfig),
+    Config(Box<GroupConfig>),
     /// Client to controller: the primary of this epoch does not respond. The controller responds with the configuration. A
     /// primary sends it too, if no controller responds to its heartbeats.
     ReportPrimary(Epoch),
@@ -196,7 +196,7 @@ pub enum Payload {
         last: Position,
     },
     /// Controller to managing node: become the primary.
-    Promote(GroupConfig),
+    Promote(Box<GroupConfig>),
     /// Managing node to controller: this node has no copy. If it belongs to the group, it needs a state transfer.
     RequestStateTransfer,
     /// Controller to primary: make this node a backup.
@@ -223,7 +223,7 @@ pub enum Payload {
         members: MemberList,
     },
     /// Controller to the controllers of another location: the primary is in their location now, so they are in charge.
-    Handover(GroupConfig),
+    Handover(Box<GroupConfig>),
     /// Response to a handover.
     HandedOver(Epoch),
     /// Message of the register that the controllers of a location share.

@@ -112,7 +112,7 @@ impl Replica {
                 }
             }
             Payload::Fence { epoch, copy } => self.on_fence(now, from, (epoch, copy), out),
-            Payload::Promote(group_config) => self.on_promote(now, from, group_config, out),
+            Payload::Promote(group_config) => self.on_promote(now, from, *group_config, out),
             Payload::Config(group_config) => self.on_config(now, &group_config, out),
             Payload::StaleEpoch(epoch) => self.step_down_before(now, epoch, out),
             Payload::StateTransfer { .. } | Payload::Replay { .. } | Payload::Activate { .. } => {

@@ -21,8 +21,8 @@ pub(super) struct Acknowledged {
     /// For each client and server, the last read that the server has answered with a state that a quorum has on disk. A server
     /// answers a repeated request again, and the client may have taken any of these answers.
     durable_reads: SortedMap<(NodeId, NodeId), (Incarnation, u64)>,
-    /// Last change of the acceptors of each operator whose end was checked.
-    changes: SortedMap<NodeId, (Incarnation, u64)>,
+    /// Last change of the acceptors whose end was checked, by the number of its operator.
+    changes: Vec<Option<(Incarnation, u64)>>,
 }
 
 impl Acknowledged {
@@ -63,6 +63,9 @@ impl CasPaxosInvariants {
             self.read_is_durable(cluster, found);
         }
         if self.configurations.have_changed() {
+            self.acknowledged
+                .changes
+                .resize(cluster.clients().len(), None);
             for client in cluster.clients() {
                 self.finished_change_is_durable(cluster, *client, found);
             }
@@ -167,7 +170,8 @@ impl CasPaxosInvariants {
             return;
         };
         let request = (cluster.life(id), seq);
-        if self.acknowledged.changes.insert(id, request) == Some(request) {
+        let checked = &mut self.acknowledged.changes[id.number() as usize - 1];
+        if checked.replace(request) == Some(request) {
             return;
         }
         let lost = lost_disks(cluster);

@@ -82,7 +82,7 @@ impl RegisterHistory {
         }
         let is_new = proposal.holders.is_empty();
         proposal.holders = proposal.holders.with(node);
-        let is_chosen = proposal.is_held_by_quorum();
+        let is_chosen = !proposal.chosen && proposal.is_held_by_quorum();
         if is_new {
             let mut lower = self.proposals.range(..ballot).rev();
             if let Some((chosen, before)) = lower.find(|(_, lower)| lower.chosen) {

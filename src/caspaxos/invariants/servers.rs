@@ -4,10 +4,11 @@ use netsplit::Incarnation;
 use netsplit::invariant::InvariantViolation;
 use netsplit::process::Damage;
 use netsplit_common::membership::Members;
-use netsplit_common::register::{Ballot, Register};
+use netsplit_common::register::Register;
 
+use crate::configuration::initial_acceptors;
 use crate::server::Server;
-use crate::storage::Record;
+use crate::storage::{Content, Record};
 
 /// Whether a server must not take part with this disk: it was wiped, or a durable record cannot be read.
 pub(super) fn is_damaged(disk: &[Result<Record, Damage>]) -> bool {
@@ -17,6 +18,7 @@ pub(super) fn is_damaged(disk: &[Result<Record, Damage>]) -> bool {
 /// Checks the registers that may have taken part in a step: that of a key, and that of the configuration.
 pub(super) fn check(
     server: &Server,
+    of_key: Option<&Register<Content>>,
     life: Incarnation,
     is_damaged: bool,
     found: &mut Vec<InvariantViolation>,
@@ -32,13 +34,11 @@ pub(super) fn check(
             evidence,
         ));
     }
-    let of_key = key.and_then(|key| server.registers.get(&key));
-    let of_key = of_key.map(|register| (acceptors(register), register.proposed_ballot()));
-    let of_configuration = server.change.register.as_ref();
-    let of_configuration =
-        of_configuration.map(|register| (acceptors(register), register.proposed_ballot()));
-    for (acceptors, proposed) in of_key.into_iter().chain(of_configuration) {
-        check_register(server, life, acceptors, proposed, found);
+    if let Some(register) = of_key {
+        check_register(server, life, register, found);
+    }
+    if let Some(register) = &server.change.register {
+        check_register(server, life, register, found);
     }
 }
 
@@ -48,16 +48,26 @@ fn acceptors<V>(register: &Register<V>) -> Members {
     register.acceptors.0.unwrap_or_else(initial)
 }
 
-fn check_register(
+/// Whether a register has the acceptors of the server's configuration.
+#[inline]
+fn knows_acceptors<V>(server: &Server, register: &Register<V>) -> bool {
+    match (&register.acceptors.0, &server.change.configuration) {
+        (Some(acceptors), Some(configuration)) => *acceptors == configuration.acceptors,
+        (None, None) if *register.members == *initial_acceptors(&server.config) => true,
+        _ => acceptors(register) == server.acceptors(),
+    }
+}
+
+#[inline]
+fn check_register<V: Clone + Eq>(
     server: &Server,
     life: Incarnation,
-    acceptors: Members,
-    proposed: Option<Ballot>,
+    register: &Register<V>,
     found: &mut Vec<InvariantViolation>,
 ) {
     let me = server.me;
-    let expected = server.acceptors();
-    if acceptors != expected {
+    if !knows_acceptors(server, register) {
+        let (acceptors, expected) = (acceptors(register), server.acceptors());
         let evidence = format!(
             "{me} counts the votes of {acceptors} in a register, but its configuration has the acceptors {expected}"
         );
@@ -66,7 +76,10 @@ fn check_register(
             evidence,
         ));
     }
-    if let Some(ballot) = proposed.filter(|ballot| ballot.life != life) {
+    if let Some(ballot) = register
+        .proposed_ballot()
+        .filter(|ballot| ballot.life != life)
+    {
         let evidence = format!(
             "{me} proposes {ballot} in its incarnation {}, and may have used that ballot before",
             life.0

@@ -154,9 +154,11 @@ impl<V: Clone + Eq> RegisterState<V> {
 
     /// Returns true if changes can lead from `other` to this state: no value and no decision of `other` is undone.
     pub fn descends_from(&self, other: &RegisterState<V>) -> bool {
+        // Both are ordered by author.
+        let mut own = self.latest.iter();
         let keeps = |(author, then): (&NodeId, &LastChange<V>)| {
-            let now = self.latest.get(author);
-            now.is_some_and(|now| (now.life, now.seq) >= (then.life, then.seq))
+            let now = own.find(|(other, _)| *other == author);
+            now.is_some_and(|(_, now)| (now.life, now.seq) >= (then.life, then.seq))
         };
         let same = self.version == other.version && self.value == other.value;
         (self.version > other.version || same) && other.latest.iter().all(keeps)

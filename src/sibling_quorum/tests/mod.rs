@@ -171,7 +171,10 @@ fn new_primary_with(
     options: Options,
 ) -> TestNode<Server> {
     let mut primary = node_with(m(1), backups + 1, options, &[logged(1, inherited)]);
-    primary.receive(l(1), Payload::Promote(group_config(epoch, backups)));
+    primary.receive(
+        l(1),
+        Payload::Promote(Box::new(group_config(epoch, backups))),
+    );
     assert_eq!(primary.role(), "primary");
     primary
 }

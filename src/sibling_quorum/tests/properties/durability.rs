@@ -37,7 +37,7 @@ fn input(
             group_config
                 .copies
                 .extend(replica.durable.copy.map(|copy| (m(1), copy)));
-            Input::Delivered(l(1), message(Payload::Promote(group_config)))
+            Input::Delivered(l(1), message(Payload::Promote(Box::new(group_config))))
         }
         3 => from(Payload::StaleEpoch(Epoch(newer))),
         4 => Input::Delivered(c(1), message(request(some, put(7, some)))),

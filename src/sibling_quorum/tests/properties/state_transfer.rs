@@ -41,7 +41,7 @@ impl Transfer {
             updates: 0,
         };
         let primary = &mut transfer.primary;
-        primary.receive(l(1), Payload::Promote(group_config(1, 1)));
+        primary.receive(l(1), Payload::Promote(Box::new(group_config(1, 1))));
         primary.flushed(EPOCH_FLUSH);
         let hash = primary.replica().machine.hash();
         primary.receive(m(2), confirmed_by(1, 1, 0, hash, CopyId::default()));

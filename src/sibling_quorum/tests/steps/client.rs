@@ -44,9 +44,9 @@ fn stale_replica(number: u64) -> Message {
 fn recorded(epoch: u64, primary: u32) -> Message {
     let location = group_config(1, 3).location;
     let without_primary = group_config(epoch - 1, 3).without_primary();
-    message(Payload::Config(
+    message(Payload::Config(Box::new(
         without_primary.with_primary(m(primary), location),
-    ))
+    )))
 }
 
 #[test]

@@ -13,7 +13,7 @@ fn options(backups: u32) -> Options {
 fn primary_with(backups: u32, options: Options) -> TestNode<Server> {
     let (mut primary, _): (TestNode<Server>, _) =
         TestNode::boot_among(config(4, 1, options), m(1), &[]);
-    primary.receive(l(1), Payload::Promote(group_config(1, backups)));
+    primary.receive(l(1), Payload::Promote(Box::new(group_config(1, backups))));
     primary.flushed(EPOCH_FLUSH);
     let hash = primary.replica().machine.hash();
     for backup in 2..=backups + 1 {
@@ -396,7 +396,7 @@ fn primary_with_a_base() -> TestNode<Server> {
         resources: Resources::from([]),
     };
     let mut primary = node(m(1), 3, &[base]);
-    primary.receive(l(1), Payload::Promote(group_config(3, 2)));
+    primary.receive(l(1), Payload::Promote(Box::new(group_config(3, 2))));
     primary.flushed(EPOCH_FLUSH);
     primary
 }

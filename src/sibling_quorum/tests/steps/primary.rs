@@ -6,7 +6,7 @@ use super::*;
 fn primary_flushes_its_epoch_before_it_replicates() {
     let mut primary = node(m(1), 4, &[]);
     primary
-        .receive(l(1), Payload::Promote(group_config(1, 3)))
+        .receive(l(1), Payload::Promote(Box::new(group_config(1, 3))))
         .assert_effects(
             "note becomes primary, epoch 1
          write g0 promised 1, last led 1
@@ -121,7 +121,7 @@ fn confirmations_of_non_members_do_not_count() {
     };
     let (mut primary, _): (TestNode<Server>, _) =
         TestNode::boot_among(config(4, 1, options), m(1), &[]);
-    primary.receive(l(1), Payload::Promote(group_config(1, 2)));
+    primary.receive(l(1), Payload::Promote(Box::new(group_config(1, 2))));
     primary.flushed(EPOCH_FLUSH);
     primary.receive(m(2), confirmed(1, 1, 0)).assert_effects("");
     primary.receive(m(4), confirmed(1, 1, 0)).assert_effects("");
@@ -302,7 +302,7 @@ fn new_primary_recognises_updates_of_its_predecessor() {
         entries,
     };
     let mut primary = node(m(1), 2, &[record]);
-    primary.receive(l(1), Payload::Promote(group_config(2, 1)));
+    primary.receive(l(1), Payload::Promote(Box::new(group_config(2, 1))));
     primary.flushed(EPOCH_FLUSH);
     primary
         .receive(c(1), retry(1, put(7, 70)))

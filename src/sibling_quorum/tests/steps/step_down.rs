@@ -34,7 +34,7 @@ fn primary_ignores_its_own_epoch() {
         .receive(m(2), Payload::StaleEpoch(Epoch(2)))
         .assert_effects("");
     primary
-        .receive(l(1), Payload::Config(group_config(2, 3)))
+        .receive(l(1), Payload::Config(Box::new(group_config(2, 3))))
         .assert_effects("");
     assert_eq!(primary.role(), "primary");
 }
@@ -92,7 +92,7 @@ fn primary_remains_after_a_fence_of_its_own_epoch() {
 fn primary_steps_down_for_a_newer_configuration() {
     let mut primary = primary();
     primary
-        .receive(l(1), Payload::Config(group_config(3, 3)))
+        .receive(l(1), Payload::Config(Box::new(group_config(3, 3))))
         .assert_effects(
             "note promises, epoch 3
          write g0 promised 3, last led 2
@@ -110,7 +110,7 @@ fn primary_steps_down_for_a_newer_configuration() {
 fn primary_ignores_a_second_promotion_in_its_epoch() {
     let mut primary = primary();
     primary
-        .receive(l(1), Payload::Promote(group_config(2, 3)))
+        .receive(l(1), Payload::Promote(Box::new(group_config(2, 3))))
         .assert_effects("");
     assert_eq!(primary.log(), [1, 2]);
 }
@@ -119,7 +119,7 @@ fn primary_ignores_a_second_promotion_in_its_epoch() {
 fn primary_accepts_a_promotion_in_a_newer_epoch() {
     let mut primary = primary();
     primary
-        .receive(l(1), Payload::Promote(group_config(3, 3)))
+        .receive(l(1), Payload::Promote(Box::new(group_config(3, 3))))
         .assert_effects(
             "note promises, epoch 3
          write g0 promised 3, last led 2
@@ -142,7 +142,7 @@ fn primary_accepts_a_promotion_in_a_newer_epoch() {
 fn node_rejects_promotion_in_an_epoch_before_its_promise() {
     let mut primary = primary();
     primary
-        .receive(l(1), Payload::Promote(group_config(1, 3)))
+        .receive(l(1), Payload::Promote(Box::new(group_config(1, 3))))
         .assert_effects("send l1: g0 stale_epoch, epoch 2 is promised");
 }
 
@@ -166,7 +166,7 @@ fn restarted_primary_steps_down() {
          send l1 past flush: g0 stepped_down epoch 2
          send l2 past flush: g0 stepped_down epoch 2",
     );
-    node.receive(l(1), Payload::Promote(group_config(2, 3)))
+    node.receive(l(1), Payload::Promote(Box::new(group_config(2, 3))))
         .assert_effects(
             "note steps down, epoch 2
          send l1 past flush: g0 stepped_down epoch 2
@@ -182,7 +182,7 @@ fn restarted_primary_of_an_older_epoch_sends_nothing() {
     let config = config(4, 2, Options::default());
     let (mut node, output): (TestNode<Server>, _) = TestNode::boot_among(config, m(1), &disk);
     output.assert_effects("");
-    node.receive(l(1), Payload::Promote(group_config(4, 3)));
+    node.receive(l(1), Payload::Promote(Box::new(group_config(4, 3))));
     assert_eq!(node.role(), "primary");
 }
 
@@ -191,7 +191,7 @@ fn node_without_the_recorded_copy_is_not_promoted() {
     let mut other = group_config(2, 3);
     other.copies.insert(m(1), copy(1, 4));
     let mut node = node(m(1), 4, &[]);
-    node.receive(l(1), Payload::Promote(other))
+    node.receive(l(1), Payload::Promote(Box::new(other)))
         .assert_effects("");
     assert_eq!(node.role(), "backup");
 }
@@ -199,7 +199,7 @@ fn node_without_the_recorded_copy_is_not_promoted() {
 #[test]
 fn backup_ignores_the_promotion_of_another_node() {
     let mut node = node(m(2), 4, &[]);
-    node.receive(l(1), Payload::Promote(group_config(2, 3)))
+    node.receive(l(1), Payload::Promote(Box::new(group_config(2, 3))))
         .assert_effects("");
     assert_eq!(node.role(), "backup");
 }
