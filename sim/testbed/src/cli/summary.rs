@@ -83,9 +83,9 @@ impl SweepSummary {
         )];
         if held == self.runs && self.runs >= 100 {
             // The rule of three: with a higher rate, so many runs would show no failure in less than one of twenty sweeps.
-            let percent = 300.0 / self.runs as f64;
+            let one_in = self.runs / 3;
             lines.push(format!(
-                "  so fewer than {percent:.2} % of such scenarios fail, with 95 % confidence"
+                "  so fewer than 1 in {one_in} such scenarios fail, with 95 % confidence"
             ));
         }
         for ((name, steps), (reached, furthest)) in goals.iter().zip(&self.goals) {
@@ -133,6 +133,18 @@ fn escaped(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn long_sweep_without_failure_bounds_the_rate_above_zero() {
+        let summary = SweepSummary {
+            runs: 90_000,
+            ..SweepSummary::default()
+        };
+        insta::assert_snapshot!(summary.words(&[]), @r"
+        90000 scenarios: 90000 pass, 0 fail, 0 unknown; in 0 a fault never struck
+          so fewer than 1 in 30000 such scenarios fail, with 95 % confidence
+        ");
+    }
 
     #[test]
     fn markdown_of_a_sweep_lists_its_results() {
