@@ -154,6 +154,7 @@ impl Invariants<CasPaxos> for CasPaxosInvariants {
             history.answered = 0;
         }
         let register = server.last_key.and_then(|key| server.registers.get(&key));
+        let register = register.map(Box::as_ref);
         servers::check(server, register, life, history.is_damaged, found);
         if let Some((key, register)) = server.last_key.zip(register) {
             self.check_register(cluster, node, key, register, found);

@@ -26,8 +26,9 @@ pub struct Server {
     pub(super) me: NodeId,
     pub(super) life: Incarnation,
     pub(super) config: Arc<Config<CasPaxos>>,
-    /// Registers of the keys that it has received a message about. The others hold their initial state.
-    pub(super) registers: SortedMap<Key, Register<Content>>,
+    /// Registers of the keys that it has received a message about. The others hold their initial state. They are boxed, so
+    /// that a search for a key reads few cache lines.
+    pub(super) registers: SortedMap<Key, Box<Register<Content>>>,
     /// Key whose register took part in the last step.
     pub(super) last_key: Option<Key>,
     /// Number of changes that its proposers have answered, and the last of them.
@@ -172,7 +173,7 @@ impl Server {
             if let Some(acceptors) = replaced_acceptors(config, change) {
                 let _no_proposal = register.set_acceptors(acceptors);
             }
-            register
+            Box::new(register)
         };
         self.registers.entry(key).or_insert_with(new)
     }

@@ -14,7 +14,7 @@ use crate::server::{AnsweredChange, AnsweredRead, ChosenBallot, Server};
 /// Answers that clients may have, and what was checked.
 #[derive(Default)]
 pub(super) struct Acknowledged {
-    /// Answered writes whose decision was not yet on the disks of a majority.
+    /// Answered writes whose response has not reached the client yet.
     writes: Vec<AnsweredChange>,
     /// Answered reads whose state was not yet on the disks of a quorum, with the server that answered and its acceptors.
     reads: Vec<(AnsweredRead, NodeId, Members)>,
@@ -84,14 +84,12 @@ impl CasPaxosInvariants {
         };
         let mut changes = std::mem::take(&mut self.acknowledged.writes);
         changes.retain(|change| {
-            if is_decided(self, change) {
-                return false;
-            }
             let Some(client) = cluster.client(change.id.by) else {
                 return false;
             };
-            if client.last_answered() != change.id.sequence() {
-                return true;
+            let order = client.last_answered().cmp(&change.id.sequence());
+            if order.is_ne() {
+                return order.is_lt();
             }
             if !self.holds_on_disk(cluster, found, |invariants| is_decided(invariants, change)) {
                 let AnsweredChange { key, id, decision } = change;
@@ -104,7 +102,7 @@ impl CasPaxosInvariants {
             }
             false
         });
-        self.acknowledged.writes.append(&mut changes);
+        self.acknowledged.writes = changes;
     }
 
     /// A client that has read a state finds it, or a later one, with its next read: a quorum of disks holds it.

@@ -2,7 +2,6 @@
 
 use netsplit::outbox::Effect;
 use netsplit::process::Input;
-use netsplit_common::register::Register;
 use proptest::prelude::*;
 
 use super::super::{CasPaxos, Timer};
@@ -48,7 +47,7 @@ fn input(server: &Server, kind: u8, count: u64, node: u32, seq: u64) -> Input<Ca
     let promised = server
         .registers
         .get(&K)
-        .map_or(Ballot::ZERO, Register::promised);
+        .map_or(Ballot::ZERO, |register| register.promised());
     let theirs = ballot(count, node);
     let message = match kind {
         0 => request(seq, put(seq)),
