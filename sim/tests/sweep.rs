@@ -123,6 +123,7 @@ fn generator_options_are_valid() {
 #[test]
 fn mended_scenarios_pass() {
     let texts = [
+        include_str!("cases/admin_stops_behind_its_response.toml"),
         include_str!("cases/admins_preempt_each_other.toml"),
         include_str!("cases/admission_returns_late.toml"),
         include_str!("cases/answer_waits_for_its_flush.toml"),

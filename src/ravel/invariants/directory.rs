@@ -42,26 +42,33 @@ struct Learned {
 impl Learned {
     /// Returns true if a majority of the admins' disks holds this version or a later one. A lost disk may have held it.
     fn is_durable(&self, cluster: &impl Cluster<Ravel>) -> bool {
-        let holds = |node: &NodeId| {
-            let records = cluster.disk(*node).records.iter().rev();
-            let mut accepted = records.filter_map(|record| match record {
-                Ok(Record::Directory(register::Record::Accepted(_, held))) => Some(held),
-                _ => None,
-            });
-            match accepted.next() {
-                None => self.version == Version(0),
-                Some(held) => {
-                    held.version > self.version
-                        || held.version == self.version && held.value == self.directory
-                }
+        majority_holds(cluster, |held| match held {
+            None => self.version == Version(0),
+            Some(held) => {
+                held.version > self.version
+                    || held.version == self.version && held.value == self.directory
             }
-        };
-        let is_admin = |id: &&NodeId| id.letter() == ADMIN;
-        let admins = cluster.servers().iter().filter(is_admin);
-        let all = admins.clone().count();
-        let holders = admins.filter(|id| !cluster.is_sound(**id) || holds(id));
-        holders.count() >= majority(all)
+        })
     }
+}
+
+/// Whether the last accepted directory fulfils a condition on a majority of the admins' disks. Lost disks count as if it did.
+fn majority_holds(
+    cluster: &impl Cluster<Ravel>,
+    condition: impl Fn(Option<&register::RegisterState<Directory>>) -> bool,
+) -> bool {
+    let holds = |node: &NodeId| {
+        let mut records = cluster.disk(*node).records.iter().rev();
+        condition(records.find_map(|record| match record {
+            Ok(Record::Directory(register::Record::Accepted(_, held))) => Some(&**held),
+            _ => None,
+        }))
+    };
+    let is_admin = |id: &&NodeId| id.letter() == ADMIN;
+    let admins = cluster.servers().iter().filter(is_admin);
+    let all = admins.clone().count();
+    let holders = admins.filter(|id| !cluster.is_sound(**id) || holds(id));
+    holders.count() >= majority(all)
 }
 
 impl DirectoryHistory {
@@ -208,7 +215,16 @@ impl DirectoryHistory {
         self.read_disks(cluster, owners, found);
         let newest = self.versions.iter().next_back();
         let recorded = newest.and_then(|(_, newest)| newest.operator_requests.get(&client));
-        if recorded < Some(&done) {
+        // An admin that went down in the step in which it learned a directory was not seen with it.
+        let has_gone_down = |(admin, (life, _)): (&NodeId, &(Incarnation, Version))| {
+            cluster.server(*admin).is_none() || *life != Incarnation::default()
+        };
+        let is_on_disks = || {
+            majority_holds(cluster, |held| {
+                held.and_then(|held| held.value.operator_requests.get(&client)) >= Some(&done)
+            })
+        };
+        if recorded < Some(&done) && !(self.known.iter().any(has_gone_down) && is_on_disks()) {
             let evidence = format!(
                 "{client} knows that its request {} is done, but the directory does not contain it",
                 done.1
