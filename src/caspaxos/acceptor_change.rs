@@ -126,7 +126,7 @@ impl Server {
         self.change.register.get_or_insert_with(|| {
             let (initial, timeouts) = (initial_members(config), config.options.timeouts());
             let mut register = Register::new(me, &config.servers, life, initial, timeouts);
-            let _no_proposal = register.set_acceptors(acceptors);
+            let _no_proposal = register.set_acceptors(&acceptors.into());
             register
         })
     }
@@ -159,15 +159,14 @@ impl Server {
         out.flush();
         self.change.configuration = Some(configuration);
         self.change.step = None;
-        let keys: Vec<Key> = self.registers.keys().copied().collect();
+        let keys: Vec<Key> = self.registers.keys().collect();
+        let acceptors = &self.acceptors().into();
         for key in keys {
-            let acceptors = self.acceptors();
             let actions = self.register(key).set_acceptors(acceptors);
             if !actions.is_empty() {
                 self.carry_out(key, actions, out);
             }
         }
-        let acceptors = self.acceptors();
         let actions = self.configuration_register().set_acceptors(acceptors);
         self.carry_out_configuration(actions, out);
         if self.change.step.is_some() {
@@ -248,7 +247,7 @@ impl Server {
         });
         self.ask_for_confirmations(out);
         if quorum.all_voters().contains(self.me) {
-            let keys = self.registers.keys().copied().collect();
+            let keys = self.registers.keys().collect();
             self.on_confirmed(self.me, self.change.seq, keys, out);
         }
     }
@@ -284,7 +283,7 @@ impl Server {
         with_keys: bool,
         out: &mut Outbox<CasPaxos>,
     ) {
-        let keys = self.registers.keys().copied();
+        let keys = self.registers.keys();
         let message = Message::Confirmed {
             configuration: self.change.configuration.clone(),
             seq,

@@ -43,7 +43,8 @@ use configurations::ConfigurationHistory;
 use netsplit::invariant::{Cluster, InvariantViolation, Invariants};
 use netsplit::kv::Key;
 use netsplit::process::Damage;
-use netsplit::{Incarnation, NodeId, SortedMap};
+use netsplit::{Incarnation, NodeId};
+use netsplit_common::key_map::KeyMap;
 use netsplit_common::membership::{Members, ServerSet};
 use netsplit_common::register::{self, Ballot, Decision, Register};
 
@@ -57,7 +58,7 @@ use super::storage::{Content, Record};
 pub struct CasPaxosInvariants {
     /// History of each server, by its number.
     servers: Vec<ServerHistory>,
-    registers: SortedMap<Key, RegisterHistory>,
+    registers: KeyMap<RegisterHistory>,
     configurations: ConfigurationHistory,
     /// Ballots that a server has accepted before their proposer's own disk had.
     accepted_elsewhere: Vec<(Key, Ballot)>,
@@ -70,11 +71,11 @@ struct ServerHistory {
     /// Number of records of its disk that have been read.
     read: usize,
     /// Highest ballot that its disk has ever promised, including disks that were wiped since.
-    promised: SortedMap<Key, Ballot>,
+    promised: KeyMap<Ballot>,
     /// The same for the configuration register.
     promised_configuration: Ballot,
     /// Ballot that its disk has accepted last.
-    accepted: SortedMap<Key, Ballot>,
+    accepted: KeyMap<Ballot>,
     /// Configuration that the last record belongs to; none if it is the initial one.
     configuration: Option<Configuration>,
     /// Current incarnation, which the following fields belong to.
@@ -82,7 +83,7 @@ struct ServerHistory {
     /// Whether it has found its disk empty or corrupt.
     is_damaged: bool,
     /// Ballots of each register as of its last step.
-    ballots: SortedMap<Key, Ballots>,
+    ballots: KeyMap<Ballots>,
     /// Ballots that it has accepted in memory, as far as its disk lacks them.
     unflushed: Vec<(Key, Ballot)>,
     /// Number of changes that its proposers have answered.
@@ -153,7 +154,7 @@ impl Invariants<CasPaxos> for CasPaxosInvariants {
             history.unflushed.clear();
             history.answered = 0;
         }
-        let register = server.last_key.and_then(|key| server.registers.get(&key));
+        let register = server.last_key.and_then(|key| server.registers.get(key));
         let register = register.map(Box::as_ref);
         servers::check(server, register, life, history.is_damaged, found);
         if let Some((key, register)) = server.last_key.zip(register) {
@@ -227,7 +228,7 @@ impl CasPaxosInvariants {
             let Record::Register(key, record) = record else {
                 continue;
             };
-            let promised = history.promised.entry(*key).or_default();
+            let promised = history.promised.get_or_insert_with(*key, Ballot::default);
             let (register::Record::Promised(ballot) | register::Record::Accepted(ballot, _)) =
                 record;
             let before = std::mem::replace(promised, *ballot.max(promised));
@@ -247,7 +248,7 @@ impl CasPaxosInvariants {
             history.accepted.insert(*key, *ballot);
             history.unflushed.retain(|one| *one != (*key, *ballot));
             let configuration = history.configuration.unwrap_or(initial);
-            let proposals = self.registers.entry(*key).or_default();
+            let proposals = self.registers.get_or_insert_with(*key, RegisterHistory::default);
             let is_new = proposals.accepted(*key, *ballot, held, (node, configuration), found);
             // A proposer that is no acceptor promises nothing.
             let has_promised = configuration.acceptors.all_voters().contains(ballot.node);
@@ -272,7 +273,7 @@ impl CasPaxosInvariants {
         let ServerHistory {
             ballots, unflushed, ..
         } = &mut self.servers[node.number() as usize - 1];
-        let ballots = ballots.entry(key).or_default();
+        let ballots = ballots.get_or_insert_with(key, Ballots::default);
         let before = *ballots;
         let accepted = register.accepted_ballot();
         if accepted != before.accepted {
@@ -315,7 +316,7 @@ impl CasPaxosInvariants {
             .map(Server::acceptors)
             .unwrap_or_default();
         let promised = |invariants: &CasPaxosInvariants| {
-            let others = invariants.servers_with(|it| it.promised.get(&key) >= Some(&ballot));
+            let others = invariants.servers_with(|it| it.promised.get(key) >= Some(&ballot));
             others.with(node)
         };
         if self.holds_on_disk(cluster, found, |invariants| {
@@ -343,7 +344,7 @@ impl CasPaxosInvariants {
     ) {
         let proposer = ballot.node.number() as usize - 1;
         let has_promised = |invariants: &CasPaxosInvariants| {
-            invariants.servers[proposer].promised.get(&key) >= Some(&ballot)
+            invariants.servers[proposer].promised.get(key) >= Some(&ballot)
         };
         if !self.holds_on_disk(cluster, found, has_promised) && cluster.is_sound(ballot.node) {
             found.push(no_own_promise(key, ballot));
@@ -369,21 +370,21 @@ impl CasPaxosInvariants {
             .unwrap_or_default();
         let history = &self.servers[node.number() as usize - 1];
         let holds = |ballots: &Ballots| ballots.own == ballot || ballots.accepted == ballot;
-        let is_held = history.ballots.get(&key).is_some_and(holds);
+        let is_held = history.ballots.get(key).is_some_and(holds);
         let own = if is_held || history.unflushed.contains(&(key, ballot)) {
             ServerSet::default().with(node)
         } else {
             ServerSet::default()
         };
         let holders = |invariants: &CasPaxosInvariants| {
-            let history = invariants.registers.get(&key);
+            let history = invariants.registers.get(key);
             let proposal = history.and_then(|history| history.proposals.get(&ballot));
             proposal.map_or(own, |proposal| proposal.holders.union(own))
         };
         if self.holds_on_disk(cluster, found, |invariants| {
             acceptors.is_quorum(holders(invariants))
         }) {
-            if let Some(history) = self.registers.get_mut(&key) {
+            if let Some(history) = self.registers.get_mut(key) {
                 history.answered(key, ballot, acceptors, found);
             }
             return;

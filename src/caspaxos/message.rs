@@ -109,13 +109,13 @@ pub enum Timer {
 }
 
 /// Adapter of a key's register: its messages, records and timers carry the key.
-pub(super) struct KeyRegister {
+pub(super) struct KeyRegister<'a> {
     pub(super) key: Key,
     /// Configuration of this server.
-    pub(super) configuration: SenderConfiguration,
+    pub(super) configuration: &'a SenderConfiguration,
 }
 
-impl RegisterHost<Content> for KeyRegister {
+impl RegisterHost<Content> for KeyRegister<'_> {
     type Protocol = CasPaxos;
 
     fn message(&self, message: register::Message<Content>) -> Message {

@@ -5,8 +5,9 @@ use std::sync::Arc;
 use netsplit::kv::{Key, Request, Response, Revision};
 use netsplit::process::{Config, Damage, Input, Process, Role};
 use netsplit::recovery::RecoveryError;
-use netsplit::{Incarnation, NodeId, Now, Outbox, SortedMap};
+use netsplit::{Incarnation, NodeId, Now, Outbox};
 use netsplit_common::history_variable::HistoryVariable;
+use netsplit_common::key_map::KeyMap;
 use netsplit_common::membership::Members;
 use netsplit_common::optional_state::OptionalState;
 use netsplit_common::register::{
@@ -27,8 +28,8 @@ pub struct Server {
     pub(super) life: Incarnation,
     pub(super) config: Arc<Config<CasPaxos>>,
     /// Registers of the keys that it has received a message about. The others hold their initial state. They are boxed, so
-    /// that a search for a key reads few cache lines.
-    pub(super) registers: SortedMap<Key, Box<Register<Content>>>,
+    /// that a key without one takes little memory.
+    pub(super) registers: KeyMap<Box<Register<Content>>>,
     /// Key whose register took part in the last step.
     pub(super) last_key: Option<Key>,
     /// Number of changes that its proposers have answered, and the last of them.
@@ -83,7 +84,7 @@ impl Process for Server {
             me,
             life,
             config: Arc::clone(config),
-            registers: SortedMap::new(),
+            registers: KeyMap::default(),
             last_key: None,
             answered: (0, None),
             last_decision: HistoryVariable(None),
@@ -149,7 +150,7 @@ impl Process for Server {
     }
 
     fn role(&self) -> Option<Role> {
-        let is_busy = self.registers.values().any(|register| !register.is_idle());
+        let is_busy = self.registers.iter().any(|(_, register)| !register.is_idle());
         is_busy.then_some(Role {
             name: "proposer",
             rank: 0,
@@ -171,11 +172,11 @@ impl Server {
             let (servers, timeouts) = (&config.servers, config.options.timeouts());
             let mut register = Register::new(*me, servers, *life, Content::default(), timeouts);
             if let Some(acceptors) = replaced_acceptors(config, change) {
-                let _no_proposal = register.set_acceptors(acceptors);
+                let _no_proposal = register.set_acceptors(&acceptors.into());
             }
             Box::new(register)
         };
-        self.registers.entry(key).or_insert_with(new)
+        self.registers.get_or_insert_with(key, new)
     }
 
     /// Whether all servers are acceptors, and always have been.
@@ -200,7 +201,7 @@ impl Server {
         if self.has_fixed_acceptors() {
             return;
         }
-        let acceptors = self.acceptors();
+        let acceptors = &self.acceptors().into();
         for register in self.registers.values_mut() {
             let _no_proposal = register.set_acceptors(acceptors);
         }
@@ -272,7 +273,7 @@ impl Server {
         out: &mut Outbox<CasPaxos>,
     ) {
         self.last_key = Some(key);
-        let configuration = self.change.configuration.clone();
+        let configuration = &self.change.configuration;
         for answer in carry_out(actions, &KeyRegister { key, configuration }, out) {
             let ballot = answer.ballot;
             let chosen = ChosenBallot { key, ballot };

@@ -2,6 +2,7 @@
 
 use netsplit::SortedMap;
 use netsplit::kv::{Key, Request, Response, Revision, Value};
+use netsplit_common::key_map::KeyMap;
 
 use super::log::{Command, Entry, Index, Session};
 use super::shard_ownership::{Epoch, MigrationStep, Shard, ShardOwnership, ShardSet, ShardState};
@@ -20,7 +21,7 @@ pub struct StateMachine {
 }
 
 /// Value of each key, and the revision of its last write. A deleted key stays, without a value.
-type Pairs = SortedMap<Key, (Option<Value>, Revision)>;
+type Pairs = KeyMap<(Option<Value>, Revision)>;
 
 /// Last request of a session.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -136,7 +137,7 @@ impl StateMachine {
             MigrationStep::Drop(shards) => {
                 let dropped = self.shards.advance(epoch, ShardState::Dropped, &shards);
                 self.pairs
-                    .retain(|key, _| !dropped.contains(Shard::of(*key)));
+                    .retain(|key| !dropped.contains(Shard::of(key)));
             }
         }
     }
@@ -155,8 +156,8 @@ impl StateMachine {
     /// The pairs in these shards.
     pub fn pairs_of(&self, shards: &ShardSet) -> impl Iterator<Item = SnapshotItem> {
         let pairs = self.pairs.iter();
-        let pairs = pairs.filter(|(key, _)| shards.contains(Shard::of(**key)));
-        pairs.map(|(key, (value, revision))| SnapshotItem::Pair(*key, *value, *revision))
+        let pairs = pairs.filter(|(key, _)| shards.contains(Shard::of(*key)));
+        pairs.map(|(key, (value, revision))| SnapshotItem::Pair(key, *value, *revision))
     }
 
     /// The last request of every session.
@@ -186,7 +187,7 @@ impl StateMachine {
     pub fn items(&self) -> impl Iterator<Item = SnapshotItem> {
         let pairs = self.pairs.iter();
         let pairs =
-            pairs.map(|(key, (value, revision))| SnapshotItem::Pair(*key, *value, *revision));
+            pairs.map(|(key, (value, revision))| SnapshotItem::Pair(key, *value, *revision));
         let shards = self.shards.iter();
         let shards = shards.map(|(shard, record)| SnapshotItem::Shard(shard, record));
         pairs.chain(self.sessions()).chain(shards)
@@ -205,7 +206,7 @@ fn revision(epoch: Epoch, index: Index) -> Revision {
 }
 
 fn read(pairs: &Pairs, key: Key) -> Response {
-    let (value, revision) = pairs.get(&key).copied().unwrap_or_default();
+    let (value, revision) = pairs.get(key).copied().unwrap_or_default();
     Response::Found(value, revision)
 }
 

@@ -76,7 +76,7 @@ pub(super) fn keeps_former_acceptors(server: &mut Server, now: Now, input: In, o
     let registers = server.registers.iter();
     let former = registers.map(|(key, register)| {
         let members = Arc::clone(&register.members);
-        (*key, register.acceptors.0, members)
+        (key, register.acceptors.0, members)
     });
     let former: Vec<_> = former.collect();
     server.step(now, input, out);

@@ -79,7 +79,7 @@ impl CasPaxosInvariants {
         found: &mut Vec<InvariantViolation>,
     ) {
         let is_decided = |invariants: &CasPaxosInvariants, change: &AnsweredChange| {
-            let history = invariants.registers.get(&change.key);
+            let history = invariants.registers.get(change.key);
             history.is_some_and(|history| history.decided.contains_key(&change.id))
         };
         let mut changes = std::mem::take(&mut self.acknowledged.writes);
@@ -112,7 +112,7 @@ impl CasPaxosInvariants {
         found: &mut Vec<InvariantViolation>,
     ) {
         let holders = |invariants: &CasPaxosInvariants, ChosenBallot { key, ballot }| {
-            let history = invariants.registers.get(&key);
+            let history = invariants.registers.get(key);
             let proposal = history.and_then(|history| history.proposals.get(&ballot));
             proposal.map_or(ServerSet::default(), |proposal| proposal.holders)
         };

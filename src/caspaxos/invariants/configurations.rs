@@ -81,7 +81,7 @@ impl CasPaxosInvariants {
                 let (ballot, _) = proposals.find(|(_, proposal)| proposal.chosen)?;
                 let holders = invariants.servers_with(|it| it.accepted.get(key) >= Some(ballot));
                 let is_known = new.acceptors.is_quorum(holders);
-                (!is_known).then_some((*key, *ballot, holders))
+                (!is_known).then_some((key, *ballot, holders))
             })
         };
         if self.holds_on_disk(cluster, found, |invariants| missing(invariants).is_none()) {

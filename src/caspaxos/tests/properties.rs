@@ -34,8 +34,8 @@ proptest! {
             }
             prop_assert!(!cached, "{output}");
             let found = server_with(3, &disk);
-            let found = found.process.registers.get(&K).map(|register| &register.acceptor);
-            let now = server.process.registers.get(&K).map(|register| &register.acceptor);
+            let found = found.process.registers.get(K).map(|register| &register.acceptor);
+            let now = server.process.registers.get(K).map(|register| &register.acceptor);
             // A register in its initial state leaves no record.
             prop_assert!(found == now || found.is_none());
         }
@@ -46,7 +46,7 @@ proptest! {
 fn input(server: &Server, kind: u8, count: u64, node: u32, seq: u64) -> Input<CasPaxos> {
     let promised = server
         .registers
-        .get(&K)
+        .get(K)
         .map_or(Ballot::ZERO, |register| register.promised());
     let theirs = ballot(count, node);
     let message = match kind {

@@ -111,6 +111,7 @@ pub use acceptor::Record;
 pub use ballot::{Ballot, ChangeId, Version};
 pub use member::{Action, ProposerEvent, Register, RegisterHost, Timeouts, carry_out};
 pub use message::Message;
+pub use quorum::Acceptors;
 pub use state::{Answer, Change, ChangeOutcome, Decision, LastChange, RegisterState};
 
 /// Source of [`ProposerEvent`], for [`netsplit::Mode::EVENT_DOCS`] of a host.

@@ -7,6 +7,20 @@ use netsplit::NodeId;
 use super::member::{Action, Register};
 use crate::membership::{Members, ServerSet, VoteResult};
 
+/// Acceptors, in a form that all registers of a host share.
+#[derive(Clone, Debug)]
+pub struct Acceptors {
+    sets: Members,
+    servers: Arc<[NodeId]>,
+}
+
+impl From<Members> for Acceptors {
+    fn from(sets: Members) -> Acceptors {
+        let servers = sets.all_voters().iter().collect();
+        Acceptors { sets, servers }
+    }
+}
+
 impl<V: Clone + Eq> Register<V> {
     /// Replaces the acceptors. From then on any server may propose, whether it is an acceptor or not.
     ///
@@ -14,11 +28,11 @@ impl<V: Clone + Eq> Register<V> {
     /// host makes sure of three things: a member takes no message of a member with other acceptors; quorums of successive
     /// sets intersect, by a joint set in between; and the new acceptors have each chosen state before the old ones are left.
     #[must_use]
-    pub fn set_acceptors(&mut self, acceptors: Members) -> Vec<Action<V>> {
+    pub fn set_acceptors(&mut self, acceptors: &Acceptors) -> Vec<Action<V>> {
         let mut actions = Vec::new();
-        if self.acceptors.0 != Some(acceptors) {
-            self.acceptors.0 = Some(acceptors);
-            self.members = acceptors.all_voters().iter().collect::<Arc<[NodeId]>>();
+        if self.acceptors.0 != Some(acceptors.sets) {
+            self.acceptors.0 = Some(acceptors.sets);
+            self.members = Arc::clone(&acceptors.servers);
             self.propose_again(&mut actions);
             self.start_next(&mut actions);
         }

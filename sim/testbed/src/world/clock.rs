@@ -20,6 +20,8 @@ const EPOCH: Span = Span::secs(1_000_000_000);
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Clock {
     drift_ppm: i64,
+    /// Nanoseconds that the clock counts in a million simulated ones.
+    rate: Divisor,
     offset_nanos: i64,
     /// Reading of the monotonic clock at time zero of the run, extrapolated: the clock counts from the start of its
     /// machine.
@@ -30,26 +32,56 @@ pub struct Clock {
 
 const MILLION: i128 = 1_000_000;
 
-/// Quotient with a positive divisor. The first hours of a run fit into 64 bits, where a division takes a fraction of the time.
+/// Quotient by a million. The first hours of a run fit into 64 bits, where a division takes a fraction of the time.
 #[inline]
-fn divide(dividend: i128, divisor: i128) -> i128 {
-    match (i64::try_from(dividend), i64::try_from(divisor)) {
-        (Ok(dividend), Ok(divisor)) => (dividend / divisor).into(),
-        _ => dividend / divisor,
+fn millionth(dividend: i128) -> i128 {
+    match i64::try_from(dividend) {
+        Ok(dividend) => (dividend / MILLION as i64).into(),
+        Err(_) => dividend / MILLION,
+    }
+}
+
+/// Positive divisor with its reciprocal: each timer needs a quotient, and a division takes ten times as long as a multiplication.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+struct Divisor {
+    value: u64,
+    reciprocal: u64,
+}
+
+impl Divisor {
+    fn new(value: u64) -> Divisor {
+        let reciprocal = u64::MAX / value;
+        Divisor { value, reciprocal }
+    }
+
+    #[inline]
+    fn divide(self, dividend: i128) -> i128 {
+        let Ok(dividend) = u64::try_from(dividend) else {
+            return dividend / i128::from(self.value);
+        };
+        // The reciprocal is rounded down, so this is the quotient or one less.
+        let estimate = ((u128::from(dividend) * u128::from(self.reciprocal)) >> 64) as u64;
+        (estimate + u64::from(dividend - estimate * self.value >= self.value)).into()
     }
 }
 
 impl Clock {
+    fn new(drift_ppm: i64, offset_nanos: i64) -> Clock {
+        Clock {
+            drift_ppm,
+            rate: Divisor::new((MILLION as i64 + drift_ppm) as u64),
+            offset_nanos,
+            base: 0,
+            frozen: None,
+        }
+    }
+
     /// Draws the drift and offset of a node's clocks.
     #[inline]
     pub fn draw(setup: ClockSetup, draws: &mut Stream) -> Clock {
         let mut signed = |bound: u64| draws.next_draw().below(2 * bound + 1) as i64 - bound as i64;
-        Clock {
-            drift_ppm: signed(u64::from(setup.drift_ppm)),
-            offset_nanos: signed(setup.offset.as_nanos()),
-            base: 0,
-            frozen: None,
-        }
+        let drift_ppm = signed(u64::from(setup.drift_ppm));
+        Clock::new(drift_ppm, signed(setup.offset.as_nanos()))
     }
 
     /// Restarts the monotonic clock of a machine that has been up for `up`. Earlier readings have no meaning afterwards.
@@ -62,7 +94,7 @@ impl Clock {
     #[inline]
     fn counted(&self, world: Time) -> i128 {
         let nanos = i128::from(world.as_nanos());
-        nanos + divide(nanos * i128::from(self.drift_ppm), MILLION)
+        nanos + millionth(nanos * i128::from(self.drift_ppm))
     }
 
     /// Steps the wall clock forward, or back if `nanos` is negative.
@@ -116,12 +148,12 @@ impl Clock {
             return world + span;
         }
         let shows = self.counted(world) + i128::from(span.as_nanos());
-        let rate = MILLION + i128::from(self.drift_ppm);
+        let rate = self.rate;
         // Readings are rounded towards simulated time: down for a fast clock, up for a slow one.
         let nanos = if self.drift_ppm > 0 {
-            divide(shows * MILLION + rate - 1, rate)
+            rate.divide(shows * MILLION + i128::from(rate.value) - 1)
         } else {
-            divide((shows - 1) * MILLION, rate) + 1
+            rate.divide((shows - 1) * MILLION) + 1
         };
         u64::try_from(nanos).map_or(Time::NEVER, Time::from_nanos)
     }
@@ -135,12 +167,7 @@ mod tests {
     use super::*;
 
     fn drifting(drift_ppm: i64) -> Clock {
-        Clock {
-            drift_ppm,
-            offset_nanos: 0,
-            base: 0,
-            frozen: None,
-        }
+        Clock::new(drift_ppm, 0)
     }
 
     fn at(world: u64, clock: &Clock) -> (u64, u64) {
@@ -200,6 +227,14 @@ mod tests {
     }
 
     proptest! {
+        #[test]
+        fn divisor_gives_the_exact_quotient(
+            value in prop_oneof![1_u64..4, 1_u64..2_000_000],
+            dividend in prop_oneof![0_i128..4_000_000, (-4_000_000_i128..9).prop_map(|by| (1 << 64) + by), 0_i128..1 << 66],
+        ) {
+            prop_assert_eq!(Divisor::new(value).divide(dividend), dividend / i128::from(value));
+        }
+
         /// Reference: reads the clock at that time, and one nanosecond earlier.
         #[test]
         fn timeout_ends_at_first_instant_at_which_clock_shows_it(

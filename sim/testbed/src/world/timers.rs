@@ -1,10 +1,10 @@
 //! Timers of a process.
 
-use std::hash::{BuildHasher, Hash};
+use std::hash::{Hash, Hasher};
 
 use hashbrown::HashTable;
 use netsplit::{Span, SpanRange, Time};
-use rustc_hash::FxBuildHasher;
+use rustc_hash::FxHasher;
 
 use super::clock::Clock;
 use super::random::Key;
@@ -177,7 +177,10 @@ impl<T: Copy + Eq + Hash> Timers<T> {
 
 #[inline]
 fn hash(timer: &impl Hash) -> u64 {
-    FxBuildHasher.hash_one(timer)
+    // A constant, since dependencies are built without optimisation.
+    let mut hasher = const { FxHasher::default() };
+    timer.hash(&mut hasher);
+    hasher.finish()
 }
 
 #[cfg(test)]

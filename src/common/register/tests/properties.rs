@@ -90,7 +90,7 @@ fn register(me: u32, (members, acceptors): (u32, u32), life: u32) -> Register<u6
     };
     let mut register = Register::new(n(me), &members, Incarnation(life), 0, timeouts);
     if acceptors < members.len() as u32 {
-        let actions = register.set_acceptors(Members::of((1..=acceptors).map(n)));
+        let actions = register.set_acceptors(&Members::of((1..=acceptors).map(n)).into());
         assert_eq!(actions, [], "it has no proposal");
     }
     register
