@@ -145,11 +145,28 @@ impl<V: fmt::Debug> fmt::Debug for KeyMap<V> {
 
 #[cfg(test)]
 mod tests {
-    use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
-
     use proptest::prelude::*;
 
     use super::*;
+
+    /// The bytes that a value hashes.
+    fn hashed(value: &impl Hash) -> Vec<u8> {
+        struct Bytes(Vec<u8>);
+
+        impl Hasher for Bytes {
+            fn write(&mut self, bytes: &[u8]) {
+                self.0.extend(bytes);
+            }
+
+            fn finish(&self) -> u64 {
+                0
+            }
+        }
+
+        let mut bytes = Bytes(Vec::new());
+        value.hash(&mut bytes);
+        bytes.0
+    }
 
     /// Keys at both ends of the direct places, and beyond them.
     fn keys() -> impl Strategy<Value = Key> {
@@ -160,7 +177,6 @@ mod tests {
         #[test]
         fn key_map_equals_sorted_map(steps in prop::collection::vec((0..4, keys(), any::<u8>()), 0..40)) {
             let (mut map, mut simple) = (KeyMap::default(), SortedMap::new());
-            let hasher = BuildHasherDefault::<DefaultHasher>::default();
             for (step, key, value) in steps {
                 match step {
                     0 => {
@@ -178,7 +194,7 @@ mod tests {
                 prop_assert_eq!(map.is_empty(), simple.is_empty());
                 prop_assert!(map.values_mut().eq(simple.values_mut()));
                 prop_assert_eq!(format!("{map:?}"), format!("{simple:?}"));
-                prop_assert_eq!(hasher.hash_one(&map), hasher.hash_one(&simple));
+                prop_assert_eq!(hashed(&map), hashed(&simple));
                 let mut rebuilt = KeyMap::default();
                 simple.iter().for_each(|(key, value)| rebuilt.insert(*key, *value));
                 prop_assert_eq!(&map, &rebuilt);
