@@ -45,6 +45,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
+use std::hash::{Hash, Hasher};
 
 #[cfg(doc)]
 use crate::Guarantee;
@@ -57,6 +58,9 @@ const SHOWN: usize = 3;
 /// Number of operations that cost as much as one state of the budget, when they are tried in vain.
 const TRIES: u64 = 100;
 
+/// Size of a state that costs as much as one more of the budget. The search keeps every state, so this bounds its memory.
+const STATE_BYTES: u64 = 128;
+
 /// A data type, by what its operations do when one runs after another.
 ///
 /// A model does not see which client invoked an operation. Where that matters, the request carries it: a lock is taken with a
@@ -64,7 +68,7 @@ const TRIES: u64 = 100;
 /// ([`OpArgs::known`](crate::OpArgs::known)).
 pub trait SequentialModel<P: Protocol> {
     /// State of one object. The default is the initial one.
-    type State: Clone + Ord + Default;
+    type State: Clone + Ord + Hash + Default;
 
     /// The object that a request is about; `None` if the model does not have this operation. Objects are checked one by one, which
     /// is much faster than all at once.
@@ -77,6 +81,15 @@ pub trait SequentialModel<P: Protocol> {
         request: &P::Request,
         response: Option<&P::Response>,
     ) -> Option<Self::State>;
+
+    /// Place of an operation in the order that the system claims, if its response tells, such as its index in a log. Operations
+    /// must take effect in this order; those with the same place, in the order of their invocations. Default: none.
+    ///
+    /// Without places the checker tries all orders. They are too many if the state remembers the order for long, as a queue does in
+    /// which dozens of values wait: the verdict is then unknown.
+    fn position(_request: &P::Request, _response: &P::Response) -> Option<u64> {
+        None
+    }
 }
 
 /// An operation of a history. Those that certainly failed are left out.
@@ -146,7 +159,8 @@ impl<P: Protocol> SequentialChecker<P> {
         (self.object)(request).is_some()
     }
 
-    /// Checks a history, in the order of its invocations. `budget` limits the states that the search visits.
+    /// Checks a history, in the order of its invocations. `budget` limits the states that the search visits; a
+    /// large one counts several times.
     pub fn check(&self, calls: &[RecordedCall<'_, P>], budget: u64) -> SequentialResult {
         let mut objects: BTreeMap<u64, Vec<&RecordedCall<'_, P>>> = BTreeMap::new();
         for call in calls {
@@ -178,7 +192,8 @@ fn check_object<P: Protocol, M: SequentialModel<P>>(
     // Those that need not be in the order come last, so that the others are done one after another.
     let mut calls = calls.to_vec();
     calls.sort_by_key(|call| (call.response.is_none(), call.invoked));
-    let equal_before = equal_unknown(&calls);
+    let mut predecessors = equal_unknown(&calls);
+    let has_positions = order_by_position::<P, M>(&calls, &mut predecessors);
     let mut events = Events::of(&calls);
     let mut done = DoneSet::default();
     let mut missing = calls.iter().filter(|call| call.response.is_some()).count();
@@ -194,8 +209,10 @@ fn check_object<P: Protocol, M: SequentialModel<P>>(
                 .is_none_or(|(depth, _)| path.len() > *depth)
             {
                 let last = path.last().map(|(call, _)| calls[*call]);
-                let open: Vec<_> = events.open().map(|call| calls[call]).collect();
-                deepest = Some((path.len(), evidence(last, &open)));
+                let mut open: Vec<_> = events.open().map(|call| calls[call]).collect();
+                // Those with a response have to come next, so they are the evidence.
+                open.sort_by_key(|call| call.response.is_none());
+                deepest = Some((path.len(), evidence(last, &open, has_positions)));
             }
             let Some((call, before)) = path.pop() else {
                 let evidence = deepest.map(|(_, evidence)| evidence);
@@ -207,7 +224,7 @@ fn check_object<P: Protocol, M: SequentialModel<P>>(
             at = events.put_back(call);
             continue;
         };
-        if equal_before[call].is_some_and(|earlier| !done.contains(earlier)) {
+        if predecessors[call].is_some_and(|earlier| !done.contains(earlier)) {
             at = events.next[at];
             continue;
         }
@@ -227,7 +244,7 @@ fn check_object<P: Protocol, M: SequentialModel<P>>(
                 if *budget == 0 {
                     return SequentialResult::Unknown;
                 }
-                *budget -= 1;
+                *budget = budget.saturating_sub(1 + size(&after) / STATE_BYTES);
                 path.push((call, std::mem::replace(&mut state, after)));
                 missing -= usize::from(response.is_some());
                 events.take_out(call);
@@ -259,9 +276,51 @@ fn equal_unknown<P: Protocol>(calls: &[&RecordedCall<'_, P>]) -> Vec<Option<usiz
     earlier
 }
 
+/// Makes each operation with a [position](SequentialModel::position) wait for the one before it. Returns whether there is any.
+fn order_by_position<P: Protocol, M: SequentialModel<P>>(
+    calls: &[&RecordedCall<'_, P>],
+    predecessors: &mut [Option<usize>],
+) -> bool {
+    let position = |call: usize| {
+        let position = M::position(calls[call].request, calls[call].response?)?;
+        Some((position, call))
+    };
+    let mut order: Vec<(u64, usize)> = (0..calls.len()).filter_map(position).collect();
+    order.sort_unstable();
+    for pair in order.windows(2) {
+        predecessors[pair[1].1] = Some(pair[0].1);
+    }
+    !order.is_empty()
+}
+
+/// Approximate size of a state: the number of bytes that it hashes.
+fn size(state: &impl Hash) -> u64 {
+    struct Counter(u64);
+
+    impl Hasher for Counter {
+        fn write(&mut self, bytes: &[u8]) {
+            self.0 += bytes.len() as u64;
+        }
+
+        // The same on every platform, since the verdict can depend on it.
+        fn write_usize(&mut self, _: usize) {
+            self.0 += 8;
+        }
+
+        fn finish(&self) -> u64 {
+            self.0
+        }
+    }
+
+    let mut counter = Counter(0);
+    state.hash(&mut counter);
+    counter.finish()
+}
+
 fn evidence<P: Protocol>(
     last: Option<&RecordedCall<'_, P>>,
     open: &[&RecordedCall<'_, P>],
+    has_positions: bool,
 ) -> String {
     let mut shown: Vec<String> = open.iter().take(SHOWN).map(ToString::to_string).collect();
     if open.len() > SHOWN {
@@ -271,8 +330,9 @@ fn evidence<P: Protocol>(
         Some(last) => format!("after {last}"),
         None => "at first".to_owned(),
     };
+    let claimed = if has_positions { " and positions" } else { "" };
     format!(
-        "no order of the operations explains their responses: {after}, none of these can come next: {}",
+        "no order of the operations explains their responses{claimed}: {after}, none of these can come next: {}",
         shown.join("; ")
     )
 }
@@ -438,6 +498,11 @@ mod tests {
                 _ => None,
             }
         }
+
+        fn position(_: &Request, response: &Response) -> Option<u64> {
+            let (Response::Written(Revision(at)) | Response::Found(_, Revision(at))) = *response;
+            (at > 0).then_some(at)
+        }
     }
 
     #[derive(Clone, Debug)]
@@ -526,7 +591,12 @@ mod tests {
         ops.push(get(Some(2), 50, 51));
         assert_eq!(check(&ops), SequentialResult::Holds);
         ops.push(get(Some(1), 52, 53));
-        assert!(matches!(check(&ops), SequentialResult::Violated(_)));
+        let violated = check(&ops);
+        let first = "none of these can come next: c47 get k1 -> found v1 @0 (#46)";
+        assert!(
+            matches!(&violated, SequentialResult::Violated(why) if why.contains(first)),
+            "{violated:?}"
+        );
     }
 
     #[test]
@@ -534,6 +604,53 @@ mod tests {
         let ops = [put(1, 1, 2), get(Some(1), 3, 4)];
         let checker = SequentialChecker::of::<Fifo>();
         assert_eq!(checker.check(&recorded(&ops), 1), SequentialResult::Unknown);
+    }
+
+    #[test]
+    fn large_states_use_up_the_budget_sooner() {
+        let ops: Vec<Op> = (0..100).map(|at| put(at, at * 2, at * 2 + 1)).collect();
+        let checker = SequentialChecker::of::<Fifo>();
+        // 100 states of up to 808 bytes.
+        assert_eq!(
+            checker.check(&recorded(&ops), 300),
+            SequentialResult::Unknown
+        );
+        assert_eq!(checker.check(&recorded(&ops), 400), SequentialResult::Holds);
+    }
+
+    /// 30 pairs of concurrent puts, of which the later invocation takes effect first, and then the gets of all values.
+    fn long_queue(position: impl Fn(u64) -> u64) -> Vec<Op> {
+        let puts = (0..60).map(|name| {
+            let invoked = name / 2 * 4 + name % 2;
+            let response = Some(Response::Written(Revision(position(name))));
+            Op {
+                response,
+                ..put(name, invoked, invoked + 2)
+            }
+        });
+        let gets = (0..60).map(|at| get(Some(at ^ 1), 200 + at * 2, 201 + at * 2));
+        puts.chain(gets).collect()
+    }
+
+    #[test]
+    fn positions_decide_a_queue_with_too_many_orders() {
+        assert_eq!(check(&long_queue(|_| 0)), SequentialResult::Unknown);
+        assert_eq!(
+            check(&long_queue(|name| 1 + (name ^ 1))),
+            SequentialResult::Holds
+        );
+        let wrong = check(&long_queue(|name| 1 + name));
+        assert!(matches!(wrong, SequentialResult::Violated(why) if why.contains("and positions")));
+    }
+
+    #[test]
+    fn positions_must_respect_real_time() {
+        let at = |revision, op| Op {
+            response: Some(Response::Written(Revision(revision))),
+            ..op
+        };
+        let ops = [at(2, put(1, 1, 2)), at(1, put(2, 3, 4))];
+        assert!(matches!(check(&ops), SequentialResult::Violated(_)));
     }
 
     /// Tries all orders.

@@ -169,9 +169,9 @@ fn run_checker<P: Protocol>(
             match checker.check(&histories.history.recorded_calls(), BUDGET) {
                 SequentialResult::Holds => CheckResult::Holds,
                 SequentialResult::Violated(evidence) => CheckResult::Violated(evidence),
-                SequentialResult::Unknown => {
-                    CheckResult::Unknown(format!("the search ended after {BUDGET} states"))
-                }
+                SequentialResult::Unknown => CheckResult::Unknown(
+                    "there are too many orders to try: use more keys or fewer clients, or implement `SequentialModel::position`".into(),
+                ),
             }
         }
         // Without the final reads, the state at the end is not known.
