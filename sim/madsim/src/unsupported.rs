@@ -17,6 +17,7 @@ const KEYS: &[(&str, &str)] = &[
     ("network.client_latency", LINK),
     ("network.between", LINK),
     ("network.duplicate", PACKET),
+    ("network.late_duplicate", PACKET),
     ("network.reorder", PACKET),
     ("network.corrupt", PACKET),
     ("network.bandwidth", BANDWIDTH),
@@ -31,6 +32,7 @@ const KEYS: &[(&str, &str)] = &[
     ("fault.flaky_link.from", LINK),
     ("fault.flaky_link.to", LINK),
     ("fault.flaky_link.duplicate", PACKET),
+    ("fault.flaky_link.late_duplicate", PACKET),
     ("fault.flaky_link.reorder", PACKET),
     ("fault.flaky_link.corrupt", PACKET),
     ("fault.reset_streams", STREAM),
@@ -179,4 +181,37 @@ fn is_supported(table: &Table, within: &str) -> bool {
         };
         reason(&path).is_none() && below(value)
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use netsplit_sim::report::editor_schema;
+
+    use super::reason;
+
+    /// Names of the keys of a table that are not refused, each with those of its own table.
+    fn accepted(table: &serde_json::Value, path: &str) -> Vec<String> {
+        let keys = table["properties"].as_object().into_iter().flatten();
+        let keys = keys.filter(|(key, _)| reason(&format!("{path}.{key}")).is_none());
+        let line = |(key, value): (&String, _)| match &accepted(value, &format!("{path}.{key}"))[..]
+        {
+            [] => key.clone(),
+            below => format!("{key}({})", below.join(" ")),
+        };
+        let mut lines: Vec<String> = keys.map(line).collect();
+        lines.sort();
+        lines
+    }
+
+    /// A new key would be accepted, and have no effect on madsim's nodes.
+    #[test]
+    fn every_fault_is_simulated_or_refused() {
+        let schema = &editor_schema::of(&[])["properties"];
+        assert_eq!(accepted(&schema["network"], "network"), ["latency", "loss"]);
+        assert_eq!(
+            accepted(&schema["fault"]["items"], "fault").join(" "),
+            "after at clog(from to) crash delay drop(from to) drop_queue(on queue share) every flaky_link(loss) flap for partition \
+             partition_one_way(from to) pause power_loss rolling(on pause_between stop) slow_link(factor) stop swizzle wipe"
+        );
+    }
 }
