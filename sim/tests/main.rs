@@ -13,6 +13,7 @@ mod ineffective_scenarios;
 mod machine_presets;
 mod madsim_backend;
 mod manual;
+mod mode_declarations;
 mod model_check;
 mod node_classes;
 mod outputs;

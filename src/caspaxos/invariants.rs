@@ -248,7 +248,9 @@ impl CasPaxosInvariants {
             history.accepted.insert(*key, *ballot);
             history.unflushed.retain(|one| *one != (*key, *ballot));
             let configuration = history.configuration.unwrap_or(initial);
-            let proposals = self.registers.get_or_insert_with(*key, RegisterHistory::default);
+            let proposals = self
+                .registers
+                .get_or_insert_with(*key, RegisterHistory::default);
             let is_new = proposals.accepted(*key, *ballot, held, (node, configuration), found);
             // A proposer that is no acceptor promises nothing.
             let has_promised = configuration.acceptors.all_voters().contains(ballot.node);

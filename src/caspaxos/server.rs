@@ -150,7 +150,10 @@ impl Process for Server {
     }
 
     fn role(&self) -> Option<Role> {
-        let is_busy = self.registers.iter().any(|(_, register)| !register.is_idle());
+        let is_busy = self
+            .registers
+            .iter()
+            .any(|(_, register)| !register.is_idle());
         is_busy.then_some(Role {
             name: "proposer",
             rank: 0,

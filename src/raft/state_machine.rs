@@ -136,8 +136,7 @@ impl StateMachine {
             }
             MigrationStep::Drop(shards) => {
                 let dropped = self.shards.advance(epoch, ShardState::Dropped, &shards);
-                self.pairs
-                    .retain(|key| !dropped.contains(Shard::of(key)));
+                self.pairs.retain(|key| !dropped.contains(Shard::of(key)));
             }
         }
     }

@@ -40,7 +40,7 @@ pub trait Service: Sized + 'static {
     const RECOVERY: Span = Span::secs(30);
     /// Limits of generated scenarios.
     const GENERATOR: GeneratorConfig = GeneratorConfig::DEFAULT;
-    /// Roles that faults can target, as [`Service::role`] reports them.
+    /// All roles that [`Service::role`] reports. Faults can target them.
     const ROLES: &'static [&'static str] = &[];
     /// Names of the invariants that [`Service::after_step`] checks.
     const INVARIANTS: &'static [&'static str] = &[];

@@ -6,6 +6,7 @@
 
 use std::ops::RangeInclusive;
 
+use crate::bench_profile::ClusterSize;
 use crate::generator::Theme;
 use crate::injected_bug::InjectedBug;
 use crate::invariant::{Cluster, Invariants};
@@ -34,7 +35,7 @@ pub trait Mode: Protocol {
     const OPERATIONS: &'static [Operation<Self>];
     /// Operations for which a scenario can name the servers, as in `do = "lead n2"`.
     const ACTIONS: &'static [Action<Self>] = &[];
-    /// Roles that faults can target, as the processes report them ([`Process::role`]).
+    /// All roles that the processes report ([`Process::role`]). Faults can target them.
     const ROLES: &'static [&'static str] = &[];
     /// Names of the in-memory queues that its processes expose ([`Process::queues`]).
     const QUEUES: &'static [&'static str] = &[];
@@ -61,7 +62,7 @@ pub trait Mode: Protocol {
     const GENERATOR: GeneratorConfig = Self::SWARM;
     /// Themes of generated scenarios, of which every second one has one.
     const THEMES: &'static [Theme] = &[];
-    /// Benchmark profile.
+    /// Benchmark profile. The default is for one class of servers.
     const BENCH: BenchProfile = Self::LOAD;
 
     /// Invariants that a system hardly keeps while it violates another one. A scenario that expects a violation is judged by
@@ -95,7 +96,14 @@ pub trait Mode: Protocol {
     const SWARM: GeneratorConfig = GeneratorConfig::DEFAULT;
     /// The name of [`Mode::BENCH`] in release 0.1.0.
     #[doc(hidden)]
-    const LOAD: BenchProfile = BenchProfile::DEFAULT;
+    const LOAD: BenchProfile = BenchProfile {
+        sizes: &[
+            ClusterSize::nearest(3, Self::SERVERS),
+            ClusterSize::nearest(5, Self::SERVERS),
+            ClusterSize::nearest(7, Self::SERVERS),
+        ],
+        ..BenchProfile::DEFAULT
+    };
 
     /// A server; an enum of the roles, if there are several.
     type Server: Process<Protocol = Self>;

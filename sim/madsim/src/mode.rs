@@ -42,6 +42,10 @@ impl<S> fmt::Debug for Madsim<S> {
 }
 
 impl<S: Service> AnyMode for Madsim<S> {
+    fn check_declaration(&self) -> Result<(), ScenarioError> {
+        Self::mode().check_declaration()
+    }
+
     fn read(&self, source: &Source) -> Result<Box<dyn Runnable>, ScenarioError> {
         unsupported::check(source)?;
         let scenario = Scenario::read(source)?;

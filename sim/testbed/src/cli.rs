@@ -13,6 +13,7 @@ mod replay;
 mod shrink;
 mod summary;
 mod sweep;
+mod watchdog;
 
 use std::ffi::OsString;
 use std::io::{self, IsTerminal, Write};
@@ -169,6 +170,11 @@ pub fn run(
             return if wrong { WRONG } else { FINE };
         }
     };
+    if let Err(error) = modes.iter().try_for_each(|mode| mode.check_declaration()) {
+        diagnostic::print(&error);
+        return WRONG;
+    }
+    watchdog::start();
     let done = match cli.command {
         None => testbed.run_shipped(),
         Some(Command::Run(args)) => testbed.run_paths(&args),
@@ -467,6 +473,9 @@ fn one_seed(text: &str) -> Result<u64, String> {
 
 /// The nearest known name, if any is similar, and all of them.
 fn suggestion(name: &str, known: &[&str]) -> String {
+    if known.is_empty() {
+        return "there are none".into();
+    }
     let near = nearest(name, known);
     let near = near.map_or_else(String::new, |near| format!("did you mean `{near}`? "));
     format!("{near}known: {}", known.join(", "))

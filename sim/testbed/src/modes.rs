@@ -16,6 +16,13 @@ pub trait AnyMode: Sync {
     fn name(&self) -> &'static str;
     /// Description in one sentence.
     fn about(&self) -> &'static str;
+    /// Checks the constants that every scenario needs.
+    ///
+    /// # Errors
+    /// Names the constant that is wrong.
+    fn check_declaration(&self) -> Result<(), ScenarioError> {
+        Ok(())
+    }
     /// Reads a scenario of this mode.
     ///
     /// # Errors
@@ -53,6 +60,10 @@ impl<M: Mode> AnyMode for M {
 
     fn about(&self) -> &'static str {
         M::ABOUT
+    }
+
+    fn check_declaration(&self) -> Result<(), ScenarioError> {
+        ModeInfo::of::<M>().check_declaration()
     }
 
     fn read(&self, source: &Source) -> Result<Box<dyn Runnable>, ScenarioError> {

@@ -1,5 +1,6 @@
 //! Running a scenario under one seed.
 
+pub(crate) mod in_progress;
 mod measure;
 mod summary;
 
@@ -225,12 +226,14 @@ impl<M: Mode> Runnable for Scenario<M> {
     }
 
     fn run(&self, seed: u64, backend: Backend) -> Run {
+        let _listed = in_progress::begin(&self.source.path, seed);
         runtime::start(seed, backend, &self.network, |runtime| {
             check_run(self, seed, World::new(self, seed, runtime).run(), false)
         })
     }
 
     fn run_and_measure_service(&self, seed: u64, backend: Backend) -> Run {
+        let _listed = in_progress::begin(&self.source.path, seed);
         runtime::start(seed, backend, &self.network, |runtime| {
             check_run(self, seed, World::new(self, seed, runtime).run(), true)
         })

@@ -155,7 +155,9 @@ impl Parameter {
                         },
                     )
                 };
-                load.sizes.iter().map(point).collect()
+                let mut points: Vec<_> = load.sizes.iter().map(point).collect();
+                points.dedup_by(|(one, _), (other, _)| one == other);
+                points
             }
             Parameter::Values => {
                 let point = |value: &str| value.to_owned();
@@ -363,9 +365,11 @@ fn mix(mode: &dyn AnyMode, said: &str, looks: bool) -> String {
     if !said.is_empty() {
         return said.to_owned();
     }
-    let weights = mode.operations().into_iter();
-    let weights = weights.filter_map(|(name, does)| match does {
+    let operations = mode.operations();
+    let has_writes = operations.iter().any(|(_, does)| *does == OpKind::Write);
+    let weights = operations.iter().filter_map(|(name, does)| match does {
         OpKind::Write => Some(format!("{name} = 1")),
+        OpKind::ReadWrite if !has_writes => Some(format!("{name} = 1")),
         OpKind::Read if looks => Some(format!("{name} = 9")),
         _ => None,
     });

@@ -46,7 +46,7 @@ pub fn measure(
                 ControlFlow::Continue(())
             }
             (Err(problem), _) => {
-                results = Err(problem);
+                results = Err(problem.within("a case made from `Mode::BENCH`"));
                 ControlFlow::Break(())
             }
             (Ok(_), Err(_)) => ControlFlow::Break(()),

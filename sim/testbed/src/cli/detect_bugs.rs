@@ -55,6 +55,10 @@ impl Testbed<'_> {
         };
         let mut missed = 0;
         for mode in &modes {
+            if mode.bugs().is_empty() {
+                eprintln!("{} has no injected bugs (`Mode::BUGS`)", mode.name());
+                continue;
+            }
             let mut detections = Vec::new();
             let is_wanted = |name: &&str| bug.is_none_or(|bug| bug == *name);
             for bug in mode.bugs().into_iter().filter(is_wanted) {

@@ -4,6 +4,9 @@ use crate::world::event_pairs::{EventPairs, MEETING};
 
 /// Lists the pairs of events that never happened close together, for those that happened at all.
 pub(super) fn report(events: &[&str], pairs: &EventPairs) -> String {
+    if events.is_empty() {
+        return "no pairs of events: the mode reports none (`Outbox::note`)\n".into();
+    }
     let all = 0..events.len();
     let happened = |kind: &usize| {
         let mut others = all.clone();

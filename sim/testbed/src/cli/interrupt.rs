@@ -23,3 +23,8 @@ static ASKED: LazyLock<Arc<AtomicBool>> = LazyLock::new(|| {
 pub(super) fn asked() -> bool {
     ASKED.load(Ordering::Relaxed)
 }
+
+/// Whether the handlers are set and have received a signal.
+pub(super) fn has_come() -> bool {
+    LazyLock::get(&ASKED).is_some_and(|asked| asked.load(Ordering::Relaxed))
+}

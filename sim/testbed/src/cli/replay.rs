@@ -121,7 +121,8 @@ impl Testbed<'_> {
                     key: args.key.clone(),
                     ..wanted
                 };
-                trace::of(wanted, io::BufWriter::new(io::stdout()), || {
+                // Line by line, so that the trace is complete if a step never returns or overflows the stack.
+                trace::of(wanted, io::stdout(), || {
                     scenario.run_traced(seed, args.host)
                 })
             }

@@ -5,7 +5,7 @@ use netsplit::{NodeClass, Span};
 use super::combined;
 use super::rng::Rng;
 use super::theme::Themed;
-use crate::scenario::{ModeInfo, ScenarioError, Setup, Source, cut_to_phase};
+use crate::scenario::{ModeInfo, ScenarioError, Setup, cut_to_phase};
 
 /// Longest duration of a fault, as a part of the fault phase.
 const LONGEST: u64 = 4;
@@ -59,17 +59,13 @@ fn key_of(kind: &str) -> &str {
     }
 }
 
-/// Checks the names in [`netsplit::Mode::EXCLUDED_FAULTS`].
-pub(super) fn check_excluded(mode: &ModeInfo) -> Result<(), ScenarioError> {
-    let known = || KINDS.iter().chain(&NOISE).map(|kind| key_of(kind));
-    let mut excluded = mode.excluded_faults.iter();
-    match excluded.find(|key| !known().any(|other| other == **key)) {
-        Some(key) => {
-            let place = Source::new(format!("EXCLUDED_FAULTS of {}", mode.name), "");
-            Err(ScenarioError::unknown(&place, None, "fault", key, known()))
-        }
-        None => Ok(()),
-    }
+/// Checks the names of faults in [`netsplit::Mode::EXCLUDED_FAULTS`] and [`netsplit::Mode::THEMES`].
+pub(super) fn check_names(mode: &ModeInfo) -> Result<(), ScenarioError> {
+    let known: Vec<&str> = KINDS.into_iter().chain(NOISE).map(key_of).collect();
+    let excluded = mode.excluded_faults.iter().copied();
+    mode.check_names("EXCLUDED_FAULTS", "fault", excluded, &known)?;
+    let of_themes = mode.themes.iter().flat_map(|theme| theme.faults).copied();
+    mode.check_names("THEMES", "fault", of_themes, &known)
 }
 
 /// Generator of faults for one scenario.
@@ -393,7 +389,7 @@ impl FaultGenerator<'_> {
 
 #[cfg(test)]
 mod tests {
-    use super::{KINDS, check_excluded, key_of};
+    use super::{KINDS, check_names, key_of};
     use crate::kv_mode::KvMode;
     use crate::scenario::ModeInfo;
     use crate::scenario::schema_docs::SchemaDocs;
@@ -412,7 +408,7 @@ mod tests {
     #[test]
     fn excluded_fault_that_does_not_exist_is_an_error() {
         let excluding = |excluded_faults| {
-            check_excluded(&ModeInfo {
+            check_names(&ModeInfo {
                 excluded_faults,
                 ..ModeInfo::of::<KvMode>()
             })

@@ -30,11 +30,13 @@ const FAULT_FREE: u64 = 16;
 /// Generates the scenario of a seed, with `bug` injected into every server.
 ///
 /// # Errors
-/// If the mode refuses every scenario, since a line of its [`netsplit::GeneratorConfig`] is wrong, or if it excludes a fault that does
-/// not exist.
+/// If the mode refuses every scenario, since a line of its [`netsplit::GeneratorConfig`] is wrong, or if another of its constants
+/// is.
 pub fn generate<M: Mode>(seed: u64, bug: Option<&str>) -> Result<Source, ScenarioError> {
     let mode = ModeInfo::of::<M>();
-    faults::check_excluded(&mode)?;
+    mode.check_declaration()?;
+    mode.check_generator()?;
+    faults::check_names(&mode)?;
     accepted(&mode, seed, bug)
 }
 
@@ -157,14 +159,18 @@ fn workload(mode: &ModeInfo, rng: &mut Rng, themed: Option<&Themed>) -> String {
     let rate = rng.between(slow, fast);
     let keys = rng.one(mode.generator.keys);
     let mut mix: Vec<(&str, u32)> = Vec::new();
+    // The mix has a write, or the nearest to one that the mode has.
+    let has = |kind: &OpKind| mode.operations.iter().any(|it| it.does == *kind);
+    let mut kinds = [OpKind::Write, OpKind::ReadWrite, OpKind::Read].into_iter();
+    let needed = kinds.find(has).unwrap_or(OpKind::Admin);
     loop {
-        let mut changes = false;
+        let mut has_needed = false;
         mix.clear();
         for operation in &mode.operations {
             if !rng.often(70) {
                 continue;
             }
-            changes |= operation.does == OpKind::Write;
+            has_needed |= operation.does == needed;
             // Administration is rare, except in a few scenarios.
             let weight = match operation.does {
                 OpKind::Admin => rng.one(&[1, 2, 3, 20]),
@@ -172,7 +178,7 @@ fn workload(mode: &ModeInfo, rng: &mut Rng, themed: Option<&Themed>) -> String {
             };
             mix.push((operation.name, weight));
         }
-        if changes {
+        if has_needed {
             break;
         }
     }

@@ -1,6 +1,7 @@
 //! Scenario files: from TOML to a validated scenario, with errors that point at the line.
 
 mod alternatives;
+mod declaration;
 mod deserializer;
 pub mod document;
 mod effect;

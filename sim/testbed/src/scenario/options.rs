@@ -20,6 +20,12 @@ pub(super) fn read<M: Mode>(source: &Source) -> Result<M::Options, ScenarioError
         return Ok(M::Options::default());
     };
     table.use_todays_names(M::FORMER_OPTIONS);
+    // `()`, the type of a mode without options, cannot be read from a table.
+    if table.written.get_ref().is_table() && size_of::<M::Options>() == 0 {
+        return table
+            .check_is_empty(M::NAME)
+            .map(|()| M::Options::default());
+    }
     let options = M::Options::deserialize(table.value()).map_err(|error| table.misread(&error))?;
     table.check_keys(&serde_json::to_value(&options).unwrap_or_default())?;
     M::validate(&options).map_err(|(key, help)| table.refused(key, help))?;
@@ -68,6 +74,17 @@ impl<'a> Table<'a> {
 
     fn misread(&self, error: &Error) -> ScenarioError {
         ScenarioError::from_deserialiser(self.source, &error.to_string(), Some(self.place.take()))
+    }
+
+    /// Refuses any key, for a mode without options.
+    fn check_is_empty(&self, mode: &str) -> Result<(), ScenarioError> {
+        let table = self.written.get_ref().as_table();
+        let Some(key) = table.and_then(|table| table.keys().next()) else {
+            return Ok(());
+        };
+        let message = format!("{mode} has no options");
+        let help = format!("remove `{}`", key.get_ref());
+        Err(ScenarioError::new(self.source, Some(key.span()), message).help(help))
     }
 
     /// Refuses unknown keys, which a type without `deny_unknown_fields` ignores.

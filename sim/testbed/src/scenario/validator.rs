@@ -70,6 +70,7 @@ impl<'a> Validator<'a> {
         source: &'a Source,
         mode: &'a ModeInfo,
     ) -> Result<(Validator<'a>, File), ScenarioError> {
+        mode.check_declaration()?;
         let file: File = deserializer::read(source)?;
         let mut checks = Validator {
             source,
@@ -185,7 +186,10 @@ impl<'a> Validator<'a> {
                 class.name
             };
             let message = format!("{number} {what}s cannot run {}", self.mode.name);
-            let help = format!("it runs with {least} to {most}");
+            let help = match least == most {
+                true => format!("it runs with {least}"),
+                false => format!("it runs with {least} to {most}"),
+            };
             Err(self.at(place, message).help(help))
         };
         let numbers = match (nodes.get_ref(), self.mode.servers) {

@@ -43,7 +43,15 @@ pub fn page(modes: &[&dyn AnyMode], results: &Results) -> String {
     for axis in Parameter::ALL {
         text.push_str(&varied(modes, results, axis));
     }
-    format!("{}{text}", include_str!("opening.md"))
+    let remarks = include_str!("shipped_modes.md");
+    let is_named = |mode: &&dyn AnyMode| remarks.contains(&format!("`{}`", mode.name()));
+    let remarks = if modes.iter().any(is_named) {
+        remarks
+    } else {
+        ""
+    };
+    let chart = "![Throughput and latency by each parameter](throughput.svg)\n";
+    format!("{}{remarks}{chart}{text}", include_str!("opening.md"))
 }
 
 fn rows(modes: &[&dyn AnyMode], of: impl Fn(&dyn AnyMode) -> Vec<Vec<String>>) -> String {
@@ -73,10 +81,14 @@ fn rate(figures: &Figures) -> Option<f64> {
     Some(*figures.get("ok")? as f64 / window)
 }
 
-/// Sum of the figures whose names have this ending, for each operation.
-fn sum(figures: &Figures, of: &str) -> f64 {
+/// Sum of the figures whose names have this ending, for each operation; a dash if none has succeeded.
+fn sum(figures: &Figures, of: &str, decimals: usize) -> String {
+    if figures.get("ok").is_none_or(|ok| *ok == 0) {
+        return "-".into();
+    }
     let names = figures.keys().filter(|name| name.ends_with(of));
-    names.map(|name| each(figures, name)).sum()
+    let sum = names.fold(0.0, |sum, name| sum + each(figures, name));
+    format!("{sum:.decimals$}")
 }
 
 fn saturated(mode: &dyn AnyMode, results: &Results) -> Vec<Vec<String>> {
@@ -90,9 +102,9 @@ fn saturated(mode: &dyn AnyMode, results: &Results) -> Vec<Vec<String>> {
         format!("{:.0}", bound(mode, &setting)),
         time(figures, "latency p50"),
         time(figures, "latency p99"),
-        format!("{:.2}", sum(figures, " messages")),
-        format!("{:.0}", sum(figures, " bytes")),
-        format!("{:.3}", each(figures, "flushes")),
+        sum(figures, " messages", 2),
+        sum(figures, " bytes", 0),
+        sum(figures, "flushes", 3),
     ]]
 }
 
@@ -130,8 +142,8 @@ fn steady(mode: &dyn AnyMode, results: &Results) -> Vec<Vec<String>> {
                 row.push(figures.map_or("-".into(), |figures| time(figures, &name)));
             }
         }
-        row.push(format!("{:.2}", sum(figures, " messages")));
-        row.push(format!("{:.3}", each(figures, "flushes")));
+        row.push(sum(figures, " messages", 2));
+        row.push(sum(figures, "flushes", 3));
         Some(row)
     };
     points.iter().filter_map(row).collect()

@@ -1,0 +1,30 @@
+//! List of the runs in progress, so that the command line can name one that does not end. No run depends on it.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+
+/// Scenario file and seed of a run.
+pub(crate) struct RunName {
+    pub(crate) path: String,
+    pub(crate) seed: u64,
+}
+
+static RUNS: Mutex<Vec<Weak<RunName>>> = Mutex::new(Vec::new());
+
+fn runs() -> MutexGuard<'static, Vec<Weak<RunName>>> {
+    let mut runs = RUNS.lock().unwrap_or_else(PoisonError::into_inner);
+    runs.retain(|run| run.strong_count() > 0);
+    runs
+}
+
+/// Lists a run until the result is dropped.
+pub(crate) fn begin(path: &str, seed: u64) -> Arc<RunName> {
+    let path = path.to_owned();
+    let run = Arc::new(RunName { path, seed });
+    runs().push(Arc::downgrade(&run));
+    run
+}
+
+/// Runs in progress, oldest first.
+pub(crate) fn all() -> Vec<Weak<RunName>> {
+    runs().clone()
+}

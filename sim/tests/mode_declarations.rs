@@ -1,0 +1,195 @@
+//! Unusual and wrong constants of a mode: the generator makes a scenario, or names the constant.
+
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+
+use netsplit::generator::Theme;
+use netsplit::{
+    Cluster, Config, Damage, GeneratorConfig, Guarantee, Incarnation, Input, Mode, Never,
+    NodeClass, NodeId, Now, OpKind, Operation, Outbox, Process, Protocol, Span,
+};
+use netsplit_sim::AnyMode;
+use netsplit_sim::bench::matrix;
+use netsplit_sim::generate::generate;
+
+/// Declares the mode `Idle` with these constants. Its processes do nothing.
+macro_rules! idle {
+    ($servers:expr, [$($kind:ident),*] $(, $($constants:tt)+)?) => {
+        #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+        struct Idle;
+
+        impl Protocol for Idle {
+            type Message = Never;
+            type Timer = ();
+            type Record = Never;
+            type Request = u8;
+            type Response = u8;
+            type Note = Never;
+            type Options = ();
+        }
+
+        impl Mode for Idle {
+            const NAME: &'static str = "idle";
+            const ABOUT: &'static str = "";
+            const SERVERS: &'static [NodeClass] = $servers;
+            const OPERATIONS: &'static [Operation<Idle>] =
+                &[$(Operation::new(stringify!($kind), "", OpKind::$kind, |_, _| 0)),*];
+            $($($constants)+)?
+            type Server = Nothing<Idle>;
+            type Client = Nothing<Idle>;
+            type Invariants = ();
+
+            fn promises(_: &Config<Idle>) -> Vec<Guarantee<Idle>> {
+                Vec::new()
+            }
+
+            fn calm_budget(_: &Config<Idle>) -> Span {
+                Span::secs(1)
+            }
+
+            fn settled(_: &impl Cluster<Idle>) -> Result<(), String> {
+                Ok(())
+            }
+        }
+    };
+}
+
+/// Generated scenarios of a mode with these constants, or the error.
+macro_rules! generated {
+    ($($declaration:tt)+) => {{
+        idle!($($declaration)+);
+        let texts = (0..64).map(|seed| generate::<Idle>(seed, None).map(|source| source.text));
+        texts.collect::<Result<Vec<_>, _>>().map_err(|error| error.in_one_line())
+    }};
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+struct Nothing<P>(Option<P>);
+
+impl<P: Protocol> Process for Nothing<P> {
+    type Protocol = P;
+
+    fn boot(
+        _: &Arc<Config<P>>,
+        _: NodeId,
+        _: Incarnation,
+        _: Now,
+        _: &[Result<P::Record, Damage>],
+        _: &mut Outbox<P>,
+    ) -> Nothing<P> {
+        Nothing(None)
+    }
+
+    fn step(&mut self, _: Now, _: Input<P>, _: &mut Outbox<P>) {}
+}
+
+const ANY: &[NodeClass] = &[NodeClass::alike(1..=5)];
+
+const fn class(name: &'static str, letter: char) -> NodeClass {
+    let number = 1..=3;
+    NodeClass {
+        name,
+        letter,
+        number,
+    }
+}
+
+#[test]
+fn mode_without_plain_writes_gets_scenarios() {
+    let all_have = |texts: Result<Vec<String>, String>, operation: &str| {
+        let texts = texts.unwrap();
+        assert!(texts.iter().all(|text| text.contains(operation)));
+    };
+    all_have(generated!(ANY, [Read, ReadWrite]), " ReadWrite = ");
+    all_have(generated!(ANY, [Read, Admin]), " Read = ");
+    all_have(generated!(ANY, [Admin]), " Admin = ");
+}
+
+#[test]
+fn wrong_constant_is_named() {
+    let errors = [
+        generated!(&[], [Write]),
+        generated!(&[class("cache", 'c')], [Write]),
+        generated!(&[class("store", 'S')], [Write]),
+        generated!(&[class("store", 's'), class("spare", 's')], [Write]),
+        generated!(&[NodeClass::alike(RangeInclusive::new(5, 3))], [Write]),
+        generated!(ANY, []),
+        generated!(
+            ANY,
+            [Write],
+            const GENERATOR: GeneratorConfig = GeneratorConfig {
+                keys: &[],
+                ..GeneratorConfig::DEFAULT
+            };
+        ),
+        generated!(
+            ANY,
+            [Write],
+            const THEMES: &'static [Theme] = &[Theme {
+                operations: &[("write", 1)],
+                ..Theme::DEFAULT
+            }];
+        ),
+        generated!(
+            ANY,
+            [Write],
+            const THEMES: &'static [Theme] = &[Theme {
+                faults: &["crashes"],
+                ..Theme::DEFAULT
+            }];
+        ),
+    ];
+    let expected = [
+        "`Mode::SERVERS` has no class",
+        "names `cache` by the letter `c`",
+        "names `store` by the letter `S`",
+        "names `spare` by the letter `s`",
+        "allows 5..=3 servers of `server`",
+        "`Mode::OPERATIONS` is empty",
+        "leaves nothing to choose in `keys`",
+        "did you mean `Write`",
+        "did you mean `crash`",
+    ];
+    for (error, expected) in errors.into_iter().zip(expected) {
+        let error = error.unwrap_err();
+        assert!(error.contains(expected), "{error}");
+    }
+}
+
+#[test]
+fn mode_without_options_refuses_only_a_key_in_their_table() {
+    let empty = generated!(
+        ANY,
+        [Write],
+        const GENERATOR: GeneratorConfig = GeneratorConfig {
+            options: &[&["# none"]],
+            ..GeneratorConfig::DEFAULT
+        };
+    );
+    assert!(empty.unwrap()[0].contains("[options]\n# none"));
+    let set = generated!(
+        ANY,
+        [Write],
+        const GENERATOR: GeneratorConfig = GeneratorConfig {
+            options: &[&["batch = 1"]],
+            ..GeneratorConfig::DEFAULT
+        };
+    );
+    assert!(set.unwrap_err().contains("idle has no options"));
+}
+
+#[test]
+fn default_benchmarks_fit_a_small_mode_without_plain_writes() {
+    idle!(&[NodeClass::alike(1..=4)], [ReadWrite]);
+    let cases = matrix::of(&Idle);
+    assert!(cases.iter().any(|case| case.name.ends_with("4 servers")));
+    for case in cases {
+        let error = Idle.read(&case.source).err();
+        assert_eq!(
+            error.map(|error| error.in_one_line()),
+            None,
+            "{}",
+            case.name
+        );
+    }
+}
