@@ -46,7 +46,7 @@
 //!    `MESSAGE_DOCS`, `EVENT_DOCS` and `Invariants::DOCS` do the same for messages, events and invariants;
 //! 3. the **system under test** ([`Mode`](netsplit::Mode)): number of servers, operations, guarantees, recovery. A guarantee can
 //!    be a data type of your own, such as a queue or a lock ([`SequentialModel`](netsplit::SequentialModel));
-//! 4. **invariants** of the servers' state ([`Invariants`](netsplit::Invariants)), and an **injected bug** or two, to test that
+//! 4. **invariants** of the servers' state ([`Invariants`](netsplit::Invariants); `()` for none), and an **injected bug** or two, to test that
 //!    they are found ([`InjectedBug`](netsplit::InjectedBug));
 //! 5. **scenarios** in TOML. Add each file to `scenarios()` in `main.rs`: the program and its tests run it.
 //!

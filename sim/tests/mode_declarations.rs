@@ -1,12 +1,13 @@
 //! Unusual and wrong constants of a mode: the generator makes a scenario, or names the constant.
 
+use std::fmt;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use netsplit::generator::Theme;
 use netsplit::{
     Cluster, Config, Damage, GeneratorConfig, Guarantee, Incarnation, Input, Mode, Never,
-    NodeClass, NodeId, Now, OpKind, Operation, Outbox, Process, Protocol, Span,
+    NodeClass, NodeId, Now, OpKind, Operation, Outbox, Process, Protocol, Size, Span,
 };
 use netsplit_sim::AnyMode;
 use netsplit_sim::bench::matrix;
@@ -19,7 +20,7 @@ macro_rules! idle {
         struct Idle;
 
         impl Protocol for Idle {
-            type Message = Never;
+            type Message = Ping;
             type Timer = ();
             type Record = Never;
             type Request = u8;
@@ -61,6 +62,19 @@ macro_rules! generated {
         let texts = (0..64).map(|seed| generate::<Idle>(seed, None).map(|source| source.text));
         texts.collect::<Result<Vec<_>, _>>().map_err(|error| error.in_one_line())
     }};
+}
+
+#[derive(Clone, Debug)]
+struct Ping;
+
+netsplit::kinds! { Ping { "ping" => Ping } }
+
+impl Size for Ping {}
+
+impl fmt::Display for Ping {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("ping")
+    }
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -106,6 +120,12 @@ fn mode_without_plain_writes_gets_scenarios() {
 }
 
 #[test]
+fn name_with_a_space_is_quoted() {
+    let texts = generated!(&[class("hot spare", 'h'), class("store", 's')], [Write]);
+    assert!(texts.unwrap()[0].contains("{ \"hot spare\" = 3, store = 3 }"));
+}
+
+#[test]
 fn wrong_constant_is_named() {
     let errors = [
         generated!(&[], [Write]),
@@ -147,8 +167,8 @@ fn wrong_constant_is_named() {
         "allows 5..=3 servers of `server`",
         "`Mode::OPERATIONS` is empty",
         "leaves nothing to choose in `keys`",
-        "did you mean `Write`",
-        "did you mean `crash`",
+        "`write` is not an operation",
+        "`crashes` is not a fault",
     ];
     for (error, expected) in errors.into_iter().zip(expected) {
         let error = error.unwrap_err();

@@ -111,8 +111,9 @@ fn measured_latency_respects_lower_bound() {
             let lower_bound = CLIENT * u64::from(lower_bound.with_client)
                 + latency * u64::from(lower_bound.among_servers)
                 + FLUSH * u64::from(lower_bound.flushes);
-            let measured =
-                results[&matrix::name(mode, LoadLevel::Steady, &setting)]["latency p50 us"];
+            let figures = results.get(&matrix::name(mode, LoadLevel::Steady, &setting));
+            let figures = figures.expect("`netsplit bench --out reports` has measured every mode");
+            let measured = figures["latency p50 us"];
             assert!(
                 measured >= lower_bound.as_nanos() / 1_000,
                 "{} {link}: {measured} us",

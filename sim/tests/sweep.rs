@@ -110,13 +110,16 @@ fn assert_generator_is_valid<M: Mode>() {
 
 #[test]
 fn generator_options_are_valid() {
-    assert_generator_is_valid::<Raft>();
-    assert_generator_is_valid::<Ravel>();
-    assert_generator_is_valid::<SiblingQuorum>();
-    assert_generator_is_valid::<SessionData>();
-    assert_generator_is_valid::<StickySession>();
-    assert_generator_is_valid::<ZoneSync>();
-    assert_generator_is_valid::<CasPaxos>();
+    let modes: [fn(); modes::SHIPPED.len()] = [
+        assert_generator_is_valid::<Raft>,
+        assert_generator_is_valid::<Ravel>,
+        assert_generator_is_valid::<SiblingQuorum>,
+        assert_generator_is_valid::<SessionData>,
+        assert_generator_is_valid::<StickySession>,
+        assert_generator_is_valid::<ZoneSync>,
+        assert_generator_is_valid::<CasPaxos>,
+    ];
+    modes.iter().for_each(|assert| assert());
 }
 
 /// Generated scenarios that have failed by a fault of a protocol or of an invariant.

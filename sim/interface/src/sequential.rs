@@ -200,19 +200,17 @@ fn check_object<P: Protocol, M: SequentialModel<P>>(
     let mut state = M::State::default();
     let mut path: Vec<(usize, M::State)> = Vec::new();
     let mut memo: BTreeSet<(DoneSet, M::State)> = BTreeSet::new();
+    // The dead end with the fewest responses left to explain.
     let mut deepest: Option<(usize, String)> = None;
     let (mut at, mut tries) = (events.first(), 0);
     while missing > 0 {
         let Some(call) = events.invocation_at(at) else {
-            if deepest
-                .as_ref()
-                .is_none_or(|(depth, _)| path.len() > *depth)
-            {
+            if deepest.as_ref().is_none_or(|(fewest, _)| missing < *fewest) {
                 let last = path.last().map(|(call, _)| calls[*call]);
                 let mut open: Vec<_> = events.open().map(|call| calls[call]).collect();
                 // Those with a response have to come next, so they are the evidence.
                 open.sort_by_key(|call| call.response.is_none());
-                deepest = Some((path.len(), evidence(last, &open, has_positions)));
+                deepest = Some((missing, evidence(last, &open, has_positions)));
             }
             let Some((call, before)) = path.pop() else {
                 let evidence = deepest.map(|(_, evidence)| evidence);

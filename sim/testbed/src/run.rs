@@ -20,6 +20,7 @@ use crate::history::{History, Operation, outcomes_of};
 use crate::scenario::{Scenario, ScenarioError, Source};
 use crate::service::Service;
 use crate::world::event_pairs::EventPairs;
+use crate::world::panics;
 use crate::world::runtime::{self, Backend, Runtime};
 use crate::world::{FORBIDDEN_EVENT, FaultRecord, Gauges, RunResult, SHORT_OUTAGES, World};
 
@@ -346,12 +347,16 @@ fn check_run<M: Mode>(
     log.set_usual_delays(scenario.usual_delays(interval));
     let missed = unknown.len();
     let complete = converged.is_some();
-    check_guarantees(
-        scenario,
-        (&history, &log, complete),
-        &mut violations,
-        &mut unknown,
-    );
+    let checked = (&history, &log, complete);
+    let panic =
+        panics::of(&mut || check_guarantees(scenario, checked, &mut violations, &mut unknown));
+    // Views and sequential models are code of the mode, and the service is measured through the same views.
+    let measures_service = measures_service && panic.is_none();
+    violations.extend(panic.map(|panic| Violation {
+        broken: "no_panic",
+        at: result.ended,
+        evidence: format!("the check of a guarantee panicked: {panic}"),
+    }));
     violations.extend(forbidden_events(scenario, &result.notes, result.ended));
     let (latencies, failed, open) = outcomes_of(history.operations().iter());
     let ok = latencies.len();

@@ -6,6 +6,7 @@ use netsplit::{Load, OpKind, Span};
 
 use crate::modes::AnyMode;
 use crate::scenario::Source;
+use crate::source::key;
 
 /// Processor time for a message, and for each 1024 bytes of it: the machine class `gce_8_vcpu`.
 pub const MESSAGE: Span = Span::micros(11);
@@ -368,9 +369,9 @@ fn mix(mode: &dyn AnyMode, said: &str, looks: bool) -> String {
     let operations = mode.operations();
     let has_writes = operations.iter().any(|(_, does)| *does == OpKind::Write);
     let weights = operations.iter().filter_map(|(name, does)| match does {
-        OpKind::Write => Some(format!("{name} = 1")),
-        OpKind::ReadWrite if !has_writes => Some(format!("{name} = 1")),
-        OpKind::Read if looks => Some(format!("{name} = 9")),
+        OpKind::Write => Some(format!("{} = 1", key(name))),
+        OpKind::ReadWrite if !has_writes => Some(format!("{} = 1", key(name))),
+        OpKind::Read if looks => Some(format!("{} = 9", key(name))),
         _ => None,
     });
     weights.collect::<Vec<_>>().join(", ")

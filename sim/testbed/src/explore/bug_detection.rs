@@ -38,8 +38,11 @@ fn holds_without(mode: &dyn AnyMode, seed: u64) -> Result<bool, ScenarioError> {
     Ok(scenario.run(seed, Backend::Default).violations.is_empty())
 }
 
-/// Fingerprint of what the benchmark depends on: for each bug the scenario of the first seed and its digest. It changes only
-/// if behaviour does.
+/// Number of generated scenarios whose text is in the fingerprint. A change of the generator leaves many as they are.
+const FINGERPRINTED: u64 = 32;
+
+/// Fingerprint of what the benchmark depends on: the first generated scenarios, and for each bug the digest of the first one. It
+/// changes only if behaviour does.
 ///
 /// # Errors
 /// If the mode refuses every scenario that is generated for a seed.
@@ -51,6 +54,9 @@ pub fn inputs(mode: &dyn AnyMode, threads: usize) -> Result<String, ScenarioErro
         Ok((source.text, run.digest))
     };
     let (mut hasher, mut wrong) = (FxHasher::default(), None);
+    for seed in 1..FINGERPRINTED {
+        hasher.write(mode.draw(seed, None)?.text.as_bytes());
+    }
     in_order(bugs.len(), threads, run, |run| match run {
         Ok((text, digest)) => {
             hasher.write(text.as_bytes());

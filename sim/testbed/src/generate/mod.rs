@@ -20,6 +20,7 @@ use netsplit::{Mode, NodeClass, OpKind, Span};
 use self::rng::Rng;
 use self::theme::Themed;
 use crate::scenario::{ModeInfo, ScenarioError, Source};
+use crate::source::key;
 
 /// Number of scenarios that a mode may refuse for a seed.
 const ATTEMPTS: u32 = 50;
@@ -147,7 +148,7 @@ fn nodes(mode: &ModeInfo, rng: &mut Rng) -> String {
         [class] => number(class).to_string(),
         classes => {
             let each = classes.iter();
-            let each = each.map(|class| format!("{} = {}", class.name, number(class)));
+            let each = each.map(|class| format!("{} = {}", key(class.name), number(class)));
             format!("{{ {} }}", each.collect::<Vec<_>>().join(", "))
         }
     }
@@ -187,7 +188,7 @@ fn workload(mode: &ModeInfo, rng: &mut Rng, themed: Option<&Themed>) -> String {
     }
     let mix = mix
         .iter()
-        .map(|(name, weight)| format!("{name} = {weight}"));
+        .map(|(name, weight)| format!("{} = {weight}", key(name)));
     let mix: Vec<String> = mix.collect();
     let value = rng.one(mode.generator.values);
     format!(

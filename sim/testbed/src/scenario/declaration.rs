@@ -50,6 +50,13 @@ impl ModeInfo {
             let what = format!("leaves nothing to choose in {field}");
             return Err(self.wrong("GENERATOR", what).help(help));
         }
+        if self.messages.is_empty() {
+            let place = self.place("Message");
+            let error = ScenarioError::new(&place, None, "`Protocol::Message` has no kinds");
+            return Err(
+                error.help("generated faults choose one: name them with `netsplit::kinds!`")
+            );
+        }
         // Otherwise the mode would refuse each scenario of the theme, and sweeps would go without it.
         let operations: Vec<&str> = self.operations.iter().map(|it| it.name).collect();
         for theme in self.themes {

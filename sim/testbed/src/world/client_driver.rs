@@ -14,6 +14,10 @@ use crate::workload::{GeneratedOp, Workload, WorkloadConfig};
 const CHECK_INTERVAL: Span = Span::millis(10);
 const CHECKS_PER_RECOVERY: u64 = 1000;
 
+/// Time before an operation of the recovery is repeated that has failed at the instant of its invocation, as with a client that
+/// knows no leader. Without it no time would pass, and the client could never learn of one.
+const RETRY_DELAY: Span = Span::millis(1);
+
 /// State of all clients, by client number from 0.
 pub(super) struct ClientDriver {
     pub(super) workload: Workload,
@@ -21,6 +25,8 @@ pub(super) struct ClientDriver {
     pub(super) open: Vec<Option<(OpId, GeneratedOp)>>,
     /// Clients that were still busy when their next operation was due.
     overdue: Vec<bool>,
+    /// Time at which each client has invoked its last operation of the recovery, or before which it may not repeat it.
+    attempted: Vec<Time>,
     /// Time at which the recovery counts as failed.
     pub(super) deadline: Time,
     /// What replicas still had to catch up on when the recovery had taken its time before; none at first.
@@ -44,6 +50,7 @@ impl ClientDriver {
             workload: Workload::new(seed, setup),
             open: vec![None; count],
             overdue: vec![false; count],
+            attempted: vec![Time::ZERO; count],
             deadline: Time::NEVER,
             backlog: None,
             converged: None,
@@ -105,7 +112,11 @@ impl Environment<'_> {
             if succeeded && clients.workload.is_in_final_reads() {
                 clients.deadline = self.now + self.setup.recovery_timeout();
             }
-            nodes.schedule(self.now, EnvEvent::CheckRecovery);
+            if !succeeded && clients.attempted[client] == self.now {
+                clients.attempted[client] = self.now + RETRY_DELAY;
+            }
+            let at = clients.attempted[client].max(self.now);
+            nodes.schedule(at, EnvEvent::CheckRecovery);
         } else if std::mem::take(&mut clients.overdue[client]) {
             let client = client as u32;
             nodes.schedule(self.now, EnvEvent::Invoke { client });
@@ -123,8 +134,10 @@ impl Environment<'_> {
             }
             if self.clients.open[client].is_none()
                 && self.machines[self.servers + client].up
+                && self.clients.attempted[client] <= self.now
                 && let Some(generated) = self.clients.workload.next_recovery_op(client)
             {
+                self.clients.attempted[client] = self.now;
                 nodes.invoke(self, client, generated, &[]);
             }
         }

@@ -50,7 +50,6 @@ pub mod target;
 mod timers;
 
 use std::hash::{Hash, Hasher};
-use std::panic::{AssertUnwindSafe, catch_unwind};
 
 use netsplit::{Incarnation, Kinds, Mode, NodeId, Outbox, Protocol, Span, Time, Violation};
 
@@ -269,9 +268,7 @@ impl<'a, M: Mode> World<'a, M> {
 
     /// Runs the fault phase and the recovery phase, up to the first violation.
     pub fn run(mut self) -> RunResult<M> {
-        let panicked =
-            panics::capture(|| catch_unwind(AssertUnwindSafe(|| self.run_events())).is_err());
-        if let Some(panic) = panicked {
+        if let Some(panic) = panics::of(&mut || self.run_events()) {
             let node = self.nodes.stepping_node.or(panic.guest);
             let node = node.map_or_else(|| "the simulation".into(), |id| id.to_string());
             let evidence = format!("{node} panicked: {panic}");

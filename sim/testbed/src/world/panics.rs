@@ -2,6 +2,7 @@
 
 use std::cell::RefCell;
 use std::fmt;
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Once;
 
 use netsplit::NodeId;
@@ -52,6 +53,11 @@ pub fn capture(work: impl FnOnce() -> bool) -> Option<Panic> {
     let panicked = work();
     let message = CAPTURED.take().flatten();
     panicked.then(|| message.unwrap_or_default())
+}
+
+/// Runs `work`, and returns its panic.
+pub(crate) fn of(work: &mut dyn FnMut()) -> Option<Panic> {
+    capture(|| catch_unwind(AssertUnwindSafe(work)).is_err())
 }
 
 fn describe(info: &std::panic::PanicHookInfo<'_>) -> Panic {
