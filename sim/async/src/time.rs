@@ -1,6 +1,7 @@
 //! Time, with the names of `tokio::time`. It passes only between events of the simulation.
 //!
-//! Timers fire up to a millisecond late, as tokio's do.
+//! Timers fire up to a millisecond late, as tokio's do. A sleep whose deadline has passed ends at once, unless 128 others have at
+//! that instant: then it takes a millisecond, so that a loop of them lets time pass.
 
 mod interval;
 mod timeout;
@@ -186,9 +187,14 @@ impl Future for Sleep {
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<()> {
         let (deadline, timer) = (self.deadline.0, self.timer);
         self.timer = system(|system| {
-            if deadline <= system.time() {
-                timer.inspect(|timer| system.timers.remove(*timer));
-                return None;
+            let now = system.time();
+            if deadline <= now {
+                if let Some(timer) = timer {
+                    system.timers.remove(timer);
+                    return None;
+                }
+                let later = system.timers.postpone_overdue(now)?;
+                return Some(system.timers.insert(later, cx.waker()));
             }
             if let Some(timer) = timer {
                 system.timers.update(timer, cx.waker());

@@ -3,7 +3,13 @@
 use std::collections::BTreeMap;
 use std::task::Waker;
 
-use netsplit::Time;
+use netsplit::{Span, Time};
+
+/// Number of sleeps that may end at one instant without having waited: the budget of a task in tokio.
+const FREE_SLEEPS: u32 = 128;
+
+/// Wait of any further one: the resolution of tokio's timers.
+const TICK: Span = Span::millis(1);
 
 /// Deadline of a waiting future, with a number that makes it unique.
 pub(crate) type TimerKey = (Time, u64);
@@ -12,9 +18,24 @@ pub(crate) type TimerKey = (Time, u64);
 pub(crate) struct Timers {
     waiting: BTreeMap<TimerKey, Waker>,
     last: u64,
+    /// Last instant at which a sleep began behind its deadline, and the number of such sleeps at that instant.
+    overdue: (Time, u32),
 }
 
 impl Timers {
+    /// End of a sleep that begins behind its deadline; none if it ends at once. Computation takes no time here, so a loop that
+    /// sleeps until the clock is *past* a deadline would otherwise never end.
+    pub(crate) fn postpone_overdue(&mut self, now: Time) -> Option<Time> {
+        let (at, before) = self.overdue;
+        let count = if at == now {
+            before.saturating_add(1)
+        } else {
+            1
+        };
+        self.overdue = (now, count);
+        (count > FREE_SLEEPS).then(|| now + TICK)
+    }
+
     pub(crate) fn insert(&mut self, deadline: Time, waker: &Waker) -> TimerKey {
         self.last += 1;
         let key = (deadline, self.last);

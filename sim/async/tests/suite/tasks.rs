@@ -61,6 +61,19 @@ fn time_passes_for_sleeping_tasks_only() {
 }
 
 #[test]
+fn loop_of_overdue_sleeps_lets_time_pass() {
+    let ended = simulate!(1, 2, "", async |_: Node| {
+        let (deadline, mut sleeps) = (Instant::now(), 0);
+        while Instant::now() <= deadline {
+            sleep_until(deadline).await;
+            sleeps += 1;
+        }
+        assert_eq!(sleeps, 129);
+    });
+    assert_eq!(ended, 2);
+}
+
+#[test]
 fn interval_makes_up_for_missed_ticks_as_it_is_told() {
     let ended = simulate!(1, 2, "", async |_: Node| {
         for (behavior, planned) in [
