@@ -29,7 +29,11 @@
 //!
 //! [profile.dev]
 //! opt-level = 1                  # without optimisation runs take five to ten times as long
+//! debug = "line-tables-only"
 //! lto = "off"                    # builds faster, and runs take a tenth longer
+//! [profile.dev.package."*"]
+//! debug = false                  # of a backtrace your own lines are enough
+//! incremental = false
 //! ```
 //!
 //! madsim simulates only if it is built with its flag. In `.cargo/config.toml`:

@@ -207,7 +207,10 @@ mod tests {
     #[test]
     fn every_fault_is_simulated_or_refused() {
         let schema = &editor_schema::of(&[])["properties"];
-        assert_eq!(accepted(&schema["network"], "network"), ["latency", "loss"]);
+        // `latency` refuses distributions by itself.
+        let network = accepted(&schema["network"], "network");
+        let keys = network.iter().filter_map(|line| line.split('(').next());
+        assert_eq!(keys.collect::<Vec<_>>(), ["latency", "loss"]);
         assert_eq!(
             accepted(&schema["fault"]["items"], "fault").join(" "),
             "after at clog(from to) crash delay drop(from to) drop_queue(on queue share) every flaky_link(loss) flap for partition \
