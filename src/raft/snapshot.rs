@@ -69,7 +69,7 @@ pub struct SnapshotReceiver {
 impl Snapshot {
     /// Snapshot of a state machine that has applied the log up to `last`.
     pub fn of(state_machine: &StateMachine, last: Position, members: Members) -> Snapshot {
-        let items: Arc<[SnapshotItem]> = state_machine.items().collect();
+        let items: Arc<[SnapshotItem]> = state_machine.to_items().into();
         let checksum = checksum(&items);
         Snapshot {
             last,

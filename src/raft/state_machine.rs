@@ -192,6 +192,14 @@ impl StateMachine {
         pairs.chain(self.sessions()).chain(shards)
     }
 
+    /// The same as a vector. `for_each` goes through the parts of a chain several times as fast as `collect` does.
+    pub(super) fn to_items(&self) -> Vec<SnapshotItem> {
+        let items = self.items();
+        let mut all = Vec::with_capacity(items.size_hint().1.unwrap_or_default());
+        items.for_each(|item| all.push(item));
+        all
+    }
+
     /// Removes all sessions, for an injected bug.
     pub(super) fn clear_sessions(&mut self) {
         self.sessions.clear();

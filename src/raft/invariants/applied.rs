@@ -150,7 +150,7 @@ impl AppliedLog {
         let expected = self.state_at(group, last.index, session_ttl);
         let state = &server.state_machine;
         let differs = server.commit == last.index && state != expected;
-        if differs || !snapshot.items.iter().copied().eq(expected.items()) {
+        if differs || !expected.items().eq(snapshot.items.iter().copied()) {
             let evidence = format!(
                 "{node} has a snapshot at {last} of {} items, but the committed log up to there gives another state, of {} items",
                 snapshot.items.len(),

@@ -83,9 +83,6 @@ impl LeaderHistory {
             self.check_rounds(group, node, leader, found);
         }
         if server.config.options.lease_reads && server.has_lease() {
-            let mut newer = group
-                .leaders
-                .range((Bound::Excluded(term), Bound::Unbounded));
             if server.commit < leader.noop {
                 let evidence = format!(
                     "{node} has a lease as leader of term {term}, but its first entry, {}, is not committed",
@@ -93,7 +90,8 @@ impl LeaderHistory {
                 );
                 report(found, "lease_excludes_newer_leader", evidence);
             }
-            if let Some((newer, other)) = newer.next() {
+            let newer = group.leaders.iter().rev();
+            if let Some((newer, other)) = newer.take_while(|(other, _)| **other > term).last() {
                 let evidence = format!(
                     "{node} has a lease as leader of term {term}, but {other} is leader of term {newer}"
                 );

@@ -237,11 +237,16 @@ impl<R: Clone + Size> Disk<R> {
     /// takes its place.
     pub fn read(&mut self) -> Vec<Result<R, Damage>> {
         let found = self.durable.clone();
+        self.remove_torn();
+        found
+    }
+
+    /// Removes a torn record at the end, once a process has seen it at boot.
+    pub(super) fn remove_torn(&mut self) {
         if let Some(Err(Damage::Torn)) = self.durable.last() {
             self.durable.pop();
             self.generation += 1;
         }
-        found
     }
 
     /// Whether a flush is running.

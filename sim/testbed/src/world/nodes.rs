@@ -145,11 +145,14 @@ impl<M: Mode> Processes for Nodes<'_, M> {
 
     fn boot(&mut self, env: &mut Environment, slot: usize) {
         let node = &mut self.all[slot];
-        let mut disk = node.disk.read();
-        if let Some(bug) = &mut node.bug {
-            bug.boot(&mut disk);
-        }
-        let now = env.prepare_boot(self, slot, disk.len());
+        // Only an injected bug needs a copy of the records.
+        let changed = node.bug.as_mut().map(|bug| {
+            let mut records = node.disk.view().records.to_vec();
+            bug.boot(&mut records);
+            records
+        });
+        let count = changed.as_deref().unwrap_or(node.disk.view().records).len();
+        let now = env.prepare_boot(self, slot, count);
         let machine = &env.machines[slot];
         self.stepping_node = Some(machine.id);
         *self.out.last_flush() = machine.last_flush;
@@ -157,8 +160,11 @@ impl<M: Mode> Processes for Nodes<'_, M> {
         let draws = Key::new(env.seed, Purpose::Process(slot as u32));
         *self.out.boot_seed() = draws.draw(machine.incarnation.0.into()).bits();
         let (config, out) = (&self.scenario.config, &mut self.out);
-        let process = Participant::boot(config, machine.id, machine.incarnation, now, &disk, out);
-        self.all[slot].process = Some(process);
+        let node = &mut self.all[slot];
+        let disk = changed.as_deref().unwrap_or(node.disk.view().records);
+        let process = Participant::boot(config, machine.id, machine.incarnation, now, disk, out);
+        node.process = Some(process);
+        node.disk.remove_torn();
         self.booting = true;
         self.execute_effects(env, slot);
     }
