@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use netsplit::invariant::{Cluster, InvariantViolation};
-use netsplit::recovery::majority;
+use netsplit::recovery::{majority, readable};
 use netsplit::{Incarnation, NodeId, SortedMap};
 use netsplit_common::register::{self, Version};
 
@@ -67,7 +67,12 @@ fn majority_holds(
     let is_admin = |id: &&NodeId| id.letter() == ADMIN;
     let admins = cluster.servers().iter().filter(is_admin);
     let all = admins.clone().count();
-    let holders = admins.filter(|id| !cluster.is_sound(**id) || holds(id));
+    // An admin counts as sound until it has started from its lost disk.
+    let is_lost = |node: NodeId| {
+        let is_identity = |record: &Record| matches!(record, Record::Identity(_));
+        !cluster.is_sound(node) || readable(cluster.disk(node).records, is_identity).is_err()
+    };
+    let holders = admins.filter(|id| holds(id) || is_lost(**id));
     holders.count() >= majority(all)
 }
 
