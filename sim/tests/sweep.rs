@@ -126,6 +126,7 @@ fn generator_options_are_valid() {
 #[test]
 fn mended_scenarios_pass() {
     let texts = [
+        include_str!("cases/admin_is_wiped_behind_its_acceptance.toml"),
         include_str!("cases/admin_stops_behind_its_response.toml"),
         include_str!("cases/admins_preempt_each_other.toml"),
         include_str!("cases/admission_returns_late.toml"),
@@ -160,6 +161,7 @@ fn mended_scenarios_pass() {
         include_str!("cases/lost_queue_is_repaired_late.toml"),
         include_str!("cases/master_follows_itself.toml"),
         include_str!("cases/master_returns_to_an_older_copy.toml"),
+        include_str!("cases/migrations_end_before_the_timeout.toml"),
         include_str!("cases/new_member_has_the_newest_log.toml"),
         include_str!("cases/new_member_votes.toml"),
         include_str!("cases/new_owner_with_an_earlier_clock.toml"),

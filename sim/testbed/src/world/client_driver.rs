@@ -31,6 +31,8 @@ pub(super) struct ClientDriver {
     pub(super) deadline: Time,
     /// What replicas still had to catch up on when the recovery had taken its time before; none at first.
     backlog: Option<u64>,
+    /// Whether replicas were still catching up in the last quarter of the time. What follows on that needs time too.
+    caught_up_late: bool,
     /// Duration of the recovery; none while it has not succeeded.
     pub(super) converged: Option<Span>,
     /// Time from the end of the fault phase until every client was served and the replicas agreed, if that was before the
@@ -53,6 +55,7 @@ impl ClientDriver {
             attempted: vec![Time::ZERO; count],
             deadline: Time::NEVER,
             backlog: None,
+            caught_up_late: false,
             converged: None,
             agreed: None,
             next_check: Time::ZERO,
@@ -171,6 +174,10 @@ impl Environment<'_> {
                 self.violate("recovers", cause, evidence);
             }
             Err(_) if is_done => {
+                let left = self.clients.deadline.since(self.now);
+                if !self.clients.caught_up_late && left < self.setup.recovery_timeout() / 4 {
+                    self.clients.caught_up_late = nodes.backlog(self) > 0;
+                }
                 self.clients.recheck = self.now + check_interval(since);
                 nodes.schedule(self.clients.recheck, EnvEvent::CheckRecovery);
             }
@@ -186,7 +193,8 @@ impl Environment<'_> {
         }
         let backlog = nodes.backlog(self);
         let before = self.clients.backlog.replace(backlog);
-        let catches_up = before.map_or(backlog > 0, |before| backlog < before);
+        let had_work = backlog > 0 || self.clients.caught_up_late;
+        let catches_up = before.map_or(had_work, |before| backlog < before);
         if !catches_up || self.setup.expect.recovers_within.is_some() {
             return true;
         }
