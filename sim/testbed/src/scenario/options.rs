@@ -21,7 +21,8 @@ pub(super) fn read<M: Mode>(source: &Source) -> Result<M::Options, ScenarioError
     };
     table.use_todays_names(M::FORMER_OPTIONS);
     // `()`, the type of a mode without options, cannot be read from a table.
-    if table.written.get_ref().is_table() && size_of::<M::Options>() == 0 {
+    let is_null = || serde_json::to_value(M::Options::default()).is_ok_and(|it| it.is_null());
+    if size_of::<M::Options>() == 0 && is_null() && table.written.get_ref().is_table() {
         return table
             .check_is_empty(M::NAME)
             .map(|()| M::Options::default());
