@@ -1,0 +1,233 @@
+//! Tests of the search, with a queue as the model.
+
+use proptest::prelude::*;
+
+use super::*;
+use crate::Never;
+use crate::kv::{Key, Request, Response, Revision, Value};
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+struct Queues;
+
+impl Protocol for Queues {
+    type Message = Never;
+    type Timer = ();
+    type Record = Never;
+    type Request = Request;
+    type Response = Response;
+    type Note = Never;
+    type Options = ();
+}
+
+/// A queue: a put appends its value, and a get takes the first one out.
+struct Fifo;
+
+impl SequentialModel<Queues> for Fifo {
+    type State = Vec<u64>;
+
+    fn object(request: &Request) -> Option<u64> {
+        Some(u64::from(request.key().0))
+    }
+
+    fn apply(queue: &Vec<u64>, request: &Request, response: Option<&Response>) -> Option<Vec<u64>> {
+        let rest = || queue.get(1..).unwrap_or_default().to_vec();
+        match (request, response) {
+            (Request::Put(_, value), _) => Some([&queue[..], &[value.name]].concat()),
+            (_, None) => Some(rest()),
+            (_, Some(Response::Found(value, _))) => {
+                let found = value.map(|value| value.name);
+                (found.as_ref() == queue.first()).then(rest)
+            }
+            _ => None,
+        }
+    }
+
+    fn position(_: &Request, response: &Response) -> Option<u64> {
+        let (Response::Written(Revision(at)) | Response::Found(_, Revision(at))) = *response;
+        (at > 0).then_some(at)
+    }
+}
+
+#[derive(Clone, Debug)]
+struct Op {
+    request: Request,
+    response: Option<Response>,
+    invoked: u64,
+    returned: u64,
+}
+
+fn put(name: u64, invoked: u64, returned: u64) -> Op {
+    Op {
+        request: Request::Put(Key(1), Value { name, bytes: 0 }),
+        response: Some(Response::Written(Revision(0))),
+        invoked,
+        returned,
+    }
+}
+
+fn get(found: Option<u64>, invoked: u64, returned: u64) -> Op {
+    let found = found.map(|name| Value { name, bytes: 0 });
+    Op {
+        request: Request::Get(Key(1)),
+        response: Some(Response::Found(found, Revision(0))),
+        invoked,
+        returned,
+    }
+}
+
+fn recorded(ops: &[Op]) -> Vec<RecordedCall<'_, Queues>> {
+    let calls = ops.iter().zip(0..).map(|(op, id)| RecordedCall {
+        client: NodeId::client(id + 1),
+        op: OpId(id),
+        request: &op.request,
+        response: op.response.as_ref(),
+        invoked: op.invoked,
+        returned: op.returned,
+    });
+    calls.collect()
+}
+
+fn check(ops: &[Op]) -> SequentialResult {
+    SequentialChecker::of::<Fifo>().check(&recorded(ops), 100_000)
+}
+
+#[test]
+fn elements_leave_in_their_order() {
+    let [first, second] = [put(1, 1, 2), put(2, 3, 4)];
+    let in_order = [
+        first.clone(),
+        second.clone(),
+        get(Some(1), 5, 6),
+        get(Some(2), 7, 8),
+    ];
+    assert_eq!(check(&in_order), SequentialResult::Holds);
+    let violated = check(&[first, second, get(Some(2), 5, 6)]);
+    let SequentialResult::Violated(evidence) = violated else {
+        panic!("{violated:?}");
+    };
+    assert_eq!(
+        evidence,
+        "no order of the operations explains their responses: after c2 put k1=v2 -> written @0 (#1), none of these can come next: c3 get k1 -> found v2 @0 (#2)"
+    );
+}
+
+#[test]
+fn operation_of_unknown_outcome_takes_effect_or_not() {
+    let mut lost = put(1, 1, u64::MAX);
+    lost.response = None;
+    for found in [Some(1), None] {
+        assert_eq!(
+            check(&[lost.clone(), get(found, 2, 3)]),
+            SequentialResult::Holds
+        );
+    }
+}
+
+#[test]
+fn equal_operations_of_unknown_outcome_do_not_exhaust_the_budget() {
+    // Of 40 reads without a response, 2 took an element: 2^40 subsets of them are the same.
+    let mut ops: Vec<Op> = (0..5).map(|at| put(at, at * 2, at * 2 + 1)).collect();
+    ops.extend((0..40).map(|at| Op {
+        response: None,
+        ..get(None, 10 + at, u64::MAX)
+    }));
+    ops.push(get(Some(2), 50, 51));
+    assert_eq!(check(&ops), SequentialResult::Holds);
+    ops.push(get(Some(1), 52, 53));
+    let violated = check(&ops);
+    let first = "none of these can come next: c47 get k1 -> found v1 @0 (#46)";
+    assert!(
+        matches!(&violated, SequentialResult::Violated(why) if why.contains(first)),
+        "{violated:?}"
+    );
+}
+
+#[test]
+fn search_ends_with_its_budget() {
+    let ops = [put(1, 1, 2), get(Some(1), 3, 4)];
+    let checker = SequentialChecker::of::<Fifo>();
+    assert_eq!(checker.check(&recorded(&ops), 1), SequentialResult::Unknown);
+}
+
+#[test]
+fn large_states_use_up_the_budget_sooner() {
+    let ops: Vec<Op> = (0..100).map(|at| put(at, at * 2, at * 2 + 1)).collect();
+    let checker = SequentialChecker::of::<Fifo>();
+    // 100 states of up to 808 bytes.
+    assert_eq!(
+        checker.check(&recorded(&ops), 300),
+        SequentialResult::Unknown
+    );
+    assert_eq!(checker.check(&recorded(&ops), 400), SequentialResult::Holds);
+}
+
+/// 30 pairs of concurrent puts, of which the later invocation takes effect first, and then the gets of all values.
+fn long_queue(position: impl Fn(u64) -> u64) -> Vec<Op> {
+    let puts = (0..60).map(|name| {
+        let invoked = name / 2 * 4 + name % 2;
+        let response = Some(Response::Written(Revision(position(name))));
+        Op {
+            response,
+            ..put(name, invoked, invoked + 2)
+        }
+    });
+    let gets = (0..60).map(|at| get(Some(at ^ 1), 200 + at * 2, 201 + at * 2));
+    puts.chain(gets).collect()
+}
+
+#[test]
+fn positions_decide_a_queue_with_too_many_orders() {
+    assert_eq!(check(&long_queue(|_| 0)), SequentialResult::Unknown);
+    assert_eq!(
+        check(&long_queue(|name| 1 + (name ^ 1))),
+        SequentialResult::Holds
+    );
+    let wrong = check(&long_queue(|name| 1 + name));
+    assert!(matches!(wrong, SequentialResult::Violated(why) if why.contains("and positions")));
+}
+
+#[test]
+fn positions_must_respect_real_time() {
+    let at = |revision, op| Op {
+        response: Some(Response::Written(Revision(revision))),
+        ..op
+    };
+    let ops = [at(2, put(1, 1, 2)), at(1, put(2, 3, 4))];
+    assert!(matches!(check(&ops), SequentialResult::Violated(_)));
+}
+
+/// Tries all orders.
+fn has_order(queue: &Vec<u64>, left: &[&RecordedCall<'_, Queues>]) -> bool {
+    let first_response = left.iter().map(|call| call.returned).min();
+    left.iter().all(|call| call.response.is_none())
+        || left.iter().enumerate().any(|(place, call)| {
+            let mut rest = left.to_vec();
+            rest.remove(place);
+            Some(call.invoked) < first_response
+                && Fifo::apply(queue, call.request, call.response)
+                    .is_some_and(|after| has_order(&after, &rest))
+        })
+}
+
+proptest! {
+    #[test]
+    fn search_finds_an_order_if_there_is_one(
+        ops in prop::collection::vec((0_u64..7, 0_u64..8, 1_u64..5, 0..5), 0..7),
+    ) {
+        let ops: Vec<Op> = ops.into_iter().zip(0..).map(|((what, start, length, lost), id)| {
+            let (invoked, returned) = (start * 32 + id * 2, (start + length) * 32 + id * 2 + 1);
+            let mut op = match what {
+                0..3 => put(what, invoked, returned),
+                3..6 => get(Some(what - 3), invoked, returned),
+                _ => get(None, invoked, returned),
+            };
+            if lost == 0 {
+                (op.response, op.returned) = (None, u64::MAX);
+            }
+            op
+        }).collect();
+        let calls = recorded(&ops);
+        let expected = has_order(&Vec::new(), &calls.iter().collect::<Vec<_>>());
+        prop_assert_eq!(check(&ops) == SequentialResult::Holds, expected);
+    }
+}
