@@ -57,7 +57,6 @@ impl Testbed<'_> {
         for mode in &modes {
             if mode.bugs().is_empty() {
                 eprintln!("{} has no injected bugs (`Mode::BUGS`)", mode.name());
-                continue;
             }
             let mut detections = Vec::new();
             let is_wanted = |name: &&str| bug.is_none_or(|bug| bug == *name);
