@@ -126,6 +126,17 @@ fn name_with_a_space_is_quoted() {
 }
 
 #[test]
+fn name_with_quotes_is_escaped() {
+    let texts = generated!(
+        ANY,
+        [Write],
+        const ROLES: &'static [&'static str] = &["the \"old\" one"];
+    );
+    let texts = texts.unwrap();
+    assert!(texts.iter().any(|text| text.contains("'the \"old\" one'")));
+}
+
+#[test]
 fn wrong_constant_is_named() {
     let errors = [
         generated!(&[], [Write]),

@@ -130,8 +130,13 @@ pub(crate) fn key(name: &str) -> String {
     let is_bare = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == '-';
     match name.chars().all(is_bare) {
         true => name.to_owned(),
-        false => toml::Value::from(name).to_string(),
+        false => quoted(name),
     }
+}
+
+/// A name as a string of TOML.
+pub(crate) fn quoted(name: &str) -> String {
+    toml::Value::from(name).to_string()
 }
 
 impl fmt::Display for ScenarioError {

@@ -5,6 +5,7 @@ use netsplit::Span;
 use super::faults::{is_excluded, is_possible};
 use super::rng::Rng;
 use crate::scenario::{ModeInfo, Setup};
+use crate::source::quoted;
 
 /// Percentage of scenarios with a theme that have combined faults.
 const SHARE: usize = 30;
@@ -26,9 +27,9 @@ fn late_copies(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> String {
     if is_excluded(mode, "late_duplicate") {
         return String::new();
     }
-    let (message, share) = (rng.one(mode.messages), rng.between(10, 60));
+    let (message, share) = (quoted(rng.one(mode.messages)), rng.between(10, 60));
     format!(
-        "\n[[fault]]\nat = \"0s\"\nfor = \"{}\"\nflaky_link = {{ message = \"{message}\", late_duplicate = 0.{share} }}\n",
+        "\n[[fault]]\nat = \"0s\"\nfor = \"{}\"\nflaky_link = {{ message = {message}, late_duplicate = 0.{share} }}\n",
         scenario.length,
     )
 }
@@ -40,12 +41,12 @@ fn minority_with_clients(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> St
     if clients.len() < 2 || !is_possible(mode, scenario, "partition") {
         return String::new();
     }
-    let role = mode.generator.target.unwrap_or("any");
+    let role = quoted(mode.generator.target.unwrap_or("any"));
     let with_it = clients[1..].iter().map(|client| format!(", \"{client}\""));
     let with_it = with_it.collect::<String>();
     let length = scenario.length;
     format!(
-        "\n[[fault]]\nat = \"{}\"\nevery = \"{}\"\nfor = \"{}\"\npartition = [[\"{role}\"{with_it}], [\"others\", \"{}\"]]\n",
+        "\n[[fault]]\nat = \"{}\"\nevery = \"{}\"\nfor = \"{}\"\npartition = [[{role}{with_it}], [\"others\", \"{}\"]]\n",
         rng.range(length / 16, length / 4),
         rng.range(length / 10, length / 3),
         rng.range(length / 40, length / 10),
@@ -69,9 +70,9 @@ fn messages_of_former_self(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> 
         let share = rng.between(10, 60);
         format!("flaky_link = {{ from = \"{server}\", reorder = 0.{share} }}")
     } else {
-        let message = rng.one(mode.messages);
+        let message = quoted(rng.one(mode.messages));
         let factor = rng.one(&[50, 200, 500]);
-        format!("slow_link = {{ from = \"{server}\", message = \"{message}\", factor = {factor} }}")
+        format!("slow_link = {{ from = \"{server}\", message = {message}, factor = {factor} }}")
     };
     let end = rng.one(&ends);
     let length = scenario.length;

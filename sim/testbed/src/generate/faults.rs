@@ -6,6 +6,7 @@ use super::combined;
 use super::rng::Rng;
 use super::theme::Themed;
 use crate::scenario::{ModeInfo, ScenarioError, Setup, cut_to_phase};
+use crate::source::quoted;
 
 /// Longest duration of a fault, as a part of the fault phase.
 const LONGEST: u64 = 4;
@@ -191,7 +192,7 @@ impl FaultGenerator<'_> {
         let at = self.rng.range(upto / 16, upto);
         lines.push(format!("at = \"{at}\""));
         if let Some(after) = self.after {
-            lines.push(format!("after = \"{after}\""));
+            lines.push(format!("after = {}", quoted(after)));
             if self.rng.often(60) {
                 let delay = self.rng.range(Span::micros(100), Span::secs(1));
                 lines.push(format!("delay = \"{delay}\""));
@@ -301,9 +302,9 @@ impl FaultGenerator<'_> {
                 format!("{{ on = \"all\", answer = \"{answer}\" }}")
             }
             "drop_queue" => {
-                let queue = self.rng.one(self.mode.queues);
+                let queue = quoted(self.rng.one(self.mode.queues));
                 let share = self.rng.one(&["", ", share = 0.5"]);
-                format!("{{ on = \"any\", queue = \"{queue}\"{share} }}")
+                format!("{{ on = \"any\", queue = {queue}{share} }}")
             }
             "crash" | "pause" if self.rng.often(self.mode.generator.clients) => "\"c1\"".into(),
             _ => self.target(),
@@ -318,7 +319,7 @@ impl FaultGenerator<'_> {
         if let Some(role) = self.mode.generator.target
             && self.rng.often(30)
         {
-            return format!("\"{role}\"");
+            return quoted(role);
         }
         let mut all = vec!["any"; 4];
         all.extend(self.mode.roles);
@@ -328,7 +329,7 @@ impl FaultGenerator<'_> {
         if self.scenario.servers.len() > 2 {
             all.push("minority");
         }
-        format!("\"{}\"", self.rng.one(&all))
+        quoted(self.rng.one(&all))
     }
 
     /// A group and the others, in either order.
@@ -355,7 +356,7 @@ impl FaultGenerator<'_> {
     /// Sender, receiver or kind of message; at least one of them.
     fn links(&mut self) -> String {
         let kinds = self.mode.messages;
-        let message = format!("message = \"{}\"", self.rng.one(kinds));
+        let message = format!("message = {}", quoted(self.rng.one(kinds)));
         let from = format!("from = {}", self.target());
         let to = format!("to = {}", self.target());
         let count = self.rng.between(1, 2) as usize;
@@ -379,8 +380,8 @@ impl FaultGenerator<'_> {
             0 => "after = \"write\"".to_owned(),
             1 => "after = \"flush\"".to_owned(),
             _ => {
-                let message = self.rng.one(self.mode.messages);
-                format!("before = \"{message}\", nth = {}", self.rng.between(1, 3))
+                let message = quoted(self.rng.one(self.mode.messages));
+                format!("before = {message}, nth = {}", self.rng.between(1, 3))
             }
         };
         format!("{{ on = {on}, {point} }}")

@@ -20,7 +20,7 @@ use netsplit::{Mode, NodeClass, OpKind, Span};
 use self::rng::Rng;
 use self::theme::Themed;
 use crate::scenario::{ModeInfo, ScenarioError, Source};
-use crate::source::key;
+use crate::source::{key, quoted};
 
 /// Number of scenarios that a mode may refuse for a seed.
 const ATTEMPTS: u32 = 50;
@@ -62,12 +62,12 @@ fn attempted(
     let title = themed.as_ref().map_or(String::new(), Themed::title);
     let file = |faults: &str| {
         let mut text = format!(
-            "# Generated from seed {seed}{title}.\nmode = \"{}\"\nnodes = {nodes}\nseeds = \"{seed}..{}\"\nduration = \"{duration}\"\n",
-            mode.name,
+            "# Generated from seed {seed}{title}.\nmode = {}\nnodes = {nodes}\nseeds = \"{seed}..{}\"\nduration = \"{duration}\"\n",
+            quoted(mode.name),
             seed.saturating_add(1),
         );
         if let Some(bug) = bug {
-            let _ = writeln!(text, "bug = \"{bug}\"");
+            let _ = writeln!(text, "bug = {}", quoted(bug));
         }
         Source::new(path.clone(), format!("{text}{system}{faults}"))
     };

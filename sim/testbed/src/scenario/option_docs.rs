@@ -100,10 +100,8 @@ pub(super) fn describe(schema: &mut Value, source: &str) {
 pub(crate) fn lines(table: &str, schema: &Value) -> Vec<String> {
     let keys = || schema["properties"].as_object().into_iter().flatten();
     let mut lines = vec![format!("[{table}]")];
-    for (key, option) in keys() {
-        let Some(default) = option.get("default") else {
-            continue;
-        };
+    let is_table = |option: &Value| option.get("properties").is_some();
+    for (key, option) in keys().filter(|(_, option)| !is_table(option)) {
         if let Some(about) = option["description"].as_str() {
             lines.push(format!("# {}", first_sentence(about)));
         }
@@ -111,9 +109,12 @@ pub(crate) fn lines(table: &str, schema: &Value) -> Vec<String> {
             let words: Vec<String> = words.iter().map(toml).collect();
             lines.push(format!("# One of {}", words.join(", ")));
         }
-        lines.push(format!("{key} = {}", toml(default)));
+        lines.push(match option.get("default") {
+            Some(default) => format!("{key} = {}", toml(default)),
+            None => format!("# {key} is not set by default"),
+        });
     }
-    for (key, option) in keys().filter(|(_, option)| option.get("properties").is_some()) {
+    for (key, option) in keys().filter(|(_, option)| is_table(option)) {
         lines.push(String::new());
         lines.extend(self::lines(&format!("{table}.{key}"), option));
     }
@@ -144,6 +145,16 @@ mod tests {
         );
         let text = "[options]\n# How often\ncount = 3\n# The design\n# One of \"new\", \"old\"\ndesign = \"new\"\n\n\
                     [options.rules]\n# Whether it is strict\nstrict = true";
+        assert_eq!(lines("options", &schema).join("\n"), text);
+    }
+
+    #[test]
+    fn option_without_a_default_is_named_in_a_comment() {
+        let source =
+            "pub struct Options {\n    /// Most entries.\n    pub limit: Option<u32>,\n}\n";
+        let mut schema = json!({ "properties": { "limit": {} } });
+        describe(&mut schema, source);
+        let text = "[options]\n# Most entries\n# limit is not set by default";
         assert_eq!(lines("options", &schema).join("\n"), text);
     }
 }

@@ -139,15 +139,8 @@ fn smaller_system(document: &Document) -> Vec<Document> {
         }
     }
     let rate = document.at(&["workload", "rate"]).and_then(Value::as_str);
-    let rate = rate.and_then(|rate| rate.trim_end_matches("/s").parse::<u64>().ok());
-    let halves = rate
-        .filter(|rate| *rate > 1)
-        .into_iter()
-        .flat_map(|rate| [rate / 8, rate / 2]);
-    smaller.extend(halves.map(|rate| {
-        let rate = format!("{}/s", rate.max(1));
-        document.with(&["workload", "rate"], Some(Value::String(rate)))
-    }));
+    let lower = rate.and_then(lower_rates).into_iter().flatten();
+    smaller.extend(lower.map(|rate| document.with(&["workload", "rate"], Some(rate.into()))));
     if let Some(Value::Table(mix)) = document.at(&["workload", "mix"]) {
         for (name, weight) in mix {
             let path = ["workload", "mix", name];
@@ -158,6 +151,13 @@ fn smaller_system(document: &Document) -> Vec<Document> {
         }
     }
     smaller
+}
+
+/// An eighth and a half of a rate, as whole numbers of its unit.
+fn lower_rates(rate: &str) -> Option<[String; 2]> {
+    let (number, unit) = rate.split_once('/')?;
+    let whole: u64 = number.split('.').next()?.trim().parse().ok()?;
+    (whole > 1).then(|| [8, 2].map(|part| format!("{}/{}", (whole / part).max(1), unit.trim())))
 }
 
 /// Keys that are not removed.
@@ -292,4 +292,18 @@ fn simpler_times(document: &Document) -> Vec<Document> {
         }
     }
     all
+}
+
+#[cfg(test)]
+mod tests {
+    use super::lower_rates;
+
+    #[test]
+    fn rate_is_lowered_in_its_own_unit() {
+        let lower = |rate| lower_rates(rate).map(|rates| rates.join(" "));
+        assert_eq!(lower("200/s").unwrap(), "25/s 100/s");
+        assert_eq!(lower("30 / min").unwrap(), "3/min 15/min");
+        assert_eq!(lower("2.5/second").unwrap(), "1/second 1/second");
+        assert_eq!(lower("1/h"), None);
+    }
 }
