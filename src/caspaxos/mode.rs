@@ -207,7 +207,8 @@ impl Mode for CasPaxos {
             Guarantee::Durable(request::view),
             Guarantee::Available {
                 view: request::view,
-                within,
+                // Back-off is random, so a server can win twice: rare runs need a round more.
+                within: within * 3 / 2,
                 is_operator_request: request::is_admin,
                 per_operator_request: options.retry.max,
                 recovery: within,

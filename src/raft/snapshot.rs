@@ -109,6 +109,15 @@ impl SnapshotReceiver {
         }
     }
 
+    /// Number of items that it has of the snapshot up to `last`.
+    pub(super) fn received(&self, last: Position) -> usize {
+        if self.last == last {
+            self.items.len()
+        } else {
+            0
+        }
+    }
+
     /// Whether a chunk belongs to the snapshot that is being received.
     pub fn expects(&self, chunk: &SnapshotChunk) -> bool {
         (self.last, self.checksum) == (chunk.last, chunk.checksum)

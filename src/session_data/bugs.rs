@@ -319,6 +319,11 @@ pub(super) const ALL: &[InjectedBug<Server>] = &[
         "a session server does not fetch the changed services that a version scan finds",
         || Box::new(delivery::skips_scanned_services),
     ),
+    InjectedBug::new(
+        "keeps_leader_epochs",
+        "a new meta leader keeps the leader epochs of the table that it has recovered",
+        || Box::new(slots::keeps_leader_epochs),
+    ),
     InjectedBug::responds_to_retries(|| {
         Box::new(RespondsToRetries::new(|message| {
             matches!(message, Message::Registered { .. })

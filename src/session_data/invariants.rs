@@ -7,7 +7,7 @@
 //! | `only_owner_removes` | a comparison removes a registration only if the responding session server owns it |
 //! | `no_resurrection` | registrations of a closed connection do not reappear while their tombstones last |
 //! | `one_leader_per_slot_epoch` | no two data servers serve a slot under the same leader epoch |
-//! | `epochs_never_go_back` | a data server returns neither to an older slot table nor to an older leader epoch |
+//! | `epochs_never_go_back` | no data server returns to an older slot table, and no data server or new table to an older leader epoch |
 //! | `pushed_was_served` | a session server fetches only versions from a leader epoch in which a data server served the slot |
 //! | `version_identifies_content` | a version of a service always has the same content |
 //! | `acknowledged_is_stored` | a data server has stored what it acknowledges, or a newer state |

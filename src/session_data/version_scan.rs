@@ -133,6 +133,10 @@ pub(super) trait VersionScan: SubscriptionServer {
             let known = services.iter();
             let known: Vec<_> = known.map(|(key, it)| (*key, it.newest_version())).collect();
             for (key, version) in known {
+                // The scan finds no version that only a subscriber has, and a former leader may have answered its fetch.
+                if version > Version::default() {
+                    self.on_version(key, version, out);
+                }
                 if let Some((leader, address)) = self.serves(key) {
                     let scans = &mut requests.entry(leader).or_default().scans;
                     let (_, all) = scans.entry(address.slot).or_insert((address, Vec::new()));

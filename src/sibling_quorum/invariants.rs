@@ -27,6 +27,7 @@
 //! | `membership_changes_are_finished` | a primary gives up no change that may be recorded, and keeps nothing of a recorded one |
 //! | `controllers_finish_their_work` | a controller that knows a primary has nothing left of the failover before, and no operator waits for a recorded change |
 //! | `only_controllers_renew_contact` | a primary takes no message of a backup for a sign that it hears the controllers |
+//! | `reads_wait_for_the_lease` | a new primary keeps reads waiting until its no-op entry is accepted and it has a lease |
 //!
 //! When the members change, 51 % of the new backups have every accepted entry too.
 //!
@@ -125,6 +126,7 @@ impl Invariants<SiblingQuorum> for SiblingQuorumInvariants {
         "membership_changes_are_finished",
         "controllers_finish_their_work",
         "only_controllers_renew_contact",
+        "reads_wait_for_the_lease",
     ];
     const DOCS: &'static [&'static str] = &[include_str!("invariants.rs")];
 

@@ -21,6 +21,8 @@ pub(super) struct PrimaryHistory {
     until: Option<Time>,
     /// Time of the last message from a controller, as the primary counts it.
     last_heard: Time,
+    /// Number of reads that wait.
+    reads: usize,
     membership: MembershipHistory,
 }
 
@@ -40,6 +42,7 @@ impl PrimaryHistory {
         }
         self.check_overlap(step, state, found);
         self.check_lease(step.replica, state, found);
+        self.check_reads(step.replica, state, found);
         self.membership.check(step, state, found);
         let heard = std::mem::replace(&mut self.last_heard, state.lease.last_heard);
         let matched = state.progress.iter().map(|one| (one.id, one.matched));
@@ -108,6 +111,36 @@ impl PrimaryHistory {
                 evidence,
             ));
         }
+    }
+
+    /// Without a lease another primary may have been promoted, and before the no-op entry the former one may have accepted more.
+    fn check_reads(
+        &mut self,
+        replica: &Replica,
+        state: &PrimaryState,
+        found: &mut Vec<InvariantViolation>,
+    ) {
+        let before = std::mem::replace(&mut self.reads, state.pending_reads.len());
+        if before <= self.reads {
+            return;
+        }
+        let missing = if state.lease.until.is_none() && replica.rules().lease {
+            "it has a lease"
+        } else if state.noop > replica.accepted {
+            "its no-op entry is accepted"
+        } else {
+            return;
+        };
+        let evidence = format!(
+            "{} responds to {} reads as the primary of epoch {}, before {missing}",
+            replica.me,
+            before - self.reads,
+            state.epoch
+        );
+        found.push(InvariantViolation::new(
+            "reads_wait_for_the_lease",
+            evidence,
+        ));
     }
 
     /// A step that counts a confirmation has handled the message of a backup, which is no sign that the primary hears the

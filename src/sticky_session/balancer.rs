@@ -32,8 +32,8 @@ pub struct Balancer {
 /// Input of a load balancer, for invariants.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum BalancerInput {
-    /// A packet of this connection; whether it was the first one.
-    Packet(ConnectionId, bool),
+    /// A packet of this connection, whether it was the first one, and the time.
+    Packet(ConnectionId, bool, Time),
     /// The answer of a server to a health check.
     ProbeAck(NodeId, Time),
     /// The timer for health checks.
@@ -106,7 +106,7 @@ impl Balancer {
         self.last_input = HistoryVariable(match &input {
             Input::Delivered(_, Message::Upstream(connection, _, message)) => {
                 let is_first = matches!(message, ClientMessage::Hello { .. });
-                Some(BalancerInput::Packet(*connection, is_first))
+                Some(BalancerInput::Packet(*connection, is_first, now.mono))
             }
             Input::Delivered(from, Message::ProbeAck) => {
                 Some(BalancerInput::ProbeAck(*from, now.mono))

@@ -13,8 +13,9 @@ use netsplit::process::Config;
 use netsplit::{Input, Now, Outbox, Process};
 
 use self::balancers::{
-    ignores_cookies, leaks_client_counts, never_marks_up, refuses_clients_without_healthy_servers,
-    rehashes_all_addresses, reroutes_open_connections, routes_to_dead_server, timeout_off_by_one,
+    forgets_busy_connections, ignores_cookies, leaks_client_counts, never_marks_up,
+    refuses_clients_without_healthy_servers, rehashes_all_addresses, reroutes_open_connections,
+    routes_to_dead_server, timeout_off_by_one,
 };
 use self::databases::{
     acknowledges_before_the_commit, acknowledges_every_five_seconds, assumes_notification_read,
@@ -32,7 +33,7 @@ use self::leases::{
     trusts_late_leases,
 };
 use self::servers::{
-    accepts_earlier_id_lease, accepts_late_hello, delete_keeps_fill_lease,
+    accepts_earlier_id_lease, accepts_late_hello, delete_keeps_fill_lease, fills_after_the_lease,
     ignores_client_heartbeats, makes_ids_without_lease, passes_health_checks_without_master,
     reads_extend_cache_ttl, renewal_restarts_ids, serves_expired_rooms,
 };
@@ -321,6 +322,16 @@ pub(super) const ALL: &[InjectedBug<Server>] = &[
         "reads_extend_cache_ttl",
         "each read of a cached room extends its time to live",
         || Box::new(reads_extend_cache_ttl),
+    ),
+    InjectedBug::new(
+        "fills_after_the_lease",
+        "a cache stores a room although the lease to store it has ended",
+        || Box::new(fills_after_the_lease),
+    ),
+    InjectedBug::new(
+        "forgets_busy_connections",
+        "a load balancer counts the silence of a connection from its first packet",
+        || Box::new(forgets_busy_connections),
     ),
     InjectedBug::responds_to_retries(|| {
         Box::new(RespondsToRetries::new(|message| {

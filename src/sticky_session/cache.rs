@@ -37,6 +37,8 @@ pub enum CacheChange {
     Deleted(Key),
     /// The holder of this lease has stored the room.
     Filled(Key, FillLease),
+    /// A server has got this lease to store the room, at this time.
+    Leased(Key, FillLease, Time),
 }
 
 /// A cached room.
@@ -138,6 +140,7 @@ impl Cache {
             let lease = FillLease(self.last_lease);
             let until = now + self.config.options.cache.lease;
             self.leases.insert(room, (lease, until));
+            self.last_change = HistoryVariable(Some(CacheChange::Leased(room, lease, now)));
             lease
         });
         out.send(from, Message::Miss(query, room, lease));

@@ -21,7 +21,7 @@
 //! | `id_generators_never_go_back` | an id generator never returns to ids that it may have made |
 //! | `servers_keep_the_newest_connection` | an application server replaces a client's connection only by a newer one |
 //! | `client_counts_match_connections` | a load balancer counts the connections to each server correctly |
-//! | `void_leases_fill_no_cache` | a cache does not store what was read before a delete |
+//! | `void_leases_fill_no_cache` | a cache does not store what was read before a delete, or with a lease that has ended |
 //! | `master_lease_runs_from_its_request` | a master trusts its lease for its length from the request, and not from the response |
 //! | `ids_are_leased` | servers make ids only with milliseconds that a master has leased |
 //! | `periodic_work_is_complete` | nothing overdue is left after periodic work: connections of dead nodes, sessions without a connection, unacknowledged notifications, backups, entries that a snapshot replaces |
@@ -29,7 +29,7 @@
 //! | `connection_lists_are_reconciled` | a master that gets a server's list of connections closes what the server lacks, and resets what is closed |
 //! | `deaf_replicas_are_dropped` | a master goes on without a replica that gets no entries |
 //! | `health_checks_follow_the_master` | a server passes a health check if it has heard a master lately, and only then |
-//! | `packets_reach_a_server` | a load balancer refuses a packet only if its server is down and another one is up |
+//! | `packets_reach_a_server` | a load balancer refuses a packet only if its server is down and another one is up, and each packet keeps its connection in the table |
 //! | `cached_rooms_expire` | a cache shows no room for longer than its time to live |
 
 mod client_progress;

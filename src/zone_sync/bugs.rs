@@ -23,9 +23,10 @@ use records::{
 use replication::{
     begins_with_the_first_zone, compares_with_one_peer, connect_timeout_stays_armed, counts_twice,
     ends_comparisons_early, keeps_sent_changes, loses_credit_for_replies, never_replicates,
-    quits_during_comparisons, quits_without_telling, serves_while_quitting, skips_the_snapshot,
-    skips_what_does_not_fit, starts_no_comparison_for_relays, stays_with_removed_peers,
-    stops_comparing_when_alone, trims_for_the_fastest_peer, wants_one_range,
+    quits_during_comparisons, quits_without_telling, relays_no_snapshots, serves_while_quitting,
+    skips_the_snapshot, skips_what_does_not_fit, starts_no_comparison_for_relays,
+    stays_with_removed_peers, stops_comparing_when_alone, trims_for_the_fastest_peer,
+    wants_one_range,
 };
 use responses::{
     AcknowledgesWithoutWriting, AnswersFromMemory, ServesExpired, answers_what_nobody_wrote,
@@ -36,7 +37,8 @@ use sessions::{
 };
 use state_file::{
     ForgetsStampsAtRestart, LoadsTheFirstChange, RestampsWhatItLoads, StopsLoadingAtDamage,
-    flushes_no_rewritten_file, never_flushes, saves_no_deletes, saves_no_received_pairs,
+    flushes_no_rewritten_file, never_flushes, rewrites_without_tombstones, saves_no_deletes,
+    saves_no_received_pairs,
 };
 
 use super::ZoneSync;
@@ -309,6 +311,16 @@ pub(super) const ALL: &[InjectedBug<Node>] = &[
         "flushes_no_rewritten_file",
         "a node that rewrites its state file does not flush it",
         || Box::new(flushes_no_rewritten_file),
+    ),
+    InjectedBug::new(
+        "rewrites_without_tombstones",
+        "a node that rewrites its state file leaves out the tombstones",
+        || Box::new(rewrites_without_tombstones),
+    ),
+    InjectedBug::new(
+        "relays_no_snapshots",
+        "a node relays changes, but not the records that a comparison brings",
+        || Box::new(relays_no_snapshots),
     ),
     InjectedBug::responds_to_retries(|| {
         Box::new(RespondsToRetries::new(|message| {

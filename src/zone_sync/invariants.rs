@@ -19,9 +19,9 @@
 //! | `change_log_trimmed` | after each interval, no change log holds a change that all connected peers were sent |
 //! | `only_listed_peers_dialed` | a node has no stream to a peer that is not listed any more, and forgets it when that has none either |
 //! | `peers_are_compared_in_turn` | a node compares its records with one peer after another, and does not begin again in between |
-//! | `state_file_is_current` | at the end of a run, the state file has all that the node has, except for what the next flush brings |
+//! | `state_file_is_current` | a rewritten state file has the records of the one before, and at the end of a run all that the node has, except for what the next flush brings |
 //! | `state_file_is_flushed` | after each interval, no write to the state file waits to be flushed later |
-//! | `sent_records_arrive` | a peer that has received all frames of a node has held all records that the node had to send, and knows which nodes that one does not hear |
+//! | `sent_records_arrive` | a peer that has received all frames of a node has held all records that the node had to send, relayed ones too, and knows which nodes that one does not hear |
 //! | `only_relay_compares` | if a peer has lost its connection from a node, and only one other node can relay, that one compares all records with the peer |
 //! | `zones_take_turns` | a zone with changes for a peer is not passed over again and again while other zones send theirs |
 //! | `quits_with_nothing_to_send` | a node that was asked to quit closes its streams when every connected peer was sent everything |
@@ -29,6 +29,7 @@
 //! | `idle_buckets_removed` | the bucket of a limit is removed when its requests have leaked |
 //! | `comparisons_go_on` | a connected node compares its records with a peer at least once in each `anti_entropy_interval` |
 //! | `clients_ask_the_next_node` | a client sends its request to another node before its operation times out |
+//! | `leaked_requests_do_not_count` | a counter of another node fills a bucket only with requests that have not leaked yet |
 
 mod clients;
 mod connections;
@@ -44,7 +45,7 @@ use netsplit::kv::Key;
 use netsplit::{Incarnation, NodeId, SortedMap, SortedSet};
 
 use self::connections::SeenComparisons;
-use self::limits::SeenBuckets;
+use self::limits::{SeenBuckets, SeenLevels};
 use self::records::SeenZone;
 use self::relays::{SeenReports, SeenSilence};
 use self::replication::Link;
@@ -103,6 +104,7 @@ struct Seen {
     is_stopping: bool,
     comparisons: SeenComparisons,
     buckets: SeenBuckets,
+    levels: SeenLevels,
     reports: SeenReports,
     silence: SeenSilence,
     /// Streams to its peers at its last interval.
@@ -138,6 +140,7 @@ impl Invariants<ZoneSync> for ZoneSyncInvariants {
         "idle_buckets_removed",
         "comparisons_go_on",
         "clients_ask_the_next_node",
+        "leaked_requests_do_not_count",
     ];
     const DOCS: &'static [&'static str] = &[include_str!("invariants.rs")];
 
@@ -170,7 +173,11 @@ impl Invariants<ZoneSync> for ZoneSyncInvariants {
         for (shared, zone) in node.shared.iter().zip(&mut seen.zones) {
             if let Some(keys) = zone.changed_keys(shared) {
                 check_versions(id, node, shared, found);
-                self.check_records(writes, (id, node), shared, (zone, &keys), found);
+                let reports = writes.map(|cluster| (cluster, &seen.reports));
+                self.check_records(reports, (id, node), shared, (zone, &keys), found);
+                if shared.module == Module::Limit {
+                    seen.levels.check((id, node), &shared.zone, &keys, found);
+                }
                 check_capacity(id, node, shared, found);
             }
         }

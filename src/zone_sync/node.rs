@@ -39,6 +39,8 @@ pub struct Node {
     pub peers: Peers,
     /// Whether a peer may have reported unreachable nodes since the last interval, or still does.
     pub(super) has_reports: HistoryVariable<bool>,
+    /// Sender of the last frame. Invariants read it.
+    pub(super) last_sender: HistoryVariable<Option<NodeId>>,
     /// Peer of the last periodic scan. Each node begins with the peer after itself, so that not all choose the same one.
     pub(super) last_compared: NodeId,
     pub(super) shutdown: Option<ShutdownPhase>,
@@ -48,6 +50,8 @@ pub struct Node {
     pub(super) session_sync: Option<SessionSync>,
     /// Time of the wall clock, in microseconds, up to which expired records are removed.
     pub expired_until: u64,
+    /// Time of the last step. Invariants read it.
+    pub(super) now: HistoryVariable<Now>,
     /// Latest time of the wall clock, in microseconds: it may have been set back since. Invariants read it.
     pub(super) latest_time: HistoryVariable<u64>,
     /// Number of periodic comparisons that were started. Invariants read it.
@@ -81,11 +85,13 @@ impl Process for Node {
             state_file: StateFile::new(disk.len()),
             peers: Peers::of(me),
             has_reports: HistoryVariable(false),
+            last_sender: HistoryVariable(None),
             last_compared: me,
             shutdown: None,
             closed_peers: HistoryVariable(Peers::of(me)),
             session_sync: None,
             expired_until: wall_micros(now),
+            now: HistoryVariable(now),
             latest_time: HistoryVariable(wall_micros(now)),
             comparisons: HistoryVariable(0),
             traffic: TrafficCounters::default(),
@@ -105,6 +111,7 @@ impl Process for Node {
     }
 
     fn step(&mut self, now: Now, input: Input<ZoneSync>, out: &mut Outbox<ZoneSync>) {
+        self.now.0 = now;
         self.latest_time.0 = self.latest_time.0.max(wall_micros(now));
         match input {
             Input::Delivered(
@@ -267,6 +274,7 @@ impl Node {
             return;
         };
         let is_reply = stream.opener == self.me;
+        self.last_sender.0 = Some(from);
         self.traffic.on_received(bytes.len());
         if !is_reply && let Some(incoming) = self.peers.get_mut(&from).and_then(Peer::incoming_mut)
         {

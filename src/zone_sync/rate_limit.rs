@@ -35,7 +35,7 @@ use super::request::Response;
 use super::zone::Zone;
 
 /// Level of one request. In this unit a bucket that leaks `rate` requests a second leaks `rate` a nanosecond.
-const REQUEST: u64 = 1_000_000_000;
+pub(super) const REQUEST: u64 = 1_000_000_000;
 
 /// Leaky buckets of one node. They are in memory only, and empty after a restart.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -104,7 +104,7 @@ pub fn counter_key(key: Key, node: NodeId) -> Key {
 }
 
 /// The limited key of a counter.
-fn limited_key(counter: Key) -> Key {
+pub(super) fn limited_key(counter: Key) -> Key {
     Key(counter.0 >> 10)
 }
 
@@ -218,7 +218,7 @@ impl Limiter {
             .saturating_add((u64::from(options.burst) + 1) * REQUEST)
     }
 
-    fn level(&self, key: Key, options: &LimitOptions, now: Now) -> u64 {
+    pub(super) fn level(&self, key: Key, options: &LimitOptions, now: Now) -> u64 {
         let bucket = self.buckets.get(&key);
         bucket.map_or(0, |bucket| bucket.level_at(options.rate, now.mono))
     }

@@ -332,6 +332,11 @@ impl Zone {
             })
     }
 
+    /// Whether the record of a key is in the log.
+    pub(super) fn is_logged(&self, key: Key) -> bool {
+        self.records.get(key).is_some_and(|entry| entry.version > 0)
+    }
+
     /// Version of the newest change ever logged; 0 before the first.
     pub fn last_version(&self) -> u64 {
         self.log.last_version()

@@ -24,15 +24,16 @@ use membership::{
 use netsplit::injected_bug::{InjectedBug, RespondsToRetries};
 use netsplit::{Input, Outbox};
 use persistence::{
-    RestartsWithInitialMembers, acknowledges_ignored_entries, compacts_before_snapshot,
-    compares_last_terms_only, counts_flush_reports, first_flush_covers_all,
-    keeps_conflicting_entry_at_snapshot, keeps_entries_after_snapshot,
+    RestartsWithInitialMembers, acknowledges_ignored_entries, compaction_forgets_lost_disk,
+    compacts_before_snapshot, compares_last_terms_only, counts_flush_reports,
+    first_flush_covers_all, keeps_conflicting_entry_at_snapshot, keeps_entries_after_snapshot,
     keeps_log_for_slow_followers, no_flush_of_term, no_vote_after_compaction,
     takes_snapshot_items_for_durable,
 };
 use reads::{
-    VotesRightAfterRestart, lease_during_transfer, one_response_confirms_round,
-    read_index_for_later_reads, read_joins_sent_round, reads_wait_for_heartbeats,
+    VotesRightAfterRestart, lease_after_failed_transfer, lease_during_transfer,
+    one_response_confirms_round, read_index_for_later_reads, read_joins_sent_round,
+    reads_wait_for_heartbeats,
 };
 use replication::{
     IgnoresClientAfterReelection, StarvesClients, answers_early, applies_wrong_value,
@@ -447,6 +448,16 @@ pub(super) const ALL: &[InjectedBug<Server>] = &[
         "reads_wait_for_heartbeats",
         "a leader confirms its leadership for a read only with the next heartbeat",
         || Box::new(reads_wait_for_heartbeats),
+    ),
+    InjectedBug::new(
+        "lease_after_failed_transfer",
+        "a leader answers reads by lease again when its leadership transfer has timed out",
+        || Box::new(lease_after_failed_transfer),
+    ),
+    InjectedBug::new(
+        "compaction_forgets_lost_disk",
+        "the log's new file does not say that the server has lost an earlier disk",
+        || Box::new(compaction_forgets_lost_disk),
     ),
     InjectedBug::responds_to_retries(|| {
         Box::new(RespondsToRetries::new(|message| {

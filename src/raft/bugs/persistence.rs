@@ -32,6 +32,21 @@ pub(super) fn no_vote_after_compaction(server: &mut Server, now: Now, input: In,
     }
 }
 
+/// Writes new files of the log without the note that the server is a new member.
+pub(super) fn compaction_forgets_lost_disk(
+    server: &mut Server,
+    now: Now,
+    input: In,
+    out: &mut Out,
+) {
+    server.step(now, input, out);
+    let has_log =
+        |records: &&mut Vec<Record>| records.iter().any(|it| matches!(it, Record::Base(..)));
+    for records in new_files(out).filter(has_log) {
+        records.retain(|record| !matches!(record, Record::NewMember { .. }));
+    }
+}
+
 /// Writes the new file without the snapshot, and the snapshot behind it.
 pub(super) fn compacts_before_snapshot(server: &mut Server, now: Now, input: In, out: &mut Out) {
     server.step(now, input, out);

@@ -49,6 +49,14 @@ pub(super) fn lease_during_transfer(server: &mut Server, now: Now, input: In, ou
     }
 }
 
+/// Answers by lease again when a transfer has timed out, although its target may still take over.
+pub(super) fn lease_after_failed_transfer(server: &mut Server, now: Now, input: In, out: &mut Out) {
+    server.step(now, input, out);
+    if let Role::Leader(leader) = &mut server.role {
+        leader.rounds.lease_enabled |= leader.transfer_target.is_none();
+    }
+}
+
 /// Votes right after a restart, although the leader that it heard before may hold a lease.
 #[derive(Default)]
 pub(super) struct VotesRightAfterRestart {

@@ -13,6 +13,9 @@ use super::report;
 /// Round trips without progress after which a follower counts as forgotten. Messages may be lost in some of them.
 const PATIENCE: u32 = 30;
 
+/// Round trips after which a leader knows that a follower has lost a part of a snapshot. Late responses may say otherwise for a while.
+const SNAPSHOT_PATIENCE: u32 = 8;
+
 /// Progress of the followers of a leader.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(super) struct CatchUpHistory {
@@ -33,6 +36,8 @@ struct Stall {
     /// The round whose response completes the present round trip.
     round: u64,
     round_trips: u32,
+    /// The last of them in which the follower lacked items of the snapshot that the leader counts as acknowledged.
+    overestimated: u32,
 }
 
 impl Stall {
@@ -44,6 +49,7 @@ impl Stall {
             next: follower.next,
             round: last_round,
             round_trips: 0,
+            overestimated: 0,
         }
     }
 }
@@ -56,6 +62,18 @@ fn acknowledged(follower: &Progress) -> (Index, Index, usize) {
         ReplicationState::Probe { .. } | ReplicationState::Replicate(_) => (Index(0), 0),
     };
     (follower.matched, last, items)
+}
+
+/// Whether a follower lacks items of a snapshot that the leader does not send again.
+fn lacks_acknowledged_items(cluster: &impl Cluster<Raft>, follower: &Progress) -> bool {
+    let (ReplicationState::Snapshot(transfer), Some(server)) =
+        (&follower.state, cluster.server(follower.id))
+    else {
+        return false;
+    };
+    let (last, receiver) = (transfer.snapshot.last, server.snapshot_receiver.as_ref());
+    let received = receiver.map_or(0, |receiver| receiver.received(last));
+    server.commit < last.index && received < transfer.acknowledged
 }
 
 impl CatchUpHistory {
@@ -89,8 +107,12 @@ impl CatchUpHistory {
             } else if follower.round >= stall.round {
                 stall.round = last_round;
                 stall.round_trips += 1;
+                stall.overestimated += 1;
+                if !lacks_acknowledged_items(cluster, follower) {
+                    stall.overestimated = 0;
+                }
             }
-            if stall.round_trips > PATIENCE {
+            if stall.round_trips > PATIENCE || stall.overestimated > SNAPSHOT_PATIENCE {
                 let evidence = format!(
                     "{} has responded to {node}, leader of term {term}, in {} round trips, but has got none of the entries from {} to {last}",
                     follower.id,

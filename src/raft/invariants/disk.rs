@@ -3,7 +3,7 @@
 use netsplit::NodeId;
 use netsplit::invariant::{DiskView, InvariantViolation};
 
-use super::super::log::{Index, Term};
+use super::super::log::{Index, Position, Term};
 use super::super::server::Server;
 use super::super::storage::Record;
 use super::{ObservedDisk, RaftInvariants, report};
@@ -16,6 +16,8 @@ pub(super) struct DiskHistory {
     read: usize,
     /// The last committed entry that was seen on it. Later it must have that entry still.
     committed: Index,
+    /// Its note that the server has lost an earlier disk: see [`Record::NewMember`].
+    new_member: Option<(Position, bool)>,
 }
 
 impl DiskHistory {
@@ -30,7 +32,7 @@ impl DiskHistory {
         let disk = disk_of(group, node);
         let is_known = (self.generation, self.read) == (view.generation, view.records.len());
         if disk.lost {
-            self.committed = Index(0);
+            (self.committed, self.new_member) = (Index(0), None);
         }
         if is_known || disk.lost {
             return;
@@ -39,6 +41,13 @@ impl DiskHistory {
         if self.generation != view.generation {
             self.generation = view.generation;
             check_new_file(disk, view, node, found);
+        }
+        let noted = std::mem::replace(&mut self.new_member, disk.new_member);
+        if let (Some((since, _)), None) = (noted, disk.new_member) {
+            let evidence = format!(
+                "{node} had noted on disk that it is a new member since {since}, but its new file has no such note"
+            );
+            report(found, "compaction_keeps_durable_state", evidence);
         }
         let (has, all) = (&disk.log, &group.committed);
         let is_there = |index: usize| {

@@ -83,24 +83,37 @@ impl LeaderHistory {
             self.check_rounds(group, node, leader, found);
         }
         if server.config.options.lease_reads && server.has_lease() {
-            if server.commit < leader.noop {
-                let evidence = format!(
-                    "{node} has a lease as leader of term {term}, but its first entry, {}, is not committed",
-                    leader.noop
-                );
-                report(found, "lease_excludes_newer_leader", evidence);
-            }
-            let newer = group.leaders.iter().rev();
-            if let Some((newer, other)) = newer.take_while(|(other, _)| **other > term).last() {
-                let evidence = format!(
-                    "{node} has a lease as leader of term {term}, but {other} is leader of term {newer}"
-                );
-                report(found, "lease_excludes_newer_leader", evidence);
-            }
+            self.check_lease(group, node, server, leader, found);
         }
         if server.commit != commit {
             check_uncommitted_bytes(node, server, leader, found);
         }
+    }
+
+    /// Checks a leader that has a lease. Voters elect the target of a transfer in spite of it, however late the request to take
+    /// over arrives (Raft thesis, section 6.4.1).
+    fn check_lease(
+        &self,
+        group: &RaftInvariants,
+        node: NodeId,
+        server: &Server,
+        leader: &LeaderState,
+        found: &mut Vec<InvariantViolation>,
+    ) {
+        let term = self.term;
+        let newer = group.leaders.iter().rev();
+        let newer = newer.take_while(|(other, _)| **other > term).last();
+        let cause = if server.commit < leader.noop {
+            format!("its first entry, {}, is not committed", leader.noop)
+        } else if let Some((newer, other)) = newer {
+            format!("{other} is leader of term {newer}")
+        } else if !self.successors.is_empty() {
+            format!("it may have asked {} to take over", self.successors)
+        } else {
+            return;
+        };
+        let evidence = format!("{node} has a lease as leader of term {term}, but {cause}");
+        report(found, "lease_excludes_newer_leader", evidence);
     }
 
     /// Whether the leader has started a round since the last check. What lasts until it is mended is checked then only.

@@ -5,7 +5,7 @@
 //!
 //! | invariant | expected |
 //! |---|---|
-//! | `compaction_keeps_durable_state` | the log's new file has term, vote and snapshot, and every committed entry of the old one |
+//! | `compaction_keeps_durable_state` | the log's new file has term, vote and snapshot, every committed entry of the old one, and its note of a lost disk |
 //! | `restart_keeps_durable_state` | a server starts with term, vote and log of its disk |
 //! | `snapshot_matches_committed_log` | a snapshot equals the state after all committed entries up to its index |
 //! | `replicas_apply_alike` | after the same entry, two servers have the same value and the same session |
@@ -18,7 +18,7 @@
 //! | `done_conf_change_is_committed` | a leader reports a membership change as done once it is committed |
 //! | `reads_wait_for_new_round` | a read waits for a round that starts after its arrival, and for all entries committed by then |
 //! | `confirmed_leader_is_newest` | no confirmed round started after a newer leader had committed an entry |
-//! | `lease_excludes_newer_leader` | while a lease is valid, no newer leader exists, and an entry of the leader's term is committed |
+//! | `lease_excludes_newer_leader` | while a lease is valid, no newer leader exists or was asked to take over, and an entry of the leader's term is committed |
 //! | `uncommitted_bytes_match_log` | no bytes are counted as uncommitted when all entries are committed |
 //! | `servers_act_on_timeouts` | a voter campaigns if and only if it hears no leader, a leader that hears no quorum steps down, and a leadership transfer ends |
 //! | `no_member_is_left_out` | a candidate asks all voters, and a leader replicates to all members |

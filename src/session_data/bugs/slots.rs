@@ -1,5 +1,7 @@
 //! Injected bugs of data servers that take over slots or compare them, and of the meta leader that assigns them.
 
+use std::sync::Arc;
+
 use netsplit::injected_bug::{Bug, Found};
 use netsplit::kv::Key;
 use netsplit::{Input, Now, Process};
@@ -112,6 +114,27 @@ pub(super) fn repeats_term(server: &mut Server, now: Now, input: In, out: &mut O
         && let Some(leader) = meta.leader_term.as_mut().filter(|_| !led)
     {
         leader.term = (leader.term - 1).max(1);
+    }
+}
+
+/// The first table of a meta leader has new leader epochs only for slots that move.
+pub(super) fn keeps_leader_epochs(server: &mut Server, now: Now, input: In, out: &mut Out) {
+    let before = match server {
+        Server::Meta(meta) => meta.leader_term.as_ref().map(|it| Arc::clone(&it.table)),
+        _ => None,
+    };
+    server.step(now, input, out);
+    if let (Server::Meta(meta), Some(before)) = (server, before)
+        && let Some(leader) = &mut meta.leader_term
+        && before.epoch.term < leader.term
+        && leader.table.epoch.term == leader.term
+    {
+        let slots = Arc::make_mut(&mut leader.table).slots.iter_mut();
+        for (new, old) in slots.zip(&before.slots) {
+            if new.leader == old.leader {
+                new.leader_epoch = old.leader_epoch;
+            }
+        }
     }
 }
 

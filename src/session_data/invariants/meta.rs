@@ -56,6 +56,7 @@ impl MetaLeaders {
         if leader.table.epoch > self.newest.epoch {
             let before = std::mem::replace(&mut self.newest, Arc::clone(&leader.table));
             slots_have_replicas(id, meta, leader, found);
+            epochs_never_go_back(id, &before, &leader.table, found);
             live_leaders_keep_slots(cluster, (id, leader), &before, served, found);
         }
     }
@@ -183,6 +184,26 @@ fn slots_have_replicas(
             listed.len()
         );
         found.push(InvariantViolation::new("slots_have_replicas", evidence));
+    }
+}
+
+/// `epochs_never_go_back`: no slot of a new table has a lower leader epoch than in an earlier table, even one that the meta leader
+/// has never seen. Session servers refuse such a leader.
+fn epochs_never_go_back(
+    id: NodeId,
+    before: &SlotTable,
+    table: &SlotTable,
+    found: &mut Vec<InvariantViolation>,
+) {
+    let mut slots = table.iter().zip(&before.slots);
+    if let Some(((slot, new), old)) =
+        slots.find(|((_, new), old)| new.leader_epoch < old.leader_epoch)
+    {
+        let evidence = format!(
+            "{id} published {table}, in which {slot} has the leader epoch {}, but it had {} in {before}",
+            new.leader_epoch, old.leader_epoch
+        );
+        found.push(InvariantViolation::new("epochs_never_go_back", evidence));
     }
 }
 

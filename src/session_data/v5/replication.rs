@@ -43,7 +43,9 @@ impl V5Data {
         self.reports.unanswered.clear();
         let listed = |node: &NodeId| self.ring.incarnation(*node).is_some();
         self.reports.not_ready.retain(listed);
-        if ring.sweeps && (ring.sweep_restarts || self.list_is_first()) {
+        // A list also changes with the session servers and the meta leader, which does not concern the sweep.
+        let is_postponed = ring.sweep_restarts && self.ring != self.previous_ring;
+        if ring.sweeps && (is_postponed || self.list_is_first()) {
             out.arm(Timer::V5(V5Timer::Sweep), ring.sweep);
         }
         out.arm(Timer::V5(V5Timer::Clean), ring.clean_delay);

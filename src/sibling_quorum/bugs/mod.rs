@@ -382,6 +382,11 @@ pub(super) const ALL: &[InjectedBug<Server>] = &[
         "a restarted node takes the first copy that its disk had for the present one",
         || Box::new(recovery::KeepsFirstCopyId),
     ),
+    InjectedBug::new(
+        "reads_before_first_lease",
+        "a new primary responds to reads before it has its first lease",
+        || Box::new(primary::reads_before_first_lease),
+    ),
     InjectedBug::responds_to_retries(|| {
         Box::new(RespondsToRetries::new(|message: &Message| {
             matches!(message.payload, Payload::Response { .. })

@@ -3,14 +3,14 @@
 use netsplit::injected_bug::{Bug, FavoriteClient};
 use netsplit::kv::{self, Revision};
 use netsplit::outbox::Effect;
-use netsplit::{FlushId, Input, NodeId, Now, Process, SortedMap};
+use netsplit::{FlushId, Input, NodeId, Now, Process, SortedMap, Span};
 
 use super::super::SiblingQuorum;
 use super::super::log::Command;
 use super::super::message::{Message, Payload, Timer};
 use super::super::progress::MemberState;
 use super::super::quorum::reached_by;
-use super::super::replica::ReplicaRole;
+use super::super::replica::{Replica, ReplicaRole};
 use super::super::request::{Request, Response};
 use super::super::server::Server;
 use super::{In, Out, payload, primary, replica, sent};
@@ -255,6 +255,23 @@ pub(super) fn reads_before_noop(server: &mut Server, now: Now, input: In, out: &
     {
         state.noop = state.noop.min(replica.accepted);
     }
+}
+
+/// Takes a lease that it has never had for one that has not expired.
+pub(super) fn reads_before_first_lease(server: &mut Server, now: Now, input: In, out: &mut Out) {
+    server.step(now, input.clone(), out);
+    let Some(replica) = primary(server, &input) else {
+        return;
+    };
+    let replace_lease = |replica: &mut Replica, until| match &mut replica.role {
+        ReplicaRole::Primary(state) => std::mem::replace(&mut state.lease.until, until),
+        _ => None,
+    };
+    let until = replace_lease(replica, Some(now.mono + Span::secs(1)));
+    if until.is_none() {
+        replica.answer_pending_reads(now, out);
+    }
+    replace_lease(replica, until);
 }
 
 /// Executes what a confirmation makes accepted without a look at the subscribers.

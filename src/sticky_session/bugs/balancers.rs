@@ -167,3 +167,19 @@ pub(super) fn refuses_clients_without_healthy_servers(
         out.send(client, Message::Downstream(connection, Reply::Reset));
     }
 }
+
+pub(super) fn forgets_busy_connections(server: &mut Server, now: Now, input: In, out: &mut Out) {
+    let before = match (&*server, &input) {
+        (Server::Balancer(balancer), Input::Delivered(client, _)) => {
+            balancer.connections.get(client).copied()
+        }
+        _ => None,
+    };
+    server.step(now, input, out);
+    if let (Server::Balancer(balancer), Some(before)) = (server, before)
+        && let Some(entry) = balancer.connections.get_mut(&before.connection.client())
+        && entry.connection == before.connection
+    {
+        entry.last_used = before.last_used;
+    }
+}

@@ -142,3 +142,13 @@ pub(super) fn passes_health_checks_without_master(
     }
     server.step(now, input, out);
 }
+
+pub(super) fn fills_after_the_lease(server: &mut Server, now: Now, input: In, out: &mut Out) {
+    if let (Server::Cache(cache), Input::Delivered(_, Message::Fill { room, lease, .. })) =
+        (&mut *server, &input)
+        && let Some((_, until)) = cache.leases.get_mut(room).filter(|it| Some(it.0) == *lease)
+    {
+        *until = Time::NEVER;
+    }
+    server.step(now, input, out);
+}

@@ -34,8 +34,18 @@ impl HealthChecks {
                 }
             }
             Some(BalancerInput::ProbeTimer(now)) => self.check_timeouts(me, balancer, now, found),
-            Some(BalancerInput::Packet(connection, is_first)) => {
+            Some(BalancerInput::Packet(connection, is_first, now)) => {
                 let entry = balancer.connections.get(&connection.client());
+                if let Some(entry) = entry.filter(|entry| entry.connection == connection)
+                    && entry.last_used != now
+                    && balancer.config.options.rules.sticky
+                {
+                    let evidence = format!(
+                        "{me} forwarded a packet of {connection} at {now} by its clock, but counts its silence from {}",
+                        entry.last_used
+                    );
+                    found.push(InvariantViolation::new(PACKETS_FORWARDED, evidence));
+                }
                 // A late packet of an earlier connection leaves no trace.
                 let is_forwarded = entry.is_some_and(|entry| entry.connection >= connection);
                 let mut servers = balancer.servers.values();

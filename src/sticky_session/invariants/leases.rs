@@ -6,6 +6,7 @@ use netsplit_common::register::Version;
 use super::super::StickySession;
 use super::super::database::Database;
 use super::super::ids::ProcessId;
+use super::super::master::MasterState;
 use super::super::master_lease::MasterLease;
 use super::super::server::Server;
 use super::client_progress::missing_writes;
@@ -112,7 +113,7 @@ impl LeaseRequests {
     }
 }
 
-/// While the lease calls the replica complete, the replica has all that clients have seen.
+/// While the lease calls the replica complete, replies wait for the replica, and it has all that clients have seen.
 fn check_replica(
     cluster: &impl Cluster<StickySession>,
     me: ProcessId,
@@ -120,6 +121,14 @@ fn check_replica(
     found: &mut Vec<InvariantViolation>,
 ) {
     let epoch = database.master.as_ref().map(|master| master.epoch);
+    let is_alone = |master: &MasterState| master.replica.sync_from.is_none();
+    if epoch == Some(lease.epoch) && database.master.as_ref().is_some_and(is_alone) {
+        let evidence = format!(
+            "the lease of {me} calls {} complete, but replies do not wait for it",
+            database.peer
+        );
+        found.push(InvariantViolation::new(REPLICA_COMPLETENESS, evidence));
+    }
     let Some(Server::Database(replica)) = cluster.server(database.peer) else {
         return;
     };

@@ -1,12 +1,13 @@
 //! Connections at application servers and load balancers, and leases of caches.
 
 use netsplit::kv::Key;
-use netsplit::{InvariantViolation, NodeId, SortedMap};
+use netsplit::{InvariantViolation, NodeId, SortedMap, Time};
 
 use super::super::app_server::AppServer;
 use super::super::balancer::Balancer;
 use super::super::cache::{Cache, CacheChange};
 use super::super::ids::ProcessId;
+use super::super::message::FillLease;
 use super::{
     CACHE_EXPIRES, CLIENT_COUNTS, NEWEST_CONNECTION, NO_EARLY_DETECTION, NOTHING_OVERDUE,
     VOID_LEASES,
@@ -77,22 +78,40 @@ pub(super) fn check_client_counts(
     }
 }
 
-/// Leases that deletes have made void: for each cache and room, the newest of them.
+/// Leases to store a room, for each cache and room.
 #[derive(Debug, Default)]
-pub(super) struct VoidLeases(SortedMap<(NodeId, Key), u64>);
+pub(super) struct VoidLeases {
+    /// The newest lease that a delete has made void.
+    void: SortedMap<(NodeId, Key), u64>,
+    /// The last lease, and when it was given.
+    given: SortedMap<(NodeId, Key), (FillLease, Time)>,
+}
 
 impl VoidLeases {
-    /// A room that was read before a delete is not stored after it.
+    /// A room that was read before a delete is not stored after it. Since a delete can be lost, it is not stored late either.
     pub(super) fn check(&mut self, me: NodeId, cache: &Cache, found: &mut Vec<InvariantViolation>) {
         match cache.last_change.0 {
             Some(CacheChange::Deleted(room)) => {
-                self.0.insert((me, room), cache.last_lease);
+                self.void.insert((me, room), cache.last_lease);
+            }
+            Some(CacheChange::Leased(room, lease, at)) => {
+                self.given.insert((me, room), (lease, at));
             }
             Some(CacheChange::Filled(room, lease)) if cache.config.options.rules.cache_leases => {
-                let void = self.0.get(&(me, room)).copied().unwrap_or_default();
+                let void = self.void.get(&(me, room)).copied().unwrap_or_default();
                 if lease.0 <= void {
                     let evidence =
                         format!("{me} stored {room} with {lease}, which a delete had made void");
+                    found.push(InvariantViolation::new(VOID_LEASES, evidence));
+                }
+                let length = cache.config.options.cache.lease;
+                if let Some((_, given)) = self.given.get(&(me, room)).filter(|it| it.0 == lease)
+                    && let Some(age) = cache.rooms.get(&room).map(|it| it.stored.0.since(*given))
+                    && age >= length
+                {
+                    let evidence = format!(
+                        "{me} stored {room} with {lease} after {age}, but it was valid for {length}"
+                    );
                     found.push(InvariantViolation::new(VOID_LEASES, evidence));
                 }
             }

@@ -14,11 +14,20 @@ use super::super::range_digest::MAX_KEY;
 use super::super::shutdown::ShutdownPhase;
 use super::{In, Out, request};
 
+fn is_snapshot(input: &In) -> bool {
+    matches!(input, Input::Arrived(_, Message::Frame(frame)) if frame.kind() == FrameKind::Snapshot)
+}
+
 pub(super) fn skips_the_snapshot(node: &mut Node, now: Now, input: In, out: &mut Out) {
-    let is_snapshot = matches!(&input, Input::Arrived(_, Message::Frame(frame)) if frame.kind() == FrameKind::Snapshot);
-    if !is_snapshot {
+    if !is_snapshot(&input) {
         node.step(now, input, out);
     }
+}
+
+pub(super) fn relays_no_snapshots(node: &mut Node, now: Now, input: In, out: &mut Out) {
+    let is_hidden = is_snapshot(&input) && std::mem::take(&mut node.has_reports.0);
+    node.step(now, input, out);
+    node.has_reports.0 |= is_hidden;
 }
 
 pub(super) fn never_replicates(message: &mut Message) -> bool {

@@ -39,6 +39,16 @@ pub(super) fn flushes_no_rewritten_file(node: &mut Node, now: Now, input: In, ou
     }
 }
 
+pub(super) fn rewrites_without_tombstones(node: &mut Node, now: Now, input: In, out: &mut Out) {
+    node.step(now, input, out);
+    let is_tombstone = |change: &SavedChange| matches!(change, SavedChange::Set(record) if record.content.value().is_none());
+    for effect in out.effects_mut() {
+        if let Effect::Rewrite(changes) = effect {
+            changes.retain(|change| !is_tombstone(change));
+        }
+    }
+}
+
 /// Runs a step whose changes of the state file are lost.
 fn without_saving(node: &mut Node, now: Now, input: In, out: &mut Out) {
     let file = node.state_file.clone();

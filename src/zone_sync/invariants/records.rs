@@ -11,6 +11,7 @@ use super::super::options::Options;
 use super::super::record::{Content, Record};
 use super::super::request::Request;
 use super::ZoneSyncInvariants;
+use super::relays::SeenReports;
 use super::replication::ZoneHistory;
 
 /// Zone at the last check.
@@ -50,10 +51,11 @@ impl SeenZone {
 }
 
 impl ZoneSyncInvariants {
-    /// Checks the records of these keys that are new since the last check, and with the cluster also those that the node has written.
+    /// Checks the records of these keys that are new since the last check, and also those that the node has written or received, if
+    /// the cluster and the reports of its peers are given.
     pub(super) fn check_records(
         &mut self,
-        cluster: Option<&impl Cluster<ZoneSync>>,
+        context: Option<(&impl Cluster<ZoneSync>, &SeenReports)>,
         (id, node): (NodeId, &Node),
         shared: &SharedZone,
         (seen, keys): (&mut SeenZone, &[Key]),
@@ -73,8 +75,11 @@ impl ZoneSyncInvariants {
             }
             has_changed = true;
             let is_write = self.check_writer((id, node), *module, record, found);
-            let write = cluster.filter(|_| is_write);
+            let write = context.map(|(cluster, _)| cluster).filter(|_| is_write);
             seen.history.on_stored(record, write.is_some());
+            if let Some((_, reports)) = context.filter(|_| !is_write) {
+                reports.check_relayed((id, node), zone, record, found);
+            }
             if write.is_some() && node.shutdown.is_some() {
                 let evidence = format!("{id} was asked to quit, and has written {record} since");
                 found.push(InvariantViolation::new(

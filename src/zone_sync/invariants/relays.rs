@@ -5,6 +5,8 @@ use netsplit::{NodeId, SortedMap, SortedSet, Time};
 
 use super::super::node::Node;
 use super::super::peer::Peer;
+use super::super::record::Record;
+use super::super::zone::Zone;
 
 /// For each peer of a node, the nodes that it had reported as unreachable at the last check.
 #[derive(Default)]
@@ -41,6 +43,29 @@ impl SeenReports {
                 );
                 found.push(InvariantViolation::new("only_relay_compares", evidence));
             }
+        }
+    }
+
+    /// Checks that a node which has just received a record passes it on if a third node does not hear its writer.
+    pub(super) fn check_relayed(
+        &self,
+        (id, node): (NodeId, &Node),
+        zone: &Zone,
+        record: &Record,
+        found: &mut Vec<InvariantViolation>,
+    ) {
+        if self.0.is_empty() || !node.config.options.relay || zone.is_logged(record.key) {
+            return;
+        }
+        let writer = record.stamp.writer;
+        let depends = |(to, unreachable): &(&NodeId, &SortedSet<NodeId>)| {
+            Some(**to) != node.last_sender.0 && **to != writer && unreachable.contains(&writer)
+        };
+        if let Some((to, _)) = self.0.iter().find(depends) {
+            let evidence = format!(
+                "{id} has received {record} and does not relay it, but {to} does not hear {writer}"
+            );
+            found.push(InvariantViolation::new("sent_records_arrive", evidence));
         }
     }
 }

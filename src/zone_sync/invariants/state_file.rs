@@ -3,7 +3,7 @@
 use netsplit::invariant::{Cluster, DiskView, InvariantViolation};
 use netsplit::kv::Key;
 use netsplit::process::Damage;
-use netsplit::{NodeId, SortedMap, Span};
+use netsplit::{NodeId, SortedMap, SortedSet, Span};
 
 use super::super::ZoneSync;
 use super::super::module::Module;
@@ -31,6 +31,8 @@ pub(super) struct SeenStateFile {
     generation: u32,
     /// Generation of the disk before the file was last rewritten. Until it grows, the disk has the file from before.
     rewritten: Option<u32>,
+    /// Records that the file from before has, and the node still held when it rewrote the file.
+    kept: Vec<Record>,
 }
 
 impl SeenStateFile {
@@ -61,10 +63,21 @@ impl SeenStateFile {
         let changes = node.state_file.changes();
         // Intervals go unnoticed while the wall clock is frozen, so the new file may be durable by now.
         let before = std::mem::replace(&mut self.generation, disk.generation);
+        if before != disk.generation {
+            check_rewritten(
+                &std::mem::take(&mut self.kept),
+                disk.records,
+                (id, node),
+                found,
+            );
+        }
         if changes < self.changes {
+            let saved = last_changes(disk.records).into_values();
+            let is_kept = |record: &Record| before == disk.generation && holds(node, record);
             *self = SeenStateFile {
                 generation: disk.generation,
                 rewritten: Some(before),
+                kept: saved.filter(is_kept).collect(),
                 ..SeenStateFile::default()
             };
         }
@@ -118,6 +131,35 @@ impl SeenStateFile {
             );
             found.push(InvariantViolation::new("state_file_is_current", evidence));
         }
+    }
+}
+
+fn holds(node: &Node, record: &Record) -> bool {
+    let zone = node.zone(Module::Keyval);
+    zone.is_some_and(|zone| zone.stored(record.key) == Some(record))
+}
+
+/// Checks that a rewritten file has the records of the file before that the node still holds.
+fn check_rewritten(
+    kept: &[Record],
+    file: &File,
+    (id, node): (NodeId, &Node),
+    found: &mut Vec<InvariantViolation>,
+) {
+    // A zone that overflows may have evicted a record, and received it again.
+    if node.config.options.keyval.overflows || file.iter().any(Result::is_err) {
+        return;
+    }
+    let keys = file.iter().flatten().map(|change| match change {
+        SavedChange::Set(Record { key, .. }) | SavedChange::Removed(key) => *key,
+    });
+    let keys: SortedSet<Key> = keys.collect();
+    let is_lost = |record: &&Record| holds(node, record) && !keys.contains(&record.key);
+    if let Some(record) = kept.iter().find(is_lost) {
+        let evidence = format!(
+            "{id} holds {record}, which was in its state file, but is not in the rewritten one"
+        );
+        found.push(InvariantViolation::new("state_file_is_current", evidence));
     }
 }
 
