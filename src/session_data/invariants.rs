@@ -7,7 +7,7 @@
 //! | `only_owner_removes` | a comparison removes a registration only if the responding session server owns it |
 //! | `no_resurrection` | registrations of a closed connection do not reappear while their tombstones last |
 //! | `one_leader_per_slot_epoch` | no two data servers serve a slot under the same leader epoch |
-//! | `epochs_never_go_back` | no data server returns to an older slot table, and no data server or new table to an older leader epoch |
+//! | `epochs_never_go_back` | a data server returns neither to an older slot table nor to an older leader epoch |
 //! | `pushed_was_served` | a session server fetches only versions from a leader epoch in which a data server served the slot |
 //! | `version_identifies_content` | a version of a service always has the same content |
 //! | `acknowledged_is_stored` | a data server has stored what it acknowledges, or a newer state |
@@ -35,6 +35,7 @@
 //! | `tombstones_expire` | at the end of a run, no tombstone is older than its option allows |
 //! | `digests_agree` | at the end of a run, session and data servers have the same digest of the same registrations |
 //! | `scanned_services_are_known` | a session server counts a slot as known only if it knows, or fetches, all subscribed services |
+//! | `leader_epochs_never_decrease` | no slot of a published table has a lower leader epoch than in an earlier table |
 
 mod clients;
 mod delivery;
@@ -144,6 +145,7 @@ impl Invariants<SessionData> for SessionDataInvariants {
         "tombstones_expire",
         "digests_agree",
         "scanned_services_are_known",
+        "leader_epochs_never_decrease",
     ];
     const DOCS: &'static [&'static str] = &[include_str!("invariants.rs")];
 

@@ -56,7 +56,7 @@ impl MetaLeaders {
         if leader.table.epoch > self.newest.epoch {
             let before = std::mem::replace(&mut self.newest, Arc::clone(&leader.table));
             slots_have_replicas(id, meta, leader, found);
-            epochs_never_go_back(id, &before, &leader.table, found);
+            leader_epochs_never_decrease(id, &before, &leader.table, found);
             live_leaders_keep_slots(cluster, (id, leader), &before, served, found);
         }
     }
@@ -187,9 +187,9 @@ fn slots_have_replicas(
     }
 }
 
-/// `epochs_never_go_back`: no slot of a new table has a lower leader epoch than in an earlier table, even one that the meta leader
+/// `leader_epochs_never_decrease`: no slot of a new table has a lower leader epoch than in an earlier table, even one that the meta leader
 /// has never seen. Session servers refuse such a leader.
-fn epochs_never_go_back(
+fn leader_epochs_never_decrease(
     id: NodeId,
     before: &SlotTable,
     table: &SlotTable,
@@ -203,7 +203,10 @@ fn epochs_never_go_back(
             "{id} published {table}, in which {slot} has the leader epoch {}, but it had {} in {before}",
             new.leader_epoch, old.leader_epoch
         );
-        found.push(InvariantViolation::new("epochs_never_go_back", evidence));
+        found.push(InvariantViolation::new(
+            "leader_epochs_never_decrease",
+            evidence,
+        ));
     }
 }
 
