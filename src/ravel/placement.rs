@@ -6,7 +6,6 @@
 
 use std::fmt;
 
-use netsplit::SortedMap;
 use netsplit::hash::mix;
 use raft::shard_ownership::{SHARDS, Shard};
 
@@ -21,22 +20,23 @@ const SHARD: u64 = 1 << 63;
 ///
 /// Each cluster has `points` points on the ring, and at most `max_load` percent of the average load, rounded up.
 pub fn place(clusters: &[ClusterId], points: u32, max_load: u32) -> Vec<ClusterId> {
-    let mut ring: Vec<(u64, ClusterId)> = Vec::new();
-    for cluster in clusters {
+    // Each point with the index of its cluster in `clusters`.
+    let mut ring: Vec<(u64, usize)> = Vec::with_capacity(clusters.len() * points as usize);
+    for (index, cluster) in clusters.iter().enumerate() {
         let seed = mix(u64::from(cluster.0));
-        ring.extend((0..points).map(|number| (mix(seed ^ u64::from(number)), *cluster)));
+        ring.extend((0..points).map(|number| (mix(seed ^ u64::from(number)), index)));
     }
     ring.sort_unstable();
     let all = (clusters.len() as u64 * 100).max(1);
     let most = (u64::from(SHARDS) * u64::from(max_load)).div_ceil(all);
-    let mut loads: SortedMap<ClusterId, u64> = SortedMap::new();
+    let mut loads = vec![0; clusters.len()];
     let owner = |shard: Shard| {
         let at = mix(SHARD | u64::from(shard.0));
         let (before, behind) = ring.split_at(ring.partition_point(|(point, _)| *point < at));
-        let mut around = behind.iter().chain(before).map(|(_, cluster)| *cluster);
-        let owner = around.find(|cluster| loads.get(cluster).is_none_or(|load| *load < most))?;
-        *loads.entry(owner).or_default() += 1;
-        Some(owner)
+        let mut around = behind.iter().chain(before).map(|(_, index)| *index);
+        let owner = around.find(|index| loads[*index] < most)?;
+        loads[owner] += 1;
+        Some(clusters[owner])
     };
     Shard::all().filter_map(owner).collect()
 }

@@ -8,7 +8,7 @@ use netsplit::{Incarnation, NodeId, SortedMap};
 use netsplit_common::register::{self, Version};
 
 use super::ShardOwners;
-use super::placement::{check_loads, check_plan};
+use super::placement::{Loads, check_loads, check_plan};
 use crate::Ravel;
 use crate::admin::Admin;
 use crate::directory::{ClusterSpec, Directory, Migration};
@@ -302,7 +302,8 @@ fn check_consistency(directory: &Directory, size: usize) -> Result<(), String> {
     let clusters = &directory.clusters;
     let migrations = directory.migrations.iter();
     let parties = migrations.flat_map(|migration| migration.from.into_iter().chain([migration.to]));
-    let mut needed = directory.owners.iter().copied().chain(parties);
+    let loads = Loads::of(&directory.owners);
+    let mut needed = loads.iter().map(|(owner, _)| owner).chain(parties);
     if let Some(missing) = needed.find(|cluster| !clusters.contains_key(cluster)) {
         return Err(format!("shards belong to {missing}, which does not exist"));
     }

@@ -1,20 +1,42 @@
 //! Invariants of the placement of shards on clusters: it is balanced, and moves as little as possible.
 
-use netsplit::SortedMap;
 use raft::shard_ownership::{SHARDS, Shard};
 
 use crate::directory::Directory;
 use crate::placement::ClusterId;
 
-/// Number of shards of each cluster.
-type Loads = SortedMap<ClusterId, u64>;
+/// Number of shards of each cluster, by the number of the cluster.
+#[derive(Default)]
+pub(super) struct Loads(Vec<u64>);
 
-fn loads(owners: &[ClusterId]) -> Loads {
-    let mut loads = Loads::new();
-    for owner in owners {
-        *loads.entry(*owner).or_default() += 1;
+impl Loads {
+    pub(super) fn of(owners: &[ClusterId]) -> Loads {
+        let mut loads = Loads::default();
+        owners.iter().for_each(|owner| loads.add(*owner));
+        loads
     }
-    loads
+
+    /// Clusters that have shards, each with its load.
+    pub(super) fn iter(&self) -> impl Iterator<Item = (ClusterId, u64)> {
+        let all = (0..).map(ClusterId).zip(self.0.iter().copied());
+        all.filter(|(_, load)| *load > 0)
+    }
+
+    fn add(&mut self, cluster: ClusterId) {
+        let number = cluster.0 as usize;
+        if self.0.len() <= number {
+            self.0.resize(number + 1, 0);
+        }
+        self.0[number] += 1;
+    }
+
+    fn get(&self, cluster: ClusterId) -> u64 {
+        self.0.get(cluster.0 as usize).copied().unwrap_or(0)
+    }
+
+    fn most(&self) -> u64 {
+        self.0.iter().copied().max().unwrap_or(0)
+    }
 }
 
 /// Once all migrations are finished, each cluster has at most its share of the load.
@@ -22,8 +44,8 @@ pub(super) fn check_loads(directory: &Directory, max_load_percent: u32) -> Resul
     let open = directory.clusters.values().filter(|spec| !spec.dissolving);
     let all = (open.count() as u64 * 100).max(1);
     let most = (u64::from(SHARDS) * u64::from(max_load_percent)).div_ceil(all);
-    let loads = loads(&directory.owners);
-    match loads.iter().find(|(_, load)| **load > most) {
+    let loads = Loads::of(&directory.owners);
+    match loads.iter().find(|(_, load)| *load > most) {
         Some((cluster, load)) => Err(format!("{cluster} has {load} shards, of at most {most}")),
         None => Ok(()),
     }
@@ -43,32 +65,31 @@ pub(super) fn check_plan(directory: &Directory) -> Result<(), String> {
             after[usize::from(shard.0)] = migration.to;
         }
     }
-    let had = loads(before);
-    let most = |loads: &Loads| loads.values().copied().max();
-    let (most_before, most_after) = (most(&had), most(&loads(&after)));
+    let had = Loads::of(before);
+    let (most_before, most_after) = (had.most(), Loads::of(&after).most());
     // Loads by the shards up to the present one.
-    let (mut old, mut new) = (Loads::new(), Loads::new());
+    let (mut old, mut new) = (Loads::default(), Loads::default());
     for (shard, (from, to)) in Shard::all().zip(before.iter().zip(&after)) {
         let remains = |cluster| {
             let spec = directory.clusters.get(cluster);
             spec.is_some_and(|spec| !spec.dissolving)
         };
-        let is_full = old.get(to).copied() >= most_before || new.get(from).copied() >= most_after;
-        if from != to && remains(from) && had.contains_key(to) && !is_full {
+        let is_full = old.get(*to) >= most_before || new.get(*from) >= most_after;
+        if from != to && remains(from) && had.get(*to) > 0 && !is_full {
             return Err(format!(
                 "shard {} migrates from {from} to {to}, although neither is new, full or to be dissolved",
                 shard.0
             ));
         }
-        *old.entry(*from).or_default() += 1;
-        *new.entry(*to).or_default() += 1;
+        old.add(*from);
+        new.add(*to);
     }
     Ok(())
 }
 
 #[cfg(test)]
 mod tests {
-    use netsplit::NodeId;
+    use netsplit::{NodeId, SortedMap};
     use proptest::prelude::*;
 
     use super::*;
