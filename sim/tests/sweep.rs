@@ -154,6 +154,7 @@ fn mended_scenarios_pass() {
         include_str!("cases/late_hello_at_a_former_server.toml"),
         include_str!("cases/late_packet_of_an_earlier_connection.toml"),
         include_str!("cases/late_part_after_a_restart.toml"),
+        include_str!("cases/leader_responds_after_the_retry.toml"),
         include_str!("cases/leadership_moves_often.toml"),
         include_str!("cases/learner_has_the_newest_log.toml"),
         include_str!("cases/learners_are_far_behind.toml"),

@@ -64,7 +64,7 @@ impl Process for Client {
         match input {
             Input::Requested(op, request) => self.start(op, request, out),
             Input::Delivered(
-                _,
+                from,
                 Message::Response {
                     life,
                     seq,
@@ -73,6 +73,10 @@ impl Process for Client {
             ) => {
                 let (kv::Response::Found(_, revision) | kv::Response::Written(revision)) = response;
                 self.known_commit = self.known_commit.max(Index(revision.0));
+                if self.is_pending(life, seq) {
+                    // It may have turned to another server meanwhile, which may not even know the leader.
+                    self.target = self.position(from).unwrap_or(self.target);
+                }
                 self.on_response(life, seq, Response::Store(response), out);
             }
             Input::Delivered(
@@ -148,6 +152,15 @@ impl Client {
         out.send(self.config.servers[self.target], message);
     }
 
+    fn is_pending(&self, life: Incarnation, seq: u64) -> bool {
+        self.pending.is_some() && (life, seq) == (self.life, self.seq)
+    }
+
+    /// Position of a server in the configuration.
+    fn position(&self, server: NodeId) -> Option<usize> {
+        self.config.servers.iter().position(|id| *id == server)
+    }
+
     /// Ends a write whose session has expired: its result is unknown. That holds even after a single attempt, as the network may
     /// have duplicated it, and the first copy may have been executed before the session expired. Reads need no session.
     fn on_session_expired(
@@ -158,7 +171,7 @@ impl Client {
         out: &mut Outbox<Raft>,
     ) {
         self.known_commit = self.known_commit.max(index);
-        if self.pending.is_some() && (life, seq) == (self.life, self.seq) {
+        if self.is_pending(life, seq) {
             out.disarm(Timer::GiveUp);
             self.on_timeout(out);
         }
@@ -191,12 +204,11 @@ impl Client {
         if (life, seq) != (self.life, self.seq) {
             return;
         }
+        let place = leader.and_then(|id| self.position(id));
         let Some(pending) = &mut self.pending else {
             return;
         };
-        if let Some(place) =
-            leader.and_then(|id| self.config.servers.iter().position(|server| *server == id))
-        {
+        if let Some(place) = place {
             self.target = place;
             pending.redirected = true;
             out.arm(Timer::Retry, self.config.options.redirect);

@@ -51,6 +51,22 @@ fn client_sends_request_and_returns_response() {
 }
 
 #[test]
+fn client_returns_to_the_server_that_responded_late() {
+    let mut client = client_with(put(7, 70));
+    client.fire(Timer::Retry);
+    client.deliver(n(2), response(0, 1));
+    // A response to a request that is over says nothing about who leads now.
+    client.deliver(n(3), response(0, 1));
+    client
+        .step(Input::Requested(OpId(2), put(7, 71).into()))
+        .assert_effects(
+            "arm GiveUp within 5s
+         arm Retry within 200ms..400ms
+         send n2: request 2 after 3: put k7=v71",
+        );
+}
+
+#[test]
 fn client_follows_redirect_after_pause() {
     let mut client = client_with(put(7, 70));
     client
