@@ -43,6 +43,8 @@ pub struct AppServer {
     pub(super) last_announced: HistoryVariable<Option<Time>>,
     /// Time of the last step, if that closed connections of silent clients.
     pub(super) last_cleanup: HistoryVariable<Option<Time>>,
+    /// The connections that it has last reported to the master as closed.
+    pub(super) last_closed: HistoryVariable<Arc<[ConnectionId]>>,
     /// Time and result of the last health check.
     pub(super) last_probe: HistoryVariable<Option<(Time, bool)>>,
 }
@@ -83,6 +85,7 @@ impl AppServer {
             last_packet: HistoryVariable::default(),
             last_announced: HistoryVariable::default(),
             last_cleanup: HistoryVariable::default(),
+            last_closed: HistoryVariable::default(),
             last_probe: HistoryVariable::default(),
         };
         if !config.options.rules.grants {
@@ -402,7 +405,9 @@ impl AppServer {
         if let Some((master, ..)) = self.master.filter(|_| !closed.is_empty()) {
             let gone = closed.iter().copied().map(Event::ClientGone);
             gone.for_each(|gone| out.note(gone));
-            out.send(master, Message::ConnectionsClosed(closed.into()));
+            let closed: Arc<[ConnectionId]> = closed.into();
+            self.last_closed = HistoryVariable(Arc::clone(&closed));
+            out.send(master, Message::ConnectionsClosed(closed));
         }
     }
 

@@ -41,7 +41,7 @@ pub(super) mod log_replay;
 mod master_work;
 mod servers;
 
-use netsplit::{Cluster, InvariantViolation, Invariants, NodeId, SortedMap};
+use netsplit::{Cluster, InvariantViolation, Invariants, NodeId, SortedMap, SortedSet};
 
 use self::client_progress::{ExecutedOperations, check_unread, missing_writes};
 use self::database_work::{DatabaseTimers, check_disk_size};
@@ -52,6 +52,7 @@ use self::log_replay::LogReplay;
 use self::master_work::MasterChecks;
 use self::servers::{
     VoidLeases, check_client_connections, check_client_counts, check_hit, check_silent_clients,
+    closed_connections,
 };
 use super::StickySession;
 use super::app_server::AppServer;
@@ -76,6 +77,8 @@ pub struct StickyInvariants {
     checked: SortedMap<NodeId, LogPosition>,
     /// The server of each connection.
     connections: SortedMap<ConnectionId, ProcessId>,
+    /// Connections that their server has closed. A late copy of a `hello` opens one again, and the master may learn of the close after that.
+    closed: SortedSet<ConnectionId>,
     /// The servers of each client.
     placements: Placements,
     /// Last holder of each worker id, and the end of its milliseconds.
@@ -191,6 +194,7 @@ impl Invariants<StickySession> for StickyInvariants {
                 check_client_connections(me, server, found);
                 check_answer(me, server, found);
                 check_silent_clients(me, server, found);
+                self.closed.extend(closed_connections(server));
             }
             Some(Server::Balancer(balancer)) => {
                 check_failure_detection(server, balancer, found);
@@ -352,7 +356,8 @@ impl StickyInvariants {
             return;
         };
         for connection in closed.iter() {
-            let Some(at) = self.connections.get(connection) else {
+            let at = self.connections.get(connection);
+            let Some(at) = at.filter(|_| !self.closed.contains(connection)) else {
                 continue;
             };
             let Some(Server::AppServer(server)) = cluster.server(at.node) else {

@@ -6,7 +6,7 @@ use netsplit::{InvariantViolation, NodeId, SortedMap, Time};
 use super::super::app_server::AppServer;
 use super::super::balancer::Balancer;
 use super::super::cache::{Cache, CacheChange};
-use super::super::ids::ProcessId;
+use super::super::ids::{ConnectionId, ProcessId};
 use super::super::message::FillLease;
 use super::{
     CACHE_EXPIRES, CLIENT_COUNTS, NEWEST_CONNECTION, NO_EARLY_DETECTION, NOTHING_OVERDUE,
@@ -57,6 +57,16 @@ pub(super) fn check_silent_clients(
         let evidence = format!("{me} keeps {connection} after {silent} of silence");
         found.push(InvariantViolation::new(NOTHING_OVERDUE, evidence));
     }
+}
+
+/// The connections that an application server has closed in its last step, and reported.
+pub(super) fn closed_connections(server: &AppServer) -> impl Iterator<Item = ConnectionId> {
+    let is_gone = |id: &ConnectionId| {
+        let known = server.connections.get(&id.client());
+        known.is_none_or(|known| known.id != *id)
+    };
+    let reported = server.last_cleanup.0.map(|_| server.last_closed.0.iter());
+    reported.into_iter().flatten().copied().filter(is_gone)
 }
 
 /// A load balancer counts the connections to each server: new clients are sent to the one with the fewest.
