@@ -17,6 +17,7 @@ use netsplit_sim::report::diagnostic;
 use netsplit_sim::run::{Run, Summary, Verdict};
 use netsplit_sim::world::runtime::Backend;
 use netsplit_sim::{AnyMode, Source, modes};
+use walkdir::WalkDir;
 
 fn sweep_results(
     mode: &dyn AnyMode,
@@ -31,6 +32,22 @@ fn sweep_results(
     })
     .expect("scenarios are drawn");
     all
+}
+
+/// Seed 34716 had a late copy of a registration, which undid a withdrawal in version 5 after the fault phase.
+#[test]
+fn theme_leaves_out_the_faults_that_it_excludes() {
+    let mut shipped = modes::SHIPPED.iter();
+    let mode = shipped
+        .find(|mode| mode.name() == SessionData::NAME)
+        .expect("it is shipped");
+    let texts = (34_600..34_800).map(|seed| mode.draw(seed, None).expect("it is drawn").text);
+    let (of_version_5, others): (Vec<String>, Vec<String>) =
+        texts.partition(|text| text.contains("version 5"));
+    let has = |texts: &[String], key| texts.iter().any(|text| text.contains(key));
+    assert!(has(&of_version_5, "seed 34716,") && has(&of_version_5, "flaky_link"));
+    assert!(!has(&of_version_5, "late_duplicate"));
+    assert!(has(&others, "late_duplicate"));
 }
 
 #[test]
@@ -122,79 +139,23 @@ fn generator_options_are_valid() {
     modes.iter().for_each(|assert| assert());
 }
 
-/// Generated scenarios that have failed by a fault of a protocol or of an invariant.
+/// The files in `cases/` are generated scenarios that have failed by a fault of a protocol or of an invariant.
 #[test]
 fn mended_scenarios_pass() {
-    let texts = [
-        include_str!("cases/admin_is_wiped_behind_its_acceptance.toml"),
-        include_str!("cases/admin_stops_behind_its_response.toml"),
-        include_str!("cases/admins_preempt_each_other.toml"),
-        include_str!("cases/admission_returns_late.toml"),
-        include_str!("cases/answer_waits_for_its_flush.toml"),
-        include_str!("cases/ballot_is_chosen_after_the_next.toml"),
-        include_str!("cases/busy_client_registers_again.toml"),
-        include_str!("cases/change_of_members_needs_the_living.toml"),
-        include_str!("cases/clocks_frozen_at_a_rewrite.toml"),
-        include_str!("cases/cluster_changes_before_it_forms.toml"),
-        include_str!("cases/confirmation_of_an_older_copy.toml"),
-        include_str!("cases/coordinator_that_hears_nothing.toml"),
-        include_str!("cases/copy_of_many_keys_takes_long.toml"),
-        include_str!("cases/crash_in_the_step_of_a_patch.toml"),
-        include_str!("cases/dead_members_leave_first.toml"),
-        include_str!("cases/deposed_master_fills_an_empty_disk.toml"),
-        include_str!("cases/disk_is_read_again.toml"),
-        include_str!("cases/duplicate_after_its_session.toml"),
-        include_str!("cases/duplicate_is_written_with_a_newer_stamp.toml"),
-        include_str!("cases/epoch_is_won_too_late.toml"),
-        include_str!("cases/follower_with_large_entries.toml"),
-        include_str!("cases/former_leader_answers_a_fetch.toml"),
-        include_str!("cases/freeze_is_committed_in_a_crash.toml"),
-        include_str!("cases/last_node_stops_behind_its_response.toml"),
-        include_str!("cases/late_heartbeat_names_an_older_table.toml"),
-        include_str!("cases/late_hello_at_a_former_server.toml"),
-        include_str!("cases/late_packet_of_an_earlier_connection.toml"),
-        include_str!("cases/late_part_after_a_restart.toml"),
-        include_str!("cases/leader_responds_after_the_retry.toml"),
-        include_str!("cases/leadership_moves_often.toml"),
-        include_str!("cases/learner_has_the_newest_log.toml"),
-        include_str!("cases/learners_are_far_behind.toml"),
-        include_str!("cases/list_lacks_a_node.toml"),
-        include_str!("cases/lists_have_the_same_data_servers.toml"),
-        include_str!("cases/lost_posts_return_with_a_backup.toml"),
-        include_str!("cases/lost_queue_is_repaired_late.toml"),
-        include_str!("cases/master_follows_itself.toml"),
-        include_str!("cases/master_returns_to_an_older_copy.toml"),
-        include_str!("cases/migrations_end_before_the_timeout.toml"),
-        include_str!("cases/new_member_has_the_newest_log.toml"),
-        include_str!("cases/new_member_votes.toml"),
-        include_str!("cases/new_owner_with_an_earlier_clock.toml"),
-        include_str!("cases/only_flush_is_a_lie.toml"),
-        include_str!("cases/operator_asks_while_shards_move.toml"),
-        include_str!("cases/operator_wants_a_lost_server.toml"),
-        include_str!("cases/operators_move_the_leader_before_each_write.toml"),
-        include_str!("cases/operators_wait_for_each_other.toml"),
-        include_str!("cases/post_is_seen_and_lost.toml"),
-        include_str!("cases/primary_forgets_its_epoch.toml"),
-        include_str!("cases/proposers_win_twice.toml"),
-        include_str!("cases/read_is_answered_twice.toml"),
-        include_str!("cases/repetition_behind_a_newer_change.toml"),
-        include_str!("cases/replica_lacks_the_last_entry.toml"),
-        include_str!("cases/replica_loses_its_log.toml"),
-        include_str!("cases/requests_outlive_their_operators.toml"),
-        include_str!("cases/requests_start_rounds.toml"),
-        include_str!("cases/room_in_every_acknowledgement.toml"),
-        include_str!("cases/shards_move_again.toml"),
-        include_str!("cases/short_lived_record_hides_an_older_one.toml"),
-        include_str!("cases/slot_table_that_no_server_received.toml"),
-        include_str!("cases/slow_clock_hides_a_tombstone.toml"),
-        include_str!("cases/slow_messages_hold_others_up.toml"),
-        include_str!("cases/stale_list_outlives_its_fault.toml"),
-    ];
-    for text in texts {
-        let source = Source::new("mended.toml", text);
+    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/cases");
+    let entries = WalkDir::new(folder).max_depth(1).sort_by_file_name();
+    let paths = entries.into_iter();
+    let paths = paths.map(|entry| entry.expect("it is readable").into_path());
+    let paths: Vec<_> = paths
+        .filter(|path| path.extension().is_some_and(|it| it == "toml"))
+        .collect();
+    assert!(!paths.is_empty(), "{folder} has no scenario");
+    for path in paths {
+        let text = std::fs::read_to_string(&path).expect("it is readable");
+        let source = Source::new("mended.toml", &text);
         let scenario = modes::read(&modes::SHIPPED, &source).expect("it is valid");
         let run = scenario.run_inline(scenario.seeds().start);
-        assert_eq!(run.violations, [], "{text}");
+        assert_eq!(run.violations, [], "{}", path.display());
     }
 }
 

@@ -41,6 +41,7 @@ const THEMES: &[Theme] = &[
             "drop",
         ],
         after: &["resends request", "preempted"],
+        ..Theme::DEFAULT
     },
     Theme {
         name: "competing proposers crash",
@@ -48,6 +49,7 @@ const THEMES: &[Theme] = &[
         operations: &[("put", 50), ("get", 20), ("cas", 20)],
         faults: &["crash", "power_loss", "crash_at", "stop", "partition"],
         after: &["preempted", "completes another's proposal"],
+        ..Theme::DEFAULT
     },
     Theme {
         name: "clients ask several servers for one change",
@@ -59,6 +61,7 @@ const THEMES: &[Theme] = &[
             "completes another's proposal",
             "preempted",
         ],
+        ..Theme::DEFAULT
     },
     Theme {
         name: "acceptors change while proposers crash",
@@ -71,6 +74,7 @@ const THEMES: &[Theme] = &[
             "completes another's change",
             "rejects older configuration",
         ],
+        ..Theme::DEFAULT
     },
 ];
 

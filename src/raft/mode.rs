@@ -302,6 +302,7 @@ const THEMES: &[Theme] = &[
             "becomes leader",
             "installs a snapshot",
         ],
+        ..Theme::DEFAULT
     },
     Theme {
         name: "deposed leaders fall behind a snapshot",
@@ -328,6 +329,7 @@ const THEMES: &[Theme] = &[
             "receives a snapshot",
             "installs a snapshot",
         ],
+        ..Theme::DEFAULT
     },
     Theme {
         name: "followers restart within a snapshot",
@@ -344,6 +346,7 @@ const THEMES: &[Theme] = &[
             "installs a snapshot",
             "becomes leader",
         ],
+        ..Theme::DEFAULT
     },
     Theme {
         name: "power fails in elections",
@@ -368,6 +371,7 @@ const THEMES: &[Theme] = &[
             "takes a snapshot",
             "transfers leadership",
         ],
+        ..Theme::DEFAULT
     },
     Theme {
         name: "reads meet a new leader",
@@ -389,6 +393,7 @@ const THEMES: &[Theme] = &[
             "lost its quorum",
             "deposed",
         ],
+        ..Theme::DEFAULT
     },
     Theme {
         name: "servers lose their disks and come back",
@@ -405,6 +410,7 @@ const THEMES: &[Theme] = &[
             "commits members",
             "rejoins as a new member",
         ],
+        ..Theme::DEFAULT
     },
     Theme {
         name: "retries come late",
@@ -428,6 +434,7 @@ const THEMES: &[Theme] = &[
             "installs a snapshot",
             "redirects",
         ],
+        ..Theme::DEFAULT
     },
 ];
 

@@ -43,6 +43,7 @@ const THEMES: &[Theme] = &[
         operations: &[("put", 50), ("found", 4), ("dissolve", 4)],
         faults: &["crash", "power_loss", "partition", "pause", "slow_disk"],
         after: &["changes directory", "migrates shards", "becomes leader"],
+        ..Theme::DEFAULT
     },
     Theme {
         name: "replicas change clusters, compact their logs and restart",
@@ -65,6 +66,7 @@ const THEMES: &[Theme] = &[
             "takes a snapshot",
             "installs a snapshot",
         ],
+        ..Theme::DEFAULT
     },
     Theme {
         name: "admins disagree on the directory",
@@ -85,6 +87,7 @@ const THEMES: &[Theme] = &[
             "stall_disk",
         ],
         after: &["changes directory", "joins cluster", "leaves cluster"],
+        ..Theme::DEFAULT
     },
     Theme {
         name: "clients repeat requests while their keys migrate",
@@ -98,6 +101,7 @@ const THEMES: &[Theme] = &[
             "partition_one_way",
         ],
         after: &["migrates shards", "changes directory"],
+        ..Theme::DEFAULT
     },
 ];
 

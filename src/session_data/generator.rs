@@ -103,11 +103,11 @@ pub(super) const THEMES: &[Theme] = &[
         operations: &[("publish", 20), ("withdraw", 10)],
         faults: &["crash", "power_loss", "pause", "stop", "partition", "drop"],
         after: &["leads", "serves", "drops a slot", "evicts"],
+        ..Theme::DEFAULT
     },
     Theme {
         name: "meta leaders change",
         options: &[TIGHT_TERMS, "slots = 32", "replicas = 3"],
-        operations: &[],
         faults: &[
             "crash",
             "power_loss",
@@ -122,6 +122,7 @@ pub(super) const THEMES: &[Theme] = &[
             "rebalances",
             "evicts",
         ],
+        ..Theme::DEFAULT
     },
     Theme {
         name: "clients move between session servers",
@@ -136,6 +137,7 @@ pub(super) const THEMES: &[Theme] = &[
             "flaky_link",
         ],
         after: &["connects", "client off", "loses its connection", "conflict"],
+        ..Theme::DEFAULT
     },
     Theme {
         name: "late messages and short tombstones",
@@ -144,6 +146,7 @@ pub(super) const THEMES: &[Theme] = &[
         // No clog: it can hold the batch of one session server until the tombstone from another has expired, a known limitation.
         faults: &["flaky_link", "partition", "reset_streams", "crash"],
         after: &["client off", "batch failed", "loses its connection"],
+        ..Theme::DEFAULT
     },
     Theme {
         name: "changes are lost from queues",
@@ -162,8 +165,10 @@ pub(super) const THEMES: &[Theme] = &[
             "repairs",
             "serves",
         ],
+        ..Theme::DEFAULT
     },
-    // Version 5 shows older states under a fault, so nobody looks until all faults are over.
+    // Version 5 shows older states under a fault, so nobody looks until all faults are over. A late duplicate would
+    // arrive even then, and undo a withdrawal (W5.1).
     Theme {
         name: "version 5 loses writes",
         options: &[RING, SHORT_RENEWALS, SHORT_TERMS],
@@ -178,6 +183,7 @@ pub(super) const THEMES: &[Theme] = &[
             "stall_streams",
             "pause",
         ],
+        excluded_faults: &["late_duplicate"],
         after: &[
             "connects",
             "client off",
@@ -198,6 +204,7 @@ pub(super) const THEMES: &[Theme] = &[
             "partition",
             "drop",
         ],
+        excluded_faults: &["late_duplicate"],
         after: &[
             "evicts",
             "serves writes",

@@ -143,6 +143,7 @@ const THEMES: &[Theme] = &[
         operations: &[("put", 80), ("cas", 20), ("near", 20)],
         faults: &["partition", "crash"],
         after: &["becomes primary", "serves", "promotes", "read too new"],
+        ..Theme::DEFAULT
     },
     // A controller fails in the middle of a failover, or hears late what nodes said before it. The new primary may be in another
     // location.
@@ -161,6 +162,7 @@ const THEMES: &[Theme] = &[
             "becomes primary",
             "read too new",
         ],
+        ..Theme::DEFAULT
     },
     // Backups come and go while nodes fail, so quorums of old and new members meet.
     Theme {
@@ -176,6 +178,7 @@ const THEMES: &[Theme] = &[
             "removes backup",
             "becomes primary",
         ],
+        ..Theme::DEFAULT
     },
     // Disks lose what they had while others are promoted.
     Theme {
@@ -191,6 +194,7 @@ const THEMES: &[Theme] = &[
             "rolls back",
             "read too new",
         ],
+        ..Theme::DEFAULT
     },
     // A primary fails while it copies its resources to a new backup, or to one that has lost its disk.
     Theme {
@@ -199,6 +203,7 @@ const THEMES: &[Theme] = &[
         operations: &[("register", 10), ("remove", 10), ("put", 80), ("touch", 20)],
         faults: &["wipe", "crash"],
         after: &["state transfer", "state transfer", "disk is empty"],
+        ..Theme::DEFAULT
     },
     // An old primary is alive and has clients, while another one is promoted.
     Theme {
@@ -214,6 +219,7 @@ const THEMES: &[Theme] = &[
             "serves",
             "read too new",
         ],
+        ..Theme::DEFAULT
     },
     // Clients send again, and late messages arrive behind newer ones.
     Theme {
@@ -222,6 +228,7 @@ const THEMES: &[Theme] = &[
         operations: &[("touch", 60), ("cas", 60), ("put", 40), ("delete", 20)],
         faults: &["drop", "flaky_link", "crash", "slow_link"],
         after: &["answers a retry", "reports primary", "redirects", "serves"],
+        ..Theme::DEFAULT
     },
 ];
 

@@ -87,6 +87,7 @@ const THEMES: &[Theme] = &[
             "rolls back",
             "compacts log",
         ],
+        ..Theme::DEFAULT
     },
     Theme {
         name: "sessions and connections",
@@ -110,6 +111,7 @@ const THEMES: &[Theme] = &[
             "marks down",
             "marks up",
         ],
+        ..Theme::DEFAULT
     },
     Theme {
         name: "caches and late messages",
@@ -134,6 +136,7 @@ const THEMES: &[Theme] = &[
             "new timeline",
             "connected",
         ],
+        ..Theme::DEFAULT
     },
     Theme {
         name: "ids and clocks",
@@ -141,6 +144,7 @@ const THEMES: &[Theme] = &[
         operations: &[("where", 20), ("post", 1)],
         faults: &["step_clock", "freeze_clock", "crash", "pause", "partition"],
         after: &["worker id granted", "no worker id", "becomes master"],
+        ..Theme::DEFAULT
     },
     Theme {
         name: "backups and lost disks",
@@ -163,6 +167,7 @@ const THEMES: &[Theme] = &[
             "stores backup",
             "compacts log",
         ],
+        ..Theme::DEFAULT
     },
     Theme {
         name: "a master that is alone loses its disk",
@@ -176,6 +181,7 @@ const THEMES: &[Theme] = &[
         faults: &["wipe", "crash", "pause"],
         // Both databases compact their logs again and again, so the first fault often strikes the replica.
         after: &["compacts log", "replica dropped"],
+        ..Theme::DEFAULT
     },
     Theme {
         name: "connections break when a failover has lost writes",
@@ -187,6 +193,7 @@ const THEMES: &[Theme] = &[
         operations: &[("post", 20), ("read", 2)],
         faults: &["crash", "pause", "rolling"],
         after: &["compacts log", "new timeline", "acknowledged write lost"],
+        ..Theme::DEFAULT
     },
 ];
 

@@ -35,6 +35,7 @@ const THEMES: &[Theme] = &[
         operations: &[("put", 80), ("visit", 50), ("get", 50)],
         faults: &["slow_link", "pause", "slow_cpu", "slow_disk", "step_clock"],
         after: &["connects", "sent a snapshot", "ignores older"],
+        ..Theme::DEFAULT
     },
     Theme {
         name: "restarts of a busy mesh",
@@ -52,6 +53,7 @@ const THEMES: &[Theme] = &[
             "declines session",
             "sessions complete",
         ],
+        ..Theme::DEFAULT
     },
     // What a node has accepted leaves it before it stops, however slow its disk and its streams are.
     Theme {
@@ -60,6 +62,7 @@ const THEMES: &[Theme] = &[
         operations: &[("put", 80), ("visit", 50), ("get", 50)],
         faults: &["stop", "rolling", "slow_disk", "stall_disk"],
         after: &["connects", "sent a snapshot", "new session", "expires"],
+        ..Theme::DEFAULT
     },
     Theme {
         name: "state files",
@@ -81,13 +84,14 @@ const THEMES: &[Theme] = &[
             "quits",
             "sent a snapshot",
         ],
+        ..Theme::DEFAULT
     },
     Theme {
         name: "lists of nodes",
         options: &["discovery = \"names\"", "valid = \"2s\""],
-        operations: &[],
         faults: &["dns_remove", "dns_fault", "crash", "stop"],
         after: &["discovers", "peer removed", "connects", "disconnects"],
+        ..Theme::DEFAULT
     },
     Theme {
         name: "partial connections",
@@ -107,6 +111,7 @@ const THEMES: &[Theme] = &[
             "connects",
             "sent a snapshot",
         ],
+        ..Theme::DEFAULT
     },
 ];
 

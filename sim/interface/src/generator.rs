@@ -71,6 +71,8 @@ pub struct Theme {
     pub operations: &'static [(&'static str, u32)],
     /// Keys of the faults that occur, as in `[[fault]]`.
     pub faults: &'static [&'static str],
+    /// Faults that the protocol does not survive with these options, as in [`Mode::EXCLUDED_FAULTS`](crate::Mode::EXCLUDED_FAULTS).
+    pub excluded_faults: &'static [&'static str],
     /// Events behind which faults strike: those that change durable state, membership or leadership.
     pub after: &'static [&'static str],
 }
@@ -82,6 +84,7 @@ impl Theme {
         options: &[],
         operations: &[],
         faults: &[],
+        excluded_faults: &[],
         after: &[],
     };
 }

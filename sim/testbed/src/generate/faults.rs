@@ -65,8 +65,9 @@ pub(super) fn check_names(mode: &ModeInfo) -> Result<(), ScenarioError> {
     let known: Vec<&str> = KINDS.into_iter().chain(NOISE).map(key_of).collect();
     let excluded = mode.excluded_faults.iter().copied();
     mode.check_names("EXCLUDED_FAULTS", "fault", excluded, &known)?;
-    let of_themes = mode.themes.iter().flat_map(|theme| theme.faults).copied();
-    mode.check_names("THEMES", "fault", of_themes, &known)
+    let of_themes = mode.themes.iter();
+    let of_themes = of_themes.flat_map(|theme| theme.faults.iter().chain(theme.excluded_faults));
+    mode.check_names("THEMES", "fault", of_themes.copied(), &known)
 }
 
 /// Generator of faults for one scenario.
@@ -139,7 +140,7 @@ pub(super) fn generate_themed(themed: &mut Themed, mode: &ModeInfo, scenario: &S
 
 /// Whether the mode excludes a fault. Without duplicates there are no late ones either.
 pub(super) fn is_excluded(mode: &ModeInfo, key: &str) -> bool {
-    let excluded = mode.excluded_faults;
+    let excluded = &mode.excluded_faults;
     excluded.contains(&key) || key == "late_duplicate" && excluded.contains(&"duplicate")
 }
 
@@ -408,9 +409,9 @@ mod tests {
 
     #[test]
     fn excluded_fault_that_does_not_exist_is_an_error() {
-        let excluding = |excluded_faults| {
+        let excluding = |excluded: &[&'static str]| {
             check_names(&ModeInfo {
-                excluded_faults,
+                excluded_faults: excluded.to_vec(),
                 ..ModeInfo::of::<KvMode>()
             })
         };

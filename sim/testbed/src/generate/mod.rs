@@ -58,6 +58,8 @@ fn attempted(
     let duration = rng.span(mode.generator.storm.min, mode.generator.storm.max);
     let path = format!("{}-{seed}.toml", mode.name);
     let mut themed = Themed::choose(mode, seed, attempt);
+    let narrowed = themed.as_ref().and_then(|themed| themed.narrow(mode));
+    let mode = narrowed.as_ref().unwrap_or(mode);
     let (nodes, system) = (nodes(mode, &mut rng), system(mode, &mut rng, &mut themed));
     let title = themed.as_ref().map_or(String::new(), Themed::title);
     let file = |faults: &str| {

@@ -33,6 +33,15 @@ impl Themed {
         Some(Themed { theme, rng })
     }
 
+    /// The mode without the faults that the theme excludes, if there are any.
+    pub(super) fn narrow(&self, mode: &ModeInfo) -> Option<ModeInfo> {
+        let excluded = self.theme.excluded_faults;
+        (!excluded.is_empty()).then(|| ModeInfo {
+            excluded_faults: [&mode.excluded_faults, excluded].concat(),
+            ..mode.clone()
+        })
+    }
+
     /// Name of the theme, for the first line of the file.
     pub(super) fn title(&self) -> String {
         match self.theme.name {

@@ -14,6 +14,7 @@ use crate::world::WORLD_GUARANTEES;
 pub(crate) const USUAL_SERVERS: u32 = 3;
 
 /// Constants of a [`Mode`], and its answers to what depends on options.
+#[derive(Clone)]
 pub(crate) struct ModeInfo {
     pub(crate) name: &'static str,
     pub(crate) about: &'static str,
@@ -39,7 +40,7 @@ pub(crate) struct ModeInfo {
     /// Names of earlier releases, each with the name of today.
     pub(crate) former_names: &'static [(&'static str, &'static str)],
     /// Keys of faults that it does not survive.
-    pub(crate) excluded_faults: &'static [&'static str],
+    pub(crate) excluded_faults: Vec<&'static str>,
     pub(crate) generator: &'static GeneratorConfig,
     pub(crate) themes: &'static [Theme],
     /// Default options.
@@ -55,6 +56,7 @@ pub(crate) struct ModeInfo {
 }
 
 /// An [`Operation`](netsplit::Operation) without the request that it makes.
+#[derive(Clone)]
 pub(crate) struct OperationInfo {
     pub(crate) name: &'static str,
     pub(crate) about: &'static str,
@@ -123,7 +125,7 @@ impl ModeInfo {
                 .collect(),
             real_bugs: M::REAL_BUGS,
             former_names: M::FORMER_NAMES,
-            excluded_faults: M::EXCLUDED_FAULTS,
+            excluded_faults: M::EXCLUDED_FAULTS.to_vec(),
             generator: &M::GENERATOR,
             themes: M::THEMES,
             options: || serde_json::to_value(M::Options::default()).unwrap_or_default(),
