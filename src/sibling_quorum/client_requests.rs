@@ -1,7 +1,7 @@
 //! Client requests at the primary: reads under the lease, updates that are executed once, and subscriptions.
 
 use netsplit::kv::{self, Key};
-use netsplit::{NodeId, Now, Outbox};
+use netsplit::{NodeId, Now, Outbox, SortedMap};
 
 use super::SiblingQuorum;
 use super::events::Event;
@@ -191,13 +191,15 @@ impl PrimaryState {
         waiting.map(|read| (read.client, read.key))
     }
 
-    /// Handles an executed entry: keeps the hash, responds to the client, and notifies subscribers.
+    /// Handles an executed entry: keeps the hash, responds to the client unless `newest` has a later request of it, and notifies
+    /// subscribers.
     pub(super) fn on_executed(
         &mut self,
         group: GroupId,
         seq: Seq,
         machine: &StateMachine,
         (response, remembered): (Option<(UpdateId, Response)>, bool),
+        newest: &SortedMap<NodeId, RequestId>,
         out: &mut Outbox<SiblingQuorum>,
     ) {
         if self.hashes.len() == HASHES {
@@ -211,9 +213,11 @@ impl PrimaryState {
         if !remembered {
             self.answered.insert(id.client, (id.request, response));
         }
-        let payload = response_to(id.request, response, seq);
-        // Needs no flush: the update is on disk at a quorum and here.
-        out.send_past_flush(id.client, Message { group, payload });
+        if newest.get(&id.client) <= Some(&id.request) {
+            let payload = response_to(id.request, response, seq);
+            // Needs no flush: the update is on disk at a quorum and here.
+            out.send_past_flush(id.client, Message { group, payload });
+        }
         if !self.subscribers.is_empty() {
             self.notify_subscribers(group, seq, machine, out);
         }

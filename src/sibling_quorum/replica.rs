@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use netsplit::kv::Key;
 use netsplit::process::Config;
-use netsplit::{FlushId, NodeId, Now, Outbox};
+use netsplit::{FlushId, NodeId, Now, Outbox, SortedMap};
 
 use super::SiblingQuorum;
 use super::events::Event;
@@ -13,6 +13,7 @@ use super::log::{Command, Epoch, Seq};
 use super::message::{GroupId, Message, Payload, Timer};
 use super::options::Rules;
 use super::primary::PrimaryState;
+use super::request::RequestId;
 use super::state_machine::StateMachine;
 use super::state_transfer::StateTransferReceiver;
 use super::storage::{DurableState, Record, Recovered};
@@ -299,6 +300,7 @@ impl Replica {
             seq <= self.durable.log.last().seq,
             "only entries of the log can be accepted"
         );
+        let newest = self.newest_inherited_requests();
         while self.accepted < seq {
             let next = self.accepted.next();
             let entry = self.durable.log.get(next);
@@ -310,8 +312,25 @@ impl Replica {
             let response = self.machine.execute(next, &entry, remembers);
             self.accepted = next;
             if let ReplicaRole::Primary(state) = &mut self.role {
-                state.on_executed(self.group, next, &self.machine, (response, remembers), out);
+                let response = (response, remembers);
+                state.on_executed(self.group, next, &self.machine, response, &newest, out);
             }
         }
+    }
+
+    /// The newest request of each client among the entries of earlier epochs that a primary has yet to execute. After a restart these
+    /// are its whole log, and a client waits for no earlier request any more.
+    fn newest_inherited_requests(&self) -> SortedMap<NodeId, RequestId> {
+        let mut newest = SortedMap::new();
+        if let ReplicaRole::Primary(state) = &self.role {
+            let inherited = state.noop.0.saturating_sub(self.accepted.0) as usize;
+            for entry in self.durable.log.slice(self.accepted.next(), inherited) {
+                if let Command::Update { id, .. } = entry.command {
+                    let known = newest.entry(id.client).or_insert(id.request);
+                    *known = id.request.max(*known);
+                }
+            }
+        }
+        newest
     }
 }

@@ -294,6 +294,22 @@ fn update_older_than_the_last_one_of_its_client_is_not_executed() {
 }
 
 #[test]
+fn new_primary_responds_only_to_the_newest_inherited_update_of_a_client() {
+    let record = Record::Entries {
+        group: GROUP,
+        first: Seq(1),
+        entries: Entries::from([update(1, 1, put(7, 70)), update(1, 2, put(8, 80))]),
+    };
+    let mut primary = node(m(1), 2, &[record]);
+    primary.receive(l(1), Payload::Promote(Box::new(group_config(2, 1))));
+    primary.flushed(EPOCH_FLUSH);
+    primary.receive(m(2), confirmed(2, 3, 0)).assert_effects(
+        "send c1 past flush: g0 response 2: written @2
+         note serves, epoch 2",
+    );
+}
+
+#[test]
 fn new_primary_recognises_updates_of_its_predecessor() {
     let entries = Entries::from([update(1, 1, put(7, 70))]);
     let record = Record::Entries {
