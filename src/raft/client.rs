@@ -20,6 +20,9 @@ pub struct Client {
     life: Incarnation,
     /// The server for the next attempt, as its position in the configuration.
     target: usize,
+    /// The server that responded to the last request when the client had turned to another one already. That one usually redirects the
+    /// next request, but a removed server knows no leader.
+    late_responder: Option<usize>,
     /// Sequence number of the last request.
     seq: u64,
     /// The greatest commit index that it has learned from a response.
@@ -54,6 +57,7 @@ impl Process for Client {
             config: Arc::clone(config),
             life,
             target,
+            late_responder: None,
             seq: 0,
             known_commit: Index(0),
             pending: None,
@@ -74,8 +78,7 @@ impl Process for Client {
                 let (kv::Response::Found(_, revision) | kv::Response::Written(revision)) = response;
                 self.known_commit = self.known_commit.max(Index(revision.0));
                 if self.is_pending(life, seq) {
-                    // It may have turned to another server meanwhile, which may not even know the leader.
-                    self.target = self.position(from).unwrap_or(self.target);
+                    self.late_responder = self.position(from).filter(|place| *place != self.target);
                 }
                 self.on_response(life, seq, Response::Store(response), out);
             }
@@ -208,7 +211,7 @@ impl Client {
         let Some(pending) = &mut self.pending else {
             return;
         };
-        if let Some(place) = place {
+        if let Some(place) = place.or(self.late_responder.take()) {
             self.target = place;
             pending.redirected = true;
             out.arm(Timer::Retry, self.config.options.redirect);

@@ -51,19 +51,24 @@ fn client_sends_request_and_returns_response() {
 }
 
 #[test]
-fn client_returns_to_the_server_that_responded_late() {
+fn client_returns_to_a_late_responder_if_its_target_knows_no_leader() {
     let mut client = client_with(put(7, 70));
     client.fire(Timer::Retry);
     client.deliver(n(2), response(0, 1));
     // A response to a request that is over says nothing about who leads now.
     client.deliver(n(3), response(0, 1));
+    client.step(Input::Requested(OpId(2), put(7, 71).into()));
     client
-        .step(Input::Requested(OpId(2), put(7, 71).into()))
-        .assert_effects(
-            "arm GiveUp within 5s
-         arm Retry within 200ms..400ms
+        .deliver(n(3), redirect(0, 2, None))
+        .assert_effects("arm Retry within 1ms..5ms");
+    client.fire(Timer::Retry).assert_effects(
+        "arm Retry within 200ms..400ms
          send n2: request 2 after 3: put k7=v71",
-        );
+    );
+    // It returns only once.
+    client
+        .deliver(n(2), redirect(0, 2, None))
+        .assert_effects("arm Retry within 50ms");
 }
 
 #[test]
