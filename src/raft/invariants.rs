@@ -32,6 +32,7 @@ mod commit;
 mod disk;
 mod election;
 mod leader;
+mod log_terms;
 mod membership;
 mod reads;
 mod rejoin;
@@ -39,6 +40,7 @@ mod server;
 mod timeouts;
 
 use self::changes::{Changed, Changes};
+use self::log_terms::LogTerms;
 use self::membership::{CommittedMembers, count_voters};
 pub use self::server::ServerInvariants;
 use super::convergence::leader;
@@ -89,7 +91,7 @@ struct Observed {
     commit: Index,
     is_leader: bool,
     /// The terms of the entries in its log. For compacted ones, those of the committed log.
-    log: Vec<Term>,
+    log: LogTerms,
     disk: ObservedDisk,
 }
 
@@ -112,7 +114,7 @@ struct ObservedDisk {
     /// Every vote that was ever durable.
     votes: SortedMap<Term, NodeId>,
     /// The terms of the entries in the durable log.
-    log: Vec<Term>,
+    log: LogTerms,
 }
 
 impl<M: RaftSystem> Invariants<M> for RaftInvariants {
@@ -238,9 +240,10 @@ impl RaftInvariants {
             return;
         }
         let had_records = disk.read > 0;
+        let mut former = LogTerms::default();
         if disk.generation != view.generation {
             (disk.generation, disk.read) = (view.generation, 0);
-            disk.log.clear();
+            former = std::mem::take(&mut disk.log);
             disk.new_member = None;
         }
         for record in view.records[disk.read..].iter() {
@@ -271,16 +274,14 @@ impl RaftInvariants {
                 Record::Identity(_) | Record::Snapshot(_) => {}
                 Record::Base(base, members) => {
                     self.members.on_base(base.index, *members);
-                    let committed = self.committed.iter().map(|one| one.entry.term);
-                    // A leader may commit and compact an entry in one step, before it is recorded here.
-                    let all = committed.chain(std::iter::repeat(base.term));
-                    disk.log = all.take(base.index.0 as usize).collect();
+                    disk.log = std::mem::take(&mut former);
+                    disk.log.reset_to(*base, &self.committed);
                 }
                 // After a gap, which a lost flush has left: recovery never reads these.
                 Record::Entries { first, .. } if first.before().0 > disk.log.len() as u64 => {}
                 Record::Entries { first, entries } => {
                     disk.log.truncate(first.before().0 as usize);
-                    disk.log.extend(entries.iter().map(|entry| entry.term));
+                    entries.iter().for_each(|entry| disk.log.push(entry.term));
                 }
             }
         }
@@ -350,9 +351,7 @@ impl RaftInvariants {
         }
         if !has_base {
             // The server has installed a snapshot, or has compacted entries that were appended in the same step.
-            let committed = self.committed.iter().map(|one| one.entry.term);
-            observed.log = committed.take(base.index.0 as usize).collect();
-            observed.log.resize(base.index.0 as usize, base.term);
+            observed.log.reset_to(base, &self.committed);
         }
         // Find the last entry that has not changed. By this invariant, those before it have not changed either.
         observed.log.truncate(log.last().index.0 as usize);
@@ -385,7 +384,7 @@ impl RaftInvariants {
         server: &impl InspectReplica,
         found: &mut Vec<InvariantViolation>,
     ) {
-        self.observed(node).log.clear();
+        self.observed(node).log.truncate(0);
         self.check_log(node, server, found);
     }
 
@@ -433,8 +432,12 @@ impl RaftInvariants {
 
         // Only entries that were committed in earlier terms. A server can win an older term late, after a newer leader has
         // committed entries. It lacks them, and can commit nothing.
-        let committed = self.committed.iter().zip(1..);
-        let mut kept = committed.skip(log.base().index.before().0 as usize);
+        let compacted = log.base().index.before().0;
+        let mut kept = self
+            .committed
+            .iter()
+            .skip(compacted as usize)
+            .zip(compacted + 1..);
         let missing = kept.find(|(committed, index)| {
             committed.term < term && log.term_at(Index(*index)) != Some(committed.entry.term)
         });

@@ -159,11 +159,9 @@ impl Invariants<Ravel> for RavelInvariants {
             return;
         }
         // A replica that crashed just after it sent a vote takes no further step, but its vote counts.
-        let down = cluster
-            .servers()
-            .iter()
-            .filter(|id| cluster.server(**id).is_none());
-        for id in down.chain([&node]).filter(|id| id.letter() != ADMIN) {
+        let replicas = cluster.servers().iter().filter(|id| id.letter() != ADMIN);
+        let down = replicas.filter(|id| cluster.server(**id).is_none());
+        for id in down.chain([&node]) {
             self.read_disk(cluster, *id, found);
             self.note_crash(cluster, *id);
         }

@@ -67,8 +67,8 @@ pub struct SiblingQuorumInvariants {
 struct GroupHistory {
     /// Primary of each epoch.
     primaries: SortedMap<Epoch, NodeId>,
-    /// Accepted entries by position.
-    accepted: SortedMap<Seq, Accepted>,
+    /// Accepted entries by position, up to the newest.
+    accepted: Vec<Option<Accepted>>,
     /// Resources after these entries.
     expected: ExpectedResources,
     /// True if all rules are on that the accept quorum depends on.
@@ -227,7 +227,8 @@ impl SiblingQuorumInvariants {
         for (node, group, removed) in self.disks.truncated.drain(..) {
             let history = self.groups.get(&group);
             let history = history.filter(|history| history.requires_quorum);
-            let accepted = history.and_then(|history| history.accepted.get(&removed.seq));
+            let accepted =
+                history.and_then(|history| history.accepted.get(removed.seq.0 as usize)?.as_ref());
             if let Some(accepted) = accepted.filter(|one| one.entry.epoch == removed.epoch) {
                 let evidence = format!(
                     "{node} removes {removed} from its log, which {} has accepted",
@@ -273,9 +274,9 @@ pub(super) struct Step<'a> {
 impl GroupHistory {
     /// Position of the newest accepted entry.
     fn newest_accepted(&self) -> Option<Position> {
-        let (seq, accepted) = self.accepted.iter().next_back()?;
-        let epoch = accepted.entry.epoch;
-        Some(Position { epoch, seq: *seq })
+        let epoch = self.accepted.last()?.as_ref()?.entry.epoch;
+        let seq = Seq(self.accepted.len() as u64 - 1);
+        Some(Position { epoch, seq })
     }
 
     fn check(
@@ -398,9 +399,11 @@ impl GroupHistory {
             found.push(two_primaries(other, me, epoch));
         }
         let log = &replica.durable.log;
-        let missing = self.accepted.iter().find(|(seq, accepted)| {
+        let all = (0..).zip(&self.accepted);
+        let mut all = all.filter_map(|(seq, accepted)| Some((Seq(seq), accepted.as_ref()?)));
+        let missing = all.find(|(seq, accepted)| {
             let has = |at: Epoch| at == accepted.entry.epoch;
-            **seq > log.base().seq && accepted.epoch < epoch && !log.term_at(**seq).is_some_and(has)
+            *seq > log.base().seq && accepted.epoch < epoch && !log.term_at(*seq).is_some_and(has)
         });
         if let Some((seq, Accepted { entry, by, .. })) = missing {
             let evidence = format!(
@@ -449,7 +452,11 @@ impl GroupHistory {
                 epoch,
                 resource: expected.execute(seq, &entry),
             };
-            let first = self.accepted.entry(seq).or_insert_with(accept);
+            let place = seq.0 as usize;
+            if self.accepted.len() <= place {
+                self.accepted.resize_with(place + 1, || None);
+            }
+            let first = self.accepted[place].get_or_insert_with(accept);
             if first.entry != entry {
                 let evidence = format!(
                     "at {seq}, {} has executed {} of epoch {}, but {me} executes {} of epoch {}",

@@ -387,7 +387,11 @@ impl StickyInvariants {
         database: &Database,
         found: &mut Vec<InvariantViolation>,
     ) {
-        let mut replay = std::mem::take(self.replays.entry(me.node).or_default());
+        let replay = self.replays.entry(me.node).or_default();
+        if replay.is_current(me.incarnation, &database.log) {
+            return;
+        }
+        let mut replay = std::mem::take(replay);
         let differs = replay.follow(me.incarnation, &database.log, self.replays.values());
         self.replays.insert(me.node, replay);
         found.extend(differs.map(|it| state_violation(me.node, database, &it)));

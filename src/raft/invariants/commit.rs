@@ -26,7 +26,13 @@ impl RaftInvariants {
             return;
         }
         let known = self.committed.len();
-        for index in (before.0 + 1)..=commit.0 {
+        let (mut checked, base) = (before.0, server.durable().log.base().index.0);
+        if checked < base {
+            // Of the entries in a snapshot only the terms are known. By log matching, those of equal terms are equal.
+            let log = &mut self.servers[node.number() as usize - 1].log;
+            checked = (log.committed_prefix(&self.committed) as u64).clamp(checked, base);
+        }
+        for index in (checked + 1)..=commit.0 {
             // An entry that is compacted away and was never observed was committed by another server before.
             let Some(entry) = self.entry(node, server, Index(index)) else {
                 continue;

@@ -70,10 +70,15 @@ fn majority_holds(
     // An admin counts as sound until it has started from its lost disk.
     let is_lost = |node: NodeId| {
         let is_identity = |record: &Record| matches!(record, Record::Identity(_));
-        !cluster.is_sound(node) || readable(cluster.disk(node).records, is_identity).is_err()
+        let mut records = cluster.disk(node).records;
+        if cluster.server(node).is_some() {
+            // It has read all others when it started.
+            records = &records[..records.len().min(1)];
+        }
+        !cluster.is_sound(node) || readable(records, is_identity).is_err()
     };
-    let holders = admins.filter(|id| holds(id) || is_lost(**id));
-    holders.count() >= majority(all)
+    admins.clone().filter(|id| holds(id)).count() >= majority(all)
+        || admins.filter(|id| holds(id) || is_lost(**id)).count() >= majority(all)
 }
 
 impl DirectoryHistory {

@@ -102,6 +102,11 @@ impl LogReplay {
         difference
     }
 
+    /// Whether it has followed this incarnation to the end of its log.
+    pub(super) fn is_current(&self, incarnation: Incarnation, log: &Log) -> bool {
+        self.incarnation == incarnation && self.position == log.position
+    }
+
     /// Applies an entry. Returns why the master must not have appended it, if so.
     fn apply(&mut self, entry: &Entry) -> Option<String> {
         self.position = entry.position;

@@ -1,0 +1,103 @@
+//! Terms of the entries of an observed log, compacted ones included.
+
+use std::ops::Deref;
+
+use netsplit_common::history_variable::HistoryVariable;
+
+use super::super::log::{Position, Term};
+use super::Committed;
+
+/// The term of each entry of a log, from index 1 on.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub(super) struct LogTerms {
+    terms: Vec<Term>,
+    /// Length of a prefix that has the terms of the committed log. Without it each snapshot and each restart would take time for all
+    /// entries of the run.
+    compared: HistoryVariable<usize>,
+}
+
+impl LogTerms {
+    #[inline]
+    pub(super) fn push(&mut self, term: Term) {
+        self.terms.push(term);
+    }
+
+    #[inline]
+    pub(super) fn truncate(&mut self, length: usize) {
+        self.terms.truncate(length);
+        self.compared.0 = self.compared.0.min(length);
+    }
+
+    /// Length of the longest prefix that has the terms of the committed log, which only grows.
+    pub(super) fn committed_prefix(&mut self, committed: &[Committed]) -> usize {
+        let from = self.compared.0;
+        let pairs = self.terms[from..].iter().zip(&committed[from..]);
+        self.compared.0 += pairs
+            .take_while(|(term, one)| **term == one.entry.term)
+            .count();
+        self.compared.0
+    }
+
+    /// Replaces the log by the committed one up to `base`.
+    pub(super) fn reset_to(&mut self, base: Position, committed: &[Committed]) {
+        let length = base.index.0 as usize;
+        let kept = self.committed_prefix(committed).min(length);
+        self.truncate(kept);
+        let missing = &committed[kept..length.min(committed.len())];
+        self.terms.extend(missing.iter().map(|one| one.entry.term));
+        // A leader may commit and compact an entry in one step, before it is recorded as committed.
+        self.terms.resize(length, base.term);
+    }
+}
+
+impl Deref for LogTerms {
+    type Target = [Term];
+
+    #[inline]
+    fn deref(&self) -> &[Term] {
+        &self.terms
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use netsplit::NodeId;
+    use proptest::prelude::*;
+
+    use super::super::super::log::{Command, Entry, Index};
+    use super::*;
+
+    proptest! {
+        #[test]
+        fn log_terms_equal_a_list_that_is_built_anew(steps in prop::collection::vec((0..5, 1..3_u64, 0..8_usize), 0..60)) {
+            let (mut log, mut simple, mut committed) = (LogTerms::default(), Vec::new(), Vec::new());
+            for (step, term, length) in steps {
+                let term = Term(term);
+                let terms = committed.iter().map(|one: &Committed| one.entry.term);
+                match step {
+                    0 => {
+                        log.push(term);
+                        simple.push(term);
+                    }
+                    1 => {
+                        log.truncate(length);
+                        simple.truncate(length);
+                    }
+                    2 => {
+                        log.reset_to(Position { term, index: Index(length as u64) }, &committed);
+                        simple = terms.chain(std::iter::repeat(term)).take(length).collect();
+                    }
+                    3 => {
+                        let equal = terms.zip(&simple).take_while(|(one, other)| one == *other);
+                        prop_assert_eq!(log.committed_prefix(&committed), equal.count());
+                    }
+                    _ => {
+                        let entry = Entry { term, command: Command::Noop };
+                        committed.push(Committed { entry, by: NodeId::server(1), term });
+                    }
+                }
+                prop_assert_eq!(&*log, &simple[..]);
+            }
+        }
+    }
+}
