@@ -2,13 +2,14 @@
 
 use std::fmt;
 use std::hash::{Hash, Hasher};
+use std::ops::Bound::{Excluded, Unbounded};
 use std::ops::Index;
 
 use netsplit::SortedMap;
 use netsplit::kv::Key;
 
 /// Number of keys that have a place of their own. Workloads count their keys from zero, and most have fewer.
-const DIRECT: u32 = 512;
+const DIRECT: u32 = 2048;
 
 /// Ordered map from keys to values. It compares, hashes and prints as a [`SortedMap`] with the same entries does.
 #[derive(Clone)]
@@ -47,13 +48,21 @@ impl<V> KeyMap<V> {
         }
     }
 
-    /// Sets the value of a key.
+    /// Sets the value of a key, and returns the one that it had.
     #[inline]
-    pub fn insert(&mut self, key: Key, value: V) {
+    pub fn insert(&mut self, key: Key, value: V) -> Option<V> {
         if key.0 < DIRECT {
-            *self.place(key) = Some(value);
+            self.place(key).replace(value)
         } else {
-            self.large.insert(key, value);
+            self.large.insert(key, value)
+        }
+    }
+
+    /// Removes the entry of a key, and returns its value.
+    pub fn remove(&mut self, key: Key) -> Option<V> {
+        match self.small.get_mut(key.0 as usize) {
+            Some(value) => value.take(),
+            None => self.large.remove(&key),
         }
     }
 
@@ -88,9 +97,19 @@ impl<V> KeyMap<V> {
 
     /// Iterates over the entries, in the order of the keys.
     pub fn iter(&self) -> impl Iterator<Item = (Key, &V)> {
-        let small = self.small.iter().zip(0..DIRECT);
+        self.after(None)
+    }
+
+    /// Iterates over the entries after a key (`None`: all), in the order of the keys.
+    pub fn after(&self, key: Option<Key>) -> impl Iterator<Item = (Key, &V)> {
+        let first = key.map_or(0, |key| key.0.saturating_add(1));
+        let small = self.small.get(first as usize..).unwrap_or_default();
+        let small = small.iter().zip(first..DIRECT);
         let small = small.filter_map(|(value, key)| Some((Key(key), value.as_ref()?)));
-        small.chain(self.large.iter().map(|(key, value)| (*key, value)))
+        let large = self
+            .large
+            .range((key.map_or(Unbounded, Excluded), Unbounded));
+        small.chain(large.map(|(key, value)| (*key, value)))
     }
 
     /// Iterates over the keys, in order.
@@ -175,28 +194,30 @@ mod tests {
 
     proptest! {
         #[test]
-        fn key_map_equals_sorted_map(steps in prop::collection::vec((0..4, keys(), any::<u8>()), 0..40)) {
+        fn key_map_equals_sorted_map(steps in prop::collection::vec((0..5, keys(), any::<u8>()), 0..40)) {
             let (mut map, mut simple) = (KeyMap::default(), SortedMap::new());
             for (step, key, value) in steps {
                 match step {
-                    0 => {
-                        map.insert(key, value);
-                        simple.insert(key, value);
-                    }
+                    0 => prop_assert_eq!(map.insert(key, value), simple.insert(key, value)),
                     1 => prop_assert_eq!(map.get_or_insert_with(key, || value), simple.entry(key).or_insert(value)),
                     2 => prop_assert_eq!(map.get_mut(key), simple.get_mut(&key)),
+                    3 => prop_assert_eq!(map.remove(key), simple.remove(&key)),
                     _ => {
                         map.retain(|other| other != key);
                         simple.remove(&key);
                     }
                 }
                 prop_assert_eq!(map.get(key), simple.get(&key));
+                let after = simple.iter().filter(|(other, _)| **other > key);
+                prop_assert!(map.after(Some(key)).eq(after.map(|(key, value)| (*key, value))));
                 prop_assert_eq!(map.is_empty(), simple.is_empty());
                 prop_assert!(map.values_mut().eq(simple.values_mut()));
                 prop_assert_eq!(format!("{map:?}"), format!("{simple:?}"));
                 prop_assert_eq!(hashed(&map), hashed(&simple));
                 let mut rebuilt = KeyMap::default();
-                simple.iter().for_each(|(key, value)| rebuilt.insert(*key, *value));
+                for (key, value) in &simple {
+                    rebuilt.insert(*key, *value);
+                }
                 prop_assert_eq!(&map, &rebuilt);
             }
         }

@@ -191,7 +191,12 @@ impl Node {
     /// Replies to a peer on the stream that it opened, as soon as there is credit.
     pub(super) fn reply(&mut self, id: NodeId, frame: EncodedFrame, out: &mut Outbox<ZoneSync>) {
         let peer = self.peers.get_mut(&id);
-        if let Some(incoming) = peer.and_then(|peer| peer.incoming.as_mut()) {
+        let Some(incoming) = peer.and_then(Peer::incoming_mut) else {
+            return;
+        };
+        if incoming.replies.is_empty() && incoming.stream.has_credit(frame.size()) {
+            incoming.stream.push(frame, &mut self.traffic, out);
+        } else {
             incoming.replies.push_back(frame);
             self.push_replies(id, out);
         }

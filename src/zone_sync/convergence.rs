@@ -40,7 +40,9 @@ pub(super) fn converged(cluster: &impl Cluster<ZoneSync>) -> Result<(), String> 
             }
             let copy = ZoneCopy { id, node, zone };
             let reference = *references.entry((*module, *version)).or_insert(copy);
-            compare(*module, reference, copy)?;
+            if reference.id != id {
+                compare(*module, reference, copy)?;
+            }
         }
     }
     Ok(())
@@ -103,8 +105,10 @@ fn compare(module: Module, reference: ZoneCopy<'_>, copy: ZoneCopy<'_>) -> Resul
     let mut expected = reference.zone.iter().filter(is_live);
     let (mut record, mut theirs) = (records.next(), expected.next());
     while record.is_some() || theirs.is_some() {
-        let data = |record: &Record| (record.key, record.stamp, record.content);
-        if record.map(data) == theirs.map(data) {
+        let is_same = |(a, b): (&Record, &Record)| {
+            a.key == b.key && a.stamp == b.stamp && a.content == b.content
+        };
+        if record.zip(theirs).is_some_and(is_same) {
             (record, theirs) = (records.next(), expected.next());
         } else if record.is_some_and(|record| reference.hides(record, expired_until)) {
             record = records.next();

@@ -200,7 +200,8 @@ impl<'a> Reader<'a> {
         let name = u64::from_le_bytes(self.take()?);
         let at = self.at;
         let padding = self.take_slice((bytes as usize).saturating_sub(8))?;
-        if padding.iter().any(|byte| *byte != 0) {
+        // Without an early exit many bytes are read at a time.
+        if padding.iter().fold(0, |all, byte| all | byte) != 0 {
             return Err(DecodeErrorKind::Padding.at(at));
         }
         Ok(Value { name, bytes })

@@ -144,9 +144,9 @@ impl FrameWriter {
         if size > self.capacity - self.bytes.len() {
             return Err(EncodeError::Full);
         }
-        // Most frames stay empty, and most others are filled: memory for a whole frame is reserved with its first item.
-        if self.is_empty() {
-            self.bytes.reserve_exact(room);
+        // A frame that exceeds the usual size is likely to be filled.
+        if self.bytes.len() + size > self.bytes.capacity() {
+            self.bytes.reserve_exact(self.capacity - self.bytes.len());
         }
         Ok(())
     }

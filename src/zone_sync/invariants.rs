@@ -41,12 +41,11 @@ mod sessions;
 mod state_file;
 
 use netsplit::invariant::{Cluster, InvariantViolation, Invariants};
-use netsplit::kv::Key;
 use netsplit::{Incarnation, NodeId, SortedMap, SortedSet};
 
 use self::connections::SeenComparisons;
 use self::limits::{SeenBuckets, SeenLevels};
-use self::records::SeenZone;
+use self::records::{SeenZone, WrittenRecords};
 use self::relays::{SeenReports, SeenSilence};
 use self::replication::Link;
 use self::sessions::SessionsAtStart;
@@ -54,16 +53,13 @@ use self::state_file::SeenStateFile;
 use super::ZoneSync;
 use super::module::{Module, SharedZone};
 use super::node::Node;
-use super::record::{Content, Stamp};
 
 /// Invariants, with the history that they compare with.
 #[derive(Default)]
 pub struct ZoneSyncInvariants {
     /// State of each node at the last check. A check takes it out while it reads that of the others.
     seen: ByNode<Option<Box<Seen>>>,
-    /// Contents and TTLs under each stamp, as its writer held them. One stamp can have several: a node that lost its latest
-    /// stamps in a crash may issue them again.
-    written: SortedMap<(Module, Key, Stamp), Vec<(Content, u64)>>,
+    written: WrittenRecords,
     /// For each node those whose frames are on their way to it: their records are checked when all have arrived.
     due: ByNode<SortedSet<NodeId>>,
 }
@@ -171,7 +167,8 @@ impl Invariants<ZoneSync> for ZoneSyncInvariants {
         // What an earlier incarnation wrote in the step in which it crashed is seen first when the next one has read it.
         let writes = (!has_started).then_some(cluster);
         for (shared, zone) in node.shared.iter().zip(&mut seen.zones) {
-            if let Some(keys) = zone.changed_keys(shared) {
+            if zone.is_outdated(shared) {
+                let keys = zone.changed_keys(shared);
                 check_versions(id, node, shared, found);
                 let reports = writes.map(|cluster| (cluster, &seen.reports));
                 self.check_records(reports, (id, node), shared, (zone, &keys), found);
@@ -197,10 +194,7 @@ impl Invariants<ZoneSync> for ZoneSyncInvariants {
             seen.buckets.check(id, node, found);
             seen.silence.check(id, node, found);
             clients::check(cluster, found);
-            let sent = seen.note_sent(id, node, found);
-            for peer in sent {
-                self.due.get_mut(peer).insert(id);
-            }
+            seen.note_sent((id, node), &mut self.due, found);
         }
         if let Some(before) = seen.compared.replace(node.last_compared) {
             connections::check_turn(id, (before, node.last_compared), found);
@@ -231,7 +225,9 @@ impl Invariants<ZoneSync> for ZoneSyncInvariants {
 
 fn check_expiry(id: NodeId, node: &Node, found: &mut Vec<InvariantViolation>) {
     let until = node.expired_until;
-    let records = node.shared.iter().flat_map(|shared| shared.zone.iter());
+    let zones = node.shared.iter().map(|shared| &shared.zone);
+    let overdue = zones.filter(|zone| zone.earliest_deadline().is_some_and(|first| first <= until));
+    let records = overdue.flat_map(|zone| zone.iter());
     for record in records.filter(|record| record.deadline() <= until) {
         let deadline = record.deadline();
         let evidence =

@@ -4,9 +4,15 @@ use netsplit::{NodeId, Now, Outbox, SortedSet};
 
 use super::ZoneSync;
 use super::encode::FrameWriter;
-use super::frame::{EncodedFrame, FrameKind, Header};
+use super::frame::{FrameKind, Header};
 use super::node::Node;
+use super::options::Options;
 use super::peer::{Outgoing, Peer};
+
+/// Starts a frame that concerns no zone.
+pub(super) fn frame_without_zone(options: &Options, kind: FrameKind) -> FrameWriter {
+    FrameWriter::new(options.buffer_size, &Header::without_zone(kind))
+}
 
 impl Node {
     /// Sends each connected peer a keepalive, three times in each timeout.
@@ -18,7 +24,7 @@ impl Node {
         if !options.keepalive {
             return;
         }
-        let keepalive = self.keepalive();
+        let keepalive = &self.keepalive.0;
         for peer in self.peers.values_mut() {
             let Outgoing::Up(peer) = &mut peer.outgoing else {
                 continue;
@@ -33,16 +39,7 @@ impl Node {
 
     /// Replies to the keepalive of a peer.
     pub(super) fn on_keepalive(&mut self, from: NodeId, out: &mut Outbox<ZoneSync>) {
-        self.reply(from, self.keepalive(), out);
-    }
-
-    fn keepalive(&self) -> EncodedFrame {
-        self.frame_without_zone(FrameKind::Keepalive).finish()
-    }
-
-    /// Starts a frame that concerns no zone.
-    fn frame_without_zone(&self, kind: FrameKind) -> FrameWriter {
-        FrameWriter::new(self.config.options.buffer_size, &Header::without_zone(kind))
+        self.reply(from, self.keepalive.0.clone(), out);
     }
 
     /// Reports to the peers from which nodes this one has no connection, so that they relay the records of those.
@@ -59,7 +56,15 @@ impl Node {
             (is_silent && now.mono.since(peer.silent_since) > grace).then_some(*id)
         };
         let unreachable: SortedSet<NodeId> = self.peers.iter().filter_map(is_unreachable).collect();
-        let mut frame = self.frame_without_zone(FrameKind::Unreachable);
+        let is_outdated = |(id, peer): (&NodeId, &Peer)| {
+            let reported = &peer.replication()?.reported_unreachable;
+            (*reported != unreachable).then_some(*id)
+        };
+        let outdated: Vec<NodeId> = self.peers.iter().filter_map(is_outdated).collect();
+        if outdated.is_empty() {
+            return;
+        }
+        let mut frame = frame_without_zone(options, FrameKind::Unreachable);
         for id in &unreachable {
             // Nodes that do not fit into the frame are not relayed. Their records arrive later, by anti-entropy.
             if frame.push_unreachable(*id).is_err() {
@@ -67,11 +72,6 @@ impl Node {
             }
         }
         let frame = frame.finish();
-        let is_outdated = |(id, peer): (&NodeId, &Peer)| {
-            let reported = &peer.replication()?.reported_unreachable;
-            (*reported != unreachable).then_some(*id)
-        };
-        let outdated: Vec<NodeId> = self.peers.iter().filter_map(is_outdated).collect();
         for id in outdated {
             let peer = self.peers.get_mut(&id).and_then(Peer::replication_mut);
             if let Some(peer) = peer.filter(|peer| peer.stream.has_credit(frame.size())) {

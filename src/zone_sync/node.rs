@@ -10,8 +10,9 @@ use super::ZoneSync;
 use super::change_log::Origin;
 use super::decode::decode;
 use super::events::Event;
-use super::frame::{Frame, FrameKind};
+use super::frame::{EncodedFrame, Frame, FrameKind};
 use super::hybrid_clock::{HybridClock, wall_micros};
+use super::liveness::frame_without_zone;
 use super::message::{Message, Timer};
 use super::module::{self, Module, SharedZone};
 use super::options::{Discovery, Options};
@@ -39,6 +40,8 @@ pub struct Node {
     pub peers: Peers,
     /// Whether a peer may have reported unreachable nodes since the last interval, or still does.
     pub(super) has_reports: HistoryVariable<bool>,
+    /// The frame of all keepalives.
+    pub(super) keepalive: HistoryVariable<EncodedFrame>,
     /// Sender of the last frame. Invariants read it.
     pub(super) last_sender: HistoryVariable<Option<NodeId>>,
     /// Peer of the last periodic scan. Each node begins with the peer after itself, so that not all choose the same one.
@@ -85,6 +88,7 @@ impl Process for Node {
             state_file: StateFile::new(disk.len()),
             peers: Peers::of(me),
             has_reports: HistoryVariable(false),
+            keepalive: HistoryVariable(frame_without_zone(options, FrameKind::Keepalive).finish()),
             last_sender: HistoryVariable(None),
             last_compared: me,
             shutdown: None,

@@ -1,9 +1,7 @@
 //! Table of the records of a zone: a dense array with a small index.
 
-use std::ops::Bound::{Excluded, Unbounded};
-
-use netsplit::SortedMap;
 use netsplit::kv::Key;
+use netsplit_common::key_map::KeyMap;
 
 use super::record::Record;
 
@@ -22,14 +20,14 @@ pub(super) struct Entry {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct RecordTable {
     /// Position of each key's entry. Invariant: it has exactly the keys of the entries.
-    index: SortedMap<Key, u32>,
+    index: KeyMap<u32>,
     entries: Vec<Entry>,
 }
 
 impl RecordTable {
     pub(super) fn new() -> RecordTable {
         RecordTable {
-            index: SortedMap::new(),
+            index: KeyMap::default(),
             entries: Vec::new(),
         }
     }
@@ -38,13 +36,14 @@ impl RecordTable {
         self.entries.len()
     }
 
+    #[inline]
     pub(super) fn get(&self, key: Key) -> Option<&Entry> {
-        let position = self.index.get(&key)?;
+        let position = self.index.get(key)?;
         Some(&self.entries[*position as usize])
     }
 
     pub(super) fn get_mut(&mut self, key: Key) -> Option<&mut Entry> {
-        let position = self.index.get(&key)?;
+        let position = self.index.get(key)?;
         Some(&mut self.entries[*position as usize])
     }
 
@@ -52,7 +51,7 @@ impl RecordTable {
     pub(super) fn get_or_insert(&mut self, record: Record) -> (&mut Entry, bool) {
         let next = self.entries.len();
         // The cast is lossless: a zone holds fewer than 2^32 keys.
-        let position = *self.index.entry(record.key).or_insert(next as u32) as usize;
+        let position = *self.index.get_or_insert_with(record.key, || next as u32) as usize;
         let existed = position < next;
         if !existed {
             self.entries.push(Entry { record, version: 0 });
@@ -61,7 +60,7 @@ impl RecordTable {
     }
 
     pub(super) fn remove(&mut self, key: Key) -> Option<Entry> {
-        let position = self.index.remove(&key)?;
+        let position = self.index.remove(key)?;
         let entry = self.entries.swap_remove(position as usize);
         if let Some(moved) = self.entries.get(position as usize) {
             self.index.insert(moved.record.key, position);
@@ -76,8 +75,7 @@ impl RecordTable {
 
     /// Records after a key (`None`: all), in key order.
     pub(super) fn records_after(&self, key: Option<Key>) -> impl Iterator<Item = &Record> {
-        let start = key.map_or(Unbounded, Excluded);
-        let after = self.index.range((start, Unbounded));
+        let after = self.index.after(key);
         after.map(|(_, position)| &self.entries[*position as usize].record)
     }
 }

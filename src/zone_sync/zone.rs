@@ -220,6 +220,7 @@ impl Zone {
     }
 
     /// The stored record of a key, even if it is expired or a tombstone.
+    #[inline]
     pub fn stored(&self, key: Key) -> Option<&Record> {
         self.records.get(key).map(|entry| &entry.record)
     }
@@ -308,6 +309,11 @@ impl Zone {
         } else {
             self.log.after(version).count()
         }
+    }
+
+    /// The deadline of the record that expires first, by a look at all records. Invariants read it.
+    pub(super) fn earliest_deadline(&self) -> Option<u64> {
+        self.records.records().map(Record::deadline).min()
     }
 
     /// All records in key order.

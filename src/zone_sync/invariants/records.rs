@@ -1,52 +1,67 @@
 //! Records of a zone, compared with those at the last check, and with what their writers held.
 
+use netsplit::NodeId;
 use netsplit::invariant::{Cluster, InvariantViolation};
 use netsplit::kv::Key;
-use netsplit::{NodeId, SortedMap};
+use netsplit_common::key_map::KeyMap;
 
 use super::super::ZoneSync;
 use super::super::module::{Module, SharedZone};
 use super::super::node::Node;
 use super::super::options::Options;
-use super::super::record::{Content, Record};
+use super::super::record::{Content, Record, Stamp};
 use super::super::request::Request;
 use super::ZoneSyncInvariants;
 use super::relays::SeenReports;
 use super::replication::ZoneHistory;
+
+/// Records as their writers held them, by module and key, in the order of their stamps. One stamp can have several: a node that lost
+/// its latest stamps in a crash may issue them again.
+#[derive(Default)]
+pub(super) struct WrittenRecords([KeyMap<Vec<Written>>; Module::ALL.len()]);
+
+/// Stamp, content and TTL of a record.
+type Written = (Stamp, Content, u64);
 
 /// Zone at the last check.
 #[derive(Default)]
 pub(super) struct SeenZone {
     /// Number of its mutations.
     mutations: u64,
-    records: SortedMap<Key, Record>,
+    records: KeyMap<Record>,
+    /// Number of `records`.
+    total: usize,
     pub(super) history: ZoneHistory,
 }
 
 impl SeenZone {
-    /// Returns the keys that may have changed since the last call, in order; `None` if the zone was not mutated.
-    pub(super) fn changed_keys(&mut self, shared: &SharedZone) -> Option<Vec<Key>> {
+    /// Whether the zone was mutated since the last check.
+    #[inline]
+    pub(super) fn is_outdated(&self, shared: &SharedZone) -> bool {
+        self.mutations != shared.zone.mutations()
+    }
+
+    /// Returns the keys that may have changed since the last call, in order.
+    pub(super) fn changed_keys(&mut self, shared: &SharedZone) -> Vec<Key> {
         let zone = &shared.zone;
         let before = std::mem::replace(&mut self.mutations, zone.mutations());
-        if before == self.mutations {
-            return None;
-        }
         let mutated = zone.mutated_since(before).map(Iterator::collect);
         let mut keys: Vec<Key> = mutated.unwrap_or_default();
         keys.sort();
         keys.dedup();
         // Too many mutations, or another zone in place of this one.
         let is_stored = |key: &&Key| zone.stored(**key).is_some();
-        let was_stored = |key: &&Key| self.records.contains_key(*key);
+        let was_stored = |key: &&Key| self.records.get(**key).is_some();
         let added = keys.iter().filter(is_stored).count();
         let removed = keys.iter().filter(was_stored).count();
-        if keys.is_empty() || self.records.len() + added != zone.total() + removed {
+        if keys.is_empty() || self.total + added != zone.total() + removed {
             let stored = zone.iter().map(|record| record.key);
-            keys = stored.chain(self.records.keys().copied()).collect();
+            keys = stored.chain(self.records.keys()).collect();
             keys.sort();
             keys.dedup();
         }
-        Some(keys)
+        self.total = zone.total();
+        keys
     }
 }
 
@@ -66,7 +81,7 @@ impl ZoneSyncInvariants {
         seen.history.was_full |= zone.total() >= zone.config().capacity;
         for key in keys {
             let Some(record) = zone.stored(*key) else {
-                has_changed |= seen.records.remove(key).is_some();
+                has_changed |= seen.records.remove(*key).is_some();
                 continue;
             };
             let old = seen.records.insert(*key, *record);
@@ -105,21 +120,24 @@ impl ZoneSyncInvariants {
         record: &Record,
         found: &mut Vec<InvariantViolation>,
     ) -> bool {
-        let written = self.written.entry((module, record.key, record.stamp));
-        let written = written.or_default();
+        let written = self.written.0[module as usize].get_or_insert_with(record.key, Vec::new);
         // If the TTL counts from the arrival, it differs from node to node.
         let ttl = if node.config.options.ttl_from_stamp {
             record.ttl
         } else {
             0
         };
-        let content = (record.content, ttl);
-        if written.contains(&content) {
+        let this = (record.stamp, record.content, ttl);
+        let place = written.partition_point(|(stamp, ..)| *stamp < record.stamp);
+        let mut of_stamp = written[place..]
+            .iter()
+            .take_while(|(stamp, ..)| *stamp == record.stamp);
+        if of_stamp.any(|known| *known == this) {
             return false;
         }
         let writer = record.stamp.writer;
         if writer == id {
-            written.push(content);
+            written.insert(place, this);
         } else {
             let evidence = format!("{id} holds {record}, but {writer} never wrote that");
             found.push(InvariantViolation::new("records_have_a_writer", evidence));

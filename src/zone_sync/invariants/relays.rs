@@ -12,6 +12,12 @@ use super::super::zone::Zone;
 #[derive(Default)]
 pub(super) struct SeenReports(SortedMap<NodeId, SortedSet<NodeId>>);
 
+/// Peers that have reported unreachable nodes, with those.
+fn reports(node: &Node) -> impl Iterator<Item = (&NodeId, &SortedSet<NodeId>)> {
+    let all = node.peers.iter().map(|(id, peer)| (id, &peer.unreachable));
+    all.filter(|(_, unreachable)| !unreachable.is_empty())
+}
+
 impl SeenReports {
     /// Checks that a node which alone can relay the records of a node to a peer begins to compare all records as soon as it
     /// learns of that.
@@ -19,9 +25,10 @@ impl SeenReports {
         if !node.has_reports.0 && self.0.is_empty() {
             return;
         }
-        let reports = node.peers.iter();
-        let reports = reports.filter(|(_, peer)| !peer.unreachable.is_empty());
-        let reports = reports.map(|(id, peer)| (*id, peer.unreachable.clone()));
+        if reports(node).eq(&self.0) {
+            return;
+        }
+        let reports = reports(node).map(|(id, unreachable)| (*id, unreachable.clone()));
         let before = std::mem::replace(&mut self.0, reports.collect());
         let options = &node.config.options;
         if !options.relay || !options.digests {

@@ -8,7 +8,8 @@ use std::collections::VecDeque;
 
 use netsplit::invariant::{Cluster, InvariantViolation};
 use netsplit::kv::Key;
-use netsplit::{NodeId, SortedMap, SortedSet, StreamId};
+use netsplit::{NodeId, SortedSet, StreamId};
+use netsplit_common::key_map::KeyMap;
 
 use super::super::ZoneSync;
 use super::super::encode::EncodeError;
@@ -18,7 +19,7 @@ use super::super::node::Node;
 use super::super::peer::{Peer, PeerReplication};
 use super::super::record::{Record, Stamp};
 use super::super::replicate::zone_frame;
-use super::{Seen, ZoneSyncInvariants};
+use super::{ByNode, Seen, SeenZone, ZoneSyncInvariants};
 
 /// Largest system whose nodes are compared: the number of pairs grows with the square.
 const MAX_NODES: usize = 20;
@@ -28,7 +29,7 @@ const MAX_NODES: usize = 20;
 pub(super) struct ZoneHistory {
     /// Number of changes.
     changes: u64,
-    keys: SortedMap<Key, KeyHistory>,
+    keys: KeyMap<KeyHistory>,
     /// Writes of the node itself that some peer may not have, each with its change.
     writes: VecDeque<(u64, Key, Stamp)>,
     /// Whether the zone has been full, so that records may have been evicted or dropped.
@@ -55,7 +56,7 @@ impl ZoneHistory {
             newest: record.stamp,
             changed,
         };
-        let history = self.keys.entry(record.key).or_insert(new);
+        let history = self.keys.get_or_insert_with(record.key, || new);
         history.newest = history.newest.max(record.stamp);
         history.changed = changed;
         if is_write {
@@ -116,27 +117,27 @@ pub(super) fn check_shutdown(id: NodeId, node: &Node, found: &mut Vec<InvariantV
 }
 
 impl Seen {
-    /// Notes at an interval what the peers of a node were sent, and checks that zones take turns. Returns the peers that can be
-    /// checked as soon as all has arrived.
+    /// Notes at an interval what the peers of a node were sent, and checks that zones take turns. Adds the node to `due` of each
+    /// peer that can be checked as soon as all has arrived.
     pub(super) fn note_sent(
         &mut self,
-        id: NodeId,
-        node: &Node,
+        (id, node): (NodeId, &Node),
+        due: &mut ByNode<SortedSet<NodeId>>,
         found: &mut Vec<InvariantViolation>,
-    ) -> Vec<NodeId> {
-        let mut due = Vec::new();
+    ) {
         if node.config.servers.len() > MAX_NODES {
-            return due;
+            return;
         }
-        let mut links = std::mem::take(&mut self.links);
+        self.links.retain(|to, link| {
+            let peer = node.peers.get(to).and_then(Peer::replication);
+            peer.is_some_and(|peer| peer.stream.id == link.stream)
+        });
         for (to, peer) in node.peers.iter() {
             let Some(peer) = peer.replication() else {
                 continue;
             };
-            let before = links.remove(to);
-            let mut link = before
-                .filter(|link| link.stream == peer.stream.id)
-                .unwrap_or_else(|| self.new_link(peer));
+            let new = || Link::new(&self.zones, peer);
+            let link = self.links.entry(*to).or_insert_with(new);
             if let Some(position) = link.skipped_zone(node, peer) {
                 let zone = node.shared[position].module.zone();
                 let evidence = format!(
@@ -149,9 +150,8 @@ impl Seen {
                 progress.on_interval(history, &node.shared[position], peer, position);
             }
             if link.zones.iter().any(|progress| progress.sent.is_some()) {
-                due.push(*to);
+                due.get_mut(*to).insert(id);
             }
-            self.links.insert(*to, link);
         }
         for (position, shared) in node.shared.iter().enumerate() {
             let history = &mut self.zones[position].history;
@@ -165,12 +165,13 @@ impl Seen {
                 .is_some()
             {}
         }
-        due
     }
+}
 
+impl Link {
     /// A stream that was opened since the last interval. It begins with a comparison of all records.
-    fn new_link(&self, peer: &PeerReplication) -> Link {
-        let progress = |zone: &super::SeenZone| LinkProgress {
+    fn new(zones: &[SeenZone], peer: &PeerReplication) -> Link {
+        let progress = |zone: &SeenZone| LinkProgress {
             checked: zone.history.at_interval,
             before_comparison: zone.history.at_interval,
             is_compared: true,
@@ -178,12 +179,10 @@ impl Seen {
         };
         Link {
             stream: peer.stream.id,
-            zones: self.zones.iter().map(progress).collect(),
+            zones: zones.iter().map(progress).collect(),
         }
     }
-}
 
-impl Link {
     /// A zone that had changes to send in several intervals, in which only others sent theirs.
     fn skipped_zone(&mut self, node: &Node, peer: &PeerReplication) -> Option<usize> {
         let mut zones = self.zones.iter().zip(&peer.cursors);
@@ -241,23 +240,22 @@ impl ZoneSyncInvariants {
         if self.due.get(id).is_none_or(SortedSet::is_empty) {
             return;
         }
-        for from in std::mem::take(self.due.get_mut(id)) {
-            let sender = cluster.server(from);
-            let Some(sender) = sender else {
-                continue;
+        let mut due = std::mem::take(self.due.get_mut(id));
+        due.retain(|&from| {
+            let Some(sender) = cluster.server(from) else {
+                return false;
             };
             let peer = sender.peers.get(&id).and_then(Peer::replication);
             let state = receiver.peers.get(&from);
             let incoming = state.and_then(|state| state.incoming.as_ref());
             let (Some(peer), Some(state), Some(incoming)) = (peer, state, incoming) else {
-                continue;
+                return false;
             };
             if peer.stream.id != incoming.stream.id {
-                continue;
+                return false;
             }
             if peer.stream.pushed.0 != incoming.received.0 {
-                self.due.get_mut(id).insert(from);
-                continue;
+                return true;
             }
             let (reported, known) = (&peer.reported_unreachable, &state.unreachable);
             if reported != known {
@@ -273,7 +271,9 @@ impl ZoneSyncInvariants {
                 );
                 found.push(InvariantViolation::new("sent_records_arrive", evidence));
             }
-        }
+            false
+        });
+        *self.due.get_mut(id) = due;
     }
 
     /// A record that a node was to send to a peer, and that has not arrived.
@@ -295,6 +295,9 @@ impl ZoneSyncInvariants {
             let Some(sent) = progress.sent.take() else {
                 continue;
             };
+            if sent <= progress.checked && !progress.is_compared {
+                continue;
+            }
             let (shared, history) = (&sender.shared[position], &seen.zones[position].history);
             let received = Received::new(of_receiver, receiver, shared);
             let is_missing = |record: &&Record| {
@@ -305,7 +308,7 @@ impl ZoneSyncInvariants {
             if std::mem::take(&mut progress.is_compared) {
                 let before = progress.before_comparison;
                 let is_older = |record: &&Record| {
-                    let history = history.keys.get(&record.key);
+                    let history = history.keys.get(record.key);
                     history.is_some_and(|history| history.changed <= before)
                 };
                 let lost = shared.zone.iter().filter(is_older).find(is_missing);
@@ -347,7 +350,7 @@ impl<'a> Received<'a> {
 
     /// Whether the peer has never held this record or a newer one, and both clocks have always been before its deadline.
     fn lacks(&self, record: &Record, sender: &Node) -> bool {
-        let newest = self.history.keys.get(&record.key);
+        let newest = self.history.keys.get(record.key);
         let has_held = newest.is_some_and(|history| {
             if self.node.config.options.tie_break {
                 history.newest >= record.stamp
