@@ -9,6 +9,7 @@ use std::sync::Arc;
 use netsplit::kv;
 use netsplit::process::{Config, Damage, Input, Role};
 use netsplit::{Incarnation, NodeId, Now, Outbox, SortedMap, Span, SpanRange, Time};
+use netsplit_common::history_variable::HistoryVariable;
 use netsplit_common::register::{
     Action, Answer, Change, ChangeId, Register, Timeouts, Version, carry_out,
 };
@@ -59,6 +60,8 @@ pub struct Admin {
     queued_requests: VecDeque<PendingRequest>,
     /// Stages of migrations that are not recorded in the directory yet.
     progress: SortedMap<Epoch, ShardState>,
+    /// Version of the last directory that had no migration and needed none.
+    settled: HistoryVariable<Option<Version>>,
 }
 
 /// Leader of a cluster, as it has announced itself.
@@ -115,6 +118,7 @@ impl Admin {
             operator: None,
             queued_requests: VecDeque::new(),
             progress: SortedMap::new(),
+            settled: HistoryVariable(None),
         };
         out.arm(Timer::Reconcile, config.options.reconcile_interval);
         admin.change(now, Change::Read, None, out);
@@ -403,11 +407,13 @@ impl Admin {
 
     /// Records the progress of migrations in the directory, and plans the next ones.
     fn record_progress(&mut self, now: Now, out: &mut Outbox<Ravel>) {
-        if !self.is_changing {
+        if !self.is_changing && self.settled.0 != Some(self.version) {
             let options = &self.config.options;
             let next = self.directory.advance(&self.progress, options);
             if next != self.directory {
                 self.update_directory(now, next, None, out);
+            } else if next.migrations.is_empty() {
+                self.settled.0 = Some(self.version);
             }
         }
     }

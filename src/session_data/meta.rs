@@ -5,6 +5,7 @@ use std::sync::Arc;
 use netsplit::process::{Config, Damage, DiskError, Input, Role};
 use netsplit::recovery::RecoveryError;
 use netsplit::{Incarnation, NodeId, Now, Outbox, SortedMap, Span, SpanRange, Time};
+use netsplit_common::history_variable::HistoryVariable;
 use netsplit_common::register::{
     Action, Answer, Change, ChangeId, ChangeOutcome, Decision, Register, Timeouts, Version,
     carry_out,
@@ -54,6 +55,8 @@ pub struct LeaderTerm {
     warm_up_until: Time,
     /// When it last checked which servers are silent. Invariants read it.
     rebalanced_at: Time,
+    /// Epochs of the last table and list of servers that needed no change, although no slot was migrating.
+    settled: HistoryVariable<Option<(Epoch, Epoch)>>,
     /// Servers that send heartbeats.
     live: SortedMap<NodeId, LiveServer>,
     /// Number of epochs given out in this term.
@@ -297,6 +300,7 @@ impl Meta {
                     lease_until,
                     warm_up_until: now.mono + options.warm_up,
                     rebalanced_at: Time::ZERO,
+                    settled: HistoryVariable(None),
                     live: SortedMap::new(),
                     epochs: 0,
                     table: Arc::default(),
@@ -401,6 +405,10 @@ impl Meta {
         if newest > Some(leader_term.table.epoch) {
             return;
         }
+        let current = Some((leader_term.table.epoch, leader_term.server_list.epoch));
+        if leader_term.settled.0 == current {
+            return;
+        }
         let is_quiet = leader_term.live.values().all(|live| live.migrating == 0);
         let data: Vec<NodeId> = leader_term.server_list.data.keys().copied().collect();
         let mut table = (*leader_term.table).clone();
@@ -428,6 +436,8 @@ impl Meta {
             for node in leader_term.live.keys() {
                 out.send(*node, Message::TableChanged(epoch));
             }
+        } else if is_quiet {
+            leader_term.settled.0 = current;
         }
     }
 

@@ -195,6 +195,10 @@ impl Session {
 
     /// Sends queued changes, one batch of each slot at a time.
     pub(super) fn send_batches(&mut self, out: &mut Outbox<SessionData>) {
+        if self.heartbeats.table.slots.is_empty() && self.compared.is_empty() {
+            // No slot has a leader yet.
+            return;
+        }
         let pending: Vec<SlotId> = self.calls.iter().filter_map(PendingCall::batch).collect();
         let slots: Vec<SlotId> = self
             .write_queue

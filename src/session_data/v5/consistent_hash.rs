@@ -31,10 +31,28 @@ impl ConsistentHash {
             positions
                 .extend((0..virtual_nodes).map(|number| (mix(seed ^ u64::from(number)), *node)));
         }
-        positions.sort_unstable();
+        // By one number, which is compared without a branch.
+        positions
+            .sort_unstable_by_key(|(at, node)| u128::from(*at) << 32 | u128::from(node.code()));
         ConsistentHash {
             servers: servers.clone(),
             positions: positions.into(),
+        }
+    }
+
+    /// Ring of a newer list of servers. Most lists differ in session servers or incarnations only, and keep the positions.
+    #[must_use]
+    pub fn updated(
+        &self,
+        servers: &SortedMap<NodeId, Incarnation>,
+        virtual_nodes: u32,
+    ) -> ConsistentHash {
+        if !self.servers.keys().eq(servers.keys()) {
+            return ConsistentHash::of(servers, virtual_nodes);
+        }
+        ConsistentHash {
+            servers: servers.clone(),
+            positions: Arc::clone(&self.positions),
         }
     }
 

@@ -34,7 +34,9 @@ impl V5Data {
             return;
         }
         let ring = &self.config.options.ring;
-        let next = ConsistentHash::of(&self.heartbeats.server_list.data, ring.virtual_nodes);
+        let next = self
+            .ring
+            .updated(&self.heartbeats.server_list.data, ring.virtual_nodes);
         self.previous_ring = std::mem::replace(&mut self.ring, next);
         for node in self.reports.unanswered.keys() {
             out.disarm(Timer::V5(V5Timer::Report(*node)));

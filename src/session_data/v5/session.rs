@@ -154,7 +154,9 @@ impl V5Session {
     fn on_updates(&mut self, updates: Updates, out: &mut Outbox<SessionData>) {
         if updates.server_list {
             let positions = self.config.options.ring.virtual_nodes;
-            self.ring = ConsistentHash::of(&self.heartbeats.server_list.data, positions);
+            self.ring = self
+                .ring
+                .updated(&self.heartbeats.server_list.data, positions);
             let data = &self.heartbeats.server_list.data;
             self.connections
                 .on_list(data, &self.config.options.client, out);
