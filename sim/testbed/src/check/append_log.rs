@@ -157,6 +157,9 @@ pub(super) struct Branch<'a> {
 /// The branches of each log in each timeline, the longest first. Without a violation there is one.
 pub(super) type Branches<'a> = SortedMap<(Key, u32), Vec<Branch<'a>>>;
 
+/// Number of copies of a log whose reads can alternate without being compared value by value each time.
+const MAX_SOURCES: usize = 16;
+
 /// Groups reads into branches.
 pub(super) fn branches<'a>(reads: impl IntoIterator<Item = &'a LogRead>) -> Branches<'a> {
     let mut logs: SortedMap<(Key, u32), Vec<&LogRead>> = SortedMap::new();
@@ -173,18 +176,24 @@ impl<'a> Branch<'a> {
     /// The branches of one log in one timeline, the longest first.
     fn group(mut reads: Vec<&'a LogRead>) -> Vec<Branch<'a>> {
         reads.sort_by_key(|read| Reverse(read.values.len()));
-        let mut branches: Vec<Vec<&LogRead>> = Vec::new();
-        for read in reads {
+        // The reads of each branch, and those among them that were compared value by value.
+        let mut branches: Vec<(Vec<&LogRead>, Vec<&LogRead>)> = Vec::new();
+        'reads: for read in reads {
             let is_same = |other: &&LogRead| other.values.shares_values_with(&read.values);
-            let agrees = |branch: &&mut Vec<&LogRead>| {
-                branch.last().is_some_and(is_same) || branch[0].values.starts_with(&read.values)
-            };
-            match branches.iter_mut().find(agrees) {
-                Some(branch) => branch.push(read),
-                None => branches.push(vec![read]),
+            for (branch, compared) in &mut branches {
+                if !compared.iter().rev().take(MAX_SOURCES).any(is_same) {
+                    if !branch[0].values.starts_with(&read.values) {
+                        continue;
+                    }
+                    compared.push(read);
+                }
+                branch.push(read);
+                continue 'reads;
             }
+            branches.push((vec![read], vec![read]));
         }
-        branches.into_iter().map(Branch::of).collect()
+        let branches = branches.into_iter();
+        branches.map(|(reads, _)| Branch::of(reads)).collect()
     }
 
     /// The branch of reads that agree, the longest of which comes first.

@@ -310,10 +310,17 @@ impl FaultLog {
         self.crashes.get(&node).map_or(&[], Vec::as_slice)
     }
 
+    /// The crashes of a server or a client in a span, in order.
+    pub fn crashes_in(&self, node: NodeId, from: Time, until: Time) -> &[Time] {
+        let later = since(self.crashes(node), from);
+        &later[..later.partition_point(|at| *at <= until)]
+    }
+
     /// The first graceful stop of a server at an instant or later.
     pub fn graceful_stop(&self, server: NodeId, from: Time) -> Option<Time> {
-        let mut stops = self.graceful_stops.get(&server)?.iter();
-        stops.find(|at| **at >= from).copied()
+        since(self.graceful_stops.get(&server)?, from)
+            .first()
+            .copied()
     }
 
     /// The largest distance of any wall clock from world time, in either direction.
@@ -329,7 +336,7 @@ impl FaultLog {
     /// Returns true if the network duplicated a message that a client sent in a span, without its end.
     pub fn has_duplicated(&self, client: NodeId, from: Time, until: Time) -> bool {
         let all = self.duplicates.get(&client).map_or(&[][..], Vec::as_slice);
-        let first = all.get(all.partition_point(|at| *at < from));
+        let first = since(all, from).first();
         first.is_some_and(|at| *at < until)
     }
 
@@ -482,9 +489,14 @@ impl FaultLog {
     }
 }
 
+/// Those of these instants, which are in order, that are not before `from`.
+fn since(instants: &[Time], from: Time) -> &[Time] {
+    &instants[instants.partition_point(|at| *at < from)..]
+}
+
 /// Returns true if any of these instants, which are in order, lies in a span.
 fn is_within(instants: &[Time], from: Time, until: Time) -> bool {
-    let next = instants.get(instants.partition_point(|at| *at < from));
+    let next = since(instants, from).first();
     next.is_some_and(|at| *at <= until)
 }
 

@@ -1,5 +1,7 @@
 //! Calls on a key-value store, as the checkers of eventually consistent stores read them.
 
+use std::cell::OnceCell;
+
 use netsplit::kv::{Key, Request, Response, Revision, Value};
 use netsplit::{SortedMap, Span, Time};
 
@@ -10,7 +12,7 @@ use super::fault_log::FaultLog;
 pub(super) fn by_key(calls: &[Call]) -> SortedMap<Key, KeyCalls<'_>> {
     let mut keys: SortedMap<Key, KeyCalls<'_>> = SortedMap::new();
     for call in calls {
-        keys.entry(call.request.key()).or_default().push(call);
+        keys.entry(call.request.key()).or_default().calls.push(call);
     }
     keys
 }
@@ -20,8 +22,8 @@ pub(super) fn by_key(calls: &[Call]) -> SortedMap<Key, KeyCalls<'_>> {
 pub(super) struct KeyCalls<'a> {
     /// In the order given.
     pub(super) calls: Vec<&'a Call>,
-    /// The newest revision under which each value was read.
-    newest_read: SortedMap<Value, Revision>,
+    /// The newest revision under which each value was read. Only a suspected violation needs it.
+    newest_read: OnceCell<SortedMap<Value, Revision>>,
 }
 
 impl Call {
@@ -93,13 +95,18 @@ impl Call {
     }
 }
 
-impl<'a> KeyCalls<'a> {
-    fn push(&mut self, call: &'a Call) {
-        self.calls.push(call);
-        if let Some(Response::Found(Some(value), revision)) = call.response {
-            let newest = self.newest_read.entry(value).or_insert(revision);
-            *newest = revision.max(*newest);
-        }
+impl KeyCalls<'_> {
+    fn newest_read(&self) -> &SortedMap<Value, Revision> {
+        self.newest_read.get_or_init(|| {
+            let mut all = SortedMap::new();
+            for call in &self.calls {
+                if let Some(Response::Found(Some(value), revision)) = call.response {
+                    let newest = all.entry(value).or_insert(revision);
+                    *newest = revision.max(*newest);
+                }
+            }
+            all
+        })
     }
 
     /// Returns true if a read may find nothing although it must have seen `write`.
@@ -166,7 +173,7 @@ impl<'a> KeyCalls<'a> {
     fn newest_revision(&self, write: &Call) -> Option<Revision> {
         let read = write
             .value_to_write()
-            .and_then(|value| self.newest_read.get(&value));
+            .and_then(|value| self.newest_read().get(&value));
         read.copied().max(write.written_revision())
     }
 }

@@ -8,6 +8,8 @@
 //! A server need not remember a value that expired. Where a newer value with a shorter time to live has expired, a
 //! server that never received it still replicates the older value, and to return that is no violation.
 
+use std::cell::LazyCell;
+
 use netsplit::kv::{Key, Response, Revision};
 use netsplit::{NodeId, SortedMap};
 
@@ -24,7 +26,7 @@ pub fn check(calls: &[Call], faults: &FaultLog) -> CheckResult {
             responses.or_default().push(call);
         }
     }
-    let keys = by_key(calls);
+    let keys = LazyCell::new(|| by_key(calls));
     let mut violations = Vec::new();
     for ((key, server, _), calls) in incarnations {
         let is_excused = |call: &Call, before: &Call| {

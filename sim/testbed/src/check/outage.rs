@@ -81,12 +81,14 @@ fn intervals<'a, P: Protocol>(
     end: Time,
 ) -> Vec<Outage> {
     /// Effect of a moment on the operations that clients wait for.
+    #[derive(Clone, Copy)]
     enum Change {
         Asked,
         Succeeded,
         Failed,
     }
-    let mut moments: Vec<(u64, Time, Change)> = Vec::new();
+    // By their order in the history.
+    let mut moments: Vec<Option<(Time, Change)>> = Vec::new();
     for operation in operations {
         // An operation without an end belongs to a client that crashed, so no client waits for it.
         let Some((ended, outcome)) = &operation.ended else {
@@ -96,12 +98,12 @@ fn intervals<'a, P: Protocol>(
             Outcome::Ok(_) => Change::Succeeded,
             Outcome::Failed | Outcome::Unknown => Change::Failed,
         };
-        moments.push((operation.invoked.order, operation.invoked.at, Change::Asked));
-        moments.push((ended.order, ended.at, change));
+        moments.resize(moments.len().max(ended.order as usize + 1), None);
+        moments[operation.invoked.order as usize] = Some((operation.invoked.at, Change::Asked));
+        moments[ended.order as usize] = Some((ended.at, change));
     }
-    moments.sort_unstable_by_key(|(order, ..)| *order);
     let (mut open, mut since, mut found) = (0_u64, None, Vec::new());
-    for (_, at, change) in &moments {
+    for (at, change) in moments.iter().flatten() {
         match change {
             Change::Asked => {
                 open += 1;
@@ -112,14 +114,14 @@ fn intervals<'a, P: Protocol>(
                 open -= 1;
                 let from = since.replace(*at).unwrap_or(*at);
                 since = since.filter(|_| open > 0);
-                found.push(Outage {
-                    lasted: at.since(from),
-                    from,
-                });
+                let lasted = at.since(from);
+                if lasted >= SHORTEST {
+                    found.push(Outage { lasted, from });
+                }
             }
         }
     }
-    let last = moments.last().map_or(end, |(_, at, _)| end.max(*at));
+    let last = moments.pop().flatten().map_or(end, |(at, _)| end.max(at));
     found.extend(since.map(|from| Outage {
         lasted: last.since(from),
         from,

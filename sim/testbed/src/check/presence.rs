@@ -200,6 +200,9 @@ impl<'a> PresenceChecker<'a> {
 
 /// Rule 1: no client is listed twice.
 fn duplicate_clients(read: &PresenceResponse, list: &List) -> Vec<String> {
+    if list.is_sorted_by(|one, next| one.0 < next.0) {
+        return Vec::new();
+    }
     let mut known: SortedMap<NodeId, NodeId> = SortedMap::new();
     let duplicates = list.iter().filter_map(|(client, server)| {
         let before = known.insert(*client, *server)?;

@@ -41,7 +41,7 @@ pub fn check(calls: &[Call], faults: &FaultLog, bounds: Bounds) -> CheckResult {
         let calls = key_calls.calls.iter().copied();
         let mut uses: Vec<&Call> = calls.filter(|call| is_use(call)).collect();
         uses.sort_unstable_by_key(|call| call.returned);
-        for creation in &uses {
+        for creation in uses.iter().filter(|call| is_creation(call)) {
             let before = uses.partition_point(|call| call.returned < creation.invoked);
             let earlier_uses = uses[..before].iter().rev().take(MAX_USES);
             let known = earlier_uses
@@ -85,8 +85,7 @@ impl Rule<'_> {
             .life
             .is_none_or(|ttl| created_at + skew < known.invoked_at + ttl);
         let known_at = used_at + self.bounds.lag;
-        is_creation(creation)
-            && is_alive
+        is_alive
             && creation.invoked_at > known_at
             && self.is_replicated(server, known.invoked_at, known_at)
             && self.is_undisturbed(creation.invoked_at, created_at)
@@ -103,8 +102,7 @@ impl Rule<'_> {
     /// Returns true if a server has sent all others what it held in a span.
     fn is_replicated(&self, server: NodeId, from: Time, until: Time) -> bool {
         let connected = earlier(from, self.bounds.recovery);
-        let crashes = self.faults.crashes(server).iter();
-        let mut crashes = crashes.filter(|at| (connected..=until).contains(at));
+        let mut crashes = self.faults.crashes_in(server, connected, until).iter();
         self.is_undisturbed(from, until)
             && !self.faults.has_broken(server, from, until)
             && crashes.all(|at| *at > from && self.faults.graceful_stop(server, from) == Some(*at))
@@ -116,7 +114,7 @@ impl Rule<'_> {
         let servers = self.faults.servers();
         let crashes = servers
             .iter()
-            .flat_map(|server| self.faults.crashes(*server));
+            .flat_map(|server| self.faults.crashes_in(*server, from, until));
         let losses = crashes.copied().chain(self.faults.breaks());
         let mut losses = losses.filter(|at| (from..=until).contains(at));
         losses.all(|at| {

@@ -13,6 +13,9 @@ use crate::check::CheckResult;
 /// The number of responses that are checked first.
 const INITIAL_RESPONSES: usize = 64;
 
+/// The most responses that are checked before the whole history. All prefixes together take up to twice as long as the whole.
+const EARLY_RESPONSES: usize = 1 << 15;
+
 /// Contradiction within a history that is not linearizable.
 #[derive(Debug)]
 pub(super) struct Counterexample {
@@ -41,13 +44,21 @@ pub(super) fn find(register: &Register, budget: u64) -> Result<Counterexample, C
     };
     let ends_there = |returned: u64| is_impossible_from_start(&until(&register.ops, returned));
     // Many contradictions show early, and a prefix of a long history is checked much faster than the whole.
-    let mut lengths = iter::successors(Some(INITIAL_RESPONSES), |length| Some(length * 2))
+    let lengths = iter::successors(Some(INITIAL_RESPONSES), |length| Some(length * 2))
         .take_while(|length| *length < returns.len());
-    let failing = match lengths.find(|length| ends_there(returns[length - 1])) {
+    let (short, long): (Vec<usize>, Vec<usize>) =
+        lengths.partition(|length| *length <= EARLY_RESPONSES);
+    let first_failing = |lengths: Vec<usize>| {
+        lengths
+            .into_iter()
+            .find(|length| ends_there(returns[length - 1]))
+    };
+    let failing = match first_failing(short) {
         Some(length) => length,
         None => match register.check(&register.ops, start, budget) {
-            CheckResult::Violated(_) => returns.len(),
-            other => return Err(other),
+            CheckResult::Holds => return Err(CheckResult::Holds),
+            CheckResult::Violated(_) => first_failing(long).unwrap_or(returns.len()),
+            unknown => first_failing(long).ok_or(unknown)?,
         },
     };
     is_certain.set(true);
