@@ -37,13 +37,25 @@ struct Key<'a> {
 /// # Errors
 /// The first error, with its position.
 pub(super) fn read<T: DeserializeOwned>(source: &Source) -> Result<T, ScenarioError> {
+    read_parsed(source, &parse(source)?)
+}
+
+/// Parses a file, and gives keys of earlier releases their present names.
+pub(super) fn parse(source: &Source) -> Result<Spanned<DeValue<'_>>, ScenarioError> {
     let table =
         DeTable::parse(&source.text).map_err(|error| ScenarioError::toml(source, &error))?;
     let mut table = table.into_inner();
     former_keys::update(&mut table);
-    let value = Spanned::new(0..source.text.len(), DeValue::Table(table));
+    Ok(Spanned::new(0..source.text.len(), DeValue::Table(table)))
+}
+
+/// Reads a file from the result of [`parse`].
+pub(super) fn read_parsed<T: DeserializeOwned>(
+    source: &Source,
+    parsed: &Spanned<DeValue<'_>>,
+) -> Result<T, ScenarioError> {
     let place = Cell::default();
-    T::deserialize(Written::new(&value, &place)).map_err(|error| {
+    T::deserialize(Written::new(parsed, &place)).map_err(|error| {
         ScenarioError::from_deserialiser(source, &error.to_string(), Some(place.take()))
     })
 }

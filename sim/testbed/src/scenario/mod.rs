@@ -127,10 +127,10 @@ impl<M: Mode> Scenario<M> {
     /// The first error, with its position in the file and what would be right.
     pub fn read(source: &Source) -> Result<Scenario<M>, ScenarioError> {
         let mode = ModeInfo::of::<M>();
-        let (checks, file) = Validator::begin(source, &mode)?;
+        let (checks, file, options) = Validator::begin(source, &mode)?;
         let config = Config {
             servers: checks.servers.clone(),
-            options: options::read::<M>(source)?,
+            options: options::read::<M>(options)?,
         };
         let (setup, bug) = checks.finish(file, Contract::of(&config))?;
         Ok(Scenario {

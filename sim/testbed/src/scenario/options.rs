@@ -15,8 +15,8 @@ use super::former_keys::rename;
 use super::{ScenarioError, Source};
 
 /// Reads the options of a mode; those that the file leaves out have their defaults.
-pub(super) fn read<M: Mode>(source: &Source) -> Result<M::Options, ScenarioError> {
-    let Some(mut table) = Table::of(source) else {
+pub(super) fn read<M: Mode>(table: Option<Table<'_>>) -> Result<M::Options, ScenarioError> {
+    let Some(mut table) = table else {
         return Ok(M::Options::default());
     };
     table.use_todays_names(M::FORMER_OPTIONS);
@@ -34,7 +34,7 @@ pub(super) fn read<M: Mode>(source: &Source) -> Result<M::Options, ScenarioError
 }
 
 /// The table as written.
-struct Table<'a> {
+pub(super) struct Table<'a> {
     source: &'a Source,
     written: Spanned<DeValue<'a>>,
     /// Position of the deserialiser: when it fails, the invalid key or value is there.
@@ -43,11 +43,13 @@ struct Table<'a> {
 
 impl<'a> Table<'a> {
     /// The table of a file, if it has one.
-    fn of(source: &'a Source) -> Option<Table<'a>> {
-        let file = DeTable::parse(&source.text).ok()?;
+    pub(super) fn of(source: &'a Source, file: Spanned<DeValue<'a>>) -> Option<Table<'a>> {
+        let DeValue::Table(mut file) = file.into_inner() else {
+            return None;
+        };
         Some(Table {
             source,
-            written: file.into_inner().remove("options")?,
+            written: file.remove("options")?,
             place: Cell::default(),
         })
     }

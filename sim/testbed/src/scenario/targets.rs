@@ -111,7 +111,7 @@ impl Validator<'_> {
     }
 
     pub(super) fn target(&self, name: &str, place: Range<usize>) -> Result<Target, ScenarioError> {
-        if let Ok(role) = self.find(name, place.clone(), "role", self.mode.roles) {
+        if let Some(role) = self.position(name, self.mode.roles) {
             return Ok(Target::Role(self.mode.roles[role]));
         }
         if let Some(class) = self.classes().find(|class| class.name == name) {

@@ -12,7 +12,7 @@ use super::faults::{ANY_FAULT, FaultLimits};
 use super::file::{ExpectFile, File, Head};
 use super::former_keys::GUARANTEES;
 use super::mode_info::{Contract, ModeInfo};
-use super::{Expect, ScenarioError, Setup, Source};
+use super::{Expect, ScenarioError, Setup, Source, options};
 use crate::world::fault::FaultSpec;
 use crate::world::recovery::RecoveryScope;
 use crate::world::target::Zones;
@@ -69,9 +69,10 @@ impl<'a> Validator<'a> {
     pub(super) fn begin(
         source: &'a Source,
         mode: &'a ModeInfo,
-    ) -> Result<(Validator<'a>, File), ScenarioError> {
+    ) -> Result<(Validator<'a>, File, Option<options::Table<'a>>), ScenarioError> {
         mode.check_declaration()?;
-        let file: File = deserializer::read(source)?;
+        let parsed = deserializer::parse(source)?;
+        let file: File = deserializer::read_parsed(source, &parsed)?;
         let mut checks = Validator {
             source,
             mode,
@@ -83,7 +84,7 @@ impl<'a> Validator<'a> {
             warnings: RefCell::default(),
         };
         checks.servers = checks.servers(&file.nodes)?;
-        Ok((checks, file))
+        Ok((checks, file, options::Table::of(source, parsed)))
     }
 
     /// Validates the rest of the file against the contract of the mode. Returns the setup, and the index of the injected bug
@@ -247,12 +248,17 @@ impl<'a> Validator<'a> {
         what: &str,
         known: &[&str],
     ) -> Result<usize, ScenarioError> {
+        let found = self.position(name, known);
+        let known = known.iter().copied();
+        found.ok_or_else(|| ScenarioError::unknown(self.source, Some(place), what, name, known))
+    }
+
+    /// Position of a present or former name among the known ones.
+    pub(super) fn position(&self, name: &str, known: &[&str]) -> Option<usize> {
         let position = |name: &str| known.iter().position(|known| *known == name);
         let mut former = self.mode.former_names.iter().chain(&GUARANTEES);
         let today = || former.find_map(|(old, today)| (*old == name).then(|| position(today))?);
-        let found = position(name).or_else(today);
-        let known = known.iter().copied();
-        found.ok_or_else(|| ScenarioError::unknown(self.source, Some(place), what, name, known))
+        position(name).or_else(today)
     }
 
     /// Value of a word.
