@@ -21,7 +21,7 @@ pub struct Client {
     /// The server for the next attempt, as its position in the configuration.
     target: usize,
     /// The server that responded to the last request when the client had turned to another one already. That one usually redirects the
-    /// next request, but a removed server knows no leader.
+    /// next request, but a removed server knows no leader. It counts for the first attempt only.
     late_responder: Option<usize>,
     /// Sequence number of the last request.
     seq: u64,
@@ -92,6 +92,7 @@ impl Process for Client {
                 },
             ) => {
                 self.known_commit = self.known_commit.max(committed.index);
+                self.late_responder = None;
                 let response = error.map_or(Response::Done, Response::Refused);
                 self.on_response(life, seq, response, out);
             }
@@ -225,6 +226,7 @@ impl Client {
         let Some(pending) = &self.pending else {
             return;
         };
+        self.late_responder = None;
         if !pending.redirected {
             self.target = (self.target + 1) % self.config.servers.len();
         }
