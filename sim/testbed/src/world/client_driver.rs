@@ -10,9 +10,9 @@ use super::environment::{EnvEvent, Environment, Processes};
 use crate::workload::{GeneratedOp, Workload, WorkloadConfig};
 
 /// Interval between checks for convergence. Once the recovery has taken long, the interval is that time divided by
-/// `CHECKS_PER_RECOVERY`.
+/// `CHECKS_PER_RECOVERY`, since each check reads the state of the whole cluster.
 const CHECK_INTERVAL: Span = Span::millis(10);
-const CHECKS_PER_RECOVERY: u64 = 1000;
+const CHECKS_PER_RECOVERY: u64 = 100;
 
 /// Time before an operation of the recovery is repeated that has failed at the instant of its invocation, as with a client that
 /// knows no leader. Without it no time would pass, and the client could never learn of one.

@@ -232,7 +232,7 @@ impl<M: Mode> Nodes<'_, M> {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn send(&mut self, env: &mut Environment, slot: usize, to: NodeId, message: M::Message) {
         let (kind, bytes) = (message.kind(), message.size());
         if let Some(sent_at) = self.begin_send(env, slot, kind, bytes) {
@@ -252,7 +252,7 @@ impl<M: Mode> Nodes<'_, M> {
 
     /// Counts a sent message, and returns the time at which it leaves the processor; none if the process crashes just
     /// before.
-    #[inline]
+    #[inline(always)]
     fn begin_send(
         &mut self,
         env: &mut Environment,

@@ -17,7 +17,7 @@ use super::digest_tag;
 use super::environment::{EnvEvent, Environment, Processes};
 use super::fault::{CrashKind, EventTrigger, Fault, FaultSpec};
 use super::random::{Key, Purpose, Stream};
-use super::target::Candidates;
+use super::target::{Candidates, Few, Target};
 
 /// Interval at which a fault without a matching target tries again.
 const TARGET_RETRY: Span = Span::millis(5);
@@ -99,6 +99,8 @@ pub(super) struct ScheduledFault {
     /// Whether its event ever happened.
     is_triggered: bool,
     pub(super) kind: Fault,
+    /// Whether one of its targets is a role, so that the servers have to be asked for theirs.
+    has_roles: bool,
     duration: SpanRange,
     flap: Option<SpanRange>,
     pub(super) draws: Stream,
@@ -129,6 +131,8 @@ impl FaultSchedule {
         let mut faults = Vec::new();
         for (number, spec) in specs.iter().enumerate() {
             let key = |time: usize| Key::new(seed, Purpose::Fault((number << 16 | time) as u32));
+            let mut targets = spec.kind.groups().into_iter().flatten();
+            let has_roles = targets.any(|target| matches!(target, Target::Role(_)));
             let mut at = Time::ZERO;
             for time in 0.. {
                 let mut draws = key(time).stream();
@@ -146,6 +150,7 @@ impl FaultSchedule {
                     that_node: None,
                     is_triggered: false,
                     kind: spec.kind.clone(),
+                    has_roles,
                     duration: spec.duration,
                     flap: spec.flap,
                     draws,
@@ -281,11 +286,12 @@ impl Environment<'_> {
     /// Binds the targets of a fault. Returns none if a name matches no node now, or if the fault would exceed the fault
     /// model of the protocol.
     fn bind(&mut self, nodes: &mut dyn Processes, fault: usize) -> Option<Vec<Vec<usize>>> {
-        let servers = 0..self.servers;
-        let roles: Vec<_> = servers
-            .map(|slot| (self.ids[slot], nodes.role(slot)))
+        let has_roles = self.schedule.faults[fault].has_roles;
+        let role = |slot| has_roles.then(|| nodes.role(slot)).flatten();
+        let roles: Few<_> = (0..self.servers)
+            .map(|slot| (self.ids[slot], role(slot)))
             .collect();
-        let up: Vec<bool> = (self.machines[..self.servers].iter())
+        let up: Few<bool> = (self.machines[..self.servers].iter())
             .map(|machine| machine.up)
             .collect();
         let candidates = Candidates {

@@ -38,6 +38,8 @@ pub(super) struct Machine {
     pub(super) broken: bool,
     /// Crash points that a fault has set.
     pub(super) crash_triggers: Vec<CrashTrigger>,
+    /// The points that triggers have had, each once. A repeated fault whose point is seldom reached leaves many triggers.
+    pub(super) crash_points: Vec<CrashPoint>,
     pub(super) cpu: Cpu,
     /// Open streams, and the counter for the ids of new ones.
     pub(super) streams: Vec<StreamId>,
@@ -70,6 +72,7 @@ impl Machine {
             disk_ever_damaged: false,
             broken: false,
             crash_triggers: Vec::new(),
+            crash_points: Vec::new(),
             cpu: Cpu::default(),
             streams: Vec::new(),
             stream_ids: StreamIds::new(id),

@@ -70,7 +70,7 @@ impl<P: Protocol> Scheduler<P> {
     }
 
     /// Queues an event.
-    #[inline]
+    #[inline(always)]
     pub(super) fn push(&mut self, at: Time, event: Event<P>) {
         match self {
             Scheduler::Queue(events) => events.push(at, event),

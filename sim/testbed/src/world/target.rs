@@ -3,6 +3,7 @@
 use std::fmt;
 
 use netsplit::{NodeId, SortedMap};
+use smallvec::{SmallVec, smallvec};
 
 use super::random::Stream;
 
@@ -95,6 +96,9 @@ impl PartitionShape {
     }
 }
 
+/// List that needs no allocation in a small cluster. A fault that waits for its target is bound hundreds of times a second.
+pub(super) type Few<T> = SmallVec<[T; 16]>;
+
 /// Nodes that a fault can choose from.
 pub struct Candidates<'a> {
     /// Servers by slot, with the role and rank that they claim while they are up.
@@ -117,29 +121,31 @@ pub fn bind(
     candidates: &Candidates<'_>,
     draws: &mut Stream,
 ) -> Option<Vec<Vec<usize>>> {
-    let mut bound: Vec<Vec<usize>> = vec![Vec::new(); groups.len()];
-    let mut taken = vec![false; candidates.servers.len()];
+    let mut bound: Vec<Vec<usize>> = Vec::new();
+    let mut taken: Few<bool> = smallvec![false; candidates.servers.len()];
     for pass in 0..3 {
-        for (group, slots) in groups.iter().zip(&mut bound) {
+        for (number, group) in groups.iter().enumerate() {
             for target in group.iter().filter(|target| target.pass() == pass) {
                 let found = target.slots(candidates, &taken, draws);
                 if found.is_empty() {
                     return None;
                 }
-                for slot in found {
-                    if let Some(taken) = taken.get_mut(slot) {
+                for slot in &found {
+                    if let Some(taken) = taken.get_mut(*slot) {
                         *taken = true;
                     }
-                    slots.push(slot);
                 }
+                bound.resize_with(groups.len(), Vec::new);
+                bound[number].extend_from_slice(&found);
             }
         }
     }
+    bound.resize_with(groups.len(), Vec::new);
     Some(bound)
 }
 
 impl Candidates<'_> {
-    fn zone(&self, zone: u16) -> Vec<usize> {
+    fn zone(&self, zone: u16) -> Few<usize> {
         let inside = |slot: &usize| self.zones[*slot] == Some(zone);
         (0..self.zones.len()).filter(inside).collect()
     }
@@ -156,13 +162,9 @@ impl Target {
         }
     }
 
-    fn slots(&self, candidates: &Candidates<'_>, taken: &[bool], draws: &mut Stream) -> Vec<usize> {
+    fn slots(&self, candidates: &Candidates<'_>, taken: &[bool], draws: &mut Stream) -> Few<usize> {
         let servers = candidates.servers.len();
-        let free = || {
-            (0..servers)
-                .filter(|slot| !taken[*slot])
-                .collect::<Vec<usize>>()
-        };
+        let free = || (0..servers).filter(|slot| !taken[*slot]);
         match self {
             Target::Node(id) => {
                 let server = candidates.servers.iter().position(|(name, _)| name == id);
@@ -176,38 +178,34 @@ impl Target {
                 server.or_else(client).into_iter().collect()
             }
             Target::Role(name) => {
-                let mut claimants: Vec<(u64, usize)> = free()
-                    .into_iter()
-                    .filter_map(|slot| {
-                        let role = candidates.servers[slot]
-                            .1
-                            .filter(|role| role.name == *name)?;
-                        Some((role.rank, slot))
-                    })
-                    .collect();
-                let highest = claimants.iter().map(|(rank, _)| *rank).max();
-                claimants.retain(|(rank, _)| Some(*rank) == highest);
-                pick(
-                    claimants.into_iter().map(|(_, slot)| slot).collect(),
-                    1,
-                    draws,
-                )
+                let (mut highest, mut claimants) = (0, Few::new());
+                for slot in free() {
+                    let role = candidates.servers[slot].1;
+                    let Some(role) = role.filter(|role| role.name == *name) else {
+                        continue;
+                    };
+                    if role.rank > highest {
+                        highest = role.rank;
+                        claimants.clear();
+                    }
+                    if role.rank == highest {
+                        claimants.push(slot);
+                    }
+                }
+                pick(claimants, 1, draws)
             }
             Target::Class(letter, _) => {
                 let is_one = |slot: &usize| candidates.servers[*slot].0.letter() == *letter;
                 (0..servers).filter(is_one).collect()
             }
             Target::Any => pick(
-                free()
-                    .into_iter()
-                    .filter(|slot| candidates.up[*slot])
-                    .collect(),
+                free().filter(|slot| candidates.up[*slot]).collect(),
                 1,
                 draws,
             ),
-            Target::Minority => pick(free(), (servers - 1) / 2, draws),
-            Target::Majority => pick(free(), servers / 2 + 1, draws),
-            Target::Others => free(),
+            Target::Minority => pick(free().collect(), (servers - 1) / 2, draws),
+            Target::Majority => pick(free().collect(), servers / 2 + 1, draws),
+            Target::Others => free().collect(),
             Target::All => (0..servers).collect(),
             Target::Clients => (servers..servers + candidates.clients.len()).collect(),
             Target::ThatNode => candidates.that_node.into_iter().collect(),
@@ -220,7 +218,7 @@ impl Target {
 }
 
 /// Random selection of `count` slots, in ascending order.
-fn pick(mut from: Vec<usize>, count: usize, draws: &mut Stream) -> Vec<usize> {
+fn pick(mut from: Few<usize>, count: usize, draws: &mut Stream) -> Few<usize> {
     while from.len() > count {
         let out = draws.next_draw().below(from.len() as u64) as usize;
         from.remove(out);

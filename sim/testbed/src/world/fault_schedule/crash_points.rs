@@ -25,9 +25,11 @@ impl Environment<'_> {
                 point: *point,
                 left,
             };
-            self.machines[part.groups[0][0]]
-                .crash_triggers
-                .push(trigger);
+            let machine = &mut self.machines[part.groups[0][0]];
+            machine.crash_triggers.push(trigger);
+            if !machine.crash_points.contains(point) {
+                machine.crash_points.push(*point);
+            }
         }
     }
 
@@ -40,7 +42,11 @@ impl Environment<'_> {
         slot: usize,
         is_here: &dyn Fn(CrashPoint) -> bool,
     ) -> bool {
-        let crash_triggers = &mut self.machines[slot].crash_triggers;
+        let machine = &mut self.machines[slot];
+        if !machine.crash_points.iter().copied().any(is_here) {
+            return false;
+        }
+        let crash_triggers = &mut machine.crash_triggers;
         let here = crash_triggers
             .iter_mut()
             .filter(|trigger| is_here(trigger.point));
