@@ -1,7 +1,7 @@
 //! Growth of a run with its length, its number of clients and its number of keys: events, sent bytes and peak memory, for each mode.
 //!
 //! All are counted, so they are the same on every machine. Fails if memory grows faster than the events, if a long run keeps more than
-//! a kilobyte for each operation, or if a write sends more bytes the longer the run is.
+//! a kilobyte for each operation, or if a write sends more bytes the longer the run is, or under restarts more messages.
 
 use netsplit_sim::modes::SHIPPED;
 use netsplit_sim::scenario::Source;
@@ -15,10 +15,11 @@ static MEMORY: PeakAlloc = PeakAlloc;
 /// make of them.
 const BYTES_PER_OPERATION: usize = 1024;
 
-/// Events, operations, sent bytes and peak memory of a run.
+/// Events, operations, messages, sent bytes and peak memory of a run.
 struct Cost {
     events: u64,
     operations: usize,
+    messages: u64,
     sent_bytes: u64,
     bytes: usize,
 }
@@ -35,9 +36,14 @@ impl Cost {
 enum Mix {
     Writes,
     WritesAndReads,
+    /// Writes, under [`RESTARTS`].
+    WritesAndRestarts,
 }
 
-/// Runs a small cluster without faults, under the operations of the mode's benchmark.
+/// A power failure of all servers, seldom enough for each mode to recover in between.
+const RESTARTS: &str = "[[fault]]\nat = '1s'\nevery = '100s'\nfor = '1s'\npower_loss = 'all'\n";
+
+/// Runs a small cluster under the operations of the mode's benchmark.
 fn run(mode: &str, mix: Mix, seconds: u32, (clients, keys): (u32, u32)) -> Cost {
     let shipped = SHIPPED.iter().find(|known| known.name() == mode);
     let shipped = shipped.expect("the mode is shipped");
@@ -47,9 +53,10 @@ fn run(mode: &str, mix: Mix, seconds: u32, (clients, keys): (u32, u32)) -> Cost 
         "" => size.servers.to_string(),
         nodes => nodes.to_owned(),
     };
-    let mix = match mix {
-        Mix::Writes => profile.writes,
-        Mix::WritesAndReads => profile.mixed,
+    let (mix, faults) = match mix {
+        Mix::Writes => (profile.writes, ""),
+        Mix::WritesAndReads => (profile.mixed, ""),
+        Mix::WritesAndRestarts => (profile.writes, RESTARTS),
     };
     let mix = match mix {
         "" => operations
@@ -61,7 +68,7 @@ fn run(mode: &str, mix: Mix, seconds: u32, (clients, keys): (u32, u32)) -> Cost 
     };
     let text = format!(
         "mode = '{mode}'\nnodes = {nodes}\nseeds = '0..1'\nlength = '{seconds}s'\n\
-         [workload]\nclients = {clients}\nkeys = {keys}\nrate = '{}/s'\nmix = {{ {mix} }}\n[options]\n{}",
+         [workload]\nclients = {clients}\nkeys = {keys}\nrate = '{}/s'\nmix = {{ {mix} }}\n{faults}[options]\n{}",
         10 * clients,
         profile.options
     );
@@ -73,6 +80,7 @@ fn run(mode: &str, mix: Mix, seconds: u32, (clients, keys): (u32, u32)) -> Cost 
     Cost {
         events: run.events,
         operations: run.ok,
+        messages: run.messages,
         sent_bytes: run.sent_bytes,
         bytes: MEMORY.peak_usage() - before,
     }
@@ -129,5 +137,21 @@ fn main() {
             "{mode}: a write sends {short:.0} bytes, and {long:.0} in a run of 10 times the length"
         );
         assert!(long <= 1.5 * short, "a write sends more and more bytes");
+        check_restarts(mode);
     }
+}
+
+/// Checks that a restart sends no messages for all that was ever written.
+fn check_restarts(mode: &str) {
+    let [short, long] = [200, 2000].map(|seconds| {
+        let cost = run(mode, Mix::WritesAndRestarts, seconds, (1, 10));
+        cost.messages as f64 / cost.operations as f64
+    });
+    println!(
+        "{mode}: under restarts a write takes {short:.1} messages, and {long:.1} in a run of 10 times the length"
+    );
+    assert!(
+        long <= 1.2 * short,
+        "a restart sends more and more messages"
+    );
 }
