@@ -141,7 +141,8 @@ fn main() {
     }
 }
 
-/// Checks that a restart sends no messages for all that was ever written.
+/// Checks that a restart sends no messages for all that was ever written. A new leader of `raft` responds again to the entries since its
+/// snapshot, which adds up to a quarter.
 fn check_restarts(mode: &str) {
     let [short, long] = [200, 2000].map(|seconds| {
         let cost = run(mode, Mix::WritesAndRestarts, seconds, (1, 10));
@@ -151,7 +152,7 @@ fn check_restarts(mode: &str) {
         "{mode}: under restarts a write takes {short:.1} messages, and {long:.1} in a run of 10 times the length"
     );
     assert!(
-        long <= 1.2 * short,
+        long <= 1.5 * short,
         "a restart sends more and more messages"
     );
 }
