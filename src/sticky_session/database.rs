@@ -124,7 +124,10 @@ impl Database {
                 self.gap = None;
                 self.report_position(true, out);
             }
-            Input::Fired(Timer::SendBackup) => self.send_backup(out),
+            Input::Fired(Timer::SendBackup) => {
+                out.arm(Timer::SendBackup, self.config.options.database.backup);
+                self.send_backup(out);
+            }
             Input::Failed(error) => {
                 out.note(Event::DiskFailed(error));
                 out.stop("its disk failed");
@@ -261,8 +264,7 @@ impl Database {
         }
     }
 
-    fn send_backup(&self, out: &mut Outbox<StickySession>) {
-        out.arm(Timer::SendBackup, self.config.options.database.backup);
+    pub(super) fn send_backup(&self, out: &mut Outbox<StickySession>) {
         if self.lost_disk {
             return;
         }

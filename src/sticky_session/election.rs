@@ -321,14 +321,18 @@ impl Database {
                 WorkerIds::new(before.ids_until + 1, now.mono + wait)
             }
         };
-        self.master = Some(MasterState::new(
+        let master = self.master.insert(MasterState::new(
             lease.epoch,
             (now.mono, until),
             (worker_ids, lease.ids_until),
             self.servers(),
         ));
+        if before.epoch > 0 {
+            master.replica.inherited = self.log.next_position(lease.epoch);
+        }
         let timeline = lease.timeline;
         self.append(now, Change::NewMaster { timeline }, out);
+        self.back_up_inherited(out);
         self.announce_master(now, out);
         // It is unknown which notifications the last master has sent.
         let clients: Vec<NodeId> = self.log.state.sessions.keys().copied().collect();

@@ -231,11 +231,20 @@ impl Database {
         };
         master.last_work.0.is_periodic = true;
         master.replica.resync(position, now.mono, options);
+        self.back_up_inherited(out);
         self.disconnect_dead_servers(now, out);
         self.expire_sessions(now, out);
         self.log_acknowledgements(now, out);
         self.resend_notifications(now, out);
         self.send_replicated(now, out);
+    }
+
+    /// Sends a snapshot to the backup stores while replies wait for a second copy of the entries of earlier masters.
+    pub(super) fn back_up_inherited(&self, out: &mut Outbox<StickySession>) {
+        let waits = |master: &MasterState| master.replica.has_only_copy_of_inherited();
+        if self.config.options.database.restore && self.master.as_ref().is_some_and(waits) {
+            self.send_backup(out);
+        }
     }
 
     /// Closes the connections of dead servers.

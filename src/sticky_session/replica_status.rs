@@ -26,6 +26,10 @@ pub struct ReplicaStatus {
     missing: VecDeque<(LogPosition, Time)>,
     /// Position that is in the snapshots of a majority of the backup stores.
     pub(super) backed_up_to: LogPosition,
+    /// Entries behind that position, each with the time when it was appended.
+    not_backed_up: VecDeque<(LogPosition, Time)>,
+    /// Position up to which the log is from earlier masters. The age of these entries is unknown.
+    pub(super) inherited: LogPosition,
     /// Position that the replica must reach before replies wait for it again.
     catch_up_to: Option<LogPosition>,
 }
@@ -33,16 +37,32 @@ pub struct ReplicaStatus {
 impl ReplicaStatus {
     /// Records that an entry was appended to the master's log.
     pub fn on_append(&mut self, position: LogPosition, now: Time) {
-        // A master that is alone needs the age of entries only if no backup has them.
+        // The list must not grow for as long as the master is alone.
         if self.sync_from.is_none() {
             self.drop_missing(self.backed_up_to);
         }
         self.missing.push_back((position, now));
+        self.not_backed_up.push_back((position, now));
     }
 
     /// Records that a majority of the backup stores has a snapshot of this position.
     pub fn on_backup(&mut self, position: LogPosition) {
         self.backed_up_to = self.backed_up_to.max(position);
+        let is_there = |(entry, _): &mut (LogPosition, Time)| *entry <= position;
+        while self.not_backed_up.pop_front_if(is_there).is_some() {}
+    }
+
+    /// Returns whether only the master is known to have entries of earlier masters.
+    pub(super) fn has_only_copy_of_inherited(&self) -> bool {
+        self.position.max(self.backed_up_to) < self.inherited
+    }
+
+    /// Returns whether a restore could lose an entry that is older than two intervals of backups.
+    fn is_backup_overdue(&self, now: Time, options: &Options) -> bool {
+        let entries = &self.not_backed_up;
+        let oldest = entries.get(entries.partition_point(|(entry, _)| *entry <= self.position));
+        self.has_only_copy_of_inherited()
+            || oldest.is_some_and(|(_, since)| now.since(*since) > options.backup * 2)
     }
 
     /// Records the position that the replica reports. A report of an earlier incarnation is ignored: the replica may have
@@ -103,16 +123,12 @@ impl ReplicaStatus {
         if self.position >= position {
             return true;
         }
-        let is_young = |(_, since): &(LogPosition, Time), most| now.since(*since) <= most;
-        if self.sync_from.is_none() {
-            let first = self
-                .missing
-                .partition_point(|(position, _)| *position <= self.backed_up_to);
-            let oldest = self.missing.get(first).filter(|_| options.restore);
-            return oldest.is_none_or(|oldest| is_young(oldest, options.backup * 2));
+        if options.restore && self.is_backup_overdue(now, options) {
+            return false;
         }
-        let oldest = self.missing.front();
-        !options.synchronous_commit && oldest.is_none_or(|oldest| is_young(oldest, options.max_lag))
+        let is_young = |(_, since): &(LogPosition, Time)| now.since(*since) <= options.max_lag;
+        self.sync_from.is_none()
+            || (!options.synchronous_commit && self.missing.front().is_none_or(is_young))
     }
 
     /// Returns whether the replica may become master: it has all entries from before replies waited for it.

@@ -130,6 +130,45 @@ fn behind() -> ReplicaStatus {
     replica
 }
 
+/// Options with which a restore can replace a master.
+fn with_restore() -> Database {
+    Database {
+        restore: true,
+        synchronous_commit: false,
+        backup: Span::secs(5),
+        ..Database::default()
+    }
+}
+
+#[test]
+fn new_master_holds_replies_until_inherited_entries_have_a_second_copy() {
+    let mut alone = ReplicaStatus::default();
+    alone.inherited = position(7);
+    alone.on_append(position(8), at(0));
+    assert!(alone.may_reply(position(8), at(0), &Database::default()));
+    for (copied, replies) in [(6, false), (7, true)] {
+        let (mut backed_up, mut replicated) = (alone.clone(), alone.clone());
+        backed_up.on_backup(position(copied));
+        replicated.on_report(Incarnation(0), position(copied), at(0));
+        for status in [backed_up, replicated] {
+            assert_eq!(
+                status.may_reply(position(8), at(0), &with_restore()),
+                replies
+            );
+        }
+    }
+}
+
+#[test]
+fn entry_without_backup_keeps_its_age_when_the_replica_loses_it() {
+    let mut replica = ReplicaStatus::default();
+    replica.on_append(position(1), at(0));
+    replica.on_report(Incarnation(0), position(1), at(1));
+    replica.on_report(Incarnation(1), position(0), at(9_000));
+    assert!(replica.may_reply(position(1), at(10_000), &with_restore()));
+    assert!(!replica.may_reply(position(1), at(10_001), &with_restore()));
+}
+
 #[test]
 fn synchronous_commit_holds_replies_until_the_replica_has_the_entry() {
     let (replica, options) = (behind(), Database::default());
