@@ -122,14 +122,14 @@ pub mod sans_io;
 #[cfg(feature = "modes")]
 pub mod shipped;
 
+pub use netsplit_cli::{assert_scenario, bench, cli, explore, main, report, testing};
 pub use netsplit_testbed::{
-    AnyMode, Source, assert_scenario, bench, check, cli, explore, generate, history, main, report,
-    run, scenario, small_world, testing, workload, world,
+    AnyMode, Source, check, generate, history, run, scenario, small_world, workload, world,
 };
 
 /// Names of release 0.1.0.
 #[doc(hidden)]
-pub use netsplit_testbed::{prove, run as play};
+pub use {netsplit_cli::prove, netsplit_testbed::run as play};
 
 /// The modes that a command line knows.
 pub mod modes {

@@ -24,10 +24,12 @@ const MAX_LINES: usize = 500;
 const INTERFACE: &str = "sim/interface/src";
 
 /// Folders with the project's own code, without tests of the whole.
-const SOURCES: [&str; 7] = [
+const SOURCES: [&str; 9] = [
     "src",
     INTERFACE,
+    "sim/format/src",
     "sim/testbed/src",
+    "sim/cli/src",
     "sim/async",
     "sim/benchmarks",
     "sim/guests",
@@ -133,7 +135,13 @@ fn only_runtime_names_madsim() {
         "world/runtime/madsim_backend.rs",
     ];
     assert_absent(
-        &["src", INTERFACE, "sim/testbed/src"],
+        &[
+            "src",
+            INTERFACE,
+            "sim/format/src",
+            "sim/testbed/src",
+            "sim/cli/src",
+        ],
         &["madsim"],
         &runtime,
     );
@@ -147,8 +155,9 @@ fn testbed_names_no_mode() {
         "sim/testbed/src/check",
         "sim/testbed/src/scenario",
         "sim/testbed/src/generate",
-        "sim/testbed/src/explore",
-        "sim/testbed/src/report",
+        "sim/format/src",
+        "sim/cli/src/explore",
+        "sim/cli/src/report",
         "sim/testbed/src/small_world",
     ];
     let modes = [
@@ -171,10 +180,10 @@ fn testbed_names_no_mode() {
     assert_absent(&folders, &modes, &[]);
 }
 
-/// Modules of the testbed, from the bottom up.
+/// Modules of the testbed and the command line, from the bottom up.
 const LAYERS: [&str; 18] = [
     "plural",
-    "source",
+    "sort",
     "history",
     "random",
     "workload",
@@ -200,8 +209,8 @@ fn testbed_modules_import_only_lower_ones() {
         LAYERS.iter().position(|layer| Some(*layer) == module)
     };
     let mut upward = BTreeSet::new();
-    for (path, lines) in code(&["sim/testbed/src"]) {
-        let file = path.trim_start_matches("sim/testbed/src/");
+    for (path, lines) in code(&["sim/testbed/src", "sim/cli/src"]) {
+        let (_, file) = path.split_once("/src/").expect("it is a source file");
         let Some(from) = layer(file) else {
             assert!(
                 ["lib.rs", "kv_mode.rs"].contains(&file),
@@ -246,7 +255,7 @@ fn checkers_see_no_process_state() {
 #[test]
 fn reports_see_no_process_state() {
     assert_absent(
-        &["sim/testbed/src/report"],
+        &["sim/cli/src/report"],
         &["Process", "Cluster", "World"],
         &[],
     );

@@ -23,7 +23,7 @@ use super::message::Message;
 use super::server::Server;
 
 /// All injected bugs.
-pub(super) const ALL: &[InjectedBug<Server>] = &[
+pub(super) static ALL: &[InjectedBug<Server>] = &[
     InjectedBug::new(
         "no_tombstone",
         "a data server removes withdrawn registrations without a tombstone",

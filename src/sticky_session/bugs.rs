@@ -47,7 +47,7 @@ use super::snowflake::Generator;
 use super::store::ClientOp;
 
 /// All bugs.
-pub(super) const ALL: &[InjectedBug<Server>] = &[
+pub(super) static ALL: &[InjectedBug<Server>] = &[
     InjectedBug::new(
         "acknowledges_before_the_commit",
         "a master acknowledges writes before the replica has them",

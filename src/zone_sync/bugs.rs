@@ -51,7 +51,7 @@ use super::request::{Request, Response};
 use super::zone::Zone;
 
 /// All injected bugs.
-pub(super) const ALL: &[InjectedBug<Node>] = &[
+pub(super) static ALL: &[InjectedBug<Node>] = &[
     InjectedBug::new(
         "takes_older",
         "a node stores each value that it receives, even if it has a newer one",

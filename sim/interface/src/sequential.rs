@@ -142,15 +142,15 @@ pub struct SequentialChecker<P: Protocol> {
 /// The object that a request is about.
 type ObjectOf<P> = fn(&<P as Protocol>::Request) -> Option<u64>;
 
-/// Checks the operations on one object.
-type Search<P> = fn(&[&RecordedCall<'_, P>], &mut u64) -> SequentialResult;
+/// Checks a history within a budget. Behind a pointer, it is compiled only for protocols that have a model.
+type Search<P> = fn(&[RecordedCall<'_, P>], u64) -> SequentialResult;
 
 impl<P: Protocol> SequentialChecker<P> {
     /// The checker of this model.
     pub const fn of<M: SequentialModel<P>>() -> SequentialChecker<P> {
         SequentialChecker {
             object: M::object,
-            check: check_object::<P, M>,
+            check: check_objects::<P, M>,
         }
     }
 
@@ -162,22 +162,30 @@ impl<P: Protocol> SequentialChecker<P> {
     /// Checks a history, in the order of its invocations. `budget` limits the states that the search visits; a
     /// large one counts several times.
     pub fn check(&self, calls: &[RecordedCall<'_, P>], budget: u64) -> SequentialResult {
-        let mut objects: BTreeMap<u64, Vec<&RecordedCall<'_, P>>> = BTreeMap::new();
-        for call in calls {
-            if let Some(object) = (self.object)(call.request) {
-                objects.entry(object).or_default().push(call);
-            }
-        }
-        let (mut budget, mut result) = (budget, SequentialResult::Holds);
-        for calls in objects.values() {
-            match (self.check)(calls, &mut budget) {
-                SequentialResult::Holds => {}
-                SequentialResult::Unknown => result = SequentialResult::Unknown,
-                violated => return violated,
-            }
-        }
-        result
+        (self.check)(calls, budget)
     }
+}
+
+/// Checks the operations on each object.
+fn check_objects<P: Protocol, M: SequentialModel<P>>(
+    calls: &[RecordedCall<'_, P>],
+    budget: u64,
+) -> SequentialResult {
+    let mut objects: BTreeMap<u64, Vec<&RecordedCall<'_, P>>> = BTreeMap::new();
+    for call in calls {
+        if let Some(object) = M::object(call.request) {
+            objects.entry(object).or_default().push(call);
+        }
+    }
+    let (mut budget, mut result) = (budget, SequentialResult::Holds);
+    for calls in objects.values() {
+        match check_object::<P, M>(calls, &mut budget) {
+            SequentialResult::Holds => {}
+            SequentialResult::Unknown => result = SequentialResult::Unknown,
+            violated => return violated,
+        }
+    }
+    result
 }
 
 /// The search of Wing & Gong ("Testing and Verifying Concurrent Objects", JPDC 1993), with the memo of Lowe ("Testing for

@@ -26,6 +26,82 @@ pub struct Operation<P: Protocol> {
     pub ended: Option<(Moment, Outcome<P::Response>)>,
 }
 
+impl<P: Protocol> Operation<P> {
+    /// The response, if the operation succeeded.
+    pub fn response(&self) -> Option<&P::Response> {
+        match &self.ended {
+            Some((_, Outcome::Ok(response))) => Some(response),
+            _ => None,
+        }
+    }
+}
+
+/// An [`Operation`] without its request and response. Code that reads only this is compiled once for all protocols.
+pub(crate) struct Header {
+    pub(crate) op: OpId,
+    pub(crate) client: NodeId,
+    pub(crate) operation: u8,
+    pub(crate) invoked: Moment,
+    pub(crate) ended: Option<(Moment, Outcome<()>)>,
+}
+
+impl Header {
+    /// Moment of the response, if the operation succeeded.
+    pub(crate) fn returned(&self) -> Option<Moment> {
+        match self.ended {
+            Some((moment, Outcome::Ok(()))) => Some(moment),
+            _ => None,
+        }
+    }
+
+    /// Whether the operation certainly had no effect.
+    pub(crate) fn has_failed(&self) -> bool {
+        matches!(self.ended, Some((_, Outcome::Failed)))
+    }
+}
+
+/// A [`History`] of any protocol.
+trait AnyHistory {
+    fn header(&self, op: OpId) -> Option<Header>;
+}
+
+impl<P: Protocol> AnyHistory for History<P> {
+    fn header(&self, op: OpId) -> Option<Header> {
+        let operation = self.get(op)?;
+        Some(Header {
+            op,
+            client: operation.client,
+            operation: operation.operation,
+            invoked: operation.invoked,
+            ended: operation
+                .ended
+                .as_ref()
+                .map(|(moment, outcome)| match outcome {
+                    Outcome::Ok(_) => (*moment, Outcome::Ok(())),
+                    Outcome::Failed => (*moment, Outcome::Failed),
+                    Outcome::Unknown => (*moment, Outcome::Unknown),
+                }),
+        })
+    }
+}
+
+/// Iterator over the headers of a history, in the order of invocation.
+#[derive(Clone)]
+pub(crate) struct Headers<'a> {
+    history: &'a dyn AnyHistory,
+    next: OpId,
+}
+
+impl Iterator for Headers<'_> {
+    type Item = Header;
+
+    fn next(&mut self) -> Option<Header> {
+        let op = self.next;
+        self.next.0 += 1;
+        self.history.header(op)
+    }
+}
+
 /// All operations of a run, by their [`OpId`].
 #[derive(Clone, Debug)]
 pub struct History<P: Protocol> {
@@ -89,18 +165,14 @@ impl<P: Protocol> History<P> {
 
     /// The times of all moments, by their order.
     pub fn moments(&self) -> Vec<Time> {
-        let mut times = vec![Time::ZERO; self.moments as usize];
-        for operation in &self.operations {
-            let ended = operation.ended.iter().map(|(moment, _)| *moment);
-            for moment in ended.chain([operation.invoked]) {
-                times[moment.order as usize - 1] = moment.at;
-            }
+        times_of(self.headers(), self.moments as usize)
+    }
+
+    pub(crate) fn headers(&self) -> Headers<'_> {
+        Headers {
+            history: self,
+            next: OpId(0),
         }
-        // A moment that ended nothing, since the operation had ended before.
-        for place in 1..times.len() {
-            times[place] = times[place].max(times[place - 1]);
-        }
-        times
     }
 
     /// The history up to its first `length` moments: later operations are missing, and those that ended later are open.
@@ -130,9 +202,25 @@ impl<P: Protocol> History<P> {
     }
 }
 
+/// The times of this number of moments, by their order.
+fn times_of(operations: Headers<'_>, moments: usize) -> Vec<Time> {
+    let mut times = vec![Time::ZERO; moments];
+    for operation in operations {
+        let ended = operation.ended.iter().map(|(moment, _)| *moment);
+        for moment in ended.chain([operation.invoked]) {
+            times[moment.order as usize - 1] = moment.at;
+        }
+    }
+    // A moment that ended nothing, since the operation had ended before.
+    for place in 1..times.len() {
+        times[place] = times[place].max(times[place - 1]);
+    }
+    times
+}
+
 /// Latencies of the operations that succeeded, and the numbers of those that failed or have an unknown outcome.
-pub(crate) fn outcomes_of<'a, P: Protocol>(
-    operations: impl Iterator<Item = &'a Operation<P>>,
+pub(crate) fn outcomes_of(
+    operations: &mut dyn Iterator<Item = Header>,
 ) -> (Vec<Span>, usize, usize) {
     let (mut latencies, mut failed, mut open) = (Vec::new(), 0, 0);
     for operation in operations {

@@ -1,13 +1,16 @@
-//! Modes as trait objects, for the command line. A program with its own protocol passes it to [`crate::cli::main`].
+//! Modes as trait objects, for the command line. A program with its own protocol passes it to `netsplit_sim::main`.
+
+pub mod schema;
 
 use netsplit::{BenchProfile, Config, Kinds, Mode, NodeClass, OpKind, RealBug};
+use netsplit_format::{kind_docs, option_docs};
 use serde_json::{Map, Value};
 
 use crate::generate;
 use crate::run::Runnable;
+use crate::scenario::schema::of_mode;
 use crate::scenario::{
     ModeInfo, Scenario, ScenarioError, Source, USUAL_SERVERS, default_config, default_servers,
-    kind_docs, option_docs, schema,
 };
 
 /// A mode as a trait object. Every [`Mode`] implements it.
@@ -47,7 +50,7 @@ pub trait AnyMode: Sync {
     fn real_bugs(&self) -> &'static [RealBug];
     /// Injected bug of this present or former name.
     fn find_bug(&self, name: &str) -> Option<&'static str>;
-    /// Schema definitions in which modes differ, by the names of those that they replace in [`crate::report::schema::of`].
+    /// Schema definitions in which modes differ, by the names of those that they replace in [`schema::of`].
     fn schema(&self) -> Map<String, Value>;
     /// Description for `netsplit list`, by heading.
     fn describe(&self) -> Vec<(&'static str, Vec<String>)>;
@@ -110,7 +113,7 @@ impl<M: Mode> AnyMode for M {
     }
 
     fn schema(&self) -> Map<String, Value> {
-        schema::of_mode(&ModeInfo::of::<M>())
+        of_mode(&ModeInfo::of::<M>())
     }
 
     fn describe(&self) -> Vec<(&'static str, Vec<String>)> {
@@ -151,7 +154,7 @@ fn describe(mode: &ModeInfo) -> Vec<(&'static str, Vec<String>)> {
         ),
         (
             "options",
-            option_docs::lines("options", &schema::of_mode(mode)["Options"]),
+            option_docs::lines("options", &of_mode(mode)["Options"]),
         ),
         ("injected bugs", injected_bugs(mode)),
     ]

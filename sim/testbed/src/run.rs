@@ -1,6 +1,6 @@
 //! Running a scenario under one seed.
 
-pub(crate) mod in_progress;
+pub mod in_progress;
 mod measure;
 mod summary;
 
@@ -9,14 +9,14 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use netsplit::{Guarantee, Kinds, Mode, NodeId, Outcome, Span, Time, Violation};
+use netsplit::{Guarantee, Kinds, Mode, NodeId, Span, Time, Violation};
 
 pub use self::measure::{Measured, measure};
 pub use self::summary::{Summary, per_mille, percentile, served_per_second};
 use crate::check::fault_log::FaultLog;
 use crate::check::outage::Outages;
 use crate::check::{self, Call, CheckResult, CheckerHistories, violation_time};
-use crate::history::{History, Operation, outcomes_of};
+use crate::history::{Headers, History, outcomes_of};
 use crate::scenario::{Scenario, ScenarioError, Source};
 use crate::service::Service;
 use crate::world::event_pairs::EventPairs;
@@ -283,10 +283,10 @@ impl<M: Mode> Runnable for Scenario<M> {
 }
 
 /// Violations by events that must not occur, and did.
-fn forbidden_events<M: Mode>(scenario: &Scenario<M>, notes: &[u64], at: Time) -> Vec<Violation> {
-    let never = scenario.expect.never.iter().copied();
+fn forbidden_events(never: &[usize], names: &[&str], notes: &[u64], at: Time) -> Vec<Violation> {
+    let never = never.iter().copied();
     let found = never.filter(|note| notes[*note] > 0).map(|note| {
-        let (name, times) = (<M::Note as Kinds>::KINDS[note], notes[note]);
+        let (name, times) = (names[note], notes[note]);
         Violation {
             broken: FORBIDDEN_EVENT,
             at,
@@ -357,8 +357,9 @@ fn check_run<M: Mode>(
         at: result.ended,
         evidence: format!("the check of a guarantee panicked: {panic}"),
     }));
-    violations.extend(forbidden_events(scenario, &result.notes, result.ended));
-    let (latencies, failed, open) = outcomes_of(history.operations().iter());
+    let (never, names) = (&scenario.expect.never, <M::Note as Kinds>::KINDS);
+    violations.extend(forbidden_events(never, names, &result.notes, result.ended));
+    let (latencies, failed, open) = outcomes_of(&mut history.headers());
     let ok = latencies.len();
     let outages = Outages::of(&history, scenario.length, &latencies);
     violations.extend(long_outage(&outages, scenario.expect.unavailable));
@@ -380,8 +381,8 @@ fn check_run<M: Mode>(
         unknown,
         missed,
         idle_faults: result.idle_faults,
-        begun: begun_before(&history, phase_end),
-        served: served_before(&history, phase_end),
+        begun: begun_before(history.headers(), phase_end),
+        served: served_before(history.headers(), phase_end),
         ok,
         failed,
         open,
@@ -413,16 +414,12 @@ fn long_outage(outages: &Outages, limit: Option<Span>) -> Option<Violation> {
 }
 
 /// Number of operations that clients began before an instant.
-fn begun_before<M: Mode>(history: &History<M>, end: Time) -> usize {
-    let operations = history.operations().iter();
-    operations
-        .filter(|operation| operation.invoked.at < end)
-        .count()
+fn begun_before(operations: Headers<'_>, end: Time) -> usize {
+    operations.filter(|it| it.invoked.at < end).count()
 }
 
 /// Number of operations that succeeded before an instant.
-fn served_before<M: Mode>(history: &History<M>, end: Time) -> usize {
-    let operations = history.operations().iter();
-    let is_served = |operation: &&Operation<M>| matches!(&operation.ended, Some((moment, Outcome::Ok(_))) if moment.at < end);
-    operations.filter(is_served).count()
+fn served_before(operations: Headers<'_>, end: Time) -> usize {
+    let responses = operations.filter_map(|it| it.returned());
+    responses.filter(|moment| moment.at < end).count()
 }

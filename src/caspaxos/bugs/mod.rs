@@ -30,7 +30,7 @@ use super::server::Server;
 use super::storage::{Content, Record};
 
 /// The bugs that a scenario can inject.
-pub(super) const ALL: &[InjectedBug<Server>] = &[
+pub(super) static ALL: &[InjectedBug<Server>] = &[
     InjectedBug::new(
         "loses_promise_flush",
         "an acceptor does not flush a promise before it replies",

@@ -55,7 +55,7 @@ type In = Input<Raft>;
 type Out = Outbox<Raft>;
 
 /// All injected bugs.
-pub(super) const ALL: &[InjectedBug<Server>] = &[
+pub(super) static ALL: &[InjectedBug<Server>] = &[
     InjectedBug::new(
         "loses_append_flush",
         "a follower acknowledges entries that it did not flush",

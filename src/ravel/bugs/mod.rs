@@ -31,7 +31,7 @@ use super::server::Server;
 use super::shard_migration::MigrationCommand;
 
 /// The bugs that a scenario can inject.
-pub(super) const ALL: &[InjectedBug<Server>] = &[
+pub(super) static ALL: &[InjectedBug<Server>] = &[
     InjectedBug::new(
         "forgets_to_flush",
         "a follower does not flush entries before it acknowledges them",

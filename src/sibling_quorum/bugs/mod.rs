@@ -21,7 +21,7 @@ type In = Input<SiblingQuorum>;
 type Out = Outbox<SiblingQuorum>;
 
 /// All injected bugs.
-pub(super) const ALL: &[InjectedBug<Server>] = &[
+pub(super) static ALL: &[InjectedBug<Server>] = &[
     InjectedBug::new(
         "answers_before_the_quorum",
         "a primary responds to an update before a quorum of its backups has confirmed it",

@@ -20,6 +20,7 @@ use netsplit::kv::{Key, Value, ValueList};
 use netsplit::{NodeId, OpId, ReadFrom, SortedMap, Span};
 
 use crate::history::Moment;
+use crate::sort::SortByNumber;
 
 /// Operations of clients on append-only logs.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -203,7 +204,7 @@ impl<'a> Branch<'a> {
         for (position, value) in longest.values.iter().enumerate() {
             positions.entry(*value).or_insert(position);
         }
-        reads.sort_unstable_by_key(|read| read.invoked.order);
+        reads.sort_by_number(|read| read.invoked.order);
         let mut shortest = reads.clone();
         for index in (1..shortest.len()).rev() {
             if shortest[index].values.len() < shortest[index - 1].values.len() {
@@ -221,7 +222,7 @@ impl<'a> Branch<'a> {
     /// The values, each with the first read that returned it.
     pub(super) fn entries(&self) -> impl Iterator<Item = (Value, &'a LogRead)> {
         let mut reads = self.reads.clone();
-        reads.sort_unstable_by_key(|read| read.returned.order);
+        reads.sort_by_number(|read| read.returned.order);
         let mut firsts: Vec<&LogRead> = Vec::new();
         for read in reads {
             firsts.resize(firsts.len().max(read.values.len()), read);

@@ -35,6 +35,7 @@ use super::append_log::{Branch, Branches, LogAppend, LogHistory, LogRead, LogRes
 use super::fault_free::FaultFree;
 use super::fault_log::FaultLog;
 use crate::history::Moment;
+use crate::sort::SortByNumber;
 
 /// Bounds of the loss in a failover.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -112,7 +113,7 @@ impl<'a> LossChecker<'a> {
             latest: SortedMap::new(),
         };
         let mut responses: Vec<&LogResponse> = history.responses.iter().collect();
-        responses.sort_unstable_by_key(|response| response.returned.order);
+        responses.sort_by_number(|response| response.returned.order);
         for response in responses {
             let of_client = checker.responses.entry(response.client).or_default();
             of_client.push(response);

@@ -20,6 +20,7 @@ use super::append_log::{
     AppendOutcome, Branch, Branches, LogAppend, LogHistory, LogRead, branches,
 };
 use super::fault_log::FaultLog;
+use crate::sort::SortByNumber;
 
 /// Checks a history. In O(s + n log n) for n operations, where s is the number of values that all reads return, as long
 /// as the third rule holds.
@@ -146,10 +147,10 @@ fn non_monotonic_reads(reads: &[LogRead], faults: &FaultLog) -> Vec<String> {
 fn check_session(reads: &[&LogRead]) -> Vec<String> {
     let extent = |read: &LogRead| (read.timeline, read.values.len());
     let mut by_return: Vec<&LogRead> = reads.to_vec();
-    by_return.sort_unstable_by_key(|read| read.returned.order);
+    by_return.sort_by_number(|read| read.returned.order);
     let mut by_return = by_return.into_iter().peekable();
     let mut by_invocation: Vec<&LogRead> = reads.to_vec();
-    by_invocation.sort_unstable_by_key(|read| read.invoked.order);
+    by_invocation.sort_by_number(|read| read.invoked.order);
     let mut longest: Option<&LogRead> = None;
     let mut violations = Vec::new();
     for read in by_invocation {

@@ -16,6 +16,7 @@ use netsplit::{NodeId, SortedMap};
 use super::fault_log::FaultLog;
 use super::kv_calls::by_key;
 use super::{Call, CheckResult};
+use crate::sort::SortByNumber;
 
 /// Checks a history. Calls whose response does not name its server are left out.
 pub fn check(calls: &[Call], faults: &FaultLog) -> CheckResult {
@@ -55,8 +56,8 @@ fn check_incarnation(
     violations: &mut Vec<String>,
 ) {
     let mut returns = calls.clone();
-    calls.sort_unstable_by_key(|call| call.invoked);
-    returns.sort_unstable_by_key(|call| call.returned);
+    calls.sort_by_number(|call| call.invoked);
+    returns.sort_by_number(|call| call.returned);
     let mut returns = returns.into_iter().peekable();
     let (mut newest, mut newest_value): (Option<&Call>, Option<&Call>) = (None, None);
     for call in calls {

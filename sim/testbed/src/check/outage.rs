@@ -4,7 +4,7 @@ use std::fmt;
 
 use netsplit::{Outcome, Protocol, Span, Time};
 
-use crate::history::{History, Operation};
+use crate::history::{Header, History};
 
 /// Shortest time without a success that counts as an outage, however fast operations are.
 const SHORTEST: Span = Span::millis(100);
@@ -32,12 +32,12 @@ pub struct Outages {
 impl Outages {
     /// Outages in a history whose fault phase ended at this time; `latencies` are those of its successful operations.
     pub fn of<P: Protocol>(history: &History<P>, phase: Span, latencies: &[Span]) -> Outages {
-        Outages::among(history.operations().iter(), phase, latencies)
+        Outages::among(&mut history.headers(), phase, latencies)
     }
 
     /// The same for some of the operations.
-    pub fn among<'a, P: Protocol>(
-        operations: impl Iterator<Item = &'a Operation<P>>,
+    pub(crate) fn among(
+        operations: &mut dyn Iterator<Item = Header>,
         phase: Span,
         latencies: &[Span],
     ) -> Outages {
@@ -76,10 +76,7 @@ impl Outages {
 }
 
 /// Times from a request that finds no service, or from the last success while others wait, to the next success.
-fn intervals<'a, P: Protocol>(
-    operations: impl Iterator<Item = &'a Operation<P>>,
-    end: Time,
-) -> Vec<Outage> {
+fn intervals(operations: &mut dyn Iterator<Item = Header>, end: Time) -> Vec<Outage> {
     /// Effect of a moment on the operations that clients wait for.
     #[derive(Clone, Copy)]
     enum Change {

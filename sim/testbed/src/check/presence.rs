@@ -28,6 +28,7 @@ use super::CheckResult;
 use super::fault_free::{FaultFree, earlier};
 use super::fault_log::FaultLog;
 use crate::history::Moment;
+use crate::sort::SortByNumber;
 
 /// Connected clients, each with its server.
 type List = [(NodeId, NodeId)];
@@ -104,7 +105,7 @@ impl<'a> PresenceChecker<'a> {
             of_client.push(response);
         }
         for responses in checker.responses.values_mut() {
-            responses.sort_unstable_by_key(|response| response.returned.order);
+            responses.sort_by_number(|response| response.returned.order);
         }
         checker
     }

@@ -21,6 +21,7 @@ use netsplit::{NodeId, Span, Time};
 use super::fault_log::{Connectivity, FaultLog};
 use super::kv_calls::{KeyCalls, by_key};
 use super::{Call, CheckResult};
+use crate::sort::SortByNumber;
 
 /// The time after which a read returns a write.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -45,7 +46,7 @@ pub fn check(calls: &[Call], faults: &FaultLog, bounds: Bounds) -> CheckResult {
         let is_known = |call: &&Call| call.written_revision().is_some() && call.server.is_some();
         let writes = key_calls.calls.iter().copied();
         let mut writes: Vec<&Call> = writes.filter(is_known).collect();
-        writes.sort_unstable_by_key(|write| write.returned);
+        writes.sort_by_number(|write| write.returned);
         // The newest revision among each write and all that were acknowledged before it.
         let newest = |newest: &mut Revision, write: &&Call| {
             let written = write.written_revision();

@@ -37,6 +37,7 @@ use super::CheckResult;
 use super::fault_free::{FaultFree, earlier};
 use super::fault_log::FaultLog;
 use crate::history::Moment;
+use crate::sort::SortByNumber;
 
 /// Operations of clients on a service registry.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -158,8 +159,8 @@ impl<'a> RegistryChecker<'a> {
             checker.reads.entry(read.key).or_default().push(read);
         }
         let (updates, reads) = (checker.updates.values_mut(), checker.reads.values_mut());
-        updates.for_each(|updates| updates.sort_unstable_by_key(|update| update.invoked.order));
-        reads.for_each(|reads| reads.sort_unstable_by_key(|read| read.returned.order));
+        updates.for_each(|updates| updates.sort_by_number(|update| update.invoked.order));
+        reads.for_each(|reads| reads.sort_by_number(|read| read.returned.order));
         checker
     }
 
@@ -206,7 +207,7 @@ impl<'a> RegistryChecker<'a> {
     /// Checks the reads of one watcher, given in the order of their return.
     fn check_watcher(&self, by_return: Vec<&'a RegistryRead>) -> Vec<String> {
         let mut reads = by_return.clone();
-        reads.sort_unstable_by_key(|read| read.invoked.order);
+        reads.sort_by_number(|read| read.invoked.order);
         let mut by_return = by_return.into_iter().peekable();
         let mut newest: SortedMap<(NodeId, usize), (&RegistryUpdate, &RegistryRead)> =
             SortedMap::new();

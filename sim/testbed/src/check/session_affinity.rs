@@ -15,6 +15,7 @@ use super::fault_free::earlier;
 use super::fault_log::{FaultLog, Scope};
 use super::kv_calls::by_key;
 use super::{Call, CheckResult};
+use crate::sort::SortByNumber;
 
 /// The most uses of a session that a creation is checked against, the latest ones.
 const MAX_USES: usize = 64;
@@ -40,7 +41,7 @@ pub fn check(calls: &[Call], faults: &FaultLog, bounds: Bounds) -> CheckResult {
     for key_calls in by_key(calls).values() {
         let calls = key_calls.calls.iter().copied();
         let mut uses: Vec<&Call> = calls.filter(|call| is_use(call)).collect();
-        uses.sort_unstable_by_key(|call| call.returned);
+        uses.sort_by_number(|call| call.returned);
         for creation in uses.iter().filter(|call| is_creation(call)) {
             let before = uses.partition_point(|call| call.returned < creation.invoked);
             let earlier_uses = uses[..before].iter().rev().take(MAX_USES);

@@ -29,6 +29,7 @@ use netsplit::{NodeId, SortedMap};
 use super::fault_log::FaultLog;
 use super::kv_calls::by_key;
 use super::{Call, CheckResult};
+use crate::sort::SortByNumber;
 
 /// Checks a history: all its calls, and those among them that are linearizable. The fault log holds the clients'
 /// crashes.
@@ -112,10 +113,10 @@ fn revoked_revisions(calls: &[Call], linearizable: &[Call]) -> Vec<String> {
 /// newer one, each after the newest such response. In O(n log n).
 fn regressions<'a>(responses: &[&'a Call], calls: &[&'a Call]) -> Vec<(&'a Call, &'a Call)> {
     let mut responses = responses.to_vec();
-    responses.sort_unstable_by_key(|response| response.returned);
+    responses.sort_by_number(|response| response.returned);
     let mut responses = responses.into_iter().peekable();
     let mut calls = calls.to_vec();
-    calls.sort_unstable_by_key(|call| call.invoked);
+    calls.sort_by_number(|call| call.invoked);
     let mut newest: Option<(&Call, Revision)> = None;
     let mut found = Vec::new();
     for call in calls {

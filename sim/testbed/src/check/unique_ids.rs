@@ -10,6 +10,7 @@ use netsplit::{GeneratedId, NodeId, OpId, SortedMap};
 
 use super::CheckResult;
 use crate::history::Moment;
+use crate::sort::SortByNumber;
 
 /// An id that a client received.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -67,10 +68,10 @@ pub(super) fn find_duplicates(ids: &[IssuedId]) -> Vec<(&IssuedId, &IssuedId)> {
 /// Rule 2: an id requested after a response of the same generator is larger.
 fn decreasing_ids(ids: &[IssuedId]) -> Vec<String> {
     let mut by_return: Vec<&IssuedId> = ids.iter().collect();
-    by_return.sort_unstable_by_key(|issued| issued.returned.order);
+    by_return.sort_by_number(|issued| issued.returned.order);
     let mut by_return = by_return.into_iter().peekable();
     let mut by_invocation: Vec<&IssuedId> = ids.iter().collect();
-    by_invocation.sort_unstable_by_key(|issued| issued.invoked.order);
+    by_invocation.sort_by_number(|issued| issued.invoked.order);
     let mut largest: SortedMap<u32, &IssuedId> = SortedMap::new();
     let mut violations = Vec::new();
     for issued in by_invocation {

@@ -4,6 +4,8 @@
 use netsplit::kv::{Request, Value};
 use netsplit::{Guarantee, Protocol, SortedMap};
 
+use super::append_log::LogHistory;
+use super::service_registry::RegistryHistory;
 use super::{Call, CheckerHistories};
 
 /// A sentence about the first such value among the operations that a guarantee is about.
@@ -19,29 +21,32 @@ pub(super) fn first_changed<P: Protocol>(
         | Guarantee::NewestWins { view, .. }
         | Guarantee::ReadYourWrites { view, .. }
         | Guarantee::SessionOrder { view, .. }
-        | Guarantee::Expires(view) => {
-            let calls = histories.calls(view);
-            let written = |call: &Call| match call.request {
-                Request::Put(_, value) | Request::Cas(_, _, value) => Some(value),
-                Request::Get(_) | Request::Delete(_) => None,
-            };
-            let read = calls.iter().filter_map(Call::read_value);
-            compare(calls.iter().filter_map(written), read)
-        }
-        Guarantee::Registry { view, .. } => {
-            let history = histories.history.registry_history(view);
-            let written = history.updates.iter().filter_map(|update| update.value);
-            let found = history.reads.iter().flat_map(|read| read.found.iter());
-            compare(written, found.map(|(_, value)| *value))
-        }
-        Guarantee::ExactlyOnce(view) => {
-            let history = histories.history.log_history(view);
-            let written = history.appends.iter().map(|append| append.value);
-            let read = history.reads.iter().flat_map(|read| read.values.iter());
-            compare(written, read.copied())
-        }
+        | Guarantee::Expires(view) => in_calls(histories.calls(view)),
+        Guarantee::Registry { view, .. } => in_registry(&histories.history.registry_history(view)),
+        Guarantee::ExactlyOnce(view) => in_logs(&histories.history.log_history(view)),
         _ => None,
     }
+}
+
+fn in_calls(calls: &[Call]) -> Option<String> {
+    let written = |call: &Call| match call.request {
+        Request::Put(_, value) | Request::Cas(_, _, value) => Some(value),
+        Request::Get(_) | Request::Delete(_) => None,
+    };
+    let read = calls.iter().filter_map(Call::read_value);
+    compare(calls.iter().filter_map(written), read)
+}
+
+fn in_registry(history: &RegistryHistory) -> Option<String> {
+    let written = history.updates.iter().filter_map(|update| update.value);
+    let found = history.reads.iter().flat_map(|read| read.found.iter());
+    compare(written, found.map(|(_, value)| *value))
+}
+
+fn in_logs(history: &LogHistory) -> Option<String> {
+    let written = history.appends.iter().map(|append| append.value);
+    let read = history.reads.iter().flat_map(|read| read.values.iter());
+    compare(written, read.copied())
 }
 
 fn compare(

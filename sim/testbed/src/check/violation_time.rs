@@ -15,18 +15,27 @@ pub fn find<P: Protocol>(
     history: &History<P>,
     faults: &FaultLog,
 ) -> Time {
-    let times = history.moments();
-    let is_violated = |length: usize| {
+    search(&history.moments(), faults, &|length, faults| {
         let prefix = history.prefix(length);
-        let mut faults = faults.clone();
-        faults.run_ended(times[length - 1]);
-        let result = check(
+        check(
             guarantee,
             &mut CheckerHistories::new(&prefix),
-            &faults,
+            faults,
             false,
-        );
-        matches!(result, CheckResult::Violated(_))
+        )
+    })
+}
+
+/// Binary search over the moments of a history. `check` gets the length of a prefix, and the faults up to its end.
+fn search(
+    times: &[Time],
+    faults: &FaultLog,
+    check: &dyn Fn(usize, &FaultLog) -> CheckResult,
+) -> Time {
+    let is_violated = |length: usize| {
+        let mut faults = faults.clone();
+        faults.run_ended(times[length - 1]);
+        matches!(check(length, &faults), CheckResult::Violated(_))
     };
     // The prefix of length `passing` has no violation, that of length `violated` has one, or is the whole history.
     let (mut passing, mut violated) = (0, times.len() + 1);

@@ -1,11 +1,11 @@
 //! Faults that belong together: each alone is common, and chance hardly ever brings them together.
 
 use netsplit::Span;
+use netsplit_format::source::quoted;
 
 use super::faults::{is_excluded, is_possible};
 use super::rng::Rng;
 use crate::scenario::{ModeInfo, Setup};
-use crate::source::quoted;
 
 /// Percentage of scenarios with a theme that have combined faults.
 const SHARE: usize = 30;

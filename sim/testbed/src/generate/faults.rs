@@ -1,12 +1,12 @@
 //! Faults of generated scenarios.
 
 use netsplit::{NodeClass, Span};
+use netsplit_format::source::quoted;
 
 use super::combined;
 use super::rng::Rng;
 use super::theme::Themed;
 use crate::scenario::{ModeInfo, ScenarioError, Setup, cut_to_phase};
-use crate::source::quoted;
 
 /// Longest duration of a fault, as a part of the fault phase.
 const LONGEST: u64 = 4;

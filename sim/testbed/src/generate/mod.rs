@@ -16,11 +16,11 @@ mod theme;
 use std::fmt::Write as _;
 
 use netsplit::{Mode, NodeClass, OpKind, Span};
+use netsplit_format::source::{key, quoted};
 
 use self::rng::Rng;
 use self::theme::Themed;
 use crate::scenario::{ModeInfo, ScenarioError, Source};
-use crate::source::{key, quoted};
 
 /// Number of scenarios that a mode may refuse for a seed.
 const ATTEMPTS: u32 = 50;

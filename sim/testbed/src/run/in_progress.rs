@@ -3,9 +3,11 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 /// Scenario file and seed of a run.
-pub(crate) struct RunName {
-    pub(crate) path: String,
-    pub(crate) seed: u64,
+pub struct RunName {
+    /// Path of the file.
+    pub path: String,
+    /// Seed.
+    pub seed: u64,
 }
 
 static RUNS: Mutex<Vec<Weak<RunName>>> = Mutex::new(Vec::new());
@@ -17,7 +19,7 @@ fn runs() -> MutexGuard<'static, Vec<Weak<RunName>>> {
 }
 
 /// Lists a run until the result is dropped.
-pub(crate) fn begin(path: &str, seed: u64) -> Arc<RunName> {
+pub fn begin(path: &str, seed: u64) -> Arc<RunName> {
     let path = path.to_owned();
     let run = Arc::new(RunName { path, seed });
     runs().push(Arc::downgrade(&run));
@@ -25,6 +27,6 @@ pub(crate) fn begin(path: &str, seed: u64) -> Arc<RunName> {
 }
 
 /// Runs in progress, oldest first.
-pub(crate) fn all() -> Vec<Weak<RunName>> {
+pub fn all() -> Vec<Weak<RunName>> {
     runs().clone()
 }

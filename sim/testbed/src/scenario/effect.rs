@@ -4,9 +4,9 @@
 use std::ops::Range;
 
 use netsplit::{AnswerTimeout, NodeId, Span, SpanRange};
+use netsplit_format::fault_file::FaultFile;
 use toml::Spanned;
 
-use super::fault_file::FaultFile;
 use super::validator::Validator;
 use crate::world::dns::DnsFault;
 use crate::world::fault::{Fault, FaultSpec};
@@ -15,7 +15,7 @@ use crate::world::target::{Group, Target};
 
 /// Duration of a fault, cut to what fits into a fault phase of this length. The run stays the same, since every fault ends
 /// with the fault phase.
-pub(crate) fn cut_to_phase(lasts: SpanRange, at: SpanRange, length: Span) -> SpanRange {
+pub fn cut_to_phase(lasts: SpanRange, at: SpanRange, length: Span) -> SpanRange {
     let room = length - at.min;
     if lasts.min > room {
         SpanRange::exactly(room)

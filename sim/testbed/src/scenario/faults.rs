@@ -3,12 +3,12 @@
 use std::ops::Range;
 
 use netsplit::{FaultModel, Span, SpanRange};
+use netsplit_format::alternatives::Names;
+use netsplit_format::fault_file::{CrashAtFile, DropQueueFile, FaultFile, ResolverFile, SlowFile};
+use netsplit_format::schema_docs::SchemaDocs;
 use toml::Spanned;
 
 use super::ScenarioError;
-use super::alternatives::Names;
-use super::fault_file::{CrashAtFile, DropQueueFile, FaultFile, ResolverFile, SlowFile};
-use super::schema_docs::SchemaDocs;
 use super::validator::Validator;
 use crate::world::dns::DnsFault;
 use crate::world::fault::{

@@ -1,45 +1,17 @@
 //! Load: the workload of the clients, and phases in which it differs.
 
-use std::collections::BTreeMap;
-
 use netsplit::{Span, Time};
-use schemars::JsonSchema;
-use serde::Deserialize;
+use netsplit_format::file::{LoadFile, MixFile, WorkloadFile};
 use toml::Spanned;
 
 use super::ScenarioError;
-use super::file::WorkloadFile;
 use super::validator::Validator;
-use super::values::{Length, Mix, Rate};
 use crate::workload::{LoadInterval, LoadPhase, WorkloadConfig};
 
 /// Largest number of clients.
 const MOST_CLIENTS: u32 = 10_000;
 /// Largest number of keys.
 const MOST_KEYS: u32 = 1_000_000;
-
-/// Weights of operations as written.
-type MixFile = Spanned<BTreeMap<Spanned<String>, u32>>;
-
-/// A phase in which clients ask more, less or for other operations than `workload` says.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields, expecting = "a table, written [[load]]")]
-#[schemars(rename = "Load")]
-pub(super) struct LoadFile {
-    /// Beginning, from the beginning of the run.
-    #[schemars(with = "Length")]
-    at: Spanned<Span>,
-    /// Duration.
-    #[serde(rename = "for")]
-    #[schemars(with = "Length")]
-    duration: Span,
-    /// Operations a second over all clients; `0/s` for silence. Default: that of `workload`.
-    #[schemars(with = "Option<Rate>")]
-    rate: Option<Spanned<String>>,
-    /// Weight of each operation. Default: that of `workload`.
-    #[schemars(with = "Option<Mix>")]
-    mix: Option<MixFile>,
-}
 
 impl Validator<'_> {
     pub(super) fn workload(

@@ -1,43 +1,32 @@
 //! Scenario files: from TOML to a validated scenario, with errors that point at the line.
 
-mod alternatives;
 mod declaration;
-mod deserializer;
-pub mod document;
 mod effect;
-mod fault_file;
 mod faults;
-mod file;
-mod former_keys;
-pub(crate) mod kind_docs;
 mod load;
 mod mode_info;
 mod network_faults;
-pub(crate) mod option_docs;
-mod options;
 mod resources;
 pub mod schema;
-pub mod schema_docs;
 mod steps;
 mod targets;
-mod toml_errors;
 mod validator;
-mod values;
 
 use std::ops::{Deref, DerefMut, Range};
 use std::sync::Arc;
 
 use netsplit::{Config, InjectedBug, Mode, NodeId, Span};
+use netsplit_format::options;
+pub use netsplit_format::source::{ScenarioError, Source};
+pub use netsplit_format::{document, schema_docs};
 
-pub(crate) use self::effect::cut_to_phase;
+pub use self::effect::cut_to_phase;
 pub use self::mode_info::Contract;
 pub(crate) use self::mode_info::{ModeInfo, USUAL_SERVERS, default_config, default_servers};
-pub(crate) use self::resources::Machine;
+pub use self::resources::Machine;
 use self::validator::Validator;
-pub(crate) use self::validator::{scenario_seeds, seed_range};
+pub use self::validator::{scenario_seeds, seed_range};
 use crate::check::fault_log::UsualDelays;
-pub(crate) use crate::source::nearest;
-pub use crate::source::{ScenarioError, Source};
 use crate::workload::WorkloadConfig;
 use crate::world::clock::ClockSetup;
 use crate::world::cpu::CpuSetup;
@@ -54,7 +43,7 @@ pub use self::problem::Problem;
 /// Path of release 0.1.0.
 #[doc(hidden)]
 pub mod problem {
-    pub use crate::source::{ScenarioError as Problem, nearest};
+    pub use netsplit_format::source::{ScenarioError as Problem, nearest};
 }
 
 /// A scenario of a mode.
@@ -193,4 +182,23 @@ impl Setup {
 /// If it names none, or one that is not among `known`.
 pub fn mode_of<'a>(source: &Source, known: &[&'a str]) -> Result<&'a str, ScenarioError> {
     validator::mode_of(source, known)
+}
+
+#[cfg(test)]
+mod tests {
+    use netsplit_format::words;
+
+    use super::{Machine, faults, targets, validator};
+    use crate::world::target::PartitionShape;
+
+    #[test]
+    fn schema_lists_the_words_that_validation_accepts() {
+        assert_eq!(validator::HEAL.map(|it| it.0), words::HEAL);
+        assert_eq!(Machine::ALL.map(|it| it.0), words::MACHINES);
+        assert_eq!(faults::POINTS.map(|it| it.0), words::CRASH_POINTS);
+        assert_eq!(faults::DIRECTIONS.map(|it| it.0), words::DIRECTIONS);
+        assert_eq!(faults::ANSWERS.map(|it| it.0), words::DNS_ANSWERS);
+        assert_eq!(targets::WORDS.map(|it| it.0), words::TARGETS);
+        assert_eq!(PartitionShape::ALL.map(|it| it.0), words::PARTITION_SHAPES);
+    }
 }

@@ -1,10 +1,10 @@
 //! Validation of network faults: partitions, links and streams.
 
+use netsplit_format::alternatives::Names;
+use netsplit_format::fault_file::{CutFile, FaultFile, LinksFile, NoiseFile, StallFile};
 use toml::Spanned;
 
 use super::ScenarioError;
-use super::alternatives::Names;
-use super::fault_file::{CutFile, FaultFile, LinksFile, NoiseFile, StallFile};
 use super::faults::DIRECTIONS;
 use super::validator::Validator;
 use crate::world::fault::Fault;

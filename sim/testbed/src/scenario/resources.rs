@@ -3,11 +3,12 @@
 use std::ops::{Range, RangeInclusive};
 
 use netsplit::{NodeId, Span, SpanRange};
+use netsplit_format::alternatives::MOST_ZONES;
+use netsplit_format::alternatives::{LatencyFile, LawFile, ZonesFile};
+use netsplit_format::file::{ClockFile, CpuFile, DiskFile, NetworkFile};
 use toml::Spanned;
 
 use super::ScenarioError;
-use super::alternatives::{LatencyFile, LawFile, ZonesFile};
-use super::file::{ClockFile, CpuFile, DiskFile, NetworkFile};
 use super::validator::Validator;
 use crate::world::clock::ClockSetup;
 use crate::world::cpu::CpuSetup;
@@ -19,17 +20,17 @@ use crate::world::target::Zones;
 
 /// Costs of a class of machines.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct Machine {
+pub struct Machine {
     /// Name of the machine, and source of the figures.
-    pub(crate) about: &'static str,
+    pub about: &'static str,
     /// Processor time for each message, and for each 1024 bytes of it.
-    pub(crate) cpu: CpuSetup,
+    pub cpu: CpuSetup,
     /// Bits a second of each link.
-    pub(crate) bandwidth: Option<u64>,
+    pub bandwidth: Option<u64>,
     /// Flush time and throughput.
-    pub(crate) disk: DiskSetup,
+    pub disk: DiskSetup,
     /// One-way latency within a zone.
-    pub(crate) latency: SpanRange,
+    pub latency: SpanRange,
 }
 
 impl Machine {
@@ -81,7 +82,7 @@ impl Machine {
     };
 
     /// Machine classes by name.
-    pub(crate) const ALL: [(&'static str, Machine); 3] = [
+    pub const ALL: [(&'static str, Machine); 3] = [
         ("free", Machine::FREE),
         ("gce_8_vcpu", Machine::GCE_8_VCPU),
         ("aws_m5_large", Machine::AWS_M5_LARGE),
@@ -97,9 +98,6 @@ impl Machine {
 
 /// Default size of a link's queue in bytes, where there is a bandwidth.
 const QUEUE: u64 = 4 << 20;
-
-/// Largest number of zones.
-pub(super) const MOST_ZONES: u32 = 26;
 
 impl Validator<'_> {
     pub(super) fn machine(&self, name: Option<&Spanned<String>>) -> Result<Machine, ScenarioError> {

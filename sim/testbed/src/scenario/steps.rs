@@ -1,49 +1,15 @@
 //! Steps: operations that a scenario asks for at a time, or behind an event.
 
+use netsplit::Span;
 use netsplit::kv::Key;
-use netsplit::{Span, SpanRange};
-use schemars::JsonSchema;
-use serde::Deserialize;
+use netsplit_format::file::StepFile;
 use toml::Spanned;
 
 use super::ScenarioError;
-use super::alternatives::Names;
 use super::validator::Validator;
-use super::values::{Action, Event, Group, Lengths};
 use crate::workload::StepAction;
 use crate::world::fault::{Fault, FaultSpec};
 use crate::world::target::Target;
-
-/// An operation at a time, or behind an event.
-#[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields, expecting = "a table, written [[step]]")]
-#[schemars(
-    rename = "Step",
-    extend("if" = { "required": ["after"] }),
-    extend("else" = { "required": ["at"] })
-)]
-pub(super) struct StepFile {
-    /// Time of the operation, from the beginning of the run. With `after`, the step waits for its event from then on. Default
-    /// 0s there.
-    #[schemars(with = "Option<Lengths>")]
-    pub(super) at: Option<Spanned<SpanRange>>,
-    /// Event that the operation waits for: see `netsplit list MODE`.
-    #[schemars(with = "Option<Event>")]
-    pub(super) after: Option<Spanned<String>>,
-    /// Time from the event of `after` to the operation. Default 0s.
-    #[schemars(with = "Option<Lengths>")]
-    pub(super) delay: Option<Spanned<SpanRange>>,
-    /// Time from one step to the next. Without it there is one.
-    #[schemars(with = "Option<Lengths>")]
-    pub(super) every: Option<Spanned<SpanRange>>,
-    /// Operation of the mode, and the key or the servers that it is for. What is not named is random.
-    #[serde(rename = "do")]
-    #[schemars(with = "Action", extend("examples" = ["put k3", "lead n2"]))]
-    pub(super) action: Spanned<String>,
-    /// Client that asks. Default: any that is up and has no other operation open. The step waits for one.
-    #[schemars(with = "Option<Group>", extend("examples" = ["c1"]))]
-    pub(super) client: Option<Spanned<Names>>,
-}
 
 impl Validator<'_> {
     pub(super) fn step(&self, step: Spanned<StepFile>) -> Result<FaultSpec, ScenarioError> {

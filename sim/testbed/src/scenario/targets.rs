@@ -3,10 +3,10 @@
 use std::ops::Range;
 
 use netsplit::{NodeClass, NodeId};
+use netsplit_format::alternatives::{Apart, Names};
 use toml::Spanned;
 
 use super::ScenarioError;
-use super::alternatives::{Apart, Names};
 use super::validator::Validator;
 use crate::world::fault::Fault;
 use crate::world::target::{Group, PartitionShape, Target};

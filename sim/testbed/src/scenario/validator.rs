@@ -4,31 +4,29 @@ use std::cell::RefCell;
 use std::ops::Range;
 
 use netsplit::{NodeClass, NodeId, Span};
+use netsplit_format::alternatives::{Names, NodesFile};
+use netsplit_format::file::{self, ExpectFile, File};
+use netsplit_format::former_keys::GUARANTEES;
+use netsplit_format::options;
 use toml::Spanned;
 
-use super::alternatives::{Names, NodesFile};
-use super::deserializer;
 use super::faults::{ANY_FAULT, FaultLimits};
-use super::file::{ExpectFile, File, Head};
-use super::former_keys::GUARANTEES;
 use super::mode_info::{Contract, ModeInfo};
-use super::{Expect, ScenarioError, Setup, Source, options};
+use super::{Expect, ScenarioError, Setup, Source};
 use crate::world::fault::FaultSpec;
 use crate::world::recovery::RecoveryScope;
 use crate::world::target::Zones;
 
 /// Choices for `heal`.
-pub(super) const CALMS: [(&str, RecoveryScope); 3] = [
+pub(super) const HEAL: [(&str, RecoveryScope); 3] = [
     ("all", RecoveryScope::All),
     ("core", RecoveryScope::Core),
     ("core_one_way", RecoveryScope::CoreOneWay),
 ];
 
 pub(super) fn mode_of<'a>(source: &Source, known: &[&'a str]) -> Result<&'a str, ScenarioError> {
-    // Parsing the whole file reports a misspelt `mode` key.
-    let head: Head = deserializer::read(source)
-        .map_err(|missing| deserializer::read::<File>(source).err().unwrap_or(missing))?;
-    let (place, name) = (head.mode.span(), head.mode.get_ref());
+    let mode = file::mode_name(source)?;
+    let (place, name) = (mode.span(), mode.get_ref());
     let found = known.iter().find(|mode| *mode == name);
     found.copied().ok_or_else(|| {
         ScenarioError::unknown(source, Some(place), "mode", name, known.iter().copied())
@@ -71,8 +69,7 @@ impl<'a> Validator<'a> {
         mode: &'a ModeInfo,
     ) -> Result<(Validator<'a>, File, Option<options::Table<'a>>), ScenarioError> {
         mode.check_declaration()?;
-        let parsed = deserializer::parse(source)?;
-        let file: File = deserializer::read_parsed(source, &parsed)?;
+        let (file, options) = file::read(source)?;
         let mut checks = Validator {
             source,
             mode,
@@ -84,7 +81,7 @@ impl<'a> Validator<'a> {
             warnings: RefCell::default(),
         };
         checks.servers = checks.servers(&file.nodes)?;
-        Ok((checks, file, options::Table::of(source, parsed)))
+        Ok((checks, file, options))
     }
 
     /// Validates the rest of the file against the contract of the mode. Returns the setup, and the index of the injected bug
@@ -236,7 +233,7 @@ impl<'a> Validator<'a> {
 
     fn calm(&self, calm: Option<&Spanned<String>>) -> Result<RecoveryScope, ScenarioError> {
         calm.map_or(Ok(RecoveryScope::All), |name| {
-            self.one_of(name, "choice for `heal`", &CALMS)
+            self.one_of(name, "choice for `heal`", &HEAL)
         })
     }
 
@@ -319,7 +316,7 @@ impl<'a> Validator<'a> {
 }
 
 /// Parses `0..16`: from the first seed to before the second.
-pub(crate) fn seed_range(text: &str) -> Result<Range<u64>, String> {
+pub fn seed_range(text: &str) -> Result<Range<u64>, String> {
     let ends = text
         .split_once("..")
         .map(|(first, end)| (first.trim().parse(), end.trim().parse()));
@@ -333,7 +330,7 @@ pub(crate) fn seed_range(text: &str) -> Result<Range<u64>, String> {
 }
 
 /// Parses the seeds of a scenario, whose runs are all kept in memory.
-pub(crate) fn scenario_seeds(text: &str) -> Result<Range<u64>, String> {
+pub fn scenario_seeds(text: &str) -> Result<Range<u64>, String> {
     let seeds = seed_range(text)?;
     if seeds.end - seeds.start > MOST_SEEDS {
         return Err(format!("`{text}` holds more than {MOST_SEEDS} seeds"));

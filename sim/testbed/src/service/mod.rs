@@ -10,9 +10,9 @@ pub use self::staleness::StaleAnswer;
 use crate::check::bounded_loss::{self, LostAppends};
 use crate::check::fault_log::FaultLog;
 use crate::check::outage::{Outage, Outages};
-use crate::history::{History, Operation, outcomes_of};
+use crate::history::{Header, Headers, History, outcomes_of};
 use crate::plural::counted;
-use crate::scenario::Scenario;
+use crate::scenario::{ModeInfo, Scenario, Setup};
 
 /// Service of one run.
 #[derive(Clone, Debug, Default)]
@@ -46,7 +46,7 @@ impl Service {
             _ => None,
         });
         Service {
-            partial: partial_outages(scenario, history, whole),
+            partial: partial_outages(scenario, &ModeInfo::of::<M>(), &history.headers(), whole),
             lost,
             stalest: staleness::oldest(&guarantees, history),
         }
@@ -54,32 +54,31 @@ impl Service {
 }
 
 /// Outages of single operations and zones that were longer than those of all requests.
-fn partial_outages<M: Mode>(
-    scenario: &Scenario<M>,
-    history: &History<M>,
+fn partial_outages(
+    setup: &Setup,
+    mode: &ModeInfo,
+    operations: &Headers<'_>,
     whole: Outages,
 ) -> Vec<(String, Outage)> {
-    let zones = &scenario.setup.zones;
-    let of_operations = M::OPERATIONS.iter().enumerate().map(|(index, operation)| {
-        let is_it = |it: &&Operation<M>| usize::from(it.operation) == index;
-        let all = history.operations().iter().filter(is_it);
-        (format!("`{}`", operation.name), all.collect())
-    });
-    let of_zones = zones.names.iter().zip(0..).map(|(name, index)| {
-        let is_there = |it: &&Operation<M>| zones.of(it.client) == Some(index);
-        let all = history.operations().iter().filter(is_there);
-        (format!("operation of a client in {name}"), all.collect())
-    });
-    let groups: Vec<(String, Vec<&Operation<M>>)> = of_operations.chain(of_zones).collect();
-    // With fewer requests, the longest time without a success is somewhat longer by chance.
     let whole = whole.longest.map_or(Span::ZERO, |outage| outage.lasted);
-    let outages = groups.into_iter().filter_map(|(name, operations)| {
-        let (latencies, ..) = outcomes_of(operations.iter().copied());
-        let outages = Outages::among(operations.into_iter(), scenario.length, &latencies);
-        let longest = outages.longest?;
-        (longest.lasted > whole + whole / 4).then_some((name, longest))
-    });
-    outages.collect()
+    let mut found = Vec::new();
+    let mut measure = |name: String, belongs: &dyn Fn(&Header) -> bool| {
+        let mut group = operations.clone().filter(belongs);
+        let (latencies, ..) = outcomes_of(&mut group.clone());
+        let longest = Outages::among(&mut group, setup.length, &latencies).longest;
+        // With fewer requests, the longest time without a success is somewhat longer by chance.
+        let longer = longest.filter(|outage| outage.lasted > whole + whole / 4);
+        found.extend(longer.map(|outage| (name, outage)));
+    };
+    for (index, operation) in mode.operations.iter().enumerate() {
+        let name = format!("`{}`", operation.name);
+        measure(name, &|it| usize::from(it.operation) == index);
+    }
+    for (zone, index) in setup.zones.names.iter().zip(0..) {
+        let name = format!("operation of a client in {zone}");
+        measure(name, &|it| setup.zones.of(it.client) == Some(index));
+    }
+    found
 }
 
 /// A span in whole milliseconds.

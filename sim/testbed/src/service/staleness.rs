@@ -11,6 +11,7 @@ use crate::check::append_log::{AppendOutcome, LogHistory};
 use crate::check::service_registry::RegistryHistory;
 use crate::history::History;
 use crate::scenario::Scenario;
+use crate::sort::SortByNumber;
 
 /// Writes and reads of one key, each with its position in the order of the key.
 #[derive(Default)]
@@ -25,32 +26,48 @@ struct KeyHistory {
 pub(crate) fn lags<M: Mode>(
     scenario: &Scenario<M>,
     history: &History<M>,
-    (from, until): (Time, Time),
+    span: (Time, Time),
 ) -> Vec<Span> {
-    let until = from + until.since(from) * 2 / 3;
-    let histories = M::promises(&scenario.config)
-        .iter()
-        .filter_map(|promise| match promise {
-            Guarantee::SessionOrder { view, .. } | Guarantee::ReadYourWrites { view, .. } => {
-                Some((0, of_calls(&history.calls(*view))))
-            }
-            Guarantee::Registry { view, .. } => {
-                Some((0, of_registry(&history.registry_history(*view))))
-            }
-            Guarantee::Fresh { view, .. } => Some((0, of_logs(&history.log_history(*view)))),
-            // Weaker guarantees of the same mode allow staler reads, so they are measured first.
-            Guarantee::Linearizable(view) => Some((1, of_calls(&history.calls(*view)))),
-            _ => None,
-        })
-        .min_by_key(|(rank, _)| *rank);
-    let counts = |(at, _): &&(Time, u64)| *at >= from && *at < until;
-    let lags = histories.into_iter().flat_map(|(_, histories)| histories);
-    lags.flat_map(|history_of_key| {
-        let changes = history_of_key.changes.iter().filter(counts);
-        let lags: Vec<Span> = changes.map(|change| history_of_key.lag(*change)).collect();
-        lags
-    })
-    .collect()
+    let mut linearizable = None;
+    for guarantee in &M::promises(&scenario.config) {
+        // Weaker guarantees of the same mode allow staler reads, so they are measured first.
+        if let Some(keys) = of_weak_reads(guarantee, history, false) {
+            return lags_within(keys, span);
+        }
+        if let Guarantee::Linearizable(view) = guarantee {
+            linearizable.get_or_insert(*view);
+        }
+    }
+    match linearizable {
+        Some(view) => lags_within(of_calls(&history.calls(view), false), span),
+        None => Vec::new(),
+    }
+}
+
+fn lags_within(keys: Vec<KeyHistory>, (from, until): (Time, Time)) -> Vec<Span> {
+    let counted = from..from + until.since(from) * 2 / 3;
+    let mut lags = Vec::new();
+    for key in keys {
+        let changes = key.changes.iter().filter(|(at, _)| counted.contains(at));
+        lags.extend(changes.map(|change| key.lag(*change)));
+    }
+    lags
+}
+
+/// The history of each key under a guarantee, if that allows stale reads.
+fn of_weak_reads<M: Mode>(
+    guarantee: &Guarantee<M>,
+    history: &History<M>,
+    values_expire: bool,
+) -> Option<Vec<KeyHistory>> {
+    match *guarantee {
+        Guarantee::SessionOrder { view, .. } | Guarantee::ReadYourWrites { view, .. } => {
+            Some(of_calls(&history.calls(view), values_expire))
+        }
+        Guarantee::Registry { view, .. } => Some(of_registry(&history.registry_history(view))),
+        Guarantee::Fresh { view, .. } => Some(of_logs(&history.log_history(view))),
+        _ => None,
+    }
 }
 
 /// Answer that did not show a write acknowledged before the read began.
@@ -69,26 +86,19 @@ pub(super) fn oldest<M: Mode>(
 ) -> Option<StaleAnswer> {
     let expires = |it: &Guarantee<M>| matches!(it, Guarantee::Expires(_));
     let expires = guarantees.iter().any(expires);
-    let histories = guarantees.iter().flat_map(|guarantee| match guarantee {
-        Guarantee::SessionOrder { view, .. } | Guarantee::ReadYourWrites { view, .. } => {
-            let mut calls = history.calls(*view);
-            // A missing value may have expired.
-            calls.retain(|call| !expires || !call.found_nothing());
-            of_calls(&calls)
+    let mut oldest = None;
+    for guarantee in guarantees {
+        for key in of_weak_reads(guarantee, history, expires).unwrap_or_default() {
+            oldest = oldest.max(key.oldest_answer());
         }
-        Guarantee::Registry { view, .. } => of_registry(&history.registry_history(*view)),
-        Guarantee::Fresh { view, .. } => of_logs(&history.log_history(*view)),
-        _ => Vec::new(),
-    });
-    histories
-        .filter_map(|history_of_key| history_of_key.oldest_answer())
-        .max()
+    }
+    oldest
 }
 
 impl KeyHistory {
     fn oldest_answer(mut self) -> Option<StaleAnswer> {
         // Acknowledgement of the earliest write from each position on.
-        self.changes.sort_unstable_by_key(|(_, order)| *order);
+        self.changes.sort_by_number(|(_, order)| *order);
         let mut earliest = Time::NEVER;
         for (at, _) in self.changes.iter_mut().rev() {
             earliest = earliest.min(*at);
@@ -115,9 +125,13 @@ impl KeyHistory {
     }
 }
 
-fn of_calls(calls: &[Call]) -> Vec<KeyHistory> {
+fn of_calls(calls: &[Call], values_expire: bool) -> Vec<KeyHistory> {
     let mut histories: SortedMap<Key, KeyHistory> = SortedMap::new();
-    for call in calls {
+    // A missing value may have expired.
+    for call in calls
+        .iter()
+        .filter(|it| !values_expire || !it.found_nothing())
+    {
         let history_of_key = histories.entry(call.request.key()).or_default();
         if let (Some(made), Some(at)) = (call.written_revision(), call.returned_at) {
             history_of_key.changes.push((at, made.0));

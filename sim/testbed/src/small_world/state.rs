@@ -10,6 +10,7 @@ use netsplit::{
 use smallvec::SmallVec;
 
 use super::interner::{Interned, digest};
+use crate::sort::SortByNumber;
 
 /// Mode whose servers can be copied and compared, and messages compared.
 pub trait ModelMode: Mode<Server: Clone + Eq, Message: Eq + Hash> {}
@@ -104,7 +105,7 @@ impl<M: ModelMode> Node<M> {
     pub(super) fn set_timer(&mut self, timer: M::Timer) {
         if !self.timers.contains(&timer) {
             self.timers.push(timer);
-            self.timers.sort_by_key(digest);
+            self.timers.sort_by_number(digest);
         }
     }
 

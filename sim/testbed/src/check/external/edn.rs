@@ -7,7 +7,7 @@
 use std::fmt;
 use std::ops::Range;
 
-use crate::source::{ScenarioError, Source};
+use netsplit_format::source::{ScenarioError, Source};
 
 /// The deepest nesting of values. Histories need four levels, and the parser is recursive.
 const MAX_DEPTH: usize = 64;

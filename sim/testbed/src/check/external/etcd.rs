@@ -5,11 +5,11 @@
 //! history that etcd's own model rejects may pass. What is reported as a violation is one.
 
 use netsplit::{SortedMap, SortedSet};
+use netsplit_format::source::{ScenarioError, Source};
 
 use super::edn::{Form, FormKind};
 use super::history::Outcome;
 use super::porcupine::{Effect, Entry};
-use crate::source::{ScenarioError, Source};
 
 /// Notes for the user about the result.
 pub(super) const NOTE: &str =

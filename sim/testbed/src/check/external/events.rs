@@ -2,8 +2,9 @@
 
 use std::ops::Range;
 
+use netsplit_format::source::{ScenarioError, Source};
+
 use super::edn::{Form, FormKind, Reader, bare};
-use crate::source::{ScenarioError, Source};
 
 /// The expected form of an event, for error messages.
 pub(super) const EVENT_HELP: &str =

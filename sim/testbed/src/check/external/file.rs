@@ -3,8 +3,7 @@
 use std::io::Read;
 
 use flate2::read::MultiGzDecoder;
-
-use crate::source::{ScenarioError, Source};
+use netsplit_format::source::{ScenarioError, Source};
 
 /// The first bytes of files that hold no text, with their name.
 const OTHER_FORMATS: [(&[u8], &str); 5] = [

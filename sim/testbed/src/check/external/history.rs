@@ -3,13 +3,14 @@
 use std::ops::Range;
 
 use netsplit::SortedSet;
+use netsplit_format::source::{ScenarioError, Source};
 
 use super::edn::{Form, FormKind, Reader};
 use super::events::{self, Event, Parts};
 use super::pairing::Pairing;
 use super::porcupine;
 use super::timestamp::Timestamp;
-use crate::source::{ScenarioError, Source};
+use crate::sort::SortByNumber;
 
 /// Operation of a client.
 #[derive(Clone, Debug)]
@@ -193,7 +194,8 @@ impl RecordedHistory<'_> {
                 operation.returned = rank;
             }
         }
-        self.operations.sort_by_key(|operation| operation.invoked);
+        self.operations
+            .sort_by_number(|operation| operation.invoked);
     }
 }
 

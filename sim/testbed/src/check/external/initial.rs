@@ -3,11 +3,12 @@
 use std::convert::Infallible;
 use std::str::FromStr;
 
+use netsplit_format::source::{ScenarioError, Source};
+
 use super::Model;
 use super::edn::Reader;
 use super::register::{Effect, Register};
 use crate::check::CheckResult;
-use crate::source::{ScenarioError, Source};
 
 /// The number of keys that a suggestion names.
 const MAX_SUGGESTED: usize = 3;

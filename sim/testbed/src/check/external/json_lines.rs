@@ -14,6 +14,7 @@ use netsplit::{NodeId, SortedMap};
 use serde_json::json;
 
 use crate::check::Call;
+use crate::sort::SortByNumber;
 
 /// Writes the calls, which are in the order of their invocation.
 pub fn write(calls: &[Call]) -> String {
@@ -52,7 +53,7 @@ pub fn write(calls: &[Call]) -> String {
         };
         events.push((call.returned, event(kind, value, at.as_nanos())));
     }
-    events.sort_by_key(|(place, _)| *place);
+    events.sort_by_number(|(place, _)| *place);
     let lines = events.iter().map(|(_, event)| format!("{event}\n"));
     lines.collect()
 }

@@ -82,12 +82,12 @@ mod unique_ids;
 use std::fmt::{self, Write};
 
 use clap::ValueEnum;
+use netsplit_format::source::{ScenarioError, Source};
 
 pub use self::file::decode;
 use self::history::{Operation, Outcome, RecordedHistory};
 pub use self::initial::InitialValue;
 use super::CheckResult;
-use crate::source::{ScenarioError, Source};
 
 /// The limit of states for each check while a counterexample is minimized. There are many such checks, and one without
 /// a result costs at most one more operation in the counterexample.

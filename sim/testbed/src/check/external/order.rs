@@ -17,6 +17,7 @@
 use netsplit::SortedSet;
 
 use super::register::{Effect, RegisterOp, Values};
+use crate::sort::SortByNumber;
 
 /// The approximate memory limit of the search, in bytes.
 const MEMORY_LIMIT: usize = 1 << 28;
@@ -62,7 +63,7 @@ pub(super) fn find(
         // Each of them takes a state.
         return None;
     }
-    observers.sort_by_key(|&at| ops[at].returned);
+    observers.sort_by_number(|&at| ops[at].returned);
     let mut search = Search {
         ops,
         values,
@@ -115,7 +116,7 @@ impl Search<'_> {
         let mut next: Vec<usize> = remaining()
             .filter(|&at| self.ops[at].invoked < first)
             .collect();
-        next.sort_by_key(|&at| self.ops[at].returned);
+        next.sort_by_number(|&at| self.ops[at].returned);
         let is_seen = |at: &usize| match self.ops[*at].effect {
             Effect::Read(seen) => now.held.as_deref() == Some(self.values.text(seen)),
             _ => false,

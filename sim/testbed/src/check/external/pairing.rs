@@ -3,11 +3,11 @@
 //! A process that crashed leaves its operation open for ever, whether it goes on under a new number, as in Jepsen, or not.
 
 use netsplit::SortedMap;
+use netsplit_format::source::{ScenarioError, Source, nearest};
 
 use super::edn::{Form, FormKind};
 use super::events::{EVENT_HELP, Event};
 use super::history::{Operation, Outcome};
-use crate::source::{ScenarioError, Source, nearest};
 
 /// Operations that write their value.
 const WRITES: [&str; 2] = ["write", "put"];

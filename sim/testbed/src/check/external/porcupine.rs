@@ -18,11 +18,12 @@
 
 use std::ops::Range;
 
+use netsplit_format::source::{ScenarioError, Source};
+
 use super::edn::{Form, FormKind};
 use super::etcd;
 use super::history::{self, Operation, Outcome, RecordedHistory};
 use super::timestamp::Timestamp;
-use crate::source::{ScenarioError, Source};
 
 /// The expected form of an operation, for error messages.
 const OPERATION_HELP: &str = r#"an operation is written {"ClientId": 0, "Input": {"Op": "put", "Key": "k", "Value": 1}, "Call": 10, "Output": {}, "Return": 20}"#;

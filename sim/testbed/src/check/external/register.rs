@@ -10,6 +10,7 @@ use std::hash::{Hash, Hasher};
 use hashbrown::HashTable;
 use netsplit::kv::{Key, KvCall, Request, Response, Revision, Value};
 use netsplit::{NodeId, OpId, SortedSet, Time};
+use netsplit_format::source::{ScenarioError, Source};
 use rustc_hash::FxHasher;
 
 use super::appends::{self, Interpretation};
@@ -18,7 +19,6 @@ use super::history::{Operation, Outcome};
 use super::{MINIMIZE_BUDGET, Model, initial, order};
 use crate::check::linearizable::{self, Calls};
 use crate::check::{Call, CheckResult};
-use crate::source::{ScenarioError, Source};
 
 /// Effect of an operation on its register, with the numbers of values.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -3,6 +3,7 @@
 use std::fmt::Write;
 
 use super::history::{Operation, Outcome, RecordedHistory};
+use crate::sort::SortByNumber;
 
 /// The most operations of a counterexample that are shown.
 const MAX_OPERATIONS: usize = 12;
@@ -32,7 +33,7 @@ impl RecordedHistory<'_> {
     pub(super) fn diagram(&self, positions: &[usize]) -> String {
         let mut shown: Vec<&Operation<'_>> =
             positions.iter().map(|&at| &self.operations[at]).collect();
-        shown.sort_by_key(|operation| operation.invoked);
+        shown.sort_by_number(|operation| operation.invoked);
         let rest = shown.len().saturating_sub(MAX_OPERATIONS);
         shown.truncate(MAX_OPERATIONS);
         let mut ends: Vec<u64> = shown

@@ -1,11 +1,13 @@
 //! Results of the checkers over all keys of a recorded history.
 
+use netsplit_format::source::{ScenarioError, Source};
+
 use super::history::{Operation, RecordedHistory};
 use super::minimize::Counterexample;
 use super::register::Register;
 use super::{Model, initial, minimize, render, set, unique_ids};
 use crate::check::CheckResult;
-use crate::source::{ScenarioError, Source};
+use crate::sort::SortByNumber;
 
 /// The number of anomalies that the evidence shows in full.
 const MAX_SHOWN: usize = 3;
@@ -32,7 +34,7 @@ pub(super) fn registers(
         }
         registers.push(register);
     }
-    violated.sort_by_key(|(counterexample, _)| counterexample.end);
+    violated.sort_by_number(|(counterexample, _)| counterexample.end);
     let Some((counterexample, first)) = violated.first() else {
         return Ok(match &unknown[..] {
             [] => CheckResult::Holds,
@@ -171,7 +173,7 @@ fn from_anomalies(
         let returned = by.iter().map(|&at| recorded.operations[at].returned);
         returned.max()
     };
-    anomalies.sort_by_key(returned);
+    anomalies.sort_by_cached_key(returned);
     let mut shown: Vec<String> = anomalies
         .iter()
         .take(MAX_SHOWN)

@@ -11,11 +11,12 @@
 //! not checked.
 
 use netsplit::{SortedMap, SortedSet};
+use netsplit_format::source::{ScenarioError, Source};
 
 use super::Model;
 use super::edn::{Form, FormKind};
 use super::history::{Operation, Outcome, RecordedHistory};
-use crate::source::{ScenarioError, Source};
+use crate::sort::SortByNumber;
 
 /// Violation of the rule by one element.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -99,7 +100,7 @@ pub(super) fn check<'o>(
     result
         .anomalies
         .extend(phantom_elements(&mut elements, &reads));
-    reads.sort_by_key(|read| read.operation.invoked);
+    reads.sort_by_number(|read| read.operation.invoked);
     for (name, element) in elements {
         result.check_element(name, &element, &reads);
     }
@@ -109,7 +110,7 @@ pub(super) fn check<'o>(
             .last()
             .map(|&at| recorded.operations[at].returned)
     };
-    result.anomalies.sort_by_key(place);
+    result.anomalies.sort_by_cached_key(place);
     Ok(result)
 }
 

@@ -24,6 +24,7 @@
 use super::Calls;
 use super::history::{Evidence, KeyHistory, KeyResult, Version};
 use crate::check::Call;
+use crate::sort::SortByNumber;
 
 /// A forward zone and its version.
 #[derive(Clone, Copy)]
@@ -45,7 +46,7 @@ pub(super) fn check(history: &KeyHistory, calls: Calls<'_>) -> KeyResult {
             });
         }
     }
-    forward.sort_unstable_by_key(|zone| zone.first_returned);
+    forward.sort_by_number(|zone| zone.first_returned);
     for pair in forward.windows(2) {
         if pair[1].first_returned < pair[0].last_invoked {
             let [one, two] = [pair[0], pair[1]].map(|zone| history.versions[zone.version as usize]);

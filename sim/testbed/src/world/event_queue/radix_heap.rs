@@ -65,7 +65,7 @@ impl RadixHeap {
         self.place(at, slot);
     }
 
-    #[inline]
+    #[inline(always)]
     fn place(&mut self, at: Time, slot: Slot) {
         let differs = at.as_nanos() ^ self.now.as_nanos();
         let Some(highest) = differs.checked_ilog2() else {

@@ -5,10 +5,11 @@ mod models;
 mod parse;
 mod properties;
 
+use netsplit_format::diagnostic;
+use netsplit_format::source::Source;
+
 use super::{Model, check};
 use crate::check::{BUDGET, CheckResult};
-use crate::report::diagnostic;
-use crate::source::Source;
 
 /// The result for a file.
 #[track_caller]

@@ -1,0 +1,119 @@
+//! `netsplit bench`: measures each mode, or compares it with committed results.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use miette::Report;
+use netsplit_testbed::modes::AnyMode;
+
+use super::{FINE, Testbed, VIOLATION, print, progress, threads, write};
+use crate::bench::{self, Results, baseline, matrix};
+use crate::report::throughput;
+
+/// Name of the results in a folder of reports.
+const FIGURES: &str = "throughput.json";
+
+#[derive(Args)]
+pub(super) struct BenchArgs {
+    /// Only this mode.
+    mode: Option<String>,
+    /// Write the page, its chart and the results into this folder.
+    #[arg(long, value_name = "FOLDER", conflicts_with = "mode")]
+    out: Option<PathBuf>,
+    /// Measure the base cases again, and compare them with these results; exit code 1 if any differs.
+    #[arg(long, value_name = "FILE", conflicts_with = "out", num_args = 0..=1, default_missing_value = "reports/throughput.json")]
+    check: Option<PathBuf>,
+    /// Number of threads. Default: all cores.
+    #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
+    jobs: Option<u16>,
+}
+
+impl Testbed<'_> {
+    pub(super) fn bench(&self, args: &BenchArgs) -> Result<u8, Report> {
+        let one = args
+            .mode
+            .as_deref()
+            .map(|name| self.mode(name))
+            .transpose()?;
+        let modes: Vec<&dyn AnyMode> = one.map_or_else(|| self.modes.to_vec(), |one| vec![one]);
+        let mut cases: Vec<matrix::Case<'_>> =
+            modes.iter().flat_map(|mode| matrix::of(*mode)).collect();
+        cases.retain(|case| case.is_watched || args.check.is_none());
+        let committed = args.check.as_deref().map(read).transpose()?;
+        let bar = progress(cases.len() as u64);
+        let results = bench::measure(&cases, threads(args.jobs), || bar.inc(1))?;
+        bar.finish_and_clear();
+        if let Some(committed) = committed {
+            return Ok(self.compare(&committed, &results));
+        }
+        let page = throughput::page(&modes, &results);
+        let Some(folder) = &args.out else {
+            print(&page);
+            return Ok(FINE);
+        };
+        draw(&folder.join("throughput.svg"), &modes, &results)?;
+        write(&folder.join("throughput.md"), &page)?;
+        write(&folder.join(FIGURES), &in_lines(&results))?;
+        Ok(FINE)
+    }
+
+    fn compare(&self, committed: &Results, results: &Results) -> u8 {
+        let changed = baseline::compare(committed, results);
+        if changed.is_empty() {
+            print(&format!("{} cases: as committed\n", results.len()));
+            return FINE;
+        }
+        print(&format!(
+            "{}\n{} of {} cases differ. If that is intended: {} bench --out reports\n",
+            changed.join("\n"),
+            changed.len(),
+            results.len(),
+            self.program
+        ));
+        VIOLATION
+    }
+}
+
+/// Draws the chart.
+#[cfg(feature = "plot")]
+fn draw(path: &Path, modes: &[&dyn AnyMode], results: &Results) -> Result<(), Report> {
+    let picture = throughput::draw(modes, results)
+        .map_err(|error| miette::miette!("the chart could not be drawn: {error}"))?;
+    write(path, &picture)
+}
+
+/// Says that there is no picture.
+#[cfg(not(feature = "plot"))]
+fn draw(path: &Path, _: &[&dyn AnyMode], _: &Results) -> Result<(), Report> {
+    print(&format!(
+        "{} is not drawn: this program was built without its feature `plot`\n",
+        path.display()
+    ));
+    Ok(())
+}
+
+fn read(path: &Path) -> Result<Results, Report> {
+    let wrong = |error: String| {
+        miette::miette!(
+            help = "this is the file that `bench --out FOLDER` writes",
+            "{}: {error}",
+            path.display()
+        )
+    };
+    let text = fs::read_to_string(path).map_err(|error| wrong(error.to_string()))?;
+    serde_json::from_str(&text).map_err(|error| wrong(error.to_string()))
+}
+
+/// JSON with one line for each case, so that a change of a case is a change of one line.
+fn in_lines(results: &Results) -> String {
+    let line = |(name, figures)| {
+        format!(
+            "{}: {}",
+            serde_json::json!(name),
+            serde_json::json!(figures)
+        )
+    };
+    let lines: Vec<String> = results.iter().map(line).collect();
+    format!("{{\n{}\n}}\n", lines.join(",\n"))
+}

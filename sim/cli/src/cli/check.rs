@@ -1,0 +1,50 @@
+//! `netsplit check`: checks a history that was recorded elsewhere.
+
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use miette::Report;
+use netsplit_testbed::check::external::{self, InitialValue, Model, json_lines};
+use netsplit_testbed::check::{BUDGET, Call, CheckResult};
+
+use super::{FINE, UNKNOWN, VIOLATION, print};
+
+#[derive(Args)]
+pub(super) struct CheckArgs {
+    /// Model of the recorded object.
+    #[arg(long)]
+    model: Model,
+    /// Largest number of states that the search for a linearization visits, for each key.
+    #[arg(long, value_name = "STATES", default_value_t = BUDGET)]
+    budget: u64,
+    /// Value that registers held before the history, such as `0`; nil without it. `KEY=VALUE` is for one key. Can be given
+    /// several times. A read of nil observed nil: it does not pass anywhere, as it does in Knossos.
+    #[arg(long, value_name = "VALUE", allow_hyphen_values = true)]
+    initial: Vec<InitialValue>,
+    /// The history: `history.edn`, `history.txt` or the log of a Jepsen run; the same events in JSON; or operations of
+    /// Porcupine in JSON. It may be packed by gzip. `-` for standard input.
+    file: PathBuf,
+}
+
+/// Checks the history, and prints the result.
+pub(super) fn run(args: &CheckArgs) -> Result<u8, Report> {
+    let source = super::file(&args.file)?;
+    let report = external::check_from(&source, args.model, args.budget, &args.initial)?;
+    print(&report.to_string());
+    Ok(match report.result {
+        CheckResult::Holds => FINE,
+        CheckResult::Violated(_) => VIOLATION,
+        CheckResult::Unknown(_) => UNKNOWN,
+    })
+}
+
+/// Writes the history of a run, if its mode guarantees linearizability.
+pub(super) fn write(path: &Path, calls: Option<Vec<Call>>) -> Result<(), Report> {
+    let calls = calls.ok_or_else(|| {
+        miette::miette!(
+            help = "`netsplit list MODE` names the guarantees of a mode",
+            "this mode does not guarantee linearizability, so --history has nothing to write"
+        )
+    })?;
+    super::write(path, &json_lines::write(&calls))
+}

@@ -1,0 +1,106 @@
+//! Files that a run leaves for CI.
+
+use std::fs;
+use std::io::BufWriter;
+use std::path::{Path, PathBuf};
+
+use clap::Args;
+use miette::Report;
+use netsplit_testbed::run::{Runnable, Summary, Verdict};
+use netsplit_testbed::world::runtime::Backend;
+
+use super::{Testbed, write};
+use crate::report::TimeRange;
+use crate::report::trace::{self, TraceFilter};
+use crate::report::{ci, results, timeline, verdict};
+
+#[derive(Args)]
+pub(super) struct CiArgs {
+    /// Write the verdicts as JUnit XML.
+    #[arg(long, value_name = "FILE")]
+    junit: Option<PathBuf>,
+    /// Write a summary in Markdown: unexpected results, and how to reproduce them.
+    #[arg(long, value_name = "FILE")]
+    summary: Option<PathBuf>,
+    /// Write the scenario, the trace and an HTML page of each failure into this folder.
+    #[arg(long, value_name = "FOLDER", conflicts_with = "host")]
+    artifacts: Option<PathBuf>,
+    /// Write a page for each mode into this folder: passing scenarios, and known limitations.
+    #[arg(long, alias = "pages", value_name = "FOLDER", conflicts_with_all = ["seed", "seeds", "host"])]
+    report_dir: Option<PathBuf>,
+}
+
+impl CiArgs {
+    /// Tries whether all files can be written.
+    pub(super) fn try_targets(&self) -> Result<(), Report> {
+        let files = self.junit.iter().chain(&self.summary).cloned();
+        let folders = self.artifacts.iter().chain(&self.report_dir);
+        let within = folders.map(|folder| folder.join("try"));
+        let mut all = files.chain(within);
+        all.try_for_each(|path| super::try_target(&path))
+    }
+}
+
+impl Testbed<'_> {
+    pub(super) fn leave(
+        &self,
+        args: &CiArgs,
+        rows: &[(&dyn Runnable, Summary)],
+        backend: Backend,
+    ) -> Result<(), Report> {
+        if let Some(path) = &args.junit {
+            let xml = ci::junit(rows, &self.program, backend)
+                .map_err(|error| miette::miette!("the verdicts are no XML: {error}"))?;
+            write(path, &xml)?;
+        }
+        if let Some(path) = &args.summary {
+            write(path, &ci::summary(rows, &self.program, backend))?;
+        }
+        if let Some(folder) = &args.report_dir {
+            for mode in self.modes {
+                let is_of = |row: &&(&dyn Runnable, Summary)| {
+                    row.0.mode() == mode.name() && results::is_told(row.0)
+                };
+                let of_mode: Vec<_> = rows.iter().filter(is_of).collect();
+                if !of_mode.is_empty() {
+                    let page = results::render(mode.name(), mode.about(), &of_mode);
+                    write(&folder.join(format!("{}.md", mode.name())), &page)?;
+                }
+            }
+        }
+        let Some(folder) = &args.artifacts else {
+            return Ok(());
+        };
+        for (scenario, summary) in rows {
+            if let (Verdict::Violated, Some((seed, _))) = (summary.verdict, &summary.first_failing)
+            {
+                self.keep_run(folder, *scenario, *seed)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Writes scenario, trace and page of a run into a folder of its own.
+    pub(super) fn keep_run(
+        &self,
+        folder: &Path,
+        scenario: &dyn Runnable,
+        seed: u64,
+    ) -> Result<(), Report> {
+        let title = verdict::title(scenario.source()).replace('/', "-");
+        let whole = folder.join(format!("{title}-seed-{seed}"));
+        let part = whole.with_added_extension("part");
+        let wrong = |error| super::wrong(&whole, &error);
+        write(&part.join("scenario.toml"), &scenario.source().text)?;
+        let trace = fs::File::create(part.join("trace.txt")).map_err(wrong)?;
+        trace::of(TraceFilter::everything(), BufWriter::new(trace), || {
+            scenario.run_inline(seed)
+        });
+        let (_, page) = timeline::of(scenario, seed, &self.program, TimeRange::default());
+        write(&part.join("run.html"), &page)?;
+        if whole.exists() {
+            fs::remove_dir_all(&whole).map_err(wrong)?;
+        }
+        fs::rename(&part, &whole).map_err(wrong)
+    }
+}

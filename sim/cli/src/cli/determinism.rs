@@ -1,0 +1,124 @@
+//! Determinism check: repeats each run in a fresh process and compares the digests.
+
+use std::io::Write;
+use std::ops::ControlFlow;
+use std::process::{Command, Stdio};
+use std::{env, io};
+
+use netsplit_testbed::run::{Run, Runnable};
+use netsplit_testbed::world::runtime::Backend;
+
+use crate::explore::{Job, in_order};
+use crate::report::trace::{self, TraceFilter};
+
+/// Lines shown before the first difference.
+const CONTEXT: usize = 4;
+
+/// A run with another digest in a fresh process.
+pub(super) struct Divergence {
+    /// Run.
+    pub(super) job: Job,
+    /// First event that differs, with the events before it; ready to print.
+    pub(super) story: String,
+}
+
+/// Repeats every run in a process of its own, and returns those that differ, in the order of `jobs`.
+///
+/// # Errors
+/// If this program cannot be started again.
+pub(super) fn check(
+    scenarios: &[Box<dyn Runnable>],
+    jobs: &[Job],
+    runs: &[Run],
+    backend: Backend,
+    threads: usize,
+    done: impl Fn() + Sync,
+) -> io::Result<Vec<Divergence>> {
+    let mut found = Vec::with_capacity(jobs.len());
+    let make = |place: usize| {
+        let (scenario, _) = jobs[place];
+        let again = again(&*scenarios[scenario], &runs[place], backend);
+        done();
+        again
+    };
+    in_order(jobs.len(), threads, make, |again| {
+        found.push(again);
+        ControlFlow::Continue(())
+    });
+    let mut divergences = Vec::new();
+    for (job, again) in jobs.iter().zip(found) {
+        let job = *job;
+        divergences.extend(again?.map(|story| Divergence { job, story }));
+    }
+    Ok(divergences)
+}
+
+/// Repeats one run; `None` if it is the same.
+fn again(scenario: &dyn Runnable, run: &Run, backend: Backend) -> io::Result<Option<String>> {
+    let seed = run.seed;
+    let digest = replay(scenario, seed, &[&["--digest"], backend.flags()].concat())?;
+    if digest.trim() == format!("{:016x}", run.digest) {
+        return Ok(None);
+    }
+    let there = replay(scenario, seed, &[&["--trace"], backend.flags()].concat())?;
+    let (_, here) = trace::text(TraceFilter::everything(), || {
+        scenario.run_traced(seed, backend)
+    });
+    Ok(Some(first_difference(&here, &there)))
+}
+
+/// Runs `netsplit replay` on the scenario's text in a fresh process, and returns its output.
+fn replay(scenario: &dyn Runnable, seed: u64, flags: &[&str]) -> io::Result<String> {
+    let mut command = Command::new(env::current_exe()?);
+    command
+        .args(["replay", "-", "--seed", &seed.to_string()])
+        .args(flags);
+    command
+        .env_remove(trace::VARIABLE)
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::null());
+    let mut child = command.spawn()?;
+    if let Some(mut input) = child.stdin.take() {
+        input.write_all(scenario.source().text.as_bytes())?;
+    }
+    Ok(String::from_utf8_lossy(&child.wait_with_output()?.stdout).into_owned())
+}
+
+/// First line that differs, with the lines before it.
+fn first_difference(here: &str, there: &str) -> String {
+    let here: Vec<&str> = here.lines().collect();
+    let there: Vec<&str> = there.lines().take(here.len()).collect();
+    let Some(place) = here
+        .iter()
+        .zip(&there)
+        .position(|(one, other)| one != other)
+    else {
+        return "every event is the same as text: what differs is the content of a message or a state".into();
+    };
+    let mut story: Vec<String> = here[place.saturating_sub(CONTEXT)..place]
+        .iter()
+        .map(|line| format!("    {line}"))
+        .collect();
+    story.push(format!("  - {}", here[place]));
+    story.push(format!("  + {}", there[place]));
+    story.join("\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::first_difference;
+
+    #[test]
+    fn the_first_line_that_differs_is_shown_with_what_led_up_to_it() {
+        assert_eq!(
+            first_difference("a\nb\nc\nd", "a\nb\nx\nd\nsummary"),
+            "    a\n    b\n  - c\n  + x"
+        );
+    }
+
+    #[test]
+    fn equal_transcripts_are_said_to_be_equal() {
+        assert!(first_difference("a\nb", "a\nb\nsummary").starts_with("every event is the same"));
+    }
+}

@@ -1,0 +1,244 @@
+//! `netsplit merge`: the results of several sweeps as one.
+
+use std::fmt::Write as _;
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use clap::Args;
+use hashbrown::HashMap;
+use hashbrown::hash_map::Entry;
+use miette::Report;
+use netsplit_testbed::scenario::seed_range;
+use rustc_hash::FxBuildHasher;
+
+use super::summary::SweepSummary;
+use super::{FINE, Testbed, UNKNOWN, VIOLATION, print, threads, try_target, write};
+use crate::explore::failure_groups::{FailureGroup, FailureGroups};
+use crate::explore::result_lines;
+use crate::explore::sweep::SeedResult;
+use crate::report::list_item;
+
+/// Seeds with several digests that are listed.
+const LISTED: usize = 10;
+
+#[derive(Args)]
+pub(super) struct MergeArgs {
+    /// Files that `sweep --json` wrote, in any order. A seed that several of them have counts once.
+    #[arg(required = true)]
+    files: Vec<PathBuf>,
+    /// The seeds that were to run, without the last. Those without a result are reported, and the verdict is unknown.
+    #[arg(long, value_parser = seed_range, value_name = "A..B")]
+    seeds: Option<Range<u64>>,
+    /// Write the results in Markdown too, such as to the step summary of a GitHub workflow.
+    #[arg(long, value_name = "FILE")]
+    summary: Option<PathBuf>,
+    /// Shrink the smallest failure of each group, and write its scenario into this folder. A group that has a file there is left
+    /// out.
+    #[arg(long, value_name = "FOLDER")]
+    shrink: Option<PathBuf>,
+    /// How long to shrink each, in seconds.
+    #[arg(long, default_value_t = 30, requires = "shrink")]
+    seconds: u64,
+}
+
+/// Merged results of one mode, or of one with an injected bug.
+struct Merged {
+    mode: String,
+    bug: Option<String>,
+    /// Digest of each seed.
+    digests: HashMap<u64, u64, FxBuildHasher>,
+    /// Seeds with several digests.
+    differing: Vec<u64>,
+    summary: SweepSummary,
+    failures: FailureGroups,
+}
+
+impl Merged {
+    fn new(result: &SeedResult) -> Merged {
+        Merged {
+            mode: result.mode.clone(),
+            bug: result.bug.clone(),
+            digests: HashMap::default(),
+            differing: Vec::new(),
+            summary: SweepSummary::default(),
+            failures: FailureGroups::default(),
+        }
+    }
+
+    fn is_of(&self, result: &SeedResult) -> bool {
+        self.mode == result.mode && self.bug == result.bug
+    }
+
+    fn add(&mut self, result: &SeedResult, goals: &[(&str, usize)]) -> Result<(), String> {
+        let digest = u64::from_str_radix(&result.digest, 16)
+            .map_err(|error| format!("the digest `{}` is invalid: {error}", result.digest))?;
+        match self.digests.entry(result.seed) {
+            Entry::Vacant(place) => {
+                place.insert(digest);
+                self.summary.add(result, goals);
+                self.failures.add(result);
+            }
+            Entry::Occupied(known) if *known.get() != digest => self.differing.push(result.seed),
+            Entry::Occupied(_) => {}
+        }
+        Ok(())
+    }
+
+    /// Name of the mode, and of the bug.
+    fn title(&self) -> String {
+        let bug = self.bug.iter().map(|bug| format!(" with bug {bug}"));
+        self.mode.clone() + &bug.collect::<String>()
+    }
+
+    /// Warning about seeds without a result; empty without any.
+    fn missing(&self, seeds: &Range<u64>) -> String {
+        let mut missing = seeds
+            .clone()
+            .filter(|seed| !self.digests.contains_key(seed));
+        let Some(first) = missing.next() else {
+            return String::new();
+        };
+        let (count, Range { start, end }) = (1 + missing.count(), seeds);
+        format!(
+            "  INCOMPLETE: {count} seeds of {start}..{end} have no result, the first is {first}\n"
+        )
+    }
+
+    /// Warning about seeds with several digests; empty without any.
+    fn warning(&mut self) -> String {
+        self.differing.sort_unstable();
+        self.differing.dedup();
+        if self.differing.is_empty() {
+            return String::new();
+        }
+        let seeds = self.differing.iter().take(LISTED).map(u64::to_string);
+        let more = if self.differing.len() > LISTED {
+            ", ..."
+        } else {
+            ""
+        };
+        format!(
+            "  NOT DETERMINISTIC, unless the files are of several versions: other digests for seeds {}{more}\n",
+            seeds.collect::<Vec<_>>().join(", ")
+        )
+    }
+}
+
+impl Testbed<'_> {
+    pub(super) fn merge(&self, args: &MergeArgs) -> Result<u8, Report> {
+        if let Some(folder) = &args.shrink {
+            try_target(&folder.join("try"))?;
+        }
+        let mut all = self.read_results(&args.files)?;
+        let (mut code, mut markdown) = (FINE, String::from("## Sweeps\n"));
+        for merged in &mut all {
+            let goals = self.mode(&merged.mode)?.goals();
+            let (title, warning) = (merged.title(), merged.warning());
+            let seeds = args.seeds.iter();
+            let missing: String = seeds.map(|seeds| merged.missing(seeds)).collect();
+            let words = merged.summary.words(&goals);
+            print(&format!("{title}, {words}{missing}{warning}"));
+            markdown += &merged.summary.markdown(&title, &goals);
+            for line in [&missing, &warning]
+                .into_iter()
+                .flat_map(|text| text.lines())
+            {
+                let _ = writeln!(markdown, "- {}", line.trim());
+            }
+            let own = match (warning.is_empty(), merged.summary.code()) {
+                (false, _) => VIOLATION,
+                (true, FINE) if !missing.is_empty() => UNKNOWN,
+                (true, code) => code,
+            };
+            code = match (code, own) {
+                (FINE, other) | (other, FINE) => other,
+                (one, other) => one.min(other),
+            };
+        }
+        for group in all.iter().flat_map(|merged| merged.failures.iter()) {
+            let text = self.describe(group);
+            print(&format!("\n{text}"));
+            let _ = write!(markdown, "\n```text\n{text}```\n");
+            if let Some(folder) = &args.shrink {
+                self.shrink_group(group, folder, Duration::from_secs(args.seconds))?;
+            }
+        }
+        if let Some(path) = &args.summary {
+            write(path, &markdown)?;
+        }
+        Ok(code)
+    }
+
+    /// Reads all files. Memory grows by some 30 bytes a seed.
+    fn read_results(&self, files: &[PathBuf]) -> Result<Vec<Merged>, Report> {
+        let mut all: Vec<(Merged, Vec<(&str, usize)>)> = Vec::new();
+        for path in files {
+            let read = result_lines::read(path, |result| {
+                let place = all.iter().position(|(merged, _)| merged.is_of(&result));
+                let place = match place {
+                    Some(place) => place,
+                    None => {
+                        let mode = self.mode(&result.mode).map_err(|why| why.to_string())?;
+                        all.push((Merged::new(&result), mode.goals()));
+                        all.len() - 1
+                    }
+                };
+                let (merged, goals) = &mut all[place];
+                merged.add(&result, goals)
+            });
+            read.map_err(|why| {
+                let help = "every line is what `sweep --json` wrote of a seed";
+                miette::miette!(help = help, "{why}")
+            })?;
+        }
+        if all.is_empty() {
+            return Err(miette::miette!(
+                help = "`sweep --json` writes a line for each seed",
+                "there are no results in these files"
+            ));
+        }
+        let mut all: Vec<Merged> = all.into_iter().map(|(merged, _)| merged).collect();
+        all.sort_by(|a, b| (&a.mode, &a.bug).cmp(&(&b.mode, &b.bug)));
+        Ok(all)
+    }
+
+    /// A group of failures, and how to replay its smallest.
+    fn describe(&self, group: &FailureGroup) -> String {
+        let (smallest, count) = (&group.smallest, group.count);
+        let mut text = format!(
+            "{}, {count} failing, smallest seed {}:\n",
+            smallest.mode, smallest.seed
+        );
+        for (broken, evidence) in &smallest.violated {
+            let _ = writeln!(text, "{}", list_item(&format!("{broken} {evidence}")));
+        }
+        text + &self.replay_line(smallest)
+    }
+
+    /// Shrinks the smallest failure of a group, unless the folder has its scenario.
+    fn shrink_group(
+        &self,
+        group: &FailureGroup,
+        folder: &Path,
+        limit: Duration,
+    ) -> Result<(), Report> {
+        let path = folder.join(&group.name).with_added_extension("toml");
+        if path.exists() {
+            print(&format!("  shrunk before: {}\n", path.display()));
+            return Ok(());
+        }
+        let SeedResult {
+            mode, seed, bug, ..
+        } = &group.smallest;
+        let source = self.mode(mode)?.draw(*seed, bug.as_deref())?;
+        match self.smallest(&source, *seed, limit, threads(None))? {
+            Some(text) => {
+                write(&path, &text)?;
+                print(&format!("  shrunk: {}\n", path.display()));
+            }
+            None => print("  passes with this version, so it is not shrunk\n"),
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,261 @@
+//! `netsplit replay`: repeats one run and shows it.
+
+use std::io;
+use std::path::PathBuf;
+
+use clap::Args;
+use miette::Report;
+use netsplit::{Span, Time};
+use netsplit_testbed::modes;
+use netsplit_testbed::run::{Run, Runnable, Verdict};
+use netsplit_testbed::scenario::Source;
+use netsplit_testbed::world::runtime::Backend;
+
+use super::{Testbed, check, code, print, threads, write};
+use crate::explore::shrink::Shrinker;
+use crate::report::trace::{self, TraceFilter};
+use crate::report::{TimeRange, list_item, timeline, verdict};
+
+#[derive(Args)]
+pub(super) struct ReplayArgs {
+    /// The scenario file; `-` for standard input.
+    file: PathBuf,
+    /// The seed. Default: the first of the file.
+    #[arg(long, value_parser = super::one_seed)]
+    seed: Option<u64>,
+    /// Show every event. Default: the events that NETSPLIT_LOG selects, as in `raft=debug,world=trace`.
+    #[arg(long)]
+    trace: bool,
+    /// Show every event from this instant on: 2.5s.
+    #[arg(long)]
+    from: Option<Span>,
+    /// Show every event up to this instant: 3.5s.
+    #[arg(long)]
+    until: Option<Span>,
+    /// Show every event at this node, and what affects all: n3.
+    #[arg(long)]
+    node: Option<String>,
+    /// Show every event about this key, and what affects all: k7.
+    #[arg(long)]
+    key: Option<String>,
+    /// Write the history of client operations to this file, for `netsplit check --model kv` and other checkers.
+    #[arg(long, value_name = "FILE", conflicts_with = "host")]
+    history: Option<PathBuf>,
+    /// Write the run as an HTML page, to be opened in a browser. Of a long run it shows each event around the violation and
+    /// the faults, or from --from to --until, and counts of the others.
+    #[arg(long, value_name = "OUT", conflicts_with_all = ["trace", "node", "key", "host"])]
+    html: Option<PathBuf>,
+    /// Show a failing run beside the nearest passing one: without one fault, or without the injected bug.
+    #[arg(long, alias = "beside", requires = "html")]
+    compare: bool,
+    /// Print only the digest.
+    #[arg(long, hide = true, conflicts_with_all = ["trace", "html", "history"])]
+    digest: bool,
+    /// Runtime of the nodes.
+    #[arg(long, default_value = "world")]
+    host: Backend,
+}
+
+impl ReplayArgs {
+    fn range(&self) -> TimeRange {
+        let [from, until] = [self.from, self.until].map(|at| at.map(|at| Time::ZERO + at));
+        TimeRange { from, until }
+    }
+}
+
+impl Testbed<'_> {
+    pub(super) fn replay(&self, args: &ReplayArgs) -> Result<u8, Report> {
+        let source = &self.one(&args.file)?;
+        let scenario = modes::read(self.modes, source)?;
+        check_filters(&*scenario, args)?;
+        if let Some(refusal) = scenario.refuses(args.host) {
+            return Err(miette::miette!("{refusal}"));
+        }
+        #[expect(
+            clippy::disallowed_methods,
+            reason = "it decides what is shown of the run, and nothing in it"
+        )]
+        let logged = std::env::var(trace::VARIABLE)
+            .ok()
+            .filter(|directives| !directives.is_empty());
+        let range = args.range();
+        let filters =
+            args.node.is_some() || args.key.is_some() || range.from.or(range.until).is_some();
+        let wanted = match (&logged, args.trace || filters) {
+            (Some(directives), _) => Some(
+                TraceFilter::read(directives, scenario.mode())
+                    .map_err(|wrong| miette::miette!("{wrong}"))?,
+            ),
+            (None, true) => Some(TraceFilter::everything()),
+            (None, false) => None,
+        };
+        let seed = args.seed.unwrap_or(scenario.seeds().start);
+        let run = match (&args.html, wanted) {
+            (Some(out), _) => {
+                let passing = match args.compare {
+                    true => Some(self.nearest(source, seed)?),
+                    false => None,
+                };
+                let (run, page) = match passing {
+                    Some((passing, without)) => {
+                        let both = [&*scenario, &*passing];
+                        timeline::beside(both, &without, seed, &self.program, range)
+                    }
+                    None => timeline::of(&*scenario, seed, &self.program, range),
+                };
+                if let Some(from) = range.from.filter(|from| *from > run.ended) {
+                    return Err(miette::miette!(
+                        help = "choose an earlier --from",
+                        "the run ended at {}, before {from}",
+                        run.ended
+                    ));
+                }
+                write(out, &page)?;
+                run
+            }
+            (None, None) => scenario.run_traced(seed, args.host),
+            (None, Some(wanted)) => {
+                let wanted = TraceFilter {
+                    range,
+                    node: args.node.clone(),
+                    key: args.key.clone(),
+                    ..wanted
+                };
+                // Line by line, so that the trace is complete if a step never returns or overflows the stack.
+                trace::of(wanted, io::stdout(), || {
+                    scenario.run_traced(seed, args.host)
+                })
+            }
+        };
+        if let Some(path) = &args.history {
+            check::write(path, scenario.history(seed))?;
+        }
+        if args.digest {
+            print(&format!("{:016x}\n", run.digest));
+        } else {
+            print(&summary(&*scenario, &run));
+        }
+        Ok(code(Some(run.verdict())))
+    }
+}
+
+impl Testbed<'_> {
+    /// Nearest passing scenario, and what it lacks.
+    fn nearest(&self, source: &Source, seed: u64) -> Result<(Box<dyn Runnable>, String), Report> {
+        let shrinker = Shrinker {
+            modes: self.modes,
+            threads: threads(None),
+            events: u64::MAX,
+            enough: &|| false,
+        };
+        let failure = shrinker.first(source, seed)?.ok_or_else(|| {
+            miette::miette!(
+                help = "leave out --compare",
+                "seed {seed} passes: there is no failure to compare"
+            )
+        })?;
+        let (nearest, without) = shrinker.nearest(&failure).ok_or_else(|| {
+            miette::miette!(
+                help = "leave out --compare",
+                "the run also fails without faults, so there is no passing run to compare with"
+            )
+        })?;
+        Ok((modes::read(self.modes, &nearest)?, without))
+    }
+}
+
+/// Refuses a filter that matches nothing.
+fn check_filters(scenario: &dyn Runnable, args: &ReplayArgs) -> Result<(), Report> {
+    if let (Some(from), Some(until)) = (args.from, args.until)
+        && from > until
+    {
+        return Err(miette::miette!(
+            help = "--from is the earlier one",
+            "--from {from} is later than --until {until}"
+        ));
+    }
+    if let Some(node) = &args.node {
+        let nodes: Vec<String> = scenario.nodes().iter().map(ToString::to_string).collect();
+        if !nodes.contains(node) {
+            let help = format!("they are {}", nodes.join(", "));
+            return Err(miette::miette!(
+                help = help,
+                "there is no `{node}` in this scenario"
+            ));
+        }
+    }
+    if let Some(key) = &args.key
+        && key
+            .strip_prefix('k')
+            .is_none_or(|number| number.parse::<u32>().is_err())
+    {
+        return Err(miette::miette!(
+            help = "keys are named k0, k1, ...",
+            "`{key}` is not a key"
+        ));
+    }
+    Ok(())
+}
+
+/// Says how far clients stayed behind the rate of the scenario, if it is more than a tenth.
+fn missed_rate(scenario: &dyn Runnable, run: &Run) -> Option<String> {
+    let phase = scenario.fault_phase().min(run.ended.since(Time::ZERO));
+    let asked = u128::from(scenario.rate()) * u128::from(phase.as_nanos()) / 1_000_000_000;
+    let (begun, rate) = (run.begun as u128, scenario.rate());
+    (begun + 1 < asked - asked / 10).then(|| {
+        format!("  clients began {begun} of the {asked} operations that {rate}/s would be: each has one at a time")
+    })
+}
+
+/// A run in a few lines.
+fn summary(scenario: &dyn Runnable, run: &Run) -> String {
+    let mut lines = vec![format!(
+        "{}, seed {}",
+        verdict::title(scenario.source()),
+        run.seed
+    )];
+    let end = Time::ZERO + scenario.fault_phase();
+    lines.extend(run.faults.iter().map(|fault| {
+        let lasted = fault.lasted(run.ended).map_or_else(String::new, |lasted| {
+            let cut = if fault.lasted_until(end) {
+                ", until the fault phase ended"
+            } else {
+                ""
+            };
+            format!(", for {lasted}{cut}")
+        });
+        format!("  {}  {}{lasted}", fault.at, fault.text)
+    }));
+    lines.extend(run.idle_faults.iter().map(|line| {
+        format!(
+            "  the [[fault]] in line {line} affected nothing: no message, disk access or lookup that it applies to occurred"
+        )
+    }));
+    let warnings = scenario.warnings().iter();
+    lines.extend(warnings.map(|warning| format!("  {}", warning.in_one_line())));
+    lines.extend(missed_rate(scenario, run));
+    let service = verdict::service(scenario, run);
+    lines.extend(service.iter().map(|line| format!("  {line}")));
+    lines.extend(verdict::gauges(run));
+    if let Some(converged) = run.converged {
+        let converged = converged.as_millis_f64();
+        lines.push(format!(
+            "  recovered {converged:.1} ms after the fault phase"
+        ));
+    }
+    lines.extend(
+        run.violations
+            .iter()
+            .map(|violation| list_item(&format!("VIOLATED {violation}"))),
+    );
+    lines.extend(run.unknown.iter().map(|why| format!("  UNKNOWN {why}")));
+    if run.verdict() == Verdict::Holds {
+        lines.push("  no violation".into());
+    }
+    lines.push(format!(
+        "  digest {:016x}, {}",
+        run.digest,
+        verdict::identity(scenario.source())
+    ));
+    lines.join("\n") + "\n"
+}

@@ -1,0 +1,94 @@
+//! `netsplit shrink`: makes a failing scenario smaller.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::Args;
+use indicatif::ProgressBar;
+use miette::Report;
+use netsplit_testbed::modes;
+use netsplit_testbed::scenario::Source;
+
+use super::{FINE, Testbed, WRONG, interrupt, print, threads, write};
+use crate::explore::shrink::{Failure, Shrinker};
+use crate::report::counted;
+
+#[derive(Args)]
+pub(super) struct ShrinkArgs {
+    /// The scenario file; `-` for standard input.
+    file: PathBuf,
+    /// A seed that fails. Default: the first of the file.
+    #[arg(long, value_parser = super::one_seed)]
+    seed: Option<u64>,
+    /// Where to write the smaller scenario. Default: standard output.
+    #[arg(long, value_name = "FILE")]
+    out: Option<PathBuf>,
+    /// How long to search, in seconds.
+    #[arg(long, default_value_t = 30)]
+    seconds: u64,
+    /// Number of threads. Default: all cores.
+    #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
+    jobs: Option<u16>,
+}
+
+impl Testbed<'_> {
+    pub(super) fn shrink(&self, args: &ShrinkArgs) -> Result<u8, Report> {
+        let source = self.one(&args.file)?;
+        if let Some(path) = &args.out {
+            super::try_target(path)?;
+        }
+        let seed = match args.seed {
+            Some(seed) => seed,
+            None => modes::read(self.modes, &source)?.seeds().start,
+        };
+        let limit = Duration::from_secs(args.seconds);
+        let Some(text) = self.smallest(&source, seed, limit, threads(args.jobs))? else {
+            eprintln!(
+                "{}, seed {seed}: passes, so there is no failure to shrink",
+                source.path
+            );
+            return Ok(WRONG);
+        };
+        match &args.out {
+            None => print(&text),
+            Some(path) => write(path, &text)?,
+        }
+        Ok(FINE)
+    }
+
+    /// The smallest scenario that is found within a time and fails as this one does; `None` if this one passes. Standard error
+    /// tells both sizes.
+    pub(super) fn smallest(
+        &self,
+        source: &Source,
+        seed: u64,
+        limit: Duration,
+        threads: usize,
+    ) -> Result<Option<String>, Report> {
+        let watch = ProgressBar::new_spinner();
+        let shrinker = Shrinker {
+            modes: self.modes,
+            threads,
+            events: u64::MAX,
+            enough: &|| watch.elapsed() >= limit || interrupt::asked(),
+        };
+        let Some(first) = shrinker.first(source, seed)? else {
+            return Ok(None);
+        };
+        let size = |failure: &Failure| {
+            let faults = counted(failure.faults() as u64, "fault");
+            let nodes = counted(failure.nodes as u64, "node");
+            format!("{faults}, {nodes}, {} events", failure.run.events)
+        };
+        let before = size(&first);
+        let smallest =
+            shrinker.shrink_with_other_seeds(&first, |failure| watch.set_message(size(failure)));
+        watch.finish_and_clear();
+        eprintln!(
+            "{before}\n{} after {:.1} s",
+            size(&smallest),
+            watch.elapsed().as_secs_f32()
+        );
+        Ok(Some(smallest.source().text))
+    }
+}

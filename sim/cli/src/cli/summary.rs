@@ -1,0 +1,169 @@
+//! Summary of a sweep.
+
+use netsplit::SortedMap;
+use netsplit_testbed::run::Verdict;
+use netsplit_testbed::world::event_pairs::EventPairs;
+
+use super::{FINE, UNKNOWN, VIOLATION};
+use crate::explore::sweep::SeedResult;
+
+/// Failing seeds that are shown for each violated guarantee.
+const SHOWN: usize = 3;
+
+/// Seeds that are listed for each result.
+const NAMED: usize = 10;
+
+/// Summary of one or several sweeps.
+#[derive(Default)]
+pub(super) struct SweepSummary {
+    runs: u64,
+    violated: u64,
+    unknown: u64,
+    missed: u64,
+    /// Seeds by violated guarantee.
+    broken: SortedMap<String, Vec<u64>>,
+    /// Seeds by reason of an unknown verdict.
+    reasons: SortedMap<String, Vec<u64>>,
+    /// For each coverage goal: number of runs that reached it, and the furthest step of the others.
+    goals: Vec<(u64, usize)>,
+    /// Pairs of events that happened close together in any run.
+    pub(super) event_pairs: EventPairs,
+    /// Results that are shown.
+    pub(super) shown: Vec<SeedResult>,
+}
+
+impl SweepSummary {
+    pub(super) fn add(&mut self, swept: &SeedResult, goals: &[(&str, usize)]) {
+        self.runs += 1;
+        self.missed += u64::from(swept.missed);
+        self.event_pairs.merge(&swept.event_pairs);
+        self.goals.resize(goals.len(), (0, 0));
+        for ((reached, furthest), (come, (_, steps))) in
+            self.goals.iter_mut().zip(swept.goals.iter().zip(goals))
+        {
+            *reached += u64::from(come == steps);
+            *furthest = (*furthest).max(*come);
+        }
+        match swept.verdict {
+            Verdict::Holds => {}
+            Verdict::Unknown => {
+                self.unknown += 1;
+                for why in &swept.unknown {
+                    let seeds = self.reasons.entry(why.clone()).or_default();
+                    seeds.push(swept.seed);
+                }
+            }
+            Verdict::Violated => {
+                self.violated += 1;
+                let first = swept.violated.first();
+                let broken = first.map(|(broken, _)| broken.clone()).unwrap_or_default();
+                let seeds = self.broken.entry(broken).or_default();
+                seeds.push(swept.seed);
+                if seeds.len() <= SHOWN {
+                    self.shown.push(swept.clone());
+                }
+            }
+        }
+    }
+
+    pub(super) fn code(&self) -> u8 {
+        match (self.violated, self.unknown) {
+            (0, 0) => FINE,
+            (0, _) => UNKNOWN,
+            _ => VIOLATION,
+        }
+    }
+
+    /// The summary as text; `goals` are the mode's, with their numbers of steps.
+    pub(super) fn words(&self, goals: &[(&str, usize)]) -> String {
+        let held = self.runs - self.violated - self.unknown;
+        let mut lines = vec![format!(
+            "{} scenarios: {held} pass, {} fail, {} unknown; in {} a fault never struck",
+            self.runs, self.violated, self.unknown, self.missed
+        )];
+        if held == self.runs && self.runs >= 100 {
+            // The rule of three: with a higher rate, so many runs would show no failure in less than one of twenty sweeps.
+            let one_in = self.runs / 3;
+            lines.push(format!(
+                "  so fewer than 1 in {one_in} such scenarios fail, with 95 % confidence"
+            ));
+        }
+        for ((name, steps), (reached, furthest)) in goals.iter().zip(&self.goals) {
+            lines.push(if *reached == 0 {
+                format!("  never covered: {name} (at most {furthest} of {steps} events in order)")
+            } else {
+                format!("  covered in {reached}: {name}")
+            });
+        }
+        for (what, group) in [("violated", &self.broken), ("unknown", &self.reasons)] {
+            for (name, seeds) in group {
+                let mut first = seeds.clone();
+                first.sort_unstable();
+                let first: Vec<String> = first.iter().take(NAMED).map(u64::to_string).collect();
+                let more = if seeds.len() > NAMED { ", ..." } else { "" };
+                let (count, first) = (seeds.len(), first.join(", "));
+                lines.push(format!("  {what} in {count}: {name}: seeds {first}{more}"));
+            }
+        }
+        lines.join("\n") + "\n"
+    }
+
+    /// The summary in Markdown: a section with a list.
+    pub(super) fn markdown(&self, mode: &str, goals: &[(&str, usize)]) -> String {
+        let words = self.words(goals);
+        let mut lines = words.lines().map(escaped);
+        let mut text = format!("\n### {mode}\n\n{}\n\n", lines.next().unwrap_or_default());
+        lines.for_each(|line| text += &format!("- {}\n", line.trim_start()));
+        text
+    }
+}
+
+/// Text in which Markdown finds no markup.
+fn escaped(text: &str) -> String {
+    let mut escaped = String::new();
+    for c in text.chars() {
+        if "\\`*_<>[]|".contains(c) {
+            escaped.push('\\');
+        }
+        escaped.push(c);
+    }
+    escaped
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn long_sweep_without_failure_bounds_the_rate_above_zero() {
+        let summary = SweepSummary {
+            runs: 90_000,
+            ..SweepSummary::default()
+        };
+        insta::assert_snapshot!(summary.words(&[]), @r"
+        90000 scenarios: 90000 pass, 0 fail, 0 unknown; in 0 a fault never struck
+          so fewer than 1 in 30000 such scenarios fail, with 95 % confidence
+        ");
+    }
+
+    #[test]
+    fn markdown_of_a_sweep_lists_its_results() {
+        let broken = SortedMap::from([("a_value <b>".to_owned(), vec![3, 7])]);
+        let summary = SweepSummary {
+            runs: 5,
+            violated: 2,
+            broken,
+            goals: vec![(4, 2)],
+            ..SweepSummary::default()
+        };
+        insta::assert_snapshot!(summary.markdown("raft", &[("a leader returns", 2)]), @r"
+
+        ### raft
+
+        5 scenarios: 3 pass, 2 fail, 0 unknown; in 0 a fault never struck
+
+        - covered in 4: a leader returns
+        - violated in 2: a\_value \<b\>: seeds 3, 7
+        ");
+    }
+}

@@ -1,0 +1,317 @@
+//! `netsplit sweep`: runs generated scenarios.
+
+use std::fs::OpenOptions;
+use std::io::{self, IsTerminal, Read, Seek, SeekFrom, Write};
+use std::ops::{ControlFlow, Range};
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use clap::Args;
+use hashbrown::HashSet;
+use miette::Report;
+use netsplit_testbed::modes::AnyMode;
+use netsplit_testbed::run::Runnable;
+use netsplit_testbed::scenario::seed_range;
+use netsplit_testbed::world::runtime::Backend;
+use rustc_hash::FxBuildHasher;
+
+use super::determinism;
+use super::summary::SweepSummary;
+use super::{FINE, Testbed, UNKNOWN, event_pairs, find_mode, interrupt, print, progress, threads};
+use crate::explore::result_lines;
+use crate::explore::sweep::{self, SeedResult, Shard};
+use crate::report::list_item;
+
+/// Default seeds.
+const SEEDS: Range<u64> = 0..1000;
+
+#[derive(Args)]
+pub(super) struct SweepArgs {
+    /// The mode: see `netsplit list`.
+    mode: String,
+    /// The range of seeds, without the last. Default: 0..1000, or with --minutes without end.
+    #[arg(long, value_parser = seed_range, value_name = "A..B")]
+    seeds: Option<Range<u64>>,
+    /// Stop after so many minutes, such as 0.5.
+    #[arg(long, value_parser = minutes)]
+    minutes: Option<Duration>,
+    /// Run only one part of the seeds, so that machines can share a sweep: 2/7 is the second of seven.
+    #[arg(long, value_name = "I/N", default_value = "1/1")]
+    shard: Shard,
+    /// Number of threads. Default: all cores.
+    #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
+    jobs: Option<u16>,
+    /// Inject a bug into every server: see `netsplit list MODE`.
+    #[arg(long, alias = "mistake", value_name = "NAME")]
+    bug: Option<String>,
+    /// List the pairs of events that never happened close together: what the sweep has not tried.
+    #[arg(long)]
+    event_pairs: bool,
+    /// Write the result of each seed to this file, as JSON lines; `-` for standard output.
+    #[arg(long, value_name = "FILE")]
+    json: Option<PathBuf>,
+    /// Go on with the sweep that wrote the file of --json: run the seeds that have no result there, and add theirs.
+    #[arg(long, requires = "json")]
+    resume: bool,
+    /// Write the scenario, the trace and an HTML page of each failure that is shown into this folder.
+    #[arg(long, value_name = "FOLDER")]
+    artifacts: Option<PathBuf>,
+    /// Print the scenario of this seed instead of running any.
+    #[arg(long, alias = "show", value_name = "SEED", value_parser = clap::value_parser!(u64).range(..u64::MAX), conflicts_with_all = ["seeds", "minutes", "shard", "json"])]
+    print_scenario: Option<u64>,
+}
+
+/// Arguments of `explore`, which release 0.1.0 had: a sweep for some minutes.
+#[derive(Args)]
+pub(super) struct ExploreArgs {
+    mode: String,
+    #[arg(long, default_value_t = 1)]
+    minutes: u32,
+    #[arg(long, value_name = "FOLDER")]
+    out: Option<PathBuf>,
+    #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
+    jobs: Option<u16>,
+}
+
+impl From<&ExploreArgs> for SweepArgs {
+    fn from(args: &ExploreArgs) -> SweepArgs {
+        SweepArgs {
+            mode: args.mode.clone(),
+            seeds: None,
+            minutes: Some(Duration::from_secs(60 * u64::from(args.minutes))),
+            shard: Shard::WHOLE,
+            jobs: args.jobs,
+            bug: None,
+            event_pairs: false,
+            json: None,
+            resume: false,
+            artifacts: args.out.clone(),
+            print_scenario: None,
+        }
+    }
+}
+
+/// Says so if a part of a sweep has no seeds.
+fn warn_of_empty_part(seeds: &Range<u64>, shard: Shard) {
+    let mut first = seeds.clone().take(shard.of as usize);
+    if !first.any(|seed| shard.has(seed)) {
+        eprintln!(
+            "part {}/{} of the seeds {}..{} is empty, so nothing is tested",
+            shard.number, shard.of, seeds.start, seeds.end
+        );
+    }
+}
+
+/// Results of an earlier part of the sweep, and the file that new ones go to.
+struct Earlier {
+    /// Its results.
+    sum: SweepSummary,
+    /// Its seeds.
+    done: HashSet<u64, FxBuildHasher>,
+    /// File of results.
+    lines: Option<Box<dyn Write + Send>>,
+}
+
+/// Opens the file of results. With `--resume` its results count.
+fn earlier(args: &SweepArgs, mode: &dyn AnyMode, bug: Option<&str>) -> Result<Earlier, Report> {
+    let (mut sum, mut done) = (SweepSummary::default(), HashSet::default());
+    let goals = mode.goals();
+    let lines = match &args.json {
+        Some(path) if args.resume && path.exists() => Some(resume(path, |earlier| {
+            if earlier.mode != mode.name() || earlier.bug.as_deref() != bug {
+                return Err("this is a result of another sweep".to_owned());
+            }
+            sum.add(&earlier, &goals);
+            done.insert(earlier.seed);
+            Ok(())
+        })?),
+        Some(path) => Some(super::create(path)?),
+        None => None,
+    };
+    Ok(Earlier { sum, done, lines })
+}
+
+fn write_line(lines: &mut (dyn Write + Send), swept: &SeedResult) -> io::Result<()> {
+    serde_json::to_writer(&mut *lines, swept)?;
+    lines.write_all(b"\n")
+}
+
+/// Reads the results in a file, and opens it for more. A part of a line at its end is removed.
+fn resume(
+    path: &Path,
+    take: impl FnMut(SeedResult) -> Result<(), String>,
+) -> Result<Box<dyn Write + Send>, Report> {
+    let whole = result_lines::read(path, take).map_err(|why| {
+        let help = "--resume goes on with the file of the same mode and bug; for a new sweep name a new file";
+        miette::miette!(help = help, "{why}")
+    })?;
+    let open = || {
+        let mut file = OpenOptions::new().read(true).write(true).open(path)?;
+        file.set_len(whole)?;
+        let end = file.seek(SeekFrom::End(0))?;
+        let mut last = [b'\n'];
+        if end > 0 {
+            file.seek(SeekFrom::End(-1))?;
+            file.read_exact(&mut last)?;
+        }
+        if last != [b'\n'] {
+            file.write_all(b"\n")?;
+        }
+        Ok(file)
+    };
+    let file = open().map_err(|error| super::wrong(path, &error))?;
+    Ok(Box::new(io::LineWriter::new(file)))
+}
+
+/// Parses a number of minutes.
+fn minutes(text: &str) -> Result<Duration, String> {
+    let minutes = text.parse::<f64>().map_err(|error| error.to_string())?;
+    Duration::try_from_secs_f64(minutes * 60.0).map_err(|error| error.to_string())
+}
+
+impl Testbed<'_> {
+    pub(super) fn sweep(&self, args: &SweepArgs) -> Result<u8, Report> {
+        let mode = self.mode(&args.mode)?;
+        let bug = args.bug.as_deref();
+        let bug = bug.map(|name| known_bug(mode, name)).transpose()?;
+        let goals = mode.goals();
+        if let Some(seed) = args.print_scenario {
+            print(&mode.draw(seed, bug)?.text);
+            return Ok(FINE);
+        }
+        let endless = args.minutes.map(|_| 0..u64::MAX);
+        let seeds = args.seeds.clone().or(endless).unwrap_or(SEEDS);
+        warn_of_empty_part(&seeds, args.shard);
+        if let Some(folder) = &args.artifacts {
+            super::try_target(&folder.join("try"))?;
+        }
+        let Earlier {
+            mut sum,
+            done,
+            mut lines,
+        } = earlier(args, mode, bug)?;
+        let mut broken = None;
+        let limit = args.minutes;
+        let bar = progress((seeds.end - seeds.start) / args.shard.of);
+        let _ = interrupt::asked();
+        sweep::sweep_rest(
+            mode,
+            (seeds, args.shard),
+            |seed| done.contains(&seed),
+            bug,
+            threads(args.jobs),
+            |swept| {
+                bar.inc(1);
+                sum.add(&swept, &goals);
+                if let Some(lines) = &mut lines
+                    && let Err(error) = write_line(lines, &swept)
+                {
+                    broken = Some(error);
+                    return ControlFlow::Break(());
+                }
+                let is_over = limit.is_some_and(|limit| bar.elapsed() >= limit);
+                if is_over || interrupt::asked() {
+                    return ControlFlow::Break(());
+                }
+                ControlFlow::Continue(())
+            },
+        )?;
+        let (rate, seconds) = (bar.per_sec(), bar.elapsed().as_secs());
+        bar.finish_and_clear();
+        if let Some(error) = broken {
+            return Err(miette::miette!("the results could not be written: {error}"));
+        }
+        if io::stderr().is_terminal() {
+            eprintln!("{rate:.0} a second, {seconds} s");
+        }
+        if interrupt::asked() {
+            print("interrupted; so far:\n");
+        }
+        print(&sum.words(&goals));
+        if args.event_pairs {
+            print(&event_pairs::report(mode.events(), &sum.event_pairs));
+        }
+        self.tell_swept(mode, bug, &sum.shown)?;
+        self.keep_failures(args.artifacts.as_deref(), mode, bug, &sum.shown)?;
+        Ok(match sum.code() {
+            FINE if interrupt::asked() => UNKNOWN,
+            code => code,
+        })
+    }
+
+    /// Writes the runs of failures into a folder.
+    fn keep_failures(
+        &self,
+        folder: Option<&Path>,
+        mode: &dyn AnyMode,
+        bug: Option<&str>,
+        shown: &[SeedResult],
+    ) -> Result<(), Report> {
+        let Some(folder) = folder else {
+            return Ok(());
+        };
+        for swept in shown {
+            let scenario = mode.read(&mode.draw(swept.seed, bug)?)?;
+            self.keep_run(folder, &*scenario, swept.seed)?;
+        }
+        Ok(())
+    }
+
+    /// Repeats failures in fresh processes, and prints how to replay them.
+    fn tell_swept(
+        &self,
+        mode: &dyn AnyMode,
+        bug: Option<&str>,
+        shown: &[SeedResult],
+    ) -> Result<(), Report> {
+        for swept in shown {
+            let seed = swept.seed;
+            let scenarios: [Box<dyn Runnable>; 1] = [mode.read(&mode.draw(seed, bug)?)?];
+            let mut run = scenarios[0].run(seed, Backend::Default);
+            // The fresh process must reproduce the digest of the sweep.
+            run.digest = u64::from_str_radix(&swept.digest, 16).unwrap_or(run.digest);
+            let runs = [run];
+            let differs =
+                determinism::check(&scenarios, &[(0, seed)], &runs, Backend::Default, 1, || {})
+                    .map_err(|error| miette::miette!("no run could be made again: {error}"))?;
+            let mut text = format!("\n{}, seed {seed}:\n", mode.name());
+            for (broken, evidence) in &swept.violated {
+                text += &list_item(&format!("{broken} {evidence}"));
+                text.push('\n');
+            }
+            text += &match differs.first() {
+                None => "  the same in a fresh process\n".to_owned(),
+                Some(other) => format!(
+                    "  NOT DETERMINISTIC, - here, + in a fresh process\n{}\n",
+                    other.story
+                ),
+            };
+            text += &self.replay_line(swept);
+            print(&text);
+        }
+        Ok(())
+    }
+
+    /// Command that shows the run of a result.
+    pub(super) fn replay_line(&self, swept: &SeedResult) -> String {
+        let (program, mode, seed) = (&self.program, &swept.mode, swept.seed);
+        let bug = swept.bug.iter().map(|name| format!(" --bug {name}"));
+        let bug: String = bug.collect();
+        format!(
+            "  replay: {program} sweep {mode}{bug} --print-scenario {seed} | {program} replay - --trace\n"
+        )
+    }
+
+    /// The mode of this name.
+    pub(super) fn mode(&self, name: &str) -> Result<&dyn AnyMode, Report> {
+        find_mode(self.modes, name)
+    }
+}
+
+/// Present name of an injected bug.
+pub(super) fn known_bug(mode: &dyn AnyMode, name: &str) -> Result<&'static str, Report> {
+    mode.find_bug(name).ok_or_else(|| {
+        let help = super::suggestion(name, &mode.bugs());
+        miette::miette!(help = help, "{} has no injected bug `{name}`", mode.name())
+    })
+}

@@ -1,0 +1,170 @@
+//! Many runs on all cores.
+
+pub mod budget;
+pub mod bug_detection;
+pub mod failure_groups;
+pub mod result_lines;
+pub mod shrink;
+pub mod sweep;
+
+use std::ops::ControlFlow;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{Mutex, PoisonError};
+use std::thread;
+use std::time::Instant;
+
+use netsplit::SortedMap;
+use netsplit_testbed::run::{Run, Runnable};
+use netsplit_testbed::world::runtime::Backend;
+
+/// Path of release 0.1.0.
+#[doc(hidden)]
+pub mod draw {
+    pub use netsplit_testbed::generate::generate as draw;
+}
+
+/// A run: index of the scenario, and seed.
+pub type Job = (usize, u64);
+
+/// Makes all runs on `threads` threads, and calls `done` after each. Results are in the order of `jobs`.
+pub fn all(
+    scenarios: &[Box<dyn Runnable>],
+    jobs: &[Job],
+    backend: Backend,
+    threads: usize,
+    done: impl Fn() + Sync,
+) -> Vec<Run> {
+    let mut runs = Vec::with_capacity(jobs.len());
+    each(scenarios, jobs, backend, threads, |run| {
+        done();
+        runs.push(run);
+        ControlFlow::Continue(())
+    });
+    runs
+}
+
+/// Makes runs on `threads` threads, and hands each to `take` as soon as those before it are there, until it has enough.
+pub fn each(
+    scenarios: &[Box<dyn Runnable>],
+    jobs: &[Job],
+    backend: Backend,
+    threads: usize,
+    take: impl FnMut(Run) -> ControlFlow<()> + Send,
+) {
+    let run = |scenario: &dyn Runnable, seed| scenario.run(seed, backend);
+    each_by(run, scenarios, jobs, threads, take);
+}
+
+/// The same, with runs that `run` makes.
+#[expect(
+    clippy::disallowed_methods,
+    reason = "a report says how long a run took, and nothing in the run depends on it"
+)]
+pub(crate) fn each_by(
+    run: impl Fn(&dyn Runnable, u64) -> Run + Sync,
+    scenarios: &[Box<dyn Runnable>],
+    jobs: &[Job],
+    threads: usize,
+    take: impl FnMut(Run) -> ControlFlow<()> + Send,
+) {
+    let make = |place: usize| {
+        let (scenario, seed) = jobs[place];
+        let begun = Instant::now();
+        let mut run = run(&*scenarios[scenario], seed);
+        run.took = begun.elapsed();
+        run
+    };
+    in_order(jobs.len(), threads, make, take);
+}
+
+/// Calls `work` for 0, 1 and so on, below `count`, on several threads, and hands the results to `take` in that order, until
+/// it has enough.
+///
+/// Only results that are ready before their turn are kept: memory does not grow with `count`.
+pub fn in_order<T: Send>(
+    count: usize,
+    threads: usize,
+    work: impl Fn(usize) -> T + Sync,
+    take: impl FnMut(T) -> ControlFlow<()> + Send,
+) {
+    let (next, enough) = (AtomicUsize::new(0), AtomicBool::new(false));
+    let results = Mutex::new(InOrder {
+        ready: SortedMap::new(),
+        taken: 0,
+        take,
+    });
+    let worker = || {
+        while !enough.load(Ordering::Relaxed) {
+            let place = next.fetch_add(1, Ordering::Relaxed);
+            if place >= count {
+                break;
+            }
+            let done = work(place);
+            let mut results = results.lock().unwrap_or_else(PoisonError::into_inner);
+            if results.put(place, done).is_break() {
+                enough.store(true, Ordering::Relaxed);
+            }
+        }
+    };
+    on_threads(threads.min(count), &worker);
+}
+
+/// Runs a worker on several threads at once. Not generic, so that threads are compiled once.
+fn on_threads(threads: usize, worker: &(dyn Fn() + Sync)) {
+    thread::scope(|scope| {
+        for _ in 0..threads {
+            scope.spawn(worker);
+        }
+    });
+}
+
+/// Results that wait for their turn.
+struct InOrder<T, F> {
+    ready: SortedMap<usize, T>,
+    taken: usize,
+    take: F,
+}
+
+impl<T, F: FnMut(T) -> ControlFlow<()>> InOrder<T, F> {
+    fn put(&mut self, place: usize, done: T) -> ControlFlow<()> {
+        self.ready.insert(place, done);
+        while let Some(next) = self.ready.remove(&self.taken) {
+            self.taken += 1;
+            if (self.take)(next).is_break() {
+                // Results of threads that are still running are dropped.
+                self.taken = usize::MAX;
+                return ControlFlow::Break(());
+            }
+        }
+        ControlFlow::Continue(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::ops::ControlFlow;
+
+    use super::in_order;
+
+    #[test]
+    fn in_order_takes_results_in_order_until_it_has_enough() {
+        for threads in [1, 2, 7] {
+            let mut taken = Vec::new();
+            in_order(
+                1000,
+                threads,
+                |place| place * place,
+                |square| {
+                    taken.push(square);
+                    if taken.len() == 100 {
+                        ControlFlow::Break(())
+                    } else {
+                        ControlFlow::Continue(())
+                    }
+                },
+            );
+            let squares: Vec<usize> = (0..100).map(|n| n * n).collect();
+            assert_eq!(taken, squares);
+        }
+    }
+}

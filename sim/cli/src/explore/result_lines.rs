@@ -1,0 +1,131 @@
+//! Files of result lines, which `sweep --json` writes.
+
+use std::fs::File;
+use std::io::{BufRead, BufReader, Cursor, Read};
+use std::path::Path;
+
+use flate2::read::MultiGzDecoder;
+use netsplit_testbed::check::external;
+
+use super::sweep::SeedResult;
+
+/// Hands each result of a file to `take`, and returns the length of its whole lines in bytes. The file can be packed by gzip.
+///
+/// A killed sweep can leave a part of a line at the end. Its seed has no result.
+///
+/// # Errors
+/// If the file cannot be read, a line is no result, or `take` refuses one. The text names file and line.
+pub fn read(
+    path: &Path,
+    mut take: impl FnMut(SeedResult) -> Result<(), String>,
+) -> Result<u64, String> {
+    let name = path.display();
+    let mut lines = open(path)?;
+    let (mut line, mut number, mut whole) = (Vec::new(), 0_u64, 0);
+    loop {
+        line.clear();
+        let length = lines.read_until(b'\n', &mut line);
+        let length = length.map_err(|error| format!("{name}, after line {number}: {error}"))?;
+        if length == 0 {
+            return Ok(whole);
+        }
+        number += 1;
+        let text = line.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&line);
+        if !text.trim_ascii().is_empty() {
+            let result = match serde_json::from_slice(text) {
+                Ok(result) => take(result),
+                Err(_) if !line.ends_with(b"\n") => return Ok(whole),
+                Err(error) => Err(without_place(&error)),
+            };
+            result.map_err(|why| format!("{name}, line {number}: {why}"))?;
+        }
+        whole += length as u64;
+    }
+}
+
+/// Opens a file. Its content shows how it is stored.
+fn open(path: &Path) -> Result<Box<dyn BufRead>, String> {
+    let wrong = |error| format!("{}: {error}", path.display());
+    let mut file = BufReader::new(File::open(path).map_err(wrong)?);
+    Ok(match file.fill_buf().map_err(wrong)? {
+        [0x1f, 0x8b, ..] => Box::new(BufReader::new(MultiGzDecoder::new(file))),
+        // UTF-16, in which some shells store what a program prints.
+        [0xff, 0xfe, ..] | [0xfe, 0xff, ..] | [b'{', 0, ..] | [0, b'{', ..] => {
+            let mut bytes = Vec::new();
+            file.read_to_end(&mut bytes).map_err(wrong)?;
+            let source = external::decode(&path.display().to_string(), bytes);
+            let source = source.map_err(|error| error.to_string())?;
+            Box::new(Cursor::new(source.text.into_bytes()))
+        }
+        _ => Box::new(file),
+    })
+}
+
+/// Message of an error without its place, which would be within the line.
+fn without_place(error: &serde_json::Error) -> String {
+    let text = error.to_string();
+    let place = format!(" at line {} column {}", error.line(), error.column());
+    text.strip_suffix(&place).unwrap_or(&text).to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Write;
+
+    use super::*;
+
+    const RESULT: &str = r#"{"mode":"raft","seed":1,"verdict":"holds","digest":"00","events":5}"#;
+
+    /// Number of results, or the error, and the length of the whole lines.
+    fn count(bytes: &[u8]) -> Result<(usize, u64), String> {
+        let folder = std::env::temp_dir().join(format!("netsplit-{}", std::process::id()));
+        std::fs::create_dir_all(&folder).expect("a folder");
+        let hash = bytes.iter().fold(7_u64, |hash, byte| {
+            hash.wrapping_mul(31).wrapping_add(u64::from(*byte))
+        });
+        let path = folder.join(format!("{hash}.jsonl"));
+        std::fs::write(&path, bytes).expect("a file");
+        let mut results = 0;
+        let read = read(&path, |_| {
+            results += 1;
+            Ok(())
+        });
+        let read = read.map_err(|why| why.replace(&path.display().to_string(), "file"));
+        Ok((results, read?))
+    }
+
+    #[test]
+    fn last_line_that_is_cut_off_is_no_result() {
+        let whole = format!("{RESULT}\n");
+        let cut = format!("{RESULT}\n{}", &RESULT[..20]);
+        assert_eq!(count(whole.as_bytes()), Ok((1, whole.len() as u64)));
+        assert_eq!(count(cut.as_bytes()), Ok((1, whole.len() as u64)));
+        let without_end = whole.trim_end();
+        assert_eq!(
+            count(without_end.as_bytes()),
+            Ok((1, without_end.len() as u64))
+        );
+        assert_eq!(count(b""), Ok((0, 0)));
+    }
+
+    #[test]
+    fn invalid_line_is_named() {
+        let text = format!("{RESULT}\n{{\"mode\":\"raft\"}}\n{RESULT}\n");
+        assert_eq!(
+            count(text.as_bytes()),
+            Err("file, line 2: missing field `seed`".to_owned())
+        );
+    }
+
+    #[test]
+    fn files_are_read_as_people_store_them() {
+        let marked = format!("\u{feff}{RESULT}\r\n\r\n{RESULT}\r\n");
+        assert_eq!(count(marked.as_bytes()).map(|(all, _)| all), Ok(2));
+        let wide: Vec<u8> = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
+        assert_eq!(count(&wide).map(|(all, _)| all), Ok(2));
+        let mut packed = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
+        packed.write_all(marked.as_bytes()).expect("memory");
+        let packed = packed.finish().expect("memory");
+        assert_eq!(count(&packed).map(|(all, _)| all), Ok(2));
+    }
+}

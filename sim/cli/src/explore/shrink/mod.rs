@@ -1,0 +1,326 @@
+//! Shrinking of failing scenarios.
+//!
+//! Delta debugging (Zeller) on the scenario file. A step removes something, such as a fault, a server or half of a duration,
+//! and is kept if the same guarantee is still violated. First whole faults are removed with their targets as written, since
+//! `leader` also fits a smaller system. Then targets and times are replaced by those of the run, and reduced further. That makes
+//! a fault of each repetition; if too many of them stay, the scenario with the faults as written is the result.
+//!
+//! Removing a part changes the random choices after it, so a step that does not fail under its seed is tried with a few
+//! others.
+
+mod nearest;
+mod resolve;
+pub(super) mod steps;
+mod story;
+
+use std::ops::ControlFlow;
+
+use netsplit::Time;
+use netsplit_testbed::modes::{self, AnyMode};
+use netsplit_testbed::run::{Run, Runnable};
+use netsplit_testbed::scenario::document::Document;
+use netsplit_testbed::scenario::{ScenarioError, Source};
+use netsplit_testbed::world::runtime::Backend;
+use toml::Value;
+
+use self::steps::Step;
+use super::in_order;
+
+/// Number of seeds for each step: few in the first pass, more in the later ones.
+const SEEDS: [u64; 3] = [1, 6, 30];
+/// Number of other seeds from which shrinking may start.
+const OTHER_SEEDS: u64 = 1000;
+/// Budget of simulation events to find such a seed: a few seconds.
+const OTHER_SEEDS_EVENTS: u64 = 10_000_000;
+
+/// Number of faults that a result may have although an earlier step had fewer: one at a fixed time reads better than a repeated one.
+const FEW_FAULTS: usize = 4;
+
+/// Number of protocol events that a kept scenario requires under `expect.sometimes`.
+const REQUIRED_EVENTS: usize = 3;
+
+/// A failing scenario with its run.
+#[derive(Clone, Debug)]
+pub struct Failure {
+    document: Document,
+    /// Whether an injected bug causes it, and has to remain the cause.
+    is_injected: bool,
+    /// Rarest protocol events of the run.
+    rare_events: Vec<&'static str>,
+    /// Run.
+    pub run: Run,
+    /// Number of servers and clients.
+    pub nodes: usize,
+}
+
+impl Failure {
+    /// Number of faults.
+    pub fn faults(&self) -> usize {
+        self.document.faults().len()
+    }
+
+    /// Whether it is a better result than the one of an earlier step.
+    fn replaces(&self, earlier: &Failure) -> bool {
+        self.faults() <= earlier.faults().max(FEW_FAULTS)
+    }
+
+    /// Number of faults that began before the violation.
+    fn faults_before(&self) -> usize {
+        let at = self
+            .run
+            .violations
+            .first()
+            .map_or(Time::NEVER, |found| found.at);
+        let faults = self.run.faults.iter();
+        faults.filter(|fault| fault.at < at).count()
+    }
+
+    /// The scenario with a description of the failure at the top, ready to be kept.
+    pub fn source(&self) -> Source {
+        let document = match self.document.at(&["expect", "violated"]) {
+            Some(_) => steps::expecting(&self.document, &self.run),
+            // After the fix the run must still reach the events that led to the failure, or the scenario tests nothing.
+            None => {
+                let events = self
+                    .rare_events
+                    .iter()
+                    .map(|name| Value::String((*name).into()));
+                let events = (!self.rare_events.is_empty()).then(|| Value::Array(events.collect()));
+                self.document.with(&["expect", "sometimes"], events)
+            }
+        };
+        Source::new("shrunk.toml", document.write(&story::tell(&self.run)))
+    }
+}
+
+/// Settings of a search for smaller failures.
+pub struct Shrinker<'a> {
+    /// Known modes.
+    pub modes: &'a [&'a dyn AnyMode],
+    /// Number of parallel runs.
+    pub threads: usize,
+    /// Budget of simulation events over all runs. They are counted as in sequential runs, so that the result does not depend on the
+    /// machine.
+    pub events: u64,
+    /// Returns true once time is up.
+    pub enough: &'a (dyn Fn() -> bool + Sync),
+}
+
+impl Shrinker<'_> {
+    /// Failure of a scenario under a seed; `None` if it does not fail.
+    ///
+    /// # Errors
+    /// If something is wrong with the scenario.
+    pub fn first(&self, source: &Source, seed: u64) -> Result<Option<Failure>, ScenarioError> {
+        let scenario = modes::read(self.modes, source)?;
+        let run = scenario.run(seed, Backend::Default);
+        let document = steps::of_seed(&Document::read(source)?, seed);
+        let nodes = scenario.nodes().len();
+        if run.violations.is_empty() {
+            return Ok(None);
+        }
+        Ok(Some(Failure {
+            is_injected: self.passes_without_bug(&document),
+            rare_events: rarest_events(&*scenario, &run),
+            document,
+            run,
+            nodes,
+        }))
+    }
+
+    /// Whether a scenario with an injected bug passes without it.
+    fn passes_without_bug(&self, document: &Document) -> bool {
+        let has_bug = document.at(&["bug"]).is_some();
+        let document = document.with(&["bug"], None).without_expectations();
+        let scenario = modes::read(self.modes, &Source::new("without.toml", document.write("")));
+        let holds = |scenario: &dyn Runnable| {
+            let run = scenario.run(scenario.seeds().start, Backend::Default);
+            run.violations.is_empty()
+        };
+        has_bug && scenario.is_ok_and(|scenario| holds(&*scenario))
+    }
+
+    /// Smallest scenario found with the same failure; `on_progress` is called after each step.
+    pub fn shrink(&self, first: Failure, on_progress: impl FnMut(&Failure)) -> Failure {
+        self.reduce(first, &SEEDS, &mut self.events.clone(), on_progress)
+    }
+
+    /// The same, but shrinking may start from another seed of the scenario. A step removes one thing at a time, so shrinking
+    /// stops early where a failure needs several faults; under another seed one fault is often enough.
+    ///
+    /// The search for such a seed can take all the time there is. So a quick pass comes first, whose result is kept unless a smaller
+    /// one is found.
+    pub fn shrink_with_other_seeds(
+        &self,
+        first: &Failure,
+        mut on_progress: impl FnMut(&Failure),
+    ) -> Failure {
+        let mut events = self.events;
+        let quick = self.reduce(first.clone(), &SEEDS[..1], &mut events, &mut on_progress);
+        if quick.faults_before() <= 1 {
+            return self.shrink(quick, on_progress);
+        }
+        let one = self.with_one_fault(first);
+        let other = one.unwrap_or_else(|| self.fewest_faults(first));
+        let other = self.reduce(other, &SEEDS[..1], &mut self.events.clone(), |_| {});
+        let size = |failure: &Failure| (failure.faults_before(), failure.run.events);
+        let start = std::cmp::min_by_key(quick, other, size);
+        on_progress(&start);
+        self.shrink(start, on_progress)
+    }
+
+    /// A failure of the scenario with a single one of its faults, which happens once.
+    fn with_one_fault(&self, first: &Failure) -> Option<Failure> {
+        let single = steps::single_faults(&first.document);
+        let seed = first.run.seed;
+        let seeds = seed..seed.saturating_add(OTHER_SEEDS);
+        let candidates = seeds.flat_map(|seed| {
+            let of_seed = move |document| steps::of_seed(document, seed);
+            single.iter().map(of_seed)
+        });
+        let candidates: Vec<Document> = candidates.collect();
+        self.first_with_same_failure(first, &candidates, &mut self.events.min(OTHER_SEEDS_EVENTS))
+    }
+
+    /// Failure of the scenario with the fewest faults before the violation.
+    fn fewest_faults(&self, first: &Failure) -> Failure {
+        let seed = first.run.seed;
+        let mut seeds = seed.saturating_add(1)..seed.saturating_add(OTHER_SEEDS);
+        let mut events = self.events.min(OTHER_SEEDS_EVENTS);
+        let mut best = first.clone();
+        while best.faults_before() > 1 && events > 0 && !seeds.is_empty() && !(self.enough)() {
+            let others = seeds
+                .clone()
+                .map(|seed| steps::of_seed(&first.document, seed));
+            let others: Vec<Document> = others.collect();
+            let Some(other) = self.first_with_same_failure(first, &others, &mut events) else {
+                break;
+            };
+            seeds.start = other.run.seed + 1;
+            if other.faults_before() < best.faults_before() {
+                best = other;
+            }
+        }
+        best
+    }
+
+    /// Takes steps until none makes the scenario smaller, in a pass for each number of seeds.
+    fn reduce(
+        &self,
+        first: Failure,
+        passes: &[u64],
+        events: &mut u64,
+        mut on_progress: impl FnMut(&Failure),
+    ) -> Failure {
+        let mut best = first;
+        // With an injected bug the file expects the violation, and can be kept as it is.
+        if best.document.at(&["bug"]).is_some() {
+            let expecting = steps::expecting(&best.document, &best.run);
+            best = self
+                .first_with_same_failure(&best, &[expecting], events)
+                .unwrap_or(best);
+        }
+        let mut result = best.clone();
+        for seeds in passes {
+            let mut before = None;
+            while before.as_ref() != Some(&best.document) && *events > 0 && !(self.enough)() {
+                before = Some(best.document.clone());
+                for step in Step::ALL {
+                    while let Some(smaller) = self.try_step(step, *seeds, &best, events) {
+                        best = smaller;
+                        if best.replaces(&result) {
+                            result.clone_from(&best);
+                            on_progress(&result);
+                        }
+                    }
+                }
+            }
+        }
+        if result.document != best.document {
+            for step in [Step::Length, Step::Times] {
+                while let Some(smaller) = self.try_step(step, 1, &result, events) {
+                    result = smaller;
+                }
+            }
+        }
+        result
+    }
+
+    /// Tries a step; `None` if the failure is gone.
+    fn try_step(
+        &self,
+        step: Step,
+        seeds: u64,
+        best: &Failure,
+        events: &mut u64,
+    ) -> Option<Failure> {
+        let first = best.run.seed;
+        let under = |document: &Document| -> Vec<Document> {
+            let seeds = first..first.saturating_add(seeds);
+            seeds.map(|seed| steps::of_seed(document, seed)).collect()
+        };
+        let smaller: Vec<Document> = step
+            .from(&best.document, &best.run)
+            .iter()
+            .flat_map(under)
+            .collect();
+        self.first_with_same_failure(best, &smaller, events)
+    }
+
+    /// First of these scenarios with the same failure.
+    fn first_with_same_failure(
+        &self,
+        failure: &Failure,
+        candidates: &[Document],
+        events: &mut u64,
+    ) -> Option<Failure> {
+        let fails = |place: usize| {
+            if (self.enough)() {
+                return (0, None);
+            }
+            let document = &candidates[place];
+            let source = Source::new("shrunk.toml", document.write(""));
+            // A step can lead to an invalid scenario.
+            let Ok(scenario) = modes::read(self.modes, &source) else {
+                return (0, None);
+            };
+            let run = scenario.run(scenario.seeds().start, Backend::Default);
+            let events = run.events;
+            let is_found = is_same_failure(&failure.run, &run)
+                && (!failure.is_injected || self.passes_without_bug(document));
+            let found = is_found.then(|| Failure {
+                document: document.clone(),
+                is_injected: failure.is_injected,
+                rare_events: rarest_events(&*scenario, &run),
+                run,
+                nodes: scenario.nodes().len(),
+            });
+            (events, found)
+        };
+        let mut found = None;
+        in_order(candidates.len(), self.threads, fails, |(took, failure)| {
+            *events = events.saturating_sub(took);
+            found = failure;
+            match found {
+                None if *events > 0 => ControlFlow::Continue(()),
+                _ => ControlFlow::Break(()),
+            }
+        });
+        found
+    }
+}
+
+/// Kinds of events that occurred least often, at most [`REQUIRED_EVENTS`].
+fn rarest_events(scenario: &dyn Runnable, run: &Run) -> Vec<&'static str> {
+    let counts = run.notes.iter().zip(scenario.notes());
+    let mut events: Vec<_> = counts.filter(|(count, _)| **count > 0).collect();
+    events.sort_by_key(|(count, _)| **count);
+    events.truncate(REQUIRED_EVENTS);
+    events.into_iter().map(|(_, name)| *name).collect()
+}
+
+/// Whether two runs violate the same guarantee for the same cause.
+fn is_same_failure(one: &Run, other: &Run) -> bool {
+    let broken = |run: &Run| run.violations.first().map(|found| found.broken);
+    broken(one).is_some() && broken(one) == broken(other) && one.cause == other.cause
+}

@@ -1,0 +1,53 @@
+//! The nearest passing scenario, to be shown beside a failing one.
+
+use std::ops::ControlFlow;
+
+use netsplit_testbed::modes;
+use netsplit_testbed::scenario::Source;
+use netsplit_testbed::scenario::document::Document;
+use netsplit_testbed::world::runtime::Backend;
+
+use super::resolve::WHEN;
+use super::{Failure, Shrinker};
+use crate::explore::in_order;
+
+impl Shrinker<'_> {
+    /// The scenario without one part, such that its run passes under the same seed, and the name of that part: a fault, the
+    /// last one first; the injected bug; all faults.
+    pub fn nearest(&self, failure: &Failure) -> Option<(Source, String)> {
+        let document = failure.document.without_expectations();
+        let faults = document.faults();
+        let without = |place: usize| {
+            let mut rest = faults.clone();
+            let fault = rest.remove(place);
+            let kind = fault.keys().find(|key| !WHEN.contains(&key.as_str()));
+            let kind = kind.map(String::as_str).unwrap_or_default();
+            let time = |key: &str| fault.get(key).and_then(toml::Value::as_str);
+            let name = match (time("after"), time("at")) {
+                (Some(event), _) => format!("{kind} after \"{event}\""),
+                (None, at) => format!("{kind} at {}", at.unwrap_or_default()),
+            };
+            (document.with_faults(rest), name)
+        };
+        let mut candidates: Vec<(Document, String)> =
+            (0..faults.len()).rev().map(without).collect();
+        candidates.push((document.with(&["bug"], None), "the injected bug".into()));
+        candidates.push((document.with_faults(Vec::new()), "all faults".into()));
+        let holds = |place: usize| {
+            let (document, name) = &candidates[place];
+            let source = Source::new("-", document.write(""));
+            let scenario = modes::read(self.modes, &source).ok()?;
+            let run = scenario.run(failure.run.seed, Backend::Default);
+            run.violations.is_empty().then(|| (source, name.clone()))
+        };
+        let mut found = None;
+        in_order(candidates.len(), self.threads, holds, |source| {
+            found = source;
+            match found {
+                Some(_) => ControlFlow::Break(()),
+                None => ControlFlow::Continue(()),
+            }
+        });
+        found
+    }
+}

@@ -1,0 +1,170 @@
+//! Replaces the faults of a scenario by those that happened in a run: each once, at a fixed time, with named nodes.
+
+use netsplit::{NodeId, Span, Time};
+use netsplit_testbed::world::{FaultPart, FaultRecord};
+use toml::{Table, Value};
+
+/// Keys for the time of a fault.
+pub(super) const WHEN: [&str; 6] = ["at", "after", "delay", "every", "for", "flap"];
+
+/// Replaces the `[[fault]]`s of a scenario by the records of a run; `None` if that changes nothing.
+pub(super) fn resolve(faults: &[Table], records: &[FaultRecord]) -> Option<Vec<Table>> {
+    let mut all = Vec::new();
+    for record in records {
+        let Some(fault) = record.spec.and_then(|index| faults.get(index)) else {
+            continue;
+        };
+        let Some((key, effect)) = fault.iter().find(|(key, _)| !WHEN.contains(&key.as_str()))
+        else {
+            continue;
+        };
+        let is_crash_point = key == "crash_at";
+        for part in &record.parts {
+            // A crash point has two records: one when it was set, and one when a process reached it.
+            if is_crash_point && part.from < Time::NEVER {
+                continue;
+            }
+            for (key, effect) in named(key, effect, part) {
+                let mut one = Table::new();
+                let at = if is_crash_point { record.at } else { part.from };
+                one.insert("at".into(), text(at.since(Time::ZERO)));
+                if part.until < Time::NEVER {
+                    one.insert("for".into(), text(part.until.since(part.from)));
+                } else if let Some(lasts) = fault.get("for") {
+                    one.insert("for".into(), lasts.clone());
+                }
+                if let Some(flap) = fault.get("flap") {
+                    one.insert("flap".into(), flap.clone());
+                }
+                one.insert(key, effect);
+                all.push(one);
+            }
+        }
+    }
+    (all != faults).then_some(all)
+}
+
+fn text(span: Span) -> Value {
+    Value::String(span.to_string())
+}
+
+/// Effect of a fault, with the affected nodes as its targets.
+fn named(key: &str, effect: &Value, part: &FaultPart) -> Vec<(String, Value)> {
+    let mut groups = part.groups.iter().map(|group| names(group));
+    let all = || names(&part.groups.concat());
+    let alone = |key: &str, effect| vec![(key.to_owned(), effect)];
+    match (key, effect) {
+        // No other value describes the links of a ring.
+        ("partition", Value::String(shape)) if shape == "majorities_ring" => {
+            alone(key, effect.clone())
+        }
+        ("partition", Value::String(shape)) if shape == "bridge" => {
+            let sides = groups.step_by(2).collect();
+            alone(key, Value::Array(sides))
+        }
+        ("partition", _) => alone(key, Value::Array(groups.collect())),
+        ("swizzle", _) => {
+            let clog = |end: &str| {
+                let links = Table::from_iter([(end.to_owned(), all())]);
+                ("clog".to_owned(), Value::Table(links))
+            };
+            vec![clog("from"), clog("to")]
+        }
+        ("rolling", _) => {
+            let graceful = effect.get("stop").and_then(Value::as_bool);
+            let how = if graceful == Some(true) {
+                "stop"
+            } else {
+                "crash"
+            };
+            alone(how, all())
+        }
+        (_, Value::Table(table)) => {
+            let mut table = table.clone();
+            for end in ["from", "to", "on"] {
+                if table.contains_key(end)
+                    && let Some(names) = groups.next()
+                {
+                    table.insert(end.to_owned(), names);
+                }
+            }
+            alone(key, Value::Table(table))
+        }
+        _ => alone(key, all()),
+    }
+}
+
+fn names(group: &[NodeId]) -> Value {
+    let name = |id: &NodeId| Value::String(id.to_string());
+    match group {
+        [one] => name(one),
+        all => Value::Array(all.iter().map(name).collect()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn resolved(text: &str, groups: &[&[u32]]) -> Vec<Table> {
+        let fault: Table = text.parse().expect("it is TOML");
+        let ids = |group: &&[u32]| {
+            group
+                .iter()
+                .map(|number| NodeId::new('n', *number))
+                .collect()
+        };
+        let at = |millis| Time::ZERO + Span::millis(millis);
+        let record = FaultRecord {
+            at: at(1500),
+            text: String::new(),
+            spec: Some(0),
+            parts: vec![FaultPart {
+                groups: groups.iter().map(ids).collect(),
+                from: at(1500),
+                until: at(1700),
+            }],
+        };
+        resolve(&[fault], &[record]).expect("the targets have other names")
+    }
+
+    fn line(faults: &[Table]) -> String {
+        let lines = faults
+            .iter()
+            .map(|fault| Value::Table(fault.clone()).to_string());
+        lines.collect::<Vec<_>>().join(" ")
+    }
+
+    #[test]
+    fn resolved_faults_name_the_affected_nodes() {
+        let when = "at = '1s..2s'\nevery = '5s'\nfor = '1ms..1s'\n";
+        let cases = [
+            (
+                "partition = ['leader', 'others']",
+                "partition = [\"n1\", [\"n2\", \"n3\"]]",
+            ),
+            (
+                "partition_one_way = { from = 'leader', to = 'others' }",
+                "partition_one_way = { from = \"n1\", to = [\"n2\", \"n3\"] }",
+            ),
+            (
+                "slow_disk = { on = 'any', factor = 3 }",
+                "slow_disk = { on = \"n1\", factor = 3 }",
+            ),
+        ];
+        for (effect, expected) in cases {
+            let faults = resolved(&format!("{when}{effect}"), &[&[1], &[2, 3]]);
+            assert_eq!(
+                line(&faults),
+                format!("{{ at = \"1.5s\", for = \"200ms\", {expected} }}")
+            );
+        }
+    }
+
+    #[test]
+    fn resolved_bridge_has_two_sides_without_the_bridge_node() {
+        let when = "at = '1s'\nfor = '1s'\n";
+        let faults = resolved(&format!("{when}partition = 'bridge'"), &[&[1], &[2], &[3]]);
+        assert!(line(&faults).ends_with("partition = [\"n1\", \"n3\"] }"));
+    }
+}

@@ -1,0 +1,309 @@
+//! Steps that make a scenario smaller.
+
+use netsplit::{SortedSet, Span, SpanRange};
+use netsplit_testbed::run::Run;
+use netsplit_testbed::scenario::cut_to_phase;
+use netsplit_testbed::scenario::document::Document;
+use toml::{Table, Value};
+
+use super::resolve::resolve;
+
+/// A part that can be removed or reduced.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Step {
+    /// Half of the faults, a quarter, one.
+    Faults,
+    /// Servers, clients, keys, operations.
+    System,
+    /// Optional settings, such as loss, zones and options.
+    Keys,
+    /// Targets and times as written, replaced by the nodes and instants of the run.
+    Targets,
+    /// Time before the first fault and after the last one.
+    Length,
+    /// Half of a fault's duration, and digits of its times.
+    Times,
+}
+
+impl Step {
+    pub(super) const ALL: [Step; 6] = [
+        Step::Faults,
+        Step::System,
+        Step::Keys,
+        Step::Targets,
+        Step::Length,
+        Step::Times,
+    ];
+
+    /// Candidates, the smallest first.
+    pub(super) fn from(self, document: &Document, run: &Run) -> Vec<Document> {
+        let candidates = self.candidates(document, run);
+        let fitting = candidates.into_iter().map(|smaller| fitting(&smaller));
+        fitting.filter(|smaller| smaller != document).collect()
+    }
+
+    fn candidates(self, document: &Document, run: &Run) -> Vec<Document> {
+        match self {
+            Step::Faults => fewer_faults(document),
+            Step::System => smaller_system(document),
+            Step::Keys => fewer_keys(document),
+            Step::Targets => {
+                let resolved = resolve(&document.faults(), &run.faults);
+                let resolved = resolved.map(|faults| document.with_faults(faults));
+                resolved.into_iter().collect()
+            }
+            Step::Length => shorter_run(document, run),
+            Step::Times => simpler_times(document),
+        }
+    }
+}
+
+/// The scenario, with faults cut to the end of the fault phase.
+fn fitting(document: &Document) -> Document {
+    let length = document.at(&["duration"]).and_then(Value::as_str);
+    let Some(length) = length.and_then(|length| length.parse::<Span>().ok()) else {
+        return document.clone();
+    };
+    let mut faults = document.faults();
+    for fault in &mut faults {
+        if let (Some(at), Some(lasts)) = (range(fault, "at"), range(fault, "for")) {
+            let fits = cut_to_phase(lasts, at, length);
+            if fits != lasts {
+                fault.insert("for".into(), Value::String(fits.to_string()));
+            }
+        }
+    }
+    document.with_faults(faults)
+}
+
+/// The scenario with one seed.
+pub(in crate::explore) fn of_seed(document: &Document, seed: u64) -> Document {
+    let seeds = format!("{seed}..{}", seed.saturating_add(1));
+    document.with(&["seeds"], Some(Value::String(seeds)))
+}
+
+/// The scenario, expecting the violations of this run.
+pub(super) fn expecting(document: &Document, run: &Run) -> Document {
+    let all: SortedSet<&str> = run.violations.iter().map(|found| found.broken).collect();
+    let all: Vec<&str> = all.into_iter().collect();
+    let name = |name: &&str| Value::String((*name).to_owned());
+    let broken = match &all[..] {
+        [one] => name(one),
+        all => Value::Array(all.iter().map(name).collect()),
+    };
+    let document = document.without_expectations();
+    document.with(&["expect", "violated"], Some(broken))
+}
+
+/// The scenario with each of its faults alone, which happens once.
+pub(super) fn single_faults(document: &Document) -> Vec<Document> {
+    let faults = document.faults().into_iter();
+    let single = faults.map(|mut fault| {
+        fault.remove("every");
+        document.with_faults(vec![fault])
+    });
+    single.filter(|single| single != document).collect()
+}
+
+fn fewer_faults(document: &Document) -> Vec<Document> {
+    let faults = document.faults();
+    let mut fewer = Vec::new();
+    let mut size = faults.len();
+    while size > 0 {
+        for from in (0..faults.len()).step_by(size) {
+            let upto = (from + size).min(faults.len());
+            let rest = [&faults[..from], &faults[upto..]].concat();
+            fewer.push(document.with_faults(rest));
+        }
+        size /= 2;
+    }
+    fewer
+}
+
+fn smaller_system(document: &Document) -> Vec<Document> {
+    let mut smaller = Vec::new();
+    let mut numbers: Vec<Vec<&str>> = vec![
+        vec!["nodes"],
+        vec!["workload", "clients"],
+        vec!["workload", "keys"],
+    ];
+    if let Some(Value::Table(classes)) = document.at(&["nodes"]) {
+        numbers.extend(classes.keys().map(|class| vec!["nodes", class.as_str()]));
+    }
+    for path in numbers {
+        if let Some(Value::Integer(number)) = document.at(&path) {
+            let fewer = [1, number / 2, number - 1]
+                .into_iter()
+                .filter(|fewer| (1..*number).contains(fewer));
+            smaller.extend(fewer.map(|fewer| document.with(&path, Some(Value::Integer(fewer)))));
+        }
+    }
+    let rate = document.at(&["workload", "rate"]).and_then(Value::as_str);
+    let lower = rate.and_then(lower_rates).into_iter().flatten();
+    smaller.extend(lower.map(|rate| document.with(&["workload", "rate"], Some(rate.into()))));
+    if let Some(Value::Table(mix)) = document.at(&["workload", "mix"]) {
+        for (name, weight) in mix {
+            let path = ["workload", "mix", name];
+            smaller.push(document.with(&path, None));
+            if *weight != Value::Integer(1) {
+                smaller.push(document.with(&path, Some(Value::Integer(1))));
+            }
+        }
+    }
+    smaller
+}
+
+/// An eighth and a half of a rate, as whole numbers of its unit.
+fn lower_rates(rate: &str) -> Option<[String; 2]> {
+    let (number, unit) = rate.split_once('/')?;
+    let whole: u64 = number.split('.').next()?.trim().parse().ok()?;
+    (whole > 1).then(|| [8, 2].map(|part| format!("{}/{}", (whole / part).max(1), unit.trim())))
+}
+
+/// Keys that are not removed.
+const NEEDED: [&str; 9] = [
+    "mode", "nodes", "seeds", "duration", "workload", "fault", "expect", "bug", "latency",
+];
+
+fn fewer_keys(document: &Document) -> Vec<Document> {
+    let mut fewer = Vec::new();
+    let is_needed = |key: &String| NEEDED.contains(&key.as_str());
+    for (key, value) in document.0.iter().filter(|(key, _)| !is_needed(key)) {
+        fewer.push(document.with(&[key], None));
+        if let Value::Table(table) = value {
+            fewer.extend(table.keys().map(|below| document.with(&[key, below], None)));
+        }
+    }
+    for key in ["step", "load"] {
+        let Some(Value::Array(all)) = document.at(&[key]) else {
+            continue;
+        };
+        fewer.extend((0..all.len()).map(|place| {
+            let mut rest = all.clone();
+            rest.remove(place);
+            document.with(&[key], Some(Value::Array(rest)))
+        }));
+    }
+    if document.at(&["workload", "value"]).is_some() {
+        fewer.push(document.with(&["workload", "value"], None));
+    }
+    fewer
+}
+
+/// Shortest duration that a step sets.
+const SHORTEST: Span = Span::millis(10);
+
+/// Keys for the time of a fault.
+const TIMES: [&str; 4] = ["at", "delay", "every", "for"];
+
+fn range(fault: &Table, key: &str) -> Option<SpanRange> {
+    fault.get(key)?.as_str()?.parse().ok()
+}
+
+fn shorter_run(document: &Document, run: &Run) -> Vec<Document> {
+    let length = document.at(&["duration"]).and_then(Value::as_str);
+    let Some(length) = length.and_then(|length| length.parse::<Span>().ok()) else {
+        return Vec::new();
+    };
+    let set = |document: &Document, length: Span| {
+        let length = Value::String(length.to_string());
+        document.with(&["duration"], Some(length))
+    };
+    let mut shorter = Vec::new();
+    let faults = document.faults();
+    let begins = |fault: &Table| range(fault, "at").map(|at| at.min);
+    // Everything earlier.
+    let first = faults.iter().filter_map(begins).min().unwrap_or(length);
+    for earlier in [first, first / 2] {
+        let earlier = two_digits(earlier);
+        if earlier < SHORTEST || earlier >= length {
+            continue;
+        }
+        let moved = faults.iter().map(|fault| {
+            let mut fault = fault.clone();
+            if let Some(at) = range(&fault, "at") {
+                let sooner =
+                    |span: Span| Span::nanos(span.as_nanos().saturating_sub(earlier.as_nanos()));
+                let at = SpanRange::new(sooner(at.min), sooner(at.max));
+                fault.insert("at".into(), Value::String(at.to_string()));
+            }
+            fault
+        });
+        let moved = document.with_faults(moved.collect());
+        shorter.push(set(
+            &moved,
+            Span::nanos(length.as_nanos() - earlier.as_nanos()),
+        ));
+    }
+    // An end soon after the violation, and earlier ones.
+    let violated = run.violations.first().map_or(run.ended, |found| found.at);
+    let violated = violated.since(netsplit::Time::ZERO);
+    for end in [
+        length / 8,
+        length / 2,
+        length - length / 4,
+        violated + Span::millis(1),
+    ] {
+        let end = two_digits(end);
+        if end < length && end >= SHORTEST {
+            shorter.push(set(document, end));
+        }
+    }
+    shorter
+}
+
+/// The span with at most two digits that are not zero, rounded up.
+fn two_digits(span: Span) -> Span {
+    let nanos = span.as_nanos();
+    if nanos == 0 {
+        return span;
+    }
+    let digit = 10_u64.pow(nanos.ilog10().saturating_sub(1));
+    Span::nanos(nanos.div_ceil(digit) * digit)
+}
+
+fn simpler_times(document: &Document) -> Vec<Document> {
+    let faults = document.faults();
+    let mut all = Vec::new();
+    let with = |place: usize, key: &str, span: Span| {
+        let mut faults = faults.clone();
+        faults[place].insert(key.to_owned(), Value::String(span.to_string()));
+        document.with_faults(faults)
+    };
+    for (place, fault) in faults.iter().enumerate() {
+        for key in ["every", "flap", "delay"] {
+            let mut faults = faults.clone();
+            if faults[place].remove(key).is_some() {
+                all.push(document.with_faults(faults));
+            }
+        }
+        let lasts = range(fault, "for").map_or(Span::ZERO, |lasts| lasts.max);
+        let shorter = [lasts / 8, lasts / 2]
+            .into_iter()
+            .filter(|half| *half >= SHORTEST);
+        all.extend(shorter.map(|half| with(place, "for", two_digits(half))));
+        for key in TIMES {
+            if let Some(time) = range(fault, key) {
+                let round = two_digits(time.max);
+                if SpanRange::exactly(round) != time {
+                    all.push(with(place, key, round));
+                }
+            }
+        }
+    }
+    all
+}
+
+#[cfg(test)]
+mod tests {
+    use super::lower_rates;
+
+    #[test]
+    fn rate_is_lowered_in_its_own_unit() {
+        let lower = |rate| lower_rates(rate).map(|rates| rates.join(" "));
+        assert_eq!(lower("200/s").unwrap(), "25/s 100/s");
+        assert_eq!(lower("30 / min").unwrap(), "3/min 15/min");
+        assert_eq!(lower("2.5/second").unwrap(), "1/second 1/second");
+        assert_eq!(lower("1/h"), None);
+    }
+}

@@ -1,0 +1,213 @@
+//! Sweeps: a generated scenario for each seed.
+
+use std::ops::{ControlFlow, Range};
+
+use netsplit_testbed::modes::AnyMode;
+use netsplit_testbed::run::{Run, Verdict};
+use netsplit_testbed::scenario::ScenarioError;
+use netsplit_testbed::world::event_pairs::EventPairs;
+use netsplit_testbed::world::runtime::Backend;
+use serde::{Deserialize, Serialize};
+
+use super::in_order;
+
+/// A part of the seeds, so that machines can share a sweep.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Shard {
+    /// Number of the part, from 1.
+    pub number: u64,
+    /// Number of parts.
+    pub of: u64,
+}
+
+impl Shard {
+    /// All seeds.
+    pub const WHOLE: Shard = Shard { number: 1, of: 1 };
+
+    /// Whether the seed is in this part.
+    pub fn has(self, seed: u64) -> bool {
+        seed % self.of == self.number - 1
+    }
+}
+
+impl std::str::FromStr for Shard {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Shard, String> {
+        let numbers = text.split_once('/');
+        let numbers = numbers.and_then(|(one, of)| one.parse().ok().zip(of.parse().ok()));
+        match numbers {
+            Some((number, of)) if (1..=of).contains(&number) => Ok(Shard { number, of }),
+            _ => Err(format!(
+                "`{text}` is not a part: the second of seven is 2/7"
+            )),
+        }
+    }
+}
+
+/// Result of one seed, as `sweep --json` writes it.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct SeedResult {
+    /// Mode.
+    pub mode: String,
+    /// Seed.
+    pub seed: u64,
+    /// Injected bug.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bug: Option<String>,
+    /// `holds`, `violated` or `unknown`.
+    pub verdict: Verdict,
+    /// Violated guarantees and invariants, with evidence.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub violated: Vec<(String, String)>,
+    /// Reasons why the verdict is unknown.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unknown: Vec<String>,
+    /// Whether a fault had no matching target.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub missed: bool,
+    /// The longest time in which clients asked and no operation succeeded, in milliseconds.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub outage_ms: u64,
+    /// Progress towards each coverage goal of the mode, in steps.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub goals: Vec<usize>,
+    /// Pairs of events that happened close together.
+    #[serde(skip)]
+    pub event_pairs: EventPairs,
+    /// Digest of the run, in hexadecimal.
+    pub digest: String,
+    /// Simulated events.
+    pub events: u64,
+}
+
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes references")]
+fn is_zero(number: &u64) -> bool {
+    *number == 0
+}
+
+impl SeedResult {
+    /// Result without failures, goals or digest.
+    pub fn new(mode: &str, seed: u64, verdict: Verdict, events: u64) -> SeedResult {
+        SeedResult {
+            mode: mode.to_owned(),
+            seed,
+            bug: None,
+            verdict,
+            violated: Vec::new(),
+            unknown: Vec::new(),
+            missed: false,
+            outage_ms: 0,
+            goals: Vec::new(),
+            event_pairs: EventPairs::default(),
+            digest: String::new(),
+            events,
+        }
+    }
+
+    /// Result of a run. A generated scenario passes even if a fault had no matching target.
+    fn of(mode: &str, bug: Option<&str>, run: Run) -> SeedResult {
+        let unknown = run.unknown[run.missed..].to_vec();
+        let verdict = match run.verdict() {
+            Verdict::Violated => Verdict::Violated,
+            _ if unknown.is_empty() => Verdict::Holds,
+            _ => Verdict::Unknown,
+        };
+        let violated = run.violations.into_iter();
+        SeedResult {
+            bug: bug.map(str::to_owned),
+            violated: violated
+                .map(|found| {
+                    (
+                        found.broken.to_owned(),
+                        format!("at {}: {}", found.at, found.evidence),
+                    )
+                })
+                .collect(),
+            unknown,
+            missed: run.missed > 0,
+            outage_ms: run
+                .outages
+                .longest
+                .map_or(0, |longest| longest.lasted.as_nanos() / 1_000_000),
+            goals: run.goals,
+            event_pairs: run.event_pairs,
+            digest: format!("{:016x}", run.digest),
+            ..SeedResult::new(mode, run.seed, verdict, run.events)
+        }
+    }
+}
+
+/// Runs the generated scenario of each seed of the shard, and hands the results to `take`, in order, until it has enough.
+///
+/// # Errors
+/// If the mode refuses every scenario that is generated for a seed.
+pub fn sweep(
+    mode: &dyn AnyMode,
+    (seeds, shard): (Range<u64>, Shard),
+    bug: Option<&str>,
+    threads: usize,
+    take: impl FnMut(SeedResult) -> ControlFlow<()> + Send,
+) -> Result<(), ScenarioError> {
+    sweep_rest(mode, (seeds, shard), |_| false, bug, threads, take)
+}
+
+/// Runs a [`sweep`] without the seeds that are done already.
+///
+/// # Errors
+/// If the mode refuses every scenario that is generated for a seed.
+pub fn sweep_rest(
+    mode: &dyn AnyMode,
+    (seeds, shard): (Range<u64>, Shard),
+    is_done: impl Fn(u64) -> bool + Sync,
+    bug: Option<&str>,
+    threads: usize,
+    mut take: impl FnMut(SeedResult) -> ControlFlow<()> + Send,
+) -> Result<(), ScenarioError> {
+    let first = seeds.clone().find(|seed| shard.has(*seed));
+    let Some(first) = first else { return Ok(()) };
+    let count = (seeds.end - first).div_ceil(shard.of) as usize;
+    let play = |place: usize| {
+        let seed = first + place as u64 * shard.of;
+        if is_done(seed) {
+            return Ok(None);
+        }
+        let scenario = mode.read(&mode.draw(seed, bug)?)?;
+        let run = scenario.run(seed, Backend::Default);
+        Ok(Some(SeedResult::of(mode.name(), bug, run)))
+    };
+    let mut wrong = None;
+    in_order(count, threads, play, |swept| match swept {
+        Ok(swept) => swept.map_or(ControlFlow::Continue(()), &mut take),
+        Err(problem) => {
+            wrong = Some(problem);
+            ControlFlow::Break(())
+        }
+    });
+    wrong.map_or(Ok(()), Err)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Shard;
+
+    #[test]
+    fn parts_share_the_seeds_whatever_their_number() {
+        for of in [1, 2, 7] {
+            let parts = (1..=of).map(|number| Shard { number, of });
+            let mut seeds: Vec<u64> = parts
+                .flat_map(|part| (0..100).filter(move |seed| part.has(*seed)))
+                .collect();
+            seeds.sort_unstable();
+            assert_eq!(seeds, (0..100).collect::<Vec<_>>());
+        }
+    }
+
+    #[test]
+    fn a_part_that_does_not_exist_is_refused() {
+        assert_eq!("2/7".parse(), Ok(Shard { number: 2, of: 7 }));
+        for wrong in ["0/7", "8/7", "1/0", "7", "a/b"] {
+            assert!(wrong.parse::<Shard>().is_err(), "{wrong}");
+        }
+    }
+}

@@ -1,0 +1,246 @@
+//! Reports for CI: JUnit XML, and a summary in Markdown.
+
+use std::collections::BTreeMap;
+use std::fmt::{self, Write as _};
+
+use anstream::adapter::strip_str;
+use netsplit_testbed::run::{Runnable, Summary, Verdict, percentile};
+use netsplit_testbed::world::runtime::Backend;
+
+use super::verdict::{command, identity, replay, title};
+
+/// A scenario as a JUnit test case.
+struct Case {
+    name: String,
+    seconds: f64,
+    /// Properties with their values.
+    properties: Vec<(&'static str, String)>,
+    /// Element `failure` or `error` with its text, unless the case passed.
+    fault: Option<(&'static str, String)>,
+}
+
+/// JUnit XML: a suite for each folder, a case for each scenario.
+///
+/// # Errors
+/// Never: a string takes all that is written to it.
+pub fn junit(
+    rows: &[(&dyn Runnable, Summary)],
+    program: &str,
+    backend: Backend,
+) -> Result<String, fmt::Error> {
+    let mut suites: BTreeMap<String, Vec<Case>> = BTreeMap::new();
+    for (scenario, summary) in rows {
+        let title = title(scenario.source());
+        let (folder, name) = title.rsplit_once('/').unwrap_or((program, &title));
+        let element = match summary.verdict {
+            Verdict::Holds => None,
+            Verdict::Violated => Some("failure"),
+            Verdict::Unknown => Some("error"),
+        };
+        suites.entry(folder.to_owned()).or_default().push(Case {
+            name: name.to_owned(),
+            seconds: summary.took.as_secs_f64(),
+            properties: properties(summary),
+            fault: element.map(|element| (element, why(*scenario, summary, program, backend))),
+        });
+    }
+    write_suites(program, &suites)
+}
+
+/// Writes the few elements that are needed, so that no XML library has to be built.
+fn write_suites(name: &str, suites: &BTreeMap<String, Vec<Case>>) -> Result<String, fmt::Error> {
+    let mut xml = String::from("<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n");
+    let (name, counts) = (escaped(name), count(suites.values().flatten()));
+    writeln!(xml, r#"<testsuites name="{name}" {counts}>"#)?;
+    for (folder, cases) in suites {
+        let (folder, counts) = (escaped(folder), count(cases));
+        writeln!(xml, r#"    <testsuite name="{folder}" {counts}>"#)?;
+        for case in cases {
+            let Case {
+                name,
+                seconds,
+                properties,
+                fault,
+            } = case;
+            let name = escaped(name);
+            // Viewers know a test by its class and name: folders can have files of the same name.
+            let head =
+                format!(r#"testcase classname="{folder}" name="{name}" time="{seconds:.3}""#);
+            writeln!(xml, "        <{head}>")?;
+            writeln!(xml, "            <properties>")?;
+            for (name, value) in properties {
+                let value = escaped(value);
+                writeln!(
+                    xml,
+                    r#"                <property name="{name}" value="{value}"/>"#
+                )?;
+            }
+            writeln!(xml, "            </properties>")?;
+            if let Some((element, text)) = fault {
+                let message = escaped(text.lines().next().unwrap_or_default());
+                let text = escaped(text);
+                writeln!(
+                    xml,
+                    r#"            <{element} message="{message}">{text}</{element}>"#
+                )?;
+            }
+            writeln!(xml, "        </testcase>")?;
+        }
+        writeln!(xml, "    </testsuite>")?;
+    }
+    writeln!(xml, "</testsuites>")?;
+    Ok(xml)
+}
+
+/// Service that the clients of a scenario had.
+fn properties(summary: &Summary) -> Vec<(&'static str, String)> {
+    let mut properties = vec![
+        ("operations_ok", summary.ok.to_string()),
+        (
+            "operations_per_second",
+            format!("{:.1}", summary.served_per_second),
+        ),
+    ];
+    if let Some(p99) = percentile(&summary.latencies, 99) {
+        properties.push(("latency_p99_ms", format!("{:.1}", p99.as_millis_f64())));
+    }
+    if let Some(outage) = summary.outages.longest {
+        properties.push((
+            "longest_outage_ms",
+            format!("{:.0}", outage.lasted.as_millis_f64()),
+        ));
+        properties.push(("longest_outage_from", outage.from.to_string()));
+    }
+    properties
+}
+
+/// Attributes with the numbers of cases and failures.
+fn count<'a>(cases: impl IntoIterator<Item = &'a Case>) -> String {
+    let (mut tests, mut failures, mut errors) = (0, 0, 0);
+    for case in cases {
+        tests += 1;
+        match case.fault {
+            Some(("failure", _)) => failures += 1,
+            Some(_) => errors += 1,
+            None => {}
+        }
+    }
+    format!(r#"tests="{tests}" failures="{failures}" errors="{errors}""#)
+}
+
+/// Text for an element or an attribute, without colours and characters that XML 1.0 cannot represent.
+fn escaped(text: &str) -> String {
+    let text = strip_str(text).to_string();
+    let mut escaped = String::with_capacity(text.len());
+    for c in text.chars() {
+        match c {
+            '&' => escaped.push_str("&amp;"),
+            '<' => escaped.push_str("&lt;"),
+            '>' => escaped.push_str("&gt;"),
+            '"' => escaped.push_str("&quot;"),
+            '\'' => escaped.push_str("&apos;"),
+            '\t' | '\n' | '\r' => escaped.push(c),
+            '\0'..='\u{1f}' | '\u{fffe}' | '\u{ffff}' => {}
+            _ => escaped.push(c),
+        }
+    }
+    escaped
+}
+
+/// Unexpected results, with the command that replays them.
+fn why(scenario: &dyn Runnable, summary: &Summary, program: &str, backend: Backend) -> String {
+    let mut lines = summary.why.clone();
+    if let Some((seed, found)) = &summary.first_failing {
+        lines.extend(found.iter().cloned());
+        lines.push(replay(program, scenario.source(), *seed, backend));
+    }
+    lines.join("\n")
+}
+
+/// Summary in Markdown: number of passing scenarios, and the others with their failures.
+pub fn summary(rows: &[(&dyn Runnable, Summary)], program: &str, backend: Backend) -> String {
+    let wrong: Vec<_> = rows
+        .iter()
+        .filter(|(_, summary)| summary.verdict != Verdict::Holds)
+        .collect();
+    let seeds: usize = rows.iter().map(|(_, summary)| summary.seeds).sum();
+    let mut text = format!(
+        "## netsplit\n\n{} of {} scenarios pass, in {seeds} runs.\n",
+        rows.len() - wrong.len(),
+        rows.len()
+    );
+    for (scenario, summary) in wrong {
+        let verdict = match summary.verdict {
+            Verdict::Violated => "violated",
+            _ => "unknown",
+        };
+        let source = scenario.source();
+        let _ = writeln!(text, "\n### {}: {verdict}\n", title(source));
+        let mut lines = summary.why.clone();
+        lines.extend(
+            summary
+                .first_failing
+                .iter()
+                .flat_map(|(_, found)| found.clone()),
+        );
+        // Indented, nothing in it is taken for markup.
+        for line in lines.iter().flat_map(|found| found.lines()) {
+            let _ = writeln!(text, "    {line}");
+        }
+        if let Some((seed, _)) = summary.first_failing {
+            let command = command(program, source, seed, backend);
+            let identity = identity(source);
+            let _ = writeln!(text, "\n```sh\n{command}    # {identity}\n```");
+        }
+    }
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use insta::assert_snapshot;
+
+    use super::*;
+
+    #[test]
+    fn junit_xml_escapes_markup_and_drops_what_xml_cannot_hold() {
+        let case = |name: &str, fault| Case {
+            name: name.into(),
+            seconds: 0.25,
+            properties: vec![("operations_ok", "7".into())],
+            fault,
+        };
+        let text = "n1 read \"a\u{1b}[0m\" < 'b' & \u{ffff}c\nreplay: now".to_owned();
+        let cases = vec![
+            case("holds", None),
+            case("a&b", Some(("failure", text))),
+            case("unknown", Some(("error", "no budget".into()))),
+        ];
+        let suites = BTreeMap::from([("raft".to_owned(), cases)]);
+        assert_snapshot!(write_suites("netsplit", &suites).unwrap(), @r#"
+        <?xml version="1.0" encoding="UTF-8"?>
+        <testsuites name="netsplit" tests="3" failures="1" errors="1">
+            <testsuite name="raft" tests="3" failures="1" errors="1">
+                <testcase classname="raft" name="holds" time="0.250">
+                    <properties>
+                        <property name="operations_ok" value="7"/>
+                    </properties>
+                </testcase>
+                <testcase classname="raft" name="a&amp;b" time="0.250">
+                    <properties>
+                        <property name="operations_ok" value="7"/>
+                    </properties>
+                    <failure message="n1 read &quot;a&quot; &lt; &apos;b&apos; &amp; c">n1 read &quot;a&quot; &lt; &apos;b&apos; &amp; c
+        replay: now</failure>
+                </testcase>
+                <testcase classname="raft" name="unknown" time="0.250">
+                    <properties>
+                        <property name="operations_ok" value="7"/>
+                    </properties>
+                    <error message="no budget">no budget</error>
+                </testcase>
+            </testsuite>
+        </testsuites>
+        "#);
+    }
+}

@@ -1,0 +1,213 @@
+//! A run as an HTML page: a lane for each node, with messages, faults, operations and violations.
+//!
+//! The page is one file that loads nothing. Data of the run are embedded as JSON, and the script shows them as text, never
+//! as markup.
+
+mod difference;
+mod events;
+mod outline;
+mod size;
+
+use netsplit::{Time, Violation};
+use netsplit_testbed::run::{Run, Runnable, Verdict};
+use netsplit_testbed::world::FaultRecord;
+use netsplit_testbed::world::runtime::Backend;
+use serde::Serialize;
+
+use self::events::Recording;
+use self::size::Subject;
+use super::{TimeRange, verdict};
+
+const PAGE: &str = include_str!("page.html");
+const PAIR: &str = include_str!("pair.html");
+const STYLE: &str = include_str!("page.css");
+/// Scripts, in the order of their dependencies.
+const SCRIPTS: [&str; 8] = [
+    include_str!("model.js"),
+    include_str!("traffic.js"),
+    include_str!("scene.js"),
+    include_str!("labels.js"),
+    include_str!("canvas.js"),
+    include_str!("overview.js"),
+    include_str!("page.js"),
+    include_str!("controls.js"),
+];
+
+/// Runs a scenario, and makes a page that shows a part of the run: by default the part around the violation or the faults.
+pub fn of(scenario: &dyn Runnable, seed: u64, program: &str, range: TimeRange) -> (Run, String) {
+    let (run, mut recording) = record(scenario, seed);
+    let subject = Subject::of(&run, &recording, run.ended, range);
+    recording.fit(&subject, scenario.nodes().len());
+    let page = page(&Shown::of(scenario, &run, program, &recording));
+    (run, page)
+}
+
+/// Runs a failing scenario and a passing variant under the same seed, and makes a page with both, which marks the first
+/// difference.
+pub fn beside(
+    [scenario, passing]: [&dyn Runnable; 2],
+    without: &str,
+    seed: u64,
+    program: &str,
+    range: TimeRange,
+) -> (Run, String) {
+    let (run, mut one) = record(scenario, seed);
+    let (passed, mut other) = record(passing, seed);
+    let differ = one.differs(&other);
+    // Both pages hold the same part, which is that of the failing run.
+    let subject = Subject::of(&run, &one, run.ended.max(passed.ended), range);
+    for recording in [&mut one, &mut other] {
+        recording.fit(&subject, scenario.nodes().len());
+    }
+    let mut shown = [
+        Shown::of(scenario, &run, program, &one),
+        Shown::of(passing, &passed, program, &other),
+    ];
+    let page_command = format!("{} --compare", shown[0].page_command);
+    for shown in &mut shown {
+        shown.differs = differ;
+        // The passing scenario has no file of its own.
+        shown.page_command.clone_from(&page_command);
+    }
+    shown[1].title = format!("the same without {without}");
+    let pages = shown.each_ref().map(page);
+    (run, PAIR.replace("{pages}", &json(&pages)))
+}
+
+fn record(scenario: &dyn Runnable, seed: u64) -> (Run, Recording) {
+    events::record(&names(scenario), || scenario.run_inline(seed))
+}
+
+fn names(scenario: &dyn Runnable) -> Vec<String> {
+    scenario.nodes().iter().map(ToString::to_string).collect()
+}
+
+/// Puts everything into one file.
+fn page(shown: &Shown<'_>) -> String {
+    // The data comes last, so that no text in it is taken for a placeholder.
+    PAGE.replace("{style}", STYLE)
+        .replace("{script}", &SCRIPTS.concat())
+        .replace("{data}", &json(shown))
+}
+
+/// JSON that can stand in a page: no `</script>` ends it early, and no `<!--` hides the rest.
+fn json(data: &impl Serialize) -> String {
+    let data = serde_json::to_string(data).unwrap_or_else(|error| {
+        unreachable!("text, numbers and lists of them can be written as JSON: {error}")
+    });
+    data.replace('<', "\\u003c")
+}
+
+/// Data of the page. Times are in microseconds, nodes are indices.
+#[derive(Serialize)]
+struct Shown<'a> {
+    title: String,
+    seed: u64,
+    mode: &'static str,
+    story: &'a str,
+    scenario: &'a str,
+    command: String,
+    /// Command that makes a page of another part.
+    page_command: String,
+    identity: String,
+    verdict: &'static str,
+    violations: Vec<Broken<'a>>,
+    unknown: &'a [String],
+    summary: String,
+    nodes: Vec<String>,
+    ended: u64,
+    /// Time of the first difference from the other run.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    differs: Option<u64>,
+    faults: Vec<Fault<'a>>,
+    #[serde(flatten)]
+    recording: &'a Recording,
+}
+
+#[derive(Serialize)]
+struct Broken<'a> {
+    name: &'static str,
+    at: u64,
+    evidence: &'a str,
+}
+
+#[derive(Serialize)]
+struct Fault<'a> {
+    at: u64,
+    text: &'a str,
+    parts: Vec<Part>,
+}
+
+/// Nodes that a fault affected, with its beginning and end; no end if it was instantaneous.
+#[derive(Serialize)]
+struct Part {
+    groups: Vec<Vec<String>>,
+    from: u64,
+    until: Option<u64>,
+}
+
+impl<'a> Shown<'a> {
+    fn of(
+        scenario: &'a dyn Runnable,
+        run: &'a Run,
+        program: &str,
+        recording: &'a Recording,
+    ) -> Shown<'a> {
+        let source = scenario.source();
+        Shown {
+            title: verdict::title(source),
+            seed: run.seed,
+            mode: scenario.mode(),
+            story: scenario.story(),
+            scenario: &source.text,
+            command: verdict::command(program, source, run.seed, Backend::Default),
+            page_command: verdict::page_command(program, source, run.seed),
+            identity: verdict::identity(source),
+            verdict: match run.verdict() {
+                Verdict::Holds => "pass",
+                Verdict::Unknown => "unknown",
+                Verdict::Violated => "fail",
+            },
+            violations: run.violations.iter().map(Broken::of).collect(),
+            unknown: &run.unknown,
+            summary: verdict::service(scenario, run).join("; "),
+            nodes: names(scenario),
+            ended: micros(run.ended),
+            differs: None,
+            faults: run.faults.iter().map(Fault::of).collect(),
+            recording,
+        }
+    }
+}
+
+impl<'a> Broken<'a> {
+    fn of(violation: &'a Violation) -> Broken<'a> {
+        Broken {
+            name: violation.broken,
+            at: micros(violation.at),
+            evidence: &violation.evidence,
+        }
+    }
+}
+
+impl<'a> Fault<'a> {
+    fn of(record: &'a FaultRecord) -> Fault<'a> {
+        // A crash point has affected no node until a process reaches it, and gets another record then.
+        let happened = record.parts.iter().filter(|part| part.from < Time::NEVER);
+        let names = |group: &Vec<_>| group.iter().map(ToString::to_string).collect();
+        let part = |part: &netsplit_testbed::world::FaultPart| Part {
+            groups: part.groups.iter().map(names).collect(),
+            from: micros(part.from),
+            until: (part.until < Time::NEVER).then(|| micros(part.until)),
+        };
+        Fault {
+            at: micros(record.at),
+            text: &record.text,
+            parts: happened.map(part).collect(),
+        }
+    }
+}
+
+fn micros(at: Time) -> u64 {
+    at.as_nanos() / 1000
+}

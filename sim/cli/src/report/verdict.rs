@@ -1,0 +1,277 @@
+//! The table of results, and each failure with the command that replays it.
+
+use std::fmt::Write as _;
+use std::hash::Hasher;
+use std::sync::LazyLock;
+
+use comfy_table::{CellAlignment, Table, presets};
+use netsplit::Span;
+use netsplit_testbed::run::{Run, Runnable, Summary, Verdict, percentile, served_per_second};
+use netsplit_testbed::scenario::Source;
+use netsplit_testbed::world::runtime::Backend;
+
+use super::list_item;
+
+/// Columns of the table after the name of the scenario and its result, with their smallest widths.
+const COLUMNS: [(&str, usize); 10] = [
+    ("seeds", 5),
+    ("ok", 7),
+    ("ok/s", 6),
+    ("unknown", 7),
+    ("p50 ms", 6),
+    ("p99 ms", 7),
+    ("recovery ms", 11),
+    ("outage", 9),
+    ("msg/op", 6),
+    ("first failing", 13),
+];
+
+/// Columns that a narrow terminal goes without, the first one first.
+const DISPENSABLE: [&str; 8] = [
+    "msg/op",
+    "recovery ms",
+    "ok/s",
+    "p50 ms",
+    "unknown",
+    "ok",
+    "p99 ms",
+    "outage",
+];
+
+/// Form of a table whose rows are printed one after another.
+pub struct Rows {
+    /// Widths of the names and results.
+    widths: (usize, usize),
+    /// Columns that are left out.
+    hidden: &'static [&'static str],
+}
+
+impl Rows {
+    /// Form of a table for these scenarios, on a terminal with this number of columns if there is one.
+    pub fn of<'a>(
+        scenarios: impl IntoIterator<Item = &'a dyn Runnable>,
+        terminal: Option<usize>,
+    ) -> Rows {
+        let mut widths = ("scenario".len(), "UNKNOWN".len());
+        for scenario in scenarios {
+            widths.0 = widths.0.max(title(scenario.source()).chars().count());
+            if !scenario.violated().is_empty() {
+                widths.1 = "expected failure".len();
+            }
+        }
+        let mut rows = Rows {
+            widths,
+            hidden: &[],
+        };
+        let most = terminal.unwrap_or(usize::MAX);
+        while rows.head().len() > most && rows.hidden.len() < DISPENSABLE.len() {
+            rows.hidden = &DISPENSABLE[..=rows.hidden.len()];
+        }
+        rows
+    }
+
+    fn line(&self, name: &str, result: &str, values: [String; COLUMNS.len()]) -> String {
+        let (names, results) = self.widths;
+        let mut line = format!(" {name:names$}  {result:results$}");
+        let shown = values.iter().zip(COLUMNS);
+        for (value, (_, width)) in shown.filter(|(_, (column, _))| !self.hidden.contains(column)) {
+            let _ = write!(line, "  {value:>width$}");
+        }
+        line
+    }
+
+    /// First line.
+    pub fn head(&self) -> String {
+        self.line("scenario", "result", COLUMNS.map(|(name, _)| name.into()))
+    }
+
+    /// Line of a scenario. Latencies and the median recovery time are in virtual milliseconds.
+    pub fn row(&self, scenario: &dyn Runnable, summary: &Summary) -> String {
+        let millis = |span: Option<Span>| {
+            span.map_or("-".into(), |span| format!("{:.1}", span.as_millis_f64()))
+        };
+        let per_op = match summary.ok {
+            0 => "-".into(),
+            ok => format!("{:.1}", summary.messages as f64 / ok as f64),
+        };
+        let values = [
+            summary.seeds.to_string(),
+            summary.ok.to_string(),
+            format!("{:.0}", summary.served_per_second),
+            summary.open.to_string(),
+            millis(percentile(&summary.latencies, 50)),
+            millis(percentile(&summary.latencies, 99)),
+            millis(percentile(&summary.converged, 50)),
+            summary.outages.to_string(),
+            per_op,
+            first(summary),
+        ];
+        self.line(&title(scenario.source()), word(summary), values)
+    }
+}
+
+/// Table of all scenarios.
+pub fn table(rows: &[(&dyn Runnable, Summary)]) -> String {
+    let form = Rows::of(rows.iter().map(|(scenario, _)| *scenario), None);
+    let lines = rows
+        .iter()
+        .map(|(scenario, summary)| form.row(*scenario, summary));
+    let lines: Vec<String> = std::iter::once(form.head()).chain(lines).collect();
+    lines.join("\n")
+}
+
+/// First seed with an unexpected result and the number of them, or else the first seed with an expected violation.
+fn first(summary: &Summary) -> String {
+    match (&summary.first_failing, summary.first_convicted) {
+        (Some((seed, _)), _) if summary.failing > 1 => {
+            format!("seed {seed}, {} in all", summary.failing)
+        }
+        (Some((seed, _)), _) => format!("seed {seed}"),
+        (None, Some(seed)) => format!("seed {seed}"),
+        (None, None) => "-".into(),
+    }
+}
+
+fn word(summary: &Summary) -> &'static str {
+    match summary.verdict {
+        Verdict::Holds if summary.convicted => "expected failure",
+        Verdict::Holds => "pass",
+        Verdict::Unknown => "UNKNOWN",
+        Verdict::Violated => "FAIL",
+    }
+}
+
+/// Path of the file within `scenarios/`: `raft/leader_cut_off`.
+pub fn title(source: &Source) -> String {
+    let path = source
+        .path
+        .rsplit_once("scenarios/")
+        .map_or(source.path.as_str(), |(_, path)| path);
+    match path.rsplit_once('.') {
+        Some((name, end)) if end.eq_ignore_ascii_case("toml") => name.to_owned(),
+        _ => path.to_owned(),
+    }
+}
+
+/// Acknowledged writes that were lost and stale answers, as far as the runs measured them: a line for each scenario and kind.
+pub fn losses(rows: &[(&dyn Runnable, Summary)]) -> String {
+    let mut text = String::new();
+    for (scenario, summary) in rows {
+        let title = title(scenario.source());
+        let lost = summary.lost.map(|(seed, lost)| (seed, lost.to_string()));
+        let stale = summary
+            .stalest
+            .map(|(seed, stale)| (seed, stale.to_string()));
+        for (seed, worst) in lost.into_iter().chain(stale) {
+            let _ = writeln!(text, "\n{title}, worst seed {seed}: {worst}");
+        }
+    }
+    text
+}
+
+/// Everything that is not as expected, with the command that replays it.
+pub fn failures(rows: &[(&dyn Runnable, Summary)], program: &str, backend: Backend) -> String {
+    let mut text = String::new();
+    for (scenario, summary) in rows {
+        for why in &summary.why {
+            let _ = writeln!(text, "\n{}: {why}", title(scenario.source()));
+        }
+        if let Some((seed, found)) = &summary.first_failing {
+            let _ = writeln!(text, "\n{}, seed {seed}:", title(scenario.source()));
+            found.iter().for_each(|what| {
+                let _ = writeln!(text, "{}", list_item(what));
+            });
+            let again = replay(program, scenario.source(), *seed, backend);
+            let _ = writeln!(text, "  {again}");
+        }
+    }
+    text
+}
+
+/// Command that replays a run, with the build and the file that it is valid for.
+pub fn replay(program: &str, source: &Source, seed: u64, backend: Backend) -> String {
+    let command = command(program, source, seed, backend);
+    format!("replay: {command}    # {}", identity(source))
+}
+
+/// The command alone.
+pub fn command(program: &str, source: &Source, seed: u64, backend: Backend) -> String {
+    let flags = backend.flags().iter().map(|flag| format!(" {flag}"));
+    let flags: String = flags.collect();
+    format!(
+        "{program} replay {} --seed {seed} --trace{flags}",
+        source.path
+    )
+}
+
+/// The command that makes a page of the run, to which `--from` and `--until` can be added.
+pub fn page_command(program: &str, source: &Source, seed: u64) -> String {
+    format!(
+        "{program} replay {} --seed {seed} --html part.html",
+        source.path
+    )
+}
+
+/// Fingerprints of this program and of the file.
+pub fn identity(source: &Source) -> String {
+    let mut hasher = rustc_hash::FxHasher::default();
+    hasher.write(source.text.as_bytes());
+    let (version, build) = (env!("CARGO_PKG_VERSION"), *BUILD);
+    format!(
+        "netsplit {version}, build {build:08x}, file {:08x}",
+        hasher.finish() >> 32
+    )
+}
+
+/// Fingerprint of this program, protocols included.
+static BUILD: LazyLock<u64> = LazyLock::new(|| {
+    let program = std::env::current_exe().and_then(std::fs::read);
+    let mut hasher = rustc_hash::FxHasher::default();
+    hasher.write(&program.unwrap_or_default());
+    hasher.finish() >> 32
+});
+
+/// Service that clients had, in lines: operations, outages, losses and stale answers.
+pub fn service(scenario: &dyn Runnable, run: &Run) -> Vec<String> {
+    let mut lines = vec![format!(
+        "{} operations ok ({:.1}/s in the fault phase), {} failed, {} unknown; {} messages; ended at {}",
+        run.ok,
+        served_per_second(scenario, std::slice::from_ref(run)),
+        run.failed,
+        run.open,
+        run.messages,
+        run.ended
+    )];
+    if let Some(outage) = run.outages.longest {
+        let share = run.outages.share.div_ceil(10);
+        lines.push(format!(
+            "no operation succeeded for {} from {} on; {share}% of the fault phase without service",
+            outage.lasted, outage.from
+        ));
+    }
+    lines.extend(run.service.to_string().lines().map(str::to_owned));
+    lines
+}
+
+/// Largest number of servers in a table of gauges.
+const SHOWN: usize = 10;
+
+/// Gauges of the servers at the end of a run, a row each; at most the first ten servers.
+pub fn gauges(run: &Run) -> Vec<String> {
+    let Some((_, first)) = run.gauges.first() else {
+        return Vec::new();
+    };
+    let mut table = Table::new();
+    table.load_style(presets::NOTHING);
+    let names = first.iter().map(|(name, _)| name.replace(['_', '.'], " "));
+    table.set_header(std::iter::once(" at the end".to_owned()).chain(names));
+    for (id, shown) in run.gauges.iter().take(SHOWN) {
+        let values = shown.iter().map(|(_, value)| value.to_string());
+        table.add_row(std::iter::once(format!(" {id}")).chain(values));
+    }
+    for column in table.column_iter_mut().skip(1) {
+        column.set_cell_alignment(CellAlignment::Right);
+    }
+    let text = table.trim_fmt();
+    text.lines().map(str::to_owned).collect()
+}

@@ -1,0 +1,397 @@
+//! A fault as it is written: when, how long, and its effect.
+
+use netsplit::SpanRange;
+use schemars::JsonSchema;
+use serde::Deserialize;
+use toml::Spanned;
+
+use super::alternatives::{Apart, Names};
+use super::values::{
+    Answers, Count, Directions, Event, Group, Groups, Lengths, Message, Points, Probability, Queue,
+    SignedLength,
+};
+
+/// A fault: when it starts, how long it lasts, and exactly one effect.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, expecting = "a table, written [[fault]]")]
+#[schemars(
+    rename = "Fault",
+    extend("if" = { "anyOf": [{ "required": ["drop_queue"] }, { "required": ["reset_streams"] }] }),
+    extend("then" = {
+        "not": { "required": ["for"] }, "if": { "required": ["after"] }, "else": { "required": ["at"] },
+    }),
+    extend("else" = {
+        "required": ["for"], "if": { "required": ["after"] }, "else": { "required": ["at"] },
+    })
+)]
+pub struct FaultFile {
+    /// Start, from the beginning of the run. With `after`, the fault waits for its event from then on. Default 0s there.
+    #[schemars(with = "Option<Lengths>")]
+    pub at: Option<Spanned<SpanRange>>,
+    /// Event that the fault waits for: see `netsplit list MODE`. The target `that_node` is the node where it happened.
+    #[schemars(with = "Option<Event>")]
+    pub after: Option<Spanned<String>>,
+    /// Time from the event of `after` to the start. Default 0s: right behind the step in which the event happened.
+    #[schemars(with = "Option<Lengths>")]
+    pub delay: Option<Spanned<SpanRange>>,
+    /// Time from one planned start to the next. Without it the fault starts once. While it waits for its target, the next
+    /// start is skipped.
+    #[schemars(with = "Option<Lengths>")]
+    pub every: Option<Spanned<SpanRange>>,
+    /// Duration; where nodes go down, the downtime of each. A fault ends with the fault phase at the latest. All faults need
+    /// it but `drop_queue` and `reset_streams`, which are instantaneous and must not have it.
+    #[serde(rename = "for")]
+    #[schemars(with = "Option<Lengths>")]
+    pub lasts: Option<Spanned<SpanRange>>,
+    /// Makes the fault come and go while it lasts: time that it is on, and off. At least 1ms. Not with `swizzle`, `crash`,
+    /// `power_loss`, `wipe`, `corrupt_disk`, `stop`, `rolling`, `crash_at`, `fail_writes`, `disk_full`, `failed_fsync`,
+    /// `lying_fsync`, `reorder_flushes`, `reset_streams` and `drop_queue`.
+    #[schemars(with = "Option<Lengths>")]
+    pub flap: Option<Spanned<SpanRange>>,
+    /// No message passes between groups, in either direction; nodes in no group reach everyone. Or a shape into which the
+    /// servers are divided at random: `one` (one server alone), `halves`, `bridge` (two sides, and one server that reaches
+    /// both), `majorities_ring` (each server reaches a majority, no two the same).
+    #[schemars(extend("x-kind" = "network"))]
+    #[schemars(with = "Option<Groups>", extend("examples" = [["leader", "others"], "bridge"]))]
+    pub partition: Option<Spanned<Apart>>,
+    /// No message passes in one direction; the other one works.
+    #[schemars(extend("x-kind" = "network"))]
+    #[schemars(extend("examples" = [{ "from": "others", "to": "leader" }]))]
+    pub partition_one_way: Option<CutFile>,
+    /// Messages are lost. On a stream they are retransmitted, and those behind them wait.
+    #[schemars(extend("x-kind" = "network"))]
+    #[schemars(with = "Option<LinksFile>", extend("examples" = [{ "message": "append_ok" }, { "from": "leader", "to": "any" }]))]
+    pub drop: Option<Spanned<LinksFile>>,
+    /// Messages are held back until the fault ends, and then all sent at once.
+    #[schemars(extend("x-kind" = "network"))]
+    #[schemars(with = "Option<LinksFile>", extend("examples" = [{ "from": "leader" }]))]
+    pub clog: Option<Spanned<LinksFile>>,
+    /// The latency is multiplied by `factor`.
+    #[schemars(extend("x-kind" = "network"))]
+    #[schemars(extend("examples" = [{ "from": "any", "factor": 10 }]))]
+    pub slow_link: Option<SlowLinkFile>,
+    /// Messages are lost, duplicated, reordered or damaged at random.
+    #[schemars(extend("x-kind" = "network"))]
+    #[schemars(with = "Option<NoiseFile>", extend("examples" = [{ "loss": 0.2, "duplicate": 0.1, "reorder": 0.1, "corrupt": 0.01 }]))]
+    pub flaky_link: Option<Spanned<NoiseFile>>,
+    /// Swizzle-clogging, from FoundationDB: the links of a random subset of the group are clogged one node after another in
+    /// the first half of the fault, and unclogged in another order in the second.
+    #[schemars(extend("x-kind" = "network"))]
+    #[schemars(with = "Option<Group>", extend("examples" = ["all"]))]
+    pub swizzle: Option<Spanned<Names>>,
+    /// Streams that one group has opened to another are reset at once. Both ends are told, and a suffix of what is in flight
+    /// is lost. Waits until there is one.
+    #[schemars(extend("x-kind" = "network"))]
+    #[schemars(extend("examples" = [{ "from": "any", "to": "others" }]))]
+    pub reset_streams: Option<CutFile>,
+    /// Streams that one group has opened to another transfer nothing, while all other messages pass. Waits until there is
+    /// one.
+    #[schemars(extend("x-kind" = "network"))]
+    #[schemars(extend("examples" = [{ "from": "any", "to": "others", "direction": "from" }]))]
+    pub stall_streams: Option<StallFile>,
+    /// The process crashes and restarts by itself. Memory is lost, and any suffix of the writes that were not flushed.
+    #[schemars(extend("x-kind" = "process"))]
+    #[schemars(with = "Option<Group>", extend("examples" = ["leader", ["c1", "c2"]]))]
+    pub crash: Option<Spanned<Names>>,
+    /// The machines of the processes lose power, all at the same instant; each has its own downtime from `for`. Messages that
+    /// are clogged on their way out are lost too, and the peers of their streams get no reset: they notice when a segment of
+    /// theirs reaches the restarted machine.
+    #[schemars(extend("x-kind" = "process"))]
+    #[schemars(with = "Option<Group>", extend("examples" = ["leader", "any_zone"]))]
+    pub power_loss: Option<Spanned<Names>>,
+    /// The process crashes, and restarts with an empty disk. If the protocol needs durable state, the node does not rejoin.
+    #[schemars(extend("x-kind" = "process"))]
+    #[schemars(with = "Option<Group>", extend("examples" = ["any"]))]
+    pub wipe: Option<Spanned<Names>>,
+    /// The process crashes, and restarts with one random record that cannot be read. If the protocol needs it, the node does
+    /// not rejoin.
+    #[schemars(extend("x-kind" = "process"))]
+    #[schemars(with = "Option<Group>", extend("examples" = ["follower"]))]
+    pub corrupt_disk: Option<Spanned<Names>>,
+    /// Graceful stop, as by SIGTERM: the process is asked to finish and stop, and is restarted when `for` is over. If it has
+    /// not stopped by then, it is killed and restarted at once.
+    #[schemars(extend("x-kind" = "process"))]
+    #[schemars(with = "Option<Group>", extend("examples" = ["any"]))]
+    pub stop: Option<Spanned<Names>>,
+    /// Rolling restart, in random order.
+    #[schemars(extend("x-kind" = "process"))]
+    #[schemars(extend("examples" = [{ "on": "all", "pause_between": "1s" }, { "on": "all", "pause_between": "1s", "stop": true }]))]
+    pub rolling: Option<RollingFile>,
+    /// The process crashes at a point of its execution, once. The fault waits for that until the fault phase ends.
+    #[schemars(extend("x-kind" = "process"))]
+    #[schemars(extend("examples" = [{ "on": "follower", "after": "write" }, { "on": "leader", "before": "append", "nth": 3 }]))]
+    pub crash_at: Option<CrashAtFile>,
+    /// The process is paused. Afterwards it handles its inputs in any order.
+    #[schemars(extend("x-kind" = "process"))]
+    #[schemars(with = "Option<Group>", extend("examples" = ["leader"]))]
+    pub pause: Option<Spanned<Names>>,
+    /// Processing takes `factor` times as long. Needs processor time from `machine` or `cpu`.
+    #[schemars(extend("x-kind" = "process"))]
+    #[schemars(extend("examples" = [{ "on": "leader", "factor": 10 }]))]
+    pub slow_cpu: Option<SlowFile>,
+    /// Flushes take `factor` times as long.
+    #[schemars(extend("x-kind" = "disk"))]
+    #[schemars(extend("examples" = [{ "on": "leader", "factor": 40 }]))]
+    pub slow_disk: Option<SlowFile>,
+    /// No flush completes.
+    #[schemars(extend("x-kind" = "disk"))]
+    #[schemars(with = "Option<Group>", extend("examples" = ["minority"]))]
+    pub stall_disk: Option<Spanned<Names>>,
+    /// Writes fail. A process that stops for that is restarted after 100ms, again and again.
+    #[schemars(extend("x-kind" = "disk"))]
+    #[schemars(with = "Option<Group>", extend("examples" = ["any"]))]
+    pub fail_writes: Option<Spanned<Names>>,
+    /// Writes fail since the disk is full.
+    #[schemars(extend("x-kind" = "disk"))]
+    #[schemars(with = "Option<Group>", extend("examples" = ["any"]))]
+    pub disk_full: Option<Spanned<Names>>,
+    /// Flushes fail. Any prefix of what each should cover is durable.
+    #[schemars(extend("x-kind" = "disk"))]
+    #[schemars(with = "Option<Group>", extend("examples" = ["any"]))]
+    pub failed_fsync: Option<Spanned<Names>>,
+    /// Lying fsync: flushes report success, and a crash still loses what they cover. Few modes survive it.
+    #[schemars(extend("x-kind" = "disk"))]
+    #[schemars(with = "Option<Group>", extend("examples" = ["majority"]))]
+    pub lying_fsync: Option<Spanned<Names>>,
+    /// Flushes are reported out of order: behind the report of each comes that of the flush before it, once more.
+    #[schemars(extend("x-kind" = "disk"))]
+    #[schemars(with = "Option<Group>", extend("examples" = ["leader"]))]
+    pub reorder_flushes: Option<Spanned<Names>>,
+    /// The wall clock jumps forward or back, and is right again at the end.
+    #[schemars(extend("x-kind" = "clock"))]
+    #[schemars(extend("examples" = [{ "on": "leader", "by": "-2s" }]))]
+    pub step_clock: Option<StepClockFile>,
+    /// The wall clock stands still, and is right again at the end.
+    #[schemars(extend("x-kind" = "clock"))]
+    #[schemars(with = "Option<Group>", extend("examples" = ["any"]))]
+    pub freeze_clock: Option<Spanned<Names>>,
+    /// The servers are removed from the DNS name by which processes find each other, and added again at the end. Only in
+    /// modes that use it.
+    #[schemars(extend("x-kind" = "dns"))]
+    #[schemars(with = "Option<Group>", extend("examples" = ["any"]))]
+    pub dns_remove: Option<Spanned<Names>>,
+    /// The name service gives wrong answers or none. Only in modes that use it.
+    #[schemars(extend("x-kind" = "dns"))]
+    #[schemars(extend("examples" = [{ "on": "all", "answer": "nothing" }]))]
+    pub dns_fault: Option<ResolverFile>,
+    /// Items of an in-memory queue are lost, at once and without notice. Waits until there are some.
+    #[schemars(extend("x-kind" = "queue"))]
+    #[schemars(extend("examples" = [{ "on": "leader", "queue": "reads", "share": 0.5 }]))]
+    pub drop_queue: Option<DropQueueFile>,
+}
+
+/// One direction between two groups.
+#[derive(Deserialize, JsonSchema)]
+#[serde(
+    deny_unknown_fields,
+    expecting = "a table such as { from = \"leader\", to = \"others\" }"
+)]
+#[schemars(rename = "Cut")]
+pub struct CutFile {
+    /// Senders.
+    #[schemars(with = "Group")]
+    pub from: Spanned<Names>,
+    /// Receivers.
+    #[schemars(with = "Group")]
+    pub to: Spanned<Names>,
+}
+
+/// Streams that transfer nothing.
+#[derive(Deserialize, JsonSchema)]
+#[serde(
+    deny_unknown_fields,
+    expecting = "a table such as { from = \"any\", to = \"others\", direction = \"from\" }"
+)]
+#[schemars(rename = "Stall")]
+pub struct StallFile {
+    /// Nodes that opened the streams.
+    #[schemars(with = "Group")]
+    pub from: Spanned<Names>,
+    /// Nodes to which they were opened.
+    #[schemars(with = "Group")]
+    pub to: Spanned<Names>,
+    /// Stalled direction: `to` or `from` the nodes to which the streams were opened. Default: both.
+    #[schemars(with = "Option<Directions>")]
+    pub direction: Option<Spanned<String>>,
+}
+
+/// Messages on some links.
+#[derive(Deserialize, JsonSchema)]
+#[serde(
+    deny_unknown_fields,
+    expecting = "a table such as { from = \"leader\", message = \"KIND\" }"
+)]
+#[schemars(rename = "Links")]
+pub struct LinksFile {
+    /// Senders. Default all.
+    #[schemars(with = "Option<Group>")]
+    pub from: Option<Spanned<Names>>,
+    /// Receivers. Default all.
+    #[schemars(with = "Option<Group>")]
+    pub to: Option<Spanned<Names>>,
+    /// Only this kind of message: see `netsplit list MODE`.
+    #[schemars(with = "Option<Message>")]
+    pub message: Option<Spanned<String>>,
+}
+
+/// Slow messages on some links.
+#[derive(Deserialize, JsonSchema)]
+#[serde(
+    deny_unknown_fields,
+    expecting = "a table such as { from = \"leader\", factor = 10 }"
+)]
+#[schemars(rename = "SlowLink")]
+pub struct SlowLinkFile {
+    /// Senders. Default all.
+    #[schemars(with = "Option<Group>")]
+    pub from: Option<Spanned<Names>>,
+    /// Receivers. Default all.
+    #[schemars(with = "Option<Group>")]
+    pub to: Option<Spanned<Names>>,
+    /// Only this kind of message, which the others then overtake.
+    #[schemars(with = "Option<Message>")]
+    pub message: Option<Spanned<String>>,
+    /// Multiplier of the latency, from 1.
+    #[schemars(with = "Count")]
+    pub factor: Spanned<u32>,
+}
+
+/// Random faults of messages on some links.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, expecting = "a table such as { loss = 0.1 }")]
+#[schemars(rename = "Noise")]
+pub struct NoiseFile {
+    /// Senders. Default all.
+    #[schemars(with = "Option<Group>")]
+    pub from: Option<Spanned<Names>>,
+    /// Receivers. Default all.
+    #[schemars(with = "Option<Group>")]
+    pub to: Option<Spanned<Names>>,
+    /// Only this kind of message.
+    #[schemars(with = "Option<Message>")]
+    pub message: Option<Spanned<String>>,
+    /// Probability that a message is lost.
+    #[schemars(with = "Option<Probability>")]
+    pub loss: Option<Spanned<f64>>,
+    /// Probability that it arrives twice.
+    #[schemars(with = "Option<Probability>")]
+    pub duplicate: Option<Spanned<f64>>,
+    /// Probability that a copy of it arrives long after: after up to 1024 times the latency.
+    #[schemars(with = "Option<Probability>")]
+    pub late_duplicate: Option<Spanned<f64>>,
+    /// Probability that it is delayed, so that others overtake it.
+    #[schemars(with = "Option<Probability>")]
+    pub reorder: Option<Spanned<f64>>,
+    /// Probability that it arrives damaged.
+    #[schemars(with = "Option<Probability>")]
+    pub corrupt: Option<Spanned<f64>>,
+}
+
+/// Slow nodes.
+#[derive(Deserialize, JsonSchema)]
+#[serde(
+    deny_unknown_fields,
+    expecting = "a table such as { on = \"leader\", factor = 10 }"
+)]
+#[schemars(rename = "Slow")]
+pub struct SlowFile {
+    /// Nodes.
+    #[schemars(with = "Group")]
+    pub on: Spanned<Names>,
+    /// Multiplier of the time, from 1.
+    #[schemars(with = "Count")]
+    pub factor: Spanned<u32>,
+}
+
+/// A rolling restart.
+#[derive(Deserialize, JsonSchema)]
+#[serde(
+    deny_unknown_fields,
+    expecting = "a table such as { on = \"all\", pause_between = \"1s\" }"
+)]
+#[schemars(rename = "Rolling")]
+pub struct RollingFile {
+    /// Nodes.
+    #[schemars(with = "Group")]
+    pub on: Spanned<Names>,
+    /// Time between a restart and the next node's stop. Default 0s.
+    #[schemars(with = "Option<Lengths>")]
+    pub pause_between: Option<SpanRange>,
+    /// Whether each is stopped gracefully, as by the fault `stop`. Default false: each crashes.
+    pub stop: Option<bool>,
+}
+
+/// A point at which a process crashes: behind a write or a flush, or before a message.
+#[derive(Deserialize, JsonSchema)]
+#[serde(
+    deny_unknown_fields,
+    expecting = "a table such as { on = \"leader\", after = \"write\" }"
+)]
+#[schemars(rename = "CrashAt")]
+pub struct CrashAtFile {
+    /// Nodes.
+    #[schemars(with = "Group")]
+    pub on: Spanned<Names>,
+    /// `write`: between a write and its flush; `flush`: between a flush and the messages that waited for it.
+    #[schemars(with = "Option<Points>")]
+    pub after: Option<Spanned<String>>,
+    /// Just before it sends a message of this kind.
+    #[schemars(with = "Option<Message>")]
+    pub before: Option<Spanned<String>>,
+    /// Ordinal of the message among those of its kind, counted from the start of the fault. Default 1.
+    #[schemars(with = "Option<Count>")]
+    pub nth: Option<Spanned<u32>>,
+}
+
+/// A jump of the wall clock.
+#[derive(Deserialize, JsonSchema)]
+#[serde(
+    deny_unknown_fields,
+    expecting = "a table such as { on = \"any\", by = \"-2s\" }"
+)]
+#[schemars(rename = "StepClock")]
+pub struct StepClockFile {
+    /// Nodes.
+    #[schemars(with = "Group")]
+    pub on: Spanned<Names>,
+    /// Size of the jump; back if it begins with `-`.
+    #[schemars(with = "SignedLength")]
+    pub by: Spanned<String>,
+}
+
+/// A faulty name service.
+#[derive(Deserialize, JsonSchema)]
+#[serde(
+    deny_unknown_fields,
+    expecting = "a table such as { on = \"all\", answer = \"nothing\" }"
+)]
+#[schemars(rename = "Resolver")]
+pub struct ResolverFile {
+    /// Nodes that ask.
+    #[schemars(with = "Group")]
+    pub on: Spanned<Names>,
+    /// `nothing`: an empty list; `stale`: the list at the start of the fault, which differs only while `dns_remove` changes
+    /// it; `never`: no answer. If several faults overlap, `never` takes precedence over `nothing`, and that over `stale`, of
+    /// which the oldest counts.
+    #[schemars(with = "Answers")]
+    pub answer: Spanned<String>,
+}
+
+/// An in-memory queue that loses items.
+#[derive(Deserialize, JsonSchema)]
+#[serde(
+    deny_unknown_fields,
+    expecting = "a table such as { on = \"any\", queue = \"NAME\" }"
+)]
+#[schemars(rename = "DropQueue")]
+pub struct DropQueueFile {
+    /// Nodes.
+    #[schemars(with = "Group")]
+    pub on: Spanned<Names>,
+    /// Queue: see `netsplit list MODE`.
+    #[schemars(with = "Queue")]
+    pub queue: Spanned<String>,
+    /// Lost part, of the newest items. Default 1: all of them.
+    #[schemars(with = "Option<Probability>")]
+    pub share: Option<Spanned<f64>>,
+}

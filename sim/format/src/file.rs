@@ -1,0 +1,301 @@
+//! A scenario file as it is written. The docs of the fields are the descriptions in the schema and in scenarios/README.md.
+
+use std::collections::BTreeMap;
+
+use netsplit::{Span, SpanRange};
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde::de::IgnoredAny;
+use toml::Spanned;
+
+use super::alternatives::{LatencyFile, Names, NodesFile, ZonesFile};
+use super::fault_file::FaultFile;
+use super::values::{
+    Action, Bandwidth, BugName, Calms, Count, Drift, Event, Group, Latency, Length, Lengths,
+    Machines, Mix, ModeName, Nodes, Notes, Options, Probability, Promises, Rate, SeedRange, Size,
+    Throughput, ZonesForm,
+};
+use super::{ScenarioError, Source, deserializer, options};
+
+/// Reads only the name of the mode.
+///
+/// # Errors
+/// If the file is not TOML, or names no mode.
+pub fn mode_name(source: &Source) -> Result<Spanned<String>, ScenarioError> {
+    #[derive(Deserialize)]
+    struct Head {
+        mode: Spanned<String>,
+    }
+    // Reading the whole file reports a misspelt `mode` key.
+    let head: Head =
+        deserializer::read(source).map_err(|missing| read(source).err().unwrap_or(missing))?;
+    Ok(head.mode)
+}
+
+/// Reads a file, and its table `[options]` if it has one.
+///
+/// # Errors
+/// The first error, with its position.
+pub fn read(source: &Source) -> Result<(File, Option<options::Table<'_>>), ScenarioError> {
+    let parsed = deserializer::parse(source)?;
+    let file = deserializer::read_parsed(source, &parsed)?;
+    Ok((file, options::Table::of(source, parsed)))
+}
+
+/// A scenario: a system, its workload, the faults that strike it, and the expected result. The comment at the top says what
+/// happens.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+#[schemars(rename = "Scenario")]
+pub struct File {
+    /// The protocol.
+    #[serde(rename = "mode")]
+    #[schemars(with = "ModeName")]
+    pub _mode: IgnoredAny,
+    /// Number of servers, named `n1`, `n2` and so on; where a mode has several classes, the number of each.
+    #[schemars(with = "Nodes")]
+    pub nodes: Spanned<NodesFile>,
+    /// Seeds that it is run with, from the first to before the second.
+    #[schemars(with = "SeedRange")]
+    pub seeds: Spanned<String>,
+    /// Duration of the fault phase. The recovery phase follows by itself.
+    #[schemars(with = "Length")]
+    pub duration: Spanned<Span>,
+    /// Parts that heal after the fault phase: `all`, or a random minimal `core` that can make progress, while the other servers
+    /// stay faulty for good: they crash, are paused or partitioned. With `core_one_way` some of them can still send, or still
+    /// receive. Default all.
+    #[schemars(with = "Option<Calms>")]
+    pub heal: Option<Spanned<String>>,
+    /// Class of machine whose costs are the defaults of `cpu`, `network` and `disk`. Default free: processing takes no time.
+    #[schemars(with = "Option<Machines>")]
+    pub machine: Option<Spanned<String>>,
+    /// Placement of the nodes: a number of zones (`z1`, `z2` and so on) over which they are distributed, or the members of
+    /// each. Default none.
+    #[schemars(with = "Option<ZonesForm>")]
+    pub zones: Option<Spanned<ZonesFile>>,
+    /// Network links.
+    #[serde(default)]
+    pub network: NetworkFile,
+    /// Disks.
+    #[serde(default)]
+    pub disk: DiskFile,
+    /// Processor time.
+    #[serde(default)]
+    pub cpu: CpuFile,
+    /// Clock errors.
+    #[serde(default)]
+    pub clock: ClockFile,
+    /// Requests of the clients.
+    pub workload: WorkloadFile,
+    /// Constants of the mode, and mechanisms that can be switched off: see `netsplit list MODE`.
+    #[serde(rename = "options")]
+    #[schemars(with = "Option<Options>")]
+    pub _options: Option<IgnoredAny>,
+    /// Faults that strike in the fault phase.
+    #[serde(default)]
+    #[schemars(with = "Vec<FaultFile>")]
+    pub fault: Vec<Spanned<FaultFile>>,
+    /// Operations at a time, beside those of the workload.
+    #[serde(default)]
+    #[schemars(with = "Vec<StepFile>")]
+    pub step: Vec<Spanned<StepFile>>,
+    /// Phases with another load, in the order of time.
+    #[serde(default)]
+    #[schemars(with = "Vec<LoadFile>")]
+    pub load: Vec<Spanned<LoadFile>>,
+    /// Expected result. Default: everything holds.
+    #[serde(default)]
+    pub expect: ExpectFile,
+    /// Bug injected into every server: see `netsplit list MODE`.
+    #[schemars(with = "Option<BugName>")]
+    pub bug: Option<Spanned<String>>,
+}
+
+/// Network links.
+#[derive(Deserialize, JsonSchema, Default)]
+#[serde(deny_unknown_fields, expecting = "a table")]
+#[schemars(rename = "Network")]
+pub struct NetworkFile {
+    /// One-way latency. Default 1ms..5ms, or that of the machine. Timeouts under `[options]` have to be longer than a round
+    /// trip.
+    #[schemars(with = "Option<Latency>")]
+    pub latency: Option<Spanned<LatencyFile>>,
+    /// One-way latency between a client and a server. Default: `latency`.
+    #[schemars(with = "Option<Latency>")]
+    pub client_latency: Option<Spanned<LatencyFile>>,
+    /// One-way latency between two zones, in either direction, by their names with a `-` between: `east-west`. A zone with
+    /// itself is `east-east`. Other pairs have `latency` and `client_latency`.
+    #[schemars(with = "Option<BTreeMap<String, Latency>>")]
+    pub between: Option<BTreeMap<Spanned<String>, Spanned<LatencyFile>>>,
+    /// Probability that a message is lost. Default 0, as for the next four.
+    #[schemars(with = "Option<Probability>")]
+    pub loss: Option<Spanned<f64>>,
+    /// Probability that a message arrives twice.
+    #[schemars(with = "Option<Probability>")]
+    pub duplicate: Option<Spanned<f64>>,
+    /// Probability that a copy of a message arrives long after it: after up to 1024 times the latency.
+    #[schemars(with = "Option<Probability>")]
+    pub late_duplicate: Option<Spanned<f64>>,
+    /// Probability that a message is delayed by up to 8 times the longest latency, so that later ones overtake it.
+    #[schemars(with = "Option<Probability>")]
+    pub reorder: Option<Spanned<f64>>,
+    /// Probability that a message arrives damaged. Its receiver finds that by the checksum and drops it.
+    #[schemars(with = "Option<Probability>")]
+    pub corrupt: Option<Spanned<f64>>,
+    /// Bandwidth of each link in each direction. Default: unlimited, or that of the machine.
+    #[schemars(with = "Option<Bandwidth>")]
+    pub bandwidth: Option<Spanned<String>>,
+    /// Bytes that a stream accepts before its receiver has read any. Default 64KiB.
+    #[schemars(with = "Option<Size>")]
+    pub window: Option<Spanned<String>>,
+    /// Size of a link's queue; a message that does not fit is dropped. Default 4MiB where there is a bandwidth.
+    #[schemars(with = "Option<Size>")]
+    pub queue: Option<Spanned<String>>,
+}
+
+/// Disks.
+#[derive(Deserialize, JsonSchema, Default)]
+#[serde(deny_unknown_fields, expecting = "a table")]
+#[schemars(rename = "Disk")]
+pub struct DiskFile {
+    /// Duration of a flush. Default 500us..1500us, or that of the machine.
+    #[schemars(with = "Option<Lengths>")]
+    pub flush: Option<SpanRange>,
+    /// Bytes that a flush writes a second, in addition to its duration. Default: unlimited, or that of the machine.
+    #[schemars(with = "Option<Throughput>")]
+    pub bandwidth: Option<Spanned<String>>,
+}
+
+/// Processor time.
+#[derive(Deserialize, JsonSchema, Default)]
+#[serde(deny_unknown_fields, expecting = "a table")]
+#[schemars(rename = "Cpu")]
+pub struct CpuFile {
+    /// Time for each message sent or received. Default: that of the machine.
+    #[schemars(with = "Option<Length>")]
+    pub message: Option<Span>,
+    /// Additional time for each 1024 bytes of it. Default: that of the machine.
+    #[schemars(with = "Option<Length>")]
+    pub kib: Option<Span>,
+}
+
+/// Clock errors.
+#[derive(Deserialize, JsonSchema, Default)]
+#[serde(deny_unknown_fields, expecting = "a table")]
+#[schemars(rename = "Clock")]
+pub struct ClockFile {
+    /// Largest offset of each wall clock, in either direction. Default 0s.
+    #[schemars(with = "Option<Length>")]
+    pub offset: Option<Span>,
+    /// Largest drift of each monotonic clock, in either direction. Default 0ppm.
+    #[schemars(with = "Option<Drift>")]
+    pub drift: Option<Spanned<String>>,
+}
+
+/// Requests of the clients.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, expecting = "a table")]
+#[schemars(rename = "Workload")]
+pub struct WorkloadFile {
+    /// Number of clients, named `c1`, `c2` and so on; each has one operation at a time.
+    #[schemars(with = "Count")]
+    pub clients: Spanned<u32>,
+    /// Operations a second over all clients. A client that is late does not catch up.
+    #[schemars(with = "Rate")]
+    pub rate: Spanned<String>,
+    /// Number of keys, named `k0`, `k1` and so on. Default 10.
+    #[serde(default = "ten_keys")]
+    #[schemars(with = "Option<Count>")]
+    pub keys: Spanned<u32>,
+    /// Weight of each operation: see `netsplit list MODE`.
+    #[schemars(with = "Mix")]
+    pub mix: Spanned<BTreeMap<Spanned<String>, u32>>,
+    /// Size of a value. Default 16B.
+    #[schemars(with = "Option<Size>")]
+    pub value: Option<Spanned<String>>,
+}
+
+fn ten_keys() -> Spanned<u32> {
+    Spanned::new(0..0, 10)
+}
+
+/// Expected result over all seeds.
+#[derive(Deserialize, JsonSchema, Default)]
+#[serde(deny_unknown_fields, expecting = "a table")]
+#[schemars(rename = "Expect")]
+pub struct ExpectFile {
+    /// Guarantees and invariants that must be violated, each for at least one seed, and no others.
+    #[schemars(with = "Option<Promises>")]
+    pub violated: Option<Spanned<Names>>,
+    /// Events that must occur after the first fault, each for at least one seed. If one does not, the scenario does not test
+    /// what it should, and its result is unknown.
+    #[schemars(with = "Option<Notes>")]
+    pub sometimes: Option<Spanned<Names>>,
+    /// Events that must not occur for any seed.
+    #[schemars(with = "Option<Notes>")]
+    pub never: Option<Spanned<Names>>,
+    /// Whether invariants of the servers' state are checked. With `false` a run goes on to what clients see, and only guarantees are
+    /// judged. Default true.
+    #[schemars(with = "Option<bool>")]
+    pub invariants: Option<Spanned<bool>>,
+    /// Longest outage: time in which clients ask, and no operation succeeds. Default: any.
+    #[schemars(with = "Option<Length>")]
+    pub unavailable: Option<Span>,
+    /// Recovery timeout, if it is to be shorter than the mode's.
+    #[schemars(with = "Option<Length>")]
+    pub recovers_within: Option<Span>,
+}
+
+/// Weights of operations as written.
+pub type MixFile = Spanned<BTreeMap<Spanned<String>, u32>>;
+
+/// A phase in which clients ask more, less or for other operations than `workload` says.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, expecting = "a table, written [[load]]")]
+#[schemars(rename = "Load")]
+pub struct LoadFile {
+    /// Beginning, from the beginning of the run.
+    #[schemars(with = "Length")]
+    pub at: Spanned<Span>,
+    /// Duration.
+    #[serde(rename = "for")]
+    #[schemars(with = "Length")]
+    pub duration: Span,
+    /// Operations a second over all clients; `0/s` for silence. Default: that of `workload`.
+    #[schemars(with = "Option<Rate>")]
+    pub rate: Option<Spanned<String>>,
+    /// Weight of each operation. Default: that of `workload`.
+    #[schemars(with = "Option<Mix>")]
+    pub mix: Option<MixFile>,
+}
+
+/// An operation at a time, or behind an event.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, expecting = "a table, written [[step]]")]
+#[schemars(
+    rename = "Step",
+    extend("if" = { "required": ["after"] }),
+    extend("else" = { "required": ["at"] })
+)]
+pub struct StepFile {
+    /// Time of the operation, from the beginning of the run. With `after`, the step waits for its event from then on. Default
+    /// 0s there.
+    #[schemars(with = "Option<Lengths>")]
+    pub at: Option<Spanned<SpanRange>>,
+    /// Event that the operation waits for: see `netsplit list MODE`.
+    #[schemars(with = "Option<Event>")]
+    pub after: Option<Spanned<String>>,
+    /// Time from the event of `after` to the operation. Default 0s.
+    #[schemars(with = "Option<Lengths>")]
+    pub delay: Option<Spanned<SpanRange>>,
+    /// Time from one step to the next. Without it there is one.
+    #[schemars(with = "Option<Lengths>")]
+    pub every: Option<Spanned<SpanRange>>,
+    /// Operation of the mode, and the key or the servers that it is for. What is not named is random.
+    #[serde(rename = "do")]
+    #[schemars(with = "Action", extend("examples" = ["put k3", "lead n2"]))]
+    pub action: Spanned<String>,
+    /// Client that asks. Default: any that is up and has no other operation open. The step waits for one.
+    #[schemars(with = "Option<Group>", extend("examples" = ["c1"]))]
+    pub client: Option<Spanned<Names>>,
+}

@@ -1,0 +1,22 @@
+//! Scenario files of `netsplit-sim` as they are written: their keys, their schema, and errors that point at a line.
+//!
+//! [`file::read`] checks the form of a file. The testbed validates what it means for a mode.
+
+pub mod alternatives;
+mod deserializer;
+pub mod diagnostic;
+pub mod document;
+pub mod fault_file;
+pub mod file;
+pub mod former_keys;
+pub mod kind_docs;
+pub mod option_docs;
+pub mod options;
+pub mod schema;
+pub mod schema_docs;
+pub mod source;
+mod toml_errors;
+mod values;
+pub mod words;
+
+pub use source::{ScenarioError, Source};

@@ -1,0 +1,143 @@
+//! The table `[options]`: the only part of a scenario file whose type depends on the mode.
+
+use std::cell::Cell;
+use std::ops::Range;
+
+use netsplit::Mode;
+use serde::Deserialize;
+use serde::de::value::Error;
+use serde_json::{Map, Value};
+use toml::Spanned;
+use toml::de::{DeTable, DeValue};
+
+use super::deserializer::Written;
+use super::former_keys::rename;
+use super::{ScenarioError, Source};
+
+/// Reads the options of a mode; those that the file leaves out have their defaults.
+///
+/// # Errors
+/// If an option is unknown, or the mode refuses its value.
+pub fn read<M: Mode>(table: Option<Table<'_>>) -> Result<M::Options, ScenarioError> {
+    let Some(mut table) = table else {
+        return Ok(M::Options::default());
+    };
+    table.use_todays_names(M::FORMER_OPTIONS);
+    // `()`, the type of a mode without options, cannot be read from a table.
+    let is_null = || serde_json::to_value(M::Options::default()).is_ok_and(|it| it.is_null());
+    if size_of::<M::Options>() == 0 && is_null() && table.written.get_ref().is_table() {
+        return table
+            .check_is_empty(M::NAME)
+            .map(|()| M::Options::default());
+    }
+    let options = M::Options::deserialize(table.value()).map_err(|error| table.misread(&error))?;
+    table.check_keys(&serde_json::to_value(&options).unwrap_or_default())?;
+    M::validate(&options).map_err(|(key, help)| table.refused(key, help))?;
+    Ok(options)
+}
+
+/// The table as written.
+pub struct Table<'a> {
+    source: &'a Source,
+    written: Spanned<DeValue<'a>>,
+    /// Position of the deserialiser: when it fails, the invalid key or value is there.
+    place: Cell<Range<usize>>,
+}
+
+impl<'a> Table<'a> {
+    /// The table of a file, if it has one.
+    pub(super) fn of(source: &'a Source, file: Spanned<DeValue<'a>>) -> Option<Table<'a>> {
+        let DeValue::Table(mut file) = file.into_inner() else {
+            return None;
+        };
+        Some(Table {
+            source,
+            written: file.remove("options")?,
+            place: Cell::default(),
+        })
+    }
+
+    /// Renames options of earlier releases. One that stands there by both names keeps both, and the former is refused as unknown.
+    fn use_todays_names(&mut self, former: &[(&str, &str)]) {
+        for (old, today) in former {
+            let (tables, old) = old.rsplit_once('.').unwrap_or(("", old));
+            let today = today.rsplit_once('.').map_or(*today, |(_, name)| name);
+            let mut tables = tables.split('.').filter(|name| !name.is_empty());
+            let table = tables.try_fold(self.written.get_mut(), |table, name| match table {
+                DeValue::Table(table) => Some(table.get_mut(name)?.get_mut()),
+                _ => None,
+            });
+            let Some(DeValue::Table(table)) = table else {
+                continue;
+            };
+            rename(table, old, today);
+        }
+    }
+
+    fn value(&self) -> Written<'_> {
+        Written::new(&self.written, &self.place)
+    }
+
+    fn misread(&self, error: &Error) -> ScenarioError {
+        ScenarioError::from_deserialiser(self.source, &error.to_string(), Some(self.place.take()))
+    }
+
+    /// Refuses any key, for a mode without options.
+    fn check_is_empty(&self, mode: &str) -> Result<(), ScenarioError> {
+        let table = self.written.get_ref().as_table();
+        let Some(key) = table.and_then(|table| table.keys().next()) else {
+            return Ok(());
+        };
+        let message = format!("{mode} has no options");
+        let help = format!("remove `{}`", key.get_ref());
+        Err(ScenarioError::new(self.source, Some(key.span()), message).help(help))
+    }
+
+    /// Refuses unknown keys, which a type without `deny_unknown_fields` ignores.
+    fn check_keys(&self, known: &Value) -> Result<(), ScenarioError> {
+        let written = self.written.get_ref().as_table();
+        let both = written.zip(known.as_object());
+        let Some((name, place, known)) = both.and_then(|(table, known)| unknown_key(table, known))
+        else {
+            return Ok(());
+        };
+        let (what, known) = ("key of the options", known.keys().map(String::as_str));
+        Err(ScenarioError::unknown(
+            self.source,
+            Some(place),
+            what,
+            name,
+            known,
+        ))
+    }
+
+    /// An error of the mode for an option, named with a dot behind each table that it stands in. If the file leaves the
+    /// option out, its default conflicts with another one, and the whole table is marked.
+    fn refused(&self, option: &str, help: String) -> ScenarioError {
+        let (tables, last) = option.rsplit_once('.').unwrap_or(("", option));
+        let mut tables = tables.split('.').filter(|name| !name.is_empty());
+        let table = tables.try_fold(self.written.get_ref(), |table, name| {
+            Some(table.get(name)?.get_ref())
+        });
+        let entry = table.and_then(|table| table.as_table()?.get_key_value(last));
+        let place = entry.map_or(self.written.span(), |(key, value)| {
+            key.span().start..value.span().end
+        });
+        let message = format!("invalid value of the option `{option}`");
+        ScenarioError::new(self.source, Some(place), message).help(help)
+    }
+}
+
+/// First unknown key in a table or below it: its name, its position, and the known keys there.
+fn unknown_key<'a>(
+    written: &'a DeTable<'_>,
+    known: &'a Map<String, Value>,
+) -> Option<(&'a str, Range<usize>, &'a Map<String, Value>)> {
+    written.iter().find_map(|(key, value)| {
+        let name = key.get_ref().as_ref();
+        let Some(there) = known.get(name) else {
+            return Some((name, key.span(), known));
+        };
+        unknown_key(value.get_ref().as_table()?, there.as_object()?)
+    })
+}
