@@ -19,10 +19,14 @@ pub(super) fn file(path: &Path) -> Result<Source, Report> {
     Ok(external::decode(&path.display().to_string(), bytes)?)
 }
 
-/// Writes a file whole or not at all, with its folders; or standard output.
+/// Whether a path is standard output, a link, a pipe or a device. Renaming a file to it would replace it.
+fn is_written_in_place(path: &Path) -> bool {
+    path == Path::new("-") || path.symlink_metadata().is_ok_and(|there| !there.is_file())
+}
+
+/// Writes a file, with its folders. A regular file is written whole or not at all.
 pub(super) fn write(path: &Path, text: &str) -> Result<(), Report> {
-    let is_file = path.metadata().is_ok_and(|there| there.is_file());
-    if path == Path::new("-") || (path.exists() && !is_file) {
+    if is_written_in_place(path) {
         let mut file = create(path)?;
         let written = file.write_all(text.as_bytes()).and_then(|()| file.flush());
         return written.map_err(|error| wrong(path, &error));
@@ -45,7 +49,7 @@ pub(super) fn create(path: &Path) -> Result<Box<dyn Write + Send>, Report> {
 
 /// Tries whether a file can be written, before the work whose result it is for.
 pub(super) fn try_target(path: &Path) -> Result<(), Report> {
-    if path == Path::new("-") || path.exists() && !path.is_file() && !path.is_dir() {
+    if path == Path::new("-") || is_written_in_place(path) && !path.is_dir() {
         return Ok(());
     }
     if path.is_dir() {
@@ -64,4 +68,34 @@ fn make_room(path: &Path) -> io::Result<()> {
 
 pub(super) fn wrong(path: &Path, error: &io::Error) -> Report {
     miette::miette!("{}: {error}", path.display())
+}
+
+#[cfg(all(test, unix))]
+mod tests {
+    use std::os::unix::fs::{FileTypeExt, symlink};
+    use std::os::unix::net::UnixListener;
+
+    use super::*;
+
+    #[test]
+    fn output_goes_through_a_link() {
+        let folder = tempfile::tempdir().unwrap();
+        let (link, file) = (folder.path().join("link"), folder.path().join("file"));
+        symlink(&file, &link).unwrap();
+        for text in ["creates the file", "overwrites it"] {
+            try_target(&link).unwrap();
+            write(&link, text).unwrap();
+            assert!(link.is_symlink());
+            assert_eq!(fs::read_to_string(&file).unwrap(), text);
+        }
+    }
+
+    #[test]
+    fn output_does_not_replace_a_special_file() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("socket");
+        let _socket = UnixListener::bind(&path).unwrap();
+        assert!(write(&path, "text").is_err());
+        assert!(path.metadata().unwrap().file_type().is_socket());
+    }
 }
