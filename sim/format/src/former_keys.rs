@@ -85,7 +85,7 @@ fn update_table(name: &str, table: &mut DeTable<'_>) {
 
 /// Renames a key. If the table has both names, the former one stays and is refused as unknown.
 pub(super) fn rename(table: &mut DeTable<'_>, former: &str, today: &str) {
-    if table.contains_key(today) {
+    if !table.contains_key(former) || table.contains_key(today) {
         return;
     }
     if let Some((key, value)) = table.remove_entry(former) {

@@ -36,6 +36,17 @@ pub trait AnyMode: Sync {
     /// # Errors
     /// If the mode refuses every generated scenario.
     fn draw(&self, seed: u64, bug: Option<&str>) -> Result<Source, ScenarioError>;
+    /// Generates the scenario of a seed, and reads it.
+    ///
+    /// # Errors
+    /// If the mode refuses every generated scenario.
+    fn read_generated(
+        &self,
+        seed: u64,
+        bug: Option<&str>,
+    ) -> Result<Box<dyn Runnable>, ScenarioError> {
+        self.read(&self.draw(seed, bug)?)
+    }
     /// Kinds of events.
     fn events(&self) -> &'static [&'static str];
     /// Coverage goals: names, and their numbers of steps.
@@ -75,6 +86,16 @@ impl<M: Mode> AnyMode for M {
 
     fn draw(&self, seed: u64, bug: Option<&str>) -> Result<Source, ScenarioError> {
         generate::generate::<M>(seed, bug)
+    }
+
+    fn read_generated(
+        &self,
+        seed: u64,
+        bug: Option<&str>,
+    ) -> Result<Box<dyn Runnable>, ScenarioError> {
+        generate::first_accepted(&ModeInfo::of::<M>(), seed, bug, &|source| {
+            self.read(&source)
+        })
     }
 
     fn events(&self) -> &'static [&'static str] {

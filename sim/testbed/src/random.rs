@@ -61,7 +61,7 @@ pub struct Chance(pub u32);
 
 #[inline]
 fn scramble(state: u64) -> u64 {
-    SplitMix64::seed_from_u64(state).next_u64()
+    SplitMix64::from_seed(state.to_le_bytes()).next_u64()
 }
 
 impl Key {

@@ -266,7 +266,7 @@ impl Testbed<'_> {
     ) -> Result<(), Report> {
         for swept in shown {
             let seed = swept.seed;
-            let scenarios: [Box<dyn Runnable>; 1] = [mode.read(&mode.draw(seed, bug)?)?];
+            let scenarios: [Box<dyn Runnable>; 1] = [mode.read_generated(seed, bug)?];
             let mut run = scenarios[0].run(seed, Backend::Default);
             // The fresh process must reproduce the digest of the sweep.
             run.digest = u64::from_str_radix(&swept.digest, 16).unwrap_or(run.digest);

@@ -34,7 +34,7 @@ pub struct Detection {
 
 /// Control run: whether the scenario of a seed passes without the bug.
 fn holds_without(mode: &dyn AnyMode, seed: u64) -> Result<bool, ScenarioError> {
-    let scenario = mode.read(&mode.draw(seed, None)?)?;
+    let scenario = mode.read_generated(seed, None)?;
     Ok(scenario.run(seed, Backend::Default).violations.is_empty())
 }
 

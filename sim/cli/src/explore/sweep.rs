@@ -172,7 +172,7 @@ pub fn sweep_rest(
         if is_done(seed) {
             return Ok(None);
         }
-        let scenario = mode.read(&mode.draw(seed, bug)?)?;
+        let scenario = mode.read_generated(seed, bug)?;
         let run = scenario.run(seed, Backend::Default);
         Ok(Some(SeedResult::of(mode.name(), bug, run)))
     };

@@ -35,20 +35,28 @@ const FAULT_FREE: u64 = 16;
 /// is.
 pub fn generate<M: Mode>(seed: u64, bug: Option<&str>) -> Result<Source, ScenarioError> {
     let mode = ModeInfo::of::<M>();
+    first_accepted(&mode, seed, bug, &|source| {
+        (mode.read)(&source).map(|_| source)
+    })
+}
+
+/// Generates scenarios for a seed until `read` accepts one.
+pub(crate) fn first_accepted<T>(
+    mode: &ModeInfo,
+    seed: u64,
+    bug: Option<&str>,
+    read: &dyn Fn(Source) -> Result<T, ScenarioError>,
+) -> Result<T, ScenarioError> {
     mode.check_declaration()?;
     mode.check_generator()?;
-    faults::check_names(&mode)?;
-    accepted(&mode, seed, bug)
+    faults::check_names(mode)?;
+    let attempt = |attempt| read(candidate(mode, seed, bug, attempt)?);
+    let accepted = (0..ATTEMPTS - 1).find_map(|number| attempt(number).ok());
+    accepted.map_or_else(|| attempt(ATTEMPTS - 1), Ok)
 }
 
-/// First scenario of a seed that the mode accepts.
-fn accepted(mode: &ModeInfo, seed: u64, bug: Option<&str>) -> Result<Source, ScenarioError> {
-    let attempt = |attempt| attempted(mode, seed, bug, attempt);
-    let source = (0..ATTEMPTS - 1).find_map(|number| attempt(number).ok());
-    source.map_or_else(|| attempt(ATTEMPTS - 1), Ok)
-}
-
-fn attempted(
+/// Scenario of one attempt. The mode may still refuse its faults.
+fn candidate(
     mode: &ModeInfo,
     seed: u64,
     bug: Option<&str>,
@@ -73,18 +81,16 @@ fn attempted(
         }
         Source::new(path.clone(), format!("{text}{system}{faults}"))
     };
-    // The fault model and the targets depend on the configuration.
-    let without_faults = (mode.read)(&file(""))?;
     if seed % FAULT_FREE == FAULT_FREE - 1 {
         return Ok(file(""));
     }
+    // The fault model and the targets depend on the configuration.
+    let without_faults = (mode.read)(&file(""))?;
     let faults = match &mut themed {
         Some(themed) => faults::generate_themed(themed, mode, &without_faults),
         None => faults::generate(&mut rng, mode, &without_faults),
     };
-    let source = file(&faults);
-    (mode.read)(&source)?;
-    Ok(source)
+    Ok(file(&faults))
 }
 
 /// Everything but faults.

@@ -83,10 +83,7 @@ impl RadixHeap {
 
     /// Takes the next entry.
     pub(super) fn pop(&mut self) -> Option<(Time, Slot)> {
-        if self.due.is_empty() {
-            self.spread(self.first_bucket()?);
-        }
-        let slot = self.due.pop_front()?;
+        let slot = self.due.pop_front().or_else(|| self.spread())?;
         if self.due.is_empty() {
             let first = self.first_bucket();
             self.earliest = first.map_or(Time::NEVER, |first| self.later[first].earliest);
@@ -100,10 +97,15 @@ impl RadixHeap {
     }
 
     /// Moves `now` to the earliest time in the first bucket, and distributes its entries over finer buckets. All other
-    /// buckets stay valid, because they differ from every time in this bucket in the same digit.
-    fn spread(&mut self, first: usize) {
+    /// buckets stay valid, because they differ from every time in this bucket in the same digit. Takes the first entry.
+    fn spread(&mut self) -> Option<Slot> {
+        let first = self.first_bucket()?;
         self.filled[first / DIGITS] &= !(1 << (first % DIGITS));
         self.now = std::mem::replace(&mut self.later[first].earliest, Time::NEVER);
+        if let [(_, only)] = self.later[first].entries[..] {
+            self.later[first].entries.clear();
+            return Some(only);
+        }
         let mut entries = std::mem::take(&mut self.later[first].entries);
         for (at, slot) in entries.drain(..) {
             self.place(at, slot);
@@ -111,5 +113,6 @@ impl RadixHeap {
         if entries.capacity() <= KEPT_CAPACITY {
             self.later[first].entries = entries;
         }
+        self.due.pop_front()
     }
 }
