@@ -199,7 +199,8 @@ fn run_on_turmoil(peers: u64) -> Balances {
 fn compare(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("messages");
     group.throughput(Throughput::Elements(MESSAGES));
-    for peers in [1, 2, 3, 4, 8] {
+    let sizes: &[u64] = if is_test() { &[3] } else { &[1, 2, 3, 4, 8] };
+    for &peers in sizes {
         let text = format!(
             "mode = 'accounts'\nnodes = {}\nseeds = '1..2'\nduration = '10s'\nnetwork = {{ latency = '0ms..40ms' }}\n\
              workload = {{ clients = 1, rate = '1/s', mix = {{ nothing = 1 }} }}\n",
