@@ -1,4 +1,4 @@
-//! The configurations that the search has visited.
+//! The configurations from which the search has found no order.
 
 use std::hash::Hasher;
 
@@ -80,7 +80,9 @@ impl StepSet {
     }
 }
 
-/// The visited configurations, each a set of steps and a state, compared in full.
+/// The dead ends, each a set of steps and a state, compared in full.
+///
+/// The configurations on the path of the search need no entry: the set grows along the path, so none of them recurs.
 #[derive(Default)]
 pub(super) struct Memo {
     /// The start and the length of each entry among the words.
@@ -89,27 +91,33 @@ pub(super) struct Memo {
 }
 
 impl Memo {
-    /// Adds a configuration, and returns true if it was not visited before.
-    pub(super) fn is_new(&mut self, set: &StepSet, state: u64) -> bool {
+    /// Adds a configuration that is not yet in the memo.
+    pub(super) fn insert(&mut self, set: &StepSet, state: u64) {
+        let entry = self.append(set, state);
+        let hash = |&entry: &(usize, u32)| hash_of(words_of(&self.words, entry));
+        self.entries.insert_unique(hash(&entry), entry, hash);
+    }
+
+    pub(super) fn contains(&mut self, set: &StepSet, state: u64) -> bool {
+        let entry = self.append(set, state);
+        let key = words_of(&self.words, entry);
+        let is_same = |&other: &(usize, u32)| words_of(&self.words, other) == key;
+        let is_known = self.entries.find(hash_of(key), is_same).is_some();
+        self.words.truncate(entry.0);
+        is_known
+    }
+
+    /// Appends a configuration to the words, and returns its start and length.
+    fn append(&mut self, set: &StepSet, state: u64) -> (usize, u32) {
         let start = self.words.len();
         self.words.push(state);
         set.write(&mut self.words);
-        let len = (self.words.len() - start) as u32;
-        let entry = |(start, len): (usize, u32)| &self.words[start..start + len as usize];
-        let key = entry((start, len));
-        let hash = hash_of(key);
-        if self
-            .entries
-            .find(hash, |&other| entry(other) == key)
-            .is_some()
-        {
-            self.words.truncate(start);
-            return false;
-        }
-        self.entries
-            .insert_unique(hash, (start, len), |&other| hash_of(entry(other)));
-        true
+        (start, (self.words.len() - start) as u32)
     }
+}
+
+fn words_of(words: &[u64], (start, len): (usize, u32)) -> &[u64] {
+    &words[start..start + len as usize]
 }
 
 fn hash_of(words: &[u64]) -> u64 {

@@ -190,6 +190,7 @@ impl Search {
                 let (lifted, before) = (frame.lifted, frame.before);
                 self.candidates.truncate(frame.start as usize);
                 frames.pop();
+                self.memo.insert(&self.set, self.state.word());
                 self.put_back(lifted, before);
                 continue;
             }
@@ -198,7 +199,7 @@ impl Search {
             let (lifted, before) = (self.lifted.len() as u32, self.state);
             self.take(candidate);
             let frame = self.enter(lifted, before);
-            let is_new = self.memo.is_new(&self.set, self.state.word());
+            let is_new = !self.memo.contains(&self.set, self.state.word());
             *budget = budget.checked_sub(u64::from(is_new) + self.open / WIDE)?;
             if is_new {
                 frames.push(frame);

@@ -288,3 +288,17 @@ fn result_is_unknown_if_the_search_ends_early() {
     assert!(matches!(violated(3), Ok(CheckResult::Unknown(_))));
     assert!(matches!(violated(BUDGET), Ok(CheckResult::Violated(_))));
 }
+
+/// It lies behind the prefixes that are checked before the whole history.
+#[test]
+fn late_violation_is_found_at_its_line() {
+    let round = |value| {
+        events(&format!(
+            "0 invoke write {value}\n0 ok write {value}\n1 invoke read\n1 ok read {value}"
+        ))
+    };
+    let valid: String = (0..17_000).map(|number| round(number % 5)).collect();
+    let stale = events("1 invoke read\n1 ok read 3");
+    let evidence = assert_violated(Model::Register, &format!("{valid}{stale}{valid}"));
+    assert!(evidence.contains("line 68002 "), "{evidence}");
+}
