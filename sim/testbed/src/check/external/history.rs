@@ -21,8 +21,8 @@ pub(super) struct Operation<'a> {
     pub(super) f: &'a str,
     /// The position of that name in the file.
     pub(super) at: Range<usize>,
-    /// The key, if the history has keys.
-    pub(super) key: Option<Form<'a>>,
+    /// The key, if the history has keys. Boxed, since a history without keys needs the most memory in the checker.
+    pub(super) key: Option<Box<Form<'a>>>,
     /// The value of the invocation.
     pub(super) input: Form<'a>,
     /// Its outcome.
@@ -350,7 +350,7 @@ pub(super) fn find_keys<'a>(
         {
             *answer = value.clone();
         }
-        (operation.key, operation.input) = (Some(key), value);
+        (operation.key, operation.input) = (Some(Box::new(key)), value);
     }
     Ok(())
 }

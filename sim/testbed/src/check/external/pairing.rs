@@ -141,7 +141,7 @@ fn invocation<'a>(
         process: event.process,
         f: super::operation_name(f),
         at: event.f.at.clone(),
-        key: event.key.clone(),
+        key: event.key.clone().map(Box::new),
         input: event
             .value
             .clone()

@@ -115,7 +115,7 @@ pub(super) fn read<'a>(
                 process: entry.process,
                 f: effect.f,
                 at: effect.at,
-                key: effect.key,
+                key: effect.key.map(Box::new),
                 input: effect.input,
                 end: effect.end,
                 invoked: position,
