@@ -76,6 +76,144 @@ fn failing_run_writes_junit_summary_and_artifacts() {
     let trace = fs::read_to_string(kept.path().join("trace.txt")).expect("a trace");
     assert!(trace.contains("invokes #0"), "{}", &trace[..500]);
     assert!(kept.path().join("run.html").exists());
+    assert_eq!(kept.file_name(), "a&b-seed-0");
+}
+
+#[test]
+fn file_on_standard_output_is_not_mixed_with_text() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let folder = folder.path();
+    fs::write(folder.join("a.toml"), FAILS).expect("it is written");
+    let run = |command: &str| netsplit(folder, &command.split(' ').collect::<Vec<_>>());
+    for (writer, reader) in [
+        ("sweep raft --seeds 0..2 --json -", "merge out"),
+        (
+            "replay a.toml --until 1s --history -",
+            "check --model kv out",
+        ),
+    ] {
+        let written = run(writer);
+        assert!(!written.stderr.is_empty(), "{writer} has no text");
+        fs::write(folder.join("out"), written.stdout).expect("it is written");
+        let read = run(reader);
+        assert_eq!(read.status, written.status, "{read:?}");
+    }
+    let xml = run("run a.toml --junit -").stdout;
+    assert!(xml.starts_with(b"<?xml") && xml.ends_with(b"</testsuites>\n"));
+}
+
+#[cfg(unix)]
+#[test]
+fn interrupted_run_says_so_in_its_reports_and_keeps_the_old_page() {
+    use std::io::{BufRead, BufReader};
+
+    let folder = tempfile::tempdir().expect("a folder");
+    let folder = folder.path();
+    let passes = FAILS.replace("bug = \"reads_locally\"\n", "");
+    let long = passes.replace("0..4", "0..100000");
+    for (name, text) in [
+        ("a.toml", &*passes),
+        ("b.toml", &long),
+        ("caspaxos.md", "old"),
+    ] {
+        fs::write(folder.join(name), text).expect("it is written");
+    }
+    let mut run = Command::new(env!("CARGO_BIN_EXE_netsplit"))
+        .current_dir(folder)
+        .args("run . --junit j.xml --summary s.md --report-dir .".split(' '))
+        .stdout(std::process::Stdio::piped())
+        .spawn()
+        .expect("the binary runs");
+    let mut rows = BufReader::new(run.stdout.take().expect("a pipe")).lines();
+    assert!(rows.nth(1).is_some(), "the first scenario ends");
+    let kill = format!("kill -TERM {}", run.id());
+    Command::new("sh")
+        .args(["-c", &kill])
+        .status()
+        .expect("a shell");
+    assert_eq!(run.wait().expect("it ends").code(), Some(2));
+    let read = |name: &str| fs::read_to_string(folder.join(name)).expect("it was written");
+    assert!(read("j.xml").contains("<error message=\"interrupted: "));
+    assert!(read("s.md").contains("of 100004 runs were made"));
+    assert_eq!(read("caspaxos.md"), "old");
+}
+
+#[cfg(unix)]
+#[test]
+fn folder_runs_without_sidecar_files_and_names_skipped_links() {
+    use std::os::unix::fs::symlink;
+
+    let folder = tempfile::tempdir().expect("a folder");
+    let folder = folder.path();
+    fs::write(folder.join("a.toml"), FAILS).expect("it is written");
+    fs::write(folder.join("._a.toml"), b"\0\x05\x16\x07").expect("it is written");
+    symlink("nowhere", folder.join(".#a.toml")).expect("a link");
+    symlink(".", folder.join("link")).expect("a link");
+    let output = netsplit(folder, &["run", "link", "--seed", "0"]);
+    assert_eq!(output.status.code(), Some(1), "{output:?}");
+    assert!(
+        output.stderr.starts_with(b"link/link is skipped"),
+        "{output:?}"
+    );
+}
+
+const RESULT: &str =
+    "{\"mode\":\"raft\",\"seed\":1,\"verdict\":\"holds\",\"digest\":\"00\",\"events\":5}\n";
+
+/// Asserts that a command is refused for a cause before any work, and that the file which it names last is unchanged.
+#[track_caller]
+fn assert_refused(command: &str, content: &[u8], cause: &str) {
+    let folder = tempfile::tempdir().expect("a folder");
+    let args: Vec<&str> = command.split(' ').collect();
+    let file = folder.path().join(args[args.len() - 1]);
+    fs::write(&file, content).expect("it is written");
+    let output = netsplit(folder.path(), &args);
+    assert_eq!(output.status.code(), Some(3), "{output:?}");
+    let error = String::from_utf8_lossy(&output.stderr);
+    assert!(
+        error.starts_with("error") && error.contains(cause),
+        "{error}"
+    );
+    assert!(output.stdout.is_empty(), "{output:?}");
+    assert_eq!(fs::read(file).expect("it is there"), content);
+}
+
+#[test]
+fn report_does_not_overwrite_an_input() {
+    for command in [
+        "run --junit",
+        "run --summary",
+        "replay --html",
+        "replay --history",
+    ] {
+        let command = format!("{command} a.toml a.toml");
+        assert_refused(&command, FAILS.as_bytes(), "a.toml holds a scenario");
+    }
+    assert_refused(
+        "merge --summary a a",
+        RESULT.as_bytes(),
+        "a holds the results",
+    );
+}
+
+#[test]
+fn resume_leaves_a_file_that_it_cannot_append_to() {
+    let command = "sweep raft --seeds 0..2 --resume --json a";
+    let wide: Vec<u8> = RESULT.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    assert_refused(command, &wide, "in UTF-16");
+    assert_refused(command, &[0x1f, 0x8b, 8, 0], "packed by gzip");
+    assert_refused(command, br#"{"other":"data"}"#, "a, line 1");
+}
+
+#[test]
+fn output_folder_is_tried_before_the_work() {
+    for command in [
+        "bench --out a",
+        "detect-bugs caspaxos --out a",
+        "sweep raft --artifacts a",
+    ] {
+        assert_refused(command, b"", "a: a is a file, not a folder");
+    }
 }
 
 #[test]

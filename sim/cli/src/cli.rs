@@ -11,16 +11,16 @@ mod interrupt;
 mod merge;
 mod replay;
 mod shrink;
+mod stdout;
 mod summary;
 mod sweep;
 mod watchdog;
 
 use std::ffi::OsString;
-use std::io::{self, IsTerminal, Write};
+use std::io::{self, IsTerminal};
 use std::ops::{ControlFlow, Range};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
-use std::sync::OnceLock;
 use std::thread;
 
 use clap::{Args, Parser, Subcommand};
@@ -32,7 +32,8 @@ use netsplit_testbed::run::{Run, Runnable, Summary, Verdict};
 use netsplit_testbed::scenario::{Source, scenario_seeds};
 use netsplit_testbed::world::runtime::Backend;
 
-use self::files::{create, file, try_target, write, wrong};
+use self::files::{create, file, try_folder, try_report, try_target, write, wrong};
+use self::stdout::print;
 use crate::explore;
 use crate::report::{diagnostic, editor_schema, list, manual, schema, verdict};
 
@@ -196,7 +197,7 @@ pub fn run(
         diagnostic::print(report.as_ref());
         WRONG
     });
-    match OUTPUT_ERROR.get() {
+    match stdout::finish() {
         None => code,
         Some(error) => {
             eprintln!("standard output: {error}");
@@ -285,16 +286,7 @@ impl Testbed<'_> {
         for path in paths {
             let before = sources.len();
             if path.is_dir() {
-                for entry in walkdir::WalkDir::new(path).sort_by_file_name() {
-                    let entry =
-                        entry.map_err(|error| miette::miette!("{}: {error}", path.display()))?;
-                    let extension = entry.path().extension();
-                    let is_toml =
-                        extension.is_some_and(|extension| extension.eq_ignore_ascii_case("toml"));
-                    if is_toml && !entry.path().is_dir() {
-                        sources.push(file(entry.path())?);
-                    }
-                }
+                sources.extend(files::scenarios_in(path)?);
             } else if path.exists() {
                 sources.push(file(path)?);
             } else {
@@ -329,7 +321,13 @@ impl Testbed<'_> {
         let threads = threads(args.jobs);
         args.ci.try_targets()?;
         let (rows, runs) = self.rows(scenarios, &jobs, seeds.is_none(), backend, threads);
-        let is_whole = runs.len() == jobs.len();
+        let (made, all) = (runs.len(), jobs.len());
+        let is_whole = made == all;
+        let interruption =
+            (!is_whole).then(|| format!("interrupted: {made} of {all} runs were made"));
+        if let Some(interruption) = &interruption {
+            print(&format!("\n{interruption}\n"));
+        }
         let twice = twice && is_whole;
         let divergences = if twice {
             let bar = progress(jobs.len() as u64);
@@ -340,7 +338,7 @@ impl Testbed<'_> {
         };
         print(&verdict::losses(&rows));
         print(&verdict::failures(&rows, &self.program, backend));
-        self.leave(&args.ci, &rows, backend)?;
+        self.write_reports(&args.ci, &rows, backend, interruption.as_deref())?;
         for divergence in &divergences {
             let (scenario, seed) = divergence.job;
             let title = verdict::title(scenarios[scenario].source());
@@ -412,10 +410,6 @@ impl Testbed<'_> {
             finish(&runs[first..], first, false);
         }
         bar.finish_and_clear();
-        if runs.len() < jobs.len() {
-            let (made, all) = (runs.len(), jobs.len());
-            print(&format!("\ninterrupted: {made} of {all} runs were made\n"));
-        }
         (rows, runs)
     }
 
@@ -507,18 +501,4 @@ fn print_form(
     };
     print(&text);
     Ok(FINE)
-}
-
-/// First error of standard output.
-static OUTPUT_ERROR: OnceLock<String> = OnceLock::new();
-
-/// Prints a text. The reader may have closed the pipe, as `head` does; any other error ends the program with exit code 3.
-fn print(text: &str) {
-    let mut out = io::stdout().lock();
-    let printed = out.write_all(text.as_bytes()).and_then(|()| out.flush());
-    if let Err(error) = printed
-        && error.kind() != io::ErrorKind::BrokenPipe
-    {
-        OUTPUT_ERROR.get_or_init(|| error.to_string());
-    }
 }

@@ -41,6 +41,9 @@ impl Testbed<'_> {
             modes.iter().flat_map(|mode| matrix::of(*mode)).collect();
         cases.retain(|case| case.is_watched || args.check.is_none());
         let committed = args.check.as_deref().map(read).transpose()?;
+        if let Some(folder) = &args.out {
+            super::try_folder(folder)?;
+        }
         let bar = progress(cases.len() as u64);
         let results = bench::measure(&cases, threads(args.jobs), || bar.inc(1))?;
         bar.finish_and_clear();

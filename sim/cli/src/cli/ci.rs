@@ -33,30 +33,33 @@ pub(super) struct CiArgs {
 impl CiArgs {
     /// Tries whether all files can be written.
     pub(super) fn try_targets(&self) -> Result<(), Report> {
-        let files = self.junit.iter().chain(&self.summary).cloned();
-        let folders = self.artifacts.iter().chain(&self.report_dir);
-        let within = folders.map(|folder| folder.join("try"));
-        let mut all = files.chain(within);
-        all.try_for_each(|path| super::try_target(&path))
+        let mut files = self.junit.iter().chain(&self.summary);
+        files.try_for_each(|path| super::try_report(path))?;
+        let mut folders = self.artifacts.iter().chain(&self.report_dir);
+        folders.try_for_each(|folder| super::try_folder(folder))
     }
 }
 
 impl Testbed<'_> {
-    pub(super) fn leave(
+    /// Writes the requested files. After an `interruption` they name it, and the pages of modes stay as they were.
+    pub(super) fn write_reports(
         &self,
         args: &CiArgs,
         rows: &[(&dyn Runnable, Summary)],
         backend: Backend,
+        interruption: Option<&str>,
     ) -> Result<(), Report> {
         if let Some(path) = &args.junit {
-            let xml = ci::junit(rows, &self.program, backend)
+            let xml = ci::junit_so_far(rows, &self.program, backend, interruption)
                 .map_err(|error| miette::miette!("the verdicts are no XML: {error}"))?;
             write(path, &xml)?;
         }
         if let Some(path) = &args.summary {
-            write(path, &ci::summary(rows, &self.program, backend))?;
+            let mut summary = ci::summary(rows, &self.program, backend);
+            summary.extend(interruption.map(|text| format!("\n### {text}\n")));
+            write(path, &summary)?;
         }
-        if let Some(folder) = &args.report_dir {
+        if let (Some(folder), None) = (&args.report_dir, interruption) {
             for mode in self.modes {
                 let is_of = |row: &&(&dyn Runnable, Summary)| {
                     row.0.mode() == mode.name() && results::is_told(row.0)
@@ -88,6 +91,11 @@ impl Testbed<'_> {
         seed: u64,
     ) -> Result<(), Report> {
         let title = verdict::title(scenario.source()).replace('/', "-");
+        // A path such as `./a.toml` would give a hidden folder, which uploads of artifacts leave out.
+        let title = match title.starts_with('.') {
+            true => title.trim_start_matches(['.', '-']),
+            false => &title,
+        };
         let whole = folder.join(format!("{title}-seed-{seed}"));
         let part = whole.with_added_extension("part");
         let wrong = |error| super::wrong(&whole, &error);

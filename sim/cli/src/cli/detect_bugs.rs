@@ -47,6 +47,9 @@ impl Testbed<'_> {
         let bug = one.zip(args.bug.as_deref());
         let bug = bug.map(|(mode, name)| known_bug(mode, name)).transpose()?;
         let modes: Vec<&dyn AnyMode> = one.map_or_else(|| self.modes.to_vec(), |one| vec![one]);
+        if let Some(folder) = &args.out {
+            super::try_folder(folder)?;
+        }
         let shrinker = Shrinker {
             modes: self.modes,
             threads: threads(args.jobs),

@@ -8,6 +8,9 @@ use miette::Report;
 use netsplit_testbed::check::external;
 use netsplit_testbed::scenario::Source;
 
+use super::stdout;
+use crate::explore::result_lines;
+
 /// Text of a file, or of standard input. Its content shows how it is encoded.
 pub(super) fn file(path: &Path) -> Result<Source, Report> {
     let mut bytes = Vec::new();
@@ -19,12 +22,40 @@ pub(super) fn file(path: &Path) -> Result<Source, Report> {
     Ok(external::decode(&path.display().to_string(), bytes)?)
 }
 
+/// Scenario files in a folder and below it, sorted by name.
+pub(super) fn scenarios_in(folder: &Path) -> Result<Vec<Source>, Report> {
+    let mut sources = Vec::new();
+    for entry in walkdir::WalkDir::new(folder)
+        .min_depth(1)
+        .sort_by_file_name()
+    {
+        let entry = entry.map_err(|error| miette::miette!("{}: {error}", folder.display()))?;
+        let (path, name) = (entry.path(), entry.file_name().as_encoded_bytes());
+        // macOS keeps the attributes of `a.toml` in `._a.toml`, and Emacs its lock in `.#a.toml`.
+        let is_sidecar = name.starts_with(b"._") || name.starts_with(b".#");
+        if path.is_dir() && entry.path_is_symlink() {
+            eprintln!(
+                "{} is skipped: a link to a folder runs only if it is named",
+                path.display()
+            );
+        } else if is_toml(path) && !path.is_dir() && !is_sidecar {
+            sources.push(file(path)?);
+        }
+    }
+    Ok(sources)
+}
+
+fn is_toml(path: &Path) -> bool {
+    let extension = path.extension();
+    extension.is_some_and(|extension| extension.eq_ignore_ascii_case("toml"))
+}
+
 /// Whether a path is standard output, a link, a pipe or a device. Renaming a file to it would replace it.
 fn is_written_in_place(path: &Path) -> bool {
     path == Path::new("-") || path.symlink_metadata().is_ok_and(|there| !there.is_file())
 }
 
-/// Writes a file, with its folders. A regular file is written whole or not at all.
+/// Writes a file, with its folders. A regular file is written whole or not at all, and keeps its permissions.
 pub(super) fn write(path: &Path, text: &str) -> Result<(), Report> {
     if is_written_in_place(path) {
         let mut file = create(path)?;
@@ -33,6 +64,10 @@ pub(super) fn write(path: &Path, text: &str) -> Result<(), Report> {
     }
     let part = path.with_added_extension("part");
     let written = make_room(path).and_then(|()| fs::write(&part, text));
+    if let Ok(before) = path.metadata() {
+        // Not every file system has permissions.
+        let _ = fs::set_permissions(&part, before.permissions());
+    }
     let written = written.and_then(|()| fs::rename(&part, path));
     written.map_err(|error| wrong(path, &error))
 }
@@ -40,6 +75,7 @@ pub(super) fn write(path: &Path, text: &str) -> Result<(), Report> {
 /// Opens a file that is written line by line, or standard output. An interrupted run leaves whole lines.
 pub(super) fn create(path: &Path) -> Result<Box<dyn Write + Send>, Report> {
     if path == Path::new("-") {
+        stdout::reserve();
         return Ok(Box::new(io::stdout()));
     }
     let file = make_room(path).and_then(|()| fs::File::create(path));
@@ -49,20 +85,66 @@ pub(super) fn create(path: &Path) -> Result<Box<dyn Write + Send>, Report> {
 
 /// Tries whether a file can be written, before the work whose result it is for.
 pub(super) fn try_target(path: &Path) -> Result<(), Report> {
-    if path == Path::new("-") || is_written_in_place(path) && !path.is_dir() {
+    if path == Path::new("-") {
+        stdout::reserve();
+        return Ok(());
+    }
+    if is_written_in_place(path) && !path.is_dir() {
         return Ok(());
     }
     if path.is_dir() {
         return Err(miette::miette!("{} is a folder", path.display()));
     }
-    let part = path.with_added_extension("part");
-    let tried = make_room(path).and_then(|()| fs::write(&part, ""));
-    let tried = tried.and_then(|()| fs::remove_file(&part));
-    tried.map_err(|error| wrong(path, &error))
+    probe(&path.with_added_extension("part")).map_err(|error| wrong(path, &error))
+}
+
+/// Tries the target of a report, and refuses a scenario or the results of a sweep. With the name forgotten, as in
+/// `merge --summary *.jsonl`, the first input would be overwritten.
+pub(super) fn try_report(path: &Path) -> Result<(), Report> {
+    let content = match path.is_file() {
+        true if is_scenario(path) => "a scenario",
+        true if result_lines::has_results(path) => "the results of a sweep",
+        _ => return try_target(path),
+    };
+    Err(miette::miette!(
+        help = "put the name of the output file right after its option",
+        "{} holds {content}, which the output would overwrite",
+        path.display()
+    ))
+}
+
+fn is_scenario(path: &Path) -> bool {
+    let sets_mode = |line: &str| {
+        line.split_once('=')
+            .is_some_and(|(key, _)| key.trim() == "mode")
+    };
+    is_toml(path) && file(path).is_ok_and(|source| source.text.lines().any(sets_mode))
+}
+
+/// Creates a folder, and tries whether files can be written into it.
+pub(super) fn try_folder(folder: &Path) -> Result<(), Report> {
+    probe(&folder.join("try.part")).map_err(|error| wrong(folder, &error))
+}
+
+/// Creates an empty file, and removes it.
+fn probe(path: &Path) -> io::Result<()> {
+    make_room(path)?;
+    fs::write(path, "")?;
+    match fs::remove_file(path) {
+        // Another shard of the sweep has tried the same folder.
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        removed => removed,
+    }
 }
 
 /// Creates the folder of a file.
 fn make_room(path: &Path) -> io::Result<()> {
+    if let Some(file) = path.ancestors().skip(1).find(|above| above.is_file()) {
+        return Err(io::Error::other(format!(
+            "{} is a file, not a folder",
+            file.display()
+        )));
+    }
     path.parent().map_or(Ok(()), fs::create_dir_all)
 }
 
@@ -72,7 +154,7 @@ pub(super) fn wrong(path: &Path, error: &io::Error) -> Report {
 
 #[cfg(all(test, unix))]
 mod tests {
-    use std::os::unix::fs::{FileTypeExt, symlink};
+    use std::os::unix::fs::{FileTypeExt, PermissionsExt, symlink};
     use std::os::unix::net::UnixListener;
 
     use super::*;
@@ -88,6 +170,27 @@ mod tests {
             assert!(link.is_symlink());
             assert_eq!(fs::read_to_string(&file).unwrap(), text);
         }
+    }
+
+    #[test]
+    fn overwritten_file_keeps_its_permissions() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("file");
+        write(&path, "old").unwrap();
+        fs::set_permissions(&path, fs::Permissions::from_mode(0o660)).unwrap();
+        write(&path, "new").unwrap();
+        assert_eq!(path.metadata().unwrap().permissions().mode() & 0o777, 0o660);
+    }
+
+    #[test]
+    fn shards_try_one_folder_at_the_same_time() {
+        let folder = tempfile::tempdir().unwrap();
+        std::thread::scope(|scope| {
+            for _ in 0..4 {
+                scope.spawn(|| (0..500).for_each(|_| try_folder(folder.path()).unwrap()));
+            }
+        });
+        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 0);
     }
 
     #[test]

@@ -13,7 +13,7 @@ use netsplit_testbed::scenario::seed_range;
 use rustc_hash::FxBuildHasher;
 
 use super::summary::SweepSummary;
-use super::{FINE, Testbed, UNKNOWN, VIOLATION, print, threads, try_target, write};
+use super::{FINE, Testbed, UNKNOWN, VIOLATION, print, threads, try_folder, try_report, write};
 use crate::explore::failure_groups::{FailureGroup, FailureGroups};
 use crate::explore::result_lines;
 use crate::explore::sweep::SeedResult;
@@ -128,7 +128,10 @@ impl Merged {
 impl Testbed<'_> {
     pub(super) fn merge(&self, args: &MergeArgs) -> Result<u8, Report> {
         if let Some(folder) = &args.shrink {
-            try_target(&folder.join("try"))?;
+            try_folder(folder)?;
+        }
+        if let Some(path) = &args.summary {
+            try_report(path)?;
         }
         let mut all = self.read_results(&args.files)?;
         let (mut code, mut markdown) = (FINE, String::from("## Sweeps\n"));

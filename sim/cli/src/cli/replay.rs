@@ -1,6 +1,5 @@
 //! `netsplit replay`: repeats one run and shows it.
 
-use std::io;
 use std::path::PathBuf;
 
 use clap::Args;
@@ -61,16 +60,9 @@ impl ReplayArgs {
         let [from, until] = [self.from, self.until].map(|at| at.map(|at| Time::ZERO + at));
         TimeRange { from, until }
     }
-}
 
-impl Testbed<'_> {
-    pub(super) fn replay(&self, args: &ReplayArgs) -> Result<u8, Report> {
-        let source = &self.one(&args.file)?;
-        let scenario = modes::read(self.modes, source)?;
-        check_filters(&*scenario, args)?;
-        if let Some(refusal) = scenario.refuses(args.host) {
-            return Err(miette::miette!("{refusal}"));
-        }
+    /// The events to show, if any.
+    fn trace_filter(&self, mode: &str) -> Result<Option<TraceFilter>, Report> {
         #[expect(
             clippy::disallowed_methods,
             reason = "it decides what is shown of the run, and nothing in it"
@@ -78,17 +70,34 @@ impl Testbed<'_> {
         let logged = std::env::var(trace::VARIABLE)
             .ok()
             .filter(|directives| !directives.is_empty());
-        let range = args.range();
+        let range = self.range();
         let filters =
-            args.node.is_some() || args.key.is_some() || range.from.or(range.until).is_some();
-        let wanted = match (&logged, args.trace || filters) {
+            self.node.is_some() || self.key.is_some() || range.from.or(range.until).is_some();
+        Ok(match (&logged, self.trace || filters) {
             (Some(directives), _) => Some(
-                TraceFilter::read(directives, scenario.mode())
-                    .map_err(|wrong| miette::miette!("{wrong}"))?,
+                TraceFilter::read(directives, mode).map_err(|wrong| miette::miette!("{wrong}"))?,
             ),
             (None, true) => Some(TraceFilter::everything()),
             (None, false) => None,
-        };
+        })
+    }
+
+    fn try_targets(&self) -> Result<(), Report> {
+        let mut files = self.html.iter().chain(&self.history);
+        files.try_for_each(|path| super::try_report(path))
+    }
+}
+
+impl Testbed<'_> {
+    pub(super) fn replay(&self, args: &ReplayArgs) -> Result<u8, Report> {
+        let source = &self.one(&args.file)?;
+        let scenario = modes::read(self.modes, source)?;
+        check_filters(&*scenario, args)?;
+        args.try_targets()?;
+        if let Some(refusal) = scenario.refuses(args.host) {
+            return Err(miette::miette!("{refusal}"));
+        }
+        let (range, wanted) = (args.range(), args.trace_filter(scenario.mode())?);
         let seed = args.seed.unwrap_or(scenario.seeds().start);
         let run = match (&args.html, wanted) {
             (Some(out), _) => {
@@ -122,7 +131,7 @@ impl Testbed<'_> {
                     ..wanted
                 };
                 // Line by line, so that the trace is complete if a step never returns or overflows the stack.
-                trace::of(wanted, io::stdout(), || {
+                trace::of(wanted, super::stdout::for_text(), || {
                     scenario.run_traced(seed, args.host)
                 })
             }

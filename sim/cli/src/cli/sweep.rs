@@ -1,6 +1,6 @@
 //! `netsplit sweep`: runs generated scenarios.
 
-use std::fs::OpenOptions;
+use std::fs::{File, OpenOptions};
 use std::io::{self, IsTerminal, Read, Seek, SeekFrom, Write};
 use std::ops::{ControlFlow, Range};
 use std::path::{Path, PathBuf};
@@ -18,7 +18,7 @@ use rustc_hash::FxBuildHasher;
 use super::determinism;
 use super::summary::SweepSummary;
 use super::{FINE, Testbed, UNKNOWN, event_pairs, find_mode, interrupt, print, progress, threads};
-use crate::explore::result_lines;
+use crate::explore::result_lines::{self, Encoding};
 use crate::explore::sweep::{self, SeedResult, Shard};
 use crate::report::list_item;
 
@@ -141,6 +141,7 @@ fn resume(
     path: &Path,
     take: impl FnMut(SeedResult) -> Result<(), String>,
 ) -> Result<Box<dyn Write + Send>, Report> {
+    check_appendable(path)?;
     let whole = result_lines::read(path, take).map_err(|why| {
         let help = "--resume goes on with the file of the same mode and bug; for a new sweep name a new file";
         miette::miette!(help = help, "{why}")
@@ -163,6 +164,21 @@ fn resume(
     Ok(Box::new(io::LineWriter::new(file)))
 }
 
+/// Refuses a file that lines in UTF-8 would corrupt.
+fn check_appendable(path: &Path) -> Result<(), Report> {
+    let encoding = File::open(path).and_then(|file| Encoding::of(&mut io::BufReader::new(file)));
+    let (cause, remedy) = match encoding.map_err(|error| super::wrong(path, &error))? {
+        Encoding::Utf8 => return Ok(()),
+        Encoding::Gzip => ("packed by gzip", "unpack it first"),
+        Encoding::Utf16 => ("in UTF-16", "convert it to UTF-8 first"),
+    };
+    let path = path.display();
+    Err(miette::miette!(
+        help = remedy,
+        "--resume cannot append to {path}, which is {cause}"
+    ))
+}
+
 /// Parses a number of minutes.
 fn minutes(text: &str) -> Result<Duration, String> {
     let minutes = text.parse::<f64>().map_err(|error| error.to_string())?;
@@ -183,7 +199,7 @@ impl Testbed<'_> {
         let seeds = args.seeds.clone().or(endless).unwrap_or(SEEDS);
         warn_of_empty_part(&seeds, args.shard);
         if let Some(folder) = &args.artifacts {
-            super::try_target(&folder.join("try"))?;
+            super::try_folder(folder)?;
         }
         let Earlier {
             mut sum,

@@ -1,7 +1,7 @@
 //! Files of result lines, which `sweep --json` writes.
 
 use std::fs::File;
-use std::io::{BufRead, BufReader, Cursor, Read};
+use std::io::{self, BufRead, BufReader, Cursor, Read};
 use std::path::Path;
 
 use flate2::read::MultiGzDecoder;
@@ -34,7 +34,7 @@ pub fn read(
         if !text.trim_ascii().is_empty() {
             let result = match serde_json::from_slice(text) {
                 Ok(result) => take(result),
-                Err(_) if !line.ends_with(b"\n") => return Ok(whole),
+                Err(_) if is_cut_off(text, number) => return Ok(whole),
                 Err(error) => Err(without_place(&error)),
             };
             result.map_err(|why| format!("{name}, line {number}: {why}"))?;
@@ -43,21 +43,56 @@ pub fn read(
     }
 }
 
-/// Opens a file. Its content shows how it is stored.
+/// Whether a line is what a killed sweep leaves at the end of its file. A host that loses power can leave zeros there.
+fn is_cut_off(line: &[u8], number: u64) -> bool {
+    let written = line.iter().take_while(|byte| **byte != 0);
+    let begins_result = written.zip(br#"{"mode":""#).all(|(is, due)| is == due);
+    !line.ends_with(b"\n") && (number > 1 || begins_result)
+}
+
+/// Whether a file begins with a result.
+pub(crate) fn has_results(path: &Path) -> bool {
+    let mut found = false;
+    let _stopped = read(path, |_| {
+        found = true;
+        Err(String::new())
+    });
+    found
+}
+
+/// How a file is stored.
+pub(crate) enum Encoding {
+    Utf8,
+    Gzip,
+    /// Some shells store the output of a program so.
+    Utf16,
+}
+
+impl Encoding {
+    /// Tells it from the first bytes, which stay unread.
+    pub(crate) fn of(file: &mut impl BufRead) -> io::Result<Encoding> {
+        Ok(match file.fill_buf()? {
+            [0x1f, 0x8b, ..] => Encoding::Gzip,
+            [0xff, 0xfe, ..] | [0xfe, 0xff, ..] | [b'{', 0, ..] | [0, b'{', ..] => Encoding::Utf16,
+            _ => Encoding::Utf8,
+        })
+    }
+}
+
+/// Opens a file, and decodes it.
 fn open(path: &Path) -> Result<Box<dyn BufRead>, String> {
     let wrong = |error| format!("{}: {error}", path.display());
     let mut file = BufReader::new(File::open(path).map_err(wrong)?);
-    Ok(match file.fill_buf().map_err(wrong)? {
-        [0x1f, 0x8b, ..] => Box::new(BufReader::new(MultiGzDecoder::new(file))),
-        // UTF-16, in which some shells store what a program prints.
-        [0xff, 0xfe, ..] | [0xfe, 0xff, ..] | [b'{', 0, ..] | [0, b'{', ..] => {
+    Ok(match Encoding::of(&mut file).map_err(wrong)? {
+        Encoding::Gzip => Box::new(BufReader::new(MultiGzDecoder::new(file))),
+        Encoding::Utf16 => {
             let mut bytes = Vec::new();
             file.read_to_end(&mut bytes).map_err(wrong)?;
             let source = external::decode(&path.display().to_string(), bytes);
             let source = source.map_err(|error| error.to_string())?;
             Box::new(Cursor::new(source.text.into_bytes()))
         }
-        _ => Box::new(file),
+        Encoding::Utf8 => Box::new(file),
     })
 }
 
@@ -78,12 +113,8 @@ mod tests {
 
     /// Number of results, or the error, and the length of the whole lines.
     fn count(bytes: &[u8]) -> Result<(usize, u64), String> {
-        let folder = std::env::temp_dir().join(format!("netsplit-{}", std::process::id()));
-        std::fs::create_dir_all(&folder).expect("a folder");
-        let hash = bytes.iter().fold(7_u64, |hash, byte| {
-            hash.wrapping_mul(31).wrapping_add(u64::from(*byte))
-        });
-        let path = folder.join(format!("{hash}.jsonl"));
+        let folder = tempfile::tempdir().expect("a folder");
+        let path = folder.path().join("results.jsonl");
         std::fs::write(&path, bytes).expect("a file");
         let mut results = 0;
         let read = read(&path, |_| {
@@ -105,7 +136,9 @@ mod tests {
             count(without_end.as_bytes()),
             Ok((1, without_end.len() as u64))
         );
-        assert_eq!(count(b""), Ok((0, 0)));
+        for first in ["", &RESULT[..3], &RESULT[..20], "\0\0\0"] {
+            assert_eq!(count(first.as_bytes()), Ok((0, 0)), "{first:?}");
+        }
     }
 
     #[test]

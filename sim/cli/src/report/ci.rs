@@ -28,7 +28,26 @@ pub fn junit(
     program: &str,
     backend: Backend,
 ) -> Result<String, fmt::Error> {
+    junit_so_far(rows, program, backend, None)
+}
+
+/// The same as [`junit`], with an interruption as one more case that has an error.
+pub(crate) fn junit_so_far(
+    rows: &[(&dyn Runnable, Summary)],
+    program: &str,
+    backend: Backend,
+    interruption: Option<&str>,
+) -> Result<String, fmt::Error> {
     let mut suites: BTreeMap<String, Vec<Case>> = BTreeMap::new();
+    if let Some(text) = interruption {
+        let case = Case {
+            name: "interrupted".to_owned(),
+            seconds: 0.0,
+            properties: Vec::new(),
+            fault: Some(("error", text.to_owned())),
+        };
+        suites.insert(program.to_owned(), vec![case]);
+    }
     for (scenario, summary) in rows {
         let title = title(scenario.source());
         let (folder, name) = title.rsplit_once('/').unwrap_or((program, &title));
