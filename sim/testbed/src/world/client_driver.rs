@@ -174,14 +174,24 @@ impl Environment<'_> {
                 self.violate("recovers", cause, evidence);
             }
             Err(_) if is_done => {
-                let left = self.clients.deadline.since(self.now);
-                if !self.clients.caught_up_late && left < self.setup.recovery_timeout() / 4 {
-                    self.clients.caught_up_late = nodes.backlog(self) > 0;
-                }
+                self.sample_backlog(nodes);
                 self.clients.recheck = self.now + check_interval(since);
                 nodes.schedule(self.clients.recheck, EnvEvent::CheckRecovery);
             }
-            Err(_) => {}
+            Err(_) => self.sample_backlog(nodes),
+        }
+    }
+
+    /// Beginning of the last quarter of the time for the recovery.
+    pub(super) fn last_quarter(&self) -> Time {
+        let deadline = self.clients.deadline.since(Time::ZERO);
+        Time::ZERO + (deadline - self.setup.recovery_timeout() / 4)
+    }
+
+    /// Records whether replicas are still catching up in the last quarter.
+    fn sample_backlog(&mut self, nodes: &dyn Processes) {
+        if !self.clients.caught_up_late && self.now >= self.last_quarter() {
+            self.clients.caught_up_late = nodes.backlog(self) > 0;
         }
     }
 

@@ -72,6 +72,8 @@ impl Environment<'_> {
         // Operations that are open now do not count for the recovery.
         self.clients.deadline = self.now + self.setup.recovery_timeout();
         nodes.schedule(self.now, EnvEvent::CheckRecovery);
+        // While all operations wait for a replica to catch up, no other check samples its backlog.
+        nodes.schedule(self.last_quarter(), EnvEvent::CheckRecovery);
         nodes.schedule(self.clients.deadline, EnvEvent::RecoveryDeadline);
     }
 
