@@ -62,7 +62,7 @@ fn failing_run_writes_junit_summary_and_artifacts() {
     assert!(xml.contains("a&amp;b"), "{xml}");
     let summary = read("s.md");
     assert!(summary.contains("1 of 2 scenarios pass"), "{summary}");
-    assert!(summary.contains("replay ./a&b.toml --seed"), "{summary}");
+    assert!(summary.contains("replay './a&b.toml' --seed"), "{summary}");
     let kept: Vec<_> = fs::read_dir(folder.join("kept"))
         .expect("a folder")
         .collect();
@@ -77,6 +77,23 @@ fn failing_run_writes_junit_summary_and_artifacts() {
     assert!(trace.contains("invokes #0"), "{}", &trace[..500]);
     assert!(kept.path().join("run.html").exists());
     assert_eq!(kept.file_name(), "a&b-seed-0");
+}
+
+#[cfg(unix)]
+#[test]
+fn page_of_a_generated_scenario_replays_its_copy() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let sweep = "sweep caspaxos --bug reads_locally --seeds 0..2 --artifacts kept";
+    netsplit(folder.path(), &sweep.split(' ').collect::<Vec<_>>());
+    let mut kept = fs::read_dir(folder.path().join("kept")).expect("a folder");
+    let kept = kept.next().expect("a failure").expect("its folder");
+    let page = fs::read_to_string(kept.path().join("run.html")).expect("a page");
+    let copy = format!("kept/{}/scenario.toml", kept.file_name().display());
+    assert!(page.contains(&format!("replay {copy} --seed")));
+    assert_eq!(
+        netsplit(folder.path(), &["replay", &copy]).status.code(),
+        Some(1)
+    );
 }
 
 #[test]

@@ -171,3 +171,13 @@ impl Diagnostic for ScenarioError {
         ))))
     }
 }
+
+/// A path or a value as one word of a command that the user copies into a shell.
+pub fn shell_word(text: &str) -> String {
+    let is_plain =
+        |c: char| c.is_alphanumeric() || "=-_.:,".contains(c) || std::path::is_separator(c);
+    match !text.is_empty() && text.chars().all(is_plain) {
+        true => text.to_owned(),
+        false => format!("'{}'", text.replace('\'', "'\\''")),
+    }
+}

@@ -6,7 +6,9 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use miette::Report;
+use netsplit_testbed::modes;
 use netsplit_testbed::run::{Runnable, Summary, Verdict};
+use netsplit_testbed::scenario::Source;
 use netsplit_testbed::world::runtime::Backend;
 
 use super::{Testbed, write};
@@ -104,7 +106,14 @@ impl Testbed<'_> {
         trace::of(TraceFilter::everything(), BufWriter::new(trace), || {
             scenario.run_inline(seed)
         });
-        let (_, page) = timeline::of(scenario, seed, &self.program, TimeRange::default());
+        // The commands on the page need a file, and a generated scenario has none but this copy.
+        let source = scenario.source();
+        let path = match Path::new(&source.path).exists() {
+            true => source.path.clone(),
+            false => whole.join("scenario.toml").display().to_string(),
+        };
+        let shown = modes::read(self.modes, &Source::new(path, source.text.clone()))?;
+        let (_, page) = timeline::of(&*shown, seed, &self.program, TimeRange::default());
         write(&part.join("run.html"), &page)?;
         if whole.exists() {
             fs::remove_dir_all(&whole).map_err(wrong)?;

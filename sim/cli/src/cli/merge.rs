@@ -99,7 +99,9 @@ impl Merged {
         let Some(first) = missing.next() else {
             return String::new();
         };
-        let (count, Range { start, end }) = (1 + missing.count(), seeds);
+        let Range { start, end } = seeds;
+        let present = self.digests.keys().filter(|seed| seeds.contains(seed));
+        let count = end - start - present.count() as u64;
         format!(
             "  INCOMPLETE: {count} seeds of {start}..{end} have no result, the first is {first}\n"
         )
@@ -229,6 +231,11 @@ impl Testbed<'_> {
         let path = folder.join(&group.name).with_added_extension("toml");
         if path.exists() {
             print(&format!("  shrunk before: {}\n", path.display()));
+            return Ok(());
+        }
+        // The scenario would be written as it is, and count as shrunk from then on.
+        if super::interrupt::has_come() {
+            print("  interrupted, so it is not shrunk\n");
             return Ok(());
         }
         let SeedResult {

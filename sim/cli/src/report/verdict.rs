@@ -6,6 +6,7 @@ use std::sync::LazyLock;
 
 use comfy_table::{CellAlignment, Table, presets};
 use netsplit::Span;
+use netsplit_format::source::shell_word;
 use netsplit_testbed::run::{Run, Runnable, Summary, Verdict, percentile, served_per_second};
 use netsplit_testbed::scenario::Source;
 use netsplit_testbed::world::runtime::Backend;
@@ -200,7 +201,7 @@ pub fn command(program: &str, source: &Source, seed: u64, backend: Backend) -> S
     let flags: String = flags.collect();
     format!(
         "{program} replay {} --seed {seed} --trace{flags}",
-        source.path
+        shell_word(&source.path)
     )
 }
 
@@ -208,7 +209,7 @@ pub fn command(program: &str, source: &Source, seed: u64, backend: Backend) -> S
 pub fn page_command(program: &str, source: &Source, seed: u64) -> String {
     format!(
         "{program} replay {} --seed {seed} --html part.html",
-        source.path
+        shell_word(&source.path)
     )
 }
 

@@ -3,7 +3,7 @@
 use std::convert::Infallible;
 use std::str::FromStr;
 
-use netsplit_format::source::{ScenarioError, Source};
+use netsplit_format::source::{ScenarioError, Source, shell_word};
 
 use super::Model;
 use super::edn::Reader;
@@ -136,11 +136,7 @@ pub(super) fn hint(suggested: &[(&str, &str, bool)], is_common: bool) -> Option<
 
 /// The option as it is written in a shell.
 fn option(value: &str) -> String {
-    let is_plain = |c: char| c.is_alphanumeric() || "=-_./:,".contains(c);
-    match !value.is_empty() && value.chars().all(is_plain) {
-        true => format!("--initial {value}"),
-        false => format!("--initial '{}'", value.replace('\'', "'\\''")),
-    }
+    format!("--initial {}", shell_word(value))
 }
 
 fn unquoted(text: &str) -> &str {
