@@ -73,7 +73,9 @@ impl Environment<'_> {
         self.clients.deadline = self.now + self.setup.recovery_timeout();
         nodes.schedule(self.now, EnvEvent::CheckRecovery);
         // While all operations wait for a replica to catch up, no other check samples its backlog.
-        nodes.schedule(self.last_quarter(), EnvEvent::CheckRecovery);
+        if nodes.backlog(self) > 0 {
+            nodes.schedule(self.last_quarter(), EnvEvent::CheckRecovery);
+        }
         nodes.schedule(self.clients.deadline, EnvEvent::RecoveryDeadline);
     }
 
