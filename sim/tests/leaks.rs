@@ -153,7 +153,7 @@ fn main() -> ExitCode {
     libtest_mimic::run(&Arguments::from_args(), trials).exit_code()
 }
 
-/// Runs a scenario of a mode with this program, and checks the exit code and the output.
+/// Runs a scenario of a mode with this program, and checks the exit code, the output and the JUnit file.
 fn expect(mode: &str, code: i32, text: &str) -> Result<(), Failed> {
     let folder = tempfile::tempdir()?;
     let file = folder.path().join("leak.toml");
@@ -167,14 +167,17 @@ fn expect(mode: &str, code: i32, text: &str) -> Result<(), Failed> {
     let output = Command::new(env::current_exe()?)
         .arg("run")
         .arg(&file)
-        .arg("--check-determinism")
+        .args(["--check-determinism", "--junit", "junit.xml"])
+        .current_dir(&folder)
         .output()?;
     let printed = String::from_utf8_lossy(&output.stdout).into_owned();
-    if output.status.code() == Some(code) && printed.contains(text) {
+    let junit = fs::read_to_string(folder.path().join("junit.xml"))?;
+    let is_reported = junit.contains("<failure") == (code == 1);
+    if output.status.code() == Some(code) && printed.contains(text) && is_reported {
         return Ok(());
     }
     Err(format!(
-        "exit {:?}\n{printed}\n{}",
+        "exit {:?}\n{printed}\n{junit}\n{}",
         output.status.code(),
         String::from_utf8_lossy(&output.stderr)
     )

@@ -211,6 +211,47 @@ fn report_does_not_overwrite_an_input() {
         RESULT.as_bytes(),
         "a holds the results",
     );
+    assert_refused(
+        "sweep raft --json a.toml",
+        FAILS.as_bytes(),
+        "a.toml holds a scenario",
+    );
+}
+
+#[test]
+fn two_reports_do_not_share_a_file() {
+    for command in [
+        "run raft/everything --junit ./a --summary a",
+        "replay raft/everything --html a --history a",
+    ] {
+        assert_refused(command, b"old", "a is named for two outputs");
+    }
+}
+
+#[test]
+fn run_and_merge_read_standard_input() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let path = folder.path().join("input");
+    for (command, input, code) in [("run", FAILS, 1), ("merge", RESULT, 0)] {
+        fs::write(&path, input).expect("it is written");
+        let output = Command::new(env!("CARGO_BIN_EXE_netsplit"))
+            .args([command, "-"])
+            .stdin(fs::File::open(&path).expect("it is there"))
+            .output()
+            .expect("the binary runs");
+        assert_eq!(output.status.code(), Some(code), "{output:?}");
+    }
+}
+
+#[test]
+fn page_of_bug_detection_names_the_command_that_made_it() {
+    let command = "detect-bugs caspaxos --seeds 9 --first-seed 7 --bug promises_to_anyone";
+    let output = netsplit(Path::new("."), &command.split(' ').collect::<Vec<_>>());
+    let page = String::from_utf8_lossy(&output.stdout);
+    assert!(
+        page.contains(command) && page.contains("seeds 7, 8 and"),
+        "{page}"
+    );
 }
 
 #[test]

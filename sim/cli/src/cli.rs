@@ -32,7 +32,7 @@ use netsplit_testbed::run::{Run, Runnable, Summary, Verdict};
 use netsplit_testbed::scenario::{Source, scenario_seeds};
 use netsplit_testbed::world::runtime::Backend;
 
-use self::files::{create, file, try_folder, try_report, try_target, write, wrong};
+use self::files::{create, file, try_folder, try_reports, try_target, write, wrong};
 use self::stdout::print;
 use crate::explore;
 use crate::report::{diagnostic, editor_schema, list, manual, schema, verdict};
@@ -111,7 +111,7 @@ enum Command {
 
 #[derive(Args)]
 struct RunArgs {
-    /// Scenario files, or folders of them.
+    /// Scenario files, or folders of them; `-` for standard input.
     #[arg(required = true)]
     paths: Vec<PathBuf>,
     /// One seed instead of the file's.
@@ -280,14 +280,14 @@ impl Testbed<'_> {
         Ok(good.into_iter().flatten().collect())
     }
 
-    /// Scenario files at these paths: on disk, or embedded.
+    /// Scenario files at these paths: on disk, on standard input, or embedded.
     fn sources(&self, paths: &[PathBuf]) -> Result<Vec<Source>, Report> {
         let mut sources = Vec::new();
         for path in paths {
             let before = sources.len();
             if path.is_dir() {
                 sources.extend(files::scenarios_in(path)?);
-            } else if path.exists() {
+            } else if path.exists() || path == Path::new("-") {
                 sources.push(file(path)?);
             } else {
                 // By path, or by the name in the table of results.
@@ -320,7 +320,7 @@ impl Testbed<'_> {
             .collect();
         let threads = threads(args.jobs);
         args.ci.try_targets()?;
-        let (rows, runs) = self.rows(scenarios, &jobs, seeds.is_none(), backend, threads);
+        let (mut rows, runs) = self.rows(scenarios, &jobs, seeds.is_none(), backend, threads);
         let (made, all) = (runs.len(), jobs.len());
         let is_whole = made == all;
         let interruption =
@@ -338,15 +338,18 @@ impl Testbed<'_> {
         };
         print(&verdict::losses(&rows));
         print(&verdict::failures(&rows, &self.program, backend));
-        self.write_reports(&args.ci, &rows, backend, interruption.as_deref())?;
         for divergence in &divergences {
-            let (scenario, seed) = divergence.job;
-            let title = verdict::title(scenarios[scenario].source());
-            print(&format!(
-                "\n{title}, seed {seed}: NOT DETERMINISTIC, - here, + in a fresh process\n{}\n",
+            let (place, seed) = divergence.job;
+            let (scenario, summary) = &mut rows[place];
+            let why = format!(
+                "seed {seed}: NOT DETERMINISTIC, - here, + in a fresh process\n{}",
                 divergence.story
-            ));
+            );
+            print(&format!("\n{}, {why}\n", verdict::title(scenario.source())));
+            summary.verdict = Verdict::Violated;
+            summary.why.push(why);
         }
+        self.write_reports(&args.ci, &rows, backend, interruption.as_deref())?;
         if twice && divergences.is_empty() {
             print(&format!(
                 "\neach of {} runs gave the same digest in a fresh process\n",
@@ -356,12 +359,7 @@ impl Testbed<'_> {
         let worst = rows.iter().map(|(_, summary)| summary.verdict).max();
         // What was not run is not known.
         let missing = (!is_whole).then_some(Verdict::Unknown);
-        let code = code(worst.max(missing));
-        Ok(if divergences.is_empty() {
-            code
-        } else {
-            VIOLATION
-        })
+        Ok(code(worst.max(missing)))
     }
 
     /// Makes all runs, and prints the row of each scenario as soon as its runs are done. An interrupted scenario has those that
@@ -415,9 +413,6 @@ impl Testbed<'_> {
 
     /// One scenario: a file, or standard input.
     fn one(&self, path: &Path) -> Result<Source, Report> {
-        if path == Path::new("-") {
-            return file(path);
-        }
         let sources = self.sources(&[path.to_owned()])?;
         <[Source; 1]>::try_from(sources)
             .map(|[source]| source)

@@ -35,8 +35,7 @@ pub(super) struct CiArgs {
 impl CiArgs {
     /// Tries whether all files can be written.
     pub(super) fn try_targets(&self) -> Result<(), Report> {
-        let mut files = self.junit.iter().chain(&self.summary);
-        files.try_for_each(|path| super::try_report(path))?;
+        super::try_reports(self.junit.iter().chain(&self.summary))?;
         let mut folders = self.artifacts.iter().chain(&self.report_dir);
         folders.try_for_each(|folder| super::try_folder(folder))
     }

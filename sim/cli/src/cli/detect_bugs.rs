@@ -56,6 +56,7 @@ impl Testbed<'_> {
             events: bug_detection::EVENTS,
             enough: &|| false,
         };
+        let seeds = args.first_seed..args.first_seed.saturating_add(args.seeds);
         let mut missed = 0;
         for mode in &modes {
             if mode.bugs().is_empty() {
@@ -65,8 +66,7 @@ impl Testbed<'_> {
             let is_wanted = |name: &&str| bug.is_none_or(|bug| bug == *name);
             for bug in mode.bugs().into_iter().filter(is_wanted) {
                 let watch = ProgressBar::hidden();
-                let seeds = args.first_seed..args.first_seed.saturating_add(args.seeds);
-                let detection = bug_detection::detect(*mode, bug, seeds, &shrinker)?;
+                let detection = bug_detection::detect(*mode, bug, seeds.clone(), &shrinker)?;
                 let seeds = detection
                     .as_ref()
                     .map_or("not found".into(), |found| counted(found.seeds, "seed"));
@@ -79,7 +79,8 @@ impl Testbed<'_> {
                 .filter(|(_, found)| found.is_none())
                 .count();
             let inputs = bug_detection::inputs(*mode, shrinker.threads)?;
-            let page = report::bug_detection::render(mode.name(), &detections, args.seeds, &inputs);
+            let page =
+                report::bug_detection::render(mode.name(), bug, &detections, &seeds, &inputs);
             match &args.out {
                 None => print(&page),
                 Some(folder) => write(&folder.join(format!("{}.md", mode.name())), &page)?,

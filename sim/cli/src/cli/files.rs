@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::io::{self, Read, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use miette::Report;
 use netsplit_testbed::check::external;
@@ -98,19 +98,45 @@ pub(super) fn try_target(path: &Path) -> Result<(), Report> {
     probe(&path.with_added_extension("part")).map_err(|error| wrong(path, &error))
 }
 
-/// Tries the target of a report, and refuses a scenario or the results of a sweep. With the name forgotten, as in
+/// Tries the targets of reports, and refuses a scenario or the results of a sweep. With the name forgotten, as in
 /// `merge --summary *.jsonl`, the first input would be overwritten.
-pub(super) fn try_report(path: &Path) -> Result<(), Report> {
-    let content = match path.is_file() {
-        true if is_scenario(path) => "a scenario",
-        true if result_lines::has_results(path) => "the results of a sweep",
-        _ => return try_target(path),
-    };
-    Err(miette::miette!(
+pub(super) fn try_reports<'a>(paths: impl IntoIterator<Item = &'a PathBuf>) -> Result<(), Report> {
+    let mut taken = Vec::new();
+    for path in paths {
+        refuse_scenario(path)?;
+        if path.is_file() && result_lines::has_results(path) {
+            return Err(would_overwrite(path, "the results of a sweep"));
+        }
+        try_target(path)?;
+        let is_stream = path == Path::new("-") || path.exists() && !path.is_file();
+        let full = path.canonicalize().or_else(|_| std::path::absolute(path));
+        let full = full.map_err(|error| wrong(path, &error))?;
+        if !is_stream && taken.contains(&full) {
+            return Err(miette::miette!(
+                help = "give each output a file of its own",
+                "{} is named for two outputs",
+                path.display()
+            ));
+        }
+        taken.push(full);
+    }
+    Ok(())
+}
+
+/// Refuses a scenario as the target of another kind of output.
+pub(super) fn refuse_scenario(path: &Path) -> Result<(), Report> {
+    match path.is_file() && is_scenario(path) {
+        true => Err(would_overwrite(path, "a scenario")),
+        false => Ok(()),
+    }
+}
+
+fn would_overwrite(path: &Path, content: &str) -> Report {
+    miette::miette!(
         help = "put the name of the output file right after its option",
         "{} holds {content}, which the output would overwrite",
         path.display()
-    ))
+    )
 }
 
 fn is_scenario(path: &Path) -> bool {

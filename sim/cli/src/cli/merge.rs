@@ -13,7 +13,7 @@ use netsplit_testbed::scenario::seed_range;
 use rustc_hash::FxBuildHasher;
 
 use super::summary::SweepSummary;
-use super::{FINE, Testbed, UNKNOWN, VIOLATION, print, threads, try_folder, try_report, write};
+use super::{FINE, Testbed, UNKNOWN, VIOLATION, print, threads, try_folder, try_reports, write};
 use crate::explore::failure_groups::{FailureGroup, FailureGroups};
 use crate::explore::result_lines;
 use crate::explore::sweep::SeedResult;
@@ -24,7 +24,7 @@ const LISTED: usize = 10;
 
 #[derive(Args)]
 pub(super) struct MergeArgs {
-    /// Files that `sweep --json` wrote, in any order. A seed that several of them have counts once.
+    /// Files that `sweep --json` wrote, in any order; `-` for standard input. A seed that several of them have counts once.
     #[arg(required = true)]
     files: Vec<PathBuf>,
     /// The seeds that were to run, without the last. Those without a result are reported, and the verdict is unknown.
@@ -132,9 +132,7 @@ impl Testbed<'_> {
         if let Some(folder) = &args.shrink {
             try_folder(folder)?;
         }
-        if let Some(path) = &args.summary {
-            try_report(path)?;
-        }
+        try_reports(&args.summary)?;
         let mut all = self.read_results(&args.files)?;
         let (mut code, mut markdown) = (FINE, String::from("## Sweeps\n"));
         for merged in &mut all {

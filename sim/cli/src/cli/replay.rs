@@ -81,11 +81,6 @@ impl ReplayArgs {
             (None, false) => None,
         })
     }
-
-    fn try_targets(&self) -> Result<(), Report> {
-        let mut files = self.html.iter().chain(&self.history);
-        files.try_for_each(|path| super::try_report(path))
-    }
 }
 
 impl Testbed<'_> {
@@ -93,7 +88,7 @@ impl Testbed<'_> {
         let source = &self.one(&args.file)?;
         let scenario = modes::read(self.modes, source)?;
         check_filters(&*scenario, args)?;
-        args.try_targets()?;
+        super::try_reports(args.html.iter().chain(&args.history))?;
         if let Some(refusal) = scenario.refuses(args.host) {
             return Err(miette::miette!("{refusal}"));
         }
@@ -136,6 +131,9 @@ impl Testbed<'_> {
                 })
             }
         };
+        if let Some(from) = range.from.filter(|from| *from > run.ended) {
+            eprintln!("the run ended at {}, before --from {from}", run.ended);
+        }
         if let Some(path) = &args.history {
             check::write(path, scenario.history(seed))?;
         }

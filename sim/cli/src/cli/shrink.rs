@@ -44,7 +44,7 @@ impl Testbed<'_> {
         let limit = Duration::from_secs(args.seconds);
         let Some(text) = self.smallest(&source, seed, limit, threads(args.jobs))? else {
             eprintln!(
-                "{}, seed {seed}: passes, so there is no failure to shrink",
+                "{}, seed {seed}: nothing is violated, so there is no failure to shrink",
                 source.path
             );
             return Ok(WRONG);

@@ -125,7 +125,10 @@ fn earlier(args: &SweepArgs, mode: &dyn AnyMode, bug: Option<&str>) -> Result<Ea
             done.insert(earlier.seed);
             Ok(())
         })?),
-        Some(path) => Some(super::create(path)?),
+        Some(path) => {
+            super::files::refuse_scenario(path)?;
+            Some(super::create(path)?)
+        }
         None => None,
     };
     Ok(Earlier { sum, done, lines })
@@ -267,7 +270,7 @@ impl Testbed<'_> {
             return Ok(());
         };
         for swept in shown {
-            let scenario = mode.read(&mode.draw(swept.seed, bug)?)?;
+            let scenario = mode.read_generated(swept.seed, bug)?;
             self.keep_run(folder, &*scenario, swept.seed)?;
         }
         Ok(())

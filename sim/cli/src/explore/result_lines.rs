@@ -79,10 +79,14 @@ impl Encoding {
     }
 }
 
-/// Opens a file, and decodes it.
+/// Opens a file, or standard input for `-`, and decodes it.
 fn open(path: &Path) -> Result<Box<dyn BufRead>, String> {
     let wrong = |error| format!("{}: {error}", path.display());
-    let mut file = BufReader::new(File::open(path).map_err(wrong)?);
+    let file: Box<dyn Read> = match path == Path::new("-") {
+        true => Box::new(io::stdin()),
+        false => Box::new(File::open(path).map_err(wrong)?),
+    };
+    let mut file = BufReader::new(file);
     Ok(match Encoding::of(&mut file).map_err(wrong)? {
         Encoding::Gzip => Box::new(BufReader::new(MultiGzDecoder::new(file))),
         Encoding::Utf16 => {

@@ -1,13 +1,24 @@
 //! Results of the bug-detection benchmark, as a page for reports/bug_detection/.
 
 use std::fmt::Write as _;
+use std::ops::Range;
 
 use super::counted;
 use crate::explore::bug_detection::Detection;
 
-/// The page of a mode: its injected bugs, and how each was found in at most `most` seeds. `inputs` is the fingerprint of what
-/// the results depend on.
-pub fn render(mode: &str, bugs: &[(&str, Option<Detection>)], most: u64, inputs: &str) -> String {
+/// The page of a mode: its injected bugs, or `only` one, and how each was found with these seeds. `inputs` is the fingerprint of
+/// what the results depend on.
+pub fn render(
+    mode: &str,
+    only: Option<&str>,
+    bugs: &[(&str, Option<Detection>)],
+    seeds: &Range<u64>,
+    inputs: &str,
+) -> String {
+    let (first, most) = (seeds.start, seeds.end - seeds.start);
+    let mut command = format!("netsplit detect-bugs {mode} --seeds {most}");
+    command.extend((first > 0).then(|| format!(" --first-seed {first}")));
+    command.extend(only.map(|bug| format!(" --bug {bug}")));
     let found: Vec<&Detection> = bugs
         .iter()
         .filter_map(|(_, found)| found.as_ref())
@@ -22,10 +33,12 @@ pub fn render(mode: &str, bugs: &[(&str, Option<Detection>)], most: u64, inputs:
     let (seeds, most_seeds) = middle(|found| found.seeds);
     let (faults, most_faults) = middle(|found| found.faults as u64);
     let mut text = format!(
-        "# Bug detection: `{mode}`\n\nEvery injected bug of the mode, and the number of generated scenarios (seeds 0, 1 and so on) until \
-         one fails. That one is shrunk. Made by `netsplit detect-bugs {mode} --seeds {most}`, the same on every machine.\n\n{} of {} are found, after \
+        "# Bug detection: `{mode}`\n\n{} injected bug of the mode, and the number of generated scenarios (seeds {first}, {} and so on) until \
+         one fails. That one is shrunk. Made by `{command}`, the same on every machine.\n\n{} of {} are found, after \
          {} in the median and {most_seeds} at the most. A shrunk scenario has {} in the median, and \
          {most_faults} at the most.\n\n| bug | seeds | violated | faults | nodes |\n|---|---:|---|---:|---:|\n",
+        only.map_or("Every", |_| "One"),
+        first + 1,
         found.len(),
         bugs.len(),
         counted(seeds, "seed"),
