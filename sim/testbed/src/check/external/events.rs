@@ -221,8 +221,11 @@ fn client_and_type<'a>(
     kind: &Form<'a>,
 ) -> Result<Option<(&'a str, &'static str)>, ScenarioError> {
     let process = match process.kind {
-        FormKind::Keyword(_) | FormKind::Text("nemesis" | ":nemesis") => return Ok(None),
-        FormKind::Plain(name) | FormKind::Text(name) => name,
+        FormKind::Text("nemesis" | ":nemesis") => return Ok(None),
+        FormKind::Keyword(name) if name.to_ascii_lowercase().contains("nemesis") => {
+            return Ok(None);
+        }
+        FormKind::Plain(name) | FormKind::Text(name) | FormKind::Keyword(name) => name,
         _ => {
             let message = format!("{process} is no process");
             return Err(

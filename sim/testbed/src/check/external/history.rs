@@ -7,7 +7,7 @@ use netsplit_format::source::{ScenarioError, Source};
 
 use super::edn::{Form, FormKind, Reader};
 use super::events::{self, Event, Parts};
-use super::pairing::Pairing;
+use super::pairing::{MISMATCH_HELP, Pairing, is_other_key};
 use super::porcupine;
 use super::timestamp::Timestamp;
 use crate::sort::SortByNumber;
@@ -346,8 +346,14 @@ pub(super) fn find_keys<'a>(
             [] => continue,
         };
         if let Outcome::Done(answer) = &mut operation.end
-            && let Some((_, value)) = answer.pair()
+            && let Some((returned, value)) = answer.pair()
         {
+            if matches!(operation.f, "read" | "get") && is_other_key(&key, returned) {
+                let message =
+                    format!("this response is for key {returned}, and its invocation for {key}");
+                let at = Some(returned.at.clone());
+                return Err(ScenarioError::new(source, at, message).help(MISMATCH_HELP));
+            }
             *answer = value.clone();
         }
         (operation.key, operation.input) = (Some(Box::new(key)), value);

@@ -31,7 +31,8 @@
 //!
 //! The format is found by content. [`decode`] unpacks gzip, and reads UTF-8 and UTF-16.
 //!
-//! A value that is missing is an error, and no `nil`. Names may be written in any letter case.
+//! A value that is missing is an error, and no `nil`. Names may be written in any letter case. Every process but the
+//! nemesis is a client. A response has the operation and the key of its invocation.
 //!
 //! A history can have many keys, each of which is checked by itself. They stand under `:key`, or before every value, as
 //! Jepsen's independent keys do: `:value [k 3]`. The model `kv` needs keys.

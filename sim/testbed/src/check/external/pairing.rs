@@ -18,6 +18,9 @@ const WITH_INPUT: [&str; 5] = ["write", "put", "append", "cas", "add"];
 /// Operations whose response has a value.
 const WITH_OUTPUT: [&str; 3] = ["read", "get", "generate"];
 
+/// Help for a response that does not belong to its invocation.
+pub(super) const MISMATCH_HELP: &str = "a response ends the last invocation of its process; is an event missing, or do two clients share a process?";
+
 /// Operations of which events are read one after another.
 pub(super) struct Pairing<'a> {
     source: &'a Source,
@@ -76,6 +79,13 @@ impl<'a> Pairing<'a> {
         };
         let invocation = self.without.remove(&index);
         let operation = &mut self.operations[index];
+        if let Some(difference) = mismatch(operation, &event) {
+            let (unit, place) = (self.unit, places[operation.invoked as usize]);
+            let message = format!(
+                "this response has another {difference} than its invocation in {unit} {place}"
+            );
+            return Err(ScenarioError::new(self.source, Some(at), message).help(MISMATCH_HELP));
+        }
         if let Some(invocation) = end(self.source, operation, event, invocation, position)? {
             self.without.insert(index, invocation);
         }
@@ -92,6 +102,30 @@ impl<'a> Pairing<'a> {
             None => Ok(self.operations),
         }
     }
+}
+
+/// Field in which a successful response contradicts its invocation.
+fn mismatch(operation: &Operation<'_>, response: &Event<'_>) -> Option<&'static str> {
+    if response.kind != "ok" {
+        return None;
+    }
+    if response
+        .f
+        .name()
+        .is_some_and(|f| super::operation_name(f) != operation.f)
+    {
+        return Some("`f`");
+    }
+    let (invoked, returned) = operation.key.as_deref().zip(response.key.as_ref())?;
+    is_other_key(invoked, returned).then_some("key")
+}
+
+/// Whether a response names a key, and not that of its invocation.
+pub(super) fn is_other_key(invoked: &Form<'_>, returned: &Form<'_>) -> bool {
+    // Equal collections differ in the places of their elements.
+    returned.kind != FormKind::Nil
+        && invoked.kind != returned.kind
+        && invoked.to_string() != returned.to_string()
 }
 
 /// Ends an operation with its response. Returns its `invocation`, which lacked the value, if the response does not have it either.

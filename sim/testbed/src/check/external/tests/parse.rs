@@ -223,3 +223,43 @@ fn result_of_an_empty_history_is_unknown() {
         );
     }
 }
+
+#[test]
+fn process_named_by_keyword_is_a_client_unless_it_is_a_nemesis() {
+    let read_by = |process| {
+        events(&format!(
+            "0 invoke write 1\n0 ok write 1\n{process} invoke read\n{process} ok read 2"
+        ))
+    };
+    assert_violated(Model::Register, &read_by(":c1"));
+    assert_holds(Model::Register, &read_by(":nemesis"));
+    assert_holds(
+        Model::Register,
+        &(events(":monitor info start") + &read_by(":clock-nemesis")),
+    );
+}
+
+#[test]
+fn response_to_another_operation_or_key_is_rejected() {
+    for (lines, cause) in [
+        (
+            "0 invoke write 1\n0 ok read 2",
+            "another `f` than its invocation in line 1",
+        ),
+        (
+            "0 invoke read nil :key 1\n0 ok read nil :key 2",
+            "another key than",
+        ),
+        (
+            "0 invoke read [1 nil]\n0 ok read [2 nil]",
+            "for key 2, and its invocation for 1",
+        ),
+    ] {
+        let error = error_for(Model::Register, &events(lines));
+        assert!(error.contains(cause), "{error}");
+    }
+    assert_holds(
+        Model::Register,
+        &events("0 invoke read [[a 1] nil]\n0 ok READ [[a, 1] nil]"),
+    );
+}
