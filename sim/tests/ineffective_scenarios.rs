@@ -184,3 +184,53 @@ fn fault_list_says_how_long_each_lasted() {
             .starts_with(lasted.trim_end_matches('s'))
     );
 }
+
+#[test]
+fn rolling_restart_that_cannot_reach_its_last_node_gives_warning() {
+    let fault = |at: &str| {
+        format!("at = '{at}'\nfor = '2s'\nrolling = {{ on = 'all', pause_between = '3s' }}")
+    };
+    assert_eq!(warning("raft", "", &fault("4999ms")), None);
+    let error = warning("raft", "", &fault("5s")).expect("it does not fit");
+    assert!(error.contains("duration = \"22s\""), "{error}");
+}
+
+#[test]
+fn value_without_effect_gives_warning() {
+    for (rest, cause) in [
+        ("expect.recovers_within = '1h'", "can only shorten"),
+        (
+            "expect = { never = 'becomes leader', sometimes = 'becomes leader' }",
+            "cannot pass",
+        ),
+        (
+            "zones = 2\nnetwork.between = { z1-z2 = '1ms', z2-z1 = '9ms' }",
+            "in the other order",
+        ),
+    ] {
+        let error = warnings(&scenario("raft", 3, rest)).expect(rest);
+        assert!(error.contains(cause), "{error}");
+    }
+}
+
+#[test]
+fn scenario_that_tests_too_little_names_the_cause() {
+    for (fault, cause) in [
+        (
+            "at = '1s', for = '1s', wipe = 'all'",
+            "more disks would be lost",
+        ),
+        (
+            "after = 'becomes leader', delay = '30s', for = '1s', crash = 'n1'",
+            "ended before it was due",
+        ),
+        (
+            "at = '0s', for = '20s', crash = 'all'",
+            "only the recovery is tested",
+        ),
+    ] {
+        let summary = summary(&scenario("raft", 3, &format!("fault = [{{ {fault} }}]")));
+        let told = format!("{:?} {:?}", summary.why, summary.first_failing);
+        assert!(told.contains(cause), "{told}");
+    }
+}

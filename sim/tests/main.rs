@@ -5,6 +5,7 @@ mod budget;
 mod command_line;
 mod determinism;
 mod events_and_steps;
+mod expectations;
 mod external_histories;
 mod failing_clients;
 mod fault_tolerance;

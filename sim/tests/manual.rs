@@ -377,6 +377,8 @@ fn tables_in_manual_have_rows() {
     let empty = pages.find("---|\n\n").map(|at| &pages[..at]);
     let heading = empty.and_then(|before| before.rsplit("\n#").next());
     assert_eq!(heading, None, "a table has no rows");
+    let is_unexplained = |row: &&str| row.ends_with("` |  |");
+    assert_eq!(pages.lines().find(is_unexplained), None);
 }
 
 #[test]

@@ -108,6 +108,8 @@ impl Mode for CasPaxos {
     const OPERATIONS: &'static [Operation<CasPaxos>] = &operations();
     const ACTIONS: &'static [Action<CasPaxos>] = &[Action {
         operation: "acceptors",
+        class: 'n',
+        takes_several: true,
         request: |_, servers| request::acceptors(servers),
     }];
     const ROLES: &'static [&'static str] = &["proposer"];

@@ -74,10 +74,14 @@ impl Mode for Raft {
     const ACTIONS: &'static [Action<Raft>] = &[
         Action {
             operation: "members",
+            class: 'n',
+            takes_several: true,
             request: |_, servers| request::members(servers),
         },
         Action {
             operation: "lead",
+            class: 'n',
+            takes_several: false,
             request: |_, servers| request::lead(servers[0]),
         },
     ];
@@ -100,6 +104,8 @@ impl Mode for Raft {
             &["", "", "joint_consensus = false"],
             &["", "", "", "session_ttl_entries = 500"],
             &["", "rejoin_wiped = true", "rejoin_wiped = true"],
+            // Clients give up during elections.
+            &["", "", "", "", "", "give_up = \"400ms\""],
         ],
         target: Some("leader"),
         // Some bugs need a second election before all servers have heard of the first.
@@ -193,8 +199,11 @@ impl Mode for Raft {
             Guarantee::Durable(request::view),
         ];
         let options = &config.options;
-        if options.session_ttl_entries >= ENTRIES_WITHIN_TIMEOUT {
-            let patience = options.retry.max.max(options.election.max);
+        let patience = options.retry.max.max(options.election.max);
+        // A client that gives up before its retries can fail by a lost packet.
+        if options.session_ttl_entries >= ENTRIES_WITHIN_TIMEOUT
+            && options.give_up >= options.retry.max * 5
+        {
             // With small messages a follower needs as long as the log is long until it has caught up.
             let has_large_messages =
                 options.window > 1 && options.batch >= 16 && options.batch_bytes >= 64 << 10;

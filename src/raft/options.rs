@@ -12,10 +12,11 @@ pub struct Options {
     pub election: SpanRange,
     /// Interval of a leader's heartbeats. Default 50ms.
     pub heartbeat: Span,
-    /// Number of servers in the first configuration, 0 for all; the others wait until an operator adds them, and no later
+    /// Number of servers in the first configuration, all for 0 or if there are fewer; the others wait until an operator adds them, and no later
     /// configuration may be smaller, unless `min_voters` allows it. Default 0.
     pub initial_voters: u32,
-    /// Fewest voters that an operator can leave, 0 for as many as there are at first. With fewer, fewer servers may fail. Default 0.
+    /// Fewest voters that an operator can leave, at most as many as there are at first, and so many for 0. With fewer, fewer servers
+    /// may fail. Default 0.
     pub min_voters: u32,
     /// Maximum number of entries in one append. Default 1024.
     pub batch: usize,

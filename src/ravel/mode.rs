@@ -218,10 +218,14 @@ impl Mode for Ravel {
     const ACTIONS: &'static [Action<Ravel>] = &[
         Action {
             operation: "join",
+            class: 'n',
+            takes_several: false,
             request: |_, servers| Request::Operator(OperatorRequest::Join(servers[0])),
         },
         Action {
             operation: "leave",
+            class: 'n',
+            takes_several: false,
             request: |_, servers| Request::Operator(OperatorRequest::Leave(servers[0])),
         },
     ];

@@ -119,10 +119,10 @@ impl Options {
             let help = format!("a cluster has 1 to {most} replicas");
             return Err(("replication_factor", help));
         }
-        if self.virtual_nodes == 0 {
+        if !(1..=1_000_000).contains(&self.virtual_nodes) {
             return Err((
                 "virtual_nodes",
-                "a cluster needs at least 1 point on the hash ring: 40 is usual".into(),
+                "a cluster has 1 to 1000000 points on the hash ring: 40 is usual".into(),
             ));
         }
         if self.max_concurrent_moves == 0 {

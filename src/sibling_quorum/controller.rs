@@ -6,6 +6,7 @@ use std::sync::Arc;
 use netsplit::process::{Config, Damage, Input, Role};
 use netsplit::recovery::{RecoveryError, readable};
 use netsplit::{Incarnation, NodeId, Now, Outbox, SortedMap, Span, SpanRange, Time};
+use netsplit_common::history_variable::HistoryVariable;
 use netsplit_common::register::{Change, Register, Timeouts, Version};
 
 use super::SiblingQuorum;
@@ -50,6 +51,8 @@ pub struct GroupController {
     pub(super) defers: bool,
     /// Progress of a failover.
     pub failover: Failover,
+    /// Renewal of the lease that it knew when it last began to wait for the lease to expire.
+    pub(super) awaited_renewal: HistoryVariable<u64>,
     /// Membership changes that operators wait for.
     pub(super) admin_requests: Vec<AdminRequest>,
     /// Newest epoch in which another location has confirmed that it is in charge.
@@ -195,6 +198,7 @@ impl GroupController {
             primary_heard: false,
             defers: false,
             failover: Failover::Idle,
+            awaited_renewal: HistoryVariable::default(),
             admin_requests: Vec::new(),
             handed_over: Epoch(1),
         };

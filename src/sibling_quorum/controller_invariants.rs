@@ -61,7 +61,7 @@ impl ControllerHistory {
         check_leftovers(controller, found);
         let awaits = controller.failover == Failover::AwaitingLeaseEnd;
         self.primary = controller.known.primary;
-        self.awaited = awaits.then_some(controller.known.lease_renewals);
+        self.awaited = awaits.then_some(controller.awaited_renewal.0);
         self.has_new_epoch = controller.failover.has_new_epoch();
     }
 
@@ -172,6 +172,13 @@ fn unfounded_report(
 ) -> Option<InvariantViolation> {
     let epoch = controller.known.epoch;
     let on_disk = disks.replica(*node, controller.group);
+    if on_disk.is_lost && on_disk.promised_with_copy < epoch {
+        let evidence = format!(
+            "{} counts {node} as fenced in epoch {epoch}, but that node has lost its copy in epoch {}",
+            controller.me, on_disk.promised_with_copy
+        );
+        return Some(InvariantViolation::new("fences_are_durable", evidence));
+    }
     // A node that has promised a newer epoch may have other entries since.
     let is_right = on_disk.is_lost
         || on_disk.promised > epoch

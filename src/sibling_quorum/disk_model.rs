@@ -37,6 +37,8 @@ pub(super) struct DiskModel {
 #[derive(Default)]
 pub(super) struct ReplicaOnDisk {
     pub(super) promised: Epoch,
+    /// Highest epoch that the node has promised while it had a copy, also on a disk that it has lost.
+    pub(super) promised_with_copy: Epoch,
     pub(super) last_led: Epoch,
     pub(super) copy: Option<CopyId>,
     pub(super) log: Log,
@@ -110,6 +112,7 @@ impl DiskModel {
                 let is_lost = replica.is_lost || replica.copy.is_some();
                 *replica = ReplicaOnDisk {
                     is_lost,
+                    promised_with_copy: replica.promised_with_copy,
                     ..ReplicaOnDisk::default()
                 };
             }
@@ -152,7 +155,10 @@ impl DiskModel {
                 let replica = self.replicas.entry((server, *group)).or_default();
                 (replica.promised, replica.last_led) = (*promised, *last_led);
                 replica.copy = *copy;
-                replica.is_lost &= copy.is_none();
+                if copy.is_some() {
+                    replica.is_lost = false;
+                    replica.promised_with_copy = replica.promised_with_copy.max(*promised);
+                }
                 let led = self.led.entry(*group).or_default();
                 *led = (*led).max(*last_led);
             }

@@ -130,6 +130,7 @@ impl GroupController {
     pub(super) fn await_lease_end(&mut self, out: &mut Outbox<SiblingQuorum>) {
         let options = &self.config.options;
         self.failover = Failover::AwaitingLeaseEnd;
+        self.awaited_renewal.0 = self.known.lease_renewals;
         let wait = options.lease + options.lease_margin;
         out.arm(Timer::LeaseExpired(self.group), wait);
     }
@@ -248,7 +249,7 @@ impl GroupController {
 
     /// Selects the node with the best log, once a query quorum of the backups is fenced, or the last primary is. Of several
     /// equal logs, the last primary's is preferred, then the first in the list.
-    fn select_primary(&self, fenced: &SortedMap<NodeId, Position>) -> Option<NodeId> {
+    pub(super) fn select_primary(&self, fenced: &SortedMap<NodeId, Position>) -> Option<NodeId> {
         let rules = &self.config.options.rules;
         let GroupConfig {
             last_primary,

@@ -28,6 +28,7 @@
 //! | `controllers_finish_their_work` | a controller that knows a primary has nothing left of the failover before, and no operator waits for a recorded change |
 //! | `only_controllers_renew_contact` | a primary takes no message of a backup for a sign that it hears the controllers |
 //! | `reads_wait_for_the_lease` | a new primary keeps reads waiting until its no-op entry is accepted and it has a lease |
+//! | `lease_renewals_are_recorded` | a majority of the controllers has a renewal of the lease on disk before the primary gets it |
 //!
 //! When the members change, 51 % of the new backups have every accepted entry too.
 //!
@@ -127,6 +128,7 @@ impl Invariants<SiblingQuorum> for SiblingQuorumInvariants {
         "controllers_finish_their_work",
         "only_controllers_renew_contact",
         "reads_wait_for_the_lease",
+        "lease_renewals_are_recorded",
     ];
     const DOCS: &'static [&'static str] = &[include_str!("invariants.rs")];
 

@@ -6,7 +6,7 @@ use super::invariants::Step;
 use super::log::{Epoch, Seq};
 use super::membership_invariants::MembershipHistory;
 use super::primary::PrimaryState;
-use super::quorum_invariants::requires_quorum;
+use super::quorum_invariants::{requires_promises, requires_quorum};
 use super::replica::Replica;
 
 /// State of a primary after its last step.
@@ -17,6 +17,8 @@ pub(super) struct PrimaryHistory {
     matched: Vec<(NodeId, Seq)>,
     /// Time of the requested lease renewal.
     requested: Option<Time>,
+    /// Number of renewals that the controllers had recorded at that time.
+    recorded_renewals: u64,
     /// Expiry of the lease.
     until: Option<Time>,
     /// Time of the last message from a controller, as the primary counts it.
@@ -41,6 +43,7 @@ impl PrimaryHistory {
             };
         }
         self.check_overlap(step, state, found);
+        self.check_renewal(step, state, found);
         self.check_lease(step.replica, state, found);
         self.check_reads(step.replica, state, found);
         self.membership.check(step, state, found);
@@ -78,6 +81,32 @@ impl PrimaryHistory {
             );
             found.push(InvariantViolation::new(
                 "primary_leases_do_not_overlap",
+                evidence,
+            ));
+        }
+    }
+
+    /// A failover waits only for recorded renewals, so the controllers record one between its request and its grant.
+    fn check_renewal(
+        &mut self,
+        step: &Step<'_>,
+        state: &PrimaryState,
+        found: &mut Vec<InvariantViolation>,
+    ) {
+        let (replica, lease) = (step.replica, &state.lease);
+        if (lease.requested_at(), lease.until) == (self.requested, self.until) {
+            return;
+        }
+        let config = step.disks.group_config(replica.group);
+        let recorded = config.map_or(0, |config| config.lease_renewals);
+        let before = std::mem::replace(&mut self.recorded_renewals, recorded);
+        if lease.until > self.until && recorded == before && requires_promises(replica.rules()) {
+            let evidence = format!(
+                "the lease of {} is renewed, but the controllers have recorded no renewal since its request",
+                replica.me
+            );
+            found.push(InvariantViolation::new(
+                "lease_renewals_are_recorded",
                 evidence,
             ));
         }

@@ -47,6 +47,8 @@ pub struct AppServer {
     pub(super) last_closed: HistoryVariable<Arc<[ConnectionId]>>,
     /// Time and result of the last health check.
     pub(super) last_probe: HistoryVariable<Option<(Time, bool)>>,
+    /// Rooms that the master has reported as changed in the last step, and of which no cache was told.
+    pub(super) stale_rooms: HistoryVariable<Vec<Key>>,
 }
 
 /// A connection at its server.
@@ -87,6 +89,7 @@ impl AppServer {
             last_cleanup: HistoryVariable::default(),
             last_closed: HistoryVariable::default(),
             last_probe: HistoryVariable::default(),
+            stale_rooms: HistoryVariable::default(),
         };
         if !config.options.rules.grants {
             server.use_unleased_worker_id();
@@ -104,6 +107,13 @@ impl AppServer {
     ) {
         let is_cleanup = matches!(&input, Input::Fired(Timer::ClientTimeouts));
         self.last_cleanup = HistoryVariable(is_cleanup.then_some(now.mono));
+        self.stale_rooms.0.clear();
+        if let Input::Delivered(_, Message::ForwardResponse(.., meta)) = &input
+            && !self.caches.is_empty()
+        {
+            let rooms = meta.changed.iter().map(|(room, _)| *room);
+            self.stale_rooms.0.extend(rooms);
+        }
         match input {
             Input::Delivered(from, message) => self.on_message(now, from, message, out),
             Input::Fired(Timer::Heartbeat) => self.on_heartbeat(now, out),
@@ -322,7 +332,7 @@ impl AppServer {
 
     /// Updates the cache after a post in a room.
     fn on_room_changed(
-        &self,
+        &mut self,
         room: Key,
         posts: Option<&ValueList>,
         meta: &ResponseMeta,
@@ -342,13 +352,13 @@ impl AppServer {
     }
 
     /// Deletes a room from its cache.
-    pub(super) fn invalidate(&self, room: Key, out: &mut Outbox<StickySession>) {
+    pub(super) fn invalidate(&mut self, room: Key, out: &mut Outbox<StickySession>) {
         let epoch = self.master.map_or(0, |(_, epoch, _)| epoch);
-        out.send(self.cache_of(room), Message::Delete(room, epoch));
+        self.update_cache(room, Message::Delete(room, epoch), out);
     }
 
     fn fill(
-        &self,
+        &mut self,
         room: Key,
         (epoch, timeline, posts): (u32, u32, ValueList),
         lease: Option<FillLease>,
@@ -361,7 +371,12 @@ impl AppServer {
             posts,
             lease,
         };
-        out.send(self.cache_of(room), fill);
+        self.update_cache(room, fill, out);
+    }
+
+    fn update_cache(&mut self, room: Key, update: Message, out: &mut Outbox<StickySession>) {
+        self.stale_rooms.0.retain(|stale| *stale != room);
+        out.send(self.cache_of(room), update);
     }
 
     fn cache_of(&self, room: Key) -> NodeId {

@@ -27,15 +27,16 @@ use self::databases::{
     snapshot_drops_members, waits_for_deaf_replica,
 };
 use self::leases::{
-    NeverResyncsReplica, confirms_backups_early, ignores_lock_refusal,
+    ForgetsBackupAtRestart, NeverResyncsReplica, confirms_backups_early, ignores_lock_refusal,
     incomplete_replica_takes_over, keeps_replica_complete, leases_ids_by_clock,
     new_master_lowers_id_mark, replaces_newer_backups, snapshot_drops_promises, takes_over_early,
     trusts_late_leases,
 };
 use self::servers::{
     accepts_earlier_id_lease, accepts_late_hello, delete_keeps_fill_lease, fills_after_the_lease,
-    ignores_client_heartbeats, makes_ids_without_lease, passes_health_checks_without_master,
-    reads_extend_cache_ttl, renewal_restarts_ids, serves_expired_rooms,
+    ignores_client_heartbeats, makes_ids_without_lease, never_invalidates_cache,
+    passes_health_checks_without_master, reads_extend_cache_ttl, renewal_restarts_ids,
+    serves_expired_rooms,
 };
 use super::StickySession;
 use super::app_server::AppServer;
@@ -338,6 +339,16 @@ pub(super) static ALL: &[InjectedBug<Server>] = &[
             matches!(message, Message::Downstream(_, Reply::QueryResult(..)))
         }))
     }),
+    InjectedBug::new(
+        "never_invalidates_cache",
+        "a server leaves a room in the cache after a post",
+        || Box::new(never_invalidates_cache),
+    ),
+    InjectedBug::new(
+        "forgets_backup_at_restart",
+        "a backup store does not load its snapshot when it starts",
+        || Box::new(ForgetsBackupAtRestart),
+    ),
 ];
 
 type In = Input<StickySession>;
@@ -374,17 +385,15 @@ fn updates_cache_on_write(server: &mut Server, now: Now, input: In, out: &mut Ou
 }
 
 fn invalidates_cache_before_write(server: &mut Server, now: Now, input: In, out: &mut Out) {
-    if let Some(server) = app_server(server) {
-        if let Input::Delivered(_, Message::Upstream(_, _, ClientMessage::Submit { ops, .. })) =
+    if let Some(server) = app_server(server)
+        && let Input::Delivered(_, Message::Upstream(_, _, ClientMessage::Submit { ops, .. })) =
             &input
-        {
-            for room in ops.iter().filter_map(ClientOp::posts_in) {
-                server.invalidate(room, out);
-            }
+    {
+        for room in ops.iter().filter_map(ClientOp::posts_in) {
+            server.invalidate(room, out);
         }
-        options(&mut server.config).cache.on_write = OnWrite::Nothing;
     }
-    server.step(now, input, out);
+    never_invalidates_cache(server, now, input, out);
 }
 
 fn never_detects_dead_servers(server: &mut Server, now: Now, input: In, out: &mut Out) {

@@ -30,10 +30,22 @@ pub(super) fn of(options: &Options) -> Vec<Guarantee<StickySession>> {
             recovery,
         },
         Guarantee::UniqueIds(request::generated_id),
-        Guarantee::available(request::any_call, options.client.give_up, recovery),
     ];
+    // A client that gives up sooner can fail by a few lost packets.
+    let client = &options.client;
+    if client.give_up < client.resend_max * 2 {
+        return guarantees;
+    }
+    // A new master grants the first worker ids after twice their lease, and a client waits for a part of that time.
+    let has_ids = options.failover() + options.ids.worker_id_lease * 2 + client.resend_max;
+    let settled = recovery.max(has_ids - client.give_up);
+    guarantees.push(Guarantee::available(
+        request::any_call,
+        client.give_up,
+        settled,
+    ));
     // A client whose address changes connects again and again, and a replica that is updated periodically holds writes up.
-    if options.database.synchronous_commit && !options.client.changes_address {
+    if options.database.synchronous_commit && !client.changes_address {
         guarantees.push(Guarantee::prompt(request::any_call, 12, 6, recovery));
     }
     guarantees

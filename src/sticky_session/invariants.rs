@@ -14,7 +14,7 @@
 //! | `unread_notifications_are_kept` | a master drops only notifications that their client has received |
 //! | `open_connections_are_kept` | a master closes no connection that is open at a server which it hears |
 //! | `lease_promises_are_kept` | a backup store forgets no promise for the master's lease |
-//! | `replicated_entries_are_durable` | what a master has acknowledged, or counts as replicated or backed up, is on disk |
+//! | `replicated_entries_are_durable` | what a master has acknowledged, or counts as replicated or backed up, is on disk, and a backup store starts with its snapshot |
 //! | `replica_completeness` | while the lease calls the replica complete, that one has all that clients have seen: acknowledged operations, posts and notifications |
 //! | `master_lease_never_decreases` | epoch, timeline and ids in the master's lease never decrease |
 //! | `master_leases_do_not_overlap` | a master does not trust its lease any more once a later epoch has begun |
@@ -31,6 +31,7 @@
 //! | `health_checks_follow_the_master` | a server passes a health check if it has heard a master lately, and only then |
 //! | `packets_reach_a_server` | a load balancer refuses a packet only if its server is down and another one is up, and each packet keeps its connection in the table |
 //! | `cached_rooms_expire` | a cache shows no room for longer than its time to live |
+//! | `posts_update_the_cache` | a master reports the room of each post that it acknowledges, and the server tells the cache |
 
 mod client_progress;
 mod database_work;
@@ -45,14 +46,14 @@ use netsplit::{Cluster, InvariantViolation, Invariants, NodeId, SortedMap, Sorte
 
 use self::client_progress::{ExecutedOperations, check_unread, missing_writes};
 use self::database_work::{DatabaseTimers, check_disk_size};
-use self::durability::{LeasePromises, StoredPositions};
+use self::durability::{LeasePromises, StoredPositions, unloaded_backup};
 use self::health_checks::{HealthChecks, check_answer};
 use self::leases::{LeaseRequests, SeenLeases, check_overlap};
 use self::log_replay::LogReplay;
 use self::master_work::MasterChecks;
 use self::servers::{
-    VoidLeases, check_client_connections, check_client_counts, check_hit, check_silent_clients,
-    closed_connections,
+    VoidLeases, check_cache_updates, check_client_connections, check_client_counts, check_hit,
+    check_silent_clients, closed_connections,
 };
 use super::StickySession;
 use super::app_server::AppServer;
@@ -131,6 +132,7 @@ const REPLICA_DROPPED: &str = "deaf_replicas_are_dropped";
 const HEALTH: &str = "health_checks_follow_the_master";
 const PACKETS_FORWARDED: &str = "packets_reach_a_server";
 const CACHE_EXPIRES: &str = "cached_rooms_expire";
+const CACHE_UPDATED: &str = "posts_update_the_cache";
 
 impl Invariants<StickySession> for StickyInvariants {
     const NAMES: &'static [&'static str] = &[
@@ -163,6 +165,7 @@ impl Invariants<StickySession> for StickyInvariants {
         HEALTH,
         PACKETS_FORWARDED,
         CACHE_EXPIRES,
+        CACHE_UPDATED,
     ];
     const DOCS: &'static [&'static str] = &[include_str!("invariants.rs")];
 
@@ -193,6 +196,7 @@ impl Invariants<StickySession> for StickyInvariants {
                 self.check_id_generator(me, server, found);
                 check_client_connections(me, server, found);
                 check_answer(me, server, found);
+                check_cache_updates(me, server, found);
                 check_silent_clients(me, server, found);
                 self.closed.extend(closed_connections(server));
             }
@@ -206,7 +210,7 @@ impl Invariants<StickySession> for StickyInvariants {
                 check_hit(server, cache, found);
             }
             Some(Server::BackupStore(store)) => {
-                self.check_backup(me, store, found);
+                self.check_backup(cluster, me, store, found);
                 let forgotten = self.promises.check(cluster, server);
                 found.extend(forgotten.map(|it| InvariantViolation::new(PROMISES_KEPT, it)));
             }
@@ -397,13 +401,19 @@ impl StickyInvariants {
         found.extend(differs.map(|it| state_violation(me.node, database, &it)));
     }
 
-    /// A snapshot at a backup store has the state that follows from the log up to there.
+    /// A backup store starts with the snapshot on its disk. A snapshot has the state that follows from the log up to there.
     fn check_backup(
         &mut self,
+        cluster: &impl Cluster<StickySession>,
         me: ProcessId,
         store: &BackupStore,
         found: &mut Vec<InvariantViolation>,
     ) {
+        if !self.backups.contains_key(&me) {
+            self.backups.insert(me, LogPosition::default());
+            let unloaded = unloaded_backup(cluster, me.node, store);
+            found.extend(unloaded.map(|it| InvariantViolation::new(DURABLE, it)));
+        }
         let Some((position, state)) = &store.newest else {
             return;
         };

@@ -17,9 +17,9 @@ use super::delivery_window::DeliveryWindow;
 use super::events::Event;
 use super::ids::{ConnectionId, LogPosition, ProcessId, SERVER, SessionId};
 use super::log::Record;
-use super::message::Message;
+use super::message::{Message, Reply, ResponseMeta};
 use super::replica_status::ReplicaStatus;
-use super::store::{Change, Entry};
+use super::store::{Change, ClientOp, Entry};
 use super::worker_ids::WorkerIds;
 
 /// State that a master keeps for its epoch, in memory only.
@@ -61,6 +61,10 @@ pub(super) struct MasterWork {
     pub(super) compared: Option<(ProcessId, LogPosition, Arc<[ConnectionId]>)>,
     /// Connections whose server it told to reset them.
     pub(super) reset: Vec<ConnectionId>,
+    /// Operations that a client submitted.
+    pub(super) submitted: Option<Arc<[ClientOp]>>,
+    /// Data for the server in the acknowledgement of these operations.
+    pub(super) acknowledged: Option<ResponseMeta>,
 }
 
 impl MasterState {
@@ -147,6 +151,9 @@ impl Database {
         out: &mut Outbox<StickySession>,
     ) {
         if let Some(master) = &mut self.master {
+            if let Message::ForwardResponse(_, Reply::SubmitAck(_), meta) = &message {
+                master.last_work.0.acknowledged = Some(meta.clone());
+            }
             master.waiting.push_back((self.log.position, to, message));
             self.send_replicated(now, out);
         }

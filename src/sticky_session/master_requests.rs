@@ -112,6 +112,9 @@ impl Database {
         match message {
             ClientMessage::Submit { known, after, ops } => {
                 self.on_submit(now, (server, connection), (known, after), &ops, out);
+                if let Some(master) = &mut self.master {
+                    master.last_work.0.submitted = Some(ops);
+                }
             }
             ClientMessage::Query { op, query } => {
                 self.on_query(now, (server, connection), op, query, out);

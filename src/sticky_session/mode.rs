@@ -377,6 +377,8 @@ impl Mode for StickySession {
             &["", "", IMPATIENT_MASTER],
             &["", "", "", RESTORES],
             &["", "", FEW_WORKER_IDS],
+            // A post that has timed out is sent again together with the next one.
+            &["", "", "", "", "", "client.give_up = \"4s\""],
         ],
         storm: SpanRange::new(Span::secs(20), Span::secs(180)),
         // The presence guarantee needs many clients.
@@ -496,7 +498,9 @@ impl Mode for StickySession {
     /// Time until all clients are connected and served again, and dead clients are no longer listed.
     fn calm_budget(config: &Config<StickySession>) -> Span {
         let options = &config.options;
-        options.recovery() + options.presence_lag() + options.client.give_up * 2
+        // A new master grants the first worker ids after twice their lease.
+        let longest_wait = options.client.give_up.max(options.ids.worker_id_lease) * 2;
+        options.recovery() + options.presence_lag() + longest_wait
     }
 
     fn settled(cluster: &impl Cluster<StickySession>) -> Result<(), String> {

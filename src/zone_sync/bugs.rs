@@ -16,9 +16,9 @@ use netsplit::injected_bug::{Bug, InjectedBug, RespondsToRetries};
 use netsplit::kv::Key;
 use netsplit::{Effect, Input, Now, Outbox, Process};
 use records::{
-    deletes_only_known_pairs, ignores_received_stamps, ignores_versions, invents_a_value,
-    overfills_its_zone, patches_deleted_pairs, reinserts_expired, shortens_tombstones, takes_older,
-    takes_the_same_again, ttl_from_arrival,
+    deletes_only_known_pairs, full_zone_refuses_updates, ignores_received_stamps, ignores_versions,
+    invents_a_value, overfills_its_zone, patches_deleted_pairs, reinserts_expired,
+    shortens_tombstones, takes_older, takes_the_same_again, ttl_from_arrival,
 };
 use replication::{
     begins_with_the_first_zone, compares_with_one_peer, connect_timeout_stays_armed, counts_twice,
@@ -327,6 +327,11 @@ pub(super) static ALL: &[InjectedBug<Node>] = &[
             matches!(message, Message::Response { .. })
         }))
     }),
+    InjectedBug::new(
+        "full_zone_refuses_updates",
+        "a full zone refuses newer records also for the keys that it holds",
+        || Box::new(full_zone_refuses_updates),
+    ),
 ];
 
 type In = Input<ZoneSync>;

@@ -26,7 +26,7 @@
 //! | `zones_take_turns` | a zone with changes for a peer is not passed over again and again while other zones send theirs |
 //! | `quits_with_nothing_to_send` | a node that was asked to quit closes its streams when every connected peer was sent everything |
 //! | `no_writes_while_quitting` | a node that was asked to quit writes nothing for clients any more |
-//! | `idle_buckets_removed` | the bucket of a limit is removed when its requests have leaked |
+//! | `idle_buckets_removed` | the bucket of a limit is removed when its requests have leaked, and not before |
 //! | `comparisons_go_on` | a connected node compares its records with a peer at least once in each `anti_entropy_interval` |
 //! | `clients_ask_the_next_node` | a client sends its request to another node before its operation times out |
 //! | `leaked_requests_do_not_count` | a counter of another node fills a bucket only with requests that have not leaked yet |

@@ -227,7 +227,7 @@ impl Mode for ZoneSync {
                 "keyval.overflows = true\nkeyval.capacity = 10",
             ],
             &["", "", "sticky.ttl = \"6s\""],
-            &["", "limit.rate = 5\nlimit.burst = 10"],
+            &["", "limit.rate = 5\nlimit.burst = 10", "limit.rate = 2"],
             &[
                 "",
                 "",

@@ -11,7 +11,7 @@ use netsplit_sim::run::Runnable;
 use netsplit_sim::{AnyMode, shipped};
 
 /// Number of seeds after which a bug counts as not found.
-const SEEDS: u64 = 400;
+const SEEDS: u64 = 2000;
 
 /// Scenarios that retell incidents.
 static INCIDENTS: LazyLock<Vec<Box<dyn Runnable>>> = LazyLock::new(|| {

@@ -223,10 +223,10 @@ pub struct StallFile {
 )]
 #[schemars(rename = "Links")]
 pub struct LinksFile {
-    /// Senders. Default all.
+    /// Senders. Default: all servers and clients.
     #[schemars(with = "Option<Group>")]
     pub from: Option<Spanned<Names>>,
-    /// Receivers. Default all.
+    /// Receivers. Default: all servers and clients.
     #[schemars(with = "Option<Group>")]
     pub to: Option<Spanned<Names>>,
     /// Only this kind of message: see `netsplit list MODE`.
@@ -242,10 +242,10 @@ pub struct LinksFile {
 )]
 #[schemars(rename = "SlowLink")]
 pub struct SlowLinkFile {
-    /// Senders. Default all.
+    /// Senders. Default: all servers and clients.
     #[schemars(with = "Option<Group>")]
     pub from: Option<Spanned<Names>>,
-    /// Receivers. Default all.
+    /// Receivers. Default: all servers and clients.
     #[schemars(with = "Option<Group>")]
     pub to: Option<Spanned<Names>>,
     /// Only this kind of message, which the others then overtake.
@@ -261,10 +261,10 @@ pub struct SlowLinkFile {
 #[serde(deny_unknown_fields, expecting = "a table such as { loss = 0.1 }")]
 #[schemars(rename = "Noise")]
 pub struct NoiseFile {
-    /// Senders. Default all.
+    /// Senders. Default: all servers and clients.
     #[schemars(with = "Option<Group>")]
     pub from: Option<Spanned<Names>>,
-    /// Receivers. Default all.
+    /// Receivers. Default: all servers and clients.
     #[schemars(with = "Option<Group>")]
     pub to: Option<Spanned<Names>>,
     /// Only this kind of message.

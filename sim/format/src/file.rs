@@ -228,7 +228,7 @@ pub struct ExpectFile {
     #[schemars(with = "Option<Promises>")]
     pub violated: Option<Spanned<Names>>,
     /// Events that must occur after the first fault, each for at least one seed. If one does not, the scenario does not test
-    /// what it should, and its result is unknown.
+    /// what it should, and its result is unknown. With `--seed` or `--seeds` this is not checked.
     #[schemars(with = "Option<Notes>")]
     pub sometimes: Option<Spanned<Names>>,
     /// Events that must not occur for any seed.
@@ -238,12 +238,12 @@ pub struct ExpectFile {
     /// judged. Default true.
     #[schemars(with = "Option<bool>")]
     pub invariants: Option<Spanned<bool>>,
-    /// Longest outage: time in which clients ask, and no operation succeeds. Default: any.
+    /// Longest outage: time in which clients ask, and no operation succeeds. Requests of operators do not count. Default: any.
     #[schemars(with = "Option<Length>")]
     pub unavailable: Option<Span>,
     /// Recovery timeout, if it is to be shorter than the mode's.
     #[schemars(with = "Option<Length>")]
-    pub recovers_within: Option<Span>,
+    pub recovers_within: Option<Spanned<Span>>,
 }
 
 /// Weights of operations as written.

@@ -297,6 +297,10 @@ impl<M: Mode> Operation<M> {
 pub struct Action<M: Mode> {
     /// Name of the [`Operation`].
     pub operation: &'static str,
+    /// Letter of the [`NodeClass`] whose servers it takes.
+    pub class: char,
+    /// Whether it takes several servers, or only one.
+    pub takes_several: bool,
     /// Makes the request for these servers, of which there is at least one.
     pub request: fn(&Config<M>, &[NodeId]) -> M::Request,
 }

@@ -188,6 +188,10 @@ impl<S: Service> Runnable for OnMadsim<S> {
         self.0.sometimes()
     }
 
+    fn never(&self) -> &[usize] {
+        self.0.never()
+    }
+
     fn notes(&self) -> &'static [&'static str] {
         self.0.notes()
     }

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use netsplit::{Guarantee, Kinds, Mode, NodeId, Span, Time, Violation};
+use netsplit::{Guarantee, Kinds, Mode, NodeId, OpKind, Span, Time, Violation};
 
 pub use self::measure::{Measured, measure};
 pub use self::summary::{Summary, per_mille, percentile, served_per_second};
@@ -17,6 +17,7 @@ use crate::check::fault_log::FaultLog;
 use crate::check::outage::Outages;
 use crate::check::{self, Call, CheckResult, CheckerHistories, violation_time};
 use crate::history::{Headers, History, outcomes_of};
+use crate::plural::counted;
 use crate::scenario::{Scenario, ScenarioError, Source};
 use crate::service::Service;
 use crate::world::event_pairs::EventPairs;
@@ -126,6 +127,10 @@ pub trait Runnable: Send + Sync {
     fn violated(&self) -> &[&'static str];
     /// Kinds of events that must occur, by index.
     fn sometimes(&self) -> &[usize];
+    /// Kinds of events that must not occur, by index.
+    fn never(&self) -> &[usize] {
+        &[]
+    }
     /// Names of the kinds of events.
     fn notes(&self) -> &'static [&'static str];
     /// Reason why it cannot run with this runtime, if it cannot.
@@ -214,6 +219,10 @@ impl<M: Mode> Runnable for Scenario<M> {
         &self.expect.sometimes
     }
 
+    fn never(&self) -> &[usize] {
+        &self.expect.never
+    }
+
     fn notes(&self) -> &'static [&'static str] {
         <M::Note as Kinds>::KINDS
     }
@@ -283,14 +292,19 @@ impl<M: Mode> Runnable for Scenario<M> {
 }
 
 /// Violations by events that must not occur, and did.
-fn forbidden_events(never: &[usize], names: &[&str], notes: &[u64], at: Time) -> Vec<Violation> {
-    let never = never.iter().copied();
-    let found = never.filter(|note| notes[*note] > 0).map(|note| {
-        let (name, times) = (names[note], notes[note]);
+fn forbidden_events(
+    never: &[usize],
+    names: &[&str],
+    counts: &[u64],
+    first: &[(usize, Time, NodeId)],
+) -> Vec<Violation> {
+    let forbidden = first.iter().filter(|(kind, ..)| never.contains(kind));
+    let found = forbidden.map(|&(kind, at, node)| {
+        let (name, times) = (names[kind], counted(counts[kind], "time"));
         Violation {
             broken: FORBIDDEN_EVENT,
             at,
-            evidence: format!("event `{name}` occurred {times} times (expected: never)"),
+            evidence: format!("event `{name}` occurred {times}, first at {node} (expected: never)"),
         }
     });
     found.collect()
@@ -358,10 +372,11 @@ fn check_run<M: Mode>(
         evidence: format!("the check of a guarantee panicked: {panic}"),
     }));
     let (never, names) = (&scenario.expect.never, <M::Note as Kinds>::KINDS);
-    violations.extend(forbidden_events(never, names, &result.notes, result.ended));
+    let first = &result.first_notes;
+    violations.extend(forbidden_events(never, names, &result.notes, first));
     let (latencies, failed, open) = outcomes_of(&mut history.headers());
     let ok = latencies.len();
-    let outages = Outages::of(&history, scenario.length, &latencies);
+    let outages = outages_of_clients(scenario, &history, &log, &latencies);
     violations.extend(long_outage(&outages, scenario.expect.unavailable));
     if ok == 0 && violations.is_empty() {
         unknown.push("no operation completed, so nothing was checked".into());
@@ -401,6 +416,27 @@ fn check_run<M: Mode>(
         ended: result.ended,
         took: Duration::ZERO,
     }
+}
+
+/// Outages of a run. Requests of operators count only if there are no others: an operator may be served while no client is.
+fn outages_of_clients<M: Mode>(
+    scenario: &Scenario<M>,
+    history: &History<M>,
+    log: &FaultLog,
+    latencies: &[Span],
+) -> Outages {
+    let is_admin = |operation: u8| M::OPERATIONS[usize::from(operation)].does == OpKind::Admin;
+    let only_admin = history.headers().all(|it| is_admin(it.operation));
+    let mut operations = history
+        .headers()
+        .filter(|it| only_admin || !is_admin(it.operation));
+    Outages::among(
+        &mut operations,
+        log,
+        scenario.length,
+        latencies,
+        scenario.expect.unavailable,
+    )
 }
 
 /// Violation by an outage that is longer than the scenario allows.

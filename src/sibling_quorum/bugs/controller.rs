@@ -35,9 +35,35 @@ pub(super) fn promotes_the_first(server: &mut Server, now: Now, mut input: In, o
 
 /// Compares the lengths of the fenced logs alone. A deposed primary can have a longer log than the last one, all of it
 /// unaccepted.
-pub(super) fn longest_log_wins(server: &mut Server, now: Now, mut input: In, out: &mut Out) {
-    if let Some(Payload::Fenced { last, .. }) = payload_mut(&mut input) {
-        last.epoch = Epoch::default();
+pub(super) fn longest_log_wins(server: &mut Server, now: Now, input: In, out: &mut Out) {
+    if let Input::Delivered(from, message) = &input
+        && let Payload::Fenced { epoch, last, .. } = message.payload
+        && let Some(controller) = addressed(server, &input)
+        && let Failover::Fencing(fenced) = &controller.failover
+        && epoch == controller.known.epoch
+    {
+        let mut lengths = fenced.clone();
+        lengths.insert(*from, last);
+        lengths
+            .values_mut()
+            .for_each(|last| last.epoch = Epoch::default());
+        if let Some(longest) = controller.select_primary(&lengths) {
+            return controller.record_primary(now, longest, out);
+        }
+    }
+    server.step(now, input, out);
+}
+
+pub(super) fn grants_unrecorded_leases(server: &mut Server, now: Now, input: In, out: &mut Out) {
+    if let Input::Delivered(from, message) = &input
+        && let Payload::Heartbeat {
+            epoch,
+            renewal: Some(renewal),
+        } = message.payload
+        && let Some(controller) = addressed(server, &input)
+        && (controller.known.primary, controller.known.epoch) == (Some(*from), epoch)
+    {
+        controller.send(*from, Payload::LeaseRenewed { epoch, renewal }, out);
     }
     server.step(now, input, out);
 }

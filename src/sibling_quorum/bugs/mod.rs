@@ -392,6 +392,11 @@ pub(super) static ALL: &[InjectedBug<Server>] = &[
             matches!(message.payload, Payload::Response { .. })
         }))
     }),
+    InjectedBug::new(
+        "grants_unrecorded_leases",
+        "a controller grants a renewal of the lease before it is recorded",
+        || Box::new(controller::grants_unrecorded_leases),
+    ),
 ];
 
 /// Payload of a delivered message.

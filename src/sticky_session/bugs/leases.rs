@@ -1,9 +1,10 @@
 //! Bugs of the master's lease, and of the backup stores that hold it.
 
-use netsplit::injected_bug::Bug;
+use netsplit::injected_bug::{Bug, Found};
 use netsplit::{Effect, Input, Now, Process, Time};
 use netsplit_common::register::Change;
 
+use super::super::ids::BACKUP;
 use super::super::log::Record;
 use super::super::master_lease::MasterLease;
 use super::super::message::{Message, Timer};
@@ -166,4 +167,14 @@ pub(super) fn replaces_newer_backups(server: &mut Server, now: Now, input: In, o
         store.newest = None;
     }
     server.step(now, input, out);
+}
+
+pub(super) struct ForgetsBackupAtRestart;
+
+impl Bug<Server> for ForgetsBackupAtRestart {
+    fn boot(&mut self, disk: &mut Found<Server>) {
+        if matches!(disk.first(), Some(Ok(Record::Identity(me))) if me.letter() == BACKUP) {
+            disk.retain(|record| !matches!(record, Ok(Record::Snapshot(..))));
+        }
+    }
 }

@@ -5,6 +5,7 @@ use netsplit_common::history_variable::HistoryVariable;
 
 use super::super::app_server::ClientConnection;
 use super::super::message::{ClientMessage, Message};
+use super::super::options::OnWrite;
 use super::super::server::Server;
 use super::super::snowflake::Generator;
 use super::{In, Out, app_server, options};
@@ -151,4 +152,14 @@ pub(super) fn fills_after_the_lease(server: &mut Server, now: Now, input: In, ou
         *until = Time::NEVER;
     }
     server.step(now, input, out);
+}
+
+pub(super) fn never_invalidates_cache(server: &mut Server, now: Now, input: In, out: &mut Out) {
+    let Some(server) = app_server(server) else {
+        return server.step(now, input, out);
+    };
+    let cache = &mut options(&mut server.config).cache;
+    let on_write = std::mem::replace(&mut cache.on_write, OnWrite::Nothing);
+    server.step(now, input, out);
+    options(&mut server.config).cache.on_write = on_write;
 }

@@ -5,6 +5,7 @@ use netsplit::{Cluster, Incarnation, NodeId, SortedMap};
 use netsplit_common::register::{self, Ballot};
 
 use super::super::StickySession;
+use super::super::backup::BackupStore;
 use super::super::database::Database;
 use super::super::ids::LogPosition;
 use super::super::log::Record;
@@ -68,6 +69,20 @@ impl StoredPositions {
         }
         None
     }
+}
+
+/// Returns a snapshot that is on the disk of a backup store, and newer than the one that the store serves.
+pub(super) fn unloaded_backup(
+    cluster: &impl Cluster<StickySession>,
+    me: NodeId,
+    store: &BackupStore,
+) -> Option<String> {
+    let durable = durable_position(cluster, me);
+    let served = store.newest.as_ref().map(|(position, _)| *position);
+    (served.unwrap_or_default() < durable).then(|| {
+        let served = served.map_or("none".into(), |position| format!("that of {position}"));
+        format!("{me} has the snapshot of {durable} on disk, but starts with {served}")
+    })
 }
 
 /// A majority of the backup stores has a snapshot at or behind a position. One that is down may have lost its disk.

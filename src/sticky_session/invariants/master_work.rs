@@ -5,9 +5,10 @@ use netsplit::{InvariantViolation, NodeId, SortedMap, Span, Time};
 use super::super::database::Database;
 use super::super::ids::{LogPosition, ProcessId, SessionId};
 use super::super::master::MasterState;
+use super::super::store::ClientOp;
 use super::{
-    LISTS_AGREE, NO_EARLY_DETECTION, NO_EARLY_EXPIRY, NOTHING_OVERDUE, NOTIFICATIONS_SENT,
-    REPLICA_DROPPED,
+    CACHE_UPDATED, LISTS_AGREE, NO_EARLY_DETECTION, NO_EARLY_EXPIRY, NOTHING_OVERDUE,
+    NOTIFICATIONS_SENT, REPLICA_DROPPED,
 };
 
 /// History of each master.
@@ -45,6 +46,7 @@ impl MasterChecks {
             return;
         };
         check_heard(me, master, found);
+        check_changed_rooms(me, master, found);
         check_lists(me, (database, master), found);
         self.check_replica(me, (database, master), found);
         if master.last_work.0.is_periodic {
@@ -128,6 +130,20 @@ impl MasterChecks {
             );
             found.push(InvariantViolation::new(REPLICA_DROPPED, evidence));
         }
+    }
+}
+
+/// An acknowledgement names the room of each post, also of a repeated one: the first acknowledgement may be lost.
+fn check_changed_rooms(me: ProcessId, master: &MasterState, found: &mut Vec<InvariantViolation>) {
+    let work = &master.last_work.0;
+    let (Some(ops), Some(meta)) = (&work.submitted, &work.acknowledged) else {
+        return;
+    };
+    let mut rooms = ops.iter().filter_map(ClientOp::posts_in);
+    if let Some(room) = rooms.find(|room| meta.changed.iter().all(|(named, _)| named != room)) {
+        let evidence =
+            format!("{me} acknowledges a post in {room}, but does not report the room as changed");
+        found.push(InvariantViolation::new(CACHE_UPDATED, evidence));
     }
 }
 

@@ -8,9 +8,10 @@ use super::super::balancer::Balancer;
 use super::super::cache::{Cache, CacheChange};
 use super::super::ids::{ConnectionId, ProcessId};
 use super::super::message::FillLease;
+use super::super::options::OnWrite;
 use super::{
-    CACHE_EXPIRES, CLIENT_COUNTS, NEWEST_CONNECTION, NO_EARLY_DETECTION, NOTHING_OVERDUE,
-    VOID_LEASES,
+    CACHE_EXPIRES, CACHE_UPDATED, CLIENT_COUNTS, NEWEST_CONNECTION, NO_EARLY_DETECTION,
+    NOTHING_OVERDUE, VOID_LEASES,
 };
 
 /// A server takes each packet for a sign of life, and replaces a connection only by a newer one.
@@ -141,5 +142,20 @@ pub(super) fn check_hit(me: NodeId, cache: &Cache, found: &mut Vec<InvariantViol
         let evidence =
             format!("{me} showed {room} {age} after it was stored, and not only for {ttl}");
         found.push(InvariantViolation::new(CACHE_EXPIRES, evidence));
+    }
+}
+
+/// A server tells the cache of each room that has changed. The guarantees allow a stale room for its time to live, since that
+/// message can be lost.
+pub(super) fn check_cache_updates(
+    me: ProcessId,
+    server: &AppServer,
+    found: &mut Vec<InvariantViolation>,
+) {
+    if let Some(room) = server.stale_rooms.0.first()
+        && server.config.options.cache.on_write != OnWrite::Nothing
+    {
+        let evidence = format!("{me} has learned of a post in {room}, but does not tell the cache");
+        found.push(InvariantViolation::new(CACHE_UPDATED, evidence));
     }
 }

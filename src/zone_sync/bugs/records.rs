@@ -143,3 +143,15 @@ pub(super) fn patches_deleted_pairs(node: &mut Node, now: Now, mut input: In, ou
     }
     node.step(now, input, out);
 }
+
+pub(super) fn full_zone_refuses_updates(node: &mut Node, now: Now, input: In, out: &mut Out) {
+    let is_frame = matches!(input, Input::Arrived(..));
+    let zone = node.zone_mut(Module::Keyval).filter(|_| is_frame);
+    let full = zone
+        .filter(|zone| zone.total() == zone.config().capacity)
+        .cloned();
+    node.step(now, input, out);
+    if let (Some(full), Some(zone)) = (full, node.zone_mut(Module::Keyval)) {
+        *zone = full;
+    }
+}

@@ -22,12 +22,12 @@ struct SeenBucket {
 }
 
 impl SeenBuckets {
-    /// Checks at an interval that buckets without requests leak, and are then removed.
+    /// Checks at an interval that buckets without requests leak, and are removed then and not before.
     pub(super) fn check(&mut self, id: NodeId, node: &Node, found: &mut Vec<InvariantViolation>) {
         let options = &node.config.options;
-        let before = std::mem::take(&mut self.0);
+        let mut before = std::mem::take(&mut self.0);
         for (key, level, last_use) in node.limiter.buckets() {
-            let seen = before.get(&key);
+            let seen = before.remove(&key);
             let seen = seen.filter(|seen| (seen.level, seen.last_use) == (level, last_use));
             let intervals = seen.map_or(0, |seen| seen.intervals + 1);
             let leaks = Span::secs(1) * level / u64::from(options.limit.rate);
@@ -44,6 +44,18 @@ impl SeenBuckets {
                 intervals,
             };
             self.0.insert(key, seen);
+        }
+        for (key, removed) in &before {
+            // Levels are rounded up.
+            let level = removed.level.saturating_sub(1);
+            let leaks = Span::secs(1) * level / u64::from(options.limit.rate);
+            let idle = node.now.0.mono.since(removed.last_use);
+            if idle < leaks {
+                let evidence = format!(
+                    "{id} has removed its bucket of {key} after {idle}, but its {level} requests leak in {leaks}"
+                );
+                found.push(InvariantViolation::new("idle_buckets_removed", evidence));
+            }
         }
     }
 }

@@ -82,6 +82,7 @@ impl ZoneSyncInvariants {
         for key in keys {
             let Some(record) = zone.stored(*key) else {
                 has_changed |= seen.records.remove(*key).is_some();
+                seen.history.on_removed(*key);
                 continue;
             };
             let old = seen.records.insert(*key, *record);

@@ -45,9 +45,18 @@ struct KeyHistory {
     newest: Stamp,
     /// Change that stored its present record.
     changed: u64,
+    /// Whether the key has been stored without a break since before the zone was full, so that each of its records had room.
+    always_had_room: bool,
 }
 
 impl ZoneHistory {
+    /// Notes that a key has no record.
+    pub(super) fn on_removed(&mut self, key: Key) {
+        if let Some(history) = self.keys.get_mut(key) {
+            history.always_had_room = false;
+        }
+    }
+
     /// Notes a new record.
     pub(super) fn on_stored(&mut self, record: &Record, is_write: bool) {
         self.changes += 1;
@@ -55,6 +64,7 @@ impl ZoneHistory {
         let new = KeyHistory {
             newest: record.stamp,
             changed,
+            always_had_room: !self.was_full,
         };
         let history = self.keys.get_or_insert_with(record.key, || new);
         history.newest = history.newest.max(record.stamp);
@@ -339,18 +349,22 @@ struct Received<'a> {
 }
 
 impl<'a> Received<'a> {
-    /// The zone that a node shares with the peer; `None` if the peer may have dropped records.
+    /// The zone that a node shares with the peer, if any.
     fn new(seen: Option<&'a Seen>, node: &'a Node, shared: &SharedZone) -> Option<Received<'a>> {
         let is_shared =
             |other: &SharedZone| (other.module, other.version) == (shared.module, shared.version);
         let position = node.shared.iter().position(is_shared)?;
         let history = &seen?.zones.get(position)?.history;
-        (!history.was_full).then_some(Received { node, history })
+        Some(Received { node, history })
     }
 
-    /// Whether the peer has never held this record or a newer one, and both clocks have always been before its deadline.
+    /// Whether the peer has never held this record or a newer one, though it had room, and both clocks have always been before its
+    /// deadline.
     fn lacks(&self, record: &Record, sender: &Node) -> bool {
         let newest = self.history.keys.get(record.key);
+        if self.history.was_full && !newest.is_some_and(|history| history.always_had_room) {
+            return false;
+        }
         let has_held = newest.is_some_and(|history| {
             if self.node.config.options.tie_break {
                 history.newest >= record.stamp

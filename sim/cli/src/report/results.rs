@@ -201,7 +201,10 @@ fn told(run: &Run, trace: &[Entry]) -> String {
     // Events after the last of these operations do not matter.
     let last = trace.iter().rposition(|entry| rank(entry) == Some(0));
     let end = last.map(|index| index + 1);
-    let end = end.or_else(|| trace.iter().position(|entry| entry.is_violation));
+    let is_over = |entry: &Entry| {
+        entry.is_violation || first.is_some_and(|violation| entry.time() > Some(violation.at))
+    };
+    let end = end.or_else(|| trace.iter().position(is_over));
     let mut chosen: Vec<(u8, usize)> = (0..end.unwrap_or(trace.len()))
         .rev()
         .filter_map(|index| Some((rank(&trace[index])?, index)))

@@ -148,6 +148,13 @@ pub struct Entry {
     pub is_violation: bool,
 }
 
+impl Entry {
+    /// Time as it is printed; none for an event that a guest logs without one.
+    pub(super) fn time(&self) -> Option<Time> {
+        self.at.parse().ok().map(|at: Span| Time::ZERO + at)
+    }
+}
+
 impl fmt::Display for Entry {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:>12}  {:<4} {}", self.at, self.node, self.message)
@@ -286,11 +293,8 @@ impl<S: Subscriber> Layer<S> for Entries {
             }
         }
         let range = self.filter.range;
-        if range != TimeRange::default() {
-            let at = entry.at.parse().map(|at: Span| Time::ZERO + at);
-            if at.is_ok_and(|at| !range.contains(at)) {
-                return;
-            }
+        if range != TimeRange::default() && entry.time().is_some_and(|at| !range.contains(at)) {
+            return;
         }
         take(entry);
     }

@@ -66,10 +66,14 @@ impl Mode for RaftCrate {
     const ACTIONS: &'static [Action<RaftCrate>] = &[
         Action {
             operation: "members",
+            class: 'n',
+            takes_several: true,
             request: |_, servers| request::members(servers),
         },
         Action {
             operation: "lead",
+            class: 'n',
+            takes_several: false,
             request: |_, servers| request::lead(servers[0]),
         },
     ];

@@ -2,9 +2,10 @@
 
 use std::fmt;
 
-use netsplit::{Outcome, Protocol, Span, Time};
+use netsplit::{Outcome, Span, Time};
 
-use crate::history::{Header, History};
+use super::fault_log::FaultLog;
+use crate::history::Header;
 
 /// Shortest time without a success that counts as an outage, however fast operations are.
 const SHORTEST: Span = Span::millis(100);
@@ -30,16 +31,14 @@ pub struct Outages {
 }
 
 impl Outages {
-    /// Outages in a history whose fault phase ended at this time; `latencies` are those of its successful operations.
-    pub fn of<P: Protocol>(history: &History<P>, phase: Span, latencies: &[Span]) -> Outages {
-        Outages::among(&mut history.headers(), phase, latencies)
-    }
-
-    /// The same for some of the operations.
+    /// Outages among these operations, with a fault phase of this length. `latencies` are those of successful operations. An
+    /// outage beyond the scenario's `limit` counts, however short it is.
     pub(crate) fn among(
         operations: &mut dyn Iterator<Item = Header>,
+        faults: &FaultLog,
         phase: Span,
         latencies: &[Span],
+        limit: Option<Span>,
     ) -> Outages {
         let mut latencies = latencies.to_vec();
         let middle = latencies.len() / 2;
@@ -48,10 +47,11 @@ impl Outages {
             _ => *latencies.select_nth_unstable(middle).1,
         };
         let shortest = SHORTEST.max(median * LATENCIES);
+        let shortest = limit.map_or(shortest, |limit| limit.min(shortest));
         let end = Time::ZERO + phase;
         let mut found = Outages::default();
         let mut total = 0;
-        for mut outage in intervals(operations, end) {
+        for mut outage in intervals(operations, faults, end, shortest) {
             outage.lasted = Span::millis(outage.lasted.as_nanos() / 1_000_000);
             if outage.lasted < shortest {
                 continue;
@@ -75,52 +75,89 @@ impl Outages {
     }
 }
 
-/// Times from a request that finds no service, or from the last success while others wait, to the next success.
-fn intervals(operations: &mut dyn Iterator<Item = Header>, end: Time) -> Vec<Outage> {
-    /// Effect of a moment on the operations that clients wait for.
-    #[derive(Clone, Copy)]
-    enum Change {
-        Asked,
-        Succeeded,
-        Failed,
-    }
+/// Effect of a moment on the operations that clients wait for.
+#[derive(Clone, Copy)]
+enum Change {
+    Asked,
+    Succeeded,
+    Failed,
+    /// The client has crashed, or the run has ended.
+    Abandoned,
+}
+
+/// Beginnings and ends of operations, in order.
+fn changes(
+    operations: &mut dyn Iterator<Item = Header>,
+    faults: &FaultLog,
+) -> impl Iterator<Item = (Time, Change)> {
     // By their order in the history.
     let mut moments: Vec<Option<(Time, Change)>> = Vec::new();
-    for operation in operations {
-        // An operation without an end belongs to a client that crashed, so no client waits for it.
-        let Some((ended, outcome)) = &operation.ended else {
-            continue;
+    let mut abandoned = Vec::new();
+    for Header {
+        client,
+        invoked,
+        ended,
+        ..
+    } in operations
+    {
+        let last = ended.as_ref().map_or(invoked, |(ended, _)| *ended);
+        moments.resize(moments.len().max(last.order as usize + 1), None);
+        moments[invoked.order as usize] = Some((invoked.at, Change::Asked));
+        let change = match ended {
+            Some((_, Outcome::Ok(()))) => Change::Succeeded,
+            Some(_) => Change::Failed,
+            None => {
+                let crash = faults.crashes_in(client, invoked.at, Time::NEVER).first();
+                abandoned.push(crash.copied().unwrap_or(faults.run_end()).max(invoked.at));
+                continue;
+            }
         };
-        let change = match outcome {
-            Outcome::Ok(_) => Change::Succeeded,
-            Outcome::Failed | Outcome::Unknown => Change::Failed,
-        };
-        moments.resize(moments.len().max(ended.order as usize + 1), None);
-        moments[operation.invoked.order as usize] = Some((operation.invoked.at, Change::Asked));
-        moments[ended.order as usize] = Some((ended.at, change));
+        moments[last.order as usize] = Some((last.at, change));
     }
-    let (mut open, mut since, mut found) = (0_u64, None, Vec::new());
-    for (at, change) in moments.iter().flatten() {
+    abandoned.sort_unstable();
+    let mut abandoned = abandoned.into_iter().peekable();
+    let mut moments = moments.into_iter().flatten().peekable();
+    std::iter::from_fn(move || {
+        let earlier = abandoned.next_if(|at| moments.peek().is_none_or(|(next, _)| at < next));
+        earlier
+            .map(|at| (at, Change::Abandoned))
+            .or_else(|| moments.next())
+    })
+}
+
+/// Times from a request that finds no service, or from the last success while others wait, to the next success, or to the crash of
+/// the last client that waits.
+fn intervals(
+    operations: &mut dyn Iterator<Item = Header>,
+    faults: &FaultLog,
+    end: Time,
+    shortest: Span,
+) -> Vec<Outage> {
+    let (mut open, mut since, mut last, mut found) = (0_u64, None, end, Vec::new());
+    // A refused client asks again, so an outage goes on although no operation is open.
+    let mut is_refused = false;
+    for (at, change) in changes(operations, faults) {
+        last = last.max(at);
         match change {
             Change::Asked => {
                 open += 1;
-                since.get_or_insert(*at);
+                since.get_or_insert(at);
             }
-            Change::Failed => open -= 1,
-            Change::Succeeded => {
-                open -= 1;
-                let from = since.replace(*at).unwrap_or(*at);
-                since = since.filter(|_| open > 0);
+            Change::Failed => (open, is_refused) = (open - 1, true),
+            Change::Abandoned if open > 1 || is_refused => open -= 1,
+            Change::Succeeded | Change::Abandoned => {
+                (open, is_refused) = (open - 1, false);
+                let from = since.unwrap_or(at);
+                since = (open > 0).then_some(at);
                 let lasted = at.since(from);
-                if lasted >= SHORTEST {
+                if lasted >= shortest {
                     found.push(Outage { lasted, from });
                 }
             }
         }
     }
-    let last = moments.pop().flatten().map_or(end, |(at, _)| end.max(at));
     found.extend(since.map(|from| Outage {
-        lasted: last.since(from),
+        lasted: last.min(faults.run_end()).since(from),
         from,
     }));
     found.retain(|outage| outage.from < end);
@@ -148,6 +185,7 @@ mod tests {
 
     use super::*;
     use crate::check::test_util::{c, ms};
+    use crate::history::History;
     use crate::kv_mode::KvMode;
 
     /// Operations by invocation, end, and whether they succeeded.
@@ -172,7 +210,15 @@ mod tests {
         }
         let latencies = operations.iter().filter(|(.., ok)| *ok);
         let latencies = latencies.map(|(from, to, _)| Span::millis(to - from));
-        Outages::of(&history, Span::secs(1), &latencies.collect::<Vec<_>>())
+        let (latencies, mut faults) = (latencies.collect::<Vec<_>>(), FaultLog::default());
+        faults.run_ended(ms(1000));
+        Outages::among(
+            &mut history.headers(),
+            &faults,
+            Span::secs(1),
+            &latencies,
+            None,
+        )
     }
 
     #[test]

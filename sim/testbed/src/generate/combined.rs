@@ -8,15 +8,19 @@ use super::rng::Rng;
 use crate::scenario::{ModeInfo, Setup};
 
 /// Percentage of scenarios with a theme that have combined faults.
-const SHARE: usize = 30;
+const SHARE: usize = 40;
 
 /// Combined faults for a scenario with a theme, in some of them.
 pub(super) fn generate(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> String {
     if !rng.often(SHARE) {
         return String::new();
     }
-    let all: [fn(&mut Rng, &ModeInfo, &Setup) -> String; 3] =
-        [minority_with_clients, messages_of_former_self, late_copies];
+    let all: [fn(&mut Rng, &ModeInfo, &Setup) -> String; 4] = [
+        minority_with_clients,
+        messages_of_former_self,
+        late_copies,
+        successive_leaders,
+    ];
     let combine = rng.one(&all);
     combine(rng, mode, scenario)
 }
@@ -51,6 +55,22 @@ fn minority_with_clients(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> St
         rng.range(length / 10, length / 3),
         rng.range(length / 40, length / 10),
         clients[0],
+    )
+}
+
+/// Each leader is cut off at the instant at which the one before it returns. So the next election compares logs that were never
+/// repaired, as in figure 8 of the Raft paper. If the clients stay with the leader, the outdated log is the longer one.
+fn successive_leaders(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> String {
+    if !is_possible(mode, scenario, "partition") {
+        return String::new();
+    }
+    let role = quoted(mode.generator.target.unwrap_or("any"));
+    let clients = rng.one(&["", ", \"clients\""]);
+    let length = scenario.length;
+    let period = rng.span(length / 16, length / 4);
+    format!(
+        "\n[[fault]]\nat = \"{}\"\nevery = \"{period}\"\nfor = \"{period}\"\npartition = [[{role}{clients}], \"others\"]\n",
+        length / 8,
     )
 }
 

@@ -159,6 +159,9 @@ impl Summary {
             && scenario.violated().is_empty()
             && !broken
         {
+            if runs.iter().all(|run| run.served == 0) {
+                self.why.push("no operation succeeds in the fault phase of any seed, so only the recovery is tested".into());
+            }
             let is_idle = |line: &&usize| rest.iter().all(|run| run.idle_faults.contains(line));
             for line in first.idle_faults.iter().filter(is_idle) {
                 self.why.push(format!(
@@ -166,11 +169,17 @@ impl Summary {
                 ));
             }
         }
+        let has_faults = runs.iter().any(|run| !run.faults.is_empty());
+        let since = if has_faults {
+            " after the first fault"
+        } else {
+            ""
+        };
         for note in scenario.sometimes().iter().filter(|_| !broken) {
             if runs.iter().all(|run| run.notes[*note] == 0) {
                 self.verdict = self.verdict.max(Verdict::Unknown);
                 self.why.push(format!(
-                    "event `{}` does not occur for any seed (expected: at least one), so the scenario does not test what it should",
+                    "event `{}` does not occur{since} for any seed (expected: at least one), so the scenario does not test what it should",
                     scenario.notes()[*note]
                 ));
             }

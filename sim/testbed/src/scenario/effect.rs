@@ -42,10 +42,49 @@ impl Validator<'_> {
             )));
             return;
         }
+        if let Fault::RollingRestart { on, gap, .. } = fault {
+            let earlier = self.certain_servers(on).saturating_sub(1);
+            let last = at.min + (lasts.min + gap.min) * earlier;
+            if last >= length {
+                let message = format!(
+                    "the last node would restart at {last}, but the fault phase ends at {length}"
+                );
+                let help = format!(
+                    "write duration = \"{}\", or shorten `for` or `pause_between`",
+                    last + lasts.min
+                );
+                return self.warn(self.at(place, message).help(help));
+            }
+        }
         // A node that goes down for no time still restarts.
         if lasts.max == Span::ZERO && fault.down().is_none() {
             let warning = self.at(place, "a fault that lasts no time has no effect");
             self.warn(warning.help("2s is usual"));
+        }
+    }
+
+    /// Number of servers that a group has in every run.
+    fn certain_servers(&self, group: &Group) -> u64 {
+        let is_named = |server: &&NodeId| {
+            group.iter().any(|target| match target {
+                Target::All => true,
+                Target::Node(node) => node == *server,
+                Target::Class(letter, _) => server.letter() == *letter,
+                _ => false,
+            })
+        };
+        self.servers.iter().filter(is_named).count() as u64
+    }
+
+    /// Warns of a limit for the recovery that is longer than the mode's timeout, which it cannot raise.
+    pub(super) fn check_recovery_limit(&self, limit: Option<&Spanned<Span>>, timeout: Span) {
+        if let Some(limit) = limit.filter(|limit| *limit.get_ref() > timeout) {
+            let message = format!(
+                "{} has to recover within {timeout}, and `recovers_within` can only shorten that",
+                self.mode.name
+            );
+            let help = "leave it out: then replicas that are still catching up get more time";
+            self.warn(self.at(limit.span(), message).help(help));
         }
     }
 

@@ -2,7 +2,7 @@
 
 use netsplit::generator::Theme;
 use netsplit::{
-    AnswerTimeout, Config, FaultModel, GeneratorConfig, Guarantee, Invariants, Kinds, Mode,
+    Action, AnswerTimeout, Config, FaultModel, GeneratorConfig, Guarantee, Invariants, Kinds, Mode,
     NodeClass, NodeId, OpKind, RealBug, Span,
 };
 use serde_json::Value;
@@ -20,8 +20,8 @@ pub(crate) struct ModeInfo {
     pub(crate) about: &'static str,
     pub(crate) servers: &'static [NodeClass],
     pub(crate) operations: Vec<OperationInfo>,
-    /// Names of the operations whose servers a scenario can name.
-    pub(crate) actions: Vec<&'static str>,
+    /// Operations whose servers a scenario can name.
+    pub(crate) actions: Vec<ActionInfo>,
     pub(crate) roles: &'static [&'static str],
     pub(crate) queues: &'static [&'static str],
     /// Whether its processes open streams.
@@ -61,6 +61,24 @@ pub(crate) struct OperationInfo {
     pub(crate) name: &'static str,
     pub(crate) about: &'static str,
     pub(crate) does: OpKind,
+}
+
+/// An [`Action`] without its request.
+#[derive(Clone, Copy)]
+pub(crate) struct ActionInfo {
+    pub(crate) name: &'static str,
+    pub(crate) class: char,
+    pub(crate) takes_several: bool,
+}
+
+impl ActionInfo {
+    fn of<M: Mode>(action: &Action<M>) -> ActionInfo {
+        ActionInfo {
+            name: action.operation,
+            class: action.class,
+            takes_several: action.takes_several,
+        }
+    }
 }
 
 /// Guarantees of a mode with the servers and options of one scenario, and the faults under which they hold.
@@ -111,7 +129,7 @@ impl ModeInfo {
             about: M::ABOUT,
             servers: M::SERVERS,
             operations: operations.collect(),
-            actions: M::ACTIONS.iter().map(|action| action.operation).collect(),
+            actions: M::ACTIONS.iter().map(ActionInfo::of).collect(),
             roles: M::ROLES,
             queues: M::QUEUES,
             streams: M::STREAMS,

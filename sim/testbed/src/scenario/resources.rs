@@ -120,6 +120,11 @@ impl Validator<'_> {
         let mut between = Vec::new();
         for (names, law) in file.between.iter().flatten() {
             let (one, other) = self.pair(names)?;
+            if between.iter().any(|(a, b, _)| (*a, *b) == (other, one)) {
+                let message = "this has no effect: the same zones are named in the other order";
+                let help = "name a pair once: its latency applies in both directions";
+                self.warn(self.at(names.span(), message).help(help));
+            }
             between.extend(self.latency(Some(law))?.map(|law| (one, other, law)));
         }
         let noise = self.noise([

@@ -1,7 +1,7 @@
 //! Steps: operations that a scenario asks for at a time, or behind an event.
 
-use netsplit::Span;
 use netsplit::kv::Key;
+use netsplit::{OpKind, Span};
 use netsplit_format::file::StepFile;
 use toml::Spanned;
 
@@ -61,33 +61,45 @@ impl Validator<'_> {
             key: None,
             servers: Vec::new(),
         };
+        let refuse = |message: String, help: String| Err(self.at(place(), message).help(help));
+        let for_servers = self.mode.actions.iter().find(|action| action.name == name);
         for word in words {
             let key = word.strip_prefix('k').and_then(|key| key.parse().ok());
-            if let Some(key) = key {
-                if key >= self.keys || action.key.is_some() {
-                    let message = format!("`{name}` cannot use the key `{word}`");
-                    let help = format!("one of k0 to k{}", self.keys - 1);
-                    return Err(self.at(place(), message).help(help));
+            if let Some(takes) = for_servers {
+                let help = format!("write \"{name} {}1\"", takes.class);
+                if !word.starts_with(takes.class) {
+                    return refuse(
+                        format!("`{word}` is not one of the servers that `{name}` is for"),
+                        help,
+                    );
                 }
-                action.key = Some(Key(key));
-                continue;
+                if !takes.takes_several && !action.servers.is_empty() {
+                    return refuse(format!("`{name}` is for one server"), help);
+                }
+                action.servers.push(self.node(word, place())?);
+            } else if self.mode.operations[operation].does == OpKind::Admin && key.is_none() {
+                return refuse(
+                    format!("`{name}` chooses its servers at random"),
+                    format!("write \"{name}\""),
+                );
+            } else if key.is_none() {
+                return refuse(
+                    format!("`{name}` is for a key, and `{word}` is none"),
+                    format!("write \"{name}\" or \"{name} k0\""),
+                );
+            } else if action.key.is_some() {
+                return refuse(
+                    format!("`{name}` is for one key"),
+                    "write a step for each key".into(),
+                );
+            } else if key >= Some(self.keys) {
+                return refuse(
+                    format!("`{name}` cannot use the key `{word}`"),
+                    format!("one of k0 to k{}", self.keys - 1),
+                );
+            } else {
+                action.key = key.map(Key);
             }
-            if !self.mode.actions.contains(&name) {
-                let message = format!("`{name}` is for a key, and `{word}` is none");
-                let help = match self.mode.actions[..] {
-                    [] => format!("write \"{name}\" or \"{name} k0\""),
-                    _ => format!("servers are named for {}", self.mode.actions.join(", ")),
-                };
-                return Err(self.at(place(), message).help(help));
-            }
-            let server = self.node(word, place())?;
-            if server.is_client() {
-                let message = format!("`{name}` is for servers, and {server} is a client");
-                return Err(self
-                    .at(place(), message)
-                    .help("write n1 for the first server"));
-            }
-            action.servers.push(server);
         }
         Ok(action)
     }

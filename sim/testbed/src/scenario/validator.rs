@@ -116,6 +116,10 @@ impl<'a> Validator<'a> {
             let place = file.network.latency.as_ref().map(Spanned::span);
             self.check_round_trips(place, &network, &contract.answer_timeouts);
         }
+        self.check_recovery_limit(
+            file.expect.recovers_within.as_ref(),
+            contract.recovery_timeout,
+        );
         let setup = Setup {
             story: story(&self.source.text),
             faults,
@@ -290,14 +294,27 @@ impl<'a> Validator<'a> {
         }
         let notes = self.mode.events;
         let sometimes = self.among(file.sometimes, notes, "known event")?;
+        let place = file.never.as_ref().map(Spanned::span).unwrap_or_default();
         let never = self.among(file.never, notes, "known event")?;
+        if let Some(both) = never.iter().find(|kind| sometimes.contains(kind))
+            && violated.is_empty()
+        {
+            let message = format!(
+                "`{}` is under `sometimes` too, so the scenario cannot pass",
+                notes[*both]
+            );
+            self.warn(
+                self.at(place, message)
+                    .help("name the event under one of the two"),
+            );
+        }
         Ok(Expect {
             violated: violated.into_iter().map(|place| names[place]).collect(),
             sometimes,
             never,
             ignores_invariants: ignored.is_some(),
             unavailable: file.unavailable,
-            recovers_within: file.recovers_within,
+            recovers_within: file.recovers_within.map(Spanned::into_inner),
         })
     }
 

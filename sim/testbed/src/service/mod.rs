@@ -46,7 +46,13 @@ impl Service {
             _ => None,
         });
         Service {
-            partial: partial_outages(scenario, &ModeInfo::of::<M>(), &history.headers(), whole),
+            partial: partial_outages(
+                scenario,
+                &ModeInfo::of::<M>(),
+                &history.headers(),
+                faults,
+                whole,
+            ),
             lost,
             stalest: staleness::oldest(&guarantees, history),
         }
@@ -58,6 +64,7 @@ fn partial_outages(
     setup: &Setup,
     mode: &ModeInfo,
     operations: &Headers<'_>,
+    faults: &FaultLog,
     whole: Outages,
 ) -> Vec<(String, Outage)> {
     let whole = whole.longest.map_or(Span::ZERO, |outage| outage.lasted);
@@ -65,7 +72,7 @@ fn partial_outages(
     let mut measure = |name: String, belongs: &dyn Fn(&Header) -> bool| {
         let mut group = operations.clone().filter(belongs);
         let (latencies, ..) = outcomes_of(&mut group.clone());
-        let longest = Outages::among(&mut group, setup.length, &latencies).longest;
+        let longest = Outages::among(&mut group, faults, setup.length, &latencies, None).longest;
         // With fewer requests, the longest time without a success is somewhat longer by chance.
         let longer = longest.filter(|outage| outage.lasted > whole + whole / 4);
         found.extend(longer.map(|outage| (name, outage)));

@@ -12,7 +12,7 @@ use tracing::{debug, trace};
 use super::any_message::AnyMessage;
 use super::cluster_view::View;
 use super::digest_tag;
-use super::environment::{EnvEvent, Environment};
+use super::environment::{EnvEvent, Environment, RunStats};
 use super::fault::CrashPoint;
 use super::network::Delivery;
 use super::node::OutwardEffect;
@@ -164,7 +164,7 @@ impl<M: Mode> Nodes<'_, M> {
             Effect::Disarm(timer) => node.timers.cancel(timer),
             Effect::Note(note) => {
                 let kind = note.kind();
-                *counter(&mut env.stats.notes, kind, M::Note::KINDS) += 1;
+                count_note(&mut env.stats, (kind, env.now, machine.id), M::Note::KINDS);
                 let goals = M::GENERATOR.goals;
                 env.stats.goals.add(M::Note::KINDS[kind], goals);
                 env.stats.meeting.add(env.now, kind);
@@ -338,6 +338,16 @@ impl<M: Mode> Nodes<'_, M> {
         self.events
             .push(env.now + takes, Event::Flushed { host, flush });
     }
+}
+
+/// Counts a protocol event, given by kind, time and node, and keeps the first of its kind.
+#[inline]
+fn count_note(stats: &mut RunStats, note: (usize, Time, NodeId), kinds: &[&str]) {
+    let count = counter(&mut stats.notes, note.0, kinds);
+    if *count == 0 {
+        stats.first_notes.push(note);
+    }
+    *count += 1;
 }
 
 /// Counter of a kind.

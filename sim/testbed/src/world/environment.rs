@@ -148,6 +148,8 @@ pub(super) struct RunStats {
     pub(super) delivered: u64,
     /// Protocol events by kind.
     pub(super) notes: Vec<u64>,
+    /// Kind, time and node of the first protocol event of each kind.
+    pub(super) first_notes: Vec<(usize, Time, NodeId)>,
     /// Protocol events before the first fault, by kind.
     pub(super) notes_before_faults: Vec<u64>,
     pub(super) goals: GoalProgress,
@@ -220,6 +222,7 @@ impl<'a> Environment<'a> {
                 flushes: 0,
                 delivered: 0,
                 notes: vec![0; kinds.1],
+                first_notes: Vec::new(),
                 notes_before_faults: vec![0; kinds.1],
                 goals: GoalProgress::default(),
                 meeting: MeetingEvents::new(kinds.1),

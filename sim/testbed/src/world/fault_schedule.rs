@@ -13,6 +13,7 @@ mod effects;
 use netsplit::{NodeId, SortedMap, Span, SpanRange, Time};
 use tracing::info;
 
+use self::effects::Obstacle;
 use super::digest_tag;
 use super::environment::{EnvEvent, Environment, Processes};
 use super::fault::{CrashKind, EventTrigger, Fault, FaultSpec};
@@ -98,6 +99,8 @@ pub(super) struct ScheduledFault {
     that_node: Option<usize>,
     /// Whether its event ever happened.
     is_triggered: bool,
+    /// Why it could not begin at its last attempt; none before the first.
+    obstacle: Option<Obstacle>,
     pub(super) kind: Fault,
     /// Whether one of its targets is a role, so that the servers have to be asked for theirs.
     has_roles: bool,
@@ -149,6 +152,7 @@ impl FaultSchedule {
                     after: spec.after,
                     that_node: None,
                     is_triggered: false,
+                    obstacle: None,
                     kind: spec.kind.clone(),
                     has_roles,
                     duration: spec.duration,
@@ -302,7 +306,9 @@ impl Environment<'_> {
             that_node: self.schedule.faults[fault].that_node,
         };
         let this = &mut self.schedule.faults[fault];
+        this.obstacle = Some(Obstacle::NoTarget);
         let mut groups = this.kind.bind(&candidates, &mut this.draws)?;
+        this.obstacle = Some(Obstacle::UnfitTarget);
         let fits = match this.kind {
             Fault::ResetStreams { .. } | Fault::StallStreams { .. } => {
                 self.has_stream_between(&groups[0], &groups[1])

@@ -169,6 +169,8 @@ pub struct RunResult<M: Mode> {
     pub delivered: u64,
     /// Protocol events by kind.
     pub notes: Vec<u64>,
+    /// Kind, time and node of the first protocol event of each kind.
+    pub first_notes: Vec<(usize, Time, NodeId)>,
     /// Protocol events since the first fault, by kind. All events, if there was no fault.
     pub notes_under_faults: Vec<u64>,
     /// Number of steps that the run has reached of each goal of the mode ([`netsplit::GeneratorConfig::goals`]).
@@ -376,6 +378,7 @@ impl<'a, M: Mode> World<'a, M> {
                 .map(|(all, before)| all - before)
                 .collect(),
             notes,
+            first_notes: env.stats.first_notes,
             goals,
             event_pairs: env.stats.meeting.finish(),
             gauges,

@@ -312,7 +312,8 @@ impl Shrinker<'_> {
 
 /// Kinds of events that occurred least often, at most [`REQUIRED_EVENTS`].
 fn rarest_events(scenario: &dyn Runnable, run: &Run) -> Vec<&'static str> {
-    let counts = run.notes.iter().zip(scenario.notes());
+    let allowed = (0..run.notes.len()).filter(|kind| !scenario.never().contains(kind));
+    let counts = allowed.map(|kind| (&run.notes[kind], &scenario.notes()[kind]));
     let mut events: Vec<_> = counts.filter(|(count, _)| **count > 0).collect();
     events.sort_by_key(|(count, _)| **count);
     events.truncate(REQUIRED_EVENTS);

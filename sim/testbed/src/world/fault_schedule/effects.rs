@@ -3,6 +3,15 @@
 use super::{FaultSchedule, ScheduledFault};
 use crate::world::fault::Fault;
 
+/// Reason why a fault cannot begin.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Obstacle {
+    /// A name matches no node.
+    NoTarget,
+    /// The nodes lack what the fault affects, or the fault model protects them.
+    UnfitTarget,
+}
+
 impl FaultSchedule {
     /// Explains which specifications never took effect. A repeated fault counts if it took effect once: a late repetition
     /// may find no target.
@@ -29,14 +38,26 @@ impl ScheduledFault {
     fn why_without_effect(of_spec: &[ScheduledFault]) -> String {
         let first = &of_spec[0];
         let is_step = matches!(first.kind, Fault::Step { .. });
+        let obstacle = of_spec.iter().filter_map(|fault| fault.obstacle).max();
         let why = if first.after.is_some() && !of_spec.iter().any(|fault| fault.is_triggered) {
             "its event did not occur"
+        } else if obstacle.is_none() {
+            "the fault phase ended before it was due"
         } else if is_step {
             "no client was free"
         } else if of_spec.iter().any(|fault| !fault.parts.is_empty()) {
             "no node came to the point at which it crashes"
         } else {
-            "no node matched its target"
+            match (&first.kind, obstacle == Some(Obstacle::UnfitTarget)) {
+                (Fault::Crash { .. }, true) => {
+                    "more disks would be lost than the mode survives, which needs `violated` under [expect]"
+                }
+                (Fault::DropQueue { .. }, true) => "the queue was always empty",
+                (Fault::ResetStreams { .. } | Fault::StallStreams { .. }, true) => {
+                    "no stream was open between its targets"
+                }
+                _ => "no node matched its target",
+            }
         };
         let what = if is_step { "[[step]]" } else { "[[fault]]" };
         format!("the {what} in line {} never took effect: {why}", first.line)

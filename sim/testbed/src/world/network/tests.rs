@@ -115,7 +115,7 @@ fn reordered_messages_are_overtaken() {
 
 #[test]
 fn enabling_loss_changes_no_latency() {
-    let notes_before_faults: Vec<Delivery> = arrivals(
+    let lossless: Vec<Delivery> = arrivals(
         &mut network(PacketFaults {
             reorder: Chance(1_000_000),
             ..PacketFaults::default()
@@ -128,7 +128,7 @@ fn enabling_loss_changes_no_latency() {
         ..PacketFaults::default()
     };
     let lossy: Vec<Delivery> = arrivals(&mut network(lossy), 200);
-    let kept = notes_before_faults
+    let kept = lossless
         .iter()
         .zip(&lossy)
         .filter(|(_, delivery)| **delivery != Delivery::Lost);
@@ -136,7 +136,7 @@ fn enabling_loss_changes_no_latency() {
     assert!(kept.into_iter().all(|(one, other)| one == other));
 }
 
-fn notes_before_faults(setup: &NetworkSetup, kinds: usize) -> Network {
+fn three_servers(setup: &NetworkSetup, kinds: usize) -> Network {
     Network::new(1, setup, &[None; 3], 3, kinds)
 }
 
@@ -178,7 +178,7 @@ fn link_rule_applies_to_its_scope_until_it_ends() {
         ),
     ];
     for (rule, expected) in cases {
-        let mut network = notes_before_faults(&NetworkSetup::default(), 2);
+        let mut network = three_servers(&NetworkSetup::default(), 2);
         let lost = |network: &mut Network| {
             [
                 (0, 1, 0),
@@ -199,7 +199,7 @@ fn link_rule_applies_to_its_scope_until_it_ends() {
 
 #[test]
 fn faults_do_not_apply_between_healed_nodes() {
-    let mut network = notes_before_faults(&NetworkSetup::default(), 1);
+    let mut network = three_servers(&NetworkSetup::default(), 1);
     let effect = LinkFault::Drop;
     network.begin(
         (0, 0),
@@ -304,7 +304,7 @@ fn with_capacity(queue: u64) -> Network {
         }),
         ..NetworkSetup::default()
     };
-    notes_before_faults(&setup, 1)
+    three_servers(&setup, 1)
 }
 
 #[test]

@@ -1,0 +1,94 @@
+//! The keys `unavailable` and `never` of `[expect]`.
+#![cfg(feature = "modes")]
+
+use netsplit::{Span, Time};
+use netsplit_sim::explore::shrink::Shrinker;
+use netsplit_sim::modes;
+use netsplit_sim::run::Run;
+use netsplit_sim::scenario::Source;
+use netsplit_sim::world::runtime::Backend;
+
+/// Clients that are busy once there is a leader.
+const RAFT: &str = "mode = 'raft'\nnodes = 3\nduration = '6s'\n\
+    workload = { clients = 2, rate = '500/s', mix = { put = 1 } }\n\
+    load = [{ at = '0s', for = '1s', rate = '0/s' }]";
+
+fn scenario(system: &str, faults: &str, expect: &str) -> Source {
+    Source::new(
+        "mine.toml",
+        format!("seeds = '0..1'\n{system}\nfault = [{faults}]\nexpect.{expect}"),
+    )
+}
+
+fn run(source: &Source) -> Run {
+    let scenario = modes::read(&modes::SHIPPED, source).expect("the scenario is valid");
+    scenario.run(0, Backend::Default)
+}
+
+fn exceeds(system: &str, faults: &str, limit: &str) -> bool {
+    let run = run(&scenario(
+        system,
+        faults,
+        &format!("unavailable = '{limit}'"),
+    ));
+    run.violations
+        .iter()
+        .any(|violation| violation.evidence.starts_with("no operation succeeded"))
+}
+
+#[test]
+fn client_waits_until_it_crashes() {
+    let clients = "{ at = '3s', for = '3s', crash = 'clients' }";
+    let both = format!("{{ at = '2s', for = '2s', crash = 'all' }}, {clients}");
+    assert!(exceeds(RAFT, &both, "900ms"));
+    assert!(!exceeds(RAFT, &both, "1100ms"));
+    assert!(!exceeds(RAFT, clients, "50ms"));
+}
+
+#[test]
+fn limit_applies_to_outages_that_are_too_short_for_the_table() {
+    let pause = "{ at = '2s', for = '70ms', pause = 'all' }";
+    assert!(exceeds(RAFT, pause, "50ms"));
+    assert!(!exceeds(RAFT, pause, "99ms"));
+}
+
+#[test]
+fn served_operator_ends_no_outage() {
+    let ravel = "mode = 'ravel'\nnodes = { admin = 1, replica = 3 }\nduration = '11s'\n\
+        workload = { clients = 12, rate = '1/s', mix = { put = 2, get = 2 } }\n\
+        step = [{ at = '1s', every = '500ms', do = 'join' }]";
+    assert!(exceeds(
+        ravel,
+        "{ at = '2s', for = '8s', crash = 'replica' }",
+        "2s"
+    ));
+}
+
+#[test]
+fn forbidden_event_has_time_and_node_of_its_first_occurrence() {
+    let run = run(&scenario(RAFT, "", "never = 'becomes leader'"));
+    let violation = &run.violations[0];
+    assert!(violation.at < Time::ZERO + Span::secs(1), "{violation}");
+    assert!(
+        violation.evidence.contains("1 time, first at n"),
+        "{violation}"
+    );
+}
+
+#[test]
+fn shrunk_scenario_does_not_require_its_forbidden_event() {
+    let shrinker = Shrinker {
+        modes: &modes::SHIPPED,
+        threads: 1,
+        events: 0,
+        enough: &|| false,
+    };
+    let failure = shrinker.first(&scenario(RAFT, "", "never = 'becomes leader'"), 0);
+    let shrunk = failure.expect("it is valid").expect("it fails").source();
+    let scenario = modes::read(&modes::SHIPPED, &shrunk).expect("it is valid");
+    assert!(
+        !scenario.sometimes().contains(&scenario.never()[0]),
+        "{}",
+        shrunk.text
+    );
+}
