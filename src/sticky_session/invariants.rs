@@ -339,7 +339,9 @@ impl StickyInvariants {
                     found.push(InvariantViolation::new(STICKY, moved));
                 }
             }
-            self.executed.check(cluster, (me, database), entry, found);
+            let newest_epoch = self.masters.iter().next_back().map(|(epoch, _)| *epoch);
+            self.executed
+                .check(cluster, (me, database), entry, newest_epoch, found);
             if database.master.is_some() {
                 check_unread(cluster, (me, database), &entry.change, found);
                 self.check_disconnect(cluster, database, &entry.change, found);

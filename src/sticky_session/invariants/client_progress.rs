@@ -49,12 +49,13 @@ pub(super) struct ExecutedOperations(SortedMap<NodeId, (ProcessId, u64, LogPosit
 
 impl ExecutedOperations {
     /// Records the operations of an entry. The client's operations before them are on the master's disk, if they are
-    /// acknowledged.
+    /// acknowledged. Once there is a master of a newer epoch, the acknowledgement may be that one's.
     pub(super) fn check(
         &mut self,
         cluster: &impl Cluster<StickySession>,
         (me, database): (ProcessId, &Database),
         entry: &Entry,
+        newest_epoch: Option<u32>,
         found: &mut Vec<InvariantViolation>,
     ) {
         let Change::Execute { client, after, ops } = &entry.change else {
@@ -74,7 +75,11 @@ impl ExecutedOperations {
         let is_acknowledged = known.is_some_and(|(known, timeline, acknowledged)| {
             known == process && timeline == state.timeline && acknowledged >= done
         });
-        if database.master.is_none() || !is_acknowledged || position >= entry.position {
+        let is_newest = database
+            .master
+            .as_ref()
+            .is_some_and(|master| Some(master.epoch) == newest_epoch);
+        if !is_newest || !is_acknowledged || position >= entry.position {
             return;
         }
         let durable = durable_position(cluster, me.node);

@@ -119,7 +119,12 @@ impl Rule<'_> {
         let losses = crashes.copied().chain(self.faults.breaks());
         let mut losses = losses.filter(|at| (from..=until).contains(at));
         losses.all(|at| {
-            let since = earlier(at, self.bounds.recovery);
+            // A server that restarted behind a partition has not got the session back.
+            let recently = earlier(at, self.bounds.recovery);
+            let since = match self.faults.was_disturbed(recently, at) {
+                true => earlier(from, self.bounds.recovery),
+                false => recently,
+            };
             let mut servers = servers.iter();
             servers.any(|server| !self.faults.has_fault(Scope::Node(*server), since, at))
         })
