@@ -3,8 +3,8 @@
 //! A value lives from the instant at which it was written, at the latest the return of its write, and again from each
 //! access that renewed it: a put-if-absent that returned it. The writer's clock may be ahead, and the clock of the
 //! server that returns the value behind, each by the skew of the run. A write of unknown outcome is not checked, since
-//! it may have taken effect at any time. A renewal of unknown outcome may have come just before the value expired, so
-//! it can have extended its life by one time to live.
+//! it may have taken effect at any time. A renewal of unknown outcome may have reached each server just before the value
+//! expired, so it can have extended its life by one time to live for each server.
 //!
 //! A put that is returned under a newer revision than it was acknowledged with was executed a second time: the client
 //! had sent it to another server before, which received it late. The instant of that execution is not known, so such a
@@ -22,6 +22,7 @@ const TICK: Span = Span::millis(1);
 /// Checks a history. Values without a time to live are left out.
 pub fn check(calls: &[Call], faults: &FaultLog) -> CheckResult {
     let skew = faults.max_clock_skew() * 2 + TICK;
+    let servers = faults.servers().len().max(1);
     let mut writes: SortedMap<Value, &Call> = SortedMap::new();
     let mut renewals: SortedMap<Value, Vec<(u64, Time)>> = SortedMap::new();
     let mut unknown: SortedMap<Key, Vec<u64>> = SortedMap::new();
@@ -69,7 +70,7 @@ pub fn check(calls: &[Call], faults: &FaultLog) -> CheckResult {
         let latest = renewed.map_or(written_at, |at| at.max(written_at));
         let unknown = unknown.get(&call.request.key());
         let unknown = unknown.map_or(0, |calls| calls.partition_point(|at| *at < call.invoked));
-        let expired = latest + (ttl + skew) * (1 + unknown as u64);
+        let expired = latest + (ttl + skew) * (1 + (unknown * servers) as u64);
         if call.invoked_at > expired {
             let age = call.invoked_at.since(latest);
             violations.push(format!(
@@ -152,14 +153,14 @@ mod tests {
     }
 
     #[test]
-    fn renewal_of_unknown_outcome_extends_by_one_time_to_live() {
+    fn renewal_of_unknown_outcome_extends_by_one_time_to_live_for_each_server() {
         let calls = |at| {
             let write = create(1, (10, 20), 7, 1).with_ttl(100);
             let access = renew(1, (60, 70), 7, 1).unanswered();
             [write, access, get(2, (at, at + 1), Some(7), 1)]
         };
-        assert_eq!(check(&calls(222), &no_faults()), CheckResult::Holds);
-        assert!(evidence(check(&calls(223), &no_faults())).is_some());
+        assert_eq!(check(&calls(424), &no_faults()), CheckResult::Holds);
+        assert!(evidence(check(&calls(425), &no_faults())).is_some());
     }
 
     #[test]
