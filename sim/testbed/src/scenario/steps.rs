@@ -1,7 +1,7 @@
 //! Steps: operations that a scenario asks for at a time, or behind an event.
 
+use netsplit::Span;
 use netsplit::kv::Key;
-use netsplit::{OpKind, Span};
 use netsplit_format::file::StepFile;
 use toml::Spanned;
 
@@ -77,14 +77,9 @@ impl Validator<'_> {
                     return refuse(format!("`{name}` is for one server"), help);
                 }
                 action.servers.push(self.node(word, place())?);
-            } else if self.mode.operations[operation].does == OpKind::Admin && key.is_none() {
-                return refuse(
-                    format!("`{name}` chooses its servers at random"),
-                    format!("write \"{name}\""),
-                );
             } else if key.is_none() {
                 return refuse(
-                    format!("`{name}` is for a key, and `{word}` is none"),
+                    format!("`{word}` is no key, and servers cannot be named for `{name}`"),
                     format!("write \"{name}\" or \"{name} k0\""),
                 );
             } else if action.key.is_some() {

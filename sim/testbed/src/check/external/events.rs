@@ -130,7 +130,7 @@ impl<'a> Parts<'a> {
         let (Some(process), Some(kind), Some(f)) = (process.take(), kind.take(), f.take()) else {
             return Ok(None);
         };
-        let Some((process, kind)) = client_and_type(source, &process, &kind)? else {
+        let Some((process, kind)) = client_and_type(source, &process, &kind, &f)? else {
             return Ok(None);
         };
         let is_k = |name: &&str| bare(name).eq_ignore_ascii_case("k");
@@ -173,7 +173,7 @@ pub(super) fn from_lines(source: &Source) -> Result<Vec<Event<'_>>, ScenarioErro
                 (forms.next()?, forms.next()?, forms.next()?)
             {
                 let value = forms.next()?;
-                let known = client_and_type(source, &process, &kind)?;
+                let known = client_and_type(source, &process, &kind, &f)?;
                 events.extend(known.map(|(process, kind)| Event {
                     process,
                     kind,
@@ -219,10 +219,14 @@ fn client_and_type<'a>(
     source: &Source,
     process: &Form<'a>,
     kind: &Form<'a>,
+    f: &Form<'a>,
 ) -> Result<Option<(&'a str, &'static str)>, ScenarioError> {
     let process = match process.kind {
         FormKind::Text("nemesis" | ":nemesis") => return Ok(None),
         FormKind::Keyword(name) if name.to_ascii_lowercase().contains("nemesis") => {
+            return Ok(None);
+        }
+        FormKind::Keyword(_) if f.name().and_then(super::known_operation).is_none() => {
             return Ok(None);
         }
         FormKind::Plain(name) | FormKind::Text(name) | FormKind::Keyword(name) => name,

@@ -32,7 +32,8 @@
 //! The format is found by content. [`decode`] unpacks gzip, and reads UTF-8 and UTF-16.
 //!
 //! A value that is missing is an error, and no `nil`. Names may be written in any letter case. Every process but the
-//! nemesis is a client. A response has the operation and the key of its invocation.
+//! nemesis is a client; one named by a keyword only in operations that a model has.
+//! A response has the operation and the key of its invocation.
 //!
 //! A history can have many keys, each of which is checked by itself. They stand under `:key`, or before every value, as
 //! Jepsen's independent keys do: `:value [k 3]`. The model `kv` needs keys.
@@ -146,12 +147,15 @@ fn operation_name(f: &str) -> &str {
     if matches!(f, "read" | "write" | "cas" | "get" | "put") {
         return f;
     }
+    known_operation(f).unwrap_or(edn::bare(f))
+}
+
+/// The operation of any model that has this name.
+fn known_operation(f: &str) -> Option<&'static str> {
     let all = Model::value_variants().iter();
     let mut all = all.flat_map(|model| model.operations());
     let f = edn::bare(f);
-    all.find(|known| known.eq_ignore_ascii_case(f))
-        .copied()
-        .unwrap_or(f)
+    all.find(|known| known.eq_ignore_ascii_case(f)).copied()
 }
 
 impl fmt::Display for Model {

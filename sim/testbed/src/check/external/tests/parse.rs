@@ -235,7 +235,7 @@ fn process_named_by_keyword_is_a_client_unless_it_is_a_nemesis() {
     assert_holds(Model::Register, &read_by(":nemesis"));
     assert_holds(
         Model::Register,
-        &(events(":monitor info start") + &read_by(":clock-nemesis")),
+        &(events(":monitor invoke start\n:monitor info start") + &read_by(":clock-nemesis")),
     );
 }
 
