@@ -159,15 +159,16 @@ fn mended_scenarios_pass() {
     }
 }
 
-/// Without the rule version 5 shows older states after a late repetition, as it did under seed 92012398.
+/// Without the rules version 5 shows older states: after a late repetition (seed 92012398), and when an owner returns (787043).
 #[test]
-fn generated_scenarios_of_version_5_have_no_late_repetitions() {
-    let seeds = (0..300).chain([92_012_398]);
+fn generated_scenarios_of_version_5_have_the_rules_against_older_states() {
+    let seeds = (0..300).chain([92_012_398, 787_043]);
     let drawn = seeds.map(|seed| SessionData.draw(seed, None).expect("it is drawn").text);
     let ring: Vec<String> = drawn.filter(|text| text.contains("\"ring\"")).collect();
     assert!(ring.len() > 10, "{}", ring.len());
     for text in ring {
         assert!(text.contains("rules.repeat_newest_only = true"), "{text}");
+        assert!(text.contains("rules.keep_newest_seen = true"), "{text}");
     }
 }
 

@@ -61,6 +61,26 @@ pub struct Subscription {
     pub datum: Option<Arc<Datum>>,
     /// Whether the session server has acknowledged the subscription over the current connection.
     pub acknowledged: bool,
+    /// Newest value that a read has returned of each registration, with its client's version.
+    seen: SortedMap<RegisterId, (u64, Value)>,
+}
+
+impl Subscription {
+    /// Returns the content that was pushed last. If it has client versions, no registration is older than in an earlier read.
+    fn read(&mut self) -> Option<Response> {
+        let datum = self.datum.as_ref()?;
+        let mut registered = Arc::clone(&datum.registered);
+        let pushed = datum.registered.iter().zip(&datum.client_versions);
+        for (position, (&(id, value), &version)) in pushed.enumerate() {
+            let seen = self.seen.entry(id).or_insert((version, value));
+            if seen.0 > version {
+                Arc::make_mut(&mut registered)[position].1 = seen.1;
+            } else {
+                *seen = (version, value);
+            }
+        }
+        Some(Response::Shown(datum.version, registered))
+    }
 }
 
 impl Process for Client {
@@ -375,9 +395,8 @@ impl Client {
                 acknowledged.then_some(Response::Acknowledged)
             }
             Request::Look(service) => {
-                let subscription = self.subscriptions.get(&service);
-                let datum = subscription.and_then(|subscription| subscription.datum.as_ref());
-                datum.map(|datum| Response::Shown(datum.version, Arc::clone(&datum.registered)))
+                let subscription = self.subscriptions.get_mut(&service);
+                subscription.and_then(Subscription::read)
             }
         };
         if let Some(response) = response {

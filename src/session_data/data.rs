@@ -376,6 +376,7 @@ impl Data {
             service,
             version,
             registered: registered.unwrap_or_default(),
+            client_versions: Vec::new(),
         }))
     }
 

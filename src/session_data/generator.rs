@@ -48,11 +48,11 @@ pub(super) const GENERATOR: GeneratorConfig = GeneratorConfig {
         "{ session = 4, data = 4, meta = 3 }",
     ],
     options: &[
-        // Late repetitions of version 5 bring older states back when all faults are over. The rule against them is not in the themes
-        // of version 5, whose lines are drawn one by one. Version 6 does not read it.
+        // Version 5 shows older states without these two rules. They are not in its themes, whose lines are drawn one by one.
+        // Version 6 does not read them.
         &[
-            "slots = 8\nrules.repeat_newest_only = true",
-            "slots = 32\nrules.repeat_newest_only = true",
+            "slots = 8\nrules.repeat_newest_only = true\nrules.keep_newest_seen = true",
+            "slots = 32\nrules.repeat_newest_only = true\nrules.keep_newest_seen = true",
         ],
         &[
             "",
@@ -167,12 +167,11 @@ pub(super) const THEMES: &[Theme] = &[
         ],
         ..Theme::DEFAULT
     },
-    // Version 5 shows older states under a fault, so nobody looks until all faults are over. A late duplicate would
-    // arrive even then, and undo a withdrawal (W5.1).
+    // A late duplicate would arrive after all faults are over, and undo a withdrawal (W5.1).
     Theme {
         name: "version 5 loses writes",
         options: &[RING, SHORT_RENEWALS, SHORT_TERMS],
-        operations: &[("look", 0), ("publish", 20), ("withdraw", 20)],
+        operations: &[("look", 10), ("publish", 20), ("withdraw", 20)],
         faults: &[
             "partition",
             "partition_one_way",
@@ -195,7 +194,7 @@ pub(super) const THEMES: &[Theme] = &[
     Theme {
         name: "owners of version 5 change",
         options: &[RING, SHORT_RENEWALS, SHORT_TERMS],
-        operations: &[("look", 0), ("publish", 20), ("withdraw", 20)],
+        operations: &[("look", 10), ("publish", 20), ("withdraw", 20)],
         faults: &[
             "crash",
             "power_loss",

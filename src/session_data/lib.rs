@@ -37,9 +37,6 @@
 //! every loss is repaired; [`options::Options`] computes the bounds (`lag`, `gone`, `recovery`). A subscriber is never
 //! shown a registration that no client made, nor, while tombstones outlast delayed batches, an older state than before.
 //!
-//! *Known bug* of version 5: an owner that returns from a long pause can serve an older state than its successor has shown.
-//! `netsplit sweep session_data --seeds 787043..787044` fails for it.
-//!
 //! *Not guaranteed:* that a registration is shown at every instant (it may lapse while its session server is unreachable);
 //! that a withdrawn one disappears at once; reads while a slot has no leader, or one that has not compared yet; that a
 //! client keeps its session server, which may fail or be restarted; that clients are spread evenly over session servers.

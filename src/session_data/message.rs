@@ -286,6 +286,8 @@ pub struct Datum {
     pub version: Version,
     /// All registrations, in order.
     pub registered: Arc<[(RegisterId, Value)]>,
+    /// The client's version of each registration. Empty except in version 5 with `rules.keep_newest_seen`.
+    pub client_versions: Vec<u64>,
 }
 
 /// Heartbeat of a session or data server.

@@ -191,6 +191,9 @@ pub struct Rules {
     /// A session server of version 5 repeats a registration or withdrawal only while it has nothing newer. Without: a late
     /// repetition undoes what came after it (W5.1, W5.3). Default false, as in the real system.
     pub repeat_newest_only: bool,
+    /// A subscriber of version 5 keeps the newest value that it has seen of each registration. Without: it goes back to an older
+    /// value when a change is lost with its owner, or a former owner returns. Default false, as in the real system.
+    pub keep_newest_seen: bool,
     /// A new leader serves reads only after it has compared with every session server. Without: it serves at once what it
     /// held as a follower (W6.6). Default true.
     pub migrate: bool,
@@ -318,6 +321,7 @@ impl Default for Rules {
             tombstone_unknown: true,
             monotonic_versions: true,
             repeat_newest_only: false,
+            keep_newest_seen: false,
             migrate: true,
             clean_before_serving: true,
             fence: true,

@@ -96,6 +96,6 @@ impl Size for Registration {
 impl Size for Datum {
     fn size(&self) -> usize {
         let of = |(_, value): &(RegisterId, Value)| 16 + value.bytes as usize;
-        20 + self.registered.iter().map(of).sum::<usize>()
+        20 + self.registered.iter().map(of).sum::<usize>() + 8 * self.client_versions.len()
     }
 }

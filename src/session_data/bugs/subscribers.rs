@@ -128,7 +128,7 @@ pub(super) fn lists_twice(server: &mut Server, now: Now, input: In, out: &mut Ou
             let registered = registered.chain(datum.registered.iter()).copied();
             *datum = Arc::new(Datum {
                 registered: registered.collect(),
-                ..**datum
+                ..Datum::clone(datum)
             });
         }
     }

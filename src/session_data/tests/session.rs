@@ -73,6 +73,7 @@ fn datum(count: u64) -> Arc<Datum> {
         service: SERVICE,
         version,
         registered: Arc::new([(id(SERVICE, C2), value(count))]),
+        client_versions: Vec::new(),
     })
 }
 

@@ -398,14 +398,19 @@ impl V5Data {
     }
 
     fn datum(&self, service: Key) -> Arc<Datum> {
-        let registered = self.store.get(service).map(|datum| {
-            let publishers = datum.publishers.values();
-            publishers.map(|one| (one.id, one.value)).collect()
-        });
+        let held = self.store.get(service);
+        let publishers = || held.iter().flat_map(|held| held.publishers.values());
+        let has_versions = self.config.options.rules.keep_newest_seen;
+        let versions = publishers().map(|one| one.stamp.version);
         Arc::new(Datum {
             service,
             version: self.store.version(service),
-            registered: registered.unwrap_or_default(),
+            registered: publishers().map(|one| (one.id, one.value)).collect(),
+            client_versions: if has_versions {
+                versions.collect()
+            } else {
+                Vec::new()
+            },
         })
     }
 

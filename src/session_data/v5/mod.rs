@@ -42,7 +42,8 @@
 //!
 //! Two more were found here. A change can be shown to subscribers and then be lost with its owner, in the second before the
 //! other owners copy it. And if two data servers own a service by different lists, the later version replaces all changes
-//! that only the other one received.
+//! that only the other one received. Either way a subscriber goes back to an older value, unless `rules.keep_newest_seen` is set,
+//! as in generated scenarios. The lost change itself returns only with the next renewal.
 //!
 //! A third one is mended here, unless `rules.monotonic_versions` is off. Versions come from the clock of the owner, and session
 //! servers fetch only higher ones, so subscribers miss the changes of a new owner whose clock is behind that of the former one.
