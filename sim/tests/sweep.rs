@@ -286,3 +286,27 @@ fn shrinker_ignores_passing_scenario() {
             .is_none()
     );
 }
+
+#[test]
+fn nearest_passing_scenario_keeps_the_violated_limit() {
+    let text = "
+        mode = 'raft'
+        nodes = 3
+        seeds = '0..1'
+        duration = '4s'
+        workload = { clients = 2, rate = '20/s', mix = { put = 1, get = 1 } }
+        fault = [{ at = '1s', for = '2s', crash = 'all' }, { at = '3.8s', for = '1ms', pause = 'n1' }]
+        expect = { unavailable = '1s' }
+    ";
+    let shrinker = Shrinker {
+        modes: &modes::SHIPPED,
+        threads: 1,
+        events: u64::MAX,
+        enough: &|| false,
+    };
+    let first = shrinker.first(&Source::new("outage.toml", text), 0);
+    let first = first.expect("it can be read").expect("it fails");
+    let (passing, without) = shrinker.nearest(&first).expect("a run passes");
+    assert_eq!(without, "crash at 1s");
+    assert!(passing.text.contains("unavailable"), "{}", passing.text);
+}

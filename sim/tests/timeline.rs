@@ -124,6 +124,7 @@ fn comparison_shows_failing_and_nearest_passing_run() {
         "{}",
         fails["differs"]
     );
+    assert!(fails["command"].is_string() && holds["command"].is_null());
     assert_eq!(holds["title"], "the same without the injected bug");
 }
 

@@ -62,15 +62,17 @@ impl Document {
         document
     }
 
-    /// Without what it expects. Whether invariants are checked stays as it is.
+    /// The scenario without `expect.violated` and `expect.sometimes`. The other keys of `expect` stay, since they define which
+    /// runs fail.
     pub fn without_expectations(&self) -> Document {
-        let kept = ["expect", "invariants"];
-        let invariants = self.at(&kept).cloned();
-        let document = self.with(&["expect"], None);
-        match invariants {
-            None => document,
-            some => document.with(&kept, some),
-        }
+        let mut kept = self
+            .at(&["expect"])
+            .and_then(Value::as_table)
+            .cloned()
+            .unwrap_or_default();
+        kept.retain(|key, _| !["violated", "sometimes"].contains(&key));
+        let kept = (!kept.is_empty()).then_some(Value::Table(kept));
+        self.with(&["expect"], kept)
     }
 
     /// Value at a path of keys.

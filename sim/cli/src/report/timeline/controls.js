@@ -199,6 +199,7 @@ function showHead() {
   find('summary').textContent = `${run.summary}, in ${span(END)}${differs}`;
   find('command').textContent = run.command;
   find('command').title = run.identity;
+  for (const id of ['command', 'copy']) find(id).hidden = !run.command;
   copies('copy', 'command');
   copies('copy-part', 'part-command');
   find('scenario').querySelector('pre').textContent = run.scenario;

@@ -69,6 +69,7 @@ pub fn beside(
         // The passing scenario has no file of its own.
         shown.page_command.clone_from(&page_command);
     }
+    shown[1].command = None;
     shown[1].title = format!("the same without {without}");
     let pages = shown.each_ref().map(page);
     (run, PAIR.replace("{pages}", &json(&pages)))
@@ -106,7 +107,8 @@ struct Shown<'a> {
     mode: &'static str,
     story: &'a str,
     scenario: &'a str,
-    command: String,
+    /// Command that replays the run; `None` for the passing run of a comparison.
+    command: Option<String>,
     /// Command that makes a page of another part.
     page_command: String,
     identity: String,
@@ -160,7 +162,12 @@ impl<'a> Shown<'a> {
             mode: scenario.mode(),
             story: scenario.story(),
             scenario: &source.text,
-            command: verdict::command(program, source, run.seed, Backend::Default),
+            command: Some(verdict::command(
+                program,
+                source,
+                run.seed,
+                Backend::Default,
+            )),
             page_command: verdict::page_command(program, source, run.seed),
             identity: verdict::identity(source),
             verdict: match run.verdict() {
