@@ -88,6 +88,11 @@ fn page_of_a_generated_scenario_replays_its_copy() {
     let mut kept = fs::read_dir(folder.path().join("kept")).expect("a folder");
     let kept = kept.next().expect("a failure").expect("its folder");
     let page = fs::read_to_string(kept.path().join("run.html")).expect("a page");
+    assert!(
+        kept.file_name()
+            .to_string_lossy()
+            .contains("-reads_locally-seed-")
+    );
     let copy = format!("kept/{}/scenario.toml", kept.file_name().display());
     assert!(page.contains(&format!("replay {copy} --seed")));
     assert_eq!(
@@ -219,6 +224,23 @@ fn report_does_not_overwrite_an_input() {
 }
 
 #[test]
+fn inputs_are_recognized_by_their_content() {
+    assert_refused("replay a --html a", FAILS.as_bytes(), "a holds a scenario");
+    assert_refused(
+        "shrink raft/everything --out a",
+        RESULT.as_bytes(),
+        "a holds the results",
+    );
+}
+
+#[test]
+fn page_of_bug_detection_has_no_medians_without_a_detection() {
+    let page =
+        netsplit_sim::report::bug_detection::render("raft", None, &[("a", None)], &(0..1), "");
+    assert!(page.contains("0 of 1 are found.\n\n| bug |"), "{page}");
+}
+
+#[test]
 fn two_reports_do_not_share_a_file() {
     for command in [
         "run raft/everything --junit ./a --summary a",
@@ -261,6 +283,7 @@ fn resume_leaves_a_file_that_it_cannot_append_to() {
     assert_refused(command, &wide, "in UTF-16");
     assert_refused(command, &[0x1f, 0x8b, 8, 0], "packed by gzip");
     assert_refused(command, br#"{"other":"data"}"#, "a, line 1");
+    assert_refused(command, b"\nmy notes", "a, line 2");
 }
 
 #[test]

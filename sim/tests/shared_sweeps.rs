@@ -103,6 +103,72 @@ fn merge_names_seeds_with_different_digests() {
     assert!(text.contains("NOT DETERMINISTIC, unless the files are of several versions: other digests for seeds 7\n"), "{text}");
 }
 
+const HOLDS: &str = r#""verdict":"holds""#;
+const UNKNOWN: &str = r#""verdict":"unknown","unknown":["too long"]"#;
+const VIOLATED: &str = r#""verdict":"violated","violated":[["linearizable","at 1s: stale"]]"#;
+
+/// Writes a result of seed 0 for each verdict and then `rest`, and returns the path.
+fn results_of_one_seed(path: &Path, verdicts: &[&str], rest: &str) -> String {
+    let line = |verdict| {
+        format!(r#"{{"mode":"caspaxos","seed":0,{verdict},"digest":"0a","events":5}}"#) + "\n"
+    };
+    let lines: String = verdicts.iter().map(line).collect();
+    fs::write(path, lines + rest).expect("a file");
+    path.display().to_string()
+}
+
+#[test]
+fn merge_names_files_that_are_cut_off_or_empty() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let cut = results_of_one_seed(&folder.path().join("cut"), &[HOLDS], "{\"mode\":\"cas");
+    let empty = results_of_one_seed(&folder.path().join("empty"), &[], "");
+    for (seeds, expected) in [(&[][..], 2), (&["--seeds", "0..1"], 0)] {
+        let (code, text, _) = run(&[&["merge", &cut, &empty], seeds].concat());
+        assert_eq!(code, expected, "{text}");
+        assert!(text.contains("cut, line 2 is cut off"), "{text}");
+        assert!(text.contains("empty has no results"), "{text}");
+    }
+}
+
+#[test]
+fn merge_keeps_the_worst_result_of_a_seed_in_any_order() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let path = folder.path().join("results");
+    let merge = |verdicts: &[&str]| run(&["merge", &results_of_one_seed(&path, verdicts, "")]);
+    let worst = merge(&[VIOLATED]);
+    assert_eq!(worst.0, 1);
+    assert_eq!(merge(&[HOLDS, UNKNOWN, VIOLATED]), worst);
+    assert_eq!(merge(&[VIOLATED, UNKNOWN, HOLDS]), worst);
+}
+
+#[test]
+fn resumed_sweep_counts_a_seed_once_and_qualifies_old_results() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let path = results_of_one_seed(&folder.path().join("a"), &[HOLDS, VIOLATED, VIOLATED], "");
+    let (_, text, _) = run(&[
+        "sweep",
+        "caspaxos",
+        "--seeds=0..1",
+        "--event-pairs",
+        "--resume",
+        "--json",
+        &path,
+    ]);
+    for expected in [
+        "1 scenarios: 0 pass, 1 fail",
+        "only new seeds count",
+        "unless the resumed file is of another version",
+    ] {
+        assert!(text.contains(expected), "{text}");
+    }
+}
+
+#[test]
+fn minutes_with_a_unit_are_rejected_with_an_example() {
+    let (_, _, error) = run(&["sweep", "raft", "--minutes", "5m"]);
+    assert!(error.contains("without a unit, such as 5"), "{error}");
+}
+
 #[test]
 fn smallest_failure_of_each_group_is_shrunk_once() {
     let folder = tempfile::tempdir().expect("a folder");

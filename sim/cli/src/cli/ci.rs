@@ -78,17 +78,19 @@ impl Testbed<'_> {
         for (scenario, summary) in rows {
             if let (Verdict::Violated, Some((seed, _))) = (summary.verdict, &summary.first_failing)
             {
-                self.keep_run(folder, *scenario, *seed)?;
+                self.keep_run(folder, *scenario, None, *seed)?;
             }
         }
         Ok(())
     }
 
-    /// Writes scenario, trace and page of a run into a folder of its own.
+    /// Writes scenario, trace and page of a run into a folder of its own. `bug` is the value of `--bug`, which the name of a
+    /// generated scenario lacks.
     pub(super) fn keep_run(
         &self,
         folder: &Path,
         scenario: &dyn Runnable,
+        bug: Option<&str>,
         seed: u64,
     ) -> Result<(), Report> {
         let title = verdict::title(scenario.source()).replace('/', "-");
@@ -97,7 +99,8 @@ impl Testbed<'_> {
             true => title.trim_start_matches(['.', '-']),
             false => &title,
         };
-        let whole = folder.join(format!("{title}-seed-{seed}"));
+        let bug = bug.map(|bug| format!("-{bug}")).unwrap_or_default();
+        let whole = folder.join(format!("{title}{bug}-seed-{seed}"));
         let part = whole.with_added_extension("part");
         let wrong = |error| super::wrong(&whole, &error);
         write(&part.join("scenario.toml"), &scenario.source().text)?;

@@ -11,6 +11,9 @@ use netsplit_testbed::scenario::Source;
 use super::stdout;
 use crate::explore::result_lines;
 
+/// Largest file without the extension `.toml` that is read to see whether it is a scenario. Old outputs can have gigabytes.
+const LARGEST_SCENARIO_BYTES: u64 = 4 << 20;
+
 /// Text of a file, or of standard input. Its content shows how it is encoded.
 pub(super) fn file(path: &Path) -> Result<Source, Report> {
     let mut bytes = Vec::new();
@@ -104,9 +107,7 @@ pub(super) fn try_reports<'a>(paths: impl IntoIterator<Item = &'a PathBuf>) -> R
     let mut taken = Vec::new();
     for path in paths {
         refuse_scenario(path)?;
-        if path.is_file() && result_lines::has_results(path) {
-            return Err(would_overwrite(path, "the results of a sweep"));
-        }
+        refuse_results(path)?;
         try_target(path)?;
         let is_stream = path == Path::new("-") || path.exists() && !path.is_file();
         let full = path.canonicalize().or_else(|_| std::path::absolute(path));
@@ -125,10 +126,23 @@ pub(super) fn try_reports<'a>(paths: impl IntoIterator<Item = &'a PathBuf>) -> R
 
 /// Refuses a scenario as the target of another kind of output.
 pub(super) fn refuse_scenario(path: &Path) -> Result<(), Report> {
-    match path.is_file() && is_scenario(path) {
+    match is_stored(path) && is_scenario(path) {
         true => Err(would_overwrite(path, "a scenario")),
         false => Ok(()),
     }
+}
+
+/// Refuses the results of a sweep as the target of another kind of output.
+pub(super) fn refuse_results(path: &Path) -> Result<(), Report> {
+    match is_stored(path) && result_lines::has_results(path) {
+        true => Err(would_overwrite(path, "the results of a sweep")),
+        false => Ok(()),
+    }
+}
+
+/// Whether a path is a regular file, so that reading it consumes no stream.
+fn is_stored(path: &Path) -> bool {
+    path != Path::new("-") && path.is_file()
 }
 
 fn would_overwrite(path: &Path, content: &str) -> Report {
@@ -144,7 +158,14 @@ fn is_scenario(path: &Path) -> bool {
         line.split_once('=')
             .is_some_and(|(key, _)| key.trim() == "mode")
     };
-    is_toml(path) && file(path).is_ok_and(|source| source.text.lines().any(sets_mode))
+    let is_small = path
+        .metadata()
+        .is_ok_and(|file| file.len() <= LARGEST_SCENARIO_BYTES);
+    // A report can quote a scenario, so under another name the whole file must be TOML.
+    let has_scenario = |text: &str| {
+        text.lines().any(sets_mode) && (is_toml(path) || text.parse::<toml::Table>().is_ok())
+    };
+    (is_toml(path) || is_small) && file(path).is_ok_and(|source| has_scenario(&source.text))
 }
 
 /// Creates a folder, and tries whether files can be written into it.

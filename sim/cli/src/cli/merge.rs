@@ -9,6 +9,7 @@ use clap::Args;
 use hashbrown::HashMap;
 use hashbrown::hash_map::Entry;
 use miette::Report;
+use netsplit_testbed::run::Verdict;
 use netsplit_testbed::scenario::seed_range;
 use rustc_hash::FxBuildHasher;
 
@@ -42,12 +43,32 @@ pub(super) struct MergeArgs {
     seconds: u64,
 }
 
+/// Files that are empty or cut off.
+#[derive(Default)]
+struct IncompleteFiles {
+    /// A line about each file.
+    warnings: Vec<String>,
+    has_cut_line: bool,
+}
+
+impl IncompleteFiles {
+    fn check(&mut self, path: &Path, has_results: bool, cut_line: Option<u64>) {
+        let name = path.display();
+        if let Some(line) = cut_line {
+            self.has_cut_line = true;
+            self.warnings.push(format!("{name}, line {line} is cut off and does not count; `sweep --resume` completes the file"));
+        } else if !has_results {
+            self.warnings.push(format!("{name} has no results"));
+        }
+    }
+}
+
 /// Merged results of one mode, or of one with an injected bug.
 struct Merged {
     mode: String,
     bug: Option<String>,
-    /// Digest of each seed.
-    digests: HashMap<u64, u64, FxBuildHasher>,
+    /// First digest and worst verdict of each seed.
+    seeds: HashMap<u64, (u64, Verdict), FxBuildHasher>,
     /// Seeds with several digests.
     differing: Vec<u64>,
     summary: SweepSummary,
@@ -59,7 +80,7 @@ impl Merged {
         Merged {
             mode: result.mode.clone(),
             bug: result.bug.clone(),
-            digests: HashMap::default(),
+            seeds: HashMap::default(),
             differing: Vec::new(),
             summary: SweepSummary::default(),
             failures: FailureGroups::default(),
@@ -73,14 +94,21 @@ impl Merged {
     fn add(&mut self, result: &SeedResult, goals: &[(&str, usize)]) -> Result<(), String> {
         let digest = u64::from_str_radix(&result.digest, 16)
             .map_err(|error| format!("the digest `{}` is invalid: {error}", result.digest))?;
-        match self.digests.entry(result.seed) {
+        match self.seeds.entry(result.seed) {
             Entry::Vacant(place) => {
-                place.insert(digest);
+                place.insert((digest, result.verdict));
                 self.summary.add(result, goals);
                 self.failures.add(result);
             }
-            Entry::Occupied(known) if *known.get() != digest => self.differing.push(result.seed),
-            Entry::Occupied(_) => {}
+            Entry::Occupied(known) => {
+                let (first, verdict) = known.into_mut();
+                if *first != digest {
+                    self.differing.push(result.seed);
+                }
+                if self.summary.keep_worse(verdict, result) {
+                    self.failures.add(result);
+                }
+            }
         }
         Ok(())
     }
@@ -93,14 +121,12 @@ impl Merged {
 
     /// Warning about seeds without a result; empty without any.
     fn missing(&self, seeds: &Range<u64>) -> String {
-        let mut missing = seeds
-            .clone()
-            .filter(|seed| !self.digests.contains_key(seed));
+        let mut missing = seeds.clone().filter(|seed| !self.seeds.contains_key(seed));
         let Some(first) = missing.next() else {
             return String::new();
         };
         let Range { start, end } = seeds;
-        let present = self.digests.keys().filter(|seed| seeds.contains(seed));
+        let present = self.seeds.keys().filter(|seed| seeds.contains(seed));
         let count = end - start - present.count() as u64;
         format!(
             "  INCOMPLETE: {count} seeds of {start}..{end} have no result, the first is {first}\n"
@@ -133,7 +159,7 @@ impl Testbed<'_> {
             try_folder(folder)?;
         }
         try_reports(&args.summary)?;
-        let mut all = self.read_results(&args.files)?;
+        let (mut all, incomplete) = self.read_results(&args.files)?;
         let (mut code, mut markdown) = (FINE, String::from("## Sweeps\n"));
         for merged in &mut all {
             let goals = self.mode(&merged.mode)?.goals();
@@ -159,6 +185,14 @@ impl Testbed<'_> {
                 (one, other) => one.min(other),
             };
         }
+        for warning in &incomplete.warnings {
+            print(&format!("{warning}\n"));
+            let _ = writeln!(markdown, "\n{warning}");
+        }
+        // With --seeds it is known whether another file has the seed of a cut line.
+        if code == FINE && incomplete.has_cut_line && args.seeds.is_none() {
+            code = UNKNOWN;
+        }
         for group in all.iter().flat_map(|merged| merged.failures.iter()) {
             let text = self.describe(group);
             print(&format!("\n{text}"));
@@ -173,11 +207,14 @@ impl Testbed<'_> {
         Ok(code)
     }
 
-    /// Reads all files. Memory grows by some 30 bytes a seed.
-    fn read_results(&self, files: &[PathBuf]) -> Result<Vec<Merged>, Report> {
+    /// Reads all files. Memory grows by some 45 bytes a seed.
+    fn read_results(&self, files: &[PathBuf]) -> Result<(Vec<Merged>, IncompleteFiles), Report> {
         let mut all: Vec<(Merged, Vec<(&str, usize)>)> = Vec::new();
+        let mut incomplete = IncompleteFiles::default();
         for path in files {
+            let mut has_results = false;
             let read = result_lines::read(path, |result| {
+                has_results = true;
                 let place = all.iter().position(|(merged, _)| merged.is_of(&result));
                 let place = match place {
                     Some(place) => place,
@@ -190,20 +227,22 @@ impl Testbed<'_> {
                 let (merged, goals) = &mut all[place];
                 merged.add(&result, goals)
             });
-            read.map_err(|why| {
+            let end = read.map_err(|why| {
                 let help = "every line is what `sweep --json` wrote of a seed";
                 miette::miette!(help = help, "{why}")
             })?;
+            incomplete.check(path, has_results, end.cut_line);
         }
         if all.is_empty() {
             return Err(miette::miette!(
                 help = "`sweep --json` writes a line for each seed",
-                "there are no results in these files"
+                "there are no results in these files:\n{}",
+                incomplete.warnings.join("\n")
             ));
         }
         let mut all: Vec<Merged> = all.into_iter().map(|(merged, _)| merged).collect();
         all.sort_by(|a, b| (&a.mode, &a.bug).cmp(&(&b.mode, &b.bug)));
-        Ok(all)
+        Ok((all, incomplete))
     }
 
     /// A group of failures, and how to replay its smallest.

@@ -35,6 +35,7 @@ impl Testbed<'_> {
     pub(super) fn shrink(&self, args: &ShrinkArgs) -> Result<u8, Report> {
         let source = self.one(&args.file)?;
         if let Some(path) = &args.out {
+            super::files::refuse_results(path)?;
             super::try_target(path)?;
         }
         let seed = match args.seed {

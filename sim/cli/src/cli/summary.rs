@@ -44,6 +44,28 @@ impl SweepSummary {
             *reached += u64::from(come == steps);
             *furthest = (*furthest).max(*come);
         }
+        self.add_verdict(swept);
+    }
+
+    /// Replaces the `counted` verdict of a seed if another result of that seed is worse, and returns whether it is. Coverage stays
+    /// that of the first result.
+    pub(super) fn keep_worse(&mut self, counted: &mut Verdict, swept: &SeedResult) -> bool {
+        if swept.verdict <= *counted {
+            return false;
+        }
+        if *counted == Verdict::Unknown {
+            self.unknown -= 1;
+            self.reasons.retain(|_, seeds| {
+                seeds.retain(|seed| *seed != swept.seed);
+                !seeds.is_empty()
+            });
+        }
+        *counted = swept.verdict;
+        self.add_verdict(swept);
+        true
+    }
+
+    fn add_verdict(&mut self, swept: &SeedResult) {
         match swept.verdict {
             Verdict::Holds => {}
             Verdict::Unknown => {

@@ -7,10 +7,10 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
-use hashbrown::HashSet;
+use hashbrown::HashMap;
 use miette::Report;
 use netsplit_testbed::modes::AnyMode;
-use netsplit_testbed::run::Runnable;
+use netsplit_testbed::run::{Runnable, Verdict};
 use netsplit_testbed::scenario::seed_range;
 use netsplit_testbed::world::runtime::Backend;
 use rustc_hash::FxBuildHasher;
@@ -102,27 +102,34 @@ fn warn_of_empty_part(seeds: &Range<u64>, shard: Shard) {
     }
 }
 
+/// Worst verdict of each seed in a resumed file.
+type ResumedSeeds = HashMap<u64, Verdict, FxBuildHasher>;
+
 /// Results of an earlier part of the sweep, and the file that new ones go to.
 struct Earlier {
     /// Its results.
     sum: SweepSummary,
     /// Its seeds.
-    done: HashSet<u64, FxBuildHasher>,
+    done: ResumedSeeds,
     /// File of results.
     lines: Option<Box<dyn Write + Send>>,
 }
 
 /// Opens the file of results. With `--resume` its results count.
 fn earlier(args: &SweepArgs, mode: &dyn AnyMode, bug: Option<&str>) -> Result<Earlier, Report> {
-    let (mut sum, mut done) = (SweepSummary::default(), HashSet::default());
+    let (mut sum, mut done) = (SweepSummary::default(), ResumedSeeds::default());
     let goals = mode.goals();
     let lines = match &args.json {
         Some(path) if args.resume && path.exists() => Some(resume(path, |earlier| {
             if earlier.mode != mode.name() || earlier.bug.as_deref() != bug {
                 return Err("this is a result of another sweep".to_owned());
             }
-            sum.add(&earlier, &goals);
-            done.insert(earlier.seed);
+            if let Some(counted) = done.get_mut(&earlier.seed) {
+                sum.keep_worse(counted, &earlier);
+            } else {
+                sum.add(&earlier, &goals);
+                done.insert(earlier.seed, earlier.verdict);
+            }
             Ok(())
         })?),
         Some(path) => {
@@ -145,13 +152,13 @@ fn resume(
     take: impl FnMut(SeedResult) -> Result<(), String>,
 ) -> Result<Box<dyn Write + Send>, Report> {
     check_appendable(path)?;
-    let whole = result_lines::read(path, take).map_err(|why| {
+    let read = result_lines::read(path, take).map_err(|why| {
         let help = "--resume goes on with the file of the same mode and bug; for a new sweep name a new file";
         miette::miette!(help = help, "{why}")
     })?;
     let open = || {
         let mut file = OpenOptions::new().read(true).write(true).open(path)?;
-        file.set_len(whole)?;
+        file.set_len(read.whole_bytes)?;
         let end = file.seek(SeekFrom::End(0))?;
         let mut last = [b'\n'];
         if end > 0 {
@@ -184,8 +191,19 @@ fn check_appendable(path: &Path) -> Result<(), Report> {
 
 /// Parses a number of minutes.
 fn minutes(text: &str) -> Result<Duration, String> {
-    let minutes = text.parse::<f64>().map_err(|error| error.to_string())?;
-    Duration::try_from_secs_f64(minutes * 60.0).map_err(|error| error.to_string())
+    let minutes = text.parse::<f64>().ok();
+    let limit = minutes.and_then(|minutes| Duration::try_from_secs_f64(minutes * 60.0).ok());
+    limit.ok_or_else(|| "expected a number of minutes without a unit, such as 5 or 0.5".to_owned())
+}
+
+/// Prints the pairs of events. A file of results has none, so resumed seeds do not count.
+fn print_event_pairs(mode: &dyn AnyMode, sum: &SweepSummary, resumed: usize) {
+    if resumed > 0 {
+        print(&format!(
+            "only new seeds count for pairs of events, not the {resumed} in the resumed file\n"
+        ));
+    }
+    print(&event_pairs::report(mode.events(), &sum.event_pairs));
 }
 
 impl Testbed<'_> {
@@ -216,7 +234,7 @@ impl Testbed<'_> {
         sweep::sweep_rest(
             mode,
             (seeds, args.shard),
-            |seed| done.contains(&seed),
+            |seed| done.contains_key(&seed),
             bug,
             threads(args.jobs),
             |swept| {
@@ -248,9 +266,9 @@ impl Testbed<'_> {
         }
         print(&sum.words(&goals));
         if args.event_pairs {
-            print(&event_pairs::report(mode.events(), &sum.event_pairs));
+            print_event_pairs(mode, &sum, done.len());
         }
-        self.tell_swept(mode, bug, &sum.shown)?;
+        self.tell_swept(mode, bug, &sum.shown, &done)?;
         self.keep_failures(args.artifacts.as_deref(), mode, bug, &sum.shown)?;
         Ok(match sum.code() {
             FINE if interrupt::asked() => UNKNOWN,
@@ -271,7 +289,7 @@ impl Testbed<'_> {
         };
         for swept in shown {
             let scenario = mode.read_generated(swept.seed, bug)?;
-            self.keep_run(folder, &*scenario, swept.seed)?;
+            self.keep_run(folder, &*scenario, bug, swept.seed)?;
         }
         Ok(())
     }
@@ -282,6 +300,7 @@ impl Testbed<'_> {
         mode: &dyn AnyMode,
         bug: Option<&str>,
         shown: &[SeedResult],
+        resumed: &ResumedSeeds,
     ) -> Result<(), Report> {
         for swept in shown {
             let seed = swept.seed;
@@ -300,6 +319,10 @@ impl Testbed<'_> {
             }
             text += &match differs.first() {
                 None => "  the same in a fresh process\n".to_owned(),
+                Some(_) if resumed.contains_key(&seed) => format!(
+                    "  NOT DETERMINISTIC, unless the resumed file is of another version: a fresh process does not give its digest {}\n",
+                    swept.digest
+                ),
                 Some(other) => format!(
                     "  NOT DETERMINISTIC, - here, + in a fresh process\n{}\n",
                     other.story

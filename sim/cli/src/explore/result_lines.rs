@@ -9,7 +9,16 @@ use netsplit_testbed::check::external;
 
 use super::sweep::SeedResult;
 
-/// Hands each result of a file to `take`, and returns the length of its whole lines in bytes. The file can be packed by gzip.
+/// End of a file of results.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct FileEnd {
+    /// Length of the whole lines.
+    pub whole_bytes: u64,
+    /// Number of the last line, if it is cut off.
+    pub cut_line: Option<u64>,
+}
+
+/// Hands each result of a file to `take`. The file can be packed by gzip.
 ///
 /// A killed sweep can leave a part of a line at the end. Its seed has no result.
 ///
@@ -18,7 +27,7 @@ use super::sweep::SeedResult;
 pub fn read(
     path: &Path,
     mut take: impl FnMut(SeedResult) -> Result<(), String>,
-) -> Result<u64, String> {
+) -> Result<FileEnd, String> {
     let name = path.display();
     let mut lines = open(path)?;
     let (mut line, mut number, mut whole) = (Vec::new(), 0_u64, 0);
@@ -27,14 +36,22 @@ pub fn read(
         let length = lines.read_until(b'\n', &mut line);
         let length = length.map_err(|error| format!("{name}, after line {number}: {error}"))?;
         if length == 0 {
-            return Ok(whole);
+            return Ok(FileEnd {
+                whole_bytes: whole,
+                cut_line: None,
+            });
         }
         number += 1;
         let text = line.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&line);
         if !text.trim_ascii().is_empty() {
             let result = match serde_json::from_slice(text) {
                 Ok(result) => take(result),
-                Err(_) if is_cut_off(text, number) => return Ok(whole),
+                Err(_) if is_cut_off(text) => {
+                    return Ok(FileEnd {
+                        whole_bytes: whole,
+                        cut_line: Some(number),
+                    });
+                }
                 Err(error) => Err(without_place(&error)),
             };
             result.map_err(|why| format!("{name}, line {number}: {why}"))?;
@@ -44,10 +61,15 @@ pub fn read(
 }
 
 /// Whether a line is what a killed sweep leaves at the end of its file. A host that loses power can leave zeros there.
-fn is_cut_off(line: &[u8], number: u64) -> bool {
-    let written = line.iter().take_while(|byte| **byte != 0);
-    let begins_result = written.zip(br#"{"mode":""#).all(|(is, due)| is == due);
-    !line.ends_with(b"\n") && (number > 1 || begins_result)
+fn is_cut_off(line: &[u8]) -> bool {
+    let zeros = line.iter().rev().take_while(|byte| **byte == 0).count();
+    let written = &line[..line.len() - zeros];
+    let begins_result = written
+        .iter()
+        .zip(br#"{"mode":""#)
+        .all(|(is, due)| is == due);
+    let error = serde_json::from_slice::<SeedResult>(written).err();
+    !line.ends_with(b"\n") && begins_result && error.is_none_or(|error| error.is_eof())
 }
 
 /// Whether a file begins with a result.
@@ -126,7 +148,7 @@ mod tests {
             Ok(())
         });
         let read = read.map_err(|why| why.replace(&path.display().to_string(), "file"));
-        Ok((results, read?))
+        Ok((results, read?.whole_bytes))
     }
 
     #[test]
@@ -142,6 +164,30 @@ mod tests {
         );
         for first in ["", &RESULT[..3], &RESULT[..20], "\0\0\0"] {
             assert_eq!(count(first.as_bytes()), Ok((0, 0)), "{first:?}");
+        }
+    }
+
+    #[test]
+    fn only_the_start_of_a_result_counts_as_cut_off() {
+        let line = RESULT.replace(
+            "\"holds\"",
+            r#""violated","violated":[["a","5 µs\n"]],"missed":true"#,
+        );
+        for length in 0..line.len() {
+            let start = &line.as_bytes()[..length];
+            assert!(
+                is_cut_off(start) && is_cut_off(&[start, b"\0\0"].concat()),
+                "{length}"
+            );
+        }
+        for last in [
+            "my notes",
+            "\0notes",
+            "{\"other\":",
+            &RESULT.replace("holds", "HOLDS"),
+        ] {
+            let error = count(format!("{RESULT}\n{last}").as_bytes()).expect_err(last);
+            assert!(error.starts_with("file, line 2: "), "{error}");
         }
     }
 

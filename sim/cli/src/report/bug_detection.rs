@@ -32,17 +32,23 @@ pub fn render(
     };
     let (seeds, most_seeds) = middle(|found| found.seeds);
     let (faults, most_faults) = middle(|found| found.faults as u64);
+    let medians = match found.is_empty() {
+        true => String::new(),
+        false => format!(
+            ", after {} in the median and {most_seeds} at the most. A shrunk scenario has {} in the median, and \
+             {most_faults} at the most",
+            counted(seeds, "seed"),
+            counted(faults, "fault")
+        ),
+    };
     let mut text = format!(
         "# Bug detection: `{mode}`\n\n{} injected bug of the mode, and the number of generated scenarios (seeds {first}, {} and so on) until \
-         one fails. That one is shrunk. Made by `{command}`, the same on every machine.\n\n{} of {} are found, after \
-         {} in the median and {most_seeds} at the most. A shrunk scenario has {} in the median, and \
-         {most_faults} at the most.\n\n| bug | seeds | violated | faults | nodes |\n|---|---:|---|---:|---:|\n",
+         one fails. That one is shrunk. Made by `{command}`, the same on every machine.\n\n{} of {} are found{medians}.\n\n\
+         | bug | seeds | violated | faults | nodes |\n|---|---:|---|---:|---:|\n",
         only.map_or("Every", |_| "One"),
         first + 1,
         found.len(),
-        bugs.len(),
-        counted(seeds, "seed"),
-        counted(faults, "fault")
+        bugs.len()
     );
     for (name, found) in bugs {
         let _ = match found {
