@@ -1,9 +1,10 @@
 //! Parser of EDN and JSON that keeps the position of every value.
 //!
-//! Nothing is converted: numbers of any size, and strings with their escapes, stay as written. Within one file equal
-//! values are written alike, and the checkers only compare values for equality. The crates for EDN either convert values or do
+//! Nothing is converted: numbers of any size, and strings with their escapes, stay as written. The checkers only
+//! compare canonical forms for equality. The crates for EDN either convert values or do
 //! not report their positions.
 
+use std::borrow::Cow;
 use std::fmt;
 use std::ops::Range;
 
@@ -101,7 +102,7 @@ impl fmt::Display for Form<'_> {
             FormKind::Nil => f.write_str("nil"),
             FormKind::Plain(text) => f.write_str(text),
             FormKind::Keyword(name) => write!(f, ":{name}"),
-            FormKind::Text(text) => write!(f, "\"{text}\""),
+            FormKind::Text(text) => write!(f, "\"{}\"", with_canonical_escapes(text)),
             FormKind::List(forms) => write!(f, "[{}]", all(forms).join(" ")),
             FormKind::Set(forms) => {
                 let mut elements = all(forms);
@@ -116,6 +117,17 @@ impl fmt::Display for Form<'_> {
             }
         }
     }
+}
+
+/// A string with only the escapes that JSON requires. Libraries differ in others: Go escapes `<`, and Python all but ASCII.
+pub(super) fn with_canonical_escapes(text: &str) -> Cow<'_, str> {
+    if text.contains('\\')
+        && let Ok(value) = serde_json::from_str::<String>(&format!("\"{text}\""))
+        && let Ok(quoted) = serde_json::to_string(&value)
+    {
+        return quoted[1..quoted.len() - 1].to_owned().into();
+    }
+    text.into()
 }
 
 /// Parser of the values in a part of a file.

@@ -12,8 +12,7 @@ use super::history::Outcome;
 use super::porcupine::{Effect, Entry};
 
 /// Notes for the user about the result.
-pub(super) const NOTE: &str =
-    "etcd: each key is checked by itself, and revisions and conditions are not";
+pub(super) const NOTE: &str = "etcd: each key is checked by itself, and revisions, conditions and keys that a range omits are not";
 
 /// The requests that change or read no key.
 const WITHOUT_KEYS: [&str; 3] = ["leaseGrant", "defragment", "compact"];

@@ -21,6 +21,9 @@ const PARTS: [&str; 8] = [
     "process", "type", "f", "value", "key", "time", "index", "error",
 ];
 
+/// The number of skipped operations that notes name.
+const MAX_NOTES: usize = 10;
+
 /// An event of the file.
 pub(super) struct Event<'a> {
     pub(super) process: &'a str,
@@ -56,10 +59,11 @@ fn is_log(text: &str) -> bool {
 pub(super) fn from_values<'a>(
     source: &'a Source,
     forms: Vec<Form<'a>>,
+    notes: &mut Vec<String>,
 ) -> Result<Vec<Event<'a>>, ScenarioError> {
     let mut events = Vec::with_capacity(forms.len());
     for (form, number) in forms.into_iter().zip(1..) {
-        events.extend(from_value(source, form, number)?);
+        events.extend(from_value(source, form, number, notes)?);
     }
     Ok(events)
 }
@@ -69,6 +73,7 @@ fn from_value<'a>(
     source: &'a Source,
     form: Form<'a>,
     number: u32,
+    notes: &mut Vec<String>,
 ) -> Result<Option<Event<'a>>, ScenarioError> {
     let FormKind::Map(entries) = form.kind else {
         let message = format!(
@@ -81,7 +86,7 @@ fn from_value<'a>(
     for (name, value) in entries {
         parts.add(&name, value);
     }
-    parts.take_event(source, form.at, number)
+    parts.take_event(source, form.at, number, notes)
 }
 
 /// The entries of the map of an event.
@@ -118,6 +123,7 @@ impl<'a> Parts<'a> {
         source: &'a Source,
         at: Range<usize>,
         number: u32,
+        notes: &mut Vec<String>,
     ) -> Result<Option<Event<'a>>, ScenarioError> {
         if let Some(place) = self.known[..3].iter().position(Option::is_none) {
             let message = format!("this event has no `{}`", PARTS[place]);
@@ -130,7 +136,7 @@ impl<'a> Parts<'a> {
         let (Some(process), Some(kind), Some(f)) = (process.take(), kind.take(), f.take()) else {
             return Ok(None);
         };
-        let Some((process, kind)) = client_and_type(source, &process, &kind, &f)? else {
+        let Some((process, kind)) = client_and_type(source, &process, &kind, &f, notes)? else {
             return Ok(None);
         };
         let is_k = |name: &&str| bare(name).eq_ignore_ascii_case("k");
@@ -158,8 +164,11 @@ fn position_of<const N: usize>(names: &[&str; N], name: &str) -> Option<usize> {
     (0..N).find(|place| names[*place] == name)
 }
 
-/// Reads the events in lines of text. Only lines about a numbered process count.
-pub(super) fn from_lines(source: &Source) -> Result<Vec<Event<'_>>, ScenarioError> {
+/// Reads the events in lines of text. Other lines are skipped.
+pub(super) fn from_lines<'a>(
+    source: &'a Source,
+    notes: &mut Vec<String>,
+) -> Result<Vec<Event<'a>>, ScenarioError> {
     let is_log = is_log(&source.text);
     let mut events = Vec::new();
     let mut start = 0;
@@ -173,7 +182,7 @@ pub(super) fn from_lines(source: &Source) -> Result<Vec<Event<'_>>, ScenarioErro
                 (forms.next()?, forms.next()?, forms.next()?)
             {
                 let value = forms.next()?;
-                let known = client_and_type(source, &process, &kind, &f)?;
+                let known = client_and_type(source, &process, &kind, &f, notes)?;
                 events.extend(known.map(|(process, kind)| Event {
                     process,
                     kind,
@@ -208,9 +217,21 @@ fn event_in(line: &str, is_log: bool) -> Option<usize> {
     let message =
         message.trim_start_matches(|c: char| c.is_whitespace() || "-:\u{feff}".contains(c));
     let (process, rest) = message.split_once(char::is_whitespace)?;
-    let is_event = process.bytes().all(|byte| byte.is_ascii_digit()) && !process.is_empty();
-    let is_event = is_event && rest.trim_start().starts_with(':');
+    let mut words = rest.split_whitespace();
+    let (kind, f) = (words.next()?, words.next().unwrap_or(""));
+    let is_event = if process.bytes().all(|byte| byte.is_ascii_digit()) {
+        kind.starts_with(':') || TYPES.contains(&kind) && f.starts_with(':')
+    } else {
+        kind.strip_prefix(':')
+            .is_some_and(|kind| TYPES.contains(&kind))
+            && super::known_operation(f).is_some()
+            && !is_nemesis(process)
+    };
     is_event.then(|| line.len() - message.len())
+}
+
+fn is_nemesis(process: &str) -> bool {
+    process.to_ascii_lowercase().contains("nemesis")
 }
 
 /// The process and the type of an event; none if the process is no client.
@@ -220,13 +241,16 @@ fn client_and_type<'a>(
     process: &Form<'a>,
     kind: &Form<'a>,
     f: &Form<'a>,
+    notes: &mut Vec<String>,
 ) -> Result<Option<(&'a str, &'static str)>, ScenarioError> {
     let process = match process.kind {
         FormKind::Text("nemesis" | ":nemesis") => return Ok(None),
-        FormKind::Keyword(name) if name.to_ascii_lowercase().contains("nemesis") => {
-            return Ok(None);
-        }
+        FormKind::Keyword(name) if is_nemesis(name) => return Ok(None),
         FormKind::Keyword(_) if f.name().and_then(super::known_operation).is_none() => {
+            let note = format!("{f} of process {process} is skipped: no model has this operation");
+            if notes.len() < MAX_NOTES && !notes.contains(&note) {
+                notes.push(note);
+            }
             return Ok(None);
         }
         FormKind::Plain(name) | FormKind::Text(name) | FormKind::Keyword(name) => name,
@@ -238,7 +262,10 @@ fn client_and_type<'a>(
             );
         }
     };
-    let name = kind.name().map(bare);
+    let name = match kind.kind {
+        FormKind::Plain(symbol) => Some(symbol),
+        _ => kind.name().map(bare),
+    };
     let place = name.and_then(|name| {
         let in_any_case = |known: &&str| known.eq_ignore_ascii_case(name);
         position_of(&TYPES, name).or_else(|| TYPES.iter().position(in_any_case))

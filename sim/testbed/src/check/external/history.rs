@@ -1,15 +1,10 @@
-//! Recorded histories: operations, each an invocation with its completion.
+//! Recorded histories: operations, each an invocation with its completion, and their places in the file.
 
 use std::ops::Range;
 
-use netsplit::SortedSet;
-use netsplit_format::source::{ScenarioError, Source};
+use netsplit_format::source::Source;
 
-use super::edn::{Form, FormKind, Reader};
-use super::events::{self, Event, Parts};
-use super::pairing::{MISMATCH_HELP, Pairing, is_other_key};
-use super::porcupine;
-use super::timestamp::Timestamp;
+use super::edn::Form;
 use crate::sort::SortByNumber;
 
 /// Operation of a client.
@@ -69,110 +64,6 @@ pub(super) struct RecordedHistory<'a> {
     pub(super) is_one_object: bool,
 }
 
-/// Reads a history: EDN or JSON, as one value that holds all events or one value for each; lines of text; or
-/// operations of Porcupine. The content shows which of them it is.
-///
-/// A process has a number or a name. Processes named by a keyword are left out: `:nemesis` reports faults, and is no
-/// client.
-pub(super) fn read(source: &Source) -> Result<RecordedHistory<'_>, ScenarioError> {
-    if events::is_lines(&source.text) {
-        return pair_events(source, events::from_lines(source)?, "line");
-    }
-    read_in_one_pass(source).map_or_else(|| read_values(source), Ok)
-}
-
-/// Parses the whole file, and then reads the events or operations in its values.
-fn read_values(source: &Source) -> Result<RecordedHistory<'_>, ScenarioError> {
-    let mut forms = Reader::of(source, 0..source.text.len()).all()?;
-    if let [Form { kind, .. }] = &mut forms[..]
-        && let FormKind::List(all) = kind
-    {
-        forms = std::mem::take(all).into_vec();
-    }
-    if forms.first().is_some_and(porcupine::is_operation) {
-        return porcupine::read(source, &forms);
-    }
-    let unit = unit(source, &forms, "event");
-    pair_events(source, events::from_values(source, forms)?, unit)
-}
-
-/// Reads events in the order of the file, and keeps one at a time in memory: all of them need eight times as much as the file.
-///
-/// None for any other file, and for one with an error, which [`read_values`] then finds again.
-fn read_in_one_pass(source: &Source) -> Option<RecordedHistory<'_>> {
-    let mut reader = Reader::of(source, 0..source.text.len());
-    let closing = reader.enter_list();
-    let mut pairing = Pairing::new(source, "event");
-    let (mut lines, mut numbers): (Vec<u32>, Vec<u32>) = Default::default();
-    let (mut last_time, mut last_start, mut has_own_lines) = (None, 0, true);
-    let (mut parts, mut number, mut line) = (Parts::default(), 0, 1);
-    while reader.has_value() {
-        let at = reader.map(|name, value| parts.add(&name, value))?;
-        number += 1;
-        let line_ends = line_ends(&source.text[last_start..at.start]);
-        has_own_lines &= number == 1 || line_ends > 0;
-        (line, last_start) = (line + line_ends, at.start);
-        let Some(event) = parts.take_event(source, at, number).ok()? else {
-            continue;
-        };
-        let time = event.time.as_ref().and_then(Timestamp::of);
-        if time.is_some() && time < last_time {
-            return None;
-        }
-        last_time = time.or(last_time);
-        pairing.add(event, numbers.len() as u64, &numbers).ok()?;
-        lines.push(line);
-        numbers.push(number);
-    }
-    if !reader.is_at_end(closing) {
-        return None;
-    }
-    let (places, unit) = match has_own_lines {
-        true => (lines, "line"),
-        false => (numbers, "event"),
-    };
-    Some(RecordedHistory {
-        operations: pairing.finish().ok()?,
-        places,
-        unit,
-        notes: Vec::new(),
-        is_one_object: false,
-    })
-}
-
-/// Unit of positions in the file: lines, unless a line holds several of these values.
-pub(super) fn unit(source: &Source, forms: &[Form<'_>], otherwise: &'static str) -> &'static str {
-    let between =
-        |pair: &[Form<'_>]| source.text[pair[0].at.start..pair[1].at.start].contains('\n');
-    match forms.windows(2).all(between) {
-        true => "line",
-        false => otherwise,
-    }
-}
-
-/// The line in which each of these positions is, counted from 1. They are in the order of the file.
-pub(super) fn lines(source: &Source, places: impl Iterator<Item = usize>) -> Vec<u32> {
-    let (mut line, mut counted) = (1, 0);
-    let line_of = |place: usize| {
-        line += line_ends(&source.text[counted..place]);
-        counted = place;
-        line
-    };
-    places.map(line_of).collect()
-}
-
-fn line_ends(text: &str) -> u32 {
-    // Sums of one byte are taken many at a time.
-    let in_chunk = |chunk: &[u8]| {
-        chunk
-            .iter()
-            .map(|byte| u8::from(*byte == b'\n'))
-            .sum::<u8>()
-    };
-    let chunks = text.as_bytes().chunks(u8::MAX.into());
-    chunks.map(|chunk| u32::from(in_chunk(chunk))).sum()
-}
-
 impl RecordedHistory<'_> {
     /// Orders all invocations and responses by their times, each with whether it is a response.
     ///
@@ -199,219 +90,35 @@ impl RecordedHistory<'_> {
     }
 }
 
-/// Pairs each invocation with the next event of its process, in the order of their times if need be.
-fn pair_events<'a>(
-    source: &'a Source,
-    mut events: Vec<Event<'a>>,
-    unit: &'static str,
-) -> Result<RecordedHistory<'a>, ScenarioError> {
-    if unit == "line" {
-        let lines = lines(source, events.iter().map(|event| event.at.start));
-        for (event, line) in events.iter_mut().zip(lines) {
-            event.number = line;
-        }
+/// Unit of positions in the file: lines, unless a line holds several of these values.
+pub(super) fn unit(source: &Source, forms: &[Form<'_>], otherwise: &'static str) -> &'static str {
+    let between =
+        |pair: &[Form<'_>]| source.text[pair[0].at.start..pair[1].at.start].contains('\n');
+    match forms.windows(2).all(between) {
+        true => "line",
+        false => otherwise,
     }
-    let mut notes = Vec::new();
-    let times = sort_by_time(source, &mut events, unit, &mut notes)?;
-    let places: Vec<u32> = events.iter().map(|event| event.number).collect();
-    let is_return: Vec<bool> = events.iter().map(|event| event.kind != "invoke").collect();
-    let mut pairing = Pairing::new(source, unit);
-    for (event, place) in events.into_iter().zip(0..) {
-        pairing.add(event, place, &places)?;
-    }
-    let mut recorded = RecordedHistory {
-        operations: pairing.finish()?,
-        places,
-        unit,
-        notes,
-        is_one_object: false,
-    };
-    if let Some(times) = times {
-        let times: Vec<_> = times.into_iter().zip(is_return).collect();
-        recorded.reorder(&times);
-    }
-    Ok(recorded)
 }
 
-/// Sorts the events by their `time` if it goes back, and returns the times in the new order.
-fn sort_by_time<'a>(
-    source: &Source,
-    events: &mut Vec<Event<'a>>,
-    unit: &str,
-    notes: &mut Vec<String>,
-) -> Result<Option<Vec<Timestamp<'a>>>, ScenarioError> {
-    let time = |event: &Event<'a>| event.time.as_ref().and_then(Timestamp::of);
-    let timed: Vec<(usize, Timestamp<'a>)> = events
-        .iter()
-        .enumerate()
-        .filter_map(|(index, event)| Some((index, time(event)?)))
-        .collect();
-    let goes_back = |pair: &&[(usize, Timestamp<'a>)]| pair[1].1 < pair[0].1;
-    let Some(back) = timed.windows(2).find(goes_back) else {
-        return Ok(None);
+/// The line in which each of these positions is, counted from 1. They are in the order of the file.
+pub(super) fn lines(source: &Source, places: impl Iterator<Item = usize>) -> Vec<u32> {
+    let (mut line, mut counted) = (1, 0);
+    let line_of = |place: usize| {
+        line += line_ends(&source.text[counted..place]);
+        counted = place;
+        line
     };
-    let (first, at) = (timed[0].1, events[back[1].0].number);
-    if !timed.iter().all(|(_, time)| time.is_comparable(first)) {
-        notes.push("the times are of several kinds, so the order of the file counts".to_owned());
-        return Ok(None);
-    }
-    if let Some(without) = events.iter().find(|event| time(event).is_none()) {
-        let message = format!("this event has no `time`, and the times go back in {unit} {at}");
-        return Err(ScenarioError::new(source, Some(without.at.clone()), message)
-            .help("with a time in every event they are sorted; without any, the order of the file counts"));
-    }
-    notes.push(format!(
-        "the times go back in {unit} {at}, so the events are sorted by `time`"
-    ));
-    let mut sorted: Vec<(Timestamp<'a>, Event<'a>)> = timed
-        .into_iter()
-        .map(|(_, time)| time)
-        .zip(events.drain(..))
-        .collect();
-    sorted.sort_by_key(|(time, _)| *time);
-    let (mut times, mut open) = (Vec::with_capacity(sorted.len()), SortedSet::new());
-    let mut sorted = sorted.into_iter().peekable();
-    while let Some((now, first)) = sorted.next() {
-        // Among events of the same time an invocation of a process may stand after its response.
-        let mut waiting = vec![first];
-        while let Some((_, event)) = sorted.next_if(|(time, _)| *time == now) {
-            waiting.push(event);
-        }
-        while !waiting.is_empty() {
-            let before = waiting.len();
-            let mut rest = Vec::new();
-            for event in waiting {
-                let is_next = match event.kind {
-                    "invoke" => open.insert(event.process),
-                    _ => open.remove(event.process),
-                };
-                match is_next {
-                    true => events.push(event),
-                    false => rest.push(event),
-                }
-            }
-            waiting = rest;
-            if waiting.len() == before {
-                events.append(&mut waiting);
-            }
-        }
-        times.resize(events.len(), now);
-    }
-    Ok(Some(times))
+    places.map(line_of).collect()
 }
 
-/// Gives each operation its key, if the history has keys without `:key`: Jepsen writes its independent keys as pairs of
-/// a key and a value.
-///
-/// The pairs are keys if every invocation has a pair for its value, and every compare-and-set a pair within that pair,
-/// or all three values in one vector.
-pub(super) fn find_keys<'a>(
-    source: &Source,
-    operations: &mut [Operation<'a>],
-) -> Result<(), ScenarioError> {
-    let has_key = |operation: &Operation<'_>| match operation.input.elements() {
-        [_, value] => operation.f != "cas" || value.pair().is_some(),
-        [_, _, _] => operation.f == "cas",
-        _ => false,
+pub(super) fn line_ends(text: &str) -> u32 {
+    // Sums of one byte are taken many at a time.
+    let in_chunk = |chunk: &[u8]| {
+        chunk
+            .iter()
+            .map(|byte| u8::from(*byte == b'\n'))
+            .sum::<u8>()
     };
-    if operations.iter().any(|operation| operation.key.is_some()) {
-        let without = operations.iter().find(|operation| operation.key.is_none());
-        return without.map_or(Ok(()), |without| {
-            let message = "this operation has no `key`, and others have one";
-            Err(
-                ScenarioError::new(source, Some(without.at.clone()), message)
-                    .help("either every operation says which key it is about, or none does"),
-            )
-        });
-    }
-    if let Some(without) = operations.iter().find(|operation| !has_key(operation)) {
-        // A read has no value of its own, so a pair in its place must be a key.
-        let is_read = |operation: &&Operation<'_>| matches!(operation.f, "read" | "get");
-        let mut reads = operations.iter().filter(is_read);
-        if let Some(with) = reads.find(|operation| has_key(operation)) {
-            let message = format!("this has no key, and {} has one", with.input);
-            let at = Some(without.input.at.clone());
-            return Err(ScenarioError::new(source, at, message)
-                .help("either every value is a pair of a key and a value, or none is"));
-        }
-        return Ok(());
-    }
-    for operation in operations {
-        let (key, value) = match operation.input.elements() {
-            [key, value] => (key.clone(), value.clone()),
-            [key, change @ ..] => {
-                let (kind, at) = (FormKind::List(change.into()), operation.input.at.clone());
-                (key.clone(), Form { kind, at })
-            }
-            [] => continue,
-        };
-        if let Outcome::Done(answer) = &mut operation.end
-            && let Some((returned, value)) = answer.pair()
-        {
-            if matches!(operation.f, "read" | "get") && is_other_key(&key, returned) {
-                let message =
-                    format!("this response is for key {returned}, and its invocation for {key}");
-                let at = Some(returned.at.clone());
-                return Err(ScenarioError::new(source, at, message).help(MISMATCH_HELP));
-            }
-            *answer = value.clone();
-        }
-        (operation.key, operation.input) = (Some(Box::new(key)), value);
-    }
-    Ok(())
-}
-
-#[cfg(test)]
-mod tests {
-    use proptest::prelude::*;
-
-    use super::*;
-
-    const HISTORIES: [&str; 3] = [
-        "{:process 0, :type :invoke, :f :write, :value [k +7N]}\n{:process 0 :type :ok :f :write :value nil}",
-        "[#jepsen.history.Op{:process 0, :type :invoke, :f :read} {:Process 0, :type :OK, :f :read, :value é1}]",
-        "{\"process\":0,\"type\":\"invoke\",\"f\":\"add\",\"value\":1}\n{\"process\": \"nemesis\", \"type\": 1, \"f\": null}",
-    ];
-
-    const INSERTIONS: [&str; 14] = [
-        "#_x ",
-        "#tag ",
-        "{",
-        "}",
-        "]",
-        ";x\n",
-        "\n",
-        ",",
-        "\u{a0}",
-        "é",
-        "N",
-        ":",
-        " :value 2 ",
-        "//\n",
-    ];
-
-    #[test]
-    fn usual_events_are_read_in_one_pass() {
-        for text in HISTORIES {
-            let source = Source::new("history", text);
-            let operations = read_in_one_pass(&source).map(|read| read.operations.len());
-            assert_eq!(operations, Some(1), "{text}");
-        }
-    }
-
-    proptest! {
-        #[test]
-        fn one_pass_reads_what_the_values_hold(
-            text in prop::sample::select(&HISTORIES[..]),
-            insertion in prop::sample::select(&INSERTIONS[..]),
-            place: prop::sample::Index,
-        ) {
-            let (before, after) = text.split_at(text.floor_char_boundary(place.index(text.len() + 1)));
-            let source = Source::new("history", format!("{before}{insertion}{after}"));
-            if let Some(in_one_pass) = read_in_one_pass(&source) {
-                let of_values = read_values(&source).expect("it is valid");
-                prop_assert_eq!(format!("{in_one_pass:?}"), format!("{of_values:?}"));
-            }
-        }
-    }
+    let chunks = text.as_bytes().chunks(u8::MAX.into());
+    chunks.map(|chunk| u32::from(in_chunk(chunk))).sum()
 }

@@ -5,8 +5,9 @@
 //! The history of a [Jepsen](https://jepsen.io) run, as in its `history.edn`: events in EDN, in one vector or one after
 //! another. Each event has a `:process`, a `:type` (`:invoke`, and then `:ok`, `:fail` if the operation certainly was
 //! not done, or `:info` if its outcome is unknown), a function `:f` and a `:value`. Everything else is ignored: tags,
-//! indices, and the events of processes without a number, which inject faults. The order in the file is the order of the
-//! events, unless their `:time` goes back, as in a file that was joined from several: then they are sorted by it.
+//! indices, and the events of the nemesis, which injects faults. The order in the file is the order of the
+//! events, unless their `:time` goes back, as in a file that was joined from several: then they are sorted by it, and operations that
+//! meet at one time count as concurrent, even those of one process.
 //!
 //! ```text
 //! {:process 0, :type :invoke, :f :write, :value 3}
@@ -54,7 +55,8 @@
 //! # Modules
 //!
 //! `file` decodes a file, and `edn` parses values and keeps their positions. `events` reads events, and `pairing` pairs
-//! each invocation with its completion, for `history`, in the order of `timestamp` if need be. `porcupine` and `etcd` read operations.
+//! each invocation with its completion, in the order of `timestamp` if need be. `porcupine` and `etcd` read operations.
+//! `reader` chooses among them, and returns a `history`.
 //! For registers, `register` converts the operations to calls for [`linearizable`](super::linearizable), with the help
 //! of `appends` and `order`, and `minimize` drops responses as long as the checker still reports a violation. `initial` has the
 //! initial values.
@@ -72,6 +74,7 @@ mod minimize;
 mod order;
 mod pairing;
 mod porcupine;
+mod reader;
 mod register;
 mod render;
 mod results;
@@ -243,8 +246,8 @@ fn check_operations(
     budget: u64,
     initial: &[InitialValue],
 ) -> Result<CheckReport, ScenarioError> {
-    let mut recorded = history::read(source)?;
-    history::find_keys(source, &mut recorded.operations)?;
+    let mut recorded = reader::read(source)?;
+    reader::find_keys(source, &mut recorded.operations)?;
     if let (Model::Kv, Some(first)) = (model, recorded.operations.first())
         && first.key.is_none()
         && !recorded.is_one_object
@@ -254,6 +257,7 @@ fn check_operations(
             .help("the model `kv` has keys: write :key \"k\" beside :value, or every value as [key value]"));
     }
     let keys = by_key(&recorded.operations);
+    let mut notes = std::mem::take(&mut recorded.notes);
     let result = match model {
         Model::Register | Model::CasRegister | Model::Kv => {
             let initial = initial::by_key(source, initial, &keys)?;
@@ -263,20 +267,30 @@ fn check_operations(
             let message = format!("the model `{model}` has no initial value");
             return Err(ScenarioError::new(source, None, message));
         }
-        Model::Set => results::sets(source, &recorded, &keys)?,
+        Model::Set => results::sets(source, &recorded, &keys, &mut notes)?,
         Model::Ids => results::generators(source, &recorded, &keys)?,
     };
     let mut operations = recorded.operations.iter();
     let result = match operations.any(|operation| operation.output().is_some()) {
+        true if result == CheckResult::Holds && all_reads_failed(&recorded.operations) => {
+            CheckResult::Unknown("no read completed, so nothing was checked".into())
+        }
         true => result,
         false => CheckResult::Unknown("no operation completed, so nothing was checked".into()),
     };
     Ok(CheckReport {
         result,
         summary: summary(source, model, &recorded, keys.len()),
-        notes: recorded.notes,
+        notes,
         guarantee: model.guarantee(),
     })
+}
+
+/// Whether there are reads, and neither a read nor a compare-and-set has observed a value.
+fn all_reads_failed(operations: &[Operation<'_>]) -> bool {
+    let is_read = |operation: &Operation<'_>| matches!(operation.f, "read" | "get");
+    let mut done = operations.iter().filter(|one| one.output().is_some());
+    operations.iter().any(is_read) && !done.any(|one| is_read(one) || one.f == "cas")
 }
 
 /// The indices of the operations by key, in the order of the file.

@@ -10,7 +10,7 @@ use super::events::{EVENT_HELP, Event};
 use super::history::{Operation, Outcome};
 
 /// Operations that write their value.
-const WRITES: [&str; 2] = ["write", "put"];
+const WRITES: [&str; 3] = ["write", "put", "add"];
 
 /// Operations whose invocation has a value.
 const WITH_INPUT: [&str; 5] = ["write", "put", "append", "cas", "add"];

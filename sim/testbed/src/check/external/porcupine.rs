@@ -11,8 +11,11 @@
 //! |---|---|
 //! | operation | `Op`, `Type`, `Kind`: `get`, `read`, `put`, `write`, `set`, `append`, `delete`, `del`, `cas`; or 0, 1, 2 for get, put, append, as in MIT 6.5840 |
 //! | key, written value | `Key`, `Value`; a `cas` has `Old` or `Expected`, and `New` or `Value` |
-//! | read value | `Value`, or the output itself; absent if `Found` or `Exists` is false |
+//! | read value | `Value`, or the output itself; absent if `Found` or `Exists` is false, or the error is one like `ErrNoKey` |
 //! | outcome | unknown if `Unknown` is true, `Ok` is false, or `Err` or `Error` names an error |
+//! | refused `cas` | `Swapped`, `Ok` or the output itself is false |
+//!
+//! Go writes `false` for a field that is not set. So `Ok` counts only for a `cas` if it is true for no other kind of operation.
 //!
 //! Operations of the same time are concurrent, as in Porcupine. One without `Return` has an unknown outcome.
 
@@ -33,6 +36,12 @@ const NAMES: [&str; 6] = ["op", "type", "kind", "f", "operation", "opType"];
 
 /// Operations that MIT 6.5840 numbers.
 const NUMBERED: [&str; 3] = ["get", "put", "append"];
+
+/// Fields of an output that say whether the operation succeeded.
+const SUCCESS: [&str; 2] = ["ok", "success"];
+
+/// Errors that report an absent key, in lower case and without `err`, spaces and signs.
+const NO_KEY: [&str; 4] = ["nokey", "nosuchkey", "notfound", "keynotfound"];
 
 /// Fields of an input that identify the client or the request.
 const IDENTITIES: [&str; 8] = [
@@ -86,6 +95,7 @@ pub(super) fn read<'a>(
     let (mut operations, mut places, mut notes) = (Vec::new(), Vec::new(), Vec::new());
     let mut times: Vec<(Timestamp<'a>, bool)> = Vec::new();
     let leases = etcd::Leases::of(forms);
+    let is_ok_for_cas = is_ok_only_for_cas(forms);
     for (index, form) in forms.iter().enumerate() {
         let first = times.first().map(|(time, _)| *time);
         let (called, returned) = times_of(source, form, first)?;
@@ -97,7 +107,7 @@ pub(super) fn read<'a>(
                 }
                 leases.effects(source, &entry)?
             }
-            false => vec![effect(source, &entry)?],
+            false => vec![effect(source, &entry, is_ok_for_cas)?],
         };
         for mut effect in effects {
             let returned = returned.filter(|_| effect.end != Outcome::Unknown);
@@ -123,6 +133,7 @@ pub(super) fn read<'a>(
             });
         }
     }
+    notes.extend(assumptions(forms, &operations));
     let mut recorded = RecordedHistory {
         operations,
         places,
@@ -133,6 +144,49 @@ pub(super) fn read<'a>(
     };
     recorded.reorder(&times);
     Ok(recorded)
+}
+
+/// The field of an input that names its operation.
+fn name_in<'f, 'a>(input: &'f Form<'a>) -> Option<&'f Form<'a>> {
+    NAMES.iter().find_map(|name| input.get(name))
+}
+
+/// Whether one of these fields of an output has this value.
+fn says(output: &Form<'_>, fields: &[&str], value: &str) -> bool {
+    let mut values = fields.iter().filter_map(|field| output.get(field));
+    values.any(|said| said.kind == FormKind::Plain(value))
+}
+
+/// Whether `Ok` is true for some compare-and-set, and for no other operation.
+fn is_ok_only_for_cas(forms: &[Form<'_>]) -> bool {
+    let is_ok = |form: &&Form<'_>| {
+        form.get("output")
+            .is_some_and(|it| says(it, &SUCCESS, "true"))
+    };
+    let name = |form: &Form<'_>| operation(name_in(form.get("input")?)?.name()?);
+    let mut names = forms.iter().filter(is_ok).map(name).peekable();
+    names.peek().is_some() && names.all(|name| name == Some("cas"))
+}
+
+/// Notes on fields that may mean something else in the user's model.
+fn assumptions(forms: &[Form<'_>], operations: &[Operation<'_>]) -> Vec<String> {
+    let mut notes = Vec::new();
+    let mut names = forms.iter().filter_map(|form| name_in(form.get("input")?));
+    if names.any(|name| name.kind == FormKind::Plain("2")) {
+        notes.push("operations 0, 1 and 2 are read as get, put and append".to_owned());
+    }
+    let has_failed = |f| {
+        operations
+            .iter()
+            .any(|one| one.f == f && one.end == Outcome::Failed)
+    };
+    if has_failed("get") {
+        notes.push("a get with an error or `Ok` false is not checked; write `Found` false for an absent key".to_owned());
+    }
+    if has_failed("cas") {
+        notes.push("a refused cas is not checked against the value of its key".to_owned());
+    }
+    notes
 }
 
 /// The fields of an operation. One without a return may have no output.
@@ -197,14 +251,16 @@ fn times_of<'a>(
 }
 
 /// The effect of an operation of a user's own type.
-fn effect<'a>(source: &Source, entry: &Entry<'_, 'a>) -> Result<Effect<'a>, ScenarioError> {
+fn effect<'a>(
+    source: &Source,
+    entry: &Entry<'_, 'a>,
+    is_ok_for_cas: bool,
+) -> Result<Effect<'a>, ScenarioError> {
     let (input, output) = (entry.input, entry.output);
     let refuse = |at: &Range<usize>, message: String| {
         Err(ScenarioError::new(source, Some(at.clone()), message).help(OPERATION_HELP))
     };
-    let any =
-        |form: &Form<'a>, names: &[&str]| names.iter().find_map(|name| form.get(name)).cloned();
-    let Some(name) = any(input, &NAMES) else {
+    let Some(name) = name_in(input) else {
         return refuse(&input.at, "this `Input` has no `Op`".into());
     };
     let f = match name.kind {
@@ -225,44 +281,64 @@ fn effect<'a>(source: &Source, entry: &Entry<'_, 'a>) -> Result<Effect<'a>, Scen
         let message = format!("this `Input` has no `Key`, and `{name}` is not read");
         return refuse(at, message);
     }
-    let says = |names: &[&str], answer: &str| {
-        any(output, names).is_some_and(|said| said.kind == FormKind::Plain(answer))
-    };
-    let error = any(output, &["err", "error"]);
-    let error = error.as_ref().and_then(Form::name).unwrap_or("");
-    let is_error = !["", "OK", "ErrNoKey"].contains(&error);
-    let is_uncertain = is_error || says(&["unknown", "timeout", "timedOut", "failed"], "true");
     let nothing = Form::nil(entry.at.clone());
     let written = written_value(f, input, &nothing);
     let Some(written) = written else {
         return refuse(&input.at, format!("this `Input` of a `{f}` has no `Value`"));
     };
-    let is_refused = says(&["ok", "success", "swapped"], "false");
-    let end = match f {
-        "get" if is_uncertain || is_refused => Outcome::Failed,
-        "get" if error == "ErrNoKey" || says(&["found", "exists"], "false") => {
-            Outcome::Done(nothing)
-        }
-        "get" => match (&output.kind, output.get("value")) {
-            (FormKind::Map(_), Some(value)) => Outcome::Done(value.clone()),
-            (FormKind::Map(_), None) => {
-                let message = format!("this `Output` of a `{f}` has no `Value`");
-                return refuse(&output.at, message);
-            }
-            _ => Outcome::Done(output.clone()),
-        },
-        // A compare-and-set that found another value did nothing, and so did a put of an old version.
-        "cas" if is_refused && !is_uncertain => Outcome::Failed,
-        _ if error == "ErrVersion" => Outcome::Failed,
-        _ if is_uncertain || is_refused => Outcome::Unknown,
-        _ => Outcome::Done(written.clone()),
+    let Some(end) = outcome(f, output, &written, is_ok_for_cas) else {
+        return refuse(
+            &output.at,
+            format!("this `Output` of a `{f}` has no `Value`"),
+        );
     };
     Ok(Effect {
         f,
-        at: name.at,
+        at: name.at.clone(),
         key,
         input: written,
         end,
+    })
+}
+
+/// The outcome that an output reports; none if a get lacks its value. A get has `written` nil.
+fn outcome<'a>(
+    f: &str,
+    output: &Form<'a>,
+    written: &Form<'a>,
+    is_ok_for_cas: bool,
+) -> Option<Outcome<'a>> {
+    let error = output.get("err").or_else(|| output.get("error"));
+    let mut name = error.and_then(Form::name).unwrap_or("").to_lowercase();
+    name.retain(char::is_alphanumeric);
+    let has_no_key = NO_KEY.contains(&name.trim_start_matches("err"));
+    // Go writes a value of its type `error` as a map.
+    let is_error = !(name.is_empty() || name == "ok" || has_no_key)
+        || error.is_some_and(|error| matches!(error.kind, FormKind::Map(_)));
+    let is_uncertain = is_error
+        || says(
+            output,
+            &["unknown", "timeout", "timedOut", "failed"],
+            "true",
+        );
+    let is_refused = says(output, &SUCCESS, "false") && (f == "cas" || !is_ok_for_cas);
+    let is_false = output.kind == FormKind::Plain("false");
+    let is_unswapped = is_refused || is_false || says(output, &["swapped"], "false");
+    Some(match f {
+        "get" if is_uncertain || is_refused && !has_no_key => Outcome::Failed,
+        "get" if has_no_key || says(output, &["found", "exists"], "false") => {
+            Outcome::Done(written.clone())
+        }
+        "get" if matches!(output.kind, FormKind::Map(_)) => {
+            Outcome::Done(output.get("value")?.clone())
+        }
+        "get" => Outcome::Done(output.clone()),
+        // A compare-and-set that found another value did nothing, and so did a put of an old version or of an absent key.
+        "cas" if is_unswapped && !is_uncertain => Outcome::Failed,
+        "cas" | "put" if has_no_key && !is_uncertain => Outcome::Failed,
+        _ if name == "errversion" => Outcome::Failed,
+        _ if is_uncertain || is_refused => Outcome::Unknown,
+        _ => Outcome::Done(written.clone()),
     })
 }
 

@@ -14,7 +14,7 @@ use netsplit_format::source::{ScenarioError, Source};
 use rustc_hash::FxHasher;
 
 use super::appends::{self, Interpretation};
-use super::edn::{Form, FormKind};
+use super::edn::{Form, FormKind, with_canonical_escapes};
 use super::history::{Operation, Outcome};
 use super::{MINIMIZE_BUDGET, Model, initial, order};
 use crate::check::linearizable::{self, Calls};
@@ -321,7 +321,8 @@ fn effect(
 pub(super) fn text<'a>(model: Model, form: &Form<'a>) -> Cow<'a, str> {
     match (model, &form.kind) {
         (Model::Kv, FormKind::Nil) => "".into(),
-        (Model::Kv, FormKind::Text(text)) | (_, FormKind::Plain(text)) => (*text).into(),
+        (Model::Kv, FormKind::Text(text)) => with_canonical_escapes(text),
+        (_, FormKind::Plain(text)) => (*text).into(),
         _ => form.to_string().into(),
     }
 }

@@ -122,6 +122,7 @@ pub(super) fn sets(
     source: &Source,
     recorded: &RecordedHistory<'_>,
     keys: &[(String, Vec<usize>)],
+    notes: &mut Vec<String>,
 ) -> Result<CheckResult, ScenarioError> {
     let (mut anomalies, mut read, mut never_read) = (Vec::new(), 0, 0);
     for (key, positions) in keys {
@@ -138,6 +139,12 @@ pub(super) fn sets(
             "no read was invoked after an add had returned; {never_read} elements were never read"
         );
         return Ok(CheckResult::Unknown(why));
+    }
+    if anomalies.is_empty() && never_read > 0 {
+        let all = read + never_read;
+        notes.push(format!(
+            "no read has checked {never_read} of {all} elements"
+        ));
     }
     Ok(from_anomalies(recorded, anomalies))
 }

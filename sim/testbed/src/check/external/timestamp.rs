@@ -69,7 +69,9 @@ fn date(text: &str) -> Option<Timestamp<'_>> {
     let is_date =
         is_like(day, "0000-00-00") && time.get(..8).is_some_and(|time| is_like(time, "00:00:00"));
     let zone = text.len() - time.len() + zone;
-    is_date.then(|| Timestamp::Date(&text[zone..], &text[..zone]))
+    let (local, zone) = text.split_at(zone);
+    let is_utc = ["+00:00", "+0000", "+00"].contains(&zone);
+    is_date.then_some(Timestamp::Date(if is_utc { "Z" } else { zone }, local))
 }
 
 #[cfg(test)]
@@ -99,6 +101,7 @@ mod tests {
             );
         }
         assert_eq!(of("1e3"), of("1000.0"));
+        assert_eq!(of("2026-07-20T10:00:00+00:00"), of("2026-07-20T10:00:00Z"));
     }
 
     #[test]

@@ -410,7 +410,7 @@ fn requests_of_etcd_are_operations_on_keys() {
     }
     assert_snapshot!(report(Model::Kv, &history(&[(&put, done), (&get, found)])), @"
     history: 2 operations by 2 processes; as kv
-    note: etcd: each key is checked by itself, and revisions and conditions are not
+    note: etcd: each key is checked by itself, and revisions, conditions and keys that a range omits are not
     holds: linearizable
     ");
 }

@@ -1,5 +1,6 @@
 //! Valid and invalid histories, malformed files, and random input.
 
+mod ambiguous;
 mod formats;
 mod models;
 mod parse;

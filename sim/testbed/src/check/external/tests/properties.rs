@@ -5,7 +5,8 @@ use std::collections::BTreeSet;
 use proptest::prelude::*;
 
 use super::super::edn::Form;
-use super::super::history::{self, Operation, RecordedHistory};
+use super::super::history::{Operation, Outcome, RecordedHistory};
+use super::super::reader;
 use super::super::register::{Register, RegisterOp};
 use super::super::{minimize, order, set};
 use super::*;
@@ -104,10 +105,8 @@ fn can_finish(rest: &[&Operation<'_>], held: &str) -> bool {
 }
 
 fn read(source: &Source) -> RecordedHistory<'_> {
-    let mut recorded = history::read(source).expect("it is a history");
-    recorded
-        .operations
-        .retain(|one| one.end != history::Outcome::Failed);
+    let mut recorded = reader::read(source).expect("it is a history");
+    recorded.operations.retain(|one| one.end != Outcome::Failed);
     recorded
 }
 
@@ -176,7 +175,7 @@ proptest! {
         ops in prop::collection::vec(any::<PlannedOp>(), 1..40)
     ) {
         let source = Source::new("history", events_of(&ops, on_a_set));
-        let recorded = history::read(&source).expect("it is a history");
+        let recorded = reader::read(&source).expect("it is a history");
         let all: Vec<usize> = (0..recorded.operations.len()).collect();
         let found = set::check(&source, &recorded, &all).expect("it is one of a set");
         let anomalies_result: BTreeSet<&str> = found.anomalies.iter().map(|anomaly| &*anomaly.element).collect();
@@ -193,9 +192,9 @@ proptest! {
                 };
                 events.push((one.invoked, format!("{process} invoke {f} {input}\n")));
                 let end = match one.end {
-                    history::Outcome::Done(_) => "ok",
-                    history::Outcome::Failed => "fail",
-                    history::Outcome::Unknown => continue,
+                    Outcome::Done(_) => "ok",
+                    Outcome::Failed => "fail",
+                    Outcome::Unknown => continue,
                 };
                 events.push((one.returned, format!("{process} {end} {f} {answer}\n")));
             }

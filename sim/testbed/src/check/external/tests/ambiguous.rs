@@ -1,0 +1,103 @@
+//! Histories that can be read in several ways: the result is right, or a note names the assumption.
+
+use super::*;
+
+/// Operations of Porcupine on one key, one after another: the fields of each input, and its output.
+fn porcupine(operations: &[(&str, &str)]) -> String {
+    let line = |((input, output), time): (&(&str, &str), u32)| {
+        format!(
+            r#"{{"Input":{{"Key":"k",{input}}},"Call":{time},"Output":{output},"Return":{time}}}"#
+        )
+    };
+    operations.iter().zip(0..).map(line).collect()
+}
+
+const PUT: &str = r#""Op":"put","Value":1"#;
+const CAS: &str = r#""Op":"cas","Old":1,"New":2"#;
+const GET: &str = r#""Op":"get""#;
+
+#[track_caller]
+fn assert_reports(model: Model, text: &str, part: &str) {
+    let report = check(&Source::new("history", text), model, BUDGET).expect("it is valid");
+    assert!(report.to_string().contains(part), "{report}");
+}
+
+#[test]
+fn porcupine_fields_of_a_cas_do_not_discard_reads() {
+    for field in ["Ok", "Swapped"] {
+        let read = |value| {
+            let unset = format!(r#"{{"{field}":false,"Value":{value}}}"#);
+            let set = format!(r#"{{"{field}":true}}"#);
+            porcupine(&[(PUT, &unset), (CAS, &set), (GET, &unset)])
+        };
+        assert_holds(Model::Kv, &read(2));
+        assert_violated(Model::Kv, &read(1));
+    }
+}
+
+#[test]
+fn porcupine_refused_cas_has_no_effect() {
+    for output in ["false", r#"{"Ok":true,"Swapped":false}"#] {
+        let read = |value| porcupine(&[(PUT, "{}"), (CAS, output), (GET, value)]);
+        assert_reports(Model::Kv, &read("1"), "value of its key\nholds");
+        assert_violated(Model::Kv, &read("2"));
+    }
+}
+
+#[test]
+fn porcupine_errors_report_absent_keys_or_unknown_outcomes() {
+    let history = |put, get| porcupine(&[(PUT, put), (GET, get)]);
+    let absent = r#"{"Err":"key not found"}"#;
+    assert_violated(Model::Kv, &history("{}", absent));
+    assert_holds(Model::Kv, &history(r#"{"Err":{}}"#, absent));
+    assert_holds(Model::Kv, &history(r#"{"Err":"ErrNoKey"}"#, absent));
+    let failed = history("{}", r#"{"Err":"leader not found"}"#);
+    assert_reports(Model::Kv, &failed, "for an absent key\nUNKNOWN");
+}
+
+#[test]
+fn strings_are_equal_whatever_their_escapes() {
+    let read = |value| porcupine(&[(r#""Op":"put","Value":"<é\n""#, "{}"), (GET, value)]);
+    for model in [Model::Kv, Model::Register] {
+        assert_holds(model, &read(r#""\u003c\u00e9\u000a""#));
+        assert_violated(model, &read(r#""\\u003cé\n""#));
+    }
+}
+
+#[test]
+fn lines_of_named_clients_and_types_without_a_colon_count() {
+    assert_violated(Model::Register, "c1 :invoke :read nil\nc1 :ok :read 7");
+    assert_violated(Model::Register, "1 :invoke :read nil\n1 ok :read 7");
+}
+
+#[test]
+fn unchecked_operations_are_named() {
+    let skipped = events("0 invoke read\n0 ok read\n:b invoke incr\n:b ok incr");
+    assert_reports(Model::Register, &skipped, ":incr of process :b is skipped");
+    let unread =
+        "0 invoke add\n0 ok add 1\n0 invoke read\n0 ok read [1]\n0 invoke add 2\n0 ok add 2";
+    assert_reports(
+        Model::Set,
+        &events(unread),
+        "checked 1 of 2 elements\nholds",
+    );
+}
+
+#[test]
+fn ignored_times_are_named() {
+    let at = |time| {
+        events(&format!(
+            "0 invoke read nil :time 1\n0 ok read nil :time {time:?}"
+        ))
+    };
+    assert_reports(
+        Model::Register,
+        &at("10:00:03"),
+        "neither a number nor a date",
+    );
+    assert_reports(
+        Model::Register,
+        &at("2026-07-20T10:00:00Z"),
+        "several kinds",
+    );
+}
