@@ -8,8 +8,7 @@ use netsplit_format::fault_file::FaultFile;
 use toml::Spanned;
 
 use super::validator::Validator;
-use crate::world::dns::DnsFault;
-use crate::world::fault::{Fault, FaultSpec};
+use crate::world::fault::{DnsFault, Fault, FaultSpec};
 use crate::world::network::NetworkSetup;
 use crate::world::target::{Group, Target};
 

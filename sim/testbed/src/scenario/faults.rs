@@ -2,7 +2,7 @@
 
 use std::ops::Range;
 
-use netsplit::{FaultModel, Span, SpanRange};
+use netsplit::{Span, SpanRange};
 use netsplit_format::alternatives::Names;
 use netsplit_format::fault_file::{CrashAtFile, DropQueueFile, FaultFile, ResolverFile, SlowFile};
 use netsplit_format::schema_docs::SchemaDocs;
@@ -10,9 +10,8 @@ use toml::Spanned;
 
 use super::ScenarioError;
 use super::validator::Validator;
-use crate::world::dns::DnsFault;
 use crate::world::fault::{
-    ClockFault, CrashKind, CrashPoint, DiskFault, EventTrigger, Fault, FaultSpec,
+    ClockFault, CrashKind, CrashPoint, DiskFault, DnsFault, EventTrigger, Fault, FaultSpec,
 };
 use crate::world::target::Target;
 
@@ -38,30 +37,6 @@ const LEAST_FLAP: Span = Span::millis(1);
 
 /// Limit for the repetitions of a fault: each has its own random choices.
 const MOST_TIMES: u64 = 1 << 16;
-
-/// Fault model that allows every fault.
-pub(super) const ANY_FAULT: FaultModel = FaultModel {
-    lost_servers: u32::MAX,
-    lying_flushes: true,
-    drift_ppm: u32::MAX,
-    clocks_apart: None,
-    queue_missed: Span::ZERO,
-};
-
-/// Limits of faults in this scenario.
-#[derive(Default)]
-pub(super) struct FaultLimits {
-    /// Whether processing takes time.
-    pub(super) costs: bool,
-    /// Faults that the mode survives; [`ANY_FAULT`] in a scenario that expects a violation.
-    pub(super) fault_model: FaultModel,
-    /// Duration of the fault phase.
-    pub(super) length: Span,
-    /// Whether processes use the name service.
-    pub(super) uses_dns: bool,
-    /// Largest difference between wall clocks without faults.
-    pub(super) apart: Span,
-}
 
 impl Validator<'_> {
     pub(super) fn fault(&self, fault: Spanned<FaultFile>) -> Result<FaultSpec, ScenarioError> {

@@ -3,19 +3,42 @@
 use std::cell::RefCell;
 use std::ops::Range;
 
-use netsplit::{NodeClass, NodeId, Span};
+use netsplit::{FaultModel, NodeClass, NodeId, Span};
 use netsplit_format::alternatives::{Names, NodesFile};
 use netsplit_format::file::{self, ExpectFile, File};
 use netsplit_format::former_keys::GUARANTEES;
 use netsplit_format::options;
 use toml::Spanned;
 
-use super::faults::{ANY_FAULT, FaultLimits};
 use super::mode_info::{Contract, ModeInfo};
 use super::{Expect, ScenarioError, Setup, Source};
 use crate::world::fault::FaultSpec;
 use crate::world::recovery::RecoveryScope;
 use crate::world::target::Zones;
+
+/// Fault model that allows every fault.
+const ANY_FAULT: FaultModel = FaultModel {
+    lost_servers: u32::MAX,
+    lying_flushes: true,
+    drift_ppm: u32::MAX,
+    clocks_apart: None,
+    queue_missed: Span::ZERO,
+};
+
+/// Limits of faults in this scenario.
+#[derive(Default)]
+pub(super) struct FaultLimits {
+    /// Whether processing takes time.
+    pub(super) costs: bool,
+    /// Faults that the mode survives; [`ANY_FAULT`] in a scenario that expects a violation.
+    pub(super) fault_model: FaultModel,
+    /// Duration of the fault phase.
+    pub(super) length: Span,
+    /// Whether processes use the name service.
+    pub(super) uses_dns: bool,
+    /// Largest difference between wall clocks without faults.
+    pub(super) apart: Span,
+}
 
 /// Choices for `heal`.
 pub(super) const HEAL: [(&str, RecoveryScope); 3] = [

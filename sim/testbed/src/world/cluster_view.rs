@@ -1,4 +1,4 @@
-//! Index from node names to slots, and the read-only view of the processes for invariants.
+//! Read-only view of the processes for invariants.
 //!
 //! Invariants compare votes and committed entries with the records that are durable, so a missing flush is found at the
 //! first election or write, and not only when a crash happens to hit it.
@@ -7,41 +7,6 @@ use netsplit::{Cluster, DiskView, Incarnation, Mode, NodeId};
 
 use super::environment::Environment;
 use super::node::Node;
-
-/// Size of a table in which each letter has a place of its own by its last bits.
-const CLASSES: usize = 32;
-
-/// Index from node names to slots.
-pub(super) struct NodeIndex {
-    /// By letter of the name: slot of the first node, and number of nodes.
-    classes: [(u32, u32); CLASSES],
-}
-
-impl NodeIndex {
-    pub(super) fn new(ids: &[NodeId]) -> NodeIndex {
-        let mut classes = [(0, 0); CLASSES];
-        for (slot, id) in ids.iter().enumerate() {
-            let (first, count) = &mut classes[NodeIndex::class(*id)];
-            if *count == 0 {
-                *first = slot as u32;
-            }
-            *count += 1;
-        }
-        NodeIndex { classes }
-    }
-
-    #[inline]
-    fn class(id: NodeId) -> usize {
-        id.letter() as usize % CLASSES
-    }
-
-    #[inline]
-    pub(super) fn slot(&self, id: NodeId) -> usize {
-        let (first, count) = self.classes[NodeIndex::class(id)];
-        assert!(id.number() <= count, "there is no {id}");
-        (first + id.number() - 1) as usize
-    }
-}
 
 /// Read-only view of the processes, for invariants.
 pub(super) struct View<'a, M: Mode> {

@@ -10,6 +10,7 @@ use tracing::{debug, trace};
 
 use super::digest_tag;
 use super::environment::{EnvEvent, EnvInput, Environment, Processes};
+use super::fault::DnsFault;
 use super::random::{Key, Purpose};
 use crate::check::fault_log::Scope;
 
@@ -18,17 +19,6 @@ pub const LOOKUP_LATENCY: SpanRange = SpanRange {
     min: Span::millis(1),
     max: Span::millis(10),
 };
-
-/// Kind of name service fault. If several affect a node, the last of these applies.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum DnsFault {
-    /// Lookups return the directory as of the beginning of the fault.
-    Stale,
-    /// Lookups return an empty list.
-    Empty,
-    /// Lookups get no response.
-    Silent,
-}
 
 /// Directory of the name service, and its active faults.
 pub(super) struct NameService {

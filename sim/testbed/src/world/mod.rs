@@ -38,6 +38,7 @@ mod log_fault;
 mod machine;
 pub mod network;
 mod node;
+mod node_index;
 mod nodes;
 pub mod panics;
 mod participant;

@@ -6,7 +6,7 @@
 use netsplit::StreamId;
 use slab::Slab;
 
-use super::cluster_view::NodeIndex;
+use super::node_index::NodeIndex;
 
 /// Values by the id of their stream.
 pub(super) struct StreamTable<T> {

@@ -22,9 +22,9 @@ pub(super) use self::stream::FirstSegment;
 use self::stream::{Direction, QueuedSegment, Segment, Stream, Transport};
 pub use self::stream::{INITIAL_RTO, MAX_RTO, MIN_RTO};
 use super::any_message::AnyMessage;
-use super::cluster_view::NodeIndex;
 use super::digest_tag;
 use super::environment::{EnvInput, Environment, Processes};
+use super::node_index::NodeIndex;
 use super::random::Draw;
 use super::stream_table::StreamTable;
 

@@ -2,10 +2,9 @@
 
 use netsplit::Span;
 
-use super::super::dns::DnsFault;
 use super::super::network::{LinkFault, PacketFaults};
 use super::super::target::PartitionShape;
-use super::{ClockFault, CrashKind, CrashPoint, DiskFault, Fault};
+use super::{ClockFault, CrashKind, CrashPoint, DiskFault, DnsFault, Fault};
 
 impl Fault {
     /// Description of the fault, given the names of the nodes in each group.

@@ -9,7 +9,6 @@ mod tests;
 
 use netsplit::{SortedSet, SpanRange};
 
-use super::dns::DnsFault;
 use super::network::{LinkFault, LinkRule};
 use super::random::{Chance, Stream};
 use super::target::{Candidates, Group, PartitionShape, bind};
@@ -163,6 +162,17 @@ pub enum CrashPoint {
         /// Ordinal of the message, from 1, counted from the beginning of the fault.
         nth: u32,
     },
+}
+
+/// Kind of name service fault. If several affect a node, the last of these applies.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum DnsFault {
+    /// Lookups return the directory as of the beginning of the fault.
+    Stale,
+    /// Lookups return an empty list.
+    Empty,
+    /// Lookups get no response.
+    Silent,
 }
 
 /// Kind of disk fault.
