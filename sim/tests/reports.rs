@@ -20,7 +20,7 @@ fn bug_detection_is_up_to_date() {
             .unwrap_or_else(|problem| panic!("{problem}"));
         assert!(
             page.contains(&inputs),
-            "reports/bug_detection/{name}.md is stale; `cargo run --release -- detect-bugs {name} --out reports/bug_detection` makes it anew, in some minutes"
+            "reports/bug_detection/{name}.md is stale; `cargo run --release -- detect-bugs {name} --seeds 2000 --out reports/bug_detection` makes it anew, in some minutes"
         );
     }
 }
