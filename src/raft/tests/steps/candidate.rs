@@ -92,3 +92,32 @@ fn candidate_persists_newer_term_of_refusal() {
     );
     assert_eq!(candidate.role(), "follower");
 }
+
+#[test]
+fn candidate_ignores_refusal_of_voter_that_has_granted() {
+    let mut candidate = server(3, 0, &[]);
+    candidate.fire(Timer::Election);
+    candidate.deliver(n(2), vote(1, true));
+    candidate.deliver(n(2), vote(1, false)).assert_effects("");
+    candidate.deliver(n(3), vote(1, false)).assert_effects("");
+    candidate.flushed(1);
+    assert_eq!(candidate.role(), "leader");
+}
+
+/// A membership is in force as soon as it is in the log (Raft paper, section 6).
+#[test]
+fn new_voter_campaigns_before_its_membership_is_committed() {
+    let voters = |numbers: &[u32]| Entry {
+        term: Term(1),
+        command: Command::ConfChange(Members::of(numbers.iter().copied().map(n))),
+    };
+    let changes = Record::Entries {
+        first: Index(1),
+        entries: [voters(&[2, 3]), voters(&[1, 2, 3])].into_iter().collect(),
+    };
+    let disk = [Ok(hard_state(1, None)), Ok(changes)];
+    let (mut server, _) = TestNode::<Server>::boot(n(1), 3, plain(), &disk);
+    server.deliver(n(2), append(1, at(2, 1), &[], 1));
+    server.fire(Timer::Election);
+    assert_eq!((server.commit(), server.role()), (1, "candidate"));
+}

@@ -136,3 +136,12 @@ fn restarted_server_ignores_candidates_if_leases_are_enabled() {
         assert_eq!(output.messages().count(), responses);
     }
 }
+
+#[test]
+fn server_ignores_pre_vote_granted_for_earlier_term() {
+    let mut server = server_with_pre_vote();
+    server.fire(Timer::Election);
+    server.deliver(n(2), pre_vote(2, true)).assert_effects("");
+    server.deliver(n(2), pre_vote(3, true));
+    assert_eq!(server.process.durable.term, Term(3));
+}

@@ -204,3 +204,69 @@ fn follower_ignores_read_index_of_other_incarnation() {
     };
     follower.deliver(n(2), old).assert_effects("");
 }
+
+#[test]
+fn follower_without_follower_reads_redirects_read() {
+    let mut follower = server(3, 1, &[]);
+    follower.deliver(n(2), append(1, at(0, 0), &[], 0));
+    follower.deliver(c(1), request(1, get(7))).assert_effects(
+        "note redirects c1
+         send c1 past flush: redirect 1 to n2",
+    );
+}
+
+#[test]
+fn leader_sends_read_index_once_round_is_confirmed() {
+    let mut leader = settled_leader(3);
+    let (life, read, index) = (Incarnation(2), 5, Index(1));
+    leader
+        .deliver(n(2), Message::ReadIndex { life, read })
+        .assert_effects(
+            "send n2 past flush: append term 1, after 1@1: no entries, commit 1, round 2
+         send n3 past flush: append term 1, after 1@1: no entries, commit 1, round 2",
+        );
+    let output = leader.deliver(n(3), append_ok(1, 1, 2));
+    let response = Message::ReadIndexResponse { life, read, index };
+    assert_eq!(output.messages().collect::<Vec<_>>(), [(n(2), &response)]);
+}
+
+/// A duplicate of the request can get a later index, which would only delay the read.
+#[test]
+fn follower_ignores_second_read_index_for_same_read() {
+    let options = Options {
+        follower_reads: true,
+        ..plain()
+    };
+    let (mut follower, _) = TestNode::<Server>::boot(n(1), 3, options, &[]);
+    follower.deliver(n(2), append(1, at(0, 0), &[1], 0));
+    follower.deliver(c(1), request(1, get(7)));
+    let (life, read) = (Incarnation(0), 1);
+    for index in [Index(1), Index(2)] {
+        let response = Message::ReadIndexResponse { life, read, index };
+        follower.deliver(n(2), response).assert_effects("");
+    }
+    follower
+        .deliver(n(2), append(1, at(1, 1), &[], 1))
+        .assert_effects(
+            "arm Election within 150ms..300ms
+         send n2: append_ok term 1, matched 1, round 1
+         send c1 past flush: response 1: found nothing @0",
+        );
+}
+
+/// The bounded model is finite only if heartbeats lead to no new states.
+#[test]
+fn rounds_after_reset_are_independent_of_heartbeats() {
+    let rounds_after = |heartbeats| {
+        let mut leader = settled_leader(3);
+        for _ in 0..heartbeats {
+            leader.fire(Timer::Heartbeat);
+        }
+        let Role::Leader(state) = &mut leader.process.role else {
+            panic!("n1 is no longer leader");
+        };
+        state.reset_rounds(false);
+        state.rounds.clone()
+    };
+    assert_eq!(rounds_after(0), rounds_after(2));
+}

@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use netsplit::Span;
 
-use super::super::super::snapshot::{Snapshot, SnapshotChunk};
+use super::super::super::shard_ownership::{Epoch, Shard, ShardRecord, ShardState};
+use super::super::super::snapshot::{Snapshot, SnapshotChunk, SnapshotItem, SnapshotReceiver};
 use super::*;
 
 /// A snapshot after every fourth entry, and chunks of one item.
@@ -222,4 +223,54 @@ fn leader_replaces_snapshot_whose_next_entries_are_compacted() {
     assert!(newest > at(4, 1));
     let sent = format!("snapshot at {newest}, 1 of ");
     assert!(output.to_string().contains(&sent), "{output}");
+}
+
+#[test]
+fn receiver_counts_only_items_of_its_own_snapshot() {
+    let snapshot = compacted_leader().process.durable.snapshot.unwrap();
+    let mut receiver = SnapshotReceiver::new(&snapshot.chunk(0, 1));
+    for offset in 0..2 {
+        receiver.receive(&snapshot.chunk(offset, 1));
+    }
+    assert_eq!(receiver.received(at(4, 1)), 2);
+    assert_eq!(receiver.received(at(8, 1)), 0);
+}
+
+#[test]
+fn follower_drops_partial_snapshot_on_chunk_of_newer_snapshot() {
+    let snapshot = compacted_leader().process.durable.snapshot.unwrap();
+    let mut follower = server(2, 1, &[1]);
+    follower.deliver(n(2), install(snapshot.chunk(0, 1).into()));
+    let newer = SnapshotChunk {
+        last: at(8, 1),
+        ..snapshot.chunk(1, 1)
+    };
+    follower
+        .deliver(n(2), install(newer.into()))
+        .assert_effects(
+            "arm Election within 150ms..300ms
+         note receives a snapshot at 8@1
+         send n2 past flush: snapshot_ack term 1, 0 items of 8@1, round 1",
+        );
+}
+
+/// A shard's item has a 16-bit number, a 32-bit number and an enum, which the checksum reads in different ways.
+#[test]
+fn checksum_changes_with_any_bit_of_shard_item() {
+    let checksum = |shard, epoch, state| {
+        let epoch = Epoch(epoch);
+        let items = [SnapshotItem::Shard(
+            Shard(shard),
+            ShardRecord { epoch, state },
+        )];
+        Snapshot::of(&items.iter().collect(), at(1, 1), Members::default()).checksum
+    };
+    let intact = checksum(0, 0, ShardState::Serving);
+    assert_ne!(checksum(0, 0, ShardState::Frozen), intact);
+    for bit in 0..9 {
+        assert_ne!(checksum(1 << bit, 0, ShardState::Serving), intact, "{bit}");
+    }
+    for bit in 0..32 {
+        assert_ne!(checksum(0, 1 << bit, ShardState::Serving), intact, "{bit}");
+    }
 }
