@@ -284,6 +284,10 @@ impl Hasher for Fnv {
         }
     }
 
+    fn write_u16(&mut self, number: u16) {
+        self.write(&number.to_le_bytes());
+    }
+
     fn write_u32(&mut self, number: u32) {
         self.write_u64(number.into());
     }
