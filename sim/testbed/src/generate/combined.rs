@@ -1,23 +1,23 @@
-//! Faults that belong together: each alone is common, and chance hardly ever brings them together.
+//! Combinations of faults that independent random choices rarely produce.
 
 use netsplit::Span;
 use netsplit_format::source::quoted;
 
-use super::faults::{is_excluded, is_possible};
+use super::fault_kinds::{is_excluded, is_possible};
 use super::rng::Rng;
 use crate::scenario::{ModeInfo, Setup};
 
 /// Percentage of scenarios with a theme that have combined faults.
 const SHARE: usize = 40;
 
-/// Combined faults for a scenario with a theme, in some of them.
+/// One combination of faults for [`SHARE`] percent of the scenarios with a theme; empty for the others.
 pub(super) fn generate(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> String {
     if !rng.often(SHARE) {
         return String::new();
     }
     let all: [fn(&mut Rng, &ModeInfo, &Setup) -> String; 4] = [
         minority_with_clients,
-        messages_of_former_self,
+        messages_of_earlier_incarnation,
         late_copies,
         successive_leaders,
     ];
@@ -38,7 +38,7 @@ fn late_copies(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> String {
     )
 }
 
-/// A server is cut off together with most clients, again and again. So it has requests that nobody else gets: entries that never
+/// A server is cut off together with most clients, again and again. So it has requests that no other server gets: entries that never
 /// commit, and versions that others overwrite.
 fn minority_with_clients(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> String {
     let clients = scenario.nodes().split_off(scenario.servers.len());
@@ -74,9 +74,9 @@ fn successive_leaders(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> Strin
     )
 }
 
-/// Some of a server's messages are late, and it restarts or loses its disk meanwhile. So what it said in its former life
-/// arrives when it may know nothing of it.
-fn messages_of_former_self(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> String {
+/// Some of a server's messages are late, and it restarts or loses its disk meanwhile. So messages of its earlier incarnation
+/// arrive when it may have lost the state that they report.
+fn messages_of_earlier_incarnation(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> String {
     let ends = ["crash", "power_loss", "wipe"];
     let ends: Vec<&str> = ends
         .into_iter()

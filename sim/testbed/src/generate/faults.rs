@@ -4,71 +4,13 @@ use netsplit::{NodeClass, Span};
 use netsplit_format::source::quoted;
 
 use super::combined;
+use super::fault_kinds::{KINDS, PACKET_FAULTS, ZONE_POWER_LOSS, is_excluded, is_possible, key_of};
 use super::rng::Rng;
 use super::theme::Themed;
-use crate::scenario::{ModeInfo, ScenarioError, Setup, cut_to_phase};
+use crate::scenario::{ModeInfo, Setup, cut_to_phase};
 
 /// Longest duration of a fault, as a part of the fault phase.
 const LONGEST: u64 = 4;
-
-/// `power_loss` at a whole zone, or at all nodes of a scenario without zones: it finds bugs that single crashes do not.
-const ZONE_POWER_LOSS: &str = "power_loss of a zone";
-
-/// Kinds of faults by their key in scenario files.
-const KINDS: [&str; 31] = [
-    "partition",
-    "partition_one_way",
-    "drop",
-    "clog",
-    "slow_link",
-    "flaky_link",
-    "swizzle",
-    "reset_streams",
-    "stall_streams",
-    "crash",
-    "power_loss",
-    ZONE_POWER_LOSS,
-    "wipe",
-    "corrupt_disk",
-    "stop",
-    "rolling",
-    "crash_at",
-    "pause",
-    "slow_cpu",
-    "slow_disk",
-    "stall_disk",
-    "fail_writes",
-    "disk_full",
-    "failed_fsync",
-    "lying_fsync",
-    "reorder_flushes",
-    "step_clock",
-    "freeze_clock",
-    "dns_remove",
-    "dns_fault",
-    "drop_queue",
-];
-
-/// Packet faults of a flaky link.
-const NOISE: [&str; 5] = ["loss", "duplicate", "late_duplicate", "reorder", "corrupt"];
-
-/// Key of a kind of fault in scenario files.
-fn key_of(kind: &str) -> &str {
-    match kind {
-        ZONE_POWER_LOSS => "power_loss",
-        key => key,
-    }
-}
-
-/// Checks the names of faults in [`netsplit::Mode::EXCLUDED_FAULTS`] and [`netsplit::Mode::THEMES`].
-pub(super) fn check_names(mode: &ModeInfo) -> Result<(), ScenarioError> {
-    let known: Vec<&str> = KINDS.into_iter().chain(NOISE).map(key_of).collect();
-    let excluded = mode.excluded_faults.iter().copied();
-    mode.check_names("EXCLUDED_FAULTS", "fault", excluded, &known)?;
-    let of_themes = mode.themes.iter();
-    let of_themes = of_themes.flat_map(|theme| theme.faults.iter().chain(theme.excluded_faults));
-    mode.check_names("THEMES", "fault", of_themes.copied(), &known)
-}
 
 /// Generator of faults for one scenario.
 struct FaultGenerator<'a> {
@@ -136,32 +78,6 @@ pub(super) fn generate_themed(themed: &mut Themed, mode: &ModeInfo, scenario: &S
     };
     let faults = generator.faults(kinds, events).concat();
     faults + &combined::generate(rng, mode, scenario)
-}
-
-/// Whether the mode excludes a fault. Without duplicates there are no late ones either.
-pub(super) fn is_excluded(mode: &ModeInfo, key: &str) -> bool {
-    let excluded = &mode.excluded_faults;
-    excluded.contains(&key) || key == "late_duplicate" && excluded.contains(&"duplicate")
-}
-
-/// Whether the system has the part that the fault affects, and its fault model allows the fault.
-pub(super) fn is_possible(mode: &ModeInfo, scenario: &Setup, kind: &str) -> bool {
-    if is_excluded(mode, key_of(kind)) {
-        return false;
-    }
-    let fault_model = scenario.contract.fault_model;
-    match kind {
-        "wipe" | "corrupt_disk" => fault_model.lost_servers > 0,
-        "lying_fsync" => fault_model.lying_flushes,
-        "reorder_flushes" => mode.compares_flushes,
-        "slow_cpu" => scenario.cpu.counts(),
-        "dns_remove" | "dns_fault" => scenario.contract.uses_dns,
-        "drop_queue" => !mode.queues.is_empty(),
-        "reset_streams" | "stall_streams" => mode.streams,
-        "partition" | "partition_one_way" | "swizzle" => scenario.servers.len() > 1,
-        "flaky_link" => !NOISE.iter().all(|key| is_excluded(mode, key)),
-        _ => true,
-    }
 }
 
 impl FaultGenerator<'_> {
@@ -365,7 +281,7 @@ impl FaultGenerator<'_> {
     }
 
     fn flaky_link(&mut self) -> String {
-        let mut keys = NOISE.to_vec();
+        let mut keys = PACKET_FAULTS.to_vec();
         keys.retain(|key| !is_excluded(self.mode, key));
         let count = self.rng.between(1, 4) as usize;
         let keys = self.rng.some(keys, count);
@@ -386,37 +302,5 @@ impl FaultGenerator<'_> {
             }
         };
         format!("{{ on = {on}, {point} }}")
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::{KINDS, check_names, key_of};
-    use crate::kv_mode::KvMode;
-    use crate::scenario::ModeInfo;
-    use crate::scenario::schema_docs::SchemaDocs;
-
-    #[test]
-    fn generator_covers_every_kind_of_fault() {
-        let form = SchemaDocs::common();
-        let mut known: Vec<&str> = form.faults().iter().map(|fault| fault.key.name).collect();
-        let mut generated = KINDS.map(key_of).to_vec();
-        known.sort_unstable();
-        generated.sort_unstable();
-        generated.dedup();
-        assert_eq!(generated, known);
-    }
-
-    #[test]
-    fn excluded_fault_that_does_not_exist_is_an_error() {
-        let excluding = |excluded: &[&'static str]| {
-            check_names(&ModeInfo {
-                excluded_faults: excluded.to_vec(),
-                ..ModeInfo::of::<KvMode>()
-            })
-        };
-        assert!(excluding(&["crash", "loss"]).is_ok());
-        let error = excluding(&["crush"]).unwrap_err().to_string();
-        assert!(error.contains("`crush` is not a fault"), "{error}");
     }
 }

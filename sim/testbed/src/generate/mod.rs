@@ -9,6 +9,7 @@
 //! The result is the text of a scenario file. It can be printed, kept, shrunk and run again with the same digest.
 
 mod combined;
+mod fault_kinds;
 mod faults;
 mod rng;
 mod theme;
@@ -49,7 +50,7 @@ pub(crate) fn first_accepted<T>(
 ) -> Result<T, ScenarioError> {
     mode.check_declaration()?;
     mode.check_generator()?;
-    faults::check_names(mode)?;
+    fault_kinds::check_names(mode)?;
     let attempt = |attempt| read(candidate(mode, seed, bug, attempt)?);
     let accepted = (0..ATTEMPTS - 1).find_map(|number| attempt(number).ok());
     accepted.map_or_else(|| attempt(ATTEMPTS - 1), Ok)
@@ -100,7 +101,7 @@ fn system(mode: &ModeInfo, rng: &mut Rng, themed: &mut Option<Themed>) -> String
         let _ = writeln!(text, "{line}");
     };
     if rng.often(30) {
-        let one_way = !faults::is_excluded(mode, "partition_one_way");
+        let one_way = !fault_kinds::is_excluded(mode, "partition_one_way");
         let scope = rng.one(&["core", if one_way { "core_one_way" } else { "core" }]);
         line(format!("heal = \"{scope}\""));
     }

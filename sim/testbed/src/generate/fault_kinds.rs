@@ -1,0 +1,121 @@
+//! Kinds of faults, and the conditions under which a generated scenario can have each.
+
+use crate::scenario::{ModeInfo, ScenarioError, Setup};
+
+/// `power_loss` at a whole zone, or at all nodes of a scenario without zones: it finds bugs that single crashes do not.
+pub(super) const ZONE_POWER_LOSS: &str = "power_loss of a zone";
+
+/// Kinds of faults by their key in scenario files.
+pub(super) const KINDS: [&str; 31] = [
+    "partition",
+    "partition_one_way",
+    "drop",
+    "clog",
+    "slow_link",
+    "flaky_link",
+    "swizzle",
+    "reset_streams",
+    "stall_streams",
+    "crash",
+    "power_loss",
+    ZONE_POWER_LOSS,
+    "wipe",
+    "corrupt_disk",
+    "stop",
+    "rolling",
+    "crash_at",
+    "pause",
+    "slow_cpu",
+    "slow_disk",
+    "stall_disk",
+    "fail_writes",
+    "disk_full",
+    "failed_fsync",
+    "lying_fsync",
+    "reorder_flushes",
+    "step_clock",
+    "freeze_clock",
+    "dns_remove",
+    "dns_fault",
+    "drop_queue",
+];
+
+/// Packet faults of a flaky link.
+pub(super) const PACKET_FAULTS: [&str; 5] =
+    ["loss", "duplicate", "late_duplicate", "reorder", "corrupt"];
+
+/// Key of a kind of fault in scenario files.
+pub(super) fn key_of(kind: &str) -> &str {
+    match kind {
+        ZONE_POWER_LOSS => "power_loss",
+        key => key,
+    }
+}
+
+/// Checks the names of faults in [`netsplit::Mode::EXCLUDED_FAULTS`] and [`netsplit::Mode::THEMES`].
+pub(super) fn check_names(mode: &ModeInfo) -> Result<(), ScenarioError> {
+    let known: Vec<&str> = KINDS.into_iter().chain(PACKET_FAULTS).map(key_of).collect();
+    let excluded = mode.excluded_faults.iter().copied();
+    mode.check_names("EXCLUDED_FAULTS", "fault", excluded, &known)?;
+    let of_themes = mode.themes.iter();
+    let of_themes = of_themes.flat_map(|theme| theme.faults.iter().chain(theme.excluded_faults));
+    mode.check_names("THEMES", "fault", of_themes.copied(), &known)
+}
+
+/// Whether the mode excludes a fault. Without duplicates there are no late ones either.
+pub(super) fn is_excluded(mode: &ModeInfo, key: &str) -> bool {
+    let excluded = &mode.excluded_faults;
+    excluded.contains(&key) || key == "late_duplicate" && excluded.contains(&"duplicate")
+}
+
+/// Whether the system has the part that the fault affects, and its fault model allows the fault.
+pub(super) fn is_possible(mode: &ModeInfo, scenario: &Setup, kind: &str) -> bool {
+    if is_excluded(mode, key_of(kind)) {
+        return false;
+    }
+    let fault_model = scenario.contract.fault_model;
+    match kind {
+        "wipe" | "corrupt_disk" => fault_model.lost_servers > 0,
+        "lying_fsync" => fault_model.lying_flushes,
+        "reorder_flushes" => mode.compares_flushes,
+        "slow_cpu" => scenario.cpu.counts(),
+        "dns_remove" | "dns_fault" => scenario.contract.uses_dns,
+        "drop_queue" => !mode.queues.is_empty(),
+        "reset_streams" | "stall_streams" => mode.streams,
+        "partition" | "partition_one_way" | "swizzle" => scenario.servers.len() > 1,
+        "flaky_link" => !PACKET_FAULTS.iter().all(|key| is_excluded(mode, key)),
+        _ => true,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{KINDS, check_names, key_of};
+    use crate::kv_mode::KvMode;
+    use crate::scenario::ModeInfo;
+    use crate::scenario::schema_docs::SchemaDocs;
+
+    #[test]
+    fn generator_covers_every_kind_of_fault() {
+        let form = SchemaDocs::common();
+        let mut known: Vec<&str> = form.faults().iter().map(|fault| fault.key.name).collect();
+        let mut generated = KINDS.map(key_of).to_vec();
+        known.sort_unstable();
+        generated.sort_unstable();
+        generated.dedup();
+        assert_eq!(generated, known);
+    }
+
+    #[test]
+    fn excluded_fault_that_does_not_exist_is_an_error() {
+        let excluding = |excluded: &[&'static str]| {
+            check_names(&ModeInfo {
+                excluded_faults: excluded.to_vec(),
+                ..ModeInfo::of::<KvMode>()
+            })
+        };
+        assert!(excluding(&["crash", "loss"]).is_ok());
+        let error = excluding(&["crush"]).unwrap_err().to_string();
+        assert!(error.contains("`crush` is not a fault"), "{error}");
+    }
+}
