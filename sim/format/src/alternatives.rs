@@ -1,16 +1,17 @@
 //! Values that can be written in several ways: a range or a distribution, a number or a table, a name or a list.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::fmt;
 
 use netsplit::{Span, SpanRange};
-use schemars::JsonSchema;
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::Deserialize;
 use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
 use serde::de::{self, Deserializer, MapAccess, SeqAccess, Visitor};
 use toml::Spanned;
 
-use super::values::{Length, Lengths, Probability};
+use super::values::{Group, Length, Lengths, Probability, forms};
 
 /// Deserialises a type that can be written in several ways: a visitor, with the text of what it expects.
 macro_rules! either {
@@ -188,4 +189,20 @@ either! {
     fn visit_seq<A: SeqAccess<'de>>(self, names: A) -> Result<Names, A::Error> {
         Vec::deserialize(SeqAccessDeserializer::new(names)).map(Names)
     }
+}
+
+forms! {
+    Latency "Latency" |generator| {
+        let range = generator.subschema_for::<Lengths>();
+        let law = generator.subschema_for::<LawFile>();
+        json_schema!({
+            "title": "LATENCY",
+            "description": "a length of time, a range with uniform distribution, or another distribution: `\"1ms..5ms\"`, `{ exponential = { mean = \"5ms\" } }`",
+            "anyOf": [range, law],
+        })
+    };
+    ZonesForm "Zones" |generator| {
+        let named = generator.subschema_for::<BTreeMap<String, Group>>();
+        json_schema!({ "anyOf": [{ "type": "integer", "minimum": 1, "maximum": MOST_ZONES }, named] })
+    };
 }

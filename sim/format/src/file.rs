@@ -8,12 +8,11 @@ use serde::Deserialize;
 use serde::de::IgnoredAny;
 use toml::Spanned;
 
-use super::alternatives::{LatencyFile, Names, NodesFile, ZonesFile};
+use super::alternatives::{Latency, LatencyFile, Names, NodesFile, ZonesFile, ZonesForm};
 use super::fault_file::FaultFile;
 use super::values::{
-    Action, Bandwidth, BugName, Calms, Count, Drift, Event, Group, Latency, Length, Lengths,
-    Machines, Mix, ModeName, Nodes, Notes, Options, Probability, Promises, Rate, SeedRange, Size,
-    Throughput, ZonesForm,
+    Action, Bandwidth, BugName, Calms, Count, Drift, Event, Group, Length, Lengths, Machines, Mix,
+    ModeName, Nodes, Notes, Options, Probability, Promises, Rate, SeedRange, Size, Throughput,
 };
 use super::{ScenarioError, Source, deserializer, options};
 

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 
-use super::alternatives::{LawFile, MOST_ZONES};
 use super::words;
 
 /// Pattern of a length of time, whose units can be spelled out: `1m30s`, `2min`, `3 seconds`.
@@ -18,7 +17,7 @@ macro_rules! length {
 /// Pattern of a length of time, or a range of them.
 pub const RANGE: &str = concat!("^", length!(), r"(\.\.", length!(), ")?$");
 
-/// Types that stand for a form: each with its name in the schema, and its schema.
+/// Defines marker types for `#[schemars(with)]`, each with a schema name and a schema.
 macro_rules! forms {
     ($($type:ident $name:literal |$generator:pat_param| $schema:expr;)+) => {$(
         pub(super) struct $type;
@@ -34,6 +33,7 @@ macro_rules! forms {
         }
     )+};
 }
+pub(super) use forms;
 
 forms! {
     Length "Length" |_| text(
@@ -130,19 +130,6 @@ forms! {
                 { "type": "array", "items": group, "minItems": 2 },
             ],
         })
-    };
-    Latency "Latency" |generator| {
-        let range = generator.subschema_for::<Lengths>();
-        let law = generator.subschema_for::<LawFile>();
-        json_schema!({
-            "title": "LATENCY",
-            "description": "a length of time, a range with uniform distribution, or another distribution: `\"1ms..5ms\"`, `{ exponential = { mean = \"5ms\" } }`",
-            "anyOf": [range, law],
-        })
-    };
-    ZonesForm "Zones" |generator| {
-        let named = generator.subschema_for::<BTreeMap<String, Group>>();
-        json_schema!({ "anyOf": [{ "type": "integer", "minimum": 1, "maximum": MOST_ZONES }, named] })
     };
 }
 
