@@ -1,4 +1,4 @@
-//! The process that runs on this thread at the moment: where sockets, files, timers and tasks find what they belong to.
+//! Thread-local context of the running process, which holds the state of its sockets, files, timers and tasks.
 //!
 //! Handles hold ids only, and look their state up here. So they are `Send`, as tokio's are, though everything runs on one
 //! thread; and a crash drops all state at once, whatever handles are still held.
@@ -13,7 +13,7 @@ use netsplit::{NodeId, Now, Time};
 use crate::executor::Executor;
 use crate::fs::disk::Disk;
 use crate::net::network::Network;
-use crate::random::Random;
+use crate::splitmix::Random;
 use crate::timers::Timers;
 
 thread_local! {
@@ -50,38 +50,6 @@ pub(crate) struct Shutdown {
     pub(crate) waiting: Vec<Waker>,
 }
 
-/// Waker of the one task that waits for something. It is kept when that has come, since the same task will wait again.
-#[derive(Default)]
-pub(crate) struct Waiter {
-    waker: Option<Waker>,
-    is_waiting: bool,
-}
-
-impl Waiter {
-    #[inline]
-    pub(crate) fn wait(&mut self, waker: &Waker) {
-        match &mut self.waker {
-            Some(known) => known.clone_from(waker),
-            None => self.waker = Some(waker.clone()),
-        }
-        self.is_waiting = true;
-    }
-
-    #[inline]
-    pub(crate) fn wake(&mut self) {
-        if std::mem::take(&mut self.is_waiting) {
-            self.waker.iter().for_each(Waker::wake_by_ref);
-        }
-    }
-}
-
-/// Adds a waker to those of other tasks that wait for the same.
-pub(crate) fn add_waker(waiting: &mut Vec<Waker>, waker: &Waker) {
-    if !waiting.iter().any(|known| known.will_wake(waker)) {
-        waiting.push(waker.clone());
-    }
-}
-
 impl System {
     pub(crate) fn new(me: NodeId, servers: &[NodeId], now: Now, random: Random) -> System {
         System {
@@ -101,8 +69,8 @@ impl System {
     }
 }
 
-/// Means of a process to become the current one: a handle that changes places with that of the thread, so that no step counts
-/// references.
+/// Handle that makes a process the current one. It is swapped with the thread-local handle, so that a step changes no
+/// reference count.
 pub(crate) struct Entry(Option<Rc<Context>>);
 
 impl Entry {
@@ -123,7 +91,7 @@ impl Entry {
     }
 }
 
-/// Time during which a process is the current one.
+/// Guard that keeps a process current until it is dropped.
 pub(crate) struct Entered<'a>(&'a mut Entry);
 
 impl Drop for Entered<'_> {
@@ -152,7 +120,7 @@ pub(crate) fn try_system<R>(call: impl FnOnce(&mut System) -> R) -> Option<R> {
 /// Calls the system of the current process.
 ///
 /// # Panics
-/// Without one.
+/// If there is no current process.
 #[track_caller]
 #[inline]
 pub(crate) fn system<R>(call: impl FnOnce(&mut System) -> R) -> R {

@@ -171,10 +171,12 @@ mod select;
 mod service;
 pub mod signal;
 mod slots;
+mod splitmix;
 pub mod task;
 pub mod time;
 mod timers;
 pub mod value;
+mod waiter;
 
 pub use self::executor::TaskOrder;
 pub use self::inspect::{Memory, ServiceInvariants, expose};

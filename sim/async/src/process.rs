@@ -19,8 +19,8 @@ use crate::fs::Record;
 use crate::fs::disk::Disk;
 use crate::net::network::Call;
 use crate::operations::OperationQueue;
-use crate::random::Random;
 use crate::service::{Async, Node, Service};
+use crate::splitmix::Random;
 
 /// Resolution of timers: they fire up to this much late.
 const TIMER_RESOLUTION: Span = Span::millis(1);

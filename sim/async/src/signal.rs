@@ -7,7 +7,8 @@ use std::future::poll_fn;
 use std::io;
 use std::task::Poll;
 
-use crate::context::{add_waker, system};
+use crate::context::system;
+use crate::waiter::add_waker;
 
 /// Waits for the next request to stop.
 ///

@@ -3,22 +3,10 @@
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
-use super::disk::{Disk, normalized};
-use super::{FileType, Metadata, metadata, remove_file};
+use super::changes::remove_file;
+use super::disk::normalized;
+use super::stat::{FileType, Metadata, below, metadata};
 use crate::context::system;
-
-/// Whether a normalized path is the root, was created as a directory, or has entries.
-pub(super) fn exists(disk: &Disk, path: &Path) -> bool {
-    path.as_os_str().is_empty()
-        || disk.directories.contains(path)
-        || below(disk, path).next().is_some()
-}
-
-/// Files and created directories below a normalized path.
-fn below<'a>(disk: &'a Disk, path: &'a Path) -> impl Iterator<Item = &'a PathBuf> {
-    let all = disk.names.keys().chain(&disk.directories);
-    all.filter(move |name| name.starts_with(path) && *name != path)
-}
 
 /// Creates a directory.
 ///

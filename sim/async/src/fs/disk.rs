@@ -14,7 +14,7 @@ use netsplit::{Damage, DiskError, FlushId, Size};
 
 use super::page_cache::PageCache;
 use super::record::{FileId, Record};
-use crate::random::Random;
+use crate::splitmix::Random;
 
 /// Steps that changed or synced files, numbered from 1.
 pub(crate) type Batch = u64;

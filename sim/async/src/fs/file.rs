@@ -10,9 +10,10 @@ use std::task::{Context, Poll};
 
 use tokio::io::{AsyncRead, AsyncSeek, AsyncWrite, ReadBuf};
 
+use super::changes::written;
 use super::disk::{Batch, normalized};
 use super::record::{FileId, Record};
-use super::{FileType, Metadata, directory, not_found, written};
+use super::stat::{FileType, Metadata, is_directory, not_found};
 use crate::context::{system, try_system};
 
 /// Id of every directory that is opened. Those of files begin at 1.
@@ -113,7 +114,7 @@ impl OpenOptions {
                     (file, Some(Record::SetLength { file, length }))
                 }
                 Some(file) => (file, None),
-                None if directory::exists(disk, &path) => match writes {
+                None if is_directory(disk, &path) => match writes {
                     true => return Err(ErrorKind::IsADirectory.into()),
                     false => return Ok((DIRECTORY, None)),
                 },

@@ -12,102 +12,29 @@
 //!
 //! A file needs no directory to be created for it. A directory without files is forgotten at a restart.
 
+mod changes;
 mod directory;
 pub(crate) mod disk;
 mod file;
 mod page_cache;
 pub(crate) mod record;
+mod stat;
 
 use std::future::poll_fn;
 use std::io::{self, ErrorKind};
 use std::path::Path;
 
+pub use self::changes::{remove_file, rename};
 pub use self::directory::{
     DirEntry, ReadDir, create_dir, create_dir_all, read_dir, remove_dir, remove_dir_all,
 };
 pub use self::file::{File, OpenOptions};
 pub use self::record::{DirtyId, FileId, Record};
+pub use self::stat::{FileType, Metadata, metadata, try_exists};
 
-use self::disk::{Batch, normalized};
-use crate::context::{System, system};
-
-/// Facts about a file.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Metadata {
-    length: u64,
-    file_type: FileType,
-}
-
-impl Metadata {
-    /// Length in bytes.
-    #[must_use]
-    pub fn len(&self) -> u64 {
-        self.length
-    }
-
-    /// Whether it has no content.
-    #[must_use]
-    pub fn is_empty(&self) -> bool {
-        self.length == 0
-    }
-
-    /// Whether it is a file.
-    #[must_use]
-    pub fn is_file(&self) -> bool {
-        self.file_type.is_file()
-    }
-
-    /// Whether it is a directory.
-    #[must_use]
-    pub fn is_dir(&self) -> bool {
-        self.file_type.is_dir()
-    }
-
-    /// Type of the entry.
-    #[must_use]
-    pub fn file_type(&self) -> FileType {
-        self.file_type
-    }
-}
-
-/// Type of an entry of a directory.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct FileType {
-    is_file: bool,
-}
-
-impl FileType {
-    /// Whether it is a file.
-    #[must_use]
-    pub fn is_file(&self) -> bool {
-        self.is_file
-    }
-
-    /// Whether it is a directory.
-    #[must_use]
-    pub fn is_dir(&self) -> bool {
-        !self.is_file
-    }
-}
-
-fn not_found(path: &Path) -> io::Error {
-    let text = format!("there is no file `{}`", path.display());
-    io::Error::new(ErrorKind::NotFound, text)
-}
-
-/// Waits until the disk has accepted the changes of a batch.
-async fn written(batch: Batch) -> io::Result<()> {
-    poll_fn(|cx| system(|system| system.disk.poll_written(batch, cx.waker()))).await
-}
-
-/// Makes a change, and waits until the disk has accepted it.
-async fn change(record: impl FnOnce(&mut System) -> io::Result<Record>) -> io::Result<()> {
-    let batch = system(|system| {
-        let record = record(system)?;
-        io::Result::Ok(system.disk.change(record))
-    })?;
-    written(batch).await
-}
+use self::disk::normalized;
+use self::stat::not_found;
+use crate::context::system;
 
 /// Reads a whole file.
 ///
@@ -147,36 +74,6 @@ pub async fn write(path: impl AsRef<Path>, contents: impl AsRef<[u8]>) -> io::Re
     file.written().await
 }
 
-/// Renames a file. It replaces the file of the new name as a whole, also after a crash. It is durable after the next sync.
-///
-/// # Errors
-/// `NotFound`, or those of the disk.
-pub async fn rename(from: impl AsRef<Path>, to: impl AsRef<Path>) -> io::Result<()> {
-    let [from, to] = [from.as_ref(), to.as_ref()].map(normalized);
-    change(|system| {
-        if !system.disk.names.contains_key(&from) {
-            return Err(not_found(&from));
-        }
-        Ok(Record::Rename { from, to })
-    })
-    .await
-}
-
-/// Removes a file.
-///
-/// # Errors
-/// `NotFound`, or those of the disk.
-pub async fn remove_file(path: impl AsRef<Path>) -> io::Result<()> {
-    let path = normalized(path.as_ref());
-    change(|system| {
-        if !system.disk.names.contains_key(&path) {
-            return Err(not_found(&path));
-        }
-        Ok(Record::Remove { path })
-    })
-    .await
-}
-
 /// Copies the content of a file; returns its length.
 ///
 /// # Errors
@@ -185,34 +82,4 @@ pub async fn copy(from: impl AsRef<Path>, to: impl AsRef<Path>) -> io::Result<u6
     let content = read(from).await?;
     write(to, &content).await?;
     Ok(content.len() as u64)
-}
-
-/// Facts about a file or directory.
-///
-/// # Errors
-/// `NotFound`.
-pub async fn metadata(path: impl AsRef<Path>) -> io::Result<Metadata> {
-    let path = normalized(path.as_ref());
-    let length = system(|system| {
-        let file = system.disk.names.get(&path)?;
-        let content = system.disk.files.get(file)?;
-        Some(content.data.len() as u64)
-    });
-    if length.is_none() && !system(|system| directory::exists(&system.disk, &path)) {
-        return Err(not_found(&path));
-    }
-    Ok(Metadata {
-        length: length.unwrap_or(0),
-        file_type: FileType {
-            is_file: length.is_some(),
-        },
-    })
-}
-
-/// Whether there is a file or directory of this name.
-///
-/// # Errors
-/// Never; tokio's can fail.
-pub async fn try_exists(path: impl AsRef<Path>) -> io::Result<bool> {
-    Ok(metadata(path).await.is_ok())
 }

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use netsplit::Damage;
 
 use super::record::{DirtyId, FileId, Record};
-use crate::random::Random;
+use crate::splitmix::Random;
 
 /// One write in so many stays in the page cache, and all later changes of its file with it.
 const STAYS_ONE_IN: usize = 4;

@@ -7,8 +7,8 @@ use std::net::SocketAddr;
 use netsplit::{NodeId, StreamId};
 use tokio::io::ReadBuf;
 
-use crate::context::Waiter;
-use crate::random::Random;
+use crate::splitmix::Random;
+use crate::waiter::Waiter;
 
 pub(crate) type ConnectionId = u64;
 

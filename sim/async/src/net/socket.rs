@@ -4,7 +4,7 @@ use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::sync::OnceLock;
 
-use super::tcp::{TcpListener, TcpStream};
+use super::tcp::{TcpListener, TcpStream, ignored_options};
 use crate::context::system;
 
 /// TCP socket that neither listens nor is connected yet. Its options have no effect: a port is free as soon as its listener is
@@ -13,20 +13,6 @@ use crate::context::system;
 pub struct TcpSocket {
     address: OnceLock<SocketAddr>,
 }
-
-/// Setters of options that the simulation does not have.
-macro_rules! ignored_options {
-    ($($name:ident($type:ty);)+) => { $(
-        /// Does nothing.
-        ///
-        /// # Errors
-        /// Never; tokio's can fail.
-        pub fn $name(&self, _: $type) -> io::Result<()> {
-            Ok(())
-        }
-    )+ };
-}
-pub(super) use ignored_options;
 
 impl TcpSocket {
     /// Creates a socket.

@@ -13,11 +13,11 @@ use super::tcp::TcpStream;
 
 /// Borrowed half for reading, from [`TcpStream::split`].
 #[derive(Debug)]
-pub struct ReadHalf<'a>(pub(super) &'a TcpStream);
+pub struct ReadHalf<'a>(&'a TcpStream);
 
 /// Borrowed half for writing, from [`TcpStream::split`].
 #[derive(Debug)]
-pub struct WriteHalf<'a>(pub(super) &'a TcpStream);
+pub struct WriteHalf<'a>(&'a TcpStream);
 
 /// Half for reading, from [`TcpStream::into_split`].
 #[derive(Debug)]
@@ -42,13 +42,23 @@ impl fmt::Display for ReuniteError {
 
 impl std::error::Error for ReuniteError {}
 
-pub(super) fn into_halves(stream: TcpStream) -> (OwnedReadHalf, OwnedWriteHalf) {
-    let handle = Arc::clone(&stream.handle);
-    let write = OwnedWriteHalf {
-        stream: TcpStream { handle },
-        shuts_down: true,
-    };
-    (OwnedReadHalf(stream), write)
+impl TcpStream {
+    /// Splits the stream into halves that borrow it.
+    pub fn split(&mut self) -> (ReadHalf<'_>, WriteHalf<'_>) {
+        (ReadHalf(self), WriteHalf(self))
+    }
+
+    /// Splits the stream into halves for two tasks. The end of the write half ends the data, as [`AsyncWrite::poll_shutdown`]
+    /// does.
+    #[must_use]
+    pub fn into_split(self) -> (OwnedReadHalf, OwnedWriteHalf) {
+        let handle = Arc::clone(&self.handle);
+        let write = OwnedWriteHalf {
+            stream: TcpStream { handle },
+            shuts_down: true,
+        };
+        (OwnedReadHalf(self), write)
+    }
 }
 
 impl OwnedReadHalf {

@@ -11,10 +11,24 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use super::address::ToSocketAddrs;
 use super::connection::{Connection, ConnectionId, Phase};
-use super::socket::ignored_options;
 pub use super::split::{OwnedReadHalf, OwnedWriteHalf, ReadHalf, ReuniteError, WriteHalf};
-use crate::context::{add_waker, system, try_system};
+use crate::context::{system, try_system};
 use crate::message::Message;
+use crate::waiter::add_waker;
+
+/// Setters of options that the simulation does not have.
+macro_rules! ignored_options {
+    ($($name:ident($type:ty);)+) => { $(
+        /// Does nothing.
+        ///
+        /// # Errors
+        /// Never; tokio's can fail.
+        pub fn $name(&self, _: $type) -> io::Result<()> {
+            Ok(())
+        }
+    )+ };
+}
+pub(super) use ignored_options;
 
 /// Connection that is closed when its last handle is dropped.
 #[derive(Debug)]
@@ -200,18 +214,6 @@ impl TcpStream {
     /// Never; tokio's can fail.
     pub fn nodelay(&self) -> io::Result<bool> {
         Ok(true)
-    }
-
-    /// Splits the stream into halves that borrow it.
-    pub fn split(&mut self) -> (ReadHalf<'_>, WriteHalf<'_>) {
-        (ReadHalf(self), WriteHalf(self))
-    }
-
-    /// Splits the stream into halves for two tasks. The end of the write half ends the data, as [`AsyncWrite::poll_shutdown`]
-    /// does.
-    #[must_use]
-    pub fn into_split(self) -> (OwnedReadHalf, OwnedWriteHalf) {
-        super::split::into_halves(self)
     }
 }
 

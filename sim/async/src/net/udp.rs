@@ -9,7 +9,8 @@ use std::task::{Poll, Waker};
 
 use super::address::{ToSocketAddrs, address_of};
 use super::readiness::or_would_block;
-use crate::context::{add_waker, system, try_system};
+use crate::context::{system, try_system};
+use crate::waiter::add_waker;
 
 /// Largest content of a datagram over IPv4.
 const MAX_DATAGRAM: usize = 65_507;

@@ -1,0 +1,114 @@
+//! Metadata and existence of files and directories.
+
+use std::io::{self, ErrorKind};
+use std::path::{Path, PathBuf};
+
+use super::disk::{Disk, normalized};
+use crate::context::system;
+
+/// Metadata of a file or directory.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Metadata {
+    pub(super) length: u64,
+    pub(super) file_type: FileType,
+}
+
+impl Metadata {
+    /// Length in bytes.
+    #[must_use]
+    pub fn len(&self) -> u64 {
+        self.length
+    }
+
+    /// Whether it has no content.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.length == 0
+    }
+
+    /// Whether it is a file.
+    #[must_use]
+    pub fn is_file(&self) -> bool {
+        self.file_type.is_file()
+    }
+
+    /// Whether it is a directory.
+    #[must_use]
+    pub fn is_dir(&self) -> bool {
+        self.file_type.is_dir()
+    }
+
+    /// Type of the entry.
+    #[must_use]
+    pub fn file_type(&self) -> FileType {
+        self.file_type
+    }
+}
+
+/// Type of an entry of a directory.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct FileType {
+    pub(super) is_file: bool,
+}
+
+impl FileType {
+    /// Whether it is a file.
+    #[must_use]
+    pub fn is_file(&self) -> bool {
+        self.is_file
+    }
+
+    /// Whether it is a directory.
+    #[must_use]
+    pub fn is_dir(&self) -> bool {
+        !self.is_file
+    }
+}
+
+/// Reads the metadata of a file or directory.
+///
+/// # Errors
+/// `NotFound`.
+pub async fn metadata(path: impl AsRef<Path>) -> io::Result<Metadata> {
+    let path = normalized(path.as_ref());
+    let length = system(|system| {
+        let file = system.disk.names.get(&path)?;
+        let content = system.disk.files.get(file)?;
+        Some(content.data.len() as u64)
+    });
+    if length.is_none() && !system(|system| is_directory(&system.disk, &path)) {
+        return Err(not_found(&path));
+    }
+    Ok(Metadata {
+        length: length.unwrap_or(0),
+        file_type: FileType {
+            is_file: length.is_some(),
+        },
+    })
+}
+
+/// Whether there is a file or directory of this name.
+///
+/// # Errors
+/// Never; tokio's can fail.
+pub async fn try_exists(path: impl AsRef<Path>) -> io::Result<bool> {
+    Ok(metadata(path).await.is_ok())
+}
+
+pub(super) fn not_found(path: &Path) -> io::Error {
+    let text = format!("there is no file `{}`", path.display());
+    io::Error::new(ErrorKind::NotFound, text)
+}
+
+/// Whether a normalized path is the root, was created as a directory, or has entries.
+pub(super) fn is_directory(disk: &Disk, path: &Path) -> bool {
+    path.as_os_str().is_empty()
+        || disk.directories.contains(path)
+        || below(disk, path).next().is_some()
+}
+
+/// Files and created directories below a normalized path.
+pub(super) fn below<'a>(disk: &'a Disk, path: &'a Path) -> impl Iterator<Item = &'a PathBuf> {
+    let all = disk.names.keys().chain(&disk.directories);
+    all.filter(move |name| name.starts_with(path) && *name != path)
+}
