@@ -6,12 +6,9 @@ use std::sync::Arc;
 use netsplit::NodeId;
 use netsplit::process::{Config, Size};
 use netsplit_common::membership::Members;
-use netsplit_common::register::{self, ProposerEvent, RegisterHost, Version};
+use netsplit_common::register::Version;
 
-use super::events::Event;
-use super::message::{Message, Timer};
 use super::mode::CasPaxos;
-use super::storage::Record;
 
 /// The acceptors of an epoch; during a change the old ones too.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -44,29 +41,6 @@ pub fn initial_acceptors(config: &Config<CasPaxos>) -> &[NodeId] {
 /// The same acceptors as a membership.
 pub fn initial_members(config: &Config<CasPaxos>) -> Members {
     Members::of(initial_acceptors(config).iter().copied())
-}
-
-/// Adapter of the configuration register.
-pub(super) struct ConfigurationRegister(pub(super) SenderConfiguration);
-
-impl RegisterHost<Members> for ConfigurationRegister {
-    type Protocol = CasPaxos;
-
-    fn message(&self, message: register::Message<Members>) -> Message {
-        Message::ConfigurationRegister(self.0.clone(), message)
-    }
-
-    fn record(&self, record: register::Record<Members>) -> Record {
-        Record::ConfigurationRegister(record)
-    }
-
-    fn timer(&self) -> Timer {
-        Timer::ConfigurationRegister
-    }
-
-    fn note(&self, event: ProposerEvent) -> Option<Event> {
-        Some(Event::ConfigurationProposer(event))
-    }
 }
 
 impl Size for Configuration {

@@ -46,7 +46,7 @@ use netsplit::process::Damage;
 use netsplit::{Incarnation, NodeId};
 use netsplit_common::key_map::KeyMap;
 use netsplit_common::membership::{Members, ServerSet};
-use netsplit_common::register::{self, Ballot, Decision, Register};
+use netsplit_common::register::{self, Ballot, Register};
 
 use super::configuration::{Configuration, initial_members};
 use super::mode::CasPaxos;
@@ -430,12 +430,4 @@ fn no_own_promise(key: Key, ballot: Ballot) -> InvariantViolation {
         ballot.node
     );
     InvariantViolation::new("own_promise_precedes_proposal", evidence)
-}
-
-/// Text of a decision.
-fn describe(decision: &Decision<Content>) -> String {
-    match decision {
-        Decision::Made(version) => format!("made {version}"),
-        Decision::Mismatch(version, value) => format!("rejected because of {value} {version}"),
-    }
 }

@@ -135,6 +135,29 @@ impl RegisterHost<Content> for KeyRegister<'_> {
     }
 }
 
+/// Adapter of the configuration register.
+pub(super) struct ConfigurationRegister(pub(super) SenderConfiguration);
+
+impl RegisterHost<Members> for ConfigurationRegister {
+    type Protocol = CasPaxos;
+
+    fn message(&self, message: register::Message<Members>) -> Message {
+        Message::ConfigurationRegister(self.0.clone(), message)
+    }
+
+    fn record(&self, record: register::Record<Members>) -> Record {
+        Record::ConfigurationRegister(record)
+    }
+
+    fn timer(&self) -> Timer {
+        Timer::ConfigurationRegister
+    }
+
+    fn note(&self, event: ProposerEvent) -> Option<Event> {
+        Some(Event::ConfigurationProposer(event))
+    }
+}
+
 impl Kinds for Message {
     const KINDS: &'static [&'static str] = &[
         "prepare",

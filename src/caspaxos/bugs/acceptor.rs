@@ -4,7 +4,7 @@ use netsplit::kv::Key;
 use netsplit::{Effect, Input, Now, Process};
 use netsplit_common::register::{self, Ballot};
 
-use super::{In, Out};
+use super::shared::{In, Out};
 use crate::message::Message;
 use crate::server::Server;
 

@@ -7,7 +7,7 @@ use netsplit::{Input, Now, Process};
 use netsplit_common::membership::ServerSet;
 use netsplit_common::register::ChangeId;
 
-use super::{In, Out};
+use super::shared::{In, Out};
 use crate::acceptor_change::ChangeStep;
 use crate::configuration::SenderConfiguration;
 use crate::message::Message;

@@ -4,6 +4,7 @@ mod acceptor;
 mod acceptor_change;
 mod proposer;
 pub(super) mod real;
+mod shared;
 
 use std::sync::Arc;
 
@@ -15,7 +16,7 @@ use acceptor_change::{
 use netsplit::injected_bug::{Bug, FavoriteClient, Found, InjectedBug};
 use netsplit::kv::{Request, Response, Revision};
 use netsplit::process::Damage;
-use netsplit::{Effect, Incarnation, Input, NodeId, Now, Outbox, Process, SortedSet};
+use netsplit::{Effect, Incarnation, Input, NodeId, Now, Process, SortedSet};
 use netsplit_common::register::proposer::Phase;
 use netsplit_common::register::{self, Ballot, ChangeId, RegisterState};
 use proposer::{
@@ -24,6 +25,7 @@ use proposer::{
     reads_without_agreement, responds_past_flush, skips_own_promise,
 };
 
+use self::shared::{In, Out};
 use super::message::Message;
 use super::mode::CasPaxos;
 use super::server::Server;
@@ -212,9 +214,6 @@ pub(super) static ALL: &[InjectedBug<Server>] = &[
         || Box::new(SkipsCorruptRecords),
     ),
 ];
-
-type In = Input<CasPaxos>;
-type Out = Outbox<CasPaxos>;
 
 fn without_flush(out: &mut Out) {
     let flush = |effect: &Effect<CasPaxos>| matches!(effect, Effect::Flush(_));

@@ -8,7 +8,7 @@ use netsplit::{Effect, Incarnation, Input, NodeId, Now, Process, SortedMap};
 use netsplit_common::register::proposer::Phase;
 use netsplit_common::register::{self, ChangeId, Decision, RegisterState};
 
-use super::{In, Out};
+use super::shared::{In, Out};
 use crate::message::Message;
 use crate::server::Server;
 use crate::storage::{Content, Record};

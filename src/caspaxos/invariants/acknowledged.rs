@@ -7,7 +7,8 @@ use netsplit::{Incarnation, NodeId, SortedMap};
 use netsplit_common::membership::{Members, ServerSet};
 use netsplit_common::register::{Ballot, ChangeId, Version};
 
-use super::{CasPaxosInvariants, describe};
+use super::CasPaxosInvariants;
+use super::chosen_states::describe;
 use crate::mode::CasPaxos;
 use crate::server::{AnsweredChange, AnsweredRead, ChosenBallot, Server};
 

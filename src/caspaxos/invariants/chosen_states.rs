@@ -8,7 +8,6 @@ use netsplit::{NodeId, SortedMap};
 use netsplit_common::membership::{Members, ServerSet};
 use netsplit_common::register::{Ballot, ChangeId, Decision, RegisterState};
 
-use super::describe;
 use crate::configuration::Configuration;
 use crate::storage::Content;
 
@@ -165,5 +164,13 @@ fn chosen_is_stable(
             "{key} {chosen}: {before} was chosen, but {ballot}: {after} does not descend from it"
         );
         found.push(InvariantViolation::new("chosen_is_stable", evidence));
+    }
+}
+
+/// Text of a decision.
+pub(super) fn describe(decision: &Decision<Content>) -> String {
+    match decision {
+        Decision::Made(version) => format!("made {version}"),
+        Decision::Mismatch(version, value) => format!("rejected because of {value} {version}"),
     }
 }
