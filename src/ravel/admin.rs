@@ -21,11 +21,10 @@ use raft::snapshot::SnapshotItem;
 use super::Ravel;
 use super::directory::{ClusterSpec, Directory, Migration};
 use super::events::Event;
-use super::message::{Message, Timer};
-use super::mode::{admins, replicas};
+use super::message::{Message, MigrationCommand, Timer};
 use super::placement::ClusterId;
 use super::request::{OperatorRequest, Response};
-use super::shard_migration::MigrationCommand;
+use super::roles::{admins, replicas};
 use super::storage::{self, DirectoryRegister, Record};
 
 /// Timeouts of the directory's register.

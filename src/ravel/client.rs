@@ -10,8 +10,8 @@ use netsplit_common::operation_deadline::OperationDeadline;
 use super::Ravel;
 use super::events::Event;
 use super::message::{Message, Timer};
-use super::mode::admins;
 use super::request::{OperatorRequest, Request, Response};
+use super::roles::admins;
 use super::storage::Record;
 
 /// A client. Each incarnation is a session that performs one operation at a time.

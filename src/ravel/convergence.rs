@@ -9,8 +9,8 @@ use raft::shard_ownership::{Shard, ShardSet, ShardState};
 use super::Ravel;
 use super::admin::{Admin, Leader};
 use super::client::Client;
+use super::cluster_view::ClusterView;
 use super::directory::{ClusterSpec, Directory};
-use super::invariants::ClusterView;
 use super::placement::ClusterId;
 use super::server::Server;
 
@@ -20,7 +20,7 @@ use super::server::Server;
 /// # Errors
 /// The first difference.
 pub(super) fn check(cluster: &impl Cluster<Ravel>) -> Result<(), String> {
-    let Some(newest) = newest(cluster) else {
+    let Some(newest) = newest_admin(cluster) else {
         return Err("no admin is up".into());
     };
     let directory = &newest.directory;
@@ -41,7 +41,7 @@ fn sound_admins(cluster: &impl Cluster<Ravel>) -> impl Iterator<Item = (NodeId, 
 }
 
 /// The admin with the newest directory, if any admin is up.
-pub(super) fn newest(cluster: &impl Cluster<Ravel>) -> Option<&Admin> {
+pub(super) fn newest_admin(cluster: &impl Cluster<Ravel>) -> Option<&Admin> {
     let admins = sound_admins(cluster).map(|(_, admin)| admin);
     admins.max_by_key(|admin| admin.version)
 }
@@ -49,7 +49,7 @@ pub(super) fn newest(cluster: &impl Cluster<Ravel>) -> Option<&Admin> {
 /// Work left for migrations and replicas: planned migrations, shards in clusters that are being dissolved, and entries that
 /// replicas lack. How many migrations it takes depends on the operators, whose requests can move a shard several times.
 pub(super) fn backlog(cluster: &impl Cluster<Ravel>) -> u64 {
-    let Some(directory) = newest(cluster).map(|admin| &admin.directory) else {
+    let Some(directory) = newest_admin(cluster).map(|admin| &admin.directory) else {
         return 0;
     };
     let dissolving = |id: &&ClusterId| directory.clusters.get(*id).is_some_and(|it| it.dissolving);

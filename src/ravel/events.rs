@@ -6,10 +6,9 @@ use netsplit::process::{DiskError, Kinds};
 use raft;
 
 use super::directory::Directory;
-use super::message::concat;
+use super::message::{MigrationCommand, concat};
 use super::placement::ClusterId;
 use super::request::Request;
-use super::shard_migration::MigrationCommand;
 
 /// An event.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

@@ -24,22 +24,23 @@
 mod directory;
 mod placement;
 mod replicas;
+mod shard_owners;
 
-use netsplit::invariant::{Cluster, DiskView, InvariantViolation, Invariants};
+use netsplit::invariant::{Cluster, InvariantViolation, Invariants};
 use netsplit::kv::{Key, Revision};
-use netsplit::process::Damage;
-use netsplit::{Incarnation, NodeId, SortedMap, SortedSet};
+use netsplit::{Incarnation, NodeId, SortedMap};
 use raft::log::{Command, Entry, Index, Session};
-use raft::membership::Members;
-use raft::shard_ownership::{Epoch, SHARDS, Shard, ShardSet, ShardState};
+use raft::shard_ownership::{Epoch, Shard, ShardSet, ShardState};
 use raft::snapshot::SnapshotItem;
-use raft::{self, Raft, RaftInvariants};
+use raft::{self, RaftInvariants};
 
 use self::directory::DirectoryHistory;
+use self::shard_owners::ShardOwners;
 use super::Ravel;
-use super::convergence::newest;
-use super::mode::ADMIN;
+pub use super::cluster_view::{ClusterView, DiskModel};
+use super::convergence::newest_admin;
 use super::placement::ClusterId;
+use super::roles::ADMIN;
 use super::server::Server;
 use super::storage::Record;
 
@@ -54,37 +55,6 @@ pub struct RavelInvariants {
     /// Data that the source cluster of each migration had to hand over when it froze the shards.
     frozen: SortedMap<Epoch, Handoff>,
     directory: DirectoryHistory,
-}
-
-/// Owners of the shards by the logs of the clusters.
-#[derive(Clone, PartialEq, Eq, Debug)]
-struct ShardOwners {
-    /// Cluster that serves each shard, by its number.
-    by_shard: Vec<Option<ClusterId>>,
-    /// Clusters of which a replica has crashed since the last known commit. It may have committed more in the step in which it
-    /// crashed, and nobody sees that before the entry is committed again.
-    uncertain: SortedSet<ClusterId>,
-}
-
-impl Default for ShardOwners {
-    fn default() -> ShardOwners {
-        ShardOwners {
-            by_shard: vec![None; SHARDS.into()],
-            uncertain: SortedSet::default(),
-        }
-    }
-}
-
-impl ShardOwners {
-    /// Cluster that serves a shard.
-    fn of(&mut self, shard: Shard) -> &mut Option<ClusterId> {
-        &mut self.by_shard[usize::from(shard.0)]
-    }
-
-    /// Whether a cluster may serve a shard.
-    fn may_serve(&self, cluster: ClusterId, shard: Shard) -> bool {
-        self.by_shard[usize::from(shard.0)] == Some(cluster) || self.uncertain.contains(&cluster)
-    }
 }
 
 /// Data of shards that migrate.
@@ -104,25 +74,6 @@ struct ClusterHistory {
     commit: Index,
     /// True if a disk records that the cluster is dissolved.
     is_dissolved: bool,
-}
-
-/// Records of a replica's disk, sorted by cluster.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub struct DiskModel {
-    /// Whether a record could not be read, in any generation.
-    is_damaged: bool,
-    generation: u32,
-    read: usize,
-    clusters: SortedMap<ClusterId, Vec<Result<raft::Record, Damage>>>,
-    dissolved: SortedSet<ClusterId>,
-}
-
-/// A cluster as a Raft group, for the invariants of Raft.
-pub struct ClusterView<'a, C> {
-    all: &'a C,
-    cluster: ClusterId,
-    servers: &'a [NodeId],
-    disks: &'a SortedMap<NodeId, DiskModel>,
 }
 
 impl Invariants<Ravel> for RavelInvariants {
@@ -188,7 +139,7 @@ impl Invariants<Ravel> for RavelInvariants {
 
     fn after_calm(&mut self, cluster: &impl Cluster<Ravel>, found: &mut Vec<InvariantViolation>) {
         // Replicas that do not know yet that a cluster is dissolved may still have data of it.
-        let existing = newest(cluster).map(|admin| &admin.directory.clusters);
+        let existing = newest_admin(cluster).map(|admin| &admin.directory.clusters);
         let exists = |id: &ClusterId| existing.is_some_and(|clusters| clusters.contains_key(id));
         for (id, history) in self.clusters.iter_mut().filter(|(id, _)| exists(id)) {
             let view = ClusterView::new(cluster, *id, &self.disks);
@@ -400,24 +351,6 @@ impl RavelInvariants {
     }
 }
 
-impl DiskModel {
-    /// A cluster that the disk knew before it was compacted, as joined or as dissolved, and does not know any more.
-    fn lost_cluster(&self, before: &DiskModel) -> Option<ClusterId> {
-        let is_base =
-            |record: &Result<raft::Record, Damage>| matches!(record, Ok(raft::Record::Base(..)));
-        let joined = before.clusters.iter();
-        let joined = joined.filter(|(_, records)| records.iter().any(is_base));
-        let mut joined = joined.map(|(cluster, _)| cluster);
-        let is_lost = |cluster: &&ClusterId| {
-            !self.clusters.contains_key(*cluster) && !self.dissolved.contains(*cluster)
-        };
-        let mut dissolved = before.dissolved.iter();
-        let is_forgotten = |cluster: &&ClusterId| !self.dissolved.contains(*cluster);
-        let lost = joined.find(is_lost);
-        lost.or_else(|| dissolved.find(is_forgotten)).copied()
-    }
-}
-
 /// Keys of some shards at a server, each with its revision.
 fn revisions(server: &raft::Server, shards: &ShardSet) -> impl Iterator<Item = (Key, Revision)> {
     let pairs = server.state_machine.pairs_of(shards);
@@ -427,81 +360,11 @@ fn revisions(server: &raft::Server, shards: &ShardSet) -> impl Iterator<Item = (
     })
 }
 
-/// Last request of each session at a server, if its entry is not behind `upto`.
+/// Last request of each session at a server, if the index of its entry is at most `upto`.
 fn sessions(server: &raft::Server, upto: Index) -> impl Iterator<Item = (Session, u64)> {
     let sessions = server.state_machine.sessions();
     sessions.filter_map(move |item| match item {
         SnapshotItem::Session(session, last) if last.index <= upto => Some((session, last.seq)),
         _ => None,
     })
-}
-
-impl<'a, C: Cluster<Ravel>> ClusterView<'a, C> {
-    /// View of a cluster with the known records of its disks.
-    pub fn new(
-        all: &'a C,
-        cluster: ClusterId,
-        disks: &'a SortedMap<NodeId, DiskModel>,
-    ) -> ClusterView<'a, C> {
-        // Servers are grouped by class.
-        let servers = all.servers();
-        let admins = servers.partition_point(|id| id.letter() == ADMIN);
-        ClusterView {
-            all,
-            cluster,
-            servers: &servers[admins..],
-            disks,
-        }
-    }
-
-    /// Leader with the highest term.
-    pub fn leader(&self) -> Option<&raft::Server> {
-        let up = self.servers.iter().filter_map(|id| self.server(*id));
-        let leaders = up.filter(|server| matches!(server.role, raft::Role::Leader(_)));
-        leaders.max_by_key(|server| server.durable.term)
-    }
-
-    /// Members that the leader knows; none without a leader.
-    pub fn members(&self) -> Members {
-        self.leader()
-            .map_or(Members::default(), raft::Server::members)
-    }
-}
-
-impl<C: Cluster<Ravel>> Cluster<Raft> for ClusterView<'_, C> {
-    fn servers(&self) -> &[NodeId] {
-        self.servers
-    }
-
-    fn server(&self, id: NodeId) -> Option<&raft::Server> {
-        match self.all.server(id)? {
-            Server::Replica(replica) => replica.clusters.get(&self.cluster),
-            Server::Admin(_) => None,
-        }
-    }
-
-    fn clients(&self) -> &[NodeId] {
-        &[]
-    }
-
-    fn client(&self, _: NodeId) -> Option<&raft::Client> {
-        None
-    }
-
-    fn is_sound(&self, node: NodeId) -> bool {
-        self.all.is_sound(node)
-    }
-
-    fn life(&self, node: NodeId) -> Incarnation {
-        self.all.life(node)
-    }
-
-    fn disk(&self, node: NodeId) -> DiskView<'_, raft::Record> {
-        let disk = self.disks.get(&node);
-        let records = disk.and_then(|disk| disk.clusters.get(&self.cluster));
-        DiskView {
-            generation: disk.map_or(0, |disk| disk.generation),
-            records: records.map_or(&[], Vec::as_slice),
-        }
-    }
 }

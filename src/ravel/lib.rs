@@ -66,6 +66,7 @@
 pub mod admin;
 mod bugs;
 pub mod client;
+mod cluster_view;
 mod convergence;
 pub mod directory;
 pub mod events;
@@ -76,6 +77,7 @@ pub mod options;
 pub mod placement;
 pub mod replica;
 pub mod request;
+mod roles;
 pub mod server;
 pub mod shard_migration;
 pub mod storage;

@@ -9,12 +9,25 @@ use netsplit::{Incarnation, NodeId};
 use netsplit_common::register::{self, Version};
 use raft::log::Term;
 use raft::membership::{Members, ServerSet};
+use raft::shard_ownership::{Epoch, ShardSet, ShardState};
 use raft::snapshot::SnapshotItem;
 
 use super::directory::Directory;
 use super::placement::ClusterId;
 use super::request::{OperatorRequest, Response};
-use super::shard_migration::MigrationCommand;
+
+/// Command of an admin to a cluster: bring a migration to a stage. It is idempotent.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub struct MigrationCommand {
+    /// Cluster that executes the command.
+    pub cluster: ClusterId,
+    /// Number of the migration.
+    pub epoch: Epoch,
+    /// Stage to reach. The source cluster freezes the shards and later drops them; the target cluster serves them.
+    pub stage: ShardState,
+    /// Shards that migrate.
+    pub shards: ShardSet,
+}
 
 /// A message between admins, replicas and clients.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -249,5 +262,30 @@ fn count(items: &[SnapshotItem]) -> String {
     match items.len() {
         0 => String::new(),
         count => format!(", with {count} items"),
+    }
+}
+
+impl Size for MigrationCommand {
+    fn size(&self) -> usize {
+        49
+    }
+}
+
+/// `cluster 2: migration 7, freeze 12 shards`.
+impl fmt::Display for MigrationCommand {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let MigrationCommand {
+            cluster,
+            epoch,
+            stage,
+            shards,
+        } = self;
+        let verb = match stage {
+            ShardState::Importing | ShardState::Serving => "serve",
+            ShardState::Frozen => "freeze",
+            ShardState::Dropped => "drop",
+        };
+        let count = shards.len();
+        write!(f, "{cluster}: migration {epoch}, {verb} {count} shards")
     }
 }

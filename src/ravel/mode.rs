@@ -22,11 +22,9 @@ use super::invariants::RavelInvariants;
 use super::message::{Message, Timer, concat};
 use super::options::Options;
 use super::request::{self, OperatorRequest, Request, Response};
+pub use super::roles::{ADMIN, admins, replicas};
 use super::server::Server;
 use super::storage::Record;
-
-/// Letter in the names of admins.
-pub const ADMIN: char = 'a';
 
 /// Upper bound for the time of one migration: nine messages and three flushes, one after another.
 const MIGRATION_TIME: Span = Span::millis(200);
@@ -152,21 +150,6 @@ impl Protocol for Ravel {
     type Response = Response;
     type Note = Event;
     type Options = Options;
-}
-
-/// Admins, in order.
-pub fn admins(config: &Config<Ravel>) -> &[NodeId] {
-    &config.servers[..count_admins(config)]
-}
-
-/// Replicas, in order.
-pub fn replicas(config: &Config<Ravel>) -> &[NodeId] {
-    &config.servers[count_admins(config)..]
-}
-
-fn count_admins(config: &Config<Ravel>) -> usize {
-    let is_admin = |id: &NodeId| id.letter() == ADMIN;
-    config.servers.partition_point(is_admin)
 }
 
 const fn operations() -> [Operation<Ravel>; 8] {

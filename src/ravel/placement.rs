@@ -1,6 +1,6 @@
 //! Placement of shards on clusters: consistent hashing with bounded loads.
 //!
-//! Every cluster has many points on a hash ring. A shard belongs to the first cluster behind its own point that is not full
+//! Every cluster has many points on a hash ring. A shard belongs to the first cluster after its own point that is not full
 //! (Mirrokni, Thorup and Zadimoghaddam, "Consistent Hashing with Bounded Loads", 2016). This balances the load, and adding or
 //! removing a cluster moves few other shards.
 

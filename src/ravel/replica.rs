@@ -16,10 +16,9 @@ use raft::{self, Raft};
 use super::Ravel;
 use super::directory::Directory;
 use super::events::Event;
-use super::message::{Message, Timer};
-use super::mode::{admins, replicas};
+use super::message::{Message, MigrationCommand, Timer};
 use super::placement::ClusterId;
-use super::shard_migration::MigrationCommand;
+use super::roles::{admins, replicas};
 use super::storage::{self, Record};
 
 /// A replica.

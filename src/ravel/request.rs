@@ -6,7 +6,8 @@ use netsplit::hash::mix;
 use netsplit::kv::{self, Key, KvCall, Value};
 use netsplit::{Config, NodeId, OpArgs};
 
-use super::mode::{Ravel, replicas};
+use super::mode::Ravel;
+use super::roles::replicas;
 
 /// A request.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]

@@ -8,8 +8,8 @@ use netsplit::{Incarnation, NodeId, Now, Outbox};
 
 use super::Ravel;
 use super::admin::Admin;
-use super::mode::ADMIN;
 use super::replica::{self, Replica};
+use super::roles::ADMIN;
 use super::storage::Record;
 
 /// A server.

@@ -1,31 +1,17 @@
 //! Shard migration at a replica: the leader of a cluster brings a migration to the stage that an admin asks for.
 
-use std::fmt;
 use std::sync::Arc;
 
-use netsplit::process::Size;
 use netsplit::{NodeId, Now, Outbox};
-use raft::shard_ownership::{Epoch, MigrationStep, ShardSet, ShardState};
+use raft::shard_ownership::{MigrationStep, ShardState};
 use raft::snapshot::SnapshotItem;
 
 use super::Ravel;
 use super::events::Event;
 use super::message::Message;
+pub use super::message::MigrationCommand;
 use super::placement::ClusterId;
 use super::replica::{Replica, is_leader};
-
-/// Command of an admin to a cluster: bring a migration to a stage. It is idempotent.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub struct MigrationCommand {
-    /// Cluster that executes the command.
-    pub cluster: ClusterId,
-    /// Number of the migration.
-    pub epoch: Epoch,
-    /// ShardState to reach. The source cluster freezes the shards and later drops them; the target cluster serves them.
-    pub stage: ShardState,
-    /// Shards that migrate.
-    pub shards: ShardSet,
-}
 
 impl Replica {
     /// Handles a command. A replica that does not lead the cluster ignores it, since the admin sends it again.
@@ -117,30 +103,5 @@ impl Replica {
             out.send_past_flush(*admin, Message::Migrated { command, items });
             false
         });
-    }
-}
-
-impl Size for MigrationCommand {
-    fn size(&self) -> usize {
-        49
-    }
-}
-
-/// `cluster 2: migration 7, freeze 12 shards`.
-impl fmt::Display for MigrationCommand {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let MigrationCommand {
-            cluster,
-            epoch,
-            stage,
-            shards,
-        } = self;
-        let verb = match stage {
-            ShardState::Importing | ShardState::Serving => "serve",
-            ShardState::Frozen => "freeze",
-            ShardState::Dropped => "drop",
-        };
-        let count = shards.len();
-        write!(f, "{cluster}: migration {epoch}, {verb} {count} shards")
     }
 }

@@ -6,7 +6,7 @@ use netsplit::{Effect, Input, Now, Process};
 use netsplit_common::register::Change;
 use netsplit_common::register::proposer::Phase;
 
-use super::{In, Out};
+use super::shared::{In, Out};
 use crate::admin::Admin;
 use crate::directory::Directory;
 use crate::message::Message;

@@ -3,6 +3,7 @@
 mod admin;
 pub(super) mod real;
 mod replica;
+mod shared;
 
 use std::sync::Arc;
 
@@ -13,7 +14,7 @@ use admin::{
 };
 use netsplit::injected_bug::{Bug, FavoriteClient, InjectedBug};
 use netsplit::kv::{self, Revision};
-use netsplit::{Effect, Input, Now, Outbox, Process};
+use netsplit::{Effect, Input, Now, Process};
 use raft::membership::ServerSet;
 use raft::shard_ownership::{Shard, ShardSet, ShardState};
 use raft::snapshot::SnapshotItem;
@@ -23,12 +24,9 @@ use replica::{
     keeps_migrations_when_deposed, serves_before_commit,
 };
 
-use super::Ravel;
-use super::message::Message;
-use super::placement::ClusterId;
-use super::replica::is_leader;
+use self::shared::{In, Out, leader_of};
+use super::message::{Message, MigrationCommand};
 use super::server::Server;
-use super::shard_migration::MigrationCommand;
 
 /// The bugs that a scenario can inject.
 pub(super) static ALL: &[InjectedBug<Server>] = &[
@@ -168,20 +166,6 @@ pub(super) static ALL: &[InjectedBug<Server>] = &[
         || Box::new(divides_points_on_the_ring),
     ),
 ];
-
-type In = Input<Ravel>;
-type Out = Outbox<Ravel>;
-
-/// Raft server of a cluster, if it leads the cluster.
-fn leader_of(server: &Server, cluster: ClusterId) -> Option<&raft::Server> {
-    match server {
-        Server::Replica(replica) => {
-            let server = replica.clusters.get(&cluster);
-            server.filter(|server| is_leader(server))
-        }
-        Server::Admin(_) => None,
-    }
-}
 
 fn forgets_to_flush(server: &mut Server, now: Now, input: In, out: &mut Out) {
     let is_append = matches!(

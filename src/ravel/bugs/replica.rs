@@ -7,7 +7,7 @@ use raft::membership::ServerSet;
 use raft::shard_ownership::ShardState;
 use raft::snapshot::SnapshotItem;
 
-use super::{In, Out, leader_of};
+use super::shared::{In, Out, leader_of};
 use crate::message::Message;
 use crate::replica::is_leader;
 use crate::server::Server;

@@ -7,13 +7,13 @@ use netsplit::recovery::{majority, readable};
 use netsplit::{Incarnation, NodeId, SortedMap};
 use netsplit_common::register::{self, Version};
 
-use super::ShardOwners;
 use super::placement::{Loads, check_loads, check_plan};
+use super::shard_owners::ShardOwners;
 use crate::Ravel;
 use crate::admin::Admin;
 use crate::directory::{ClusterSpec, Directory, Migration};
-use crate::mode::{ADMIN, replicas};
 use crate::placement::ClusterId;
+use crate::roles::{ADMIN, replicas};
 use crate::storage::Record;
 
 /// Directories that admins have learned, and what was checked against them.

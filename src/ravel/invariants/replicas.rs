@@ -5,8 +5,8 @@ use netsplit::invariant::InvariantViolation;
 use raft::log::{Command, Entry};
 use raft::shard_ownership::MigrationStep;
 
+use crate::message::MigrationCommand;
 use crate::replica::{Replica, is_leader};
-use crate::shard_migration::MigrationCommand;
 
 /// Checks a replica after a step.
 pub(super) fn check(node: NodeId, replica: &Replica, found: &mut Vec<InvariantViolation>) {

@@ -16,10 +16,9 @@ use raft::membership::{Members, ServerSet};
 use raft::shard_ownership::{Epoch, Shard, ShardSet, ShardState};
 
 use super::events::Event;
-use super::message::{Message, Timer};
+use super::message::{Message, MigrationCommand, Timer};
 use super::options::Options;
 use super::placement::ClusterId;
-use super::shard_migration::MigrationCommand;
 use super::storage::Record;
 use super::{Ravel, Server};
 
