@@ -1,13 +1,14 @@
 //! Model of the disks, with which the invariants compare the state of the processes.
 
 use netsplit::process::Damage;
-use netsplit::{Cluster, DiskView, NodeId, SortedMap};
+use netsplit::{Cluster, DiskView, Incarnation, NodeId, SortedMap};
 use netsplit_common::register::{self, Ballot, RegisterState, Version};
 
 use super::SiblingQuorum;
 use super::group_config::{CopyId, GroupConfig, is_controller, location};
 use super::log::{Epoch, Log, Position, Seq};
 use super::message::GroupId;
+use super::replica::Replica;
 use super::storage::{DurableState, Record};
 
 /// Model of all disks, up to the records that were read.
@@ -62,6 +63,13 @@ impl ReplicaOnDisk {
     pub(super) fn may_be_promoted(&self, recorded: CopyId) -> bool {
         !self.is_lost && self.copy == Some(recorded)
     }
+}
+
+/// Input of the invariants: a replica after a step of its node, and the disks of all nodes.
+pub(super) struct Step<'a> {
+    pub(super) disks: &'a DiskModel,
+    pub(super) incarnation: Incarnation,
+    pub(super) replica: &'a Replica,
 }
 
 impl DiskModel {

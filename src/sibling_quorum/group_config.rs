@@ -6,8 +6,7 @@ use netsplit::process::{Config, Size};
 use netsplit::{NodeId, SortedMap};
 
 use super::SiblingQuorum;
-use super::log::Epoch;
-use super::message::GroupId;
+use super::ids::{Epoch, GroupId};
 use super::quorum::QuorumRule;
 
 /// Letter in the names of managing nodes.

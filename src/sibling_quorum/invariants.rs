@@ -41,7 +41,7 @@ use super::SiblingQuorum;
 use super::controller::Controller;
 use super::controller_invariants::ControllerHistory;
 use super::convergence::{recorded, replica};
-use super::disk_model::DiskModel;
+use super::disk_model::{DiskModel, Step};
 use super::expected_resources::{ExpectedResource, ExpectedResources};
 use super::group_config::CopyId;
 use super::log::{Command, Entry, Epoch, Position, Seq};
@@ -264,13 +264,6 @@ fn check_promise(node: &mut NodeHistory, step: &Step<'_>, found: &mut Vec<Invari
         );
         found.push(InvariantViolation::new("promises_never_decrease", evidence));
     }
-}
-
-/// Replica after a step of its node.
-pub(super) struct Step<'a> {
-    pub(super) disks: &'a DiskModel,
-    pub(super) incarnation: Incarnation,
-    pub(super) replica: &'a Replica,
 }
 
 impl GroupHistory {

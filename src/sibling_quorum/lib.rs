@@ -110,6 +110,7 @@ pub mod events;
 mod expected_resources;
 pub mod failover;
 pub mod group_config;
+mod ids;
 pub mod invariants;
 pub mod log;
 pub mod membership;

@@ -4,17 +4,10 @@ use std::fmt;
 
 use netsplit::process::Size;
 use netsplit::{NodeId, Time};
-use netsplit_common::entry_log::{self, LogEntry, LogPosition, ordinals};
+use netsplit_common::entry_log::{self, LogEntry, LogPosition};
 
+pub use super::ids::{Epoch, Seq};
 use super::request::{Request, RequestId};
-
-/// Period with one primary at most, like a term in Raft. The location controllers assign epochs in ascending order, from 1.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
-pub struct Epoch(pub u64);
-
-/// Sequence number of a log entry, from 1. 0 is the position before the first entry.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
-pub struct Seq(pub u64);
 
 /// Sequence number and epoch of a log entry. Positions are ordered by epoch, then by sequence number: by this order a new
 /// primary is selected.
@@ -65,8 +58,6 @@ pub type Entries = entry_log::Entries<Entry>;
 
 /// Log of a group at one node. It begins behind its base: a node that joined by a state transfer has no older entries.
 pub type Log = entry_log::EntryLog<Entry>;
-
-ordinals!(Epoch, Seq);
 
 impl LogPosition for Position {
     type Term = Epoch;

@@ -3,7 +3,7 @@
 
 use netsplit::{InvariantViolation, NodeId};
 
-use super::invariants::Step;
+use super::disk_model::Step;
 use super::primary::PrimaryState;
 use super::progress::MemberState;
 

@@ -3,26 +3,14 @@
 use std::fmt;
 
 use netsplit::NodeId;
-use netsplit::kv::Key;
 use netsplit::process::{Kinds, Size};
 use netsplit_common::register;
 
 use super::group_config::{CopyId, GroupConfig, MemberList};
+pub use super::ids::GroupId;
 use super::log::{Entries, Epoch, Position, Seq};
 use super::request::{Request, RequestId, Response};
 use super::state_machine::{Resources, size_of_resources};
-
-/// Id of a replication group: the resources whose ids have the same server part. Each group has one primary, one list of
-/// backups and one log. Numbered from 0.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
-pub struct GroupId(pub u32);
-
-impl GroupId {
-    /// Group of a resource, given the number of groups.
-    pub fn of(key: Key, groups: u32) -> GroupId {
-        GroupId(key.0 % groups)
-    }
-}
 
 /// Message about one group.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -309,12 +297,6 @@ impl Size for Message {
 impl fmt::Display for Message {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} {}", self.group, self.payload)
-    }
-}
-
-impl fmt::Display for GroupId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "g{}", self.0)
     }
 }
 

@@ -2,7 +2,7 @@
 
 use netsplit::{InvariantViolation, NodeId, Time};
 
-use super::invariants::Step;
+use super::disk_model::Step;
 use super::log::{Epoch, Seq};
 use super::membership_invariants::MembershipHistory;
 use super::primary::PrimaryState;

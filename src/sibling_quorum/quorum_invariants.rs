@@ -2,9 +2,8 @@
 
 use netsplit::{InvariantViolation, NodeId};
 
-use super::disk_model::DiskModel;
+use super::disk_model::{DiskModel, Step};
 use super::group_config::GroupConfig;
-use super::invariants::Step;
 use super::log::{Epoch, Position};
 use super::message::GroupId;
 use super::options::Rules;

@@ -8,7 +8,7 @@ use netsplit::mode::{OpKind, Operation};
 use netsplit::process::Size;
 
 use super::SiblingQuorum;
-use super::log::Seq;
+use super::ids::Seq;
 
 /// Request of a client or an operator.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]

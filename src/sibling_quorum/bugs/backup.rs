@@ -12,7 +12,7 @@ use super::super::replica::{Replica, ReplicaRole};
 use super::super::request::{Request, Response};
 use super::super::server::Server;
 use super::super::storage::Record;
-use super::{In, Out, backup, payload, payload_mut, sent};
+use super::shared::{In, Out, backup, payload, payload_mut, sent};
 
 /// Removes the flushes of a step that handles one of these messages.
 fn lose_flushes(

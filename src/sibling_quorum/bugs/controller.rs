@@ -8,7 +8,7 @@ use super::super::failover::Failover;
 use super::super::log::{Epoch, Position};
 use super::super::message::{Message, Payload, Timer};
 use super::super::server::Server;
-use super::{In, Out, groups, payload_mut};
+use super::shared::{In, Out, groups, payload_mut};
 
 pub(super) fn asks_too_few(server: &mut Server, now: Now, input: In, out: &mut Out) {
     server.step(now, input, out);

@@ -8,7 +8,7 @@ use super::super::message::{Payload, Timer};
 use super::super::replica::ReplicaRole;
 use super::super::server::Server;
 use super::super::state_machine::StateMachine;
-use super::{In, Out, payload, payload_mut, primary};
+use super::shared::{In, Out, payload, payload_mut, primary};
 
 /// Forgets the change at each heartbeat, though the controllers may have recorded it.
 pub(super) fn forgets_requested_change(server: &mut Server, now: Now, input: In, out: &mut Out) {

@@ -1,13 +1,8 @@
 //! Injected bugs, by the role that they are in.
 
 use netsplit::injected_bug::{InjectedBug, RespondsToRetries};
-use netsplit::outbox::Effect;
-use netsplit::{Input, Outbox};
 
-use super::SiblingQuorum;
-use super::controller::GroupController;
 use super::message::{Message, Payload};
-use super::replica::Replica;
 use super::server::Server;
 
 mod backup;
@@ -16,9 +11,7 @@ mod membership;
 mod primary;
 pub(super) mod real;
 mod recovery;
-
-type In = Input<SiblingQuorum>;
-type Out = Outbox<SiblingQuorum>;
+mod shared;
 
 /// All injected bugs.
 pub(super) static ALL: &[InjectedBug<Server>] = &[
@@ -398,57 +391,3 @@ pub(super) static ALL: &[InjectedBug<Server>] = &[
         || Box::new(controller::grants_unrecorded_leases),
     ),
 ];
-
-/// Payload of a delivered message.
-fn payload(input: &In) -> Option<&Payload> {
-    match input {
-        Input::Delivered(_, message) => Some(&message.payload),
-        _ => None,
-    }
-}
-
-/// Mutable payload of a delivered message.
-fn payload_mut(input: &mut In) -> Option<&mut Payload> {
-    match input {
-        Input::Delivered(_, message) => Some(&mut message.payload),
-        _ => None,
-    }
-}
-
-/// Replica that receives a message.
-fn replica<'a>(server: &'a mut Server, input: &In) -> Option<&'a mut Replica> {
-    match (server, input) {
-        (Server::Node(node), Input::Delivered(_, message)) => {
-            node.replicas.get_mut(message.group.0 as usize)
-        }
-        _ => None,
-    }
-}
-
-/// Replica that receives a message, unless it is the primary.
-fn backup<'a>(server: &'a mut Server, input: &In) -> Option<&'a mut Replica> {
-    replica(server, input).filter(|replica| replica.primary_epoch().is_none())
-}
-
-/// Replica that receives a message, if it is the primary.
-fn primary<'a>(server: &'a mut Server, input: &In) -> Option<&'a mut Replica> {
-    replica(server, input).filter(|replica| replica.primary_epoch().is_some())
-}
-
-/// Groups of a controller.
-fn groups(server: &mut Server) -> impl Iterator<Item = &mut GroupController> {
-    let groups = match server {
-        Server::Controller(controller) => &mut controller.groups[..],
-        Server::Node(_) => &mut [],
-    };
-    groups.iter_mut()
-}
-
-/// Messages that the step sends.
-fn sent(out: &mut Out) -> impl Iterator<Item = &mut Message> {
-    let effects = out.effects_mut().iter_mut();
-    effects.filter_map(|effect| match effect {
-        Effect::Send { message, .. } => Some(message),
-        _ => None,
-    })
-}

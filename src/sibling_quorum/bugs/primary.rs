@@ -13,7 +13,7 @@ use super::super::quorum::reached_by;
 use super::super::replica::{Replica, ReplicaRole};
 use super::super::request::{Request, Response};
 use super::super::server::Server;
-use super::{In, Out, payload, primary, replica, sent};
+use super::shared::{In, Out, payload, primary, replica, sent};
 
 pub(super) fn answers_before_the_quorum(server: &mut Server, now: Now, input: In, out: &mut Out) {
     let update = match &input {

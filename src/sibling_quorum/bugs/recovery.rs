@@ -12,7 +12,7 @@ use super::super::log::{Epoch, Position};
 use super::super::message::{GroupId, Payload};
 use super::super::server::Server;
 use super::super::storage::Record;
-use super::{In, Out};
+use super::shared::{In, Out};
 
 pub(super) struct ForgetsItsFence;
 
