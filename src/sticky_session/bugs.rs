@@ -5,12 +5,10 @@ mod databases;
 mod leases;
 pub(super) mod real;
 mod servers;
-
-use std::sync::Arc;
+mod shared;
 
 use netsplit::injected_bug::{Bug, InjectedBug, RespondsToRetries};
-use netsplit::process::Config;
-use netsplit::{Input, Now, Outbox, Process};
+use netsplit::{Input, Now, Process};
 
 use self::balancers::{
     forgets_busy_connections, ignores_cookies, leaks_client_counts, never_marks_up,
@@ -38,11 +36,9 @@ use self::servers::{
     passes_health_checks_without_master, reads_extend_cache_ttl, renewal_restarts_ids,
     serves_expired_rooms,
 };
-use super::StickySession;
-use super::app_server::AppServer;
-use super::database::Database;
+use self::shared::{In, Out, app_server, database, options};
 use super::message::{ClientMessage, Message, Reply};
-use super::options::{OnWrite, Options};
+use super::options::OnWrite;
 use super::server::Server;
 use super::snowflake::Generator;
 use super::store::ClientOp;
@@ -350,27 +346,6 @@ pub(super) static ALL: &[InjectedBug<Server>] = &[
         || Box::new(ForgetsBackupAtRestart),
     ),
 ];
-
-type In = Input<StickySession>;
-type Out = Outbox<StickySession>;
-
-fn database(server: &mut Server) -> Option<&mut Database> {
-    match server {
-        Server::Database(database) => Some(database),
-        _ => None,
-    }
-}
-
-fn app_server(server: &mut Server) -> Option<&mut AppServer> {
-    match server {
-        Server::AppServer(server) => Some(server),
-        _ => None,
-    }
-}
-
-fn options(config: &mut Arc<Config<StickySession>>) -> &mut Options {
-    &mut Arc::make_mut(config).options
-}
 
 fn updates_cache_on_write(server: &mut Server, now: Now, input: In, out: &mut Out) {
     let config = match server {

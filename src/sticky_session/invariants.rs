@@ -40,6 +40,7 @@ mod health_checks;
 mod leases;
 pub(super) mod log_replay;
 mod master_work;
+mod names;
 mod servers;
 
 use netsplit::{Cluster, InvariantViolation, Invariants, NodeId, SortedMap, SortedSet};
@@ -51,6 +52,11 @@ use self::health_checks::{HealthChecks, check_answer};
 use self::leases::{LeaseRequests, SeenLeases, check_overlap};
 use self::log_replay::LogReplay;
 use self::master_work::MasterChecks;
+use self::names::{
+    DURABLE, ID_RANGES_DISJOINT, IDS_GROW, IDS_LEASED, LOG_MATCHING, MASTER_COMPLETENESS,
+    NO_EARLY_DETECTION, NO_NEEDLESS_MOVE, ONE_MASTER, OPEN_KEPT, PROMISES_KEPT, STATE_MATCHES_LOG,
+    STICKY,
+};
 use self::servers::{
     VoidLeases, check_cache_updates, check_client_connections, check_client_counts, check_hit,
     check_silent_clients, closed_connections,
@@ -103,70 +109,8 @@ pub struct StickyInvariants {
     executed: ExecutedOperations,
 }
 
-const ONE_MASTER: &str = "at_most_one_master_per_epoch";
-const LOG_MATCHING: &str = "log_matching";
-const MASTER_COMPLETENESS: &str = "master_completeness";
-const STICKY: &str = "connections_are_sticky";
-const NO_NEEDLESS_MOVE: &str = "clients_stay_at_live_servers";
-const ID_RANGES_DISJOINT: &str = "id_ranges_disjoint";
-const NO_EARLY_EXPIRY: &str = "no_early_session_expiry";
-const NO_EARLY_DETECTION: &str = "no_early_failure_detection";
-const STATE_MATCHES_LOG: &str = "state_matches_log";
-const UNREAD_KEPT: &str = "unread_notifications_are_kept";
-const OPEN_KEPT: &str = "open_connections_are_kept";
-const PROMISES_KEPT: &str = "lease_promises_are_kept";
-const DURABLE: &str = "replicated_entries_are_durable";
-const REPLICA_COMPLETENESS: &str = "replica_completeness";
-const LEASE_GROWS: &str = "master_lease_never_decreases";
-const NO_OVERLAP: &str = "master_leases_do_not_overlap";
-const IDS_GROW: &str = "id_generators_never_go_back";
-const NEWEST_CONNECTION: &str = "servers_keep_the_newest_connection";
-const CLIENT_COUNTS: &str = "client_counts_match_connections";
-const VOID_LEASES: &str = "void_leases_fill_no_cache";
-const LEASE_FROM_REQUEST: &str = "master_lease_runs_from_its_request";
-const IDS_LEASED: &str = "ids_are_leased";
-const NOTHING_OVERDUE: &str = "periodic_work_is_complete";
-const NOTIFICATIONS_SENT: &str = "notifications_are_sent";
-const LISTS_AGREE: &str = "connection_lists_are_reconciled";
-const REPLICA_DROPPED: &str = "deaf_replicas_are_dropped";
-const HEALTH: &str = "health_checks_follow_the_master";
-const PACKETS_FORWARDED: &str = "packets_reach_a_server";
-const CACHE_EXPIRES: &str = "cached_rooms_expire";
-const CACHE_UPDATED: &str = "posts_update_the_cache";
-
 impl Invariants<StickySession> for StickyInvariants {
-    const NAMES: &'static [&'static str] = &[
-        ONE_MASTER,
-        LOG_MATCHING,
-        MASTER_COMPLETENESS,
-        STICKY,
-        ID_RANGES_DISJOINT,
-        NO_EARLY_DETECTION,
-        NO_NEEDLESS_MOVE,
-        NO_EARLY_EXPIRY,
-        STATE_MATCHES_LOG,
-        UNREAD_KEPT,
-        OPEN_KEPT,
-        PROMISES_KEPT,
-        DURABLE,
-        REPLICA_COMPLETENESS,
-        LEASE_GROWS,
-        NO_OVERLAP,
-        IDS_GROW,
-        NEWEST_CONNECTION,
-        CLIENT_COUNTS,
-        VOID_LEASES,
-        LEASE_FROM_REQUEST,
-        IDS_LEASED,
-        NOTHING_OVERDUE,
-        NOTIFICATIONS_SENT,
-        LISTS_AGREE,
-        REPLICA_DROPPED,
-        HEALTH,
-        PACKETS_FORWARDED,
-        CACHE_EXPIRES,
-        CACHE_UPDATED,
-    ];
+    const NAMES: &'static [&'static str] = names::ALL;
     const DOCS: &'static [&'static str] = &[include_str!("invariants.rs")];
 
     fn after_step(

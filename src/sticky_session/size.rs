@@ -5,11 +5,7 @@ use netsplit::process::Size;
 
 use super::message::{ClientMessage, Message, Query, Reply};
 use super::request::ResponseBody;
-
-/// Total size of several items.
-pub(super) fn total<T: Size>(items: &[T]) -> usize {
-    items.iter().map(Size::size).sum()
-}
+use super::store::total_size;
 
 impl Size for Message {
     fn size(&self) -> usize {
@@ -35,7 +31,7 @@ impl Size for Message {
             Message::Fill { posts, .. } => 21 + posts.bytes() as usize,
             Message::Delete(..) => 8,
             Message::ReplicaPosition { .. } => 17,
-            Message::LogEntries { entries, .. } => 16 + total(entries),
+            Message::LogEntries { entries, .. } => 16 + total_size(entries),
             Message::FullState { state, .. } => 16 + state.size(),
             Message::StoreBackup(_, state) => 12 + state.size(),
             Message::Backup(backup) => {
@@ -51,7 +47,7 @@ impl Size for ClientMessage {
     fn size(&self) -> usize {
         match self {
             ClientMessage::Hello { .. } => 12,
-            ClientMessage::Submit { ops, .. } => 16 + total(ops),
+            ClientMessage::Submit { ops, .. } => 16 + total_size(ops),
             ClientMessage::Query { query, .. } => 4 + query.size(),
             ClientMessage::NotificationsAck(_) => 8,
             ClientMessage::Heartbeat => 1,
@@ -75,7 +71,7 @@ impl Size for Reply {
             Reply::Welcome { .. } | Reply::SessionExpired { .. } => 12,
             Reply::Reset | Reply::HeartbeatAck => 1,
             Reply::SubmitAck(_) => 8,
-            Reply::Notifications(_, notifications) => 8 + total(notifications),
+            Reply::Notifications(_, notifications) => 8 + total_size(notifications),
             Reply::QueryResult(_, _, body) => 8 + body.size(),
         }
     }

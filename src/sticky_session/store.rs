@@ -11,7 +11,6 @@ use netsplit::process::Size;
 use netsplit::{NodeId, SortedMap, SortedSet};
 
 use super::ids::{ConnectionId, LogPosition, ProcessId, SessionId};
-use super::size::total;
 
 /// An operation of a client that is executed exactly once.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -328,6 +327,11 @@ impl State {
     }
 }
 
+/// Total size of several items.
+pub(super) fn total_size<T: Size>(items: &[T]) -> usize {
+    items.iter().map(Size::size).sum()
+}
+
 impl Size for ClientOp {
     fn size(&self) -> usize {
         match self {
@@ -351,7 +355,7 @@ impl Size for Entry {
         let change = match &self.change {
             Change::NewMaster { .. } => 4,
             Change::Connect { .. } => 40,
-            Change::Execute { ops, .. } => 16 + total(ops),
+            Change::Execute { ops, .. } => 16 + total_size(ops),
             Change::AckNotifications(acks) => 24 * acks.len(),
             Change::Disconnect(connections) => 20 * connections.len(),
             Change::ExpireSessions(sessions) | Change::ForgetSessions(sessions) => {

@@ -7,7 +7,7 @@ use super::super::message::{ClientMessage, Message, Reply, Route};
 use super::super::options::Routing;
 use super::super::routing::mix;
 use super::super::server::Server;
-use super::{In, Out, options};
+use super::shared::{In, Out, options};
 
 pub(super) fn routes_to_dead_server(server: &mut Server, now: Now, input: In, out: &mut Out) {
     let cookie = match &input {

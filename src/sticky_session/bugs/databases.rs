@@ -12,7 +12,7 @@ use super::super::message::{ClientMessage, Message, Reply, Timer};
 use super::super::request::ResponseBody;
 use super::super::server::Server;
 use super::super::store::State;
-use super::{In, Out, database, options};
+use super::shared::{In, Out, database, options};
 
 pub(super) fn acknowledges_before_the_commit(
     server: &mut Server,

@@ -9,7 +9,7 @@ use super::super::log::Record;
 use super::super::master_lease::MasterLease;
 use super::super::message::{Message, Timer};
 use super::super::server::Server;
-use super::{In, Out, database, options};
+use super::shared::{In, Out, database, options};
 
 pub(super) fn ignores_lock_refusal(server: &mut Server, now: Now, mut input: In, out: &mut Out) {
     let pending = database(server).and_then(|database| database.pending.as_ref());

@@ -8,7 +8,7 @@ use super::super::message::{ClientMessage, Message};
 use super::super::options::OnWrite;
 use super::super::server::Server;
 use super::super::snowflake::Generator;
-use super::{In, Out, app_server, options};
+use super::shared::{In, Out, app_server, options};
 
 pub(super) fn accepts_late_hello(server: &mut Server, now: Now, input: In, out: &mut Out) {
     if let (
