@@ -16,8 +16,8 @@ pub enum Message {
         /// Content.
         data: Vec<u8>,
     },
-    /// First message of the accepting side: the ports on which its process listens. With it, a connection takes one round trip,
-    /// as the handshake of TCP does, and is refused as early.
+    /// First message of the accepting side: the ports on which its process listens for other nodes. With it, a connection takes
+    /// one round trip, as the handshake of TCP does, and is refused as early.
     Listening(Vec<u16>),
     /// First message of the connecting side.
     Connect {

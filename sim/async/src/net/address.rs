@@ -27,6 +27,30 @@ pub(crate) fn node_at(address: IpAddr) -> Option<NodeId> {
     is_node.then(|| NodeId::new(char::from(b'a' + class), number))
 }
 
+/// Whether a socket that is bound to `bound` receives what is sent to `to`. `::` includes IPv4, as by default in Linux.
+pub(crate) fn receives(bound: IpAddr, to: IpAddr) -> bool {
+    let (bound, to) = (bound.to_canonical(), to.to_canonical());
+    bound == to || bound.is_unspecified() && (bound.is_ipv6() || to.is_ipv4())
+}
+
+/// Address that is reached by sending to `to`: Linux takes the unspecified address for loopback.
+pub(crate) fn destination(to: SocketAddr) -> SocketAddr {
+    let ip = match to.ip().to_canonical() {
+        IpAddr::V4(Ipv4Addr::UNSPECIFIED) => Ipv4Addr::LOCALHOST.into(),
+        IpAddr::V6(Ipv6Addr::UNSPECIFIED) => Ipv6Addr::LOCALHOST.into(),
+        ip => ip,
+    };
+    SocketAddr::new(ip, to.port())
+}
+
+/// Source address of what a node sends to its own address `to`, from a socket that is bound to no interface.
+pub(crate) fn local_source(to: IpAddr) -> IpAddr {
+    match to {
+        IpAddr::V4(ip) if ip.is_loopback() => Ipv4Addr::LOCALHOST.into(),
+        ip => ip,
+    }
+}
+
 /// Address that a name stands for.
 fn lookup(host: &str) -> io::Result<IpAddr> {
     if host == "localhost" {

@@ -60,6 +60,8 @@ pub(crate) struct Connection {
     pub(crate) credit: u32,
     /// Whether this end has said that it sends no more.
     pub(crate) has_finished: bool,
+    /// Whether this end has written since the peer closed its socket.
+    has_lost_write: bool,
     pub(crate) reader: Waiter,
     pub(crate) writer: Waiter,
 }
@@ -85,6 +87,7 @@ impl Connection {
             peer_room: RECEIVE_BUFFER,
             credit: 0,
             has_finished: false,
+            has_lost_write: false,
             reader: Waiter::default(),
             writer: Waiter::default(),
         }
@@ -188,6 +191,14 @@ impl Connection {
     pub(crate) fn take_unreported(&mut self) -> Option<u32> {
         let is_due = self.unreported >= RECEIVE_BUFFER / 2;
         is_due.then(|| std::mem::take(&mut self.unreported))
+    }
+
+    /// Whether this write succeeds and is lost: the first one after the peer has closed its socket. TCP cannot tell a close from
+    /// a shutdown until the peer answers data with a reset.
+    pub(crate) fn loses_write(&mut self) -> bool {
+        self.error == Some(ErrorKind::BrokenPipe)
+            && !self.has_finished
+            && !std::mem::replace(&mut self.has_lost_write, true)
     }
 
     /// Number of bytes that can be sent now; `None` if the writer has to wait.

@@ -2,6 +2,25 @@
 //!
 //! Nodes are addressed by name: `"n2:8080"`, or by the address that the name stands for ([`lookup_host`]). `localhost` is the
 //! node itself. Errors have the kinds that the operating system would give.
+//!
+//! A socket receives only what is sent to the address that it is bound to. With `127.0.0.1`, connections of other nodes are refused
+//! and their datagrams are lost: bind `0.0.0.0` or the name of the node.
+//!
+//! # Limits
+//!
+//! These mistakes pass here, and can fail with tokio on Linux:
+//!
+//! | mistake | why it passes |
+//! |---|---|
+//! | taking the end of a stream for the end of a message | a crash of the peer gives `ConnectionReset`, where Linux often gives an end of file; only a peer that stops or drops the stream gives that here |
+//! | `write` in place of `write_all` | a write is short only if the window of at most 64 KiB is full |
+//! | no handling of `WouldBlock` after `readable` or `writable` | readiness is never spurious |
+//! | no handling of `ConnectionRefused` on a connected UDP socket, or of `TimedOut` on a stream | there is no ICMP, and no timeout of the kernel |
+//! | leaked sockets, no handling of errors of `accept` | descriptors and ports never run out |
+//! | relying on queues in a burst | a listener holds 4,096 connections (tokio asks for 128), a UDP socket 1,024 datagrams of any size |
+//! | no `set_nodelay` or `set_reuseaddr` | there is no Nagle's algorithm and no `TIME_WAIT` |
+//! | resolving a name only once, or without a timeout | lookups take no time, and addresses never change |
+//! | mixing IPv4 and IPv6 | any socket sends to both, and IPv4 peers never appear as `::ffff:a.b.c.d` |
 
 pub(crate) mod address;
 pub(crate) mod connection;

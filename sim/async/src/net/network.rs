@@ -2,12 +2,12 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io::{self, ErrorKind};
-use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::net::{IpAddr, SocketAddr};
 use std::task::Waker;
 
 use netsplit::{CloseReason, NodeId, StreamId};
 
-use super::address::{address_of, node_at};
+use super::address::{address_of, destination, local_source, node_at, receives};
 use super::connection::{Connection, ConnectionId, Peer, Phase};
 use crate::collections::{HashMap, HashSet};
 use crate::message::Message;
@@ -29,17 +29,37 @@ pub(crate) enum Call {
 }
 
 /// Listening TCP socket.
-#[derive(Default)]
 pub(crate) struct Listener {
+    ip: IpAddr,
     pub(crate) backlog: VecDeque<ConnectionId>,
     pub(crate) waiting: Vec<Waker>,
 }
 
+impl Listener {
+    pub(crate) fn new(ip: IpAddr) -> Listener {
+        Listener {
+            ip,
+            backlog: VecDeque::new(),
+            waiting: Vec::new(),
+        }
+    }
+}
+
 /// UDP socket.
-#[derive(Default)]
 pub(crate) struct Datagrams {
+    ip: IpAddr,
     pub(crate) received: VecDeque<(SocketAddr, Vec<u8>)>,
     pub(crate) waiting: Vec<Waker>,
+}
+
+impl Datagrams {
+    pub(crate) fn new(ip: IpAddr) -> Datagrams {
+        Datagrams {
+            ip,
+            received: VecDeque::new(),
+            waiting: Vec::new(),
+        }
+    }
 }
 
 /// All sockets of a process.
@@ -102,7 +122,7 @@ impl Network {
     }
 
     /// Node at an address.
-    pub(crate) fn node(&self, address: SocketAddr) -> io::Result<NodeId> {
+    fn node(&self, address: SocketAddr) -> io::Result<NodeId> {
         let ip = address.ip();
         if ip.is_loopback() || ip.is_unspecified() {
             return Ok(self.me);
@@ -114,12 +134,29 @@ impl Network {
         })
     }
 
+    /// Node that a socket with the address `from` reaches at `to`.
+    pub(crate) fn route(&self, from: SocketAddr, to: SocketAddr) -> io::Result<NodeId> {
+        let node = self.node(to)?;
+        if node != self.me && from.ip().is_loopback() {
+            let text =
+                format!("a socket that is bound to {from} cannot reach {node}: bind 0.0.0.0");
+            return Err(error(ErrorKind::InvalidInput, text));
+        }
+        Ok(node)
+    }
+
+    /// Listener that accepts connections to an address of this node.
+    fn listener(&mut self, to: SocketAddr) -> Option<&mut Listener> {
+        let listener = self.listeners.get_mut(&to.port());
+        listener.filter(|listener| receives(listener.ip, to.ip()))
+    }
+
     /// Starts a connection.
     pub(crate) fn connect(&mut self, to: SocketAddr) -> io::Result<ConnectionId> {
         let node = self.node(to)?;
         let port = self.free_port();
         if node == self.me {
-            return self.connect_locally(to, port);
+            return self.connect_locally(destination(to), port);
         }
         let local = SocketAddr::new(address_of(self.me), port);
         let peer = Peer::Remote(node, None);
@@ -131,10 +168,10 @@ impl Network {
     }
 
     fn connect_locally(&mut self, to: SocketAddr, port: u16) -> io::Result<ConnectionId> {
-        if !self.listeners.contains_key(&to.port()) {
+        if self.listener(to).is_none() {
             return Err(ErrorKind::ConnectionRefused.into());
         }
-        let local = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), port);
+        let local = SocketAddr::new(local_source(to.ip()), port);
         let mut near = Connection::new(Peer::None, Phase::Open, local, to);
         let mut far = Connection::new(Peer::None, Phase::Open, to, local);
         (near.credit, far.credit) = (u32::MAX, u32::MAX);
@@ -144,13 +181,13 @@ impl Network {
                 connection.peer = Peer::Local(other);
             }
         }
-        self.queue_for_accept(far, to.port());
+        self.queue_for_accept(far, to);
         Ok(near)
     }
 
-    /// Queues a new connection at the listener of its port; without one it is closed.
-    fn queue_for_accept(&mut self, id: ConnectionId, port: u16) {
-        match self.listeners.get_mut(&port) {
+    /// Queues a new connection at the listener of its address; without one it is closed.
+    fn queue_for_accept(&mut self, id: ConnectionId, to: SocketAddr) {
+        match self.listener(to) {
             Some(listener) if listener.backlog.len() < MAX_BACKLOG => {
                 listener.backlog.push_back(id);
                 listener.waiting.drain(..).for_each(Waker::wake);
@@ -212,8 +249,9 @@ impl Network {
     }
 
     pub(crate) fn close_listener(&mut self, port: u16) {
-        let listener = self.listeners.remove(&port).unwrap_or_default();
-        listener.backlog.into_iter().for_each(|id| self.close(id));
+        if let Some(listener) = self.listeners.remove(&port) {
+            listener.backlog.into_iter().for_each(|id| self.close(id));
+        }
     }
 
     /// Opens the stream of a connection, unless that is gone.
@@ -240,7 +278,9 @@ impl Network {
         connection.credit = credit;
         let id = self.connections.insert(connection);
         self.streams.insert(stream, id);
-        let ports = self.listeners.keys().copied().collect();
+        let listeners = self.listeners.iter();
+        let reachable = listeners.filter(|(_, listener)| receives(listener.ip, local.ip()));
+        let ports = reachable.map(|(port, _)| *port).collect();
         self.push(id, Message::Listening(ports));
     }
 
@@ -288,7 +328,8 @@ impl Network {
                 connection.phase = Phase::Open;
                 connection.local.set_port(to);
                 connection.remote.set_port(from);
-                self.queue_for_accept(id, to);
+                let local = connection.local;
+                self.queue_for_accept(id, local);
             }
             // The world gives streams no datagrams.
             Message::Datagram { .. } => {}
@@ -324,28 +365,43 @@ impl Network {
     }
 
     /// Sends a datagram.
-    pub(crate) fn send(&mut self, from: u16, to: SocketAddr, data: &[u8]) -> io::Result<()> {
-        let node = self.node(to)?;
-        let (data, to) = (data.to_vec(), to.port());
-        let message = Message::Datagram { from, to, data };
+    pub(crate) fn send(
+        &mut self,
+        mut from: SocketAddr,
+        to: SocketAddr,
+        data: &[u8],
+    ) -> io::Result<()> {
+        let (node, data) = (self.route(from, to)?, data.to_vec());
         if node == self.me {
-            self.delivered(node, message);
+            let to = destination(to);
+            if from.ip().is_unspecified() {
+                from.set_ip(local_source(to.ip()));
+            }
+            self.queue_datagram(from, to, data);
         } else {
+            let (from, to) = (from.port(), to.port());
+            let message = Message::Datagram { from, to, data };
             self.calls.push(Call::Send(node, message));
         }
         Ok(())
     }
 
-    /// A datagram has arrived.
+    /// A datagram has arrived from another node.
     pub(crate) fn delivered(&mut self, node: NodeId, message: Message) {
         self.known.insert(node);
-        if let Message::Datagram { from, to, data } = message
-            && let Some(socket) = self.datagrams.get_mut(&to)
+        if let Message::Datagram { from, to, data } = message {
+            let (from, to) = ((address_of(node), from), (address_of(self.me), to));
+            self.queue_datagram(from.into(), to.into(), data);
+        }
+    }
+
+    /// Queues a datagram at the socket of its address; without one it is lost.
+    fn queue_datagram(&mut self, from: SocketAddr, to: SocketAddr, data: Vec<u8>) {
+        if let Some(socket) = self.datagrams.get_mut(&to.port())
+            && receives(socket.ip, to.ip())
             && socket.received.len() < MAX_DATAGRAMS
         {
-            socket
-                .received
-                .push_back((SocketAddr::new(address_of(node), from), data));
+            socket.received.push_back((from, data));
             socket.waiting.drain(..).for_each(Waker::wake);
         }
     }

@@ -70,8 +70,10 @@ impl TcpSocket {
     /// Connects to a node, from a free port.
     ///
     /// # Errors
-    /// As [`TcpStream::connect`].
+    /// As [`TcpStream::connect`]; `InvalidInput` from a loopback address to another node.
     pub async fn connect(self, address: SocketAddr) -> io::Result<TcpStream> {
+        let from = self.local_addr()?;
+        system(|system| system.network.route(from, address))?;
         TcpStream::connect(address).await
     }
 }

@@ -11,6 +11,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use super::address::ToSocketAddrs;
 use super::connection::{Connection, ConnectionId, Phase};
+use super::network::Listener;
 pub use super::split::{OwnedReadHalf, OwnedWriteHalf, ReadHalf, ReuniteError, WriteHalf};
 use crate::context::{system, try_system};
 use crate::message::Message;
@@ -97,6 +98,9 @@ impl Handle {
                 waker.inspect(|waker| connection.writer.wait(waker));
                 return Poll::Pending;
             };
+            if room.is_err() && !data.is_empty() && connection.loses_write() {
+                return Poll::Ready(Ok(data.len()));
+            }
             let length = room?.min(data.len());
             if length > 0 {
                 let (peer, data) = (connection.peer, connection.copy_to_send(&data[..length]));
@@ -277,7 +281,7 @@ impl TcpListener {
                 return Err(io::Error::new(ErrorKind::AddrInUse, text));
             }
             let listeners = &mut system.network.listeners;
-            listeners.insert(address.port(), Default::default());
+            listeners.insert(address.port(), Listener::new(address.ip()));
             Ok(address)
         })?;
         Ok(TcpListener { address })

@@ -7,7 +7,8 @@ use std::net::SocketAddr;
 use std::sync::OnceLock;
 use std::task::{Poll, Waker};
 
-use super::address::{ToSocketAddrs, address_of};
+use super::address::{ToSocketAddrs, destination};
+use super::network::Datagrams;
 use super::readiness::or_would_block;
 use crate::context::{system, try_system};
 use crate::waiter::add_waker;
@@ -36,7 +37,7 @@ impl UdpSocket {
                 return Err(io::Error::new(ErrorKind::AddrInUse, text));
             }
             let sockets = &mut system.network.datagrams;
-            sockets.insert(address.port(), Default::default());
+            sockets.insert(address.port(), Datagrams::new(address.ip()));
             Ok(address)
         })?;
         Ok(UdpSocket {
@@ -51,9 +52,8 @@ impl UdpSocket {
     /// If the address is wrong, or the socket is connected already.
     pub async fn connect<A: ToSocketAddrs>(&self, address: A) -> io::Result<()> {
         let address = address.to_first_address()?;
-        let node = system(|system| system.network.node(address))?;
-        let address = SocketAddr::new(address_of(node), address.port());
-        self.peer.set(address).map_err(|_| {
+        system(|system| system.network.route(self.address, address))?;
+        self.peer.set(destination(address)).map_err(|_| {
             io::Error::new(
                 ErrorKind::Unsupported,
                 "the socket is connected: bind a new one",
@@ -90,7 +90,7 @@ impl UdpSocket {
             );
             return Err(io::Error::new(ErrorKind::InvalidInput, text));
         }
-        system(|system| system.network.send(self.address.port(), to, data))?;
+        system(|system| system.network.send(self.address, to, data))?;
         Ok(data.len())
     }
 

@@ -163,3 +163,79 @@ fn calls_that_must_not_wait_would_block_until_their_socket_is_ready() {
     });
     assert_eq!(ended, 8);
 }
+
+#[test]
+fn socket_receives_only_at_the_address_that_it_is_bound_to() {
+    const BOUND: [&str; 5] = ["127.0.0.1", "::1", "n1", "0.0.0.0", "::"];
+    let ended = simulate!(2, 2, "", async |node: Node| {
+        let reached = async |host: &str| {
+            let mut reached = Vec::new();
+            for (port, bound) in (1..).zip(BOUND) {
+                let stream = TcpStream::connect((host, port)).await;
+                let socket = UdpSocket::bind("[::]:0").await.unwrap();
+                socket.connect((host, port)).await.unwrap();
+                socket.send(b"?").await.unwrap();
+                let echo = timeout(Duration::from_millis(200), socket.readable()).await;
+                assert_eq!(echo.is_ok(), stream.is_ok(), "{bound} at {host}");
+                match stream {
+                    Ok(_) => reached.push(bound),
+                    Err(error) => assert_eq!(error.kind(), ErrorKind::ConnectionRefused),
+                }
+            }
+            reached
+        };
+        if node.name == "n1" {
+            for (port, bound) in (1..).zip(BOUND) {
+                let listener = TcpListener::bind((bound, port)).await.unwrap();
+                let socket = UdpSocket::bind((bound, port)).await.unwrap();
+                netsplit_async::spawn(async move {
+                    let _listener = listener;
+                    while let Ok((_, from)) = socket.recv_from(&mut [0]).await {
+                        socket.send_to(b"!", from).await.unwrap();
+                    }
+                });
+            }
+            assert_eq!(reached("localhost").await, ["127.0.0.1", "0.0.0.0", "::"]);
+            assert_eq!(reached("0.0.0.0").await, ["127.0.0.1", "0.0.0.0", "::"]);
+            assert_eq!(reached("::1").await, ["::1", "::"]);
+        }
+        assert_eq!(reached("n1").await, ["n1", "0.0.0.0", "::"]);
+    });
+    assert_eq!(ended, 4);
+}
+
+#[test]
+fn socket_on_loopback_cannot_send_to_another_node() {
+    let ended = simulate!(2, 1, "", async |node: Node| {
+        let peer = netsplit_async::net::lookup_host((node.peers().next().unwrap(), 80));
+        let peer = peer.await.unwrap().next().unwrap();
+        let udp = UdpSocket::bind("127.0.0.1:0").await.unwrap();
+        let tcp = TcpSocket::new_v4().unwrap();
+        tcp.bind(udp.local_addr().unwrap()).unwrap();
+        for error in [
+            udp.send_to(b"x", peer).await.unwrap_err(),
+            udp.connect(peer).await.unwrap_err(),
+            tcp.connect(peer).await.unwrap_err(),
+        ] {
+            assert_eq!(error.kind(), ErrorKind::InvalidInput);
+        }
+    });
+    assert_eq!(ended, 2);
+}
+
+#[test]
+fn first_write_to_a_closed_peer_succeeds_and_the_second_fails() {
+    let ended = simulate!(2, 2, "", async |node: Node| {
+        if node.name == "n1" {
+            let listener = TcpListener::bind("0.0.0.0:80").await.unwrap();
+            listener.accept().await.unwrap();
+        } else {
+            let mut stream = TcpStream::connect("n1:80").await.unwrap();
+            sleep(Duration::from_secs(1)).await;
+            stream.write_all(b"lost").await.unwrap();
+            let error = stream.write_all(b"more").await.unwrap_err();
+            assert_eq!(error.kind(), ErrorKind::BrokenPipe);
+        }
+    });
+    assert_eq!(ended, 4);
+}
