@@ -168,18 +168,11 @@ impl Executor {
         self.tasks.borrow_mut().insert(task)
     }
 
-    /// Drops a task, at once or when it returns from the poll that runs now.
+    /// Schedules a task to be dropped in place of its next poll, as tokio does.
     pub(crate) fn abort(&self, id: TaskId) {
-        let mut tasks = self.tasks.borrow_mut();
-        let Some(task) = tasks.get_mut(id) else {
-            return;
-        };
-        task.is_aborted = true;
-        if task.idle.is_some() {
-            let aborted = tasks.remove(id);
-            // Its destructors may use the tasks.
-            drop(tasks);
-            drop(aborted);
+        if let Some(task) = self.tasks.borrow_mut().get_mut(id) {
+            task.is_aborted = true;
+            task.state.wake_by_ref();
         }
     }
 
@@ -250,7 +243,7 @@ impl Executor {
     }
 
     fn poll(&self, id: TaskId) {
-        let (mut future, waker) = {
+        let ((mut future, waker), is_aborted) = {
             let mut tasks = self.tasks.borrow_mut();
             let Some(task) = tasks.get_mut(id) else {
                 return;
@@ -259,12 +252,10 @@ impl Executor {
             let Some(idle) = task.idle.take() else {
                 return;
             };
-            idle
+            (idle, task.is_aborted)
         };
-        let is_done = future
-            .as_mut()
-            .poll(&mut Context::from_waker(&waker))
-            .is_ready();
+        let mut cx = Context::from_waker(&waker);
+        let is_done = is_aborted || future.as_mut().poll(&mut cx).is_ready();
         let mut tasks = self.tasks.borrow_mut();
         match tasks.get_mut(id) {
             Some(task) if !is_done && !task.is_aborted => task.idle = Some((future, waker)),

@@ -1,6 +1,17 @@
 //! Tasks, with the names of `tokio::task`. All run on one thread, so none has to be `Send`.
 //!
 //! A panic in a task ends the run, and is reported as a violation. tokio would give it to whoever joins the task.
+//!
+//! # Limits
+//!
+//! These mistakes pass here, and can fail with tokio:
+//!
+//! | mistake | why it passes |
+//! |---|---|
+//! | a race between two statements, as between two uses of a lock or an atomic | tasks alternate only where a future returns `Pending` |
+//! | relying on a ready socket, channel or lock not to yield | there is no budget of cooperative scheduling |
+//! | blocking the runtime, or a race with [`spawn_blocking`] | a function runs as a whole, and takes no time |
+//! | [`spawn_local`] outside of a `LocalSet`, [`block_in_place`] on a runtime of one thread | both work everywhere, where tokio panics |
 
 mod join_set;
 
@@ -10,6 +21,7 @@ use std::future::poll_fn;
 use std::io;
 use std::panic::Location;
 use std::pin::Pin;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Waker};
 
@@ -21,7 +33,11 @@ use crate::executor::TaskId;
 /// Whether a task has ended, and the task that waits for it.
 #[derive(Default)]
 struct State {
-    has_ended: bool,
+    /// Rank in the order in which tasks end; `None` while the task runs.
+    end: Option<u64>,
+    /// Whether the task stands for a thread, which an abort cannot stop.
+    is_blocking: bool,
+    is_joined: bool,
     waiting: Option<Waker>,
 }
 
@@ -33,10 +49,17 @@ impl SharedState {
     fn lock(&self) -> MutexGuard<'_, State> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
+}
 
-    fn end(&self) {
-        let mut state = self.lock();
-        state.has_ended = true;
+/// Guard that marks a task as ended when its future completes or is dropped.
+struct EndGuard(SharedState);
+
+impl Drop for EndGuard {
+    fn drop(&mut self) {
+        // Ranks are only compared, so the runs on other threads change no result.
+        static ENDED: AtomicU64 = AtomicU64::new(0);
+        let mut state = self.0.lock();
+        state.end = Some(ENDED.fetch_add(1, Ordering::Relaxed));
         state.waiting.take().inspect(Waker::wake_by_ref);
     }
 }
@@ -72,11 +95,11 @@ where
 {
     let context = current().unwrap_or_else(|| panic!("{NO_PROCESS}"));
     let (state, result) = (SharedState::default(), Arc::new(Mutex::new(None)));
-    let (ended, output) = (state.clone(), Arc::clone(&result));
+    let (ended, output) = (EndGuard(state.clone()), Arc::clone(&result));
     let task = Box::pin(async move {
         let value = future.await;
         *output.lock().unwrap_or_else(PoisonError::into_inner) = Some(value);
-        ended.end();
+        drop(ended);
     });
     let id = context.executor.spawn(task, Location::caller());
     JoinHandle { id, state, result }
@@ -92,14 +115,16 @@ where
     spawn(future)
 }
 
-/// Runs a function as a task. It takes no time.
+/// Runs a function as a task. It takes no time, and cannot be aborted.
 #[track_caller]
 pub fn spawn_blocking<F, T>(function: F) -> JoinHandle<T>
 where
     F: FnOnce() -> T + 'static,
     T: 'static,
 {
-    spawn(async move { function() })
+    let task = spawn(async move { function() });
+    task.state.lock().is_blocking = true;
+    task
 }
 
 /// Calls a function. It takes no time.
@@ -121,7 +146,7 @@ pub async fn yield_now() {
 }
 
 impl<T> JoinHandle<T> {
-    /// Ends the task: it is dropped at the point that it has reached.
+    /// Cancels the task. It is dropped at its next turn, and keeps its locks and sockets until then: await the handle for that.
     pub fn abort(&self) {
         self.abort_handle().abort();
     }
@@ -129,7 +154,7 @@ impl<T> JoinHandle<T> {
     /// Whether the task has ended.
     #[must_use]
     pub fn is_finished(&self) -> bool {
-        self.state.lock().has_ended
+        self.state.lock().end.is_some()
     }
 
     /// A handle that can only end the task.
@@ -143,11 +168,11 @@ impl<T> JoinHandle<T> {
 }
 
 impl AbortHandle {
-    /// Ends the task.
+    /// Cancels the task, as [`JoinHandle::abort`] does.
     pub fn abort(&self) {
-        // Before the task is dropped, since a destructor may look.
-        self.state.end();
-        if let Some(context) = current() {
+        if !self.state.lock().is_blocking
+            && let Some(context) = current()
+        {
             context.executor.abort(self.id);
         }
     }
@@ -155,7 +180,7 @@ impl AbortHandle {
     /// Whether the task has ended.
     #[must_use]
     pub fn is_finished(&self) -> bool {
-        self.state.lock().has_ended
+        self.state.lock().end.is_some()
     }
 }
 
@@ -164,10 +189,12 @@ impl<T> Future for JoinHandle<T> {
 
     fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
         let mut state = self.state.lock();
-        if !state.has_ended {
+        if state.end.is_none() {
             state.waiting = Some(cx.waker().clone());
             return Poll::Pending;
         }
+        assert!(!state.is_joined, "JoinHandle polled after completion");
+        state.is_joined = true;
         let mut result = self.result.lock().unwrap_or_else(PoisonError::into_inner);
         Poll::Ready(result.take().ok_or(JoinError(())))
     }

@@ -2,6 +2,12 @@
 //!
 //! Timers fire up to a millisecond late, as tokio's do. A sleep whose deadline has passed ends at once, unless 128 others have at
 //! that instant: then it takes a millisecond, so that a loop of them lets time pass.
+//!
+//! # Limits
+//!
+//! Computation takes no time: [`Instant::now`] does not change until the task waits. So code passes that checks a lease and then
+//! relies on it, or that subtracts a second reading of the clock from a deadline that the first had not reached. Load never delays
+//! a timer; only faults do.
 
 mod interval;
 mod timeout;
@@ -41,7 +47,20 @@ fn duration(span: Span) -> Duration {
     Duration::from_nanos(span.as_nanos())
 }
 
+/// Panics if a duration overflows every instant of Linux, whose seconds are an `i64`.
+#[track_caller]
+fn assert_fits_instant(duration: Duration) {
+    assert!(
+        duration.as_secs() < i64::MAX as u64,
+        "overflow of an instant by {duration:?}: use `checked_add` or `checked_sub`"
+    );
+}
+
 impl Instant {
+    fn saturating_add(self, duration: Duration) -> Instant {
+        Instant(self.0 + span(duration))
+    }
+
     /// The present instant.
     #[must_use]
     pub fn now() -> Instant {
@@ -89,8 +108,10 @@ impl Instant {
 
 impl Add<Duration> for Instant {
     type Output = Instant;
+    #[track_caller]
     fn add(self, duration: Duration) -> Instant {
-        Instant(self.0 + span(duration))
+        assert_fits_instant(duration);
+        self.saturating_add(duration)
     }
 }
 
@@ -103,7 +124,9 @@ impl AddAssign<Duration> for Instant {
 impl Sub<Duration> for Instant {
     type Output = Instant;
     /// The start of the clock, if `duration` reaches before it.
+    #[track_caller]
     fn sub(self, duration: Duration) -> Instant {
+        assert_fits_instant(duration);
         self.checked_sub(duration).unwrap_or(Instant(Time::ZERO))
     }
 }
@@ -140,11 +163,13 @@ pub fn system_time() -> SystemTime {
 pub struct Sleep {
     deadline: Instant,
     timer: Option<TimerKey>,
+    /// Whether it was polled or reset: tokio starts its timer only then.
+    is_started: bool,
 }
 
 /// Waits for `duration`.
 pub fn sleep(duration: Duration) -> Sleep {
-    sleep_until(Instant::now() + duration)
+    sleep_until(Instant::now().saturating_add(duration))
 }
 
 /// Waits until `deadline`.
@@ -152,6 +177,7 @@ pub fn sleep_until(deadline: Instant) -> Sleep {
     Sleep {
         deadline,
         timer: None,
+        is_started: false,
     }
 }
 
@@ -162,16 +188,17 @@ impl Sleep {
         self.deadline
     }
 
-    /// Whether it has ended.
+    /// Whether it has ended. As in tokio, a sleep that was never polled or reset does not end.
     #[must_use]
     pub fn is_elapsed(&self) -> bool {
-        self.deadline <= Instant::now()
+        self.is_started && self.deadline <= Instant::now()
     }
 
     /// Waits until another instant.
     pub fn reset(mut self: Pin<&mut Self>, deadline: Instant) {
         self.cancel();
         self.deadline = deadline;
+        self.is_started = true;
     }
 
     fn cancel(&mut self) {
@@ -185,6 +212,7 @@ impl Future for Sleep {
     type Output = ();
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<()> {
+        self.is_started = true;
         let (deadline, timer) = (self.deadline.0, self.timer);
         self.timer = system(|system| {
             let now = system.time();

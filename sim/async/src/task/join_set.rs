@@ -4,7 +4,7 @@ use std::future::poll_fn;
 use std::pin::Pin;
 use std::task::{Context, Poll, Waker};
 
-use super::{AbortHandle, JoinError, JoinHandle, spawn};
+use super::{AbortHandle, JoinError, JoinHandle, spawn, spawn_blocking};
 
 /// Tasks that are joined in the order in which they end, and aborted when the set is dropped.
 #[derive(Debug)]
@@ -57,18 +57,20 @@ impl<T> JoinSet<T> {
         if self.tasks.is_empty() {
             return Poll::Ready(None);
         }
-        for place in 0..self.tasks.len() {
-            if let Poll::Ready(result) = Pin::new(&mut self.tasks[place]).poll(cx) {
-                self.tasks.remove(place);
-                return Poll::Ready(Some(result));
-            }
+        if let Some(result) = self.try_join_next() {
+            return Poll::Ready(Some(result));
+        }
+        for task in &self.tasks {
+            task.state.lock().waiting = Some(cx.waker().clone());
         }
         Poll::Pending
     }
 
     /// Result of a task that has ended; `None` if none has.
     pub fn try_join_next(&mut self) -> Option<Result<T, JoinError>> {
-        let place = self.tasks.iter().position(JoinHandle::is_finished)?;
+        let tasks = self.tasks.iter().enumerate();
+        let ended = tasks.filter_map(|(place, task)| Some((task.state.lock().end?, place)));
+        let (_, place) = ended.min()?;
         let mut cx = Context::from_waker(Waker::noop());
         match Pin::new(&mut self.tasks.remove(place)).poll(&mut cx) {
             Poll::Ready(result) => Some(result),
@@ -102,7 +104,10 @@ impl<T: 'static> JoinSet<T> {
     where
         F: Future<Output = T> + 'static,
     {
-        let task = spawn(future);
+        self.insert(spawn(future))
+    }
+
+    fn insert(&mut self, task: JoinHandle<T>) -> AbortHandle {
         let handle = task.abort_handle();
         self.tasks.push(task);
         handle
@@ -117,7 +122,7 @@ impl<T: 'static> JoinSet<T> {
     /// Runs a function as a task. It takes no time.
     #[track_caller]
     pub fn spawn_blocking(&mut self, function: impl FnOnce() -> T + 'static) -> AbortHandle {
-        self.spawn(async move { function() })
+        self.insert(spawn_blocking(function))
     }
 }
 

@@ -69,16 +69,16 @@ impl Interval {
 
     /// Instant of the tick after `planned`. A tick counts as missed if it is late by over 5 ms, as in tokio.
     fn next(&self, planned: Instant, now: Instant) -> Instant {
-        let regular = planned + self.period;
+        let regular = planned.saturating_add(self.period);
         if now <= planned + Duration::from_millis(5) {
             return regular;
         }
         match self.missed_tick_behavior {
             MissedTickBehavior::Burst => regular,
-            MissedTickBehavior::Delay => now + self.period,
+            MissedTickBehavior::Delay => now.saturating_add(self.period),
             MissedTickBehavior::Skip => {
                 let (late, period) = ((now - planned).as_nanos(), self.period.as_nanos());
-                now + self.period - Duration::from_nanos((late % period) as u64)
+                now.saturating_add(self.period) - Duration::from_nanos((late % period) as u64)
             }
         }
     }
@@ -95,7 +95,7 @@ impl Interval {
 
     /// Ticks next after this time.
     pub fn reset_after(&mut self, after: Duration) {
-        self.reset_at(Instant::now() + after);
+        self.reset_at(Instant::now().saturating_add(after));
     }
 
     /// Ticks next at this instant.

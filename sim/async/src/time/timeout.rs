@@ -22,7 +22,7 @@ pin_project! {
 
 /// Waits for a future, at most for `duration` from this call on.
 pub fn timeout<F: IntoFuture>(duration: Duration, future: F) -> Timeout<F::IntoFuture> {
-    timeout_at(Instant::now() + duration, future)
+    timeout_at(Instant::now().saturating_add(duration), future)
 }
 
 /// Waits for a future, at most until `deadline`.

@@ -6,7 +6,7 @@ use std::rc::Rc;
 use std::sync::Mutex;
 
 use netsplit_async::Node;
-use netsplit_async::task::{JoinSet, spawn, yield_now};
+use netsplit_async::task::{JoinSet, spawn, spawn_blocking, yield_now};
 use netsplit_async::time::{
     Duration, Instant, MissedTickBehavior, interval, sleep, sleep_until, system_time, timeout,
 };
@@ -97,7 +97,7 @@ fn interval_makes_up_for_missed_ticks_as_it_is_told() {
 }
 
 #[test]
-fn aborted_task_is_dropped_and_joined_with_an_error() {
+fn aborted_task_is_dropped_at_its_next_turn_and_joined_with_an_error() {
     let ended = simulate!(1, 4, "", async |_: Node| {
         let held = Rc::new(());
         let inner = Rc::clone(&held);
@@ -107,8 +107,10 @@ fn aborted_task_is_dropped_and_joined_with_an_error() {
         });
         yield_now().await;
         task.abort();
-        assert_eq!(Rc::strong_count(&held), 1);
+        assert!(!task.is_finished());
+        assert_eq!(Rc::strong_count(&held), 2);
         assert!(task.await.unwrap_err().is_cancelled());
+        assert_eq!(Rc::strong_count(&held), 1);
 
         let mut set = JoinSet::new();
         for wait in [30, 10, 20] {
@@ -182,7 +184,59 @@ fn join_set_returns_ended_tasks_without_waiting_and_all_in_order_of_their_end() 
         assert_eq!(set.try_join_next(), None);
         sleep(Duration::from_millis(15)).await;
         assert_eq!(set.try_join_next(), Some(Ok(10)));
+        sleep(Duration::from_millis(50)).await;
         assert_eq!(set.join_all().await, [20, 30]);
     });
     assert_eq!(ended, 2);
+}
+
+#[test]
+fn abort_cancels_a_task_that_was_never_polled_but_no_blocking_function() {
+    let ended = simulate!(1, 2, "", async |_: Node| {
+        let (task, blocking) = (spawn(async { 7 }), spawn_blocking(|| 7));
+        task.abort();
+        blocking.abort();
+        assert_eq!((task.await.ok(), blocking.await.ok()), (None, Some(7)));
+    });
+    assert_eq!(ended, 2);
+}
+
+#[test]
+#[should_panic(expected = "JoinHandle polled after completion")]
+fn second_join_of_a_task_panics() {
+    simulate!(1, 1, "", async |_: Node| {
+        let mut task = spawn(async {});
+        (&mut task).await.unwrap();
+        let _ = task.await;
+    });
+}
+
+#[test]
+#[should_panic(expected = "overflow of an instant")]
+fn instant_plus_longest_duration_panics() {
+    simulate!(1, 1, "", async |_: Node| {
+        sleep_until(Instant::now() + Duration::MAX).await;
+    });
+}
+
+#[test]
+fn timers_accept_the_longest_duration() {
+    let ended = simulate!(1, 1, "", async |_: Node| {
+        interval(Duration::MAX).tick().await;
+        let never = timeout(Duration::MAX, sleep(Duration::MAX));
+        assert!(timeout(Duration::from_secs(1), never).await.is_err());
+    });
+    assert_eq!(ended, 1);
+}
+
+#[test]
+fn sleep_elapses_only_after_a_poll() {
+    let ended = simulate!(1, 1, "", async |_: Node| {
+        let mut short = sleep(Duration::from_millis(1));
+        sleep(Duration::from_millis(10)).await;
+        assert!(!short.is_elapsed());
+        (&mut short).await;
+        assert!(short.is_elapsed());
+    });
+    assert_eq!(ended, 1);
 }
