@@ -69,6 +69,7 @@ async fn serve(node: Node) -> io::Result<()> {
             line[..8].copy_from_slice(&key.to_le_bytes());
             line[8..16].copy_from_slice(&name.to_le_bytes());
             file.write_all(&line).await?;
+            file.flush().await?;
             file.sync_data().await?;
         }
         match kind {

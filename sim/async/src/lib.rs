@@ -64,6 +64,7 @@
 //! **3. Write the adapter**: which future a server runs, and how a client turns operations into requests. [`KeyValue`] is for
 //! key-value stores, [`Service`] for all others: it has operations, responses, guarantees and options of its own. An operation
 //! that cannot have reached a server, as after a refused connection, has failed; after a timeout its outcome is unknown.
+//! A store without revisions returns `Revision(0)` in every response.
 //!
 //! ```
 //! # mod rt { pub(crate) use netsplit_async::{fs, net, select, spawn}; }
@@ -85,7 +86,7 @@
 //! ```text
 //! $ cargo run
 //!  scenario  result   seeds       ok    ok/s  unknown  p50 ms   p99 ms  recovery ms     outage  msg/op  first failing
-//!  crashes   pass        16    11686      71      162    25.8     36.2        138.9   1.1s 15%     6.0              -
+//!  crashes   pass        16    11701      71      161    25.8     36.2        142.2   1.3s 21%     6.0              -
 //! ```
 //!
 //! **5. Look into the servers**, if responses to clients show too little. A server shows its state with [`expose`], and the service
@@ -156,6 +157,8 @@
 //! * *Files* survive a crash as far as each was synced, with any part of what follows ([`fs`]).
 //! * *Stopping*: a process that listens ([`signal`]) finishes by itself, any other one ends at once. One that returns from
 //!   `server` is started again.
+//!
+//! [`fs`], [`net`], [`time`] and [`task`] each list their limits: mistakes that pass here, and can fail with tokio on Linux.
 
 pub mod collections;
 mod context;

@@ -20,11 +20,15 @@ use netsplit_sim::Source;
 
 use crate::adapter::Store;
 
-fn scenarios() -> [Source; 2] {
+fn scenarios() -> [Source; 3] {
     [
         Source::new(
             "scenarios/crashes.toml",
             include_str!("scenarios/crashes.toml"),
+        ),
+        Source::new(
+            "scenarios/disk_full.toml",
+            include_str!("scenarios/disk_full.toml"),
         ),
         Source::new(
             "scenarios/skip_sync.toml",

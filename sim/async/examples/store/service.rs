@@ -42,7 +42,7 @@ async fn serve_connection(
 ) -> io::Result<()> {
     let mut stream = BufReader::new(stream);
     let mut line = String::new();
-    while stream.read_line(&mut line).await? > 0 {
+    while stream.read_line(&mut line).await? > 0 && line.ends_with('\n') {
         let mut store = store.lock().await;
         let response = match store.handle(line.trim_end()).await {
             Ok(response) => response,
@@ -72,6 +72,9 @@ impl Store {
         let text = fs::read_to_string(path).await?;
         let complete = text.rfind('\n').map_or(0, |end| end + 1);
         store.log.set_len(complete as u64).await?;
+        // What was read may not be on disk yet, nor the name of a new log.
+        store.log.sync_data().await?;
+        File::open(".").await?.sync_all().await?;
         for line in text[..complete].lines() {
             let (key, value) = line.split_once(' ').ok_or(io::ErrorKind::InvalidData)?;
             store.apply(key, Some(value).filter(|value| !value.is_empty()));
@@ -104,6 +107,8 @@ impl Store {
         };
         let line = format!("{key} {}\n", value.unwrap_or_default());
         self.log.write_all(line.as_bytes()).await?;
+        // A write returns early, and a sync does not report its error.
+        self.log.flush().await?;
         self.log.sync_data().await?;
         self.apply(key, value);
         Ok(format!("written {}", self.revision))

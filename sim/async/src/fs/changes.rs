@@ -6,7 +6,7 @@ use std::path::Path;
 
 use super::disk::{Batch, normalized};
 use super::record::Record;
-use super::stat::not_found;
+use super::stat::{check_new_name, not_found};
 use crate::context::{System, system};
 
 /// Waits until the disk has accepted the changes of a batch.
@@ -26,13 +26,14 @@ async fn change(record: impl FnOnce(&mut System) -> io::Result<Record>) -> io::R
 /// Renames a file. It replaces the file of the new name as a whole, also after a crash. It is durable after the next sync.
 ///
 /// # Errors
-/// `NotFound`, or those of the disk.
+/// `NotFound`; `IsADirectory` or `NotADirectory` for the new name; or those of the disk.
 pub async fn rename(from: impl AsRef<Path>, to: impl AsRef<Path>) -> io::Result<()> {
     let [from, to] = [from.as_ref(), to.as_ref()].map(normalized);
     change(|system| {
         if !system.disk.names.contains_key(&from) {
             return Err(not_found(&from));
         }
+        check_new_name(&system.disk, &to)?;
         Ok(Record::Rename { from, to })
     })
     .await

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use super::changes::remove_file;
 use super::disk::normalized;
-use super::stat::{FileType, Metadata, below, metadata};
+use super::stat::{FileType, Metadata, below, check_no_file_in, metadata};
 use crate::context::system;
 
 /// Creates a directory.
@@ -22,13 +22,14 @@ pub async fn create_dir(path: impl AsRef<Path>) -> io::Result<()> {
 /// Creates a directory with its parents, unless it exists.
 ///
 /// # Errors
-/// `AlreadyExists` if there is a file of this name.
+/// `AlreadyExists` if there is a file of this name; `NotADirectory` if a parent is a file.
 pub async fn create_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
     let path = normalized(path.as_ref());
     system(|system| {
         if system.disk.names.contains_key(&path) {
             return Err(ErrorKind::AlreadyExists.into());
         }
+        check_no_file_in(&system.disk, &path)?;
         let directories = &mut system.disk.directories;
         directories.extend(path.ancestors().map(Path::to_path_buf));
         Ok(())
@@ -38,10 +39,11 @@ pub async fn create_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
 /// Removes a directory without entries.
 ///
 /// # Errors
-/// `DirectoryNotEmpty`.
+/// `DirectoryNotEmpty`, or `NotADirectory` for a file.
 pub async fn remove_dir(path: impl AsRef<Path>) -> io::Result<()> {
     let path = normalized(path.as_ref());
     system(|system| {
+        check_no_file_in(&system.disk, &path)?;
         if below(&system.disk, &path).next().is_some() {
             return Err(ErrorKind::DirectoryNotEmpty.into());
         }
@@ -53,9 +55,10 @@ pub async fn remove_dir(path: impl AsRef<Path>) -> io::Result<()> {
 /// Removes a directory with everything below it.
 ///
 /// # Errors
-/// Those of the disk.
+/// `NotADirectory` for a file, or those of the disk.
 pub async fn remove_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
     let path = normalized(path.as_ref());
+    system(|system| check_no_file_in(&system.disk, &path))?;
     let files: Vec<PathBuf> = system(|system| {
         let disk = &mut system.disk;
         disk.directories.retain(|name| !name.starts_with(&path));
@@ -75,7 +78,8 @@ pub struct ReadDir(std::vec::IntoIter<PathBuf>);
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DirEntry(PathBuf);
 
-/// Lists a directory, in the order of names. One that does not exist has no entries, since it may have been forgotten.
+/// Lists a directory, in an order from the seed, since Linux promises none.
+/// A directory that does not exist has no entries, since it may have been forgotten.
 ///
 /// # Errors
 /// `NotADirectory` for a file.
@@ -83,13 +87,14 @@ pub async fn read_dir(path: impl AsRef<Path>) -> io::Result<ReadDir> {
     let (given, folder) = (path.as_ref(), normalized(path.as_ref()));
     let depth = folder.components().count();
     system(|system| {
-        if system.disk.names.contains_key(&folder) {
-            return Err(ErrorKind::NotADirectory.into());
-        }
+        check_no_file_in(&system.disk, &folder)?;
         let names = below(&system.disk, &folder).filter_map(|name| name.components().nth(depth));
         let mut entries: Vec<PathBuf> = names.map(|name| given.join(name)).collect();
         entries.sort();
         entries.dedup();
+        for last in (1..entries.len()).rev() {
+            entries.swap(last, system.random.below(last + 1));
+        }
         Ok(ReadDir(entries.into_iter()))
     })
 }

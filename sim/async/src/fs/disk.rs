@@ -13,7 +13,7 @@ use bytes::Bytes;
 use netsplit::{Damage, DiskError, FlushId, Size};
 
 use super::page_cache::PageCache;
-use super::record::{FileId, Record};
+use super::record::{DirtyId, FileId, Record};
 use crate::splitmix::Random;
 
 /// Steps that changed or synced files, numbered from 1.
@@ -45,6 +45,8 @@ enum Undo {
     Names(Vec<(PathBuf, Option<FileId>)>),
     /// The file had this length, and these bytes at this place.
     Content(FileId, usize, usize, Vec<u8>),
+    /// The page cache had no id above this one.
+    Cached(DirtyId),
     Nothing,
 }
 
@@ -146,6 +148,9 @@ impl Disk {
 
     /// Makes a change, which is on disk only after a sync.
     pub(crate) fn change(&mut self, record: Record) -> Batch {
+        if self.undo.is_empty() {
+            self.undo.push(Undo::Cached(self.page_cache.last()));
+        }
         let undo = self.apply(&record);
         self.undo.push(undo);
         self.records.push(self.page_cache.record_of(record));
@@ -243,6 +248,7 @@ impl Disk {
                     }
                 }
             }
+            Undo::Cached(last) => self.page_cache.forget_after(last),
             Undo::Nothing => {}
         }
     }
@@ -294,7 +300,9 @@ impl Disk {
         if self.failed_syncs.contains(&batch) {
             return Poll::Ready(Err(io_error(DiskError::Write)));
         }
-        if batch <= self.synced {
+        // A failed write moves `synced` past the flushes that still run.
+        let is_running = self.flushes.iter().any(|(_, flushed)| *flushed == batch);
+        if batch <= self.synced && !is_running {
             return Poll::Ready(Ok(()));
         }
         self.waiting.push(waker.clone());

@@ -4,20 +4,39 @@ use std::future::poll_fn;
 use std::io::{self, ErrorKind, SeekFrom};
 use std::path::Path;
 use std::pin::Pin;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::task::{Context, Poll};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::task::{Context, Poll, ready};
 
 use tokio::io::{AsyncRead, AsyncSeek, AsyncWrite, ReadBuf};
 
 use super::changes::written;
 use super::disk::{Batch, normalized};
 use super::record::{FileId, Record};
-use super::stat::{FileType, Metadata, is_directory, not_found};
+use super::stat::{FileType, Metadata, check_new_name, is_directory, not_found};
 use crate::context::{system, try_system};
 
 /// Id of every directory that is opened. Those of files begin at 1.
 const DIRECTORY: FileId = 0;
+
+/// Largest number of bytes that one read or write moves: the size of the buffer of tokio's files.
+const MAX_TRANSFER: usize = 2 << 20;
+
+/// State of the last write of a handle. tokio hands a write to a thread and returns at once.
+#[derive(Debug, Default)]
+enum LastWrite {
+    #[default]
+    Done,
+    /// The disk has yet to accept the batch. A failure puts the cursor back.
+    Running { batch: Batch, cursor: u64 },
+    /// The next write or flush returns the error, and no other call does.
+    Failed(io::Error),
+}
+
+fn not_open_for_this() -> io::Error {
+    let text = "the file is not open for this: see `OpenOptions`";
+    io::Error::new(ErrorKind::PermissionDenied, text)
+}
 
 /// An open file, or a directory that was opened to be synced.
 #[derive(Debug)]
@@ -26,8 +45,7 @@ pub struct File {
     /// Position of the next read or write, which clones share.
     cursor: Arc<AtomicU64>,
     options: OpenOptions,
-    /// Batch of the last write, whose error comes with the next call; 0 for none.
-    last_write: AtomicU64,
+    last_write: Mutex<LastWrite>,
     /// Whether a read has let other tasks run, as it does while a thread reads.
     has_yielded: bool,
 }
@@ -119,6 +137,7 @@ impl OpenOptions {
                     false => return Ok((DIRECTORY, None)),
                 },
                 None if options.create || options.create_new => {
+                    check_new_name(disk, &path)?;
                     let file = disk.new_file();
                     (file, Some(Record::Create { path, file }))
                 }
@@ -132,7 +151,7 @@ impl OpenOptions {
             file,
             cursor: Arc::default(),
             options,
-            last_write: AtomicU64::new(0),
+            last_write: Mutex::default(),
             has_yielded: false,
         };
         match change {
@@ -171,9 +190,9 @@ impl File {
     /// Another handle of the open file, with the same cursor.
     ///
     /// # Errors
-    /// That of an earlier write.
+    /// Never; tokio's can fail.
     pub async fn try_clone(&self) -> io::Result<File> {
-        self.written().await?;
+        self.write_ended().await;
         system(|system| {
             if let Some(content) = system.disk.files.get_mut(&self.file) {
                 content.handles += 1;
@@ -181,7 +200,7 @@ impl File {
         });
         Ok(File {
             cursor: Arc::clone(&self.cursor),
-            last_write: AtomicU64::new(0),
+            last_write: Mutex::default(),
             has_yielded: false,
             ..*self
         })
@@ -191,43 +210,53 @@ impl File {
         self.cursor.load(Ordering::Relaxed)
     }
 
-    /// Error of the last write, if there is one that was not reported.
-    fn late_error(&self) -> Option<io::Error> {
-        let batch = self.last_write.load(Ordering::Relaxed);
-        let error = try_system(|system| system.disk.error_of(batch)).flatten();
-        if error.is_some() {
-            self.last_write.store(0, Ordering::Relaxed);
-        }
-        error
+    fn is_writable(&self) -> bool {
+        self.options.write || self.options.append
     }
 
-    fn check(&self, is_allowed: bool) -> io::Result<()> {
-        if !is_allowed {
-            let text = "the file is not open for this: see `OpenOptions`";
-            return Err(io::Error::new(ErrorKind::PermissionDenied, text));
-        }
-        self.late_error().map_or(Ok(()), Err)
+    fn last_write(&self) -> MutexGuard<'_, LastWrite> {
+        self.last_write
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Waits until the disk has accepted what was written.
-    pub(super) async fn written(&self) -> io::Result<()> {
-        match self.last_write.swap(0, Ordering::Relaxed) {
-            0 => Ok(()),
-            batch => written(batch).await,
+    /// Polls until the last write has ended, and keeps its error, as tokio's `complete_inflight` does.
+    fn poll_write_ended(&self, cx: &Context<'_>) -> Poll<()> {
+        let mut last = self.last_write();
+        if let LastWrite::Running { batch, cursor } = *last {
+            let result = ready!(system(|system| system.disk.poll_written(batch, cx.waker())));
+            if result.is_err() {
+                self.cursor.store(cursor, Ordering::Relaxed);
+            }
+            *last = result.map_or_else(LastWrite::Failed, |()| LastWrite::Done);
         }
+        Poll::Ready(())
     }
 
-    /// Makes durable all that was written to this file.
+    async fn write_ended(&self) {
+        poll_fn(|cx| self.poll_write_ended(cx)).await;
+    }
+
+    /// Polls until the last write has ended, and takes its error.
+    pub(super) fn poll_write_result(&self, cx: &Context<'_>) -> Poll<io::Result<()>> {
+        ready!(self.poll_write_ended(cx));
+        Poll::Ready(match std::mem::take(&mut *self.last_write()) {
+            LastWrite::Failed(error) => Err(error),
+            _ => Ok(()),
+        })
+    }
+
+    /// Makes durable all successful writes to this file. Call `flush` first: as in tokio, a sync succeeds after a failed write.
     ///
     /// # Errors
-    /// If a write has failed, or the sync. What was written before a failed sync can be lost, even if a later one succeeds.
+    /// If the sync fails. What was written before a failed sync can be lost, even if a later one succeeds.
     pub async fn sync_data(&self) -> io::Result<()> {
-        self.check(true)?;
+        self.write_ended().await;
         let batch: Batch = system(|system| system.disk.sync(self.file));
         poll_fn(|cx| system(|system| system.disk.poll_synced(batch, cx.waker()))).await
     }
 
-    /// Makes durable all that was written to this file; the same as [`File::sync_data`].
+    /// Makes durable all successful writes to this file; the same as [`File::sync_data`].
     ///
     /// # Errors
     /// As [`File::sync_data`].
@@ -240,7 +269,10 @@ impl File {
     /// # Errors
     /// Those of the disk.
     pub async fn set_len(&self, length: u64) -> io::Result<()> {
-        self.check(self.options.write || self.options.append)?;
+        self.write_ended().await;
+        if !self.is_writable() {
+            return Err(not_open_for_this());
+        }
         let file = self.file;
         let change = Record::SetLength { file, length };
         written(system(|system| system.disk.change(change))).await
@@ -249,9 +281,9 @@ impl File {
     /// Facts about the file.
     ///
     /// # Errors
-    /// That of an earlier write.
+    /// Never; tokio's can fail.
     pub async fn metadata(&self) -> io::Result<Metadata> {
-        self.check(true)?;
+        self.write_ended().await;
         Ok(Metadata {
             length: self.length(),
             file_type: FileType {
@@ -274,7 +306,10 @@ impl AsyncRead for File {
         cx: &mut Context<'_>,
         into: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        self.check(self.options.read)?;
+        ready!(self.poll_write_ended(cx));
+        if !self.options.read {
+            return Poll::Ready(Err(not_open_for_this()));
+        }
         if self.file == DIRECTORY {
             return Poll::Ready(Err(ErrorKind::IsADirectory.into()));
         }
@@ -287,7 +322,7 @@ impl AsyncRead for File {
         let length = system(|system| {
             let content = system.disk.content(file)?;
             let rest = &content[content.len().min(start as usize)..];
-            let length = rest.len().min(into.remaining());
+            let length = rest.len().min(into.remaining()).min(MAX_TRANSFER);
             into.put_slice(&rest[..length]);
             io::Result::Ok(length)
         })?;
@@ -299,35 +334,33 @@ impl AsyncRead for File {
 impl AsyncWrite for File {
     fn poll_write(
         self: Pin<&mut Self>,
-        _: &mut Context<'_>,
+        cx: &mut Context<'_>,
         data: &[u8],
     ) -> Poll<io::Result<usize>> {
-        self.check(self.options.write || self.options.append)?;
+        ready!(self.poll_write_result(cx))?;
         if data.is_empty() {
             return Poll::Ready(Ok(0));
         }
+        let data = &data[..data.len().min(MAX_TRANSFER)];
+        if !self.is_writable() {
+            *self.last_write() = LastWrite::Failed(not_open_for_this());
+            return Poll::Ready(Ok(data.len()));
+        }
+        let cursor = self.cursor();
         let at = if self.options.append {
             self.length()
         } else {
-            self.cursor()
+            cursor
         };
         let file = self.file;
         let batch = system(|system| system.disk.write(file, at, data, &mut system.random));
-        self.last_write.store(batch, Ordering::Relaxed);
+        *self.last_write() = LastWrite::Running { batch, cursor };
         self.cursor.store(at + data.len() as u64, Ordering::Relaxed);
         Poll::Ready(Ok(data.len()))
     }
 
     fn poll_flush(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        let batch = self.last_write.load(Ordering::Relaxed);
-        if batch == 0 {
-            return Poll::Ready(Ok(()));
-        }
-        let result = system(|system| system.disk.poll_written(batch, cx.waker()));
-        if result.is_ready() {
-            self.last_write.store(0, Ordering::Relaxed);
-        }
-        result
+        self.poll_write_result(cx)
     }
 
     fn poll_shutdown(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
@@ -337,6 +370,10 @@ impl AsyncWrite for File {
 
 impl AsyncSeek for File {
     fn start_seek(self: Pin<&mut Self>, position: SeekFrom) -> io::Result<()> {
+        if matches!(*self.last_write(), LastWrite::Running { .. }) {
+            let text = "a write is pending: call `poll_complete` before `start_seek`";
+            return Err(io::Error::other(text));
+        }
         let place = match position {
             SeekFrom::Start(place) => Some(place),
             SeekFrom::End(offset) => self.length().checked_add_signed(offset),
@@ -352,8 +389,8 @@ impl AsyncSeek for File {
         Ok(())
     }
 
-    fn poll_complete(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<u64>> {
-        Poll::Ready(Ok(self.cursor()))
+    fn poll_complete(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<u64>> {
+        self.poll_write_ended(cx).map(|()| Ok(self.cursor()))
     }
 }
 

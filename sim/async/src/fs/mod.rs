@@ -4,13 +4,24 @@
 //! file's changes since then, and can cut the last write in two. So a file that was renamed without a sync can be empty under its new
 //! name. A crash of the process alone loses unsynced changes too.
 //!
-//! Names change in order, as in a journaling file system, and every sync makes them durable: code that forgets to sync a directory
-//! passes, if it syncs any file after it has created or renamed one.
-//!
 //! A full or failing disk gives errors where tokio's files give them: a write returns early, and its error comes with the next
-//! call. If a fault makes a record on disk unreadable, all files of that time fail to be read.
+//! write or `flush` of that handle. A sync does not report it. So a durable write is `write_all`, `flush`, `sync_data`.
+//! If a fault makes a record on disk unreadable, all files of that time fail to be read.
 //!
-//! A file needs no directory to be created for it. A directory without files is forgotten at a restart.
+//! # Limits
+//!
+//! These mistakes pass here, and can fail with tokio on Linux:
+//!
+//! | mistake | why it passes |
+//! |---|---|
+//! | no sync of the directory after a file is created or renamed | names change in order, and the sync of any file makes them durable |
+//! | no sync of what is read after a restart | a crash of the process empties the page cache, so all that is read is durable |
+//! | no `flush` before another handle or [`read`] uses the file | a write is visible at once |
+//! | appending after a failed write | it changes nothing, where Linux can write a part |
+//! | no checksum on unsynced data | a crash keeps a prefix, never a later page without an earlier one |
+//! | taking a cancelled [`write()`], [`copy`] or [`remove_dir_all`] for stopped | it stops, where tokio's thread finishes it |
+//! | using a directory that was never created | a restart forgets empty directories, so a missing one counts as empty |
+//! | leaked handles, wrong permissions, a rename across mounts | there is one file system, without limits or permissions |
 
 mod changes;
 mod directory;
@@ -71,7 +82,7 @@ pub async fn write(path: impl AsRef<Path>, contents: impl AsRef<[u8]>) -> io::Re
         let length = poll_fn(|cx| std::pin::Pin::new(&mut file).poll_write(cx, rest)).await?;
         rest = &rest[length..];
     }
-    file.written().await
+    poll_fn(|cx| file.poll_write_result(cx)).await
 }
 
 /// Copies the content of a file; returns its length.

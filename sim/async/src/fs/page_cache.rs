@@ -80,6 +80,16 @@ impl PageCache {
         dirty.map(|(file, dirty)| Record::WriteBack { file, dirty })
     }
 
+    /// Id of the file that became dirty last.
+    pub(crate) fn last(&self) -> DirtyId {
+        self.last
+    }
+
+    /// Forgets the files that became dirty after `last`: their writes have failed, so a sync has nothing to write back.
+    pub(crate) fn forget_after(&mut self, last: DirtyId) {
+        self.dirty.retain(|_, dirty| *dirty <= last);
+    }
+
     /// Forgets the files that no longer exist.
     pub(crate) fn retain(&mut self, exists: impl Fn(FileId) -> bool) {
         self.dirty.retain(|file, _| exists(*file));

@@ -71,6 +71,7 @@ impl FileType {
 /// `NotFound`.
 pub async fn metadata(path: impl AsRef<Path>) -> io::Result<Metadata> {
     let path = normalized(path.as_ref());
+    crate::task::yield_now().await;
     let length = system(|system| {
         let file = system.disk.names.get(&path)?;
         let content = system.disk.files.get(file)?;
@@ -105,6 +106,22 @@ pub(super) fn is_directory(disk: &Disk, path: &Path) -> bool {
     path.as_os_str().is_empty()
         || disk.directories.contains(path)
         || below(disk, path).next().is_some()
+}
+
+/// Checks that a file can get a normalized path: it names no directory, and leads through no file.
+pub(super) fn check_new_name(disk: &Disk, path: &Path) -> io::Result<()> {
+    if is_directory(disk, path) {
+        return Err(ErrorKind::IsADirectory.into());
+    }
+    check_no_file_in(disk, path.parent().unwrap_or(path))
+}
+
+/// Checks that neither a normalized path nor any of its ancestors is a file.
+pub(super) fn check_no_file_in(disk: &Disk, path: &Path) -> io::Result<()> {
+    if path.ancestors().any(|name| disk.names.contains_key(name)) {
+        return Err(ErrorKind::NotADirectory.into());
+    }
+    Ok(())
 }
 
 /// Files and created directories below a normalized path.

@@ -143,7 +143,7 @@ fn sync_of_a_directory_does_not_make_the_content_of_a_file_durable() {
 }
 
 #[test]
-fn write_to_a_full_disk_fails_with_the_next_call_and_changes_nothing() {
+fn write_to_a_full_disk_fails_with_the_next_flush_and_changes_nothing() {
     let faults = "fault = [{ at = '1s', for = '1s', disk_full = 'n1' }]";
     let ended = simulate!(1, 4, faults, async |_: Node| {
         let mut file = File::create("log").await.unwrap();
@@ -202,6 +202,7 @@ fn directory_is_created_listed_synced_and_removed() {
             let is_file = entry.file_type().await.unwrap().is_file();
             found.push(format!("{} {is_file}", entry.path().display()));
         }
+        found.sort();
         assert_eq!(found, ["/data/a true", "/data/b true", "/data/empty false"]);
         assert_eq!(
             kind(fs::remove_dir("/data").await),
@@ -225,4 +226,109 @@ fn clone_of_file_shares_its_cursor_and_outlives_it() {
         assert_eq!(fs::read("log").await.unwrap(), b"abcd");
     });
     assert_eq!(ended, 2);
+}
+
+#[test]
+fn error_of_a_write_is_kept_for_the_next_write_or_flush() {
+    let faults = "fault = [{ at = '1s', for = '1s', disk_full = 'n1' }]";
+    let ended = simulate!(1, 4, faults, async |_: Node| {
+        let mut options = File::options();
+        options.read(true).write(true).create(true);
+        let mut file = options.open("log").await.unwrap();
+        sleep(Duration::from_millis(1200)).await;
+        file.write_all(b"lost").await.unwrap();
+        assert!(file.write_all(b"next").await.is_err());
+        file.write_all(b"lost").await.unwrap();
+        file.sync_data().await.unwrap();
+        file.sync_all().await.unwrap();
+        assert_eq!(file.metadata().await.unwrap().len(), 0);
+        assert_eq!(file.stream_position().await.unwrap(), 0);
+        assert_eq!(file.read(&mut [0]).await.unwrap(), 0);
+        file.try_clone().await.unwrap().flush().await.unwrap();
+        sleep(Duration::from_secs(1)).await;
+        file.set_len(0).await.unwrap();
+        let error = file.flush().await.unwrap_err();
+        assert_eq!(error.kind(), ErrorKind::StorageFull);
+        file.flush().await.unwrap();
+
+        let mut read_only = File::open("log").await.unwrap();
+        read_only.write_all(b"lost").await.unwrap();
+        read_only.sync_all().await.unwrap();
+        assert!(read_only.flush().await.is_err());
+    });
+    assert_eq!(ended, 4);
+}
+
+#[test]
+fn failed_write_to_another_file_does_not_end_a_running_sync() {
+    let faults =
+        "disk = { flush = '100ms' }\nfault = [{ at = '1s', for = '1s', disk_full = 'n1' }]";
+    let ended = simulate!(1, 4, faults, async |_: Node| {
+        let file = File::create("log").await.unwrap();
+        sleep(Duration::from_millis(1200)).await;
+        let sync = netsplit_async::spawn(async move { file.sync_data().await });
+        sleep(Duration::from_millis(1)).await;
+        assert!(fs::write("other", "x").await.is_err());
+        sleep(Duration::from_millis(1)).await;
+        assert!(!sync.is_finished());
+        sync.await.unwrap().unwrap();
+    });
+    assert_eq!(ended, 4);
+}
+
+#[test]
+fn one_read_or_write_moves_at_most_two_mebibytes() {
+    let ended = simulate!(1, 1, "", async |_: Node| {
+        let mut data = vec![0; (2 << 20) + 1];
+        let mut file = File::create("log").await.unwrap();
+        assert_eq!(file.write(&data).await.unwrap(), 2 << 20);
+        fs::write("log", &data).await.unwrap();
+        let mut file = File::open("log").await.unwrap();
+        assert_eq!(file.read(&mut data).await.unwrap(), 2 << 20);
+        assert_eq!(file.read(&mut data).await.unwrap(), 1);
+    });
+    assert_eq!(ended, 1);
+}
+
+#[test]
+fn many_small_writes_in_a_row_are_no_livelock() {
+    let ended = simulate!(1, 1, "", async |_: Node| {
+        let mut file = File::create("log").await.unwrap();
+        for _ in 0..200_000 {
+            file.write_u8(0).await.unwrap();
+        }
+    });
+    assert_eq!(ended, 1);
+}
+
+#[test]
+fn directory_is_listed_in_an_order_from_the_seed() {
+    static SORTED: Count = Count::new();
+    simulate!(1, 16, "", async |_: Node| {
+        fs::write("a", "").await.unwrap();
+        fs::write("b", "").await.unwrap();
+        let mut entries = fs::read_dir(".").await.unwrap();
+        if entries.next_entry().await.unwrap().unwrap().file_name() == "a" {
+            SORTED.add();
+        }
+    });
+    assert!((1..16).contains(&SORTED.get()));
+}
+
+#[test]
+fn path_is_never_both_a_file_and_a_directory() {
+    let ended = simulate!(1, 1, "", async |_: Node| {
+        fs::write("data/a", "").await.unwrap();
+        for result in [
+            fs::write("data/a/b", "").await,
+            fs::create_dir_all("data/a/b").await,
+            fs::remove_dir("data/a").await,
+            fs::remove_dir_all("data/a").await,
+        ] {
+            assert_eq!(result.unwrap_err().kind(), ErrorKind::NotADirectory);
+        }
+        let error = fs::rename("data/a", "data").await.unwrap_err();
+        assert_eq!(error.kind(), ErrorKind::IsADirectory);
+    });
+    assert_eq!(ended, 1);
 }

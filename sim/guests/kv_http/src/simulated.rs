@@ -22,11 +22,15 @@ use netsplit_sim::Source;
 use crate::adapter::KvHttp;
 
 /// Embedded scenarios.
-fn scenarios() -> [Source; 3] {
+fn scenarios() -> [Source; 4] {
     [
         (
             "scenarios/crashes.toml",
             include_str!("../scenarios/crashes.toml"),
+        ),
+        (
+            "scenarios/disk_full.toml",
+            include_str!("../scenarios/disk_full.toml"),
         ),
         (
             "scenarios/partitions.toml",

@@ -28,8 +28,10 @@ impl Log {
         let text = fs::read_to_string(&path).await?;
         let complete = text.rfind('\n').map_or(0, |end| end + 1);
         file.set_len(complete as u64).await?;
-        // What was read may not be on disk yet.
+        // What was read may not be on disk yet, nor the name of a new log.
         file.sync_data().await?;
+        let directory = File::open(path.with_file_name(".")).await?;
+        directory.sync_all().await?;
         let entries: Result<Vec<Command>, _> = text[..complete].lines().map(str::parse).collect();
         let entries = entries.map_err(|error| io::Error::new(ErrorKind::InvalidData, error))?;
         let failure = Arc::default();
@@ -63,6 +65,8 @@ impl Log {
 
     async fn write(&mut self, lines: &[u8]) -> io::Result<()> {
         self.file.write_all(lines).await?;
+        // A write returns early, and a sync does not report its error.
+        self.file.flush().await?;
         self.file.sync_data().await
     }
 }
