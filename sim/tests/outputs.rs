@@ -88,11 +88,6 @@ fn page_of_a_generated_scenario_replays_its_copy() {
     let mut kept = fs::read_dir(folder.path().join("kept")).expect("a folder");
     let kept = kept.next().expect("a failure").expect("its folder");
     let page = fs::read_to_string(kept.path().join("run.html")).expect("a page");
-    assert!(
-        kept.file_name()
-            .to_string_lossy()
-            .contains("-reads_locally-seed-")
-    );
     let copy = format!("kept/{}/scenario.toml", kept.file_name().display());
     assert!(page.contains(&format!("replay {copy} --seed")));
     assert_eq!(
@@ -340,4 +335,121 @@ fn measured_latency_respects_lower_bound() {
             );
         }
     }
+}
+
+/// Exit code, standard output and standard error of a command line.
+fn run_line(folder: &Path, line: &str) -> (Option<i32>, String, String) {
+    let output = netsplit(folder, &line.split(' ').collect::<Vec<_>>());
+    let text = |bytes| String::from_utf8(bytes).expect("UTF-8");
+    (
+        output.status.code(),
+        text(output.stdout),
+        text(output.stderr),
+    )
+}
+
+#[test]
+fn sweep_artifacts_keep_their_name_unless_it_holds_another_scenario() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let sweep = "sweep caspaxos --mistake looks_alone --seeds 0..1 --artifacts .";
+    for (taken, infix) in ["", "-reads_locally", "-reads_locally-2"]
+        .iter()
+        .enumerate()
+    {
+        let name = format!("caspaxos-0{infix}-seed-0");
+        for _ in 0..2 {
+            let (_, text, _) = run_line(folder.path(), sweep);
+            assert_eq!(text.contains(&name), taken > 0, "{text}");
+            let kept = fs::read_dir(folder.path()).expect("a folder");
+            assert_eq!(kept.count(), taken + 1);
+        }
+        fs::write(folder.path().join(name).join("scenario.toml"), FAILS).expect("its folder");
+    }
+}
+
+#[test]
+fn artifacts_of_relative_paths_have_released_and_visible_names() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let below = folder.path().join("below");
+    fs::create_dir(&below).expect("a folder");
+    fs::write(folder.path().join("a.toml"), FAILS).expect("it is written");
+    for version in 0..2 {
+        let edited = format!("{FAILS}# {version}\n");
+        fs::write(below.join("a.toml"), &edited).expect("it is written");
+        run_line(&below, "run ./a.toml ../a.toml --seed 0 --artifacts kept");
+        for (name, text) in [
+            ("a", &*edited),
+            (".-a", &edited),
+            ("__-a", FAILS),
+            ("..-a", FAILS),
+        ] {
+            let copy = below.join(format!("kept/{name}-seed-0/scenario.toml"));
+            assert_eq!(fs::read_to_string(copy).expect(name), text);
+        }
+    }
+}
+
+#[test]
+fn explore_prints_or_writes_failing_scenarios() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let explore = "explore caspaxos --minutes 0 --bug reads_locally";
+    run_line(folder.path(), &format!("{explore} --out found"));
+    let scenario = fs::read_to_string(folder.path().join("found/caspaxos-0.toml"));
+    let (_, text, _) = run_line(folder.path(), explore);
+    assert!(text.contains(&scenario.expect("it is written")), "{text}");
+}
+
+#[test]
+fn bench_check_before_a_mode_suggests_the_other_order() {
+    let (code, _, error) = run_line(Path::new("."), "bench --check raft");
+    assert_eq!(code, Some(3));
+    assert!(error.contains("bench raft --check"), "{error}");
+}
+
+#[test]
+fn replay_warns_only_of_a_key_that_the_run_never_uses() {
+    let folder = tempfile::tempdir().expect("a folder");
+    fs::write(folder.path().join("a.toml"), FAILS).expect("it is written");
+    for (filter, warns) in [("k0", false), ("k0 --until 1us", false), ("k1", true)] {
+        let (code, _, error) = run_line(folder.path(), &format!("replay a.toml --key {filter}"));
+        assert_eq!(code, Some(1), "{error}");
+        assert_eq!(error.contains("no event of this run"), warns, "{filter}");
+    }
+}
+
+#[cfg(unix)]
+#[test]
+fn report_through_links_is_atomic() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let path = |name| folder.path().join(name);
+    fs::create_dir(path("below")).expect("a folder");
+    fs::write(path("below/file"), "old").expect("it is written");
+    fs::write(path("results"), RESULT).expect("it is written");
+    for (link, target) in [
+        ("link", "below/link"),
+        ("below/link", "file"),
+        ("cycle", "cycle"),
+    ] {
+        std::os::unix::fs::symlink(target, path(link)).expect("a link");
+    }
+    let reader = fs::File::open(path("link")).expect("it is there");
+    run_line(folder.path(), "merge results --summary link");
+    assert_eq!(std::io::read_to_string(reader).expect("text"), "old");
+    assert!(fs::read(path("below/file")).is_ok_and(|new| new.starts_with(b"## Sweeps")));
+    assert_eq!(
+        run_line(folder.path(), "merge results --summary cycle").0,
+        Some(3)
+    );
+}
+
+#[cfg(target_os = "linux")]
+#[test]
+fn report_to_a_descriptor_reaches_its_open_file() {
+    let file = tempfile::NamedTempFile::new().expect("a file");
+    Command::new(env!("CARGO_BIN_EXE_netsplit"))
+        .args("run scenarios/raft/quiet.toml --seed 0 --junit /dev/fd/2".split(' '))
+        .stderr(file.reopen().expect("it is there"))
+        .output()
+        .expect("the binary runs");
+    assert!(std::io::read_to_string(file).is_ok_and(|text| text.starts_with("<?xml")));
 }

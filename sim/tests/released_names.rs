@@ -261,6 +261,14 @@ fn released_command_lines_work() {
             "exam caspaxos --mistake counts_too_few --from 1",
             "counts_too_few",
         ),
+        (
+            "exam caspaxos --mistake looks_alone --learn",
+            "caspaxos looks_alone: ",
+        ),
+        (
+            "replay scenarios/raft/quiet.toml --seed 18446744073709551615",
+            "no violation",
+        ),
         ("schema --readme", "# "),
     ] {
         let (text, code) = netsplit(folder.path(), line);
@@ -283,4 +291,23 @@ fn released_names_of_bugs_work_on_command_line() {
         )
     });
     assert_eq!(former, current);
+}
+
+#[test]
+fn released_bench_baseline_differs_only_if_a_figure_does() {
+    const RELEASED: &str = r#"{
+        "a steady: usual": {"done": 1, "seen after p50 us": 2, "ask messages": 3, "done messages": 3, "ask bytes": 4},
+        "a main dies": {"nobody served median us": 5, "longest wait longest us": 6},
+        "a any was cut off": {"well again median us": 7, "promised us": 8}}"#;
+    const PRESENT: &str = r#"{
+        "a steady: base": {"ok": 1, "staleness p50 us": 2, "request messages": 3, "ack messages": 3, "request bytes": 4},
+        "a primary dies": {"unavailable median us": 5, "max latency longest us": 6},
+        "a any was cut off": {"recovery median us": 7, "recovery timeout us": 8}}"#;
+    let read = |text: &str| serde_json::from_str(text).expect("JSON");
+    let compare = |now: &str| netsplit_sim::bench::baseline::compare(&read(RELEASED), &read(now));
+    assert_eq!(compare(PRESENT), [""; 0]);
+    for figure in 1..=8 {
+        let changed = PRESENT.replacen(&format!(": {figure}"), ": 9", 1);
+        assert_eq!(compare(&changed).len(), 1, "{changed}");
+    }
 }

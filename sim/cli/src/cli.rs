@@ -1,5 +1,6 @@
 //! The command line.
 
+mod artifacts;
 mod bench;
 mod check;
 mod ci;

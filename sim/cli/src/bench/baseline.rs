@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use netsplit::SortedSet;
 
-use super::{Figures, Results};
+use super::{Figures, Results, former_names};
 
 /// Number of message kinds that are named as the cause of a difference.
 const CAUSES: usize = 3;
@@ -12,7 +12,8 @@ const CAUSES: usize = 3;
 /// Differences, a paragraph for each case.
 pub fn compare(committed: &Results, measured: &Results) -> Vec<String> {
     let changed = measured.iter().filter_map(|(name, now)| {
-        let Some(was) = committed.get(name) else {
+        let former = former_names::figures(committed, name, now);
+        let Some(was) = former.as_ref().or_else(|| committed.get(name)) else {
             return Some(format!("{name}: not among the committed figures"));
         };
         (was != now).then(|| format!("{name}:\n{}", difference(was, now)))

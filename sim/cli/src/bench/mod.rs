@@ -5,6 +5,7 @@
 //! differently.
 
 pub mod baseline;
+mod former_names;
 pub mod matrix;
 
 use std::collections::BTreeMap;

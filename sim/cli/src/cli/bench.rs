@@ -40,7 +40,11 @@ impl Testbed<'_> {
         let mut cases: Vec<matrix::Case<'_>> =
             modes.iter().flat_map(|mode| matrix::of(*mode)).collect();
         cases.retain(|case| case.is_watched || args.check.is_none());
-        let committed = args.check.as_deref().map(read).transpose()?;
+        let committed = args
+            .check
+            .as_deref()
+            .map(|path| self.read_baseline(path))
+            .transpose()?;
         if let Some(folder) = &args.out {
             super::try_folder(folder)?;
         }
@@ -59,6 +63,18 @@ impl Testbed<'_> {
         write(&folder.join("throughput.md"), &page)?;
         write(&folder.join(FIGURES), &in_lines(&results))?;
         Ok(FINE)
+    }
+
+    /// Reads the file of `--check`. That option also takes a mode that follows it for its file.
+    fn read_baseline(&self, path: &Path) -> Result<Results, Report> {
+        let name = path.to_string_lossy();
+        if !path.is_file() && self.mode(&name).is_ok() {
+            return Err(miette::miette!(
+                help = format!("put the mode first: {} bench {name} --check", self.program),
+                "--check takes a file of results, but `{name}` is a mode"
+            ));
+        }
+        read(path)
     }
 
     fn compare(&self, committed: &Results, results: &Results) -> u8 {

@@ -1,20 +1,14 @@
 //! Files that a run leaves for CI.
 
-use std::fs;
-use std::io::BufWriter;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use clap::Args;
 use miette::Report;
-use netsplit_testbed::modes;
 use netsplit_testbed::run::{Runnable, Summary, Verdict};
-use netsplit_testbed::scenario::Source;
 use netsplit_testbed::world::runtime::Backend;
 
 use super::{Testbed, write};
-use crate::report::TimeRange;
-use crate::report::trace::{self, TraceFilter};
-use crate::report::{ci, results, timeline, verdict};
+use crate::report::{ci, results};
 
 #[derive(Args)]
 pub(super) struct CiArgs {
@@ -78,48 +72,9 @@ impl Testbed<'_> {
         for (scenario, summary) in rows {
             if let (Verdict::Violated, Some((seed, _))) = (summary.verdict, &summary.first_failing)
             {
-                self.keep_run(folder, *scenario, None, *seed)?;
+                self.keep_run(folder, *scenario, *seed)?;
             }
         }
         Ok(())
-    }
-
-    /// Writes scenario, trace and page of a run into a folder of its own. `bug` is the value of `--bug`, which the name of a
-    /// generated scenario lacks.
-    pub(super) fn keep_run(
-        &self,
-        folder: &Path,
-        scenario: &dyn Runnable,
-        bug: Option<&str>,
-        seed: u64,
-    ) -> Result<(), Report> {
-        let title = verdict::title(scenario.source()).replace('/', "-");
-        // A path such as `./a.toml` would give a hidden folder, which uploads of artifacts leave out.
-        let title = match title.starts_with('.') {
-            true => title.trim_start_matches(['.', '-']),
-            false => &title,
-        };
-        let bug = bug.map(|bug| format!("-{bug}")).unwrap_or_default();
-        let whole = folder.join(format!("{title}{bug}-seed-{seed}"));
-        let part = whole.with_added_extension("part");
-        let wrong = |error| super::wrong(&whole, &error);
-        write(&part.join("scenario.toml"), &scenario.source().text)?;
-        let trace = fs::File::create(part.join("trace.txt")).map_err(wrong)?;
-        trace::of(TraceFilter::everything(), BufWriter::new(trace), || {
-            scenario.run_inline(seed)
-        });
-        // The commands on the page need a file, and a generated scenario has none but this copy.
-        let source = scenario.source();
-        let path = match Path::new(&source.path).exists() {
-            true => source.path.clone(),
-            false => whole.join("scenario.toml").display().to_string(),
-        };
-        let shown = modes::read(self.modes, &Source::new(path, source.text.clone()))?;
-        let (_, page) = timeline::of(&*shown, seed, &self.program, TimeRange::default());
-        write(&part.join("run.html"), &page)?;
-        if whole.exists() {
-            fs::remove_dir_all(&whole).map_err(wrong)?;
-        }
-        fs::rename(&part, &whole).map_err(wrong)
     }
 }

@@ -26,8 +26,8 @@ pub(super) struct DetectBugsArgs {
     /// Number of seeds after which a bug counts as not found.
     #[arg(long, value_name = "COUNT", default_value_t = bug_detection::SEEDS, value_parser = clap::value_parser!(u64).range(1..))]
     seeds: u64,
-    /// Accepted since release 0.1.0 knew it.
-    #[arg(long, hide = true)]
+    /// Print only the number of runs for each bug, and exit with 0, as release 0.1.0 does.
+    #[arg(long, hide = true, conflicts_with = "out")]
     learn: bool,
     /// Write a page for each mode into this folder, instead of printing them.
     #[arg(long, value_name = "FOLDER", conflicts_with = "bug")]
@@ -67,12 +67,22 @@ impl Testbed<'_> {
             for bug in mode.bugs().into_iter().filter(is_wanted) {
                 let watch = ProgressBar::hidden();
                 let detection = bug_detection::detect(*mode, bug, seeds.clone(), &shrinker)?;
+                let seconds = watch.elapsed().as_secs_f32();
+                if args.learn {
+                    let runs = detection
+                        .map_or("not found".into(), |found| format!("{} runs", found.seeds));
+                    let name = args.bug.as_deref().unwrap_or(bug);
+                    print(&format!("{} {name}: {runs}, {seconds:.1} s\n", mode.name()));
+                    continue;
+                }
                 let seeds = detection
                     .as_ref()
                     .map_or("not found".into(), |found| counted(found.seeds, "seed"));
-                let seconds = watch.elapsed().as_secs_f32();
                 eprintln!("{} {bug}: {seeds}, {seconds:.1} s", mode.name());
                 detections.push((bug, detection));
+            }
+            if args.learn {
+                continue;
             }
             missed += detections
                 .iter()

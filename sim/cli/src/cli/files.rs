@@ -14,6 +14,9 @@ use crate::explore::result_lines;
 /// Largest file without the extension `.toml` that is read to see whether it is a scenario. Old outputs can have gigabytes.
 const LARGEST_SCENARIO_BYTES: u64 = 4 << 20;
 
+/// Longest chain of links that is followed, as in Linux.
+const MOST_LINKS: usize = 40;
+
 /// Text of a file, or of standard input. Its content shows how it is encoded.
 pub(super) fn file(path: &Path) -> Result<Source, Report> {
     let mut bytes = Vec::new();
@@ -53,25 +56,47 @@ fn is_toml(path: &Path) -> bool {
     extension.is_some_and(|extension| extension.eq_ignore_ascii_case("toml"))
 }
 
-/// Whether a path is standard output, a link, a pipe or a device. Renaming a file to it would replace it.
-fn is_written_in_place(path: &Path) -> bool {
-    path == Path::new("-") || path.symlink_metadata().is_ok_and(|there| !there.is_file())
+/// Regular file that output to a path replaces or creates, behind any links. Standard output, pipes and devices have none,
+/// and are written in place.
+fn replaced_file(path: &Path) -> Option<PathBuf> {
+    if path == Path::new("-") || path.exists() && !path.is_file() {
+        return None;
+    }
+    if !path.is_symlink() {
+        return Some(path.to_owned());
+    }
+    let mut file = std::path::absolute(path).ok()?;
+    for _ in 0..MOST_LINKS {
+        let folder = file.parent()?.canonicalize().ok()?;
+        // `/dev/stdout` leads to an open descriptor, which would stay with the replaced file.
+        if folder.starts_with("/proc") || folder == Path::new("/dev/fd") {
+            return None;
+        }
+        let Ok(target) = file.read_link() else {
+            // A link can lead to a writable file in a folder of another user.
+            let is_denied = probe(&file.with_added_extension("part"))
+                .is_err_and(|error| error.kind() == io::ErrorKind::PermissionDenied);
+            return (!is_denied).then_some(file);
+        };
+        file = folder.join(target);
+    }
+    None
 }
 
 /// Writes a file, with its folders. A regular file is written whole or not at all, and keeps its permissions.
 pub(super) fn write(path: &Path, text: &str) -> Result<(), Report> {
-    if is_written_in_place(path) {
+    let Some(target) = replaced_file(path) else {
         let mut file = create(path)?;
         let written = file.write_all(text.as_bytes()).and_then(|()| file.flush());
         return written.map_err(|error| wrong(path, &error));
-    }
-    let part = path.with_added_extension("part");
+    };
+    let part = target.with_added_extension("part");
     let written = make_room(path).and_then(|()| fs::write(&part, text));
     if let Ok(before) = path.metadata() {
         // Not every file system has permissions.
         let _ = fs::set_permissions(&part, before.permissions());
     }
-    let written = written.and_then(|()| fs::rename(&part, path));
+    let written = written.and_then(|()| fs::rename(&part, &target));
     written.map_err(|error| wrong(path, &error))
 }
 
@@ -92,13 +117,13 @@ pub(super) fn try_target(path: &Path) -> Result<(), Report> {
         stdout::reserve();
         return Ok(());
     }
-    if is_written_in_place(path) && !path.is_dir() {
-        return Ok(());
-    }
     if path.is_dir() {
         return Err(miette::miette!("{} is a folder", path.display()));
     }
-    probe(&path.with_added_extension("part")).map_err(|error| wrong(path, &error))
+    let Some(target) = replaced_file(path) else {
+        return Ok(());
+    };
+    probe(&target.with_added_extension("part")).map_err(|error| wrong(path, &error))
 }
 
 /// Tries the targets of reports, and refuses a scenario or the results of a sweep. With the name forgotten, as in

@@ -20,7 +20,7 @@ pub(super) struct ReplayArgs {
     /// The scenario file; `-` for standard input.
     file: PathBuf,
     /// The seed. Default: the first of the file.
-    #[arg(long, value_parser = super::one_seed)]
+    #[arg(long)]
     seed: Option<u64>,
     /// Show every event. Default: the events that NETSPLIT_LOG selects, as in `raft=debug,world=trace`.
     #[arg(long)]
@@ -125,10 +125,7 @@ impl Testbed<'_> {
                     key: args.key.clone(),
                     ..wanted
                 };
-                // Line by line, so that the trace is complete if a step never returns or overflows the stack.
-                trace::of(wanted, super::stdout::for_text(), || {
-                    scenario.run_traced(seed, args.host)
-                })
+                print_trace(wanted, || scenario.run_traced(seed, args.host))
             }
         };
         if let Some(from) = range.from.filter(|from| *from > run.ended) {
@@ -169,6 +166,27 @@ impl Testbed<'_> {
         })?;
         Ok((modes::read(self.modes, &nearest)?, without))
     }
+}
+
+/// Prints the trace of a run, and warns if the run never uses the key of the filter.
+fn print_trace(filter: TraceFilter, work: impl Fn() -> Run) -> Run {
+    let key = filter.key.clone();
+    // Line by line, so that the trace is complete if a step never returns or overflows the stack.
+    let (run, is_shown) = trace::write(filter, super::stdout::for_text(), &work);
+    if let (Some(key), false) = (key, is_shown) {
+        // The other filters can hide the events of the key.
+        let only_key = TraceFilter {
+            key: Some(key.clone()),
+            ..TraceFilter::everything()
+        };
+        let (_, is_used) = trace::write(only_key, std::io::sink(), &work);
+        if !is_used {
+            eprintln!(
+                "no event of this run names {key}; --trace without --key shows the keys in use"
+            );
+        }
+    }
+    run
 }
 
 /// Refuses a filter that matches nothing.

@@ -59,6 +59,9 @@ pub(super) struct SweepArgs {
     /// Print the scenario of this seed instead of running any.
     #[arg(long, alias = "show", value_name = "SEED", value_parser = clap::value_parser!(u64).range(..u64::MAX), conflicts_with_all = ["seeds", "minutes", "shard", "json"])]
     print_scenario: Option<u64>,
+    /// Whether the command is `explore`, which also prints each failing scenario, or writes it as `MODE-SEED.toml`.
+    #[arg(skip)]
+    is_explore: bool,
 }
 
 /// Arguments of `explore`, which release 0.1.0 had: a sweep for some minutes.
@@ -67,6 +70,8 @@ pub(super) struct ExploreArgs {
     mode: String,
     #[arg(long, default_value_t = 1)]
     minutes: u32,
+    #[arg(long, value_name = "NAME")]
+    bug: Option<String>,
     #[arg(long, value_name = "FOLDER")]
     out: Option<PathBuf>,
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
@@ -81,12 +86,13 @@ impl From<&ExploreArgs> for SweepArgs {
             minutes: Some(Duration::from_secs(60 * u64::from(args.minutes))),
             shard: Shard::WHOLE,
             jobs: args.jobs,
-            bug: None,
+            bug: args.bug.clone(),
             event_pairs: false,
             json: None,
             resume: false,
             artifacts: args.out.clone(),
             print_scenario: None,
+            is_explore: true,
         }
     }
 }
@@ -269,7 +275,7 @@ impl Testbed<'_> {
             print_event_pairs(mode, &sum, done.len());
         }
         self.tell_swept(mode, bug, &sum.shown, &done)?;
-        self.keep_failures(args.artifacts.as_deref(), mode, bug, &sum.shown)?;
+        self.keep_failures(args, mode, bug, &sum.shown)?;
         Ok(match sum.code() {
             FINE if interrupt::asked() => UNKNOWN,
             code => code,
@@ -279,17 +285,22 @@ impl Testbed<'_> {
     /// Writes the runs of failures into a folder.
     fn keep_failures(
         &self,
-        folder: Option<&Path>,
+        args: &SweepArgs,
         mode: &dyn AnyMode,
         bug: Option<&str>,
         shown: &[SeedResult],
     ) -> Result<(), Report> {
-        let Some(folder) = folder else {
-            return Ok(());
-        };
         for swept in shown {
             let scenario = mode.read_generated(swept.seed, bug)?;
-            self.keep_run(folder, &*scenario, bug, swept.seed)?;
+            let source = scenario.source();
+            if let Some(folder) = &args.artifacts {
+                self.keep_generated_run(folder, &*scenario, swept.seed)?;
+                if args.is_explore {
+                    super::write(&folder.join(&source.path), &source.text)?;
+                }
+            } else if args.is_explore {
+                print(&format!("\n{}", source.text));
+            }
         }
         Ok(())
     }

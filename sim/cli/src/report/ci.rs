@@ -73,7 +73,10 @@ fn write_suites(name: &str, suites: &BTreeMap<String, Vec<Case>>) -> Result<Stri
     writeln!(xml, r#"<testsuites name="{name}" {counts}>"#)?;
     for (folder, cases) in suites {
         let (folder, counts) = (escaped(folder), count(cases));
-        writeln!(xml, r#"    <testsuite name="{folder}" {counts}>"#)?;
+        writeln!(
+            xml,
+            r#"    <testsuite name="{folder}" {counts} disabled="0">"#
+        )?;
         for case in cases {
             let Case {
                 name,
@@ -239,7 +242,7 @@ mod tests {
         assert_snapshot!(write_suites("netsplit", &suites).unwrap(), @r#"
         <?xml version="1.0" encoding="UTF-8"?>
         <testsuites name="netsplit" tests="3" failures="1" errors="1">
-            <testsuite name="raft" tests="3" failures="1" errors="1">
+            <testsuite name="raft" tests="3" failures="1" errors="1" disabled="0">
                 <testcase classname="raft" name="holds" time="0.250">
                     <properties>
                         <property name="operations_ok" value="7"/>

@@ -6,6 +6,7 @@
 
 use std::fmt::{self, Write as _};
 use std::io::Write;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, LazyLock, Mutex, PoisonError};
 
 use netsplit::{Span, Time};
@@ -164,12 +165,27 @@ impl fmt::Display for Entry {
 /// Writes the trace of `work` on this thread.
 pub fn of<R>(
     filter: TraceFilter,
-    mut into: impl Write + Send + 'static,
+    into: impl Write + Send + 'static,
     work: impl FnOnce() -> R,
 ) -> R {
-    // The reader may have closed the pipe, as `head` does; the run goes on.
-    let write = move |entry| _ = writeln!(into, "{entry}");
-    each(filter, write, work)
+    write(filter, into, work).0
+}
+
+/// Writes the trace of `work` on this thread, and also returns whether it has an event of any node.
+pub(crate) fn write<R>(
+    filter: TraceFilter,
+    mut into: impl Write + Send + 'static,
+    work: impl FnOnce() -> R,
+) -> (R, bool) {
+    let has_node_event = Arc::new(AtomicBool::new(false));
+    let seen = Arc::clone(&has_node_event);
+    let write = move |entry: Entry| {
+        seen.fetch_or(!entry.node.is_empty(), Ordering::Relaxed);
+        // The reader may have closed the pipe, as `head` does; the run goes on.
+        let _ = writeln!(into, "{entry}");
+    };
+    let result = each(filter, write, work);
+    (result, has_node_event.load(Ordering::Relaxed))
 }
 
 /// Returns the events of `work` on this thread.

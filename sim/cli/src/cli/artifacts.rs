@@ -1,0 +1,132 @@
+//! Folders of `--artifacts`: the scenario, the trace and the page of a failure. Scripts open them by name.
+
+use std::fs;
+use std::io::{self, BufWriter};
+use std::path::Path;
+
+use miette::Report;
+use netsplit_testbed::modes;
+use netsplit_testbed::run::Runnable;
+use netsplit_testbed::scenario::Source;
+
+use super::{Testbed, print, write, wrong};
+use crate::report::trace::{self, TraceFilter};
+use crate::report::{TimeRange, timeline, verdict};
+
+const SCENARIO: &str = "scenario.toml";
+
+impl Testbed<'_> {
+    /// Writes the artifacts of a scenario file. They replace those of an earlier version of the file.
+    pub(super) fn keep_run(
+        &self,
+        folder: &Path,
+        scenario: &dyn Runnable,
+        seed: u64,
+    ) -> Result<(), Report> {
+        let name = format!("{}-seed-{seed}", title(scenario));
+        let visible = visible_name(&name);
+        let whole = folder.join(&visible);
+        let part = whole.with_added_extension("part");
+        self.write_artifacts(&part, &whole, scenario, seed)?;
+        replace(&part, &whole).map_err(|error| wrong(&whole, &error))?;
+        if visible == name {
+            return Ok(());
+        }
+        let hidden = folder.join(name);
+        remove(&hidden).map_err(|error| wrong(&hidden, &error))?;
+        #[cfg(unix)]
+        if std::os::unix::fs::symlink(&visible, &hidden).is_ok() {
+            return Ok(());
+        }
+        // Not every file system has links.
+        self.write_artifacts(&hidden, &hidden, scenario, seed)
+    }
+
+    /// Writes the artifacts of a generated scenario. If their folder holds another scenario, the name gets the bug, and then a
+    /// number.
+    pub(super) fn keep_generated_run(
+        &self,
+        folder: &Path,
+        scenario: &dyn Runnable,
+        seed: u64,
+    ) -> Result<(), Report> {
+        let (title, bug) = (title(scenario), scenario.bug().unwrap_or("no_bug"));
+        let candidate = |attempt: u64| {
+            folder.join(match attempt {
+                0 => format!("{title}-seed-{seed}"),
+                1 => format!("{title}-{bug}-seed-{seed}"),
+                _ => format!("{title}-{bug}-{attempt}-seed-{seed}"),
+            })
+        };
+        let is_taken = |path: &Path| {
+            fs::read(path.join(SCENARIO))
+                .is_ok_and(|text| text != scenario.source().text.as_bytes())
+        };
+        let (usual, part) = (candidate(0), candidate(1).with_added_extension("part"));
+        for whole in (0..).map(candidate).filter(|path| !is_taken(path)) {
+            self.write_artifacts(&part, &whole, scenario, seed)?;
+            if fs::rename(&part, &whole).is_err() {
+                // A concurrent sweep with another bug can take the name meanwhile.
+                if is_taken(&whole) {
+                    continue;
+                }
+                replace(&part, &whole).map_err(|error| wrong(&whole, &error))?;
+            }
+            if whole != usual {
+                let (usual, whole) = (usual.display(), whole.display());
+                print(&format!(
+                    "{usual} holds another scenario, so the artifacts are in {whole}\n"
+                ));
+            }
+            break;
+        }
+        Ok(())
+    }
+
+    /// Writes the files of a run into the folder `part`, whose final name is `whole`.
+    fn write_artifacts(
+        &self,
+        part: &Path,
+        whole: &Path,
+        scenario: &dyn Runnable,
+        seed: u64,
+    ) -> Result<(), Report> {
+        let source = scenario.source();
+        write(&part.join(SCENARIO), &source.text)?;
+        let trace =
+            fs::File::create(part.join("trace.txt")).map_err(|error| wrong(whole, &error))?;
+        trace::of(TraceFilter::everything(), BufWriter::new(trace), || {
+            scenario.run_inline(seed)
+        });
+        // The commands on the page need a file, and a generated scenario has none but this copy.
+        let path = match Path::new(&source.path).exists() {
+            true => source.path.clone(),
+            false => whole.join(SCENARIO).display().to_string(),
+        };
+        let shown = modes::read(self.modes, &Source::new(path, source.text.clone()))?;
+        let (_, page) = timeline::of(&*shown, seed, &self.program, TimeRange::default());
+        write(&part.join("run.html"), &page)
+    }
+}
+
+fn title(scenario: &dyn Runnable) -> String {
+    verdict::title(scenario.source()).replace('/', "-")
+}
+
+/// Name without a leading dot, since uploads of artifacts leave out hidden folders. `./a` and `../a` get different names.
+fn visible_name(name: &str) -> String {
+    let name = name.trim_start_matches(".-");
+    let rest = name.trim_start_matches('.');
+    "_".repeat(name.len() - rest.len()) + rest
+}
+
+fn replace(part: &Path, whole: &Path) -> io::Result<()> {
+    remove(whole)?;
+    fs::rename(part, whole)
+}
+
+/// Removes a folder or a link, if there is one.
+fn remove(path: &Path) -> io::Result<()> {
+    path.symlink_metadata()
+        .map_or(Ok(()), |_| fs::remove_dir_all(path))
+}
