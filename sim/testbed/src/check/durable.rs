@@ -4,6 +4,9 @@
 //! as a read. Revisions of a key grow with every write, so the last read must return a revision at least as new as that
 //! of every acknowledged write. Linearizability implies this rule. This checker is for modes that guarantee no more,
 //! and its evidence is one sentence that names the lost write.
+//!
+//! A store without revisions gives revision 0 to every write. There a write is lost if all writes of the value that the last read
+//! found had returned before it began.
 
 use netsplit::SortedMap;
 use netsplit::kv::{Key, Response, Revision, Value};
@@ -22,7 +25,7 @@ pub fn check(calls: &[Call]) -> CheckResult {
             }
         }
     }
-    let mut lost = Vec::new();
+    let (mut lost, mut sources) = (Vec::new(), None);
     for call in calls {
         let Some(written) = call.written_revision() else {
             continue;
@@ -30,8 +33,14 @@ pub fn check(calls: &[Call]) -> CheckResult {
         let Some((read, found, seen)) = last.get(&call.request.key()) else {
             continue;
         };
-        let replaced = *seen == written && *found != call.value_to_write();
-        if call.returned < read.invoked && (*seen < written || replaced) {
+        let is_missing = if written == Revision(0) {
+            let sources = sources.get_or_insert_with(|| last_returns(calls));
+            let source = sources.get(&(call.request.key(), *found));
+            source.is_none_or(|returned| *returned < call.invoked)
+        } else {
+            *seen < written || *seen == written && *found != call.value_to_write()
+        };
+        if call.returned < read.invoked && is_missing {
             lost.push((call, read));
         }
     }
@@ -47,6 +56,19 @@ pub fn check(calls: &[Call]) -> CheckResult {
     CheckResult::Violated(format!(
         "{number} acknowledged {writes} lost at the end: {write}, but the last read was {read}"
     ))
+}
+
+/// For each key and value, the latest return of an operation that may have written it.
+fn last_returns(calls: &[Call]) -> SortedMap<(Key, Option<Value>), u64> {
+    let mut returns = SortedMap::new();
+    for call in calls {
+        let value = call.value_to_write();
+        if (value.is_some() || call.is_delete()) && call.read_revision().is_none() {
+            let last = returns.entry((call.request.key(), value)).or_insert(0);
+            *last = call.returned.max(*last);
+        }
+    }
+    returns
 }
 
 #[cfg(test)]
@@ -91,18 +113,18 @@ mod tests {
         )
     }
 
-    fn assert_violated(calls: &[Call]) -> bool {
+    fn is_violated(calls: &[Call]) -> bool {
         matches!(check(calls), CheckResult::Violated(_))
     }
 
     #[test]
     fn write_returned_by_the_last_read_is_durable() {
-        assert!(!assert_violated(&[put(1, 7, 3), get(2, Some(7), 3)]));
+        assert!(!is_violated(&[put(1, 7, 3), get(2, Some(7), 3)]));
     }
 
     #[test]
     fn overwritten_write_is_durable() {
-        assert!(!assert_violated(&[
+        assert!(!is_violated(&[
             put(1, 7, 3),
             put(2, 8, 4),
             get(3, Some(8), 4)
@@ -111,22 +133,37 @@ mod tests {
 
     #[test]
     fn write_is_lost_if_the_last_read_is_older() {
-        assert!(assert_violated(&[
+        assert!(is_violated(&[
             put(1, 7, 3),
             put(2, 8, 4),
             get(3, Some(7), 3)
         ]));
-        assert!(assert_violated(&[put(1, 7, 3), get(2, None, 0)]));
+        assert!(is_violated(&[put(1, 7, 3), get(2, None, 0)]));
     }
 
     #[test]
     fn write_is_lost_if_its_revision_has_another_value() {
-        assert!(assert_violated(&[put(1, 7, 3), get(2, Some(9), 3)]));
+        assert!(is_violated(&[put(1, 7, 3), get(2, Some(9), 3)]));
+    }
+
+    #[test]
+    fn without_revisions_the_last_read_returns_a_write_that_no_other_follows() {
+        let (first, second) = (put(1, 7, 0), put(2, 8, 0));
+        assert!(!is_violated(&[first, second, get(3, Some(8), 0)]));
+        assert!(is_violated(&[first, second, get(3, Some(7), 0)]));
+        assert!(is_violated(&[first, second, get(3, None, 0)]));
+        let concurrent = Call {
+            returned: second.returned,
+            ..first
+        };
+        assert!(!is_violated(&[concurrent, second, get(3, Some(7), 0)]));
+        let delete = call(2, Request::Delete(KEY), Response::Written(Revision(0)));
+        assert!(!is_violated(&[first, delete, get(3, None, 0)]));
     }
 
     #[test]
     fn only_the_last_read_counts() {
-        assert!(!assert_violated(&[
+        assert!(!is_violated(&[
             get(1, None, 0),
             put(2, 7, 3),
             get(3, Some(7), 3)
@@ -138,6 +175,6 @@ mod tests {
             returned_at: None,
             ..put
         };
-        assert!(!assert_violated(&[unknown, get(3, None, 0)]));
+        assert!(!is_violated(&[unknown, get(3, None, 0)]));
     }
 }
