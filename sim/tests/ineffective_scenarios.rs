@@ -234,3 +234,12 @@ fn scenario_that_tests_too_little_names_the_cause() {
         assert!(told.contains(cause), "{told}");
     }
 }
+
+#[test]
+fn fault_that_is_active_at_a_violation_is_not_idle() {
+    let fault = "[[fault]]\nat = \"1s\"\nfor = \"10s\"\nlying_fsync = \"n1\"\n\
+                 [expect]\nviolated = \"committed_is_durable\"";
+    let run = read(&scenario("raft", 1, fault)).run(0, Backend::Default);
+    assert_eq!(run.verdict(), Verdict::Violated);
+    assert!(run.idle_faults.is_empty());
+}

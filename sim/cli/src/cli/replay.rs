@@ -242,7 +242,7 @@ fn summary(scenario: &dyn Runnable, run: &Run) -> String {
     let end = Time::ZERO + scenario.fault_phase();
     lines.extend(run.faults.iter().map(|fault| {
         let lasted = fault.lasted(run.ended).map_or_else(String::new, |lasted| {
-            let cut = if fault.lasted_until(end) {
+            let cut = if run.ended >= end && fault.lasted_until(end) {
                 ", until the fault phase ended"
             } else {
                 ""

@@ -524,8 +524,19 @@ impl Environment<'_> {
         }
     }
 
+    /// Records which active faults have affected anything, when the fault phase ends or a violation cuts it short.
+    pub(super) fn observe_active_faults(&mut self) {
+        for fault in 0..self.schedule.faults.len() {
+            for part in 0..self.schedule.faults[fault].parts.len() {
+                if self.schedule.faults[fault].parts[part].on {
+                    self.observe_effect(fault, part);
+                }
+            }
+        }
+    }
+
     /// Records whether an active part of a fault has affected anything.
-    pub(super) fn observe_effect(&mut self, fault: usize, part: usize) {
+    fn observe_effect(&mut self, fault: usize, part: usize) {
         let this = &self.schedule.faults[fault];
         let affected = match &this.kind {
             Fault::Links { .. } => self.network.has_applied((fault, part)),

@@ -342,6 +342,9 @@ impl<'a, M: Mode> World<'a, M> {
             ..
         } = self;
         let gauges = env.gauges(&nodes);
+        if !env.schedule.over {
+            env.observe_active_faults();
+        }
         env.log_clocks();
         env.log.run_ended(env.now);
         let mut digest = env.stats.digest;

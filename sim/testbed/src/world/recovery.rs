@@ -54,13 +54,7 @@ impl Environment<'_> {
                 });
             }
         }
-        for fault in 0..self.schedule.faults.len() {
-            for part in 0..self.schedule.faults[fault].parts.len() {
-                if self.schedule.faults[fault].parts[part].on {
-                    self.observe_effect(fault, part);
-                }
-            }
-        }
+        self.observe_active_faults();
         self.schedule.end_phase(self.now);
         for slot in (0..self.machines.len()).filter(|slot| !recovering[*slot]) {
             self.machines[slot].broken = true;
