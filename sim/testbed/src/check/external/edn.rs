@@ -130,6 +130,12 @@ pub(super) fn with_canonical_escapes(text: &str) -> Cow<'_, str> {
     text.into()
 }
 
+/// Receiver of the entries of a map.
+pub(super) trait Entries<'a> {
+    /// Takes an entry, given the name in its key if that has one.
+    fn add(&mut self, name: Option<&'a str>, value: impl FnOnce() -> Form<'a>);
+}
+
 /// Parser of the values in a part of a file.
 pub(super) struct Reader<'a> {
     source: &'a Source,
@@ -207,8 +213,8 @@ impl<'a> Reader<'a> {
     /// Parses the next value; none before a closing bracket, and at the end.
     #[inline(always)]
     pub(super) fn next(&mut self) -> Result<Option<Form<'a>>, ScenarioError> {
-        match self.simple_atom() {
-            Some(form) => Ok(Some(form)),
+        match self.simple_token() {
+            Some(at) => Ok(Some(self.atom_at(at))),
             None => self.any_value(),
         }
     }
@@ -216,29 +222,39 @@ impl<'a> Reader<'a> {
     /// Parses the next value if it is a map, and hands over its entries one by one. Returns its position; none for anything else,
     /// and after an error.
     #[inline]
-    pub(super) fn map(
-        &mut self,
-        mut entry: impl FnMut(Form<'a>, Form<'a>),
-    ) -> Option<Range<usize>> {
+    pub(super) fn map(&mut self, entries: &mut impl Entries<'a>) -> Option<Range<usize>> {
         self.skip_blanks();
         let start = self.at;
         if !self.rest().starts_with('{') {
             // It may have a tag.
             let Form { kind, at } = self.any_value().ok()??;
-            let FormKind::Map(entries) = kind else {
+            let FormKind::Map(all) = kind else {
                 return None;
             };
-            for (key, value) in entries {
-                entry(key, value);
+            for (key, value) in all {
+                entries.add(key.name(), || value);
             }
             return Some(at);
         }
         (self.at, self.depth) = (start + 1, self.depth + 1);
-        while let Some(key) = self.next().ok()? {
+        // A form that comes from either of two parsers is copied through the stack, which takes longer than to parse it.
+        loop {
+            let name = match self.simple_token() {
+                Some(at) => self.source.text[at].strip_prefix(':'),
+                None => match self.any_value().ok()? {
+                    Some(key) => key.name(),
+                    None => break,
+                },
+            };
             if self.json {
                 self.colon().ok()?;
             }
-            entry(key, self.next().ok()??);
+            if let Some(at) = self.simple_token() {
+                entries.add(name, || self.atom_at(at));
+            } else {
+                let value = self.any_value().ok()??;
+                entries.add(name, || value);
+            }
         }
         if !self.rest().starts_with('}') {
             return None;
@@ -247,9 +263,9 @@ impl<'a> Reader<'a> {
         Some(start..self.at)
     }
 
-    /// Parses the next value if it is a keyword, a symbol or a number in ASCII, as nearly all of a history is.
+    /// Reads the next token if it is a keyword, a symbol or a number in ASCII, as nearly all of a history is.
     #[inline(always)]
-    fn simple_atom(&mut self) -> Option<Form<'a>> {
+    fn simple_token(&mut self) -> Option<Range<usize>> {
         let bytes = &self.source.text.as_bytes()[..self.end];
         let mut start = self.at;
         while is_blank(*bytes.get(start)?) {
@@ -266,11 +282,13 @@ impl<'a> Reader<'a> {
             return None;
         }
         self.at = end;
-        let kind = atom(&self.source.text[start..end]);
-        Some(Form {
-            kind,
-            at: start..end,
-        })
+        Some(start..end)
+    }
+
+    #[inline(always)]
+    fn atom_at(&self, at: Range<usize>) -> Form<'a> {
+        let kind = atom(&self.source.text[at.clone()]);
+        Form { kind, at }
     }
 
     fn any_value(&mut self) -> Result<Option<Form<'a>>, ScenarioError> {

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use netsplit_format::source::{ScenarioError, Source};
 
-use super::edn::{Form, FormKind, Reader, bare};
+use super::edn::{Entries, Form, FormKind, Reader, bare};
 
 /// The expected form of an event, for error messages.
 pub(super) const EVENT_HELP: &str =
@@ -84,7 +84,7 @@ fn from_value<'a>(
     };
     let mut parts = Parts::default();
     for (name, value) in entries {
-        parts.add(&name, value);
+        parts.add(name.name(), || value);
     }
     parts.take_event(source, form.at, number, notes)
 }
@@ -100,21 +100,24 @@ pub(super) struct Parts<'a> {
     unread: Vec<&'a str>,
 }
 
-impl<'a> Parts<'a> {
-    #[inline]
-    pub(super) fn add(&mut self, name: &Form<'a>, value: Form<'a>) {
-        let Some(name) = name.name() else { return };
+impl<'a> Entries<'a> for Parts<'a> {
+    #[inline(always)]
+    fn add(&mut self, name: Option<&'a str>, value: impl FnOnce() -> Form<'a>) {
+        let Some(name) = name else { return };
         let usual = position_of(&PARTS, name);
         let in_any_case = |part: &&str| bare(name).eq_ignore_ascii_case(part);
         let Some(place) = usual.or_else(|| PARTS.iter().position(in_any_case)) else {
             return self.unread.push(name);
         };
         if self.known[place].is_none() || usual.is_some() && !self.is_usual[place] {
-            self.known[place] = Some(value);
+            self.known[place] = None;
+            self.known[place].get_or_insert_with(value);
             self.is_usual[place] = usual.is_some();
         }
     }
+}
 
+impl<'a> Parts<'a> {
     /// Makes the event at this position, with this number among all values of the file; none if its process is no client. No parts
     /// are left.
     #[inline]

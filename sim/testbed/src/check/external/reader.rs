@@ -50,7 +50,7 @@ fn read_in_one_pass(source: &Source) -> Option<RecordedHistory<'_>> {
     let (mut parts, mut number, mut line) = (Parts::default(), 0, 1);
     let mut notes = Vec::new();
     while reader.has_value() {
-        let at = reader.map(|name, value| parts.add(&name, value))?;
+        let at = reader.map(&mut parts)?;
         number += 1;
         let line_ends = line_ends(&source.text[last_start..at.start]);
         has_own_lines &= number == 1 || line_ends > 0;

@@ -105,7 +105,7 @@ fn widen(hash: u32) -> u64 {
 }
 
 fn hash_of(text: &str) -> u32 {
-    let mut hasher = FxHasher::default();
+    let mut hasher = const { FxHasher::default() };
     text.hash(&mut hasher);
     hasher.finish() as u32
 }
@@ -322,6 +322,7 @@ pub(super) fn text<'a>(model: Model, form: &Form<'a>) -> Cow<'a, str> {
     match (model, &form.kind) {
         (Model::Kv, FormKind::Nil) => "".into(),
         (Model::Kv, FormKind::Text(text)) => with_canonical_escapes(text),
+        (_, FormKind::Nil) => "nil".into(),
         (_, FormKind::Plain(text)) => (*text).into(),
         _ => form.to_string().into(),
     }

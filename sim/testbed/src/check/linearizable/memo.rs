@@ -121,7 +121,7 @@ fn words_of(words: &[u64], (start, len): (usize, u32)) -> &[u64] {
 }
 
 fn hash_of(words: &[u64]) -> u64 {
-    let mut hasher = FxHasher::default();
+    let mut hasher = const { FxHasher::default() };
     for &word in words {
         hasher.write_u64(word);
     }
