@@ -169,6 +169,7 @@ async fn write_in_order(
                 lines.push(b'\n');
             }
             file.write_all(&lines).await?;
+            file.flush().await?;
             file.sync_data().await
         };
         let result = result.await.map_err(|error| error.kind());

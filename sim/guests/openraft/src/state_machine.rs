@@ -103,6 +103,7 @@ impl StateMachine {
         }
         let mut file = File::create(NEW_PATH).await?;
         file.write_all(&serde_json::to_vec(saved)?).await?;
+        file.flush().await?;
         file.sync_all().await?;
         fs::rename(NEW_PATH, PATH).await?;
         file.sync_all().await?;
