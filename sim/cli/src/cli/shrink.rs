@@ -17,7 +17,7 @@ use crate::report::counted;
 pub(super) struct ShrinkArgs {
     /// The scenario file; `-` for standard input.
     file: PathBuf,
-    /// A seed that fails. Default: the first of the file.
+    /// A seed that fails. Default: the first one in the file that does.
     #[arg(long, value_parser = super::one_seed)]
     seed: Option<u64>,
     /// Where to write the smaller scenario. Default: standard output.
@@ -38,14 +38,21 @@ impl Testbed<'_> {
             super::files::refuse_results(path)?;
             super::try_target(path)?;
         }
-        let seed = match args.seed {
-            Some(seed) => seed,
-            None => modes::read(self.modes, &source)?.seeds().start,
+        let seeds = match args.seed {
+            Some(seed) => seed..seed + 1,
+            None => modes::read(self.modes, &source)?.seeds(),
         };
-        let limit = Duration::from_secs(args.seconds);
-        let Some(text) = self.smallest(&source, seed, limit, threads(args.jobs))? else {
+        let (limit, threads) = (Duration::from_secs(args.seconds), threads(args.jobs));
+        let smallest = |seed| self.smallest(&source, seed, limit, threads).transpose();
+        let mut tried = seeds.clone().take_while(|_| !interrupt::asked());
+        let Some(text) = tried.find_map(smallest).transpose()? else {
+            let seeds = match seeds.end - seeds.start {
+                _ if interrupt::asked() => "seeds until the interruption".to_owned(),
+                1 => format!("seed {}", seeds.start),
+                _ => format!("seeds {seeds:?}"),
+            };
             eprintln!(
-                "{}, seed {seed}: nothing is violated, so there is no failure to shrink",
+                "{}, {seeds}: nothing is violated, so there is no failure to shrink",
                 source.path
             );
             return Ok(WRONG);
