@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use netsplit::SortedMap;
 use netsplit_format::source::{ScenarioError, Source};
 
 use super::edn::{Entries, Form, FormKind, Reader, bare};
@@ -39,19 +40,57 @@ pub(super) struct Event<'a> {
     pub(super) unread: Vec<&'a str>,
 }
 
-/// Returns true for a text with one event a line, which begins with a process or with the prefix of a log.
-pub(super) fn is_lines(text: &str) -> bool {
-    let text = text.trim_start_matches(|c: char| c.is_whitespace() || c == '\u{feff}');
-    let mut characters = text.chars();
-    match (characters.next(), characters.next()) {
-        // A log may begin with a date in brackets, or with a colour.
-        (Some('['), Some('0'..='9')) => is_log(text),
-        (Some(':' | '\u{1b}'), _) => true,
-        (begins, _) => begins.is_some_and(char::is_alphanumeric),
+/// Events of named processes whose operations no model has.
+#[derive(Default)]
+pub(super) struct Skipped<'a> {
+    pub(super) notes: Vec<String>,
+    /// The first such operation that each process invokes.
+    pub(super) invoked: SortedMap<&'a str, Form<'a>>,
+}
+
+impl<'a> Skipped<'a> {
+    fn add(&mut self, process: &Form<'a>, kind: &Form<'a>, f: &Form<'a>) {
+        let note = format!("{f} of process {process} is skipped: no model has this operation");
+        if self.notes.len() < MAX_NOTES && !self.notes.contains(&note) {
+            self.notes.push(note);
+        }
+        if let FormKind::Keyword(name) | FormKind::Plain(name) = process.kind
+            && type_name(kind).is_some_and(|kind| kind.eq_ignore_ascii_case("invoke"))
+        {
+            self.invoked.entry(name).or_insert_with(|| f.clone());
+        }
     }
 }
 
+/// Returns true for a text with one event a line, which begins with a process or with the prefix of a log.
+pub(super) fn is_lines(source: &Source) -> bool {
+    let text = source
+        .text
+        .trim_start_matches(|c: char| c.is_whitespace() || c == '\u{feff}');
+    let mut characters = text.chars();
+    match (characters.next(), characters.next()) {
+        // A log may begin with a date in brackets, or with a colour.
+        (Some('['), Some('0'..='9')) => names_logger(text),
+        (Some(':' | '\u{1b}'), _) => true,
+        (Some('{') | None, _) => false,
+        (Some(first), _) => first.is_alphanumeric() || !begins_with_map(source) && is_log(text),
+    }
+}
+
+/// Returns true if the first value, or the first element of a list, is a map. The rest of the file is not read.
+fn begins_with_map(source: &Source) -> bool {
+    let mut reader = Reader::of(source, 0..source.text.len());
+    reader.enter_list();
+    reader.map(&mut Parts::default()).is_some()
+}
+
+/// Returns true if a logger prints an event. Its name alone may be part of an error message in a `history.txt`.
 fn is_log(text: &str) -> bool {
+    let is_logged = |line| event_in(line, true).is_some() && event_in(line, false).is_none();
+    names_logger(text) && text.lines().any(is_logged)
+}
+
+fn names_logger(text: &str) -> bool {
     LOGGERS.iter().any(|logger| text.contains(logger))
 }
 
@@ -59,11 +98,11 @@ fn is_log(text: &str) -> bool {
 pub(super) fn from_values<'a>(
     source: &'a Source,
     forms: Vec<Form<'a>>,
-    notes: &mut Vec<String>,
+    skipped: &mut Skipped<'a>,
 ) -> Result<Vec<Event<'a>>, ScenarioError> {
     let mut events = Vec::with_capacity(forms.len());
     for (form, number) in forms.into_iter().zip(1..) {
-        events.extend(from_value(source, form, number, notes)?);
+        events.extend(from_value(source, form, number, skipped)?);
     }
     Ok(events)
 }
@@ -73,7 +112,7 @@ fn from_value<'a>(
     source: &'a Source,
     form: Form<'a>,
     number: u32,
-    notes: &mut Vec<String>,
+    skipped: &mut Skipped<'a>,
 ) -> Result<Option<Event<'a>>, ScenarioError> {
     let FormKind::Map(entries) = form.kind else {
         let message = format!(
@@ -86,7 +125,7 @@ fn from_value<'a>(
     for (name, value) in entries {
         parts.add(name.name(), || value);
     }
-    parts.take_event(source, form.at, number, notes)
+    parts.take_event(source, form.at, number, skipped)
 }
 
 /// The entries of the map of an event.
@@ -126,7 +165,7 @@ impl<'a> Parts<'a> {
         source: &'a Source,
         at: Range<usize>,
         number: u32,
-        notes: &mut Vec<String>,
+        skipped: &mut Skipped<'a>,
     ) -> Result<Option<Event<'a>>, ScenarioError> {
         if let Some(place) = self.known[..3].iter().position(Option::is_none) {
             let message = format!("this event has no `{}`", PARTS[place]);
@@ -139,7 +178,7 @@ impl<'a> Parts<'a> {
         let (Some(process), Some(kind), Some(f)) = (process.take(), kind.take(), f.take()) else {
             return Ok(None);
         };
-        let Some((process, kind)) = client_and_type(source, &process, &kind, &f, notes)? else {
+        let Some((process, kind)) = client_and_type(source, &process, &kind, &f, skipped)? else {
             return Ok(None);
         };
         let is_k = |name: &&str| bare(name).eq_ignore_ascii_case("k");
@@ -170,22 +209,30 @@ fn position_of<const N: usize>(names: &[&str; N], name: &str) -> Option<usize> {
 /// Reads the events in lines of text. Other lines are skipped.
 pub(super) fn from_lines<'a>(
     source: &'a Source,
-    notes: &mut Vec<String>,
+    skipped: &mut Skipped<'a>,
 ) -> Result<Vec<Event<'a>>, ScenarioError> {
     let is_log = is_log(&source.text);
     let mut events = Vec::new();
-    let mut start = 0;
+    let mut end = 0;
     for (line, number) in source.text.split_inclusive('\n').zip(1..) {
-        let end = start + line.len();
+        let start = end;
+        end += line.len();
+        let line = without_final_colours(line);
         if let Some(offset) = event_in(line, is_log) {
-            let at = start + offset..start + line.trim_end().len();
+            let at = start + offset..start + line.len();
             // An error message may follow, as free text.
             let mut forms = Reader::of(source, at.clone());
             if let (Some(process), Some(kind), Some(f)) =
                 (forms.next()?, forms.next()?, forms.next()?)
             {
+                if !is_number(&source.text[process.at.clone()])
+                    && super::known_operation(&source.text[f.at.clone()]).is_none()
+                {
+                    skipped.add(&process, &kind, &f);
+                    continue;
+                }
                 let value = forms.next()?;
-                let known = client_and_type(source, &process, &kind, &f, notes)?;
+                let known = client_and_type(source, &process, &kind, &f, skipped)?;
                 events.extend(known.map(|(process, kind)| Event {
                     process,
                     kind,
@@ -199,13 +246,24 @@ pub(super) fn from_lines<'a>(
                 }));
             }
         }
-        start = end;
     }
-    if events.is_empty() && !is_log {
+    if events.is_empty() && !names_logger(&source.text) {
         let message = "no line of this file is an event of a history";
         return Err(ScenarioError::new(source, None, message).help(EVENT_HELP));
     }
     Ok(events)
+}
+
+/// A line without the blanks and the escape sequences of a terminal at its end, such as `ESC[0m`.
+fn without_final_colours(line: &str) -> &str {
+    let mut line = line.trim_end();
+    let is_parameter = |c: char| c.is_ascii_digit() || c == ';';
+    while let Some(rest) = line.strip_suffix(['m', 'K'])
+        && let Some(rest) = rest.trim_end_matches(is_parameter).strip_suffix("\u{1b}[")
+    {
+        line = rest.trim_end();
+    }
+    line
 }
 
 /// The offset of the event in a line, as in `0 :invoke :read nil`; none if there is none.
@@ -222,15 +280,28 @@ fn event_in(line: &str, is_log: bool) -> Option<usize> {
     let (process, rest) = message.split_once(char::is_whitespace)?;
     let mut words = rest.split_whitespace();
     let (kind, f) = (words.next()?, words.next().unwrap_or(""));
-    let is_event = if process.bytes().all(|byte| byte.is_ascii_digit()) {
+    let is_event = if is_number(process) {
         kind.starts_with(':') || TYPES.contains(&kind) && f.starts_with(':')
     } else {
         kind.strip_prefix(':')
             .is_some_and(|kind| TYPES.contains(&kind))
-            && super::known_operation(f).is_some()
+            && (super::known_operation(f).is_some() || kind == ":invoke" && f.starts_with(':'))
             && !is_nemesis(process)
     };
     is_event.then(|| line.len() - message.len())
+}
+
+fn is_number(process: &str) -> bool {
+    process.bytes().all(|byte| byte.is_ascii_digit())
+}
+
+/// The name of the type of an event.
+#[inline]
+fn type_name<'a>(kind: &Form<'a>) -> Option<&'a str> {
+    match kind.kind {
+        FormKind::Plain(symbol) => Some(symbol),
+        _ => kind.name().map(bare),
+    }
 }
 
 fn is_nemesis(process: &str) -> bool {
@@ -244,16 +315,13 @@ fn client_and_type<'a>(
     process: &Form<'a>,
     kind: &Form<'a>,
     f: &Form<'a>,
-    notes: &mut Vec<String>,
+    skipped: &mut Skipped<'a>,
 ) -> Result<Option<(&'a str, &'static str)>, ScenarioError> {
     let process = match process.kind {
         FormKind::Text("nemesis" | ":nemesis") => return Ok(None),
         FormKind::Keyword(name) if is_nemesis(name) => return Ok(None),
         FormKind::Keyword(_) if f.name().and_then(super::known_operation).is_none() => {
-            let note = format!("{f} of process {process} is skipped: no model has this operation");
-            if notes.len() < MAX_NOTES && !notes.contains(&note) {
-                notes.push(note);
-            }
+            skipped.add(process, kind, f);
             return Ok(None);
         }
         FormKind::Plain(name) | FormKind::Text(name) | FormKind::Keyword(name) => name,
@@ -265,10 +333,7 @@ fn client_and_type<'a>(
             );
         }
     };
-    let name = match kind.kind {
-        FormKind::Plain(symbol) => Some(symbol),
-        _ => kind.name().map(bare),
-    };
+    let name = type_name(kind);
     let place = name.and_then(|name| {
         let in_any_case = |known: &&str| known.eq_ignore_ascii_case(name);
         position_of(&TYPES, name).or_else(|| TYPES.iter().position(in_any_case))

@@ -2,6 +2,7 @@
 
 use std::ops::Range;
 
+use netsplit::SortedMap;
 use netsplit_format::source::Source;
 
 use super::edn::Form;
@@ -60,6 +61,8 @@ pub(super) struct RecordedHistory<'a> {
     pub(super) unit: &'static str,
     /// Notes for the user about how the file was read.
     pub(super) notes: Vec<String>,
+    /// The name of the first skipped operation of each process.
+    pub(super) skipped: SortedMap<&'a str, Form<'a>>,
     /// Whether the format shows that a history without keys is about one object.
     pub(super) is_one_object: bool,
 }

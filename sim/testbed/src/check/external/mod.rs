@@ -33,8 +33,8 @@
 //! The format is found by content. [`decode`] unpacks gzip, and reads UTF-8 and UTF-16.
 //!
 //! A value that is missing is an error, and no `nil`. Names may be written in any letter case. Every process but the
-//! nemesis is a client; one named by a keyword only in operations that a model has.
-//! A response has the operation and the key of its invocation.
+//! nemesis is a client; one named by a keyword only if a model has any of its operations.
+//! A response has the operation and the key of its invocation. A write has the value of its invocation.
 //!
 //! A history can have many keys, each of which is checked by itself. They stand under `:key`, or before every value, as
 //! Jepsen's independent keys do: `:value [k 3]`. The model `kv` needs keys.
@@ -45,7 +45,7 @@
 //! |---|---|---|
 //! | `register` | `read`, `write` | linearizability; the initial value is `nil`, or is given |
 //! | `cas-register` | the same, and `cas` with `[old new]` | the same |
-//! | `kv` | `get`, `put`, `append`, `delete`, `cas` | the same for each key; `nil` and `""` mean absent |
+//! | `kv` | `get`, `put`, `append`, `delete`, `cas` | the same for each key; `nil` and `""` mean absent; `append` joins strings |
 //! | `set` | `add`, `read` of all elements | every known element is in every later read: see `set` |
 //! | `ids` | `generate` | no id is issued twice |
 //!
@@ -85,6 +85,7 @@ mod timestamp;
 mod unique_ids;
 
 use std::fmt::{self, Write};
+use std::ops::Range;
 
 use clap::ValueEnum;
 use netsplit_format::source::{ScenarioError, Source};
@@ -247,6 +248,7 @@ fn check_operations(
     initial: &[InitialValue],
 ) -> Result<CheckReport, ScenarioError> {
     let mut recorded = reader::read(source)?;
+    refuse_skipped_clients(source, model, &recorded)?;
     reader::find_keys(source, &mut recorded.operations)?;
     if let (Model::Kv, Some(first)) = (model, recorded.operations.first())
         && first.key.is_none()
@@ -280,10 +282,40 @@ fn check_operations(
     };
     Ok(CheckReport {
         result,
-        summary: summary(source, model, &recorded, keys.len()),
+        summary: summary(source, model, &recorded, keys.len(), &mut notes),
         notes,
         guarantee: model.guarantee(),
     })
+}
+
+/// Refuses a skipped operation of a process that has known ones too: that process is a client, and may have changed a value.
+fn refuse_skipped_clients(
+    source: &Source,
+    model: Model,
+    recorded: &RecordedHistory<'_>,
+) -> Result<(), ScenarioError> {
+    let mut processes = recorded.operations.iter().map(|it| it.process);
+    if !recorded.skipped.is_empty()
+        && let Some(f) = processes.find_map(|process| recorded.skipped.get(&process))
+    {
+        let name = f.name().unwrap_or(&source.text[f.at.clone()]);
+        return Err(unknown_at(source, model, name, f.at.clone()));
+    }
+    Ok(())
+}
+
+/// The note for a successful write whose response names another value than its invocation.
+fn other_value_note(recorded: &RecordedHistory<'_>, write: &Operation<'_>) -> Option<String> {
+    let output = write.output()?;
+    if !matches!(write.f, "write" | "put") || !pairing::names_another(&write.input, output) {
+        return None;
+    }
+    let (unit, place) = (recorded.unit, recorded.places.get(write.returned as usize)?);
+    let (input, output) = (write.input.to_string(), output.to_string());
+    let (input, output) = (render::short(&input), render::short(&output));
+    Some(format!(
+        "the response in {unit} {place} names {output} for a write of {input}: the value of the invocation counts"
+    ))
 }
 
 /// Whether there are reads, and neither a read nor a compare-and-set has observed a value.
@@ -314,20 +346,35 @@ fn by_key(operations: &[Operation<'_>]) -> Vec<(String, Vec<usize>)> {
 
 /// The error for an operation that a model does not have.
 fn unknown(source: &Source, model: Model, operation: &Operation<'_>) -> ScenarioError {
+    unknown_at(source, model, operation.f, operation.at.clone())
+}
+
+fn unknown_at(source: &Source, model: Model, f: &str, at: Range<usize>) -> ScenarioError {
     let what = format!("known operation of the model `{model}`");
-    let (at, known) = (operation.at.clone(), model.operations());
-    ScenarioError::unknown(source, Some(at), &what, operation.f, known.iter().copied())
+    let known = model.operations();
+    ScenarioError::unknown(source, Some(at), &what, f, known.iter().copied())
 }
 
 /// As in `history.edn: 8 operations by 4 processes, 1 of unknown outcome; as register`.
-fn summary(source: &Source, model: Model, recorded: &RecordedHistory<'_>, keys: usize) -> String {
+///
+/// Adds the first [`other_value_note`] in the same pass.
+fn summary(
+    source: &Source,
+    model: Model,
+    recorded: &RecordedHistory<'_>,
+    keys: usize,
+    notes: &mut Vec<String>,
+) -> String {
     let operations = &recorded.operations;
     let (mut failed, mut open, mut processes) = (0, 0, register::Values::default());
+    let mut note = None;
     for operation in operations {
+        note = note.or_else(|| other_value_note(recorded, operation));
         failed += usize::from(matches!(operation.end, Outcome::Failed));
         open += usize::from(matches!(operation.end, Outcome::Unknown));
         processes.number(operation.process);
     }
+    notes.extend(note);
     let plural = |number: usize| if number == 1 { "" } else { "s" };
     let number = operations.len();
     let mut summary = format!("{}: {number} operation{}", source.path, plural(number));

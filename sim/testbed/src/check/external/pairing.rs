@@ -117,11 +117,11 @@ fn mismatch(operation: &Operation<'_>, response: &Event<'_>) -> Option<&'static 
         return Some("`f`");
     }
     let (invoked, returned) = operation.key.as_deref().zip(response.key.as_ref())?;
-    is_other_key(invoked, returned).then_some("key")
+    names_another(invoked, returned).then_some("key")
 }
 
-/// Whether a response names a key, and not that of its invocation.
-pub(super) fn is_other_key(invoked: &Form<'_>, returned: &Form<'_>) -> bool {
+/// Whether a response names a key or a value, and not that of its invocation.
+pub(super) fn names_another(invoked: &Form<'_>, returned: &Form<'_>) -> bool {
     // Equal collections differ in the places of their elements.
     returned.kind != FormKind::Nil
         && invoked.kind != returned.kind

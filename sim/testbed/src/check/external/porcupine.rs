@@ -21,6 +21,7 @@
 
 use std::ops::Range;
 
+use netsplit::SortedMap;
 use netsplit_format::source::{ScenarioError, Source};
 
 use super::edn::{Form, FormKind};
@@ -135,6 +136,7 @@ pub(super) fn read<'a>(
     }
     notes.extend(assumptions(forms, &operations));
     let mut recorded = RecordedHistory {
+        skipped: SortedMap::new(),
         operations,
         places,
         unit,

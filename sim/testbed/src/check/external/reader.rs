@@ -4,19 +4,19 @@ use netsplit::SortedSet;
 use netsplit_format::source::{ScenarioError, Source};
 
 use super::edn::{Form, FormKind, Reader};
-use super::events::{self, Event, Parts};
+use super::events::{self, Event, Parts, Skipped};
 use super::history::{Operation, Outcome, RecordedHistory, line_ends, lines, unit};
-use super::pairing::{MISMATCH_HELP, Pairing, is_other_key};
+use super::pairing::{MISMATCH_HELP, Pairing, names_another};
 use super::porcupine;
 use super::timestamp::Timestamp;
 
 /// Reads a history: EDN or JSON, as one value that holds all events or one value for each; lines of text; or
 /// operations of Porcupine. The content shows which of them it is.
 pub(super) fn read(source: &Source) -> Result<RecordedHistory<'_>, ScenarioError> {
-    if events::is_lines(&source.text) {
-        let mut notes = Vec::new();
-        let events = events::from_lines(source, &mut notes)?;
-        return pair_events(source, events, "line", notes);
+    if events::is_lines(source) {
+        let mut skipped = Skipped::default();
+        let events = events::from_lines(source, &mut skipped)?;
+        return pair_events(source, events, "line", skipped);
     }
     read_in_one_pass(source).map_or_else(|| read_values(source), Ok)
 }
@@ -33,9 +33,9 @@ fn read_values(source: &Source) -> Result<RecordedHistory<'_>, ScenarioError> {
         return porcupine::read(source, &forms);
     }
     let unit = unit(source, &forms, "event");
-    let mut notes = Vec::new();
-    let events = events::from_values(source, forms, &mut notes)?;
-    pair_events(source, events, unit, notes)
+    let mut skipped = Skipped::default();
+    let events = events::from_values(source, forms, &mut skipped)?;
+    pair_events(source, events, unit, skipped)
 }
 
 /// Reads events in the order of the file, and keeps one at a time in memory: all of them need eight times as much as the file.
@@ -48,14 +48,14 @@ fn read_in_one_pass(source: &Source) -> Option<RecordedHistory<'_>> {
     let (mut lines, mut numbers): (Vec<u32>, Vec<u32>) = Default::default();
     let (mut last_time, mut last_start, mut has_own_lines) = (None, 0, true);
     let (mut parts, mut number, mut line) = (Parts::default(), 0, 1);
-    let mut notes = Vec::new();
+    let mut skipped = Skipped::default();
     while reader.has_value() {
         let at = reader.map(&mut parts)?;
         number += 1;
         let line_ends = line_ends(&source.text[last_start..at.start]);
         has_own_lines &= number == 1 || line_ends > 0;
         (line, last_start) = (line + line_ends, at.start);
-        let Some(event) = parts.take_event(source, at, number, &mut notes).ok()? else {
+        let Some(event) = parts.take_event(source, at, number, &mut skipped).ok()? else {
             continue;
         };
         if let Some(time) = event.time.as_ref().filter(|time| !time.is_nil()) {
@@ -80,7 +80,8 @@ fn read_in_one_pass(source: &Source) -> Option<RecordedHistory<'_>> {
         operations: pairing.finish().ok()?,
         places,
         unit,
-        notes,
+        notes: skipped.notes,
+        skipped: skipped.invoked,
         is_one_object: false,
     })
 }
@@ -90,7 +91,7 @@ fn pair_events<'a>(
     source: &'a Source,
     mut events: Vec<Event<'a>>,
     unit: &'static str,
-    mut notes: Vec<String>,
+    mut skipped: Skipped<'a>,
 ) -> Result<RecordedHistory<'a>, ScenarioError> {
     if unit == "line" {
         let lines = lines(source, events.iter().map(|event| event.at.start));
@@ -98,7 +99,7 @@ fn pair_events<'a>(
             event.number = line;
         }
     }
-    let times = sort_by_time(source, &mut events, unit, &mut notes)?;
+    let times = sort_by_time(source, &mut events, unit, &mut skipped.notes)?;
     let places: Vec<u32> = events.iter().map(|event| event.number).collect();
     let is_return: Vec<bool> = events.iter().map(|event| event.kind != "invoke").collect();
     let mut pairing = Pairing::new(source, unit);
@@ -109,7 +110,8 @@ fn pair_events<'a>(
         operations: pairing.finish()?,
         places,
         unit,
-        notes,
+        notes: skipped.notes,
+        skipped: skipped.invoked,
         is_one_object: false,
     };
     if let Some(times) = times {
@@ -148,8 +150,15 @@ fn sort_by_time<'a>(
     };
     let at = events[back[1].0].number;
     if let Some(without) = events.iter().find(|event| time(event).is_none()) {
-        let message = format!("this event has no `time`, and the times go back in {unit} {at}");
-        return Err(ScenarioError::new(source, Some(without.at.clone()), message)
+        let (cause, place) = match without.time.as_ref().filter(|form| !form.is_nil()) {
+            Some(form) => (
+                format!("the time {form} is neither a number nor a date"),
+                &form.at,
+            ),
+            None => ("this event has no `time`".to_owned(), &without.at),
+        };
+        let message = format!("{cause}, and the times go back in {unit} {at}");
+        return Err(ScenarioError::new(source, Some(place.clone()), message)
             .help("with a time in every event they are sorted; without any, the order of the file counts"));
     }
     notes.push(format!(
@@ -240,7 +249,7 @@ pub(super) fn find_keys<'a>(
         if let Outcome::Done(answer) = &mut operation.end
             && let Some((returned, value)) = answer.pair()
         {
-            if matches!(operation.f, "read" | "get") && is_other_key(&key, returned) {
+            if matches!(operation.f, "read" | "get") && names_another(&key, returned) {
                 let message =
                     format!("this response is for key {returned}, and its invocation for {key}");
                 let at = Some(returned.at.clone());

@@ -132,11 +132,15 @@ impl Register {
     ) -> Result<Register, ScenarioError> {
         let (mut values, mut written) = (Values::default(), SortedSet::new());
         let mut ops = Vec::with_capacity(positions.len());
+        let mut pieces = Vec::new();
         for &position in positions {
             let operation = &operations[position];
             let effect = effect(source, model, operation, &mut values)?;
             if let Some(Effect::Write(new) | Effect::CompareAndSet(_, new)) = effect {
                 written.insert(new);
+            }
+            if let Some(Effect::Append(piece)) = effect {
+                pieces.push(piece);
             }
             let effect = effect.filter(|_| operation.end != Outcome::Failed);
             ops.extend(effect.map(|effect| RegisterOp {
@@ -154,6 +158,11 @@ impl Register {
             }
             None => values.number(&text(model, &Form::nil(0..0))),
         };
+        if !pieces.is_empty() {
+            let is_given =
+                |seen| seen == start || written.contains(&seen) || pieces.contains(&seen);
+            refuse_lists(source, operations, &ops, is_given)?;
+        }
         appends::number_states(&ops, &mut values);
         Ok(Register {
             ops,
@@ -224,6 +233,27 @@ impl Register {
         };
         starts.into_iter().all(is_impossible)
     }
+}
+
+/// Refuses a read of a list from a key with appends, unless the key was given that list as a whole.
+fn refuse_lists(
+    source: &Source,
+    operations: &[Operation<'_>],
+    ops: &[RegisterOp],
+    is_given: impl Fn(u32) -> bool,
+) -> Result<(), ScenarioError> {
+    for op in ops {
+        if let Effect::Read(seen) = op.effect
+            && let Some(output) = operations[op.operation as usize].output()
+            && matches!(output.kind, FormKind::List(_))
+            && !is_given(seen)
+        {
+            let message = "this read returns a list, but `append` joins strings";
+            return Err(ScenarioError::new(source, Some(output.at.clone()), message)
+                .help(r#"after appends of "a" and "b" a read returns "ab"; no model has lists"#));
+        }
+    }
+    Ok(())
 }
 
 /// The call at an index: first one that writes the initial value, then the operations in their order.

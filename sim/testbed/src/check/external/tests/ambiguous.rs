@@ -1,5 +1,6 @@
 //! Histories that can be read in several ways: the result is right, or a note names the assumption.
 
+use super::parse::error_for;
 use super::*;
 
 /// Operations of Porcupine on one key, one after another: the fields of each input, and its output.
@@ -100,4 +101,69 @@ fn ignored_times_are_named() {
         &at("2026-07-20T10:00:00Z"),
         "several kinds",
     );
+}
+
+#[track_caller]
+fn assert_refuses(model: Model, text: &str, part: &str) {
+    let error = error_for(model, text);
+    assert!(error.contains(part), "{error}");
+}
+
+#[test]
+fn logs_are_read_whatever_surrounds_their_events() {
+    for (before, after) in [
+        ("\u{1b}[32mINFO", "\u{1b}[0m"),
+        ("INFO", "\u{1b}[0;39m\u{1b}[K\r"),
+        ("[main] INFO", ""),
+        ("$ lein run test\nINFO", ""),
+    ] {
+        let line = |event| format!("{before} jepsen.util - 0 {event}{after}\n");
+        let log = |response| line(":invoke :read nil") + &line(response);
+        assert_holds(Model::Register, &log(":ok :read nil"));
+        assert_violated(Model::Register, &log(":ok :read 1"));
+    }
+}
+
+#[test]
+fn logger_in_an_error_text_makes_no_log() {
+    let text = "0 :invoke :read nil\n0 :ok :read 2\n1 :info :read nil jepsen.util.Timeout\n at jepsen.util$f";
+    assert_violated(Model::Register, text);
+    let edn = events("0 invoke read\n0 ok read 2 :error \"jepsen.util - 1 :invoke :read nil \"");
+    assert_violated(Model::Register, &format!("; a run\n[{edn}]"));
+}
+
+#[test]
+fn list_read_after_appends_is_refused() {
+    let (append, put) = (r#""Op":"append","Value":1"#, r#""Op":"put","Value":[1]"#);
+    let list = porcupine(&[(append, "{}"), (GET, "[1]")]);
+    assert_refuses(Model::Kv, &list, "`append` joins strings");
+    let written = porcupine(&[(append, "{}"), (put, "{}"), (GET, "[1]")]);
+    assert_holds(Model::Kv, &written);
+}
+
+#[test]
+fn unknown_operation_of_a_named_client_is_refused() {
+    let edn = events(":a invoke incr\n:a ok incr\n:a invoke read\n:a ok read 1");
+    let text = ":a :invoke :read nil\n:a :ok :read nil\n:a :invoke :incr 1";
+    for history in [&edn, text] {
+        assert_refuses(Model::Register, history, "`incr` is not a known operation");
+    }
+    let logged = events(":a info connect\n:a invoke read\n:a ok read");
+    assert_holds(Model::Register, &logged);
+}
+
+#[test]
+fn other_value_in_the_response_to_a_write_is_named() {
+    let write = |value| events(&format!("0 invoke write [k 1]\n0 ok write {value}"));
+    let note = "line 2 names 2 for a write of 1";
+    assert_reports(Model::Register, &write("[k 2]"), note);
+    for same in ["[k 1]", "[k nil]", "nil"] {
+        assert_reports(Model::Register, &write(same), "as register\nholds");
+    }
+}
+
+#[test]
+fn unreadable_time_is_the_cause_if_others_go_back() {
+    let history = "0 invoke read nil :time 2\n0 ok read nil :time x\n1 invoke read nil :time 1";
+    assert_refuses(Model::Register, &events(history), "the time x is neither");
 }
