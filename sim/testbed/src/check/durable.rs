@@ -2,22 +2,35 @@
 //!
 //! The last read of each key follows every other operation; a compare-and-swap that returned the present value counts
 //! as a read. Revisions of a key grow with every write, so the last read must return a revision at least as new as that
-//! of every acknowledged write. Linearizability implies this rule. This checker is for modes that guarantee no more,
-//! and its evidence is one sentence that names the lost write.
+//! of every acknowledged write. Linearizability implies this rule only if revisions grow. This checker is for modes that
+//! guarantee no more, and its evidence is one sentence that names the lost write.
+//!
+//! A last read that finds nothing at a newer revision needs a delete of the key, or a write that expires. An early delete is enough,
+//! since a request that is sent twice may be executed again under a newer revision.
 //!
 //! A store without revisions gives revision 0 to every write. There a write is lost if all writes of the value that the last read
-//! found had returned before it began.
+//! found had returned before it began. The same rule holds for a store that names revision 0 in all reads of values, or in all reads of
+//! absent keys. There a write is also lost if all writes of the value found have older revisions.
 
-use netsplit::SortedMap;
+use std::cell::LazyCell;
+
 use netsplit::kv::{Key, Response, Revision, Value};
+use netsplit::{SortedMap, SortedSet};
 
 use super::{Call, CheckResult};
 
 /// Checks a history in which every key was read after recovery.
 pub fn check(calls: &[Call]) -> CheckResult {
     let mut last: SortedMap<Key, (&Call, Option<Value>, Revision)> = SortedMap::new();
+    let mut removable = SortedSet::new();
+    // Whether any read of an absent key names a revision, and whether any read of a value does.
+    let mut names_revisions = [false; 2];
     for call in calls {
+        if call.is_delete() || call.life.is_some() {
+            removable.insert(call.request.key());
+        }
         if let Some(Response::Found(value, revision)) = call.response {
+            names_revisions[usize::from(value.is_some())] |= revision != Revision(0);
             let key = call.request.key();
             let newest = last.entry(key).or_insert((call, value, revision));
             if call.invoked > newest.0.invoked {
@@ -25,7 +38,7 @@ pub fn check(calls: &[Call]) -> CheckResult {
             }
         }
     }
-    let (mut lost, mut sources) = (Vec::new(), None);
+    let (mut lost, sources) = (Vec::new(), LazyCell::new(|| last_writes(calls)));
     for call in calls {
         let Some(written) = call.written_revision() else {
             continue;
@@ -33,12 +46,15 @@ pub fn check(calls: &[Call]) -> CheckResult {
         let Some((read, found, seen)) = last.get(&call.request.key()) else {
             continue;
         };
-        let is_missing = if written == Revision(0) {
-            let sources = sources.get_or_insert_with(|| last_returns(calls));
+        let is_missing = if written == Revision(0) || !names_revisions[usize::from(found.is_some())]
+        {
             let source = sources.get(&(call.request.key(), *found));
-            source.is_none_or(|returned| *returned < call.invoked)
+            source
+                .is_none_or(|(returned, revision)| *returned < call.invoked || *revision < written)
+        } else if *seen > written {
+            found.is_none() && !removable.contains(&call.request.key())
         } else {
-            *seen < written || *seen == written && *found != call.value_to_write()
+            *seen < written || *found != call.value_to_write()
         };
         if call.returned < read.invoked && is_missing {
             lost.push((call, read));
@@ -58,17 +74,19 @@ pub fn check(calls: &[Call]) -> CheckResult {
     ))
 }
 
-/// For each key and value, the latest return of an operation that may have written it.
-fn last_returns(calls: &[Call]) -> SortedMap<(Key, Option<Value>), u64> {
-    let mut returns = SortedMap::new();
+/// For each key and value, the latest return and the newest revision of the operations that may have written it.
+fn last_writes(calls: &[Call]) -> SortedMap<(Key, Option<Value>), (u64, Revision)> {
+    let mut writes = SortedMap::new();
     for call in calls {
         let value = call.value_to_write();
         if (value.is_some() || call.is_delete()) && call.read_revision().is_none() {
-            let last = returns.entry((call.request.key(), value)).or_insert(0);
-            *last = call.returned.max(*last);
+            let revision = call.written_revision().unwrap_or(Revision(u64::MAX));
+            let last = writes.entry((call.request.key(), value));
+            let (returned, newest) = last.or_insert((0, revision));
+            (*returned, *newest) = (call.returned.max(*returned), revision.max(*newest));
         }
     }
-    returns
+    writes
 }
 
 #[cfg(test)]
@@ -111,6 +129,11 @@ mod tests {
             Request::Get(KEY),
             Response::Found(name.map(value), Revision(revision)),
         )
+    }
+
+    fn delete(order: u64, revision: u64) -> Call {
+        let written = Response::Written(Revision(revision));
+        call(order, Request::Delete(KEY), written)
     }
 
     fn is_violated(calls: &[Call]) -> bool {
@@ -157,8 +180,35 @@ mod tests {
             ..first
         };
         assert!(!is_violated(&[concurrent, second, get(3, Some(7), 0)]));
-        let delete = call(2, Request::Delete(KEY), Response::Written(Revision(0)));
-        assert!(!is_violated(&[first, delete, get(3, None, 0)]));
+        assert!(!is_violated(&[first, delete(2, 0), get(3, None, 0)]));
+    }
+
+    #[test]
+    fn absence_at_a_newer_revision_needs_a_delete_or_an_expiry() {
+        let (write, read) = (put(1, 7, 3), get(3, None, 5));
+        assert!(is_violated(&[write, read]));
+        assert!(!is_violated(&[write.with_ttl(1), read]));
+        for delete in [delete(2, 5), delete(2, 5).unanswered(), delete(0, 1)] {
+            assert!(!is_violated(&[write, delete, read]));
+        }
+    }
+
+    #[test]
+    fn reads_without_revisions_are_judged_by_their_values() {
+        let (first, second) = (put(1, 7, 3), put(2, 8, 4));
+        assert!(!is_violated(&[first, second, get(3, Some(8), 0)]));
+        assert!(is_violated(&[first, second, get(3, Some(7), 0)]));
+        let mut concurrent = first;
+        concurrent.returned = second.returned;
+        assert!(is_violated(&[concurrent, second, get(3, Some(7), 0)]));
+    }
+
+    #[test]
+    fn deleted_key_has_revision_0_only_in_a_store_without_tombstones() {
+        let (write, removal, read) = (put(1, 7, 3), delete(3, 4), get(5, None, 0));
+        assert!(!is_violated(&[write, get(2, Some(7), 3), removal, read]));
+        assert!(is_violated(&[write, removal, get(4, None, 4), read]));
+        assert!(is_violated(&[write, removal, put(4, 8, 5), read]));
     }
 
     #[test]
