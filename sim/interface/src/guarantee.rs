@@ -17,12 +17,20 @@ pub enum Guarantee<P: Protocol> {
     /// Each object is linearizable: a queue, a lock, or any other data type that a model describes.
     Sequential(SequentialChecker<P>),
     /// Acknowledged writes are there at the end.
+    ///
+    /// The first read operation of the mode reads every key at the end, so the view must translate it. The guarantee is not for
+    /// values that expire.
     Durable(View<P>),
     /// Every value that is read was written to that key by an operation that began before the read ended.
     Genuine(View<P>),
     /// At one server, in one incarnation, reads and acknowledgements of a key never go back to an older revision.
+    ///
+    /// The checker needs revisions and [`kv::KvCall::server`].
     Monotonic(View<P>),
     /// Last write wins: of the acknowledged writes of a key the newest is the final value at every server.
+    ///
+    /// The checker needs revisions and [`kv::KvCall::server`], and compares revisions only. The first read operation of the mode
+    /// reads every key at the end, so the view must translate it.
     NewestWins {
         /// View of an operation.
         view: View<P>,
@@ -31,6 +39,8 @@ pub enum Guarantee<P: Protocol> {
         settles: Span,
     },
     /// A read at any server sees the writes that were acknowledged a bounded time before it, while no fault is active.
+    ///
+    /// The checker needs revisions and [`kv::KvCall::server`], and compares revisions only.
     ReadYourWrites {
         /// View of an operation.
         view: View<P>,
@@ -51,6 +61,8 @@ pub enum Guarantee<P: Protocol> {
         strong: View<P>,
     },
     /// Time to live: an expired value is not read any more.
+    ///
+    /// Only writes whose view sets [`kv::KvCall::life`] are checked. A compare-and-swap that returns the value renews it.
     Expires(View<P>),
     /// Rate limit: operations admitted for a key stay within the rate, plus what servers can admit before they hear of each
     /// other.
@@ -86,6 +98,8 @@ pub enum Guarantee<P: Protocol> {
     },
     /// Session affinity: a session that is in use keeps its value, which names its server. Of the sessions that a restarted
     /// server held, only those are created anew that it alone knew.
+    ///
+    /// The checker needs [`kv::KvCall::server`], and assumes that sessions end only by expiry.
     SessionAffinity {
         /// View of an operation: a use is a put-if-absent, with a time to live.
         view: View<P>,
@@ -110,9 +124,15 @@ pub enum Guarantee<P: Protocol> {
     },
     /// Each appended value is in the log exactly once, in the order of its client; all readers see the same log, and none
     /// sees less of it than before.
+    ///
+    /// The checker finds a value that is in the log more than once; [`Guarantee::BoundedLoss`] finds a missing one. An append of
+    /// unknown outcome must keep the order of its client too: it may not take effect after a later append of that incarnation.
     ExactlyOnce(LogView<P>),
     /// Acknowledged values stay in the log. Only a failover that starts a new era loses values: young ones, and their
     /// clients are told.
+    ///
+    /// The checker looks for the presence of values in reads of [`ReadFrom::Source`]; [`Guarantee::ExactlyOnce`] finds duplicates and
+    /// a wrong order.
     BoundedLoss {
         /// View of an operation.
         view: LogView<P>,
@@ -148,7 +168,7 @@ pub enum Guarantee<P: Protocol> {
     UniqueIds(IdView<P>),
     /// Availability: operations are answered while no fault is active.
     Available {
-        /// View of an operation. It concerns every request that it translates, whatever the response.
+        /// View of an operation. The guarantee concerns every request that it translates without a response.
         view: View<P>,
         /// Longest time until the response.
         within: Span,
@@ -176,6 +196,9 @@ pub enum Guarantee<P: Protocol> {
 }
 
 /// View of an operation for checkers of key-value histories; `None` if it does not concern them.
+///
+/// A view must translate a request without a response too. A write of unknown outcome may have taken effect, and
+/// [`Guarantee::Available`] and [`Guarantee::Prompt`] select their requests that way.
 pub type View<P> =
     fn(&<P as Protocol>::Request, Option<&<P as Protocol>::Response>) -> Option<kv::KvCall>;
 
@@ -236,7 +259,7 @@ pub struct LogCall {
     pub key: kv::Key,
     /// Operation.
     pub deed: LogOp,
-    /// Era of the response; `None` without one.
+    /// Era of the response. `None` counts as era 0 if the operation has a response.
     pub era: Option<u32>,
     /// Values of this client, in any log, that had been acknowledged and are reported as lost now.
     pub lost: Arc<[kv::Value]>,

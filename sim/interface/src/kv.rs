@@ -30,6 +30,9 @@ pub struct Value {
 }
 
 /// Version of a key in the store's own order: from 1, growing with every write of the key; 0 if it was never written.
+///
+/// A read names the revision of the write or the delete that it saw. A store that cannot do so answers `Revision(0)` everywhere, to
+/// writes too. The checkers `monotonic`, `last_write_wins`, `read_your_writes` and `session_guarantees` then report UNKNOWN.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct Revision(pub u64);
 
@@ -65,6 +68,9 @@ pub struct KvCall {
     pub response: Option<Response>,
     /// Server that responded, if the response names it. `None` too if other servers were asked before and may have done the
     /// operation as well: checkers then assume that it may have been done at any time.
+    ///
+    /// The checkers `monotonic`, `last_write_wins`, `read_your_writes` and `session_affinity` report UNKNOWN if many operations
+    /// were answered and none names a server.
     pub server: Option<NodeId>,
     /// Time to live of the written value; `None` if it does not expire.
     pub life: Option<Span>,
@@ -85,7 +91,7 @@ impl KvCall {
     }
 }
 
-/// A [`crate::View`] for modes with these requests and responses.
+/// A [`crate::View`] for modes with these requests and responses. It sets neither [`KvCall::server`] nor [`KvCall::life`].
 pub fn view(request: &Request, response: Option<&Response>) -> Option<KvCall> {
     Some(KvCall::new(*request, response.copied()))
 }

@@ -32,6 +32,9 @@ pub trait Mode: Protocol {
     /// (`nodes = { session = 3, data = 4 }`).
     const SERVERS: &'static [NodeClass];
     /// Operations that a workload can mix.
+    ///
+    /// The first of kind [`OpKind::Read`] reads every key at the end of a run, so the views of [`Guarantee::Durable`] and
+    /// [`Guarantee::NewestWins`] must translate it.
     const OPERATIONS: &'static [Operation<Self>];
     /// Operations for which a scenario can name the servers, as in `do = "lead n2"`.
     const ACTIONS: &'static [Action<Self>] = &[];

@@ -287,7 +287,7 @@ fn log_history(operations: Headers<'_>, view: Viewed<'_, LogCall>) -> LogHistory
             continue;
         };
         let (client, key, invoked) = (operation.client, call.key, operation.invoked);
-        let answered = returned.zip(call.era);
+        let answered = returned.map(|moment| (moment, call.era.unwrap_or(0)));
         let response = answered.map(|(returned, timeline)| LogResponse {
             client,
             op,

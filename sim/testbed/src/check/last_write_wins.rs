@@ -4,6 +4,8 @@
 //! have received. If it finds nothing, the newest of these writes must be a delete or have expired. Gets read, and so
 //! do puts-if-absent: one that returned a value read it, and one that wrote read that the key was absent.
 //!
+//! Only revisions are compared: a read that names the right revision passes with any value.
+//!
 //! # Writes that a server must have received
 //!
 //! A server that acknowledged a write may crash and lose it, which every eventually consistent store allows. So a read

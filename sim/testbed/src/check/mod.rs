@@ -14,6 +14,7 @@
 //! * An operation with unknown outcome may have taken effect at any time, or never.
 
 pub mod append_log;
+mod assumptions;
 pub mod availability;
 pub mod bounded_loss;
 pub mod bounded_staleness;
@@ -147,6 +148,9 @@ pub fn check<P: Protocol>(
     faults: &FaultLog,
     complete: bool,
 ) -> CheckResult {
+    if let Some(reason) = assumptions::unmet(guarantee, histories) {
+        return CheckResult::Unknown(reason.into());
+    }
     let mut result = run_checker(guarantee, histories, faults, complete);
     if let CheckResult::Violated(evidence) = &mut result
         && let Some(changed) = value_sizes::first_changed(guarantee, histories)

@@ -6,6 +6,8 @@
 //! write until the read returned: connections take time to be opened again after a fault. The start of the run counts
 //! as a fault, and a crash of either server excuses everything.
 //!
+//! Only revisions are compared: a read that names the right revision passes with any value.
+//!
 //! Gets read, and so do puts-if-absent: one that returned a value read it, and one that wrote read that the key was
 //! absent.
 //!

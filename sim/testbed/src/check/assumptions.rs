@@ -1,0 +1,62 @@
+//! Assumptions of checkers about the view of a mode. Without them a checker would pass any history, or fail a correct one.
+//!
+//! Each function returns the reason why a history cannot be checked, and stops at the first call that meets its assumption.
+
+use netsplit::kv::Revision;
+use netsplit::{Guarantee, Protocol, View};
+
+use super::{Call, CheckerHistories};
+use crate::history::History;
+
+/// The number of responses of which at least one must name its server. Fewer may all be responses to retries, which name none.
+pub(super) const MANY_RESPONSES: usize = 20;
+
+/// The number of operations, the first of a history, on which a view is tried. A correct view may select no operation of a run.
+const SAMPLE: usize = 100;
+
+/// The reason why the checker of a guarantee cannot judge the calls of its view.
+pub(super) fn unmet<P: Protocol>(
+    guarantee: &Guarantee<P>,
+    histories: &mut CheckerHistories<'_, P>,
+) -> Option<&'static str> {
+    match *guarantee {
+        Guarantee::Monotonic(view)
+        | Guarantee::NewestWins { view, .. }
+        | Guarantee::ReadYourWrites { view, .. } => {
+            let calls = histories.calls(view);
+            missing_revisions(calls).or_else(|| missing_servers(calls))
+        }
+        Guarantee::SessionOrder { view, .. } => missing_revisions(histories.calls(view)),
+        Guarantee::SessionAffinity { view, .. } => missing_servers(histories.calls(view)),
+        Guarantee::Available { view, .. } | Guarantee::Prompt { view, .. } => {
+            missing_requests(histories.history, view)
+        }
+        _ => None,
+    }
+}
+
+fn missing_servers(calls: &[Call]) -> Option<&'static str> {
+    let mut answered = calls.iter().filter(|call| call.response.is_some());
+    let unnamed = answered.try_fold(0, |count, call| call.server.is_none().then_some(count + 1))?;
+    (unnamed >= MANY_RESPONSES).then_some(
+        "no response names its server, so nothing was checked: set `KvCall::server` in the view, which `kv::view` does not",
+    )
+}
+
+fn missing_revisions(calls: &[Call]) -> Option<&'static str> {
+    let mut written = calls.iter().filter_map(Call::written_revision);
+    let is_zero = |revision| revision == Revision(0);
+    (is_zero(written.next()?) && written.all(is_zero)).then_some(
+        "the checker needs revisions, and every write has revision 0: number the writes of a key from 1, or leave this guarantee out",
+    )
+}
+
+fn missing_requests<P: Protocol>(history: &History<P>, view: View<P>) -> Option<&'static str> {
+    let mut operations = history.operations().iter();
+    let mut sample = operations.clone().take(SAMPLE);
+    let needs_responses = sample.any(|it| view(&it.request, it.response()).is_some())
+        && operations.all(|it| view(&it.request, None).is_none());
+    needs_responses.then_some(
+        "the view selects no request, so nothing was checked: it must translate a request without a response too",
+    )
+}
