@@ -49,8 +49,6 @@ pub(crate) struct CoreCluster<C: Core> {
     servers: Vec<C::Server>,
     /// Effects of each server that are not executed yet.
     outboxes: Vec<Outbox<C>>,
-    /// Buffer for the effects that are being executed.
-    effects: Vec<Effect<C>>,
     /// Last flush that each server has requested and not been told of.
     flushes: Vec<Option<FlushId>>,
     responses: usize,
@@ -88,7 +86,6 @@ impl<C: Core> CoreCluster<C> {
             config,
             servers,
             outboxes,
-            effects: Vec::new(),
             flushes: vec![None; count as usize],
             responses: 0,
             seq: 0,
@@ -104,6 +101,7 @@ impl<C: Core> CoreCluster<C> {
         &self.servers[0]
     }
 
+    #[inline(always)]
     pub(crate) fn step(&mut self, index: usize, input: Input<C>) {
         self.servers[index].step(Now::default(), input, &mut self.outboxes[index]);
     }
@@ -127,24 +125,25 @@ impl<C: Core> CoreCluster<C> {
         if self.outboxes[index].effects().is_empty() {
             return false;
         }
-        let mut effects = std::mem::take(&mut self.effects);
-        std::mem::swap(&mut effects, self.outboxes[index].effects_mut());
         let from = self.config.servers[index];
-        for effect in effects.drain(..) {
+        let (before, rest) = self.outboxes.split_at_mut(index);
+        let (own, after) = rest.split_at_mut(1);
+        for effect in own[0].drain() {
             match effect {
                 Effect::Send { to, message, .. } if to == CLIENT => {
                     self.responses += usize::from(C::is_response(&message));
                 }
                 Effect::Send { to, message, .. } => {
                     let to = to.number() as usize - 1;
-                    let input = Input::Delivered(from, message);
-                    self.servers[to].step(Now::default(), input, &mut self.outboxes[to]);
+                    let out = before
+                        .get_mut(to)
+                        .unwrap_or_else(|| &mut after[to - index - 1]);
+                    self.servers[to].step(Now::default(), Input::Delivered(from, message), out);
                 }
                 Effect::Flush(flush) => self.flushes[index] = Some(flush),
                 _ => {}
             }
         }
-        self.effects = effects;
         true
     }
 

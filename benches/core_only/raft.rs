@@ -11,10 +11,11 @@ impl Core for Raft {
     /// Unlimited, since Raft compacts its log.
     const MAX_WRITES: u64 = u64::MAX;
 
-    /// Logs are compacted as often as those of raft-rs, because a short log stays in the processor's cache.
+    /// Logs are compacted as often and as far as those of raft-rs, because a short log stays in the processor's cache.
     fn options() -> Options {
         Options {
             snapshot_interval: 1_000,
+            catch_up_entries: 1,
             ..Options::default()
         }
     }

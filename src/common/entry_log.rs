@@ -265,6 +265,7 @@ impl<E: LogEntry> EntryLog<E> {
     ///
     /// # Panics
     /// If an earlier entry has a later term.
+    #[inline(always)]
     pub fn push(&mut self, entry: E) -> Index<E> {
         assert!(
             entry.term() >= self.last().term(),

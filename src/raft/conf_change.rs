@@ -114,15 +114,23 @@ impl Server {
     }
 
     /// Takes the next step of a leadership transfer or else of a membership change.
+    #[inline]
     pub(super) fn advance_admin_requests(&mut self, out: &mut Outbox<Raft>) {
         match &self.role {
             Role::Leader(leader) if leader.transfer_target.is_some() => self.send_timeout_now(out),
-            Role::Leader(_) => self.advance_conf_change(out),
+            Role::Leader(leader) => {
+                let members = self.members();
+                let is_settled = !members.is_joint() && members.voters.contains(self.me);
+                if !is_settled || leader.pending_conf_change.is_some() {
+                    self.advance_conf_change(out);
+                }
+            }
             Role::Follower { .. } | Role::Candidate(_) => {}
         }
     }
 
     /// Appends the next membership on the way to the requested voters, once the last one is committed.
+    #[cold]
     fn advance_conf_change(&mut self, out: &mut Outbox<Raft>) {
         let (index, members) = self.durable.log.members();
         if index > self.commit {

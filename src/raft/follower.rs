@@ -85,6 +85,7 @@ impl Server {
     ///
     /// The rejection carries round 0. If the sender becomes leader again, its rounds start at 1 again, and it must not take this
     /// response for the confirmation of one of them.
+    #[inline(always)]
     pub(super) fn accept_leader(
         &mut self,
         from: NodeId,
@@ -181,6 +182,9 @@ impl Server {
         entries: Entries,
         out: &mut Outbox<Raft>,
     ) -> (Index, bool) {
+        if entries.is_empty() {
+            return (prev, false);
+        }
         let appended = self.durable.log.append(prev, &entries, self.commit);
         if appended.known == entries.len() {
             return (appended.matched, false);

@@ -156,6 +156,7 @@ impl Server {
     }
 
     /// Appends a command to the log and replicates it, while its own disk flushes.
+    #[inline(always)]
     pub(super) fn propose(&mut self, command: Command, out: &mut Outbox<Raft>) {
         let Role::Leader(leader) = &mut self.role else {
             return;
@@ -191,6 +192,7 @@ impl Server {
         self.send_appends(lacks_entries, false, None, out);
     }
 
+    #[inline(always)]
     fn send_appends(
         &mut self,
         is_receiver: impl Fn(&Progress) -> bool,
@@ -258,10 +260,13 @@ impl Server {
         };
         let has_advanced = matched > follower.matched;
         follower.accept(matched);
+        let next = follower.next;
         if has_advanced {
             self.advance_commit(out);
         }
-        self.send_missing_entries(from, out);
+        if next <= self.durable.log.last().index {
+            self.send_missing_entries(from, out);
+        }
         self.advance_admin_requests(out);
     }
 

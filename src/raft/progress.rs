@@ -165,6 +165,7 @@ impl Sender<'_> {
     ///
     /// Appends do not wait for flushes. The leader's term was durable before it was elected, and its own copy of the entries
     /// counts only once it is flushed.
+    #[inline(always)]
     pub(super) fn send(
         &mut self,
         follower: &mut Progress,
@@ -232,6 +233,7 @@ impl Sender<'_> {
     }
 
     /// The entries of the next append from index `first` on, and their bytes.
+    #[inline(always)]
     fn next_batch(&mut self, first: Index) -> (Entries, usize) {
         if let Some((start, entries, bytes)) = &self.batch
             && *start == first
@@ -252,6 +254,7 @@ impl Sender<'_> {
         (entries, bytes)
     }
 
+    #[cold]
     fn start_snapshot(&self, follower: &mut Progress, out: &mut Outbox<Raft>) {
         let snapshot = self.snapshot.expect("it covers every compacted entry");
         out.note(Event::SendsSnapshot(snapshot.last, follower.id));
@@ -268,6 +271,7 @@ impl Sender<'_> {
     ///
     /// If the follower acknowledges nothing new for an election timeout, the chunks in flight count as lost, and are sent
     /// again. If the entries after the snapshot are compacted away by then, a newer one takes its place.
+    #[cold]
     fn send_snapshot(&self, follower: &mut Progress, even_if_empty: bool, out: &mut Outbox<Raft>) {
         let ReplicationState::Snapshot(transfer) = &mut follower.state else {
             return;

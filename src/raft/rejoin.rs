@@ -140,6 +140,7 @@ impl Server {
 
     /// Handles an input of a server that has lost its disk, if it concerns its return. Returns true if the input
     /// still needs normal handling.
+    #[cold]
     pub(super) fn on_rejoin_input(&mut self, input: &Input<Raft>, out: &mut Outbox<Raft>) -> bool {
         let Some(rejoin) = &mut self.rejoin else {
             return true;

@@ -139,7 +139,7 @@ impl Process for Server {
 
     fn step(&mut self, now: Now, input: Input<Raft>, out: &mut Outbox<Raft>) {
         self.now = now.mono;
-        if !self.on_rejoin_input(&input, out) {
+        if self.rejoin.is_some() && !self.on_rejoin_input(&input, out) {
             return;
         }
         match input {
@@ -189,6 +189,7 @@ fn on_disk_error(error: DiskError, out: &mut Outbox<Raft>) {
 }
 
 impl Server {
+    #[inline(always)]
     fn on_message(&mut self, from: NodeId, message: Message, out: &mut Outbox<Raft>) {
         match message {
             Message::Append {
@@ -249,6 +250,7 @@ impl Server {
         }
     }
 
+    #[inline(never)]
     fn on_election_message(&mut self, from: NodeId, message: Message, out: &mut Outbox<Raft>) {
         match message {
             Message::RequestPreVote { term, last } => {
@@ -359,6 +361,7 @@ impl Server {
 
     /// Responds to a client. This waits for no flush: a majority has every committed entry on disk, whatever this server has not
     /// flushed yet.
+    #[inline(always)]
     pub(super) fn respond(&self, applied: Applied, out: &mut Outbox<Raft>) {
         let (Session { client, life }, seq) = (applied.session, applied.seq);
         let message = match applied.result {

@@ -61,12 +61,12 @@ impl StateMachine {
     ///
     /// Returns the result of a client's request, also if it was executed before; none if the session has sent a later request
     /// since, as its client has stopped waiting for this one.
+    #[inline(always)]
     pub fn apply(&mut self, index: Index, entry: &Entry, session_ttl: u64) -> Option<Applied> {
         if index.0.is_multiple_of(session_ttl) {
-            self.sessions
-                .retain(|_, last| last.index.0 + session_ttl > index.0);
+            self.expire_sessions(index, session_ttl);
         }
-        let (session, seq, after, request) = match entry.command {
+        let (&session, &seq, &after, request) = match &entry.command {
             Command::Client {
                 session,
                 seq,
@@ -74,7 +74,7 @@ impl StateMachine {
                 request,
             } => (session, seq, after, request),
             Command::Migration(epoch, step) => {
-                self.migrate(index, epoch, step);
+                self.migrate(index, *epoch, *step);
                 return None;
             }
             Command::Noop | Command::ConfChange(_) => return None,
@@ -109,7 +109,14 @@ impl StateMachine {
         Some(applied(ApplyResult::Ok(response)))
     }
 
+    #[cold]
+    fn expire_sessions(&mut self, index: Index, session_ttl: u64) {
+        self.sessions
+            .retain(|_, last| last.index.0 + session_ttl > index.0);
+    }
+
     /// Applies one step of a shard migration.
+    #[cold]
     fn migrate(&mut self, index: Index, epoch: Epoch, step: MigrationStep) {
         match step {
             MigrationStep::Freeze(shards) => {
@@ -217,8 +224,9 @@ fn read(pairs: &Pairs, key: Key) -> Response {
     Response::Found(value, revision)
 }
 
-fn execute(pairs: &mut Pairs, revision: Revision, request: Request) -> Response {
-    let (key, value) = match request {
+#[inline(always)]
+fn execute(pairs: &mut Pairs, revision: Revision, request: &Request) -> Response {
+    let (key, value) = match *request {
         Request::Get(key) => return read(pairs, key),
         Request::Put(key, value) => (key, Some(value)),
         Request::Delete(key) => (key, None),
@@ -227,7 +235,7 @@ fn execute(pairs: &mut Pairs, revision: Revision, request: Request) -> Response 
             found => return found,
         },
     };
-    pairs.insert(key, (value, revision));
+    *pairs.get_or_insert_with(key, Default::default) = (value, revision);
     Response::Written(revision)
 }
 

@@ -2,6 +2,8 @@
 
 use std::fmt::{self, Display};
 use std::hash::{Hash, Hasher};
+use std::iter;
+use std::mem::{self, ManuallyDrop};
 
 use crate::process::{Outcome, Protocol};
 use crate::{FlushId, NodeId, OpId, SpanRange, StreamId, StreamIds};
@@ -97,17 +99,23 @@ impl<P: Protocol> Outbox<P> {
     }
 
     /// Adds an effect, built in place. `Vec::push` alone first builds it on the stack, which takes several times as long.
-    #[inline]
+    #[inline(always)]
     fn add(&mut self, effect: Effect<P>) {
-        if self.effects.try_reserve(1).is_ok() {
-            self.effects.push(effect);
-        } else {
-            std::mem::forget(effect);
-            panic!("there is no memory for another effect");
-        }
+        // An effect that a failed allocation had to drop would need an address.
+        let effect = ManuallyDrop::new(effect);
+        let place = self.add_placeholder();
+        mem::forget(mem::replace(place, ManuallyDrop::into_inner(effect)));
+    }
+
+    #[inline]
+    fn add_placeholder(&mut self) -> &mut Effect<P> {
+        let len = self.effects.len();
+        self.effects.extend(iter::once_with(|| Effect::Resolve));
+        &mut self.effects[len]
     }
 
     /// Sends a datagram once every flush asked for so far is done.
+    #[inline(always)]
     pub fn send(&mut self, to: NodeId, message: P::Message) {
         self.add(Effect::Send {
             to,
@@ -117,6 +125,7 @@ impl<P: Protocol> Outbox<P> {
     }
 
     /// Sends a datagram that depends on nothing in the cache, without waiting for flushes. Say why beside the call.
+    #[inline(always)]
     pub fn send_past_flush(&mut self, to: NodeId, message: P::Message) {
         self.add(Effect::Send {
             to,
