@@ -14,3 +14,4 @@ pub mod membership;
 pub mod operation_deadline;
 pub mod optional_state;
 pub mod register;
+pub mod round_robin;

@@ -52,8 +52,9 @@ use netsplit::invariant::{Cluster, InvariantViolation, Invariants};
 use netsplit::kv::Key;
 use netsplit::lossy_queue::LossyQueue;
 use netsplit::{Incarnation, NodeId, SortedMap};
+use netsplit_common::round_robin::RoundRobin;
 
-use self::clients::{ClientTurns, SpotChecks};
+use self::clients::SpotChecks;
 use self::delivery::{Calls, live_connections_kept};
 use self::meta::MetaLeaders;
 use self::owners::ConnectionOwners;
@@ -82,7 +83,7 @@ pub struct SessionDataInvariants {
     contents: SortedMap<(Key, Version), Arc<Datum>>,
     owners: ConnectionOwners,
     clients: SpotChecks,
-    turns: ClientTurns,
+    turns: RoundRobin,
     sessions: SessionServers,
     metas: MetaLeaders,
     v5: V5Servers,

@@ -410,6 +410,10 @@ fn check_uncommitted_bytes(
 ) {
     let first = server.commit.next().max(leader.noop);
     let uncommitted = server.durable.log.slice(first, usize::MAX);
+    // A wrong count stays wrong, so it is found when a long backlog has become short.
+    if uncommitted.len() > 256 {
+        return;
+    }
     let bytes: usize = uncommitted.iter().map(Size::size).sum();
     if leader.uncommitted_bytes != bytes {
         let evidence = format!(

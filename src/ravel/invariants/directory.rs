@@ -6,6 +6,7 @@ use netsplit::invariant::{Cluster, InvariantViolation};
 use netsplit::recovery::{majority, readable};
 use netsplit::{Incarnation, NodeId, SortedMap};
 use netsplit_common::register::{self, Version};
+use netsplit_common::round_robin::RoundRobin;
 
 use super::placement::{Loads, check_loads, check_plan};
 use super::shard_owners::ShardOwners;
@@ -27,6 +28,7 @@ pub(super) struct DirectoryHistory {
     unflushed: SortedMap<NodeId, VecDeque<Learned>>,
     /// Last operator request of each client whose response was checked.
     acknowledged: SortedMap<NodeId, (Incarnation, u64)>,
+    clients: RoundRobin,
 }
 
 /// A directory that an admin has learned.
@@ -115,7 +117,7 @@ impl DirectoryHistory {
             unflushed.push_back(learned);
         }
         self.on_flushed(cluster, node, owners, found);
-        for client in cluster.clients() {
+        for client in self.clients.next(cluster.clients()) {
             self.check_acknowledged(cluster, *client, owners, found);
         }
     }

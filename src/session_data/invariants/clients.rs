@@ -10,24 +10,6 @@ use super::super::SessionData;
 use super::super::client::Client;
 use super::super::session::Session;
 
-/// Largest number of clients whose own state is checked in one step, so that a step takes no longer with more clients.
-const CLIENTS_PER_STEP: usize = 16;
-
-/// Rotation through all clients.
-#[derive(Default)]
-pub(super) struct ClientTurns {
-    next: usize,
-}
-
-impl ClientTurns {
-    /// The clients whose turn it is.
-    pub(super) fn next<'a>(&mut self, all: &'a [NodeId]) -> &'a [NodeId] {
-        let (start, end) = (self.next, all.len().min(self.next + CLIENTS_PER_STEP));
-        self.next = if end < all.len() { end } else { 0 };
-        &all[start..end]
-    }
-}
-
 /// Spot checks: with each step of a session server, one registration and one subscription of one of its clients. All of
 /// them at each step would take most of a run's time.
 #[derive(Default)]
