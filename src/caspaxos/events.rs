@@ -36,6 +36,8 @@ pub enum Event {
     CopiesKeys(usize),
     /// Server: it completes the change of a coordinator that it no longer hears.
     CompletesChange,
+    /// Server: it rewrites its disk with this number of records.
+    Compacts(usize),
 }
 
 kinds! { Event {
@@ -56,6 +58,7 @@ kinds! { Event {
     "rejects older configuration" => Self::RejectsConfiguration(_),
     "copies keys" => Self::CopiesKeys(_),
     "completes another's change" => Self::CompletesChange,
+    "compacts" => Self::Compacts(_),
 } }
 
 impl fmt::Display for Event {
@@ -81,7 +84,7 @@ impl fmt::Display for Event {
             Event::ClientTimeout(request) => write!(f, "{name}: {request}"),
             Event::AdoptsConfiguration(configuration) => write!(f, "{name} {configuration}"),
             Event::RejectsConfiguration(epoch) => write!(f, "{name} {epoch}"),
-            Event::CopiesKeys(keys) => write!(f, "{name}: {keys}"),
+            Event::CopiesKeys(count) | Event::Compacts(count) => write!(f, "{name}: {count}"),
         }
     }
 }

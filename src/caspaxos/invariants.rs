@@ -70,10 +70,14 @@ pub struct CasPaxosInvariants {
 struct ServerHistory {
     /// Number of records of its disk that have been read.
     read: usize,
+    /// Generation of the disk that they belong to.
+    generation: u32,
     /// Highest ballot that its disk has ever promised, including disks that were wiped since.
     promised: KeyMap<Ballot>,
     /// The same for the configuration register.
     promised_configuration: Ballot,
+    /// Ballot that its disk has accepted last in the configuration register.
+    accepted_configuration: Ballot,
     /// Ballot that its disk has accepted last.
     accepted: KeyMap<Ballot>,
     /// Configuration that the last record belongs to; none if it is the initial one.
@@ -169,6 +173,53 @@ impl Invariants<CasPaxos> for CasPaxosInvariants {
     }
 }
 
+impl ServerHistory {
+    /// Number of records at the start of a compacted, wiped or damaged disk that say nothing new. Promises of before a wipe
+    /// remain binding.
+    fn known_records(&mut self, records: &[Result<Record, Damage>]) -> usize {
+        if !matches!(records.first(), Some(Ok(Record::Identity(_)) | Err(_))) {
+            self.configuration = None;
+            return 0;
+        }
+        let is_known = |record: &&Result<Record, Damage>| match record {
+            Ok(Record::Identity(_)) | Err(_) => true,
+            Ok(Record::Configuration(its)) => self
+                .configuration
+                .is_some_and(|last| its.epoch <= last.epoch),
+            Ok(Record::ConfigurationRegister(record)) => match record {
+                register::Record::Promised(ballot) => *ballot <= self.promised_configuration,
+                register::Record::Accepted(ballot, _) => *ballot <= self.accepted_configuration,
+            },
+            Ok(Record::Register(key, record)) => match record {
+                register::Record::Promised(ballot) => Some(ballot) <= self.promised.get(*key),
+                register::Record::Accepted(ballot, _) => Some(ballot) <= self.accepted.get(*key),
+            },
+        };
+        records.iter().take_while(is_known).count()
+    }
+
+    /// Reads a new record of the configuration register.
+    fn on_configuration_record(
+        &mut self,
+        node: NodeId,
+        record: &register::Record<Members>,
+        found: &mut Vec<InvariantViolation>,
+    ) {
+        let promised = self.promised_configuration;
+        if let register::Record::Accepted(ballot, held) = record {
+            self.accepted_configuration = *ballot;
+            if *ballot < promised {
+                let evidence = format!(
+                    "{node} accepted configuration {ballot}: {held}, although it had promised {promised}"
+                );
+                found.push(InvariantViolation::new("promises_are_kept", evidence));
+            }
+        }
+        let (register::Record::Promised(ballot) | register::Record::Accepted(ballot, _)) = record;
+        self.promised_configuration = promised.max(*ballot);
+    }
+}
+
 impl CasPaxosInvariants {
     /// Reads the new records of a disk.
     #[inline]
@@ -184,7 +235,13 @@ impl CasPaxosInvariants {
             [records @ .., Err(Damage::Torn)] => records,
             records => records,
         };
-        if records.len() != self.servers[node.number() as usize - 1].read {
+        let history = &mut self.servers[node.number() as usize - 1];
+        let is_replaced =
+            std::mem::replace(&mut history.generation, view.generation) != view.generation;
+        if is_replaced {
+            history.read = history.known_records(records);
+        }
+        if records.len() != history.read {
             self.read_records(cluster, node, records, found);
         }
     }
@@ -200,10 +257,6 @@ impl CasPaxosInvariants {
     ) {
         let initial = self.configurations.initial();
         let history = &mut self.servers[node.number() as usize - 1];
-        // A wiped disk starts again with its first record. Promises of before the wipe remain binding.
-        if history.read > records.len() {
-            (history.read, history.configuration) = (0, None);
-        }
         let first = std::mem::replace(&mut history.read, records.len());
         let mut adopted = Vec::new();
         for record in records[first..].iter().flatten() {
@@ -212,18 +265,7 @@ impl CasPaxosInvariants {
                 adopted.push(**configuration);
             }
             if let Record::ConfigurationRegister(record) = record {
-                let promised = &mut history.promised_configuration;
-                if let register::Record::Accepted(ballot, held) = record
-                    && ballot < promised
-                {
-                    let evidence = format!(
-                        "{node} accepted configuration {ballot}: {held}, although it had promised {promised}"
-                    );
-                    found.push(InvariantViolation::new("promises_are_kept", evidence));
-                }
-                let (register::Record::Promised(ballot) | register::Record::Accepted(ballot, _)) =
-                    record;
-                *promised = *ballot.max(promised);
+                history.on_configuration_record(node, record, found);
             }
             let Record::Register(key, record) = record else {
                 continue;

@@ -22,8 +22,8 @@
 //! *Guarantees:* every key is a linearizable register. An acknowledged write survives any crash, power loss or partition of any
 //! number of nodes, as long as disks keep what they flushed. With a majority up and connected the store makes progress.
 //! *Not guaranteed:* progress without a majority; short waits when many clients change one key at once; cheap reads;
-//! transactions over several keys; bounded memory. A deleted key keeps its register, each key keeps a record of every client
-//! that changed it, and records on disk are not compacted.
+//! transactions over several keys; bounded memory. A deleted key keeps its register, and each key keeps a record of every
+//! client that changed it.
 //!
 //! *Invariants:* see [`invariants`].
 //!
@@ -75,6 +75,7 @@
 mod acceptor_change;
 mod bugs;
 pub mod client;
+mod compaction;
 pub mod configuration;
 pub mod events;
 pub mod invariants;

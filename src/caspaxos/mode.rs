@@ -122,6 +122,8 @@ impl Mode for CasPaxos {
             "initial_acceptors = 3",
             "initial_acceptors = 3",
             "initial_acceptors = 2",
+            "compact_after = 20",
+            "compact_after = 20\ninitial_acceptors = 3",
         ]],
         // Responses to their earlier incarnations are late.
         clients: 20,

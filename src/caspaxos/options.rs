@@ -1,14 +1,12 @@
 //! Options of the protocol.
 
-use std::hash::{Hash, Hasher};
-
 use netsplit::{Span, SpanRange};
 use netsplit_common::register::Timeouts;
 use serde::{Deserialize, Serialize};
 
 /// Options that a scenario can set under `[options]`. The paper gives no numbers; the defaults fit messages that take a few
 /// milliseconds.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Options {
     /// Time for a majority to reply to a proposer, before it sends the request again. Default 100ms..200ms.
@@ -22,6 +20,8 @@ pub struct Options {
     pub operation_timeout: Span,
     /// Number of servers that are acceptors at first; the others only propose until an operator adds them. Default 0: all.
     pub initial_acceptors: u32,
+    /// Number of new records after which a server compacts its disk; at least two for each key. Default 10000.
+    pub compact_after: u64,
 }
 
 impl Default for Options {
@@ -32,23 +32,7 @@ impl Default for Options {
             retry: SpanRange::new(Span::millis(200), Span::millis(400)),
             operation_timeout: Span::secs(5),
             initial_acceptors: 0,
-        }
-    }
-}
-
-/// Without `initial_acceptors` the hash is that of the other options, as the digests of runs depend on it.
-impl Hash for Options {
-    fn hash<H: Hasher>(&self, state: &mut H) {
-        let Options {
-            patience,
-            backoff,
-            retry,
-            operation_timeout,
-            initial_acceptors,
-        } = self;
-        (patience, backoff, retry, operation_timeout).hash(state);
-        if *initial_acceptors != 0 {
-            initial_acceptors.hash(state);
+            compact_after: 10_000,
         }
     }
 }

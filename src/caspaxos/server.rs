@@ -5,7 +5,7 @@ use std::sync::Arc;
 use netsplit::kv::{Key, Request, Response, Revision};
 use netsplit::process::{Config, Damage, Input, Process, Role};
 use netsplit::recovery::RecoveryError;
-use netsplit::{Incarnation, NodeId, Now, Outbox};
+use netsplit::{FlushId, Incarnation, NodeId, Now, Outbox};
 use netsplit_common::history_variable::HistoryVariable;
 use netsplit_common::key_map::KeyMap;
 use netsplit_common::membership::Members;
@@ -40,6 +40,10 @@ pub struct Server {
     pub(super) last_read: HistoryVariable<Option<AnsweredRead>>,
     /// Configuration, and changes of it.
     pub(super) change: OptionalState<ChangeState>,
+    /// Flush from which the disk is compacted next. Each record has a flush of its own, so flushes count records.
+    pub(super) compact_at: FlushId,
+    /// Last flush that is done.
+    pub(super) flushed: FlushId,
 }
 
 /// A write whose decision a proposer has answered.
@@ -90,6 +94,8 @@ impl Process for Server {
             last_decision: HistoryVariable(None),
             last_read: HistoryVariable(None),
             change: OptionalState::default(),
+            compact_at: FlushId(u64::MAX),
+            flushed: *out.last_flush(),
         };
         if disk.last() == Some(&Err(Damage::Torn)) {
             out.note(Event::TornTail);
@@ -98,6 +104,7 @@ impl Process for Server {
             Ok(records) => {
                 records.for_each(|record| server.recover(record));
                 server.resume(out);
+                server.plan_compaction(disk.len(), out);
             }
             Err(RecoveryError::Wiped) => {
                 out.note(Event::DiskEmpty);
@@ -113,6 +120,7 @@ impl Process for Server {
 
     fn step(&mut self, now: Now, input: Input<CasPaxos>, out: &mut Outbox<CasPaxos>) {
         self.last_key = None;
+        self.compact_if_due(out);
         self.expire_admin_requests(now.mono);
         match input {
             Input::Delivered(from, message) => {
@@ -140,7 +148,7 @@ impl Process for Server {
             // Its promises are flushed, and another proposer can complete its proposals.
             Input::Quit => out.stop("was asked to quit"),
             // The outbox holds back what depends on a flush.
-            Input::Flushed(_) => {}
+            Input::Flushed(flush) => self.flushed = self.flushed.max(flush),
             // Not used: streams, the name service.
             Input::Opened { .. } | Input::Arrived(..) | Input::Credit(..) | Input::Closed(..) => {}
             Input::Resolved(_) => {}

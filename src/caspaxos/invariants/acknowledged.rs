@@ -6,6 +6,7 @@ use netsplit::invariant::{Cluster, InvariantViolation};
 use netsplit::{Incarnation, NodeId, SortedMap};
 use netsplit_common::membership::{Members, ServerSet};
 use netsplit_common::register::{Ballot, ChangeId, Version};
+use netsplit_common::round_robin::RoundRobin;
 
 use super::CasPaxosInvariants;
 use super::chosen_states::describe;
@@ -24,6 +25,7 @@ pub(super) struct Acknowledged {
     durable_reads: SortedMap<(NodeId, NodeId), (Incarnation, u64)>,
     /// Last change of the acceptors whose end was checked, by the number of its operator.
     changes: Vec<Option<(Incarnation, u64)>>,
+    operators: RoundRobin,
 }
 
 impl Acknowledged {
@@ -67,7 +69,7 @@ impl CasPaxosInvariants {
             self.acknowledged
                 .changes
                 .resize(cluster.clients().len(), None);
-            for client in cluster.clients() {
+            for client in self.acknowledged.operators.next(cluster.clients()) {
                 self.finished_change_is_durable(cluster, *client, found);
             }
         }

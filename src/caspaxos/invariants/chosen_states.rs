@@ -1,6 +1,6 @@
 //! History of a register: which states were proposed, accepted and chosen.
 
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
 use netsplit::invariant::InvariantViolation;
 use netsplit::kv::Key;
@@ -17,11 +17,15 @@ pub(super) struct RegisterHistory {
     pub(super) proposals: SortedMap<Ballot, Proposal>,
     /// Decision on each change whose state was chosen.
     pub(super) decided: SortedMap<ChangeId, Decision<Content>>,
+    /// Chosen state with the highest ballot.
+    newest: Option<(Ballot, Arc<RegisterState<Content>>)>,
 }
 
 /// State that was accepted with one ballot.
 pub(super) struct Proposal {
-    held: Arc<RegisterState<Content>>,
+    /// The state, as long as a disk, a server or a message has it. It has a record of each client, so all states of a long run would
+    /// take gigabytes.
+    held: Weak<RegisterState<Content>>,
     /// First server that accepted it.
     by: NodeId,
     /// Configuration that it was proposed in: that of the first server on disk.
@@ -53,15 +57,18 @@ impl RegisterHistory {
         found: &mut Vec<InvariantViolation>,
     ) -> bool {
         let proposal = self.proposals.entry(ballot).or_insert_with(|| Proposal {
-            held: Arc::clone(held),
+            held: Arc::downgrade(held),
             by: node,
             configuration,
             reread_by: None,
             holders: ServerSet::default(),
             chosen: false,
         });
-        if proposal.held != *held {
-            let (by, other) = (proposal.by, &proposal.held);
+        if proposal.held.strong_count() == 0 {
+            proposal.held = Arc::downgrade(held);
+        }
+        if let Some(other) = proposal.held.upgrade().filter(|other| other != held) {
+            let by = proposal.by;
             let evidence =
                 format!("with {key} {ballot}, {by} accepted {other} and {node} accepted {held}");
             found.push(InvariantViolation::new("one_value_per_ballot", evidence));
@@ -84,8 +91,10 @@ impl RegisterHistory {
         let is_chosen = !proposal.chosen && proposal.is_held_by_quorum();
         if is_new {
             let mut lower = self.proposals.range(..ballot).rev();
-            if let Some((chosen, before)) = lower.find(|(_, lower)| lower.chosen) {
-                chosen_is_stable(key, (*chosen, &before.held), (ballot, held), found);
+            if let Some((chosen, before)) = lower.find(|(_, lower)| lower.chosen)
+                && let Some(before) = before.held.upgrade()
+            {
+                chosen_is_stable(key, (*chosen, &before), (ballot, held), found);
             }
         }
         if is_chosen {
@@ -120,11 +129,22 @@ impl RegisterHistory {
         if std::mem::replace(&mut proposal.chosen, true) {
             return;
         }
-        let held = Arc::clone(&proposal.held);
+        let Some(held) = proposal.held.upgrade() else {
+            return;
+        };
         for (higher, after) in self.proposals.range(ballot..).skip(1) {
-            chosen_is_stable(key, (ballot, &held), (*higher, &after.held), found);
+            if let Some(after) = after.held.upgrade() {
+                chosen_is_stable(key, (ballot, &held), (*higher, &after), found);
+            }
         }
         self.each_change_is_decided_once(key, &held, found);
+        if self
+            .newest
+            .as_ref()
+            .is_none_or(|(newest, _)| *newest < ballot)
+        {
+            self.newest = Some((ballot, held));
+        }
     }
 
     fn each_change_is_decided_once(
@@ -133,7 +153,16 @@ impl RegisterHistory {
         held: &RegisterState<Content>,
         found: &mut Vec<InvariantViolation>,
     ) {
+        // Both are ordered by author, and all but one of the decisions were usually checked with the state before.
+        let mut checked = self
+            .newest
+            .iter()
+            .flat_map(|(_, state)| &state.latest)
+            .peekable();
         for (author, last) in &held.latest {
+            if checked.next_if(|(other, _)| *other <= author) == Some((author, last)) {
+                continue;
+            }
             let (by, life, seq) = (*author, last.life, last.seq);
             let id = ChangeId { by, life, seq };
             let first = self

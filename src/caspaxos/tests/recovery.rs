@@ -91,3 +91,26 @@ fn server_stops_when_disk_fails() {
          stop: its disk failed",
         );
 }
+
+#[test]
+fn server_compacts_when_enough_records_are_all_durable() {
+    let options = Options {
+        compact_after: 10,
+        ..Options::default()
+    };
+    let mut disk = vec![Ok(accepted_record(ballot(1, 2), &held(1, 4)))];
+    disk.resize(14, Ok(promised_record(ballot(2, 2))));
+    let (mut server, _) = TestNode::<Server>::boot(n(1), 3, options, &disk);
+    server.step(Input::Resolved(Vec::new())).assert_effects("");
+    server.deliver(n(2), prepare(ballot(4, 2)));
+    server.deliver(n(2), prepare(ballot(5, 2)));
+    server.flushed(1).assert_effects("");
+    server.flushed(2).assert_effects("");
+    let current = vec![
+        Record::Identity(n(1)),
+        accepted_record(ballot(1, 2), &held(1, 4)),
+        promised_record(ballot(5, 2)),
+    ];
+    let output = server.deliver(n(2), prepare(ballot(6, 2)));
+    assert_eq!(output.effects()[1], netsplit::Effect::Rewrite(current));
+}
