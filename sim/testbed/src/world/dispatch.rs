@@ -17,11 +17,10 @@ impl<M: Mode> Nodes<'_, M> {
     pub(super) fn deliver(
         &mut self,
         env: &mut Environment,
-        from: u32,
-        to: u32,
+        (from, to): (u32, u32),
+        bytes: usize,
         message: M::Message,
     ) {
-        let bytes = message.size();
         let size_and_kind = (bytes as u64) << 8 | message.kind() as u64;
         env.add_to_digest(size_and_kind, from, to);
         let (sender, slot) = (from as usize, to as usize);

@@ -280,8 +280,9 @@ impl<M: Mode> Nodes<'_, M> {
         (kind, bytes): (usize, usize),
         message: M::Message,
     ) {
-        let bytes = || bytes as u64;
-        let delivery = env.network.send(sent_at, sender, receiver, kind, bytes);
+        let delivery = env
+            .network
+            .send(sent_at, sender, receiver, kind, || bytes as u64);
         if env.traced {
             env.trace_delivery(
                 sender,
@@ -297,10 +298,20 @@ impl<M: Mode> Nodes<'_, M> {
                 if let Some(again) = again {
                     env.log.message_duplicated(env.ids[sender], env.now);
                     let message = message.clone();
-                    let event = || Event::Deliver { from, to, message };
+                    let event = || Event::Deliver {
+                        from,
+                        to,
+                        bytes,
+                        message,
+                    };
                     self.events.transmit(sender, receiver, again, event);
                 }
-                let event = || Event::Deliver { from, to, message };
+                let event = || Event::Deliver {
+                    from,
+                    to,
+                    bytes,
+                    message,
+                };
                 self.events.transmit(sender, receiver, at, event);
             }
             Delivery::Corrupt(at) => {

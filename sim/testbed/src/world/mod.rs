@@ -113,6 +113,8 @@ enum Event<P: Protocol> {
     Deliver {
         from: u32,
         to: u32,
+        /// Size of the message, which can take long to add up.
+        bytes: usize,
         message: P::Message,
     },
     /// A segment of a stream arrives.
@@ -315,7 +317,12 @@ impl<'a, M: Mode> World<'a, M> {
                 return;
             }
             match event {
-                Event::Deliver { from, to, message } => nodes.deliver(env, from, to, message),
+                Event::Deliver {
+                    from,
+                    to,
+                    bytes,
+                    message,
+                } => nodes.deliver(env, (from, to), bytes, message),
                 Event::Segment(segment) => nodes.deliver_on_stream(env, segment),
                 Event::Timer {
                     host,

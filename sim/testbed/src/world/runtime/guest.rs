@@ -257,7 +257,12 @@ impl<P: Protocol> Mailbox<P> {
         // Otherwise the run is over.
         if let Some(counted) = self.pending.upgrade() {
             let (from, to) = (self.slot, self.slot);
-            let event: Event<P> = Event::Deliver { from, to, message };
+            let event: Event<P> = Event::Deliver {
+                from,
+                to,
+                bytes: netsplit::Size::size(&message),
+                message,
+            };
             let _ = self.inbox.send(PendingEvent::new(Box::new(event), counted));
         }
     }
