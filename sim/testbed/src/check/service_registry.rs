@@ -30,8 +30,10 @@
 use std::fmt;
 use std::sync::Arc;
 
+use hashbrown::HashMap;
 use netsplit::kv::{Key, Value};
 use netsplit::{NodeId, OpId, SortedMap, SortedSet, Span};
+use rustc_hash::FxBuildHasher;
 
 use super::CheckResult;
 use super::fault_free::{FaultFree, earlier};
@@ -129,7 +131,7 @@ struct RegistryChecker<'a> {
     faults: &'a FaultLog,
     bounds: Bounds,
     fault_free: FaultFree<'a>,
-    published: SortedMap<Value, &'a RegistryUpdate>,
+    published: HashMap<Value, &'a RegistryUpdate, FxBuildHasher>,
     /// In the order of their invocation.
     updates: SortedMap<Key, Vec<&'a RegistryUpdate>>,
     /// In the order of their return.

@@ -3,12 +3,16 @@
 //! For each acknowledged write: the time until the start of the last read that returned something older; zero if there is
 //! none. Reads are samples, so the result can be too short by the time between two of them.
 
+use std::borrow::Cow;
+
+use hashbrown::HashMap;
 use netsplit::kv::{Key, Value, ValueList};
 use netsplit::{Guarantee, Mode, NodeId, SortedMap, Span, Time};
+use rustc_hash::FxBuildHasher;
 
 use crate::check::Call;
 use crate::check::append_log::{AppendOutcome, LogHistory};
-use crate::check::service_registry::RegistryHistory;
+use crate::check::service_registry::{RegistryHistory, RegistryRead};
 use crate::history::History;
 use crate::scenario::Scenario;
 use crate::sort::SortByNumber;
@@ -96,6 +100,14 @@ pub(super) fn oldest<M: Mode>(
 }
 
 impl KeyHistory {
+    /// Adds a read. Of successive reads with the same result only the last one is kept, since it is the stalest.
+    fn add_read(&mut self, at: Time, shown: u64) {
+        match self.reads.last_mut() {
+            Some((last, same)) if *same == shown => *last = at.max(*last),
+            _ => self.reads.push((at, shown)),
+        }
+    }
+
     fn oldest_answer(mut self) -> Option<StaleAnswer> {
         // Acknowledgement of the earliest write from each position on.
         self.changes.sort_by_number(|(_, order)| *order);
@@ -136,7 +148,7 @@ fn of_calls(calls: &[Call], values_expire: bool) -> Vec<KeyHistory> {
         if let (Some(made), Some(at)) = (call.written_revision(), call.returned_at) {
             history_of_key.changes.push((at, made.0));
         } else if let Some(shown) = call.read_revision() {
-            history_of_key.reads.push((call.invoked_at, shown.0));
+            history_of_key.add_read(call.invoked_at, shown.0);
         }
     }
     histories.into_values().collect()
@@ -144,41 +156,46 @@ fn of_calls(calls: &[Call], values_expire: bool) -> Vec<KeyHistory> {
 
 /// Each client has its own value under each key. A read without it shows the last withdrawal that began before the read ended.
 fn of_registry(history: &RegistryHistory) -> Vec<KeyHistory> {
-    let mut histories: SortedMap<Key, SortedMap<NodeId, KeyHistory>> = SortedMap::new();
-    let mut orders: SortedMap<Value, u64> = SortedMap::new();
-    let mut withdrawals: SortedMap<(Key, NodeId), Vec<u64>> = SortedMap::new();
+    // For each publisher also the positions of its withdrawals.
+    let mut histories: SortedMap<Key, SortedMap<NodeId, (KeyHistory, Vec<u64>)>> = SortedMap::new();
+    let mut orders: HashMap<Value, u64, FxBuildHasher> = HashMap::default();
     for change in &history.updates {
         let order = change.invoked.order;
         let of_key = histories.entry(change.key).or_default();
-        let history_of_key = of_key.entry(change.client).or_default();
+        let (history_of_key, withdrawals) = of_key.entry(change.client).or_default();
         let acknowledged = change.acknowledged.iter();
         history_of_key
             .changes
             .extend(acknowledged.map(|at| (at.at, order)));
-        orders.extend(change.value.map(|value| (value, order)));
-        if change.value.is_none() {
-            let of_client = withdrawals.entry((change.key, change.client)).or_default();
-            of_client.insert(of_client.partition_point(|other| *other < order), order);
+        match change.value {
+            Some(value) => drop(orders.insert(value, order)),
+            None => withdrawals.insert(withdrawals.partition_point(|it| *it < order), order),
         }
     }
-    for look in &history.reads {
-        for (client, history_of_key) in histories.get_mut(&look.key).into_iter().flatten() {
-            let is_theirs = |(whose, _): &&(NodeId, Value)| whose == client;
-            let shown = look.found.iter().find(is_theirs);
-            let order = match shown {
-                Some((_, value)) => orders.get(value).copied(),
-                None => withdrawals.get(&(look.key, *client)).and_then(|all| {
-                    let begun = all.partition_point(|order| *order < look.returned.order);
-                    all[..begun].last().copied()
-                }),
+    // The publishers of one key fit into the processor's cache.
+    let mut reads: Vec<&RegistryRead> = history.reads.iter().collect();
+    reads.sort_by_number(|read| read.key.0.into());
+    for read in reads {
+        let mut found = Cow::from(&*read.found);
+        if !found.is_sorted_by_key(|(client, _)| *client) {
+            found.to_mut().sort_by_key(|(client, _)| *client);
+        }
+        let mut found = found.iter().peekable();
+        let publishers = histories.get_mut(&read.key).into_iter().flatten();
+        for (client, (history_of_key, withdrawals)) in publishers {
+            while found.next_if(|(other, _)| other < client).is_some() {}
+            let order = match found.next_if(|(other, _)| other == client) {
+                Some((_, value)) => orders.get(value),
+                None => {
+                    let begun = withdrawals.partition_point(|it| *it < read.returned.order);
+                    withdrawals[..begun].last()
+                }
             };
-            history_of_key
-                .reads
-                .push((look.invoked.at, order.unwrap_or_default()));
+            history_of_key.add_read(read.invoked.at, order.copied().unwrap_or_default());
         }
     }
-    let histories = histories.into_values();
-    histories.flat_map(SortedMap::into_values).collect()
+    let publishers = histories.into_values().flat_map(SortedMap::into_values);
+    publishers.map(|(history, _)| history).collect()
 }
 
 /// Nothing is lost without faults, so each list that was read is a prefix of the longest one.
@@ -191,9 +208,7 @@ fn of_logs(history: &LogHistory) -> Vec<KeyHistory> {
             *known = read.values.clone();
         }
         let history_of_key = histories.entry(read.key).or_default();
-        history_of_key
-            .reads
-            .push((read.invoked.at, read.values.len() as u64));
+        history_of_key.add_read(read.invoked.at, read.values.len() as u64);
     }
     let places: SortedMap<Value, u64> = longest
         .values()
@@ -215,7 +230,7 @@ mod tests {
     use netsplit::OpId;
 
     use super::*;
-    use crate::check::service_registry::{RegistryRead, RegistryUpdate};
+    use crate::check::service_registry::RegistryUpdate;
     use crate::history::Moment;
 
     fn second(order: u64) -> Moment {
