@@ -40,7 +40,7 @@ mod server;
 mod timeouts;
 
 use self::changes::{Changed, Changes};
-use self::log_terms::LogTerms;
+use self::log_terms::{Committed, LogTerms, has_entry};
 use self::membership::{CommittedMembers, count_voters};
 pub use self::server::ServerInvariants;
 use super::convergence::leader;
@@ -65,14 +65,6 @@ pub struct RaftInvariants {
     members: CommittedMembers,
     /// Every entry ever observed in a log. The entries of one term have consecutive indexes, as one leader appends them.
     appended: SortedMap<Term, TermEntries>,
-}
-
-/// Committed entry, with the first server that committed it, and that server's term.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-struct Committed {
-    entry: Entry,
-    by: NodeId,
-    term: Term,
 }
 
 /// Entries of one term.
@@ -453,12 +445,6 @@ impl RaftInvariants {
 
 fn report(found: &mut Vec<InvariantViolation>, invariant: &'static str, evidence: String) {
     found.push(InvariantViolation::new(invariant, evidence));
-}
-
-/// Whether a log with these terms contains an entry.
-fn has_entry(log: &[Term], entry: Position) -> bool {
-    let place = (entry.index.0 as usize).checked_sub(1);
-    place.is_none_or(|place| log.get(place) == Some(&entry.term))
 }
 
 /// Records an entry of a log. Returns a description of the conflict if another log has a different entry in its place.

@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use netsplit::kv::Request;
 use netsplit::lossy_queue::Queue;
 use netsplit::process::Size;
-use netsplit::{FlushId, Incarnation, NodeId, Outbox, Time};
+use netsplit::{FlushId, Incarnation, NodeId, Now, Outbox, Time};
 use netsplit_common::history_variable::HistoryVariable;
 
 use super::Raft;
@@ -18,6 +18,7 @@ use super::message::{Message, Timer};
 use super::progress::{Progress, Sender};
 use super::read_index::{PendingRead, ReadIndexRounds};
 use super::server::{Role, Server};
+use super::shard_ownership::{Epoch, MigrationStep};
 use super::state_machine::{Applied, ApplyResult, may_have_expired};
 use super::storage::Record;
 
@@ -153,6 +154,25 @@ impl Server {
         out.note(Event::Redirects(client));
         // Past the flush: a redirect is only a hint.
         out.send_past_flush(client, Message::Redirect { life, seq, leader });
+    }
+
+    /// Appends steps of a migration to the log. Returns false if the server does not lead, or is transferring leadership.
+    pub fn propose_migration(
+        &mut self,
+        now: Now,
+        epoch: Epoch,
+        steps: impl IntoIterator<Item = MigrationStep>,
+        out: &mut Outbox<Raft>,
+    ) -> bool {
+        self.now = now.mono;
+        let can_propose =
+            matches!(&self.role, Role::Leader(leader) if leader.transfer_target.is_none());
+        if can_propose {
+            for step in steps {
+                self.propose(Command::Migration(epoch, step), out);
+            }
+        }
+        can_propose
     }
 
     /// Appends a command to the log and replicates it, while its own disk flushes.

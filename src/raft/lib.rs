@@ -46,7 +46,7 @@
 //!
 //! In reading order: [`request`], [`message`], [`events`], [`membership`], [`log`], [`state_machine`], [`shard_ownership`],
 //! [`snapshot`], [`storage`], [`server`], [`follower`], [`candidate`], [`leader`] with `progress`, `read_index`, `conf_change`,
-//! `leader_transfer` and [`rejoin`], [`client`], [`options`], [`inspect`], [`convergence`], `liveness`, [`invariants`], `bugs`,
+//! `install_snapshot`, `leader_transfer` and [`rejoin`], [`client`], [`options`], [`inspect`], [`convergence`], `liveness`, [`invariants`], `bugs`,
 //! [`mode`], [`model`].
 //!
 //! # Design decisions
@@ -78,6 +78,7 @@ mod display;
 pub mod events;
 pub mod follower;
 pub mod inspect;
+mod install_snapshot;
 pub mod invariants;
 pub mod leader;
 mod leader_transfer;

@@ -21,6 +21,7 @@ use super::liveness;
 use super::membership::MAX_VOTERS;
 use super::message::{Message, Timer};
 use super::options::Options;
+pub use super::options::{initial_voters, least_voters};
 use super::request::{self, Request, Response, some_leader, some_voters};
 use super::server::Server;
 use super::storage::Record;
@@ -37,25 +38,6 @@ impl Protocol for Raft {
     type Response = Response;
     type Note = Event;
     type Options = Options;
-}
-
-/// Servers of the first configuration. The others wait until an operator adds them.
-pub fn initial_voters<P: Protocol<Options = Options>>(config: &Config<P>) -> &[NodeId] {
-    let all = config.servers.len();
-    let count = match config.options.initial_voters as usize {
-        0 => all,
-        some => some.min(all),
-    };
-    &config.servers[..count]
-}
-
-/// The fewest voters that an operator can leave.
-pub fn least_voters<P: Protocol<Options = Options>>(config: &Config<P>) -> usize {
-    let initial = initial_voters(config).len();
-    match config.options.min_voters as usize {
-        0 => initial,
-        some => some.min(initial),
-    }
 }
 
 const fn operations() -> [Operation<Raft>; 6] {

@@ -1,6 +1,6 @@
 //! Options of the protocol, each with its default and unit.
 
-use netsplit::{Span, SpanRange};
+use netsplit::{Config, NodeId, Protocol, Span, SpanRange};
 use serde::{Deserialize, Serialize};
 
 /// Options that a scenario can set under `[options]`.
@@ -165,5 +165,24 @@ impl Options {
             ));
         }
         Ok(())
+    }
+}
+
+/// Servers of the first configuration. The others wait until an operator adds them.
+pub fn initial_voters<P: Protocol<Options = Options>>(config: &Config<P>) -> &[NodeId] {
+    let all = config.servers.len();
+    let count = match config.options.initial_voters as usize {
+        0 => all,
+        some => some.min(all),
+    };
+    &config.servers[..count]
+}
+
+/// Minimum number of voters after a membership change by an operator.
+pub fn least_voters<P: Protocol<Options = Options>>(config: &Config<P>) -> usize {
+    let initial = initial_voters(config).len();
+    match config.options.min_voters as usize {
+        0 => initial,
+        some => some.min(initial),
     }
 }

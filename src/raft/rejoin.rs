@@ -1,6 +1,6 @@
 //! A server that has lost its disk comes back under its own name, as a new member.
 //!
-//! It has forgotten its votes and what it acknowledged. So it takes no part until nobody counts on them any more:
+//! It has forgotten its votes and what it acknowledged. So it takes no part until no quorum depends on them:
 //!
 //! | stage | the leader | the server |
 //! |---|---|---|
@@ -26,10 +26,11 @@ use super::events::Event;
 use super::log::{Position, Term};
 use super::message::{Message, Timer};
 use super::request::AdminRequest;
+pub use super::request::{RejoinRequest, RejoinStage};
 use super::server::{Role, Server};
 use super::storage::{PersistentState, Record, recover};
 
-/// The return of a server that has lost its disk.
+/// State of a server that rejoins after losing its disk.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct Rejoin {
     life: Incarnation,
@@ -44,36 +45,6 @@ pub(super) struct Rejoin {
 
 /// Confirmation round of the leader of a term. Before the first it is 0, in term 0.
 type Round = (Term, u64);
-
-/// Stage of the return of a server that has lost its disk, for which it asks its leader.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum RejoinStage {
-    /// To remove its former self.
-    Removal,
-    /// To add it as a new voter.
-    Addition,
-}
-
-/// Request of a server that has lost its disk.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub struct RejoinRequest {
-    /// Requested stage.
-    pub stage: RejoinStage,
-    /// Term of the newest append or snapshot that it has received since.
-    pub term: Term,
-    /// Confirmation round of that append or snapshot.
-    pub round: u64,
-}
-
-impl RejoinStage {
-    /// Sequence number of the request, which the response repeats.
-    fn seq(self) -> u64 {
-        match self {
-            RejoinStage::Removal => 1,
-            RejoinStage::Addition => 2,
-        }
-    }
-}
 
 impl Rejoin {
     pub(super) fn new(life: Incarnation, stage: RejoinStage) -> Rejoin {
@@ -95,7 +66,7 @@ pub(super) fn new_state(config: &Config<Raft>, me: NodeId) -> PersistentState {
 }
 
 impl Server {
-    /// Whether it takes no part, since its former self has to be removed still.
+    /// Whether the server stays passive until its old membership is removed.
     pub(super) fn awaits_removal(&self) -> bool {
         let stage = self.rejoin.as_ref().map(|rejoin| rejoin.stage);
         stage == Some(RejoinStage::Removal)

@@ -5,10 +5,9 @@ use std::fmt;
 use netsplit::kv::{self, Key, KvCall, Value};
 use netsplit::{Config, NodeId, OpArgs, Protocol};
 
+use super::log::Term;
 use super::membership::{ServerSet, some_servers, spread};
-use super::mode::least_voters;
-use super::options::Options;
-use super::rejoin::{RejoinRequest, RejoinStage};
+use super::options::{Options, least_voters};
 
 /// Request of a client.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -50,6 +49,36 @@ pub enum AdminError {
     NotAVoter,
     /// The target of a leadership transfer did not take over in time.
     TransferTimedOut,
+}
+
+/// Request of a server that has lost its disk.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub struct RejoinRequest {
+    /// Requested stage.
+    pub stage: RejoinStage,
+    /// Term of the newest append or snapshot that the server has received since the loss.
+    pub term: Term,
+    /// Confirmation round of that append or snapshot.
+    pub round: u64,
+}
+
+/// Membership change that a server requests from the leader in order to [rejoin](super::rejoin) after losing its disk.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub enum RejoinStage {
+    /// Remove the member that had the lost disk.
+    Removal,
+    /// Add the server as a new voter.
+    Addition,
+}
+
+impl RejoinStage {
+    /// Sequence number of the request, which the response repeats.
+    pub(super) fn seq(self) -> u64 {
+        match self {
+            RejoinStage::Removal => 1,
+            RejoinStage::Addition => 2,
+        }
+    }
 }
 
 impl From<kv::Request> for Request {

@@ -16,13 +16,10 @@
 
 use std::fmt;
 
+use netsplit::SortedMap;
 use netsplit::hash::mix;
 use netsplit::kv::Key;
-use netsplit::{Now, Outbox, SortedMap};
 
-use super::Raft;
-use super::log::Command;
-use super::server::{Role, Server};
 use super::snapshot::SnapshotItem;
 
 /// Number of shards (the partitions of Ravel's consistent hashing).
@@ -189,27 +186,6 @@ impl ShardOwnership {
             self.0.insert(shard, ShardRecord { epoch, state });
         }
         advanced
-    }
-}
-
-impl Server {
-    /// Appends steps of a migration to the log. Returns false if the server does not lead, or is transferring leadership.
-    pub fn propose_migration(
-        &mut self,
-        now: Now,
-        epoch: Epoch,
-        steps: impl IntoIterator<Item = MigrationStep>,
-        out: &mut Outbox<Raft>,
-    ) -> bool {
-        self.now = now.mono;
-        let can_propose =
-            matches!(&self.role, Role::Leader(leader) if leader.transfer_target.is_none());
-        if can_propose {
-            for step in steps {
-                self.propose(Command::Migration(epoch, step), out);
-            }
-        }
-        can_propose
     }
 }
 

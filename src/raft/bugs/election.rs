@@ -11,8 +11,7 @@ use super::super::membership::Members;
 use super::super::message::{Message, Timer};
 use super::super::server::{Role, Server};
 use super::super::storage::Record;
-use super::is_leader;
-use super::{In, Out};
+use super::shared::{In, Out, is_leader};
 
 pub(super) fn loses_vote_flush(server: &mut Server, now: Now, input: In, out: &mut Out) {
     let is_request = matches!(input, Input::Delivered(_, Message::RequestVote { .. }));

@@ -14,8 +14,7 @@ use super::super::message::{Message, Timer};
 use super::super::request::AdminRequest;
 use super::super::server::{Role, Server};
 use super::super::storage::Record;
-use super::is_leader;
-use super::{In, Out};
+use super::shared::{In, Out, is_leader};
 
 /// A copy of a delivered message, from another voter.
 fn repeat_from_other_voter(server: &Server, input: &In) -> Option<In> {

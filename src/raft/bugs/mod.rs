@@ -6,6 +6,7 @@ mod persistence;
 mod reads;
 pub(super) mod real;
 mod replication;
+mod shared;
 
 use election::{
     AppendsInNewerTerm, ForgetsItsTerm, ForgetsThatItWasWiped, ForgetsVote, StaleTransferTarget,
@@ -22,7 +23,6 @@ use membership::{
     newest_members_in_snapshot, removes_server_on_late_request, reports_conf_change_early,
 };
 use netsplit::injected_bug::{InjectedBug, RespondsToRetries};
-use netsplit::{Input, Outbox};
 use persistence::{
     RestartsWithInitialMembers, acknowledges_ignored_entries, compaction_forgets_lost_disk,
     compacts_before_snapshot, compares_last_terms_only, counts_flush_reports,
@@ -47,12 +47,8 @@ use replication::{
     truncates_what_is_committed,
 };
 
-use super::Raft;
 use super::message::Message;
-use super::server::{Role, Server};
-
-type In = Input<Raft>;
-type Out = Outbox<Raft>;
+use super::server::Server;
 
 /// All injected bugs.
 pub(super) static ALL: &[InjectedBug<Server>] = &[
@@ -465,7 +461,3 @@ pub(super) static ALL: &[InjectedBug<Server>] = &[
         }))
     }),
 ];
-
-fn is_leader(server: &Server) -> bool {
-    matches!(server.role, Role::Leader(_))
-}

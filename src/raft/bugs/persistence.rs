@@ -11,8 +11,7 @@ use super::super::message::Message;
 use super::super::progress::ReplicationState;
 use super::super::server::{Role, Server};
 use super::super::storage::Record;
-use super::is_leader;
-use super::{In, Out};
+use super::shared::{In, Out, is_leader};
 
 /// The records of each new file that a step writes.
 fn new_files(out: &mut Out) -> impl Iterator<Item = &mut Vec<Record>> {

@@ -5,7 +5,7 @@ use netsplit::{Input, Now, Process};
 
 use super::super::message::Message;
 use super::super::server::{Role, Server};
-use super::{In, Out};
+use super::shared::{In, Out};
 
 /// Has a new read wait for the round that is in progress already.
 pub(super) fn read_joins_sent_round(server: &mut Server, now: Now, input: In, out: &mut Out) {

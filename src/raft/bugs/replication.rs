@@ -12,8 +12,7 @@ use super::super::message::{Message, Timer};
 use super::super::server::{Role, Server};
 use super::super::state_machine::{Applied, ApplyResult};
 use super::super::storage::Record;
-use super::is_leader;
-use super::{In, Out};
+use super::shared::{In, Out, is_leader};
 
 pub(super) fn loses_append_flush(server: &mut Server, now: Now, input: In, out: &mut Out) {
     let append = matches!(input, Input::Delivered(_, Message::Append { .. }));

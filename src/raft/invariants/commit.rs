@@ -6,8 +6,9 @@ use netsplit::invariant::{Cluster, InvariantViolation};
 use super::super::inspect::{InspectReplica, RaftSystem};
 use super::super::log::{Entry, Index, Position};
 use super::super::membership::ServerSet;
+use super::log_terms::{Committed, has_entry};
 use super::membership::count_voters;
-use super::{Committed, Observed, RaftInvariants, has_entry, report};
+use super::{Observed, RaftInvariants, report};
 
 impl RaftInvariants {
     /// Records the entries that a server commits, and compares them with those of the others.

@@ -13,7 +13,8 @@ use super::super::log::{Index, Term};
 use super::super::membership::{Members, ServerSet};
 use super::super::progress::Progress;
 use super::super::server::Server;
-use super::{RaftInvariants, count_voters, has_entry, report};
+use super::log_terms::has_entry;
+use super::{RaftInvariants, count_voters, report};
 
 /// Last observed fields of a leader.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

@@ -2,10 +2,18 @@
 
 use std::ops::Deref;
 
+use netsplit::NodeId;
 use netsplit_common::history_variable::HistoryVariable;
 
-use super::super::log::{Position, Term};
-use super::Committed;
+use super::super::log::{Entry, Position, Term};
+
+/// Committed entry, with the first server that committed it, and that server's term.
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+pub(super) struct Committed {
+    pub(super) entry: Entry,
+    pub(super) by: NodeId,
+    pub(super) term: Term,
+}
 
 /// The term of each entry of a log, from index 1 on.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -57,6 +65,12 @@ impl Deref for LogTerms {
     fn deref(&self) -> &[Term] {
         &self.terms
     }
+}
+
+/// Whether a log with these terms contains an entry.
+pub(super) fn has_entry(log: &[Term], entry: Position) -> bool {
+    let place = (entry.index.0 as usize).checked_sub(1);
+    place.is_none_or(|place| log.get(place) == Some(&entry.term))
 }
 
 #[cfg(test)]

@@ -12,7 +12,6 @@ use super::super::inspect::InspectReplica;
 use super::super::log::{Command, Entry, Index, Log};
 use super::super::membership::{Members, ServerSet};
 use super::super::storage::PersistentState;
-use super::report;
 
 /// The committed memberships, and what was last checked at each server.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -110,7 +109,7 @@ impl CommittedMembers {
             let evidence = format!(
                 "{node} has the membership {members} at index {index}, where {place}, but entry {at} has committed {committed}"
             );
-            report(found, "config_matches_log", evidence);
+            found.push(InvariantViolation::new("config_matches_log", evidence));
         }
     }
 }
@@ -122,7 +121,7 @@ pub(super) fn check_newest(node: NodeId, log: &Log, found: &mut Vec<InvariantVio
         let evidence = format!(
             "{node} uses the membership {members}, but entry {at} of its log contains another one"
         );
-        report(found, "config_matches_log", evidence);
+        found.push(InvariantViolation::new("config_matches_log", evidence));
     }
 }
 

@@ -1,6 +1,6 @@
 //! Return of a server that has lost its disk.
 
-use super::super::super::rejoin::{RejoinRequest, RejoinStage};
+use super::super::super::request::{RejoinRequest, RejoinStage};
 use super::*;
 
 /// Request of a server that has heard of this round of term 1.
