@@ -20,16 +20,16 @@ use netsplit::kv::Key;
 use netsplit::{NodeId, Now, Outbox, SpanRange};
 
 use super::ZoneSync;
-use super::encode::EncodeError;
+use super::decode::Frame;
+use super::encode::{EncodeError, push_or_skip, zone_frame};
 use super::events::Event;
-use super::frame::{EncodedFrame, Frame, FrameKind};
+use super::frame::{EncodedFrame, FrameKind};
 use super::hybrid_clock::wall_micros;
 use super::message::Timer;
 use super::module::SharedZone;
 use super::node::Node;
 use super::peer::{Peer, ScanPhase, ZoneCursor};
 use super::range_digest::MAX_KEY;
-use super::replicate::{push_or_skip, zone_frame};
 
 /// Records for each digest. If one of them differs, all are sent. A digest takes 12 bytes.
 pub const RECORDS_PER_DIGEST: usize = 8;

@@ -6,6 +6,7 @@ mod records;
 mod replication;
 mod responses;
 mod sessions;
+mod shared;
 mod state_file;
 
 use limits::{
@@ -13,8 +14,7 @@ use limits::{
     empties_its_buckets, keeps_idle_buckets,
 };
 use netsplit::injected_bug::{Bug, InjectedBug, RespondsToRetries};
-use netsplit::kv::Key;
-use netsplit::{Effect, Input, Now, Outbox, Process};
+use netsplit::{Effect, Now, Process};
 use records::{
     deletes_only_known_pairs, full_zone_refuses_updates, ignores_received_stamps, ignores_versions,
     invents_a_value, overfills_its_zone, patches_deleted_pairs, reinserts_expired,
@@ -41,13 +41,10 @@ use state_file::{
     saves_no_received_pairs,
 };
 
-use super::ZoneSync;
-use super::decode::decode;
+use self::shared::{In, Out, after_merge};
 use super::message::Message;
-use super::module::Module;
 use super::node::Node;
 use super::record::Record;
-use super::request::{Request, Response};
 use super::zone::Zone;
 
 /// All injected bugs.
@@ -334,37 +331,6 @@ pub(super) static ALL: &[InjectedBug<Node>] = &[
     ),
 ];
 
-type In = Input<ZoneSync>;
-type Out = Outbox<ZoneSync>;
-
-/// Records of a received frame, with the module of its zone.
-fn received(input: &In) -> Option<(Module, Vec<Record>)> {
-    let Input::Arrived(_, Message::Frame(frame)) = input else {
-        return None;
-    };
-    let frame = decode(frame.bytes()).ok()?;
-    let has_zone = |module: &Module| module.zone() == frame.header.zone;
-    let module = Module::ALL.into_iter().find(has_zone)?;
-    Some((module, frame.records().collect()))
-}
-
-/// Runs a step, and then passes each record that the node received in it to a function.
-fn after_merge(
-    node: &mut Node,
-    now: Now,
-    input: In,
-    out: &mut Out,
-    mut then: impl FnMut(&mut Zone, Record),
-) {
-    let received = received(&input);
-    node.step(now, input, out);
-    if let Some((module, records)) = received
-        && let Some(zone) = node.zone_mut(module)
-    {
-        records.into_iter().for_each(|record| then(zone, record));
-    }
-}
-
 /// A bug in how received records are merged.
 struct AfterMerge(fn(&mut Zone, Record));
 
@@ -385,36 +351,4 @@ impl Bug<Node> for EachMessage {
             _ => true,
         });
     }
-}
-
-fn request(input: &In) -> Option<&Request> {
-    match input {
-        Input::Delivered(_, Message::Request { request, .. }) => Some(&**request),
-        _ => None,
-    }
-}
-
-/// Runs a step. If it handled a [`Request::Get`], returns the key and the response.
-fn read<'a>(
-    node: &mut Node,
-    now: Now,
-    input: In,
-    out: &'a mut Out,
-) -> Option<(Key, &'a mut Response)> {
-    let key = match request(&input) {
-        Some(Request::Get(key)) => Some(*key),
-        _ => None,
-    };
-    node.step(now, input, out);
-    let response = out
-        .effects_mut()
-        .iter_mut()
-        .find_map(|effect| match effect {
-            Effect::Send {
-                message: Message::Response { response, .. },
-                ..
-            } => Some(&mut **response),
-            _ => None,
-        });
-    key.zip(response)
 }

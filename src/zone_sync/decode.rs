@@ -7,8 +7,8 @@ use std::fmt;
 use netsplit::NodeId;
 use netsplit::kv::{Key, Value};
 
-use super::frame::{FIXED, Frame, FrameKind, Header, PROTOCOL, is_range};
-use super::range_digest::RangeDigest;
+use super::frame::{FIXED, FrameKind, Header, PROTOCOL, is_range};
+use super::range_digest::{MAX_KEY, RangeDigest};
 use super::record::{Content, Record, Stamp, Usage};
 
 /// Error in the bytes of a frame, with its position.
@@ -61,6 +61,51 @@ pub enum DecodeErrorKind {
     Trailing(usize),
 }
 
+/// Decoded frame, whose whole body is valid.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Frame<'a> {
+    /// Header of the frame.
+    pub header: Header<'a>,
+    body: &'a [u8],
+}
+
+impl<'a> Frame<'a> {
+    /// Records of a live or snapshot frame, in order; nothing for other kinds.
+    pub fn records(&self) -> impl Iterator<Item = Record> + use<'a> {
+        let mut reader = self.reader(self.header.kind.has_records());
+        std::iter::from_fn(move || reader.record().ok())
+    }
+
+    /// Ranges of a digest frame, in order; nothing for other kinds.
+    pub fn ranges(&self) -> impl Iterator<Item = RangeDigest> + use<'a> {
+        let mut reader = self.reader(matches!(self.header.kind, FrameKind::Digest { .. }));
+        let mut reached = self.header.kind.start();
+        std::iter::from_fn(move || {
+            let range = reader.range(reached).ok()?;
+            reached = Some(range.upto);
+            Some(range)
+        })
+    }
+
+    /// Ranges of a want frame, in order, each as the key before it and its last key; nothing for other kinds.
+    pub fn wanted(&self) -> impl Iterator<Item = (Option<Key>, Key)> + use<'a> {
+        let mut reader = self.reader(self.header.kind == FrameKind::Want);
+        std::iter::from_fn(move || reader.wanted().ok())
+    }
+
+    /// Nodes of an unreachable frame, in order; nothing for other kinds.
+    pub fn unreachable(&self) -> impl Iterator<Item = NodeId> + use<'a> {
+        let mut reader = self.reader(self.header.kind == FrameKind::Unreachable);
+        std::iter::from_fn(move || reader.node().ok())
+    }
+
+    /// Reader of the body; empty unless the frame has the kind that the caller expects.
+    fn reader(&self, has_kind: bool) -> Reader<'a> {
+        let bytes = if has_kind { self.body } else { &[] };
+        Reader { bytes, at: 0 }
+    }
+}
+
 /// Decodes a frame. Allocates nothing.
 ///
 /// # Errors
@@ -105,9 +150,9 @@ pub fn decode(bytes: &[u8]) -> Result<Frame<'_>, DecodeError> {
 }
 
 /// Bytes, with the position of the next field.
-pub(super) struct Reader<'a> {
-    pub(super) bytes: &'a [u8],
-    pub(super) at: usize,
+struct Reader<'a> {
+    bytes: &'a [u8],
+    at: usize,
 }
 
 impl<'a> Reader<'a> {
@@ -167,7 +212,7 @@ impl<'a> Reader<'a> {
         })
     }
 
-    pub(super) fn record(&mut self) -> Result<Record, DecodeError> {
+    fn record(&mut self) -> Result<Record, DecodeError> {
         let at = self.at;
         let key = self.key()?;
         let time = u64::from_le_bytes(self.take()?);
@@ -211,7 +256,7 @@ impl<'a> Reader<'a> {
         Ok(Key(u32::from_le_bytes(self.take()?)))
     }
 
-    pub(super) fn node(&mut self) -> Result<NodeId, DecodeError> {
+    fn node(&mut self) -> Result<NodeId, DecodeError> {
         let at = self.at;
         let code = u32::from_le_bytes(self.take()?);
         NodeId::from_code(code).ok_or(DecodeErrorKind::NodeId(code).at(at))
@@ -238,13 +283,13 @@ impl<'a> Reader<'a> {
         }
     }
 
-    pub(super) fn range(&mut self, after: Option<Key>) -> Result<RangeDigest, DecodeError> {
+    fn range(&mut self, after: Option<Key>) -> Result<RangeDigest, DecodeError> {
         let upto = self.range_end(after)?;
         let digest = u64::from_le_bytes(self.take()?);
         Ok(RangeDigest { upto, digest })
     }
 
-    pub(super) fn wanted(&mut self) -> Result<(Option<Key>, Key), DecodeError> {
+    fn wanted(&mut self) -> Result<(Option<Key>, Key), DecodeError> {
         let after = self.range_start()?;
         Ok((after, self.range_end(after)?))
     }
@@ -284,5 +329,58 @@ impl fmt::Display for DecodeErrorKind {
 impl fmt::Display for DecodeError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}, at byte {}", self.kind, self.offset)
+    }
+}
+
+/// Range of keys, for display: the key before it and its last key.
+struct Keys(Option<Key>, Key);
+
+impl fmt::Display for Keys {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match *self {
+            Keys(None, MAX_KEY) => f.write_str("all keys"),
+            Keys(None, upto) => write!(f, "keys up to {upto}"),
+            Keys(Some(after), MAX_KEY) => write!(f, "keys after {after}"),
+            Keys(Some(after), upto) => write!(f, "keys after {after} up to {upto}"),
+        }
+    }
+}
+
+/// Writes the first item and the number of further items, or `nothing`.
+fn summarize(
+    mut items: impl Iterator<Item: fmt::Display>,
+    f: &mut fmt::Formatter<'_>,
+) -> fmt::Result {
+    let Some(first) = items.next() else {
+        return f.write_str("nothing");
+    };
+    write!(f, "{first}")?;
+    match items.count() {
+        0 => Ok(()),
+        more => write!(f, " and {more} more"),
+    }
+}
+
+/// Summary of the body: `k7=v41 1234@n1 +600000 and 2 more`, `all keys of kv, 3 ranges`, `keys up to k9 of kv`, `n2`.
+impl fmt::Display for Frame<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Header { zone, kind, .. } = self.header;
+        match kind {
+            FrameKind::Live | FrameKind::Snapshot => summarize(self.records(), f),
+            FrameKind::Digest { after } => {
+                let Some(last) = self.ranges().last() else {
+                    return write!(f, "nothing of {zone}");
+                };
+                let (keys, count) = (Keys(after, last.upto), self.ranges().count());
+                let ranges = if count == 1 { "range" } else { "ranges" };
+                write!(f, "{keys} of {zone}, {count} {ranges}")
+            }
+            FrameKind::Want => {
+                summarize(self.wanted().map(|(after, upto)| Keys(after, upto)), f)?;
+                write!(f, " of {zone}")
+            }
+            FrameKind::Unreachable => summarize(self.unreachable(), f),
+            FrameKind::SnapshotEnd | FrameKind::Keepalive => f.write_str("nothing"),
+        }
     }
 }

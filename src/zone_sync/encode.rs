@@ -3,10 +3,14 @@
 use std::fmt;
 use std::sync::Arc;
 
-use netsplit::NodeId;
 use netsplit::kv::Key;
+use netsplit::{NodeId, Outbox};
 
+use super::ZoneSync;
+use super::events::Event;
 use super::frame::{EncodedFrame, FrameKind, Header, PROTOCOL, is_range, range_start_size};
+use super::module::SharedZone;
+use super::options::Options;
 use super::range_digest::RangeDigest;
 use super::record::{Content, Record, Usage};
 
@@ -168,6 +172,38 @@ impl FrameWriter {
         EncodedFrame {
             kind: self.kind,
             bytes: Arc::from(self.bytes),
+        }
+    }
+}
+
+/// Starts a frame that concerns no zone.
+pub(super) fn frame_without_zone(options: &Options, kind: FrameKind) -> FrameWriter {
+    FrameWriter::new(options.buffer_size, &Header::without_zone(kind))
+}
+
+/// Starts a frame that concerns a zone.
+pub(super) fn zone_frame(shared: &SharedZone, size: usize, kind: FrameKind) -> FrameWriter {
+    let header = Header {
+        zone: shared.module.zone(),
+        tag: shared.module.tag(),
+        version: shared.version,
+        kind,
+    };
+    FrameWriter::new(size, &header)
+}
+
+/// Adds a record to a frame, and skips one that is larger than any frame. Returns false if the frame is full.
+pub(super) fn push_or_skip(
+    frame: &mut FrameWriter,
+    record: &Record,
+    out: &mut Outbox<ZoneSync>,
+) -> bool {
+    match frame.push(record) {
+        Ok(()) => true,
+        Err(EncodeError::Full) => false,
+        Err(EncodeError::TooLarge) => {
+            out.note(Event::TooLarge(record.key));
+            true
         }
     }
 }

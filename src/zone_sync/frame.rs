@@ -8,7 +8,7 @@
 //!
 //! The real system documents the fields of the 12 fixed bytes, but not their sizes: here the length of the whole frame
 //! takes four bytes and the others two each, little-endian. Of its records only the size of a session is published, 21
-//! bytes and the name: here a record is key, time, writer, TTL, kind, length and payload (see [`Record::FIXED`]). The start
+//! bytes and the name: here a record is key, time, writer, TTL, kind, length and payload (see [`Record::FIXED`](super::Record::FIXED)). The start
 //! of a range is one byte: 0 for the first of all keys, or 1 and the key before the range.
 //!
 //! The encoding is canonical: equal contents give equal bytes. [`encode`](super::encode) writes frames, and
@@ -17,12 +17,9 @@
 use std::fmt;
 use std::sync::Arc;
 
-use netsplit::NodeId;
 use netsplit::kv::Key;
 
-use super::decode::Reader;
-use super::range_digest::{MAX_KEY, RangeDigest};
-use super::record::Record;
+pub use super::decode::Frame;
 
 /// Version of the frame format.
 pub const PROTOCOL: u16 = 1;
@@ -154,104 +151,6 @@ pub(super) fn range_start_size(after: Option<Key>) -> usize {
 /// Returns true if the range after `after` up to `upto` (inclusive) can contain a key.
 pub(super) fn is_range(after: Option<Key>, upto: Key) -> bool {
     after.is_none_or(|after| after < upto)
-}
-
-/// Decoded frame, whose whole body is valid.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Frame<'a> {
-    /// Header of the frame.
-    pub header: Header<'a>,
-    pub(super) body: &'a [u8],
-}
-
-impl<'a> Frame<'a> {
-    /// Records of a live or snapshot frame, in order; nothing for other kinds.
-    pub fn records(&self) -> impl Iterator<Item = Record> + use<'a> {
-        let mut reader = self.reader(self.header.kind.has_records());
-        std::iter::from_fn(move || reader.record().ok())
-    }
-
-    /// Ranges of a digest frame, in order; nothing for other kinds.
-    pub fn ranges(&self) -> impl Iterator<Item = RangeDigest> + use<'a> {
-        let mut reader = self.reader(matches!(self.header.kind, FrameKind::Digest { .. }));
-        let mut reached = self.header.kind.start();
-        std::iter::from_fn(move || {
-            let range = reader.range(reached).ok()?;
-            reached = Some(range.upto);
-            Some(range)
-        })
-    }
-
-    /// Ranges of a want frame, in order, each as the key before it and its last key; nothing for other kinds.
-    pub fn wanted(&self) -> impl Iterator<Item = (Option<Key>, Key)> + use<'a> {
-        let mut reader = self.reader(self.header.kind == FrameKind::Want);
-        std::iter::from_fn(move || reader.wanted().ok())
-    }
-
-    /// Nodes of an unreachable frame, in order; nothing for other kinds.
-    pub fn unreachable(&self) -> impl Iterator<Item = NodeId> + use<'a> {
-        let mut reader = self.reader(self.header.kind == FrameKind::Unreachable);
-        std::iter::from_fn(move || reader.node().ok())
-    }
-
-    /// Reader of the body, or of nothing if the frame has another kind than its caller needs.
-    fn reader(&self, has_kind: bool) -> Reader<'a> {
-        let bytes = if has_kind { self.body } else { &[] };
-        Reader { bytes, at: 0 }
-    }
-}
-
-/// Range of keys, for display: the key before it and its last key.
-struct Keys(Option<Key>, Key);
-
-impl fmt::Display for Keys {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match *self {
-            Keys(None, MAX_KEY) => f.write_str("all keys"),
-            Keys(None, upto) => write!(f, "keys up to {upto}"),
-            Keys(Some(after), MAX_KEY) => write!(f, "keys after {after}"),
-            Keys(Some(after), upto) => write!(f, "keys after {after} up to {upto}"),
-        }
-    }
-}
-
-/// Writes the first item and the number of further items, or `nothing`.
-fn summarize(
-    mut items: impl Iterator<Item: fmt::Display>,
-    f: &mut fmt::Formatter<'_>,
-) -> fmt::Result {
-    let Some(first) = items.next() else {
-        return f.write_str("nothing");
-    };
-    write!(f, "{first}")?;
-    match items.count() {
-        0 => Ok(()),
-        more => write!(f, " and {more} more"),
-    }
-}
-
-/// Summary of the body: `k7=v41 1234@n1 +600000 and 2 more`, `all keys of kv, 3 ranges`, `keys up to k9 of kv`, `n2`.
-impl fmt::Display for Frame<'_> {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Header { zone, kind, .. } = self.header;
-        match kind {
-            FrameKind::Live | FrameKind::Snapshot => summarize(self.records(), f),
-            FrameKind::Digest { after } => {
-                let Some(last) = self.ranges().last() else {
-                    return write!(f, "nothing of {zone}");
-                };
-                let (keys, count) = (Keys(after, last.upto), self.ranges().count());
-                let ranges = if count == 1 { "range" } else { "ranges" };
-                write!(f, "{keys} of {zone}, {count} {ranges}")
-            }
-            FrameKind::Want => {
-                summarize(self.wanted().map(|(after, upto)| Keys(after, upto)), f)?;
-                write!(f, " of {zone}")
-            }
-            FrameKind::Unreachable => summarize(self.unreachable(), f),
-            FrameKind::SnapshotEnd | FrameKind::Keepalive => f.write_str("nothing"),
-        }
-    }
 }
 
 impl fmt::Display for FrameKind {

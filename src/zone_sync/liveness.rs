@@ -3,16 +3,10 @@
 use netsplit::{NodeId, Now, Outbox, SortedSet};
 
 use super::ZoneSync;
-use super::encode::FrameWriter;
-use super::frame::{FrameKind, Header};
+use super::encode::frame_without_zone;
+use super::frame::FrameKind;
 use super::node::Node;
-use super::options::Options;
 use super::peer::{Outgoing, Peer};
-
-/// Starts a frame that concerns no zone.
-pub(super) fn frame_without_zone(options: &Options, kind: FrameKind) -> FrameWriter {
-    FrameWriter::new(options.buffer_size, &Header::without_zone(kind))
-}
 
 impl Node {
     /// Sends each connected peer a keepalive, three times in each timeout.

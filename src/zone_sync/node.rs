@@ -8,11 +8,11 @@ use netsplit_common::history_variable::HistoryVariable;
 
 use super::ZoneSync;
 use super::change_log::Origin;
-use super::decode::decode;
+use super::decode::{Frame, decode};
+use super::encode::frame_without_zone;
 use super::events::Event;
-use super::frame::{EncodedFrame, Frame, FrameKind};
+use super::frame::{EncodedFrame, FrameKind};
 use super::hybrid_clock::{HybridClock, wall_micros};
-use super::liveness::frame_without_zone;
 use super::message::{Message, Timer};
 use super::module::{self, Module, SharedZone};
 use super::options::{Discovery, Options};

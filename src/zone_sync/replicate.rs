@@ -5,9 +5,9 @@ use netsplit::{NodeId, Now, Outbox, SortedSet};
 use super::ZoneSync;
 use super::anti_entropy;
 use super::change_log::Origin;
-use super::encode::{EncodeError, FrameWriter};
+use super::encode::{push_or_skip, zone_frame};
 use super::events::Event;
-use super::frame::{EncodedFrame, FrameKind, Header};
+use super::frame::{EncodedFrame, FrameKind};
 use super::module::SharedZone;
 use super::node::Node;
 use super::peer::{Outgoing, Peer, PeerReplication, ZoneCursor};
@@ -22,7 +22,7 @@ impl Node {
         !self.config.options.per_peer_progress && peers.any(is_stalled)
     }
 
-    /// Sends each peer what it is still to be sent, as far as the buffers and the streams allow.
+    /// Sends each peer its pending frames, as far as the buffers and the streams allow.
     pub(super) fn replicate_to_all(&mut self, now: Now, out: &mut Outbox<ZoneSync>) {
         if self.is_blocked() {
             return;
@@ -32,7 +32,7 @@ impl Node {
         self.trim_logs();
     }
 
-    /// Sends one peer what it is still to be sent, unless another peer blocks replication.
+    /// Sends one peer its pending frames, unless another peer blocks replication.
     pub(super) fn replicate_to(&mut self, id: NodeId, now: Now, out: &mut Outbox<ZoneSync>) {
         if !self.is_blocked() {
             self.send_to(id, now, out);
@@ -99,17 +99,6 @@ impl Node {
     }
 }
 
-/// Starts a frame that concerns a zone.
-pub(super) fn zone_frame(shared: &SharedZone, size: usize, kind: FrameKind) -> FrameWriter {
-    let header = Header {
-        zone: shared.module.zone(),
-        tag: shared.module.tag(),
-        version: shared.version,
-        kind,
-    };
-    FrameWriter::new(size, &header)
-}
-
 /// The next frame of changes for a peer, if any: local writes, and [relayed](Origin) records.
 fn live_frame(
     shared: &SharedZone,
@@ -145,20 +134,4 @@ fn live_frame(
     // The remaining changes are not for this peer.
     cursor.sent = zone.last_version();
     (!frame.is_empty()).then(|| frame.finish())
-}
-
-/// Adds a record to a frame, and skips one that is larger than any frame. Returns false if the frame is full.
-pub(super) fn push_or_skip(
-    frame: &mut FrameWriter,
-    record: &Record,
-    out: &mut Outbox<ZoneSync>,
-) -> bool {
-    match frame.push(record) {
-        Ok(()) => true,
-        Err(EncodeError::Full) => false,
-        Err(EncodeError::TooLarge) => {
-            out.note(Event::TooLarge(record.key));
-            true
-        }
-    }
 }

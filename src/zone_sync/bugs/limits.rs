@@ -9,7 +9,7 @@ use super::super::node::Node;
 use super::super::rate_limit::{Limiter, counter_key};
 use super::super::record::{Content, Record};
 use super::super::request::{Request, Response};
-use super::{In, Out, received, request};
+use super::shared::{In, Out, received, request};
 
 pub(super) fn counts_old_admissions(node: &mut Node, now: Now, input: In, out: &mut Out) {
     let counters = received(&input).filter(|(module, _)| *module == Module::Limit);

@@ -10,7 +10,7 @@ use super::super::options::Options;
 use super::super::record::{Content, Record};
 use super::super::request::{Request, Response};
 use super::super::zone::{Zone, ZoneConfig};
-use super::{In, Out, after_merge, request};
+use super::shared::{In, Out, after_merge, request};
 
 pub(super) fn takes_older(zone: &mut Zone, record: Record) {
     if record.content.value().is_some() {

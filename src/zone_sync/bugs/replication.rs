@@ -12,7 +12,7 @@ use super::super::peer::{Peer, ScanPhase};
 use super::super::peers::Peers;
 use super::super::range_digest::MAX_KEY;
 use super::super::shutdown::ShutdownPhase;
-use super::{In, Out, request};
+use super::shared::{In, Out, request};
 
 fn is_snapshot(input: &In) -> bool {
     matches!(input, Input::Arrived(_, Message::Frame(frame)) if frame.kind() == FrameKind::Snapshot)

@@ -7,7 +7,7 @@ use netsplit::{Now, Process, SortedMap};
 use super::super::message::Message;
 use super::super::node::Node;
 use super::super::request::{Request, Response};
-use super::{In, Out, read, request};
+use super::shared::{In, Out, read, request};
 
 pub(super) fn answers_what_nobody_wrote(message: &mut Message) -> bool {
     if let Message::Response { response, .. } = message

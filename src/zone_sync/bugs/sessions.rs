@@ -10,7 +10,7 @@ use super::super::module::Module;
 use super::super::node::Node;
 use super::super::record::{Content, Record};
 use super::super::request::{Request, Response};
-use super::{In, Out, request};
+use super::shared::{In, Out, request};
 
 #[derive(Default)]
 pub(super) struct ForgetsSessions {

@@ -8,7 +8,7 @@ use super::super::node::Node;
 use super::super::options::Options;
 use super::super::request::Request;
 use super::super::storage::SavedChange;
-use super::{In, Out, request};
+use super::shared::{In, Out, request};
 
 pub(super) struct RestampsWhatItLoads;
 

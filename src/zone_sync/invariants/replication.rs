@@ -12,13 +12,12 @@ use netsplit::{NodeId, SortedSet, StreamId};
 use netsplit_common::key_map::KeyMap;
 
 use super::super::ZoneSync;
-use super::super::encode::EncodeError;
+use super::super::encode::{EncodeError, zone_frame};
 use super::super::frame::FrameKind;
 use super::super::module::SharedZone;
 use super::super::node::Node;
 use super::super::peer::{Peer, PeerReplication};
 use super::super::record::{Record, Stamp};
-use super::super::replicate::zone_frame;
 use super::{ByNode, Seen, SeenZone, ZoneSyncInvariants};
 
 /// Largest system whose nodes are compared: the number of pairs grows with the square.
