@@ -5,20 +5,18 @@ mod options;
 mod propagation;
 pub(super) mod real;
 mod registrations;
+mod shared;
 mod slots;
 mod stores;
 mod subscribers;
 mod v5;
 
 use netsplit::injected_bug::{InjectedBug, RespondsToRetries};
-use netsplit::{Input, Outbox};
 
 use self::registrations::RecordsNewestVersion;
 use self::slots::ForgetsPromises;
 use self::stores::AcceptsOldTables;
 use self::subscribers::StopsComparing;
-use super::SessionData;
-use super::data::Data;
 use super::message::Message;
 use super::server::Server;
 
@@ -330,14 +328,3 @@ pub(super) static ALL: &[InjectedBug<Server>] = &[
         }))
     }),
 ];
-
-type In = Input<SessionData>;
-type Out = Outbox<SessionData>;
-
-/// Returns the process if it is a data server.
-fn data(server: &mut Server) -> Option<&mut Data> {
-    match server {
-        Server::Data(data) => Some(data),
-        _ => None,
-    }
-}

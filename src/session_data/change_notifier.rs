@@ -9,8 +9,8 @@ use netsplit::{NodeId, Outbox, SortedSet};
 use super::SessionData;
 use super::data::Data;
 use super::events::Event;
-use super::ids::{SlotId, Version};
-use super::message::{CallId, Message, Timer};
+use super::ids::{CallId, SlotId, Version};
+use super::message::{Message, Timer};
 
 /// Changed services that session servers have to be notified of.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

@@ -11,9 +11,9 @@ use super::SessionData;
 use super::connection::Connection;
 use super::digest::Sum;
 use super::events::Event;
-use super::ids::{ProcessId, RegisterId, SESSION};
+use super::ids::{CallId, ProcessId, RegisterId, SESSION};
 use super::lock::Record;
-use super::message::{CallId, ClientRequest, Datum, Message, Timer};
+use super::message::{ClientRequest, Datum, Message, Timer};
 use super::request::{Request, Response};
 
 /// Range of all services.

@@ -10,9 +10,9 @@ use super::client::Client;
 use super::connection::DataConnections;
 use super::data::Data;
 use super::heartbeat::Heartbeats;
-use super::ids::{ProcessId, RegisterId, SlotId, Stamp};
+use super::ids::{ProcessId, RegisterId, SlotId};
 use super::meta::LeaderTerm;
-use super::publisher_store::PublisherStore;
+use super::publisher_store::{ExpectedRegistrations, PublisherStore};
 use super::server::Server;
 use super::session::Session;
 use super::slot_assignment::is_balanced;
@@ -46,9 +46,6 @@ pub(super) fn data(cluster: &impl Cluster<SessionData>) -> impl Iterator<Item = 
         _ => None,
     })
 }
-
-/// Registrations that every server must agree on.
-pub(super) type ExpectedRegistrations = SortedMap<RegisterId, (Value, Stamp)>;
 
 /// Checks that all processes that must recover have converged.
 ///

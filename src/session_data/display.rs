@@ -5,8 +5,8 @@ use std::fmt;
 use netsplit::kv::Key;
 use netsplit::process::Kinds;
 
-use super::ids::Version;
-use super::message::{BatchItem, CallId, ClientRequest, Datum, Message, SlotAddress, SlotStatus};
+use super::ids::{CallId, Version};
+use super::message::{BatchItem, ClientRequest, Datum, Message, SlotAddress, SlotStatus};
 use super::request::shown_list;
 use super::store::Registration;
 

@@ -1,4 +1,4 @@
-//! Identifiers of processes, registrations and slots, and the orders that decide which of two states is newer.
+//! Identifiers of processes, calls, registrations and slots, and the orders that decide which of two states is newer.
 
 use std::fmt;
 
@@ -13,6 +13,10 @@ pub const SESSION: char = 's';
 pub const DATA: char = 'd';
 /// Letter in the names of meta servers.
 pub const META: char = 'm';
+
+/// Id of a call, chosen by its caller. It is unique over all incarnations of a server.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+pub struct CallId(pub u64);
 
 /// Id of a client's registration under a service. Ordered by service first, so that a service's registrations are adjacent.
 ///

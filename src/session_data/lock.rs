@@ -7,9 +7,8 @@ use netsplit::process::{Damage, Size};
 use netsplit::recovery::{RecoveryError, readable};
 use netsplit_common::register;
 
-use super::SessionData;
 use super::ids::ProcessId;
-use super::message::{Message, Timer};
+pub use super::message::RegisterHost;
 
 /// Lock that makes a meta server the leader. In the real system it is a row of a database.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
@@ -43,25 +42,6 @@ pub fn recover(
         Record::Lock(record) => Some(record),
         Record::Identity(_) => None,
     }))
-}
-
-/// Adapter from the lock's register to the messages, records and timers of this protocol.
-pub struct RegisterHost;
-
-impl register::RegisterHost<Lock> for RegisterHost {
-    type Protocol = SessionData;
-
-    fn message(&self, message: register::Message<Lock>) -> Message {
-        Message::Lock(message)
-    }
-
-    fn record(&self, record: register::Record<Lock>) -> Record {
-        Record::Lock(record)
-    }
-
-    fn timer(&self) -> Timer {
-        Timer::LockRegister
-    }
 }
 
 impl Size for Lock {

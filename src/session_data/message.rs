@@ -11,16 +11,14 @@ use netsplit::process::Kinds;
 use netsplit::{Incarnation, NodeId, StreamId};
 use netsplit_common::register;
 
+use super::SessionData;
 use super::digest::Sum;
+pub use super::ids::CallId;
 use super::ids::{Epoch, ProcessId, RegisterId, SlotId, Stamp, Version};
-use super::lock::Lock;
+use super::lock::{Lock, Record};
 use super::slot_table::{ServerList, SlotTable};
 use super::store::Registration;
 use super::v5::message::{V5Message, V5Timer};
-
-/// Id of a call, chosen by its caller. It is unique over all incarnations of a server.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
-pub struct CallId(pub u64);
 
 /// Message of the protocol.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -352,6 +350,25 @@ pub enum Timer {
     LockRegister,
     /// Session or data server of version 5.
     V5(V5Timer),
+}
+
+/// Adapter from the lock's register to the messages, records and timers of this protocol.
+pub struct RegisterHost;
+
+impl register::RegisterHost<Lock> for RegisterHost {
+    type Protocol = SessionData;
+
+    fn message(&self, message: register::Message<Lock>) -> Message {
+        Message::Lock(message)
+    }
+
+    fn record(&self, record: register::Record<Lock>) -> Record {
+        Record::Lock(record)
+    }
+
+    fn timer(&self) -> Timer {
+        Timer::LockRegister
+    }
 }
 
 impl ClientRequest {

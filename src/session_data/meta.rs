@@ -14,8 +14,8 @@ use netsplit_common::register::{
 use super::SessionData;
 use super::events::Event;
 use super::ids::{DATA, Epoch, META, ProcessId, SESSION};
-use super::lock::{Lock, Record, RegisterHost, recover};
-use super::message::{Heartbeat, Message, Timer};
+use super::lock::{Lock, Record, recover};
+use super::message::{Heartbeat, Message, RegisterHost, Timer};
 use super::slot_assignment::assign_slots;
 use super::slot_table::{ServerList, SlotTable};
 

@@ -3,7 +3,8 @@
 use netsplit::{Incarnation, NodeId, Outbox, SortedMap, Span};
 
 use super::SessionData;
-use super::message::{CallId, Timer};
+use super::ids::CallId;
+use super::message::Timer;
 
 /// Pending calls of a process, each with its callee and the state `W` that its response needs.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

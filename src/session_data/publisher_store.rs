@@ -5,12 +5,12 @@ use netsplit::kv::{Key, Value};
 use netsplit::{Outbox, SortedMap, SortedSet, Span, StreamId, Time};
 
 use super::SessionData;
-use super::anti_entropy::respond::in_services;
 use super::chunked_map::ChunkedMap;
 use super::digest::{Digest, Sum};
 use super::events::Event;
 use super::ids::{RegisterId, SlotId, Stamp};
 use super::message::Message;
+use super::store::in_services;
 
 /// Registration of a connected client.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -42,6 +42,9 @@ pub struct PublisherStore {
     /// Tombstones: the stamp of each, and when it was set.
     tombstones: SortedMap<RegisterId, (Stamp, Time)>,
 }
+
+/// Registrations of all session servers, on which every server must agree after recovery.
+pub(super) type ExpectedRegistrations = SortedMap<RegisterId, (Value, Stamp)>;
 
 impl PublisherStore {
     /// An empty store with this number of slots.

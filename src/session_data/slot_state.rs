@@ -8,8 +8,8 @@ use netsplit::{Incarnation, NodeId, Now, Outbox, SortedMap, SortedSet, Time};
 use super::SessionData;
 use super::data::{ChangeCause, ChangedRegistration, Data};
 use super::events::Event;
-use super::ids::{Epoch, ProcessId, SlotId, Version};
-use super::message::{CallId, SlotAddress, SlotStatus};
+use super::ids::{CallId, Epoch, ProcessId, SlotId, Version};
+use super::message::{SlotAddress, SlotStatus};
 use super::store::Store;
 
 /// Replica of a slot at a data server.

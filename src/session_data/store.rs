@@ -1,9 +1,11 @@
 //! Registrations and tombstones of one slot at a data server, grouped by service.
 
+use std::cmp::Ordering;
+use std::ops::Bound;
+
 use netsplit::kv::{Key, Value};
 use netsplit::{SortedMap, Span, Time};
 
-use super::anti_entropy::respond::in_services;
 use super::chunked_map::ChunkedMap;
 use super::digest::{Digest, Sum};
 use super::ids::{ProcessId, RegisterId, Stamp, Version};
@@ -325,6 +327,29 @@ impl Group {
     }
 }
 
+/// Entries under these services (sorted) after `after`, in order. One pass, which skips the entries between two services.
+pub(super) fn in_services<'a, V>(
+    all: Option<&'a ChunkedMap<RegisterId, V>>,
+    services: &'a [Key],
+    after: Option<RegisterId>,
+) -> impl Iterator<Item = (&'a RegisterId, &'a V)> {
+    let from = move |start| all.map(|all| all.iter_from(start)).unwrap_or_default();
+    let mut cursor = from(after.map_or(Bound::Unbounded, Bound::Excluded));
+    let mut services = services.iter();
+    let mut wanted = services.next();
+    let runs = std::iter::from_fn(move || {
+        loop {
+            let service = *wanted?;
+            match cursor.peek()?.service.cmp(&service) {
+                Ordering::Less => cursor = from(Bound::Included(RegisterId::first(service))),
+                Ordering::Equal => return Some(cursor.take_run(|id| id.service == service)),
+                Ordering::Greater => wanted = services.next(),
+            }
+        }
+    });
+    runs.flatten()
+}
+
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeMap;
@@ -390,6 +415,25 @@ mod tests {
     }
 
     proptest! {
+        #[test]
+        fn skipping_iteration_equals_full_scan(
+            all in prop::collection::btree_map((0..6_u32, 1..4_u32), 0..9_u8, 0..20),
+            services in prop::collection::btree_set(0..6_u32, 0..6),
+            after in prop::option::of((0..6_u32, 1..4_u32)),
+        ) {
+            let id = |service, client| RegisterId { client: NodeId::client(client), ..RegisterId::first(Key(service)) };
+            let mut map = ChunkedMap::default();
+            for ((service, client), held) in &all {
+                map.insert(id(*service, *client), *held);
+            }
+            let services: Vec<Key> = services.into_iter().map(Key).collect();
+            let after = after.map(|(service, client)| id(service, client));
+            let is_wanted = |id: &RegisterId| services.contains(&id.service) && after.is_none_or(|after| *id > after);
+            let expected: Vec<_> = map.iter().filter(|(id, _)| is_wanted(id)).collect();
+            let found: Vec<_> = in_services(Some(&map), &services, after).collect();
+            prop_assert_eq!(found, expected);
+        }
+
         #[test]
         fn owner_index_matches_live_registrations(
             operations in prop::collection::vec(operations(), 1..60),

@@ -13,23 +13,11 @@ use netsplit::{NodeId, Now, Outbox, SortedMap};
 use super::SessionData;
 use super::data::Data;
 use super::digest::Sum;
-use super::ids::{SlotId, Version};
-use super::message::{CallId, ChangedServices, Message, SlotAddress, SlotStatus, Timer};
-use super::session::PendingCall;
+use super::ids::{CallId, SlotId, Version};
+use super::message::{ChangedServices, Message, SlotAddress, SlotStatus, Timer};
+use super::session::calls::PendingCall;
+pub use super::session::push::SlotVersions;
 use super::session::push::SubscriptionServer;
-
-/// For each slot, the version up to which all subscribed services are known.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-pub struct SlotVersions(SortedMap<SlotId, Knowledge>);
-
-/// Knowledge of one slot.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-enum Knowledge {
-    /// A scan of all subscribed services is pending.
-    ScanPending(CallId),
-    /// All subscribed services are known up to this slot version.
-    Known(Version),
-}
 
 /// Address of a slot, and the known versions of its services.
 type KnownVersions = (SlotAddress, Vec<(Key, Version)>);
@@ -41,29 +29,6 @@ struct ScanRequests {
     scans: SortedMap<SlotId, KnownVersions>,
     /// Known slot versions.
     slot_versions: SortedMap<SlotId, Version>,
-}
-
-impl SlotVersions {
-    /// Discards the version of a slot, after a new subscription: its service may be unknown, or its subscriber may have
-    /// seen a newer version.
-    pub fn discard(&mut self, slot: SlotId) {
-        self.0.remove(&slot);
-    }
-
-    pub(super) fn known(&self, slot: SlotId) -> Option<Version> {
-        match self.0.get(&slot) {
-            Some(Knowledge::Known(slot_version)) => Some(*slot_version),
-            _ => None,
-        }
-    }
-
-    /// Sets the version of a slot after a scan, unless a subscription was added since.
-    fn set_known(&mut self, slot: SlotId, call: CallId, slot_version: Version) {
-        let pending = self.0.get_mut(&slot);
-        if let Some(pending) = pending.filter(|pending| **pending == Knowledge::ScanPending(call)) {
-            *pending = Knowledge::Known(slot_version);
-        }
-    }
 }
 
 /// Digest of slot versions.
@@ -149,10 +114,7 @@ pub(super) trait VersionScan: SubscriptionServer {
         for (leader, requests) in requests {
             for (slot, (address, known)) in requests.scans {
                 let call = calls.start(leader, PendingCall::Scan(slot), timeout, out);
-                subscriptions
-                    .slot_versions
-                    .0
-                    .insert(slot, Knowledge::ScanPending(call));
+                subscriptions.slot_versions.set_pending(slot, call);
                 let known = known.into();
                 out.send(
                     leader,

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use netsplit::SortedMap;
 use netsplit::lossy_queue::LossyQueue;
 
-use super::ids::SlotId;
-use super::message::{BatchItem, CallId};
+use super::ids::{CallId, SlotId};
+use super::message::BatchItem;
 
 /// Queue of changes, by slot and in order of arrival.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

@@ -1,13 +1,9 @@
 //! Responding side of a comparison: a session server, or a leader that is asked by its follower. The functions that find
 //! differences serve both sides.
 
-use std::cmp::Ordering;
-use std::ops::Bound;
-
 use netsplit::SortedMap;
 use netsplit::kv::Key;
 
-use super::super::chunked_map::ChunkedMap;
 use super::super::digest::Sum;
 use super::super::ids::{ProcessId, RegisterId, SlotId, Stamp};
 use super::super::publisher_store::PublisherStore;
@@ -81,29 +77,6 @@ impl SlotContents for Store {
         let all = groups.flat_map(|group| group.live());
         all.filter(move |one| after.is_none_or(|after| one.id > after))
     }
-}
-
-/// Entries under these services (sorted) after `after`, in order. One pass, which skips the entries between two services.
-pub(in super::super) fn in_services<'a, V>(
-    all: Option<&'a ChunkedMap<RegisterId, V>>,
-    services: &'a [Key],
-    after: Option<RegisterId>,
-) -> impl Iterator<Item = (&'a RegisterId, &'a V)> {
-    let from = move |start| all.map(|all| all.iter_from(start)).unwrap_or_default();
-    let mut cursor = from(after.map_or(Bound::Unbounded, Bound::Excluded));
-    let mut services = services.iter();
-    let mut wanted = services.next();
-    let runs = std::iter::from_fn(move || {
-        loop {
-            let service = *wanted?;
-            match cursor.peek()?.service.cmp(&service) {
-                Ordering::Less => cursor = from(Bound::Included(RegisterId::first(service))),
-                Ordering::Equal => return Some(cursor.take_run(|id| id.service == service)),
-                Ordering::Greater => wanted = services.next(),
-            }
-        }
-    });
-    runs.flatten()
 }
 
 /// Services whose digests differ, in order.
@@ -275,24 +248,6 @@ mod tests {
     }
 
     proptest! {
-        #[test]
-        fn skipping_iteration_equals_full_scan(
-            all in prop::collection::btree_map((0..6_u32, 1..4_u32), 0..9_u8, 0..20),
-            services in prop::collection::btree_set(0..6_u32, 0..6),
-            after in prop::option::of((0..6_u32, 1..4_u32)),
-        ) {
-            let mut map = ChunkedMap::default();
-            for ((service, client), held) in &all {
-                map.insert(id(*service, *client), *held);
-            }
-            let services: Vec<Key> = services.into_iter().map(Key).collect();
-            let after = after.map(|(service, client)| id(service, client));
-            let is_wanted = |id: &RegisterId| services.contains(&id.service) && after.is_none_or(|after| *id > after);
-            let expected: Vec<_> = map.iter().filter(|(id, _)| is_wanted(id)).collect();
-            let found: Vec<_> = in_services(Some(&map), &services, after).collect();
-            prop_assert_eq!(found, expected);
-        }
-
         #[test]
         fn batched_comparison_finds_all_differences(
             mine in held(),

@@ -8,9 +8,8 @@ use netsplit::{Effect, Input, Now, Process};
 use super::super::SessionData;
 use super::super::message::{BatchItem, ChangedServices, Message, Timer};
 use super::super::server::Server;
-use super::super::session::PendingCall;
-use super::subscribers::session;
-use super::{In, Out, data};
+use super::super::session::calls::PendingCall;
+use super::shared::{In, Out, data, session};
 
 /// The slot table alone decides which data server leads a slot.
 pub(super) fn forgets_new_leaders(server: &mut Server, now: Now, input: In, out: &mut Out) {

@@ -10,7 +10,7 @@ use super::super::ids::Epoch;
 use super::super::message::Message;
 use super::super::options::Options;
 use super::super::server::Server;
-use super::{In, Out};
+use super::shared::{In, Out};
 
 /// Time that no run reaches.
 const FOR_EVER: Span = Span::secs(1_000_000);

@@ -5,8 +5,7 @@ use netsplit::{Effect, Input, Now, Process};
 use super::super::SessionData;
 use super::super::message::{Message, Timer};
 use super::super::server::Server;
-use super::subscribers::drop_messages;
-use super::{In, Out, data};
+use super::shared::{In, Out, data, drop_messages};
 
 pub(super) fn drops_failed_batches(server: &mut Server, now: Now, input: In, out: &mut Out) {
     server.step(now, input, out);

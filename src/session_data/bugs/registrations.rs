@@ -6,12 +6,11 @@ use netsplit::injected_bug::Bug;
 use netsplit::kv::Key;
 use netsplit::{Effect, Input, Now, Process, SortedMap, StreamId};
 
-use super::super::ids::{RegisterId, Version};
-use super::super::message::{CallId, ClientRequest, Message, Timer};
+use super::super::ids::{CallId, RegisterId, Version};
+use super::super::message::{ClientRequest, Message, Timer};
 use super::super::server::Server;
 use super::super::session::Session;
-use super::subscribers::{drop_messages, session};
-use super::{In, Out};
+use super::shared::{In, Out, drop_messages, session};
 
 pub(super) fn acknowledges_refused_changes(
     server: &mut Server,

@@ -12,8 +12,7 @@ use super::super::lock::Record;
 use super::super::message::{BatchItem, Message};
 use super::super::server::Server;
 use super::super::slot_state::SlotReplica;
-use super::subscribers::drop_messages;
-use super::{In, Out, data};
+use super::shared::{In, Out, data, drop_messages};
 
 pub(super) fn serves_after_first_session(server: &mut Server, now: Now, input: In, out: &mut Out) {
     if let Some(data) = data(server) {

@@ -13,7 +13,7 @@ use super::super::server::Server;
 use super::super::slot_state::SlotReplica;
 use super::super::slot_table::SlotTable;
 use super::super::store::Registration;
-use super::{In, Out, data};
+use super::shared::{In, Out, data};
 
 fn forgets(data: &mut Data, slot: SlotId, id: super::super::ids::RegisterId, cause: ChangeCause) {
     if let Some(replica) = data.slots.get_mut(&slot) {

@@ -5,29 +5,10 @@ use std::sync::Arc;
 use netsplit::injected_bug::Bug;
 use netsplit::{Effect, Input, NodeId, Now, Process, SortedMap, SortedSet, Span};
 
-use super::super::SessionData;
-use super::super::ids::RegisterId;
-use super::super::message::{CallId, ClientRequest, Datum, Message, Timer};
+use super::super::ids::{CallId, RegisterId};
+use super::super::message::{ClientRequest, Datum, Message, Timer};
 use super::super::server::Server;
-use super::super::session::Session;
-use super::{In, Out};
-
-/// Returns the process if it is a session server.
-pub(super) fn session(server: &mut Server) -> Option<&mut Session> {
-    match server {
-        Server::Session(session) => Some(session),
-        _ => None,
-    }
-}
-
-/// Removes the messages that satisfy a condition from the effects.
-pub(super) fn drop_messages(out: &mut Out, is_dropped: impl Fn(NodeId, &Message) -> bool) {
-    let stays = |effect: &Effect<SessionData>| match effect {
-        Effect::Send { to, message, .. } => !is_dropped(*to, message),
-        _ => true,
-    };
-    out.effects_mut().retain(stays);
-}
+use super::shared::{In, Out, drop_messages, session};
 
 /// The comparison that timed out counts as pending for ever, as in Nacos (alibaba/nacos#1665).
 #[derive(Default)]

@@ -8,7 +8,7 @@ use super::super::message::{Message, Timer};
 use super::super::server::Server;
 use super::super::v5::data::V5Data;
 use super::super::v5::message::V5Timer;
-use super::{In, Out};
+use super::shared::{In, Out};
 
 /// Returns the process if it is a data server of version 5.
 fn v5_data(server: &mut Server) -> Option<&mut V5Data> {

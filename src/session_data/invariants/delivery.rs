@@ -7,8 +7,7 @@ use netsplit::{NodeId, SortedMap};
 use super::super::SessionData;
 use super::super::connection::Connection;
 use super::super::data::{ChangeCause, Data};
-use super::super::ids::{ProcessId, SlotId};
-use super::super::message::CallId;
+use super::super::ids::{CallId, ProcessId, SlotId};
 use super::super::session::Session;
 
 /// Calls between one data process and session servers.

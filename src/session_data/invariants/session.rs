@@ -8,7 +8,8 @@ use super::super::SessionData;
 use super::super::ids::{Epoch, ProcessId, SlotId, Version};
 use super::super::message::BatchItem;
 use super::super::server::Server;
-use super::super::session::{AnsweredComparison, PendingCall, Session};
+use super::super::session::calls::PendingCall;
+use super::super::session::{AnsweredComparison, Session};
 
 /// Largest number of services that are checked in one step, so that a step takes no longer with more services.
 const SERVICES_PER_STEP: usize = 8;

@@ -1,5 +1,6 @@
 //! Session server: holds the registrations of its clients and sends changes to data servers.
 
+pub(super) mod calls;
 mod publish;
 pub mod push;
 
@@ -10,7 +11,8 @@ use netsplit::lossy_queue::LossyQueue;
 use netsplit::process::{Config, Input};
 use netsplit::{NodeId, Now, Outbox, SortedMap, StreamId, Time};
 
-use self::push::{PendingPush, SubscriptionServer, Subscriptions};
+pub use self::calls::PendingCall;
+use self::push::{SubscriptionServer, Subscriptions};
 use super::SessionData;
 use super::anti_entropy::respond::{
     DiffRequest, SessionSlot, SlotContents, diff, differing_services,
@@ -18,12 +20,11 @@ use super::anti_entropy::respond::{
 use super::connection::DataConnections;
 use super::digest::Sum;
 use super::heartbeat::Heartbeats;
-use super::ids::{Epoch, ProcessId, RegisterId, SlotId, Stamp, Version};
-use super::message::{BatchItem, CallId, Message, SlotAddress, SlotStatus, Timer};
+use super::ids::{CallId, Epoch, ProcessId, RegisterId, SlotId, Stamp};
+use super::message::{BatchItem, Message, SlotAddress, SlotStatus, Timer};
 use super::options::Options;
 use super::pending_calls::PendingCalls;
 use super::publisher_store::{PublisherStore, SlotPublishers};
-use super::v5;
 use super::version_scan::VersionScan;
 use super::write_queue::{RetryQueue, WriteQueue};
 
@@ -58,23 +59,6 @@ pub enum AnsweredComparison {
     All,
     /// Of one slot, by its leader in this leader epoch.
     Slot(SlotId, Epoch),
-}
-
-/// Call of a session server that waits for a response.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub enum PendingCall {
-    /// Batch of a slot, with the number of the attempt.
-    Batch(SlotId, Arc<[BatchItem]>, u32),
-    /// Fetch of a service.
-    Fetch(Key),
-    /// Comparison of the versions of a slot's services.
-    Scan(SlotId),
-    /// Comparison of slot versions.
-    SlotVersions,
-    /// Push to a client, with the version that it carries.
-    Push(PendingPush, Version),
-    /// Call of a session server of version 5.
-    V5(v5::session::WriteTask),
 }
 
 impl SubscriptionServer for Session {

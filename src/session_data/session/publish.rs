@@ -6,13 +6,14 @@ use netsplit::{Incarnation, NodeId, Now, Outbox, SortedMap, StreamId};
 
 use super::super::SessionData;
 use super::super::events::Event;
-use super::super::ids::{Epoch, RegisterId, SlotId, Stamp};
-use super::super::message::{BatchItem, CallId, ClientRequest, Message, SlotAddress, Timer};
+use super::super::ids::{CallId, Epoch, RegisterId, SlotId, Stamp};
+use super::super::message::{BatchItem, ClientRequest, Message, SlotAddress, Timer};
 use super::super::publisher_store::Entry;
 use super::super::store::Registration;
 use super::super::write_queue::{FailedBatch, retain_items};
+use super::Session;
+use super::calls::PendingCall;
 use super::push::SubscriptionServer;
-use super::{PendingCall, Session};
 
 impl Session {
     /// Handles requests of a client. A change that does not fit into the write queue is not acknowledged, so the client
@@ -292,15 +293,6 @@ impl Session {
     pub(super) fn retry_batch(&mut self, call: CallId, out: &mut Outbox<SessionData>) {
         if let Some(FailedBatch { slot, items, tries }) = self.retry_queue.take(call) {
             self.send_batch((slot, items, tries), out);
-        }
-    }
-}
-
-impl PendingCall {
-    fn batch(&self) -> Option<SlotId> {
-        match self {
-            PendingCall::Batch(slot, ..) => Some(*slot),
-            _ => None,
         }
     }
 }

@@ -7,12 +7,12 @@ use netsplit::{NodeId, Outbox, Queue, SortedMap, SortedSet, StreamId};
 
 use super::super::SessionData;
 use super::super::events::Event;
-use super::super::ids::{SlotId, Version};
-use super::super::message::{CallId, Datum, Message, SlotAddress, SlotStatus, Timer};
+use super::super::ids::{CallId, SlotId, Version};
+use super::super::message::{Datum, Message, SlotAddress, SlotStatus, Timer};
 use super::super::options::Options;
 use super::super::pending_calls::PendingCalls;
-use super::super::version_scan::SlotVersions;
-use super::PendingCall;
+use super::calls::PendingCall;
+pub use super::calls::PendingPush;
 
 /// Subscribed services and pending pushes.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -49,15 +49,45 @@ pub struct SubscribedService {
     refetch: bool,
 }
 
-/// Push that waits in the queue or for its response.
+/// Scan state of one slot.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub struct PendingPush {
-    /// Connection of the subscriber.
-    pub connection: StreamId,
-    /// Service to push.
-    pub service: Key,
-    /// Number of the attempt.
-    pub tries: u32,
+enum ScanState {
+    /// A scan of all subscribed services is pending.
+    Pending(CallId),
+    /// All subscribed services are known up to this slot version.
+    Known(Version),
+}
+
+/// For each slot, the version up to which all subscribed services are known.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub struct SlotVersions(SortedMap<SlotId, ScanState>);
+
+impl SlotVersions {
+    /// Discards the version of a slot, after a new subscription: its service may be unknown, or its subscriber may have
+    /// seen a newer version.
+    pub fn discard(&mut self, slot: SlotId) {
+        self.0.remove(&slot);
+    }
+
+    pub(crate) fn known(&self, slot: SlotId) -> Option<Version> {
+        match self.0.get(&slot) {
+            Some(ScanState::Known(slot_version)) => Some(*slot_version),
+            _ => None,
+        }
+    }
+
+    /// Records that a scan of a slot is pending.
+    pub(crate) fn set_pending(&mut self, slot: SlotId, call: CallId) {
+        self.0.insert(slot, ScanState::Pending(call));
+    }
+
+    /// Sets the version of a slot after a scan, unless a subscription was added since.
+    pub(crate) fn set_known(&mut self, slot: SlotId, call: CallId, slot_version: Version) {
+        let pending = self.0.get_mut(&slot);
+        if let Some(pending) = pending.filter(|pending| **pending == ScanState::Pending(call)) {
+            *pending = ScanState::Known(slot_version);
+        }
+    }
 }
 
 impl Subscriptions {

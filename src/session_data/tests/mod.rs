@@ -13,8 +13,8 @@ use netsplit::test_node::{StepOutput, TestNode};
 use netsplit::{Incarnation, NodeId, SortedMap, StreamId, StreamIds};
 
 use super::SessionData;
-use super::ids::{Epoch, ProcessId, RegisterId, SlotId, Stamp};
-use super::message::{CallId, Message, SlotAddress};
+use super::ids::{CallId, Epoch, ProcessId, RegisterId, SlotId, Stamp};
+use super::message::{Message, SlotAddress};
 use super::options::{self, Options};
 use super::server::Server;
 use super::slot_table::{ServerList, SlotAssignment, SlotTable};

@@ -4,8 +4,7 @@
 use netsplit::{Cluster, NodeId, SortedMap};
 
 use super::super::SessionData;
-use super::super::convergence::ExpectedRegistrations;
-use super::super::publisher_store::PublisherStore;
+use super::super::publisher_store::{ExpectedRegistrations, PublisherStore};
 use super::super::server::Server;
 use super::data::V5Data;
 

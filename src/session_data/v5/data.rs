@@ -12,10 +12,8 @@ use super::super::SessionData;
 use super::super::digest::{Digest, Sum};
 use super::super::events::Event;
 use super::super::heartbeat::Heartbeats;
-use super::super::ids::{DATA, Epoch, ProcessId, Version};
-use super::super::message::{
-    CallId, ChangedServices, Datum, Message, SlotAddress, SlotStatus, Timer,
-};
+use super::super::ids::{CallId, DATA, Epoch, ProcessId, Version};
+use super::super::message::{ChangedServices, Datum, Message, SlotAddress, SlotStatus, Timer};
 use super::super::pending_calls::PendingCalls;
 use super::consistent_hash::ConsistentHash;
 use super::message::{Answer, Publisher, Unpublish, V5Message, V5Timer};

@@ -7,8 +7,7 @@ use netsplit::kv::{Key, Value};
 use netsplit::{NodeId, StreamId};
 
 use super::super::digest::Sum;
-use super::super::ids::{Epoch, ProcessId, RegisterId, Stamp, Version};
-use super::super::message::CallId;
+use super::super::ids::{CallId, Epoch, ProcessId, RegisterId, Stamp, Version};
 
 /// Message between session and data servers of version 5.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

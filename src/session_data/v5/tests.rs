@@ -9,8 +9,8 @@ use netsplit::test_node::{StepOutput, TestNode};
 use netsplit::{Incarnation, NodeId, SortedMap, Span, StreamId, StreamIds};
 
 use super::super::SessionData;
-use super::super::ids::{Epoch, ProcessId, RegisterId, SlotId, Stamp, Version};
-use super::super::message::{CallId, ClientRequest, Message, SlotAddress, Timer};
+use super::super::ids::{CallId, Epoch, ProcessId, RegisterId, SlotId, Stamp, Version};
+use super::super::message::{ClientRequest, Message, SlotAddress, Timer};
 use super::super::options::{Generation, Options};
 use super::super::server::Server;
 use super::super::slot_table::ServerList;

@@ -7,10 +7,11 @@ use netsplit::{NodeId, Now, Outbox, Queue, SortedMap, SortedSet, Span, SpanRange
 use super::super::SessionData;
 use super::super::digest::{Digest, Sum};
 use super::super::events::Event;
-use super::super::ids::{RegisterId, Stamp};
-use super::super::message::{CallId, Message, Timer};
+use super::super::ids::{CallId, RegisterId, Stamp};
+use super::super::message::{Message, Timer};
 use super::super::publisher_store::Entry;
-use super::super::session::PendingCall;
+use super::super::session::calls::PendingCall;
+pub use super::super::session::calls::{Write, WriteTask};
 use super::super::session::push::SubscriptionServer;
 use super::message::{Answer, Publisher, Unpublish, V5Message, V5Timer};
 use super::session::V5Session;
@@ -24,30 +25,6 @@ pub struct WriteAcceptor {
     snapshots: SortedSet<NodeId>,
     /// Writes that wait until the snapshot is complete.
     queue: Queue<Write>,
-}
-
-/// Write to a data server, with its attempts.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct WriteTask {
-    /// The write.
-    pub write: Write,
-    /// Number of attempts.
-    tries: u32,
-}
-
-/// Write to a data server.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Write {
-    /// Registration, for the first owner at the time of sending.
-    Publish(Publisher),
-    /// Withdrawal, for the first owner at the time of sending.
-    Unpublish(Unpublish),
-    /// End of a client connection, for this data server.
-    ClientOff(StreamId, NodeId),
-    /// Digest of a connection's registrations that this data server owns.
-    Renew(StreamId, NodeId),
-    /// All registrations of a connection that this data server owns.
-    Snapshot(StreamId, NodeId),
 }
 
 impl WriteAcceptor {
