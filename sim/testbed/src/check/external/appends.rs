@@ -10,7 +10,7 @@
 
 use netsplit::{SortedMap, SortedSet};
 
-use super::register::{Effect, RegisterOp, Values};
+use super::register_op::{Effect, RegisterOp, Values};
 
 /// The most interpretations that are checked; with more of them the result is unknown.
 const MAX_INTERPRETATIONS: usize = 64;

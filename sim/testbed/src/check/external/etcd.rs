@@ -8,8 +8,7 @@ use netsplit::{SortedMap, SortedSet};
 use netsplit_format::source::{ScenarioError, Source};
 
 use super::edn::{Form, FormKind};
-use super::history::Outcome;
-use super::porcupine::{Effect, Entry};
+use super::history::{KeyEffect, Outcome, PorcupineEntry};
 
 /// Notes for the user about the result.
 pub(super) const NOTE: &str = "etcd: each key is checked by itself, and revisions, conditions and keys that a range omits are not";
@@ -59,8 +58,8 @@ impl<'a> Leases<'a> {
     pub(super) fn effects(
         &self,
         source: &Source,
-        entry: &Entry<'_, 'a>,
-    ) -> Result<Vec<Effect<'a>>, ScenarioError> {
+        entry: &PorcupineEntry<'_, 'a>,
+    ) -> Result<Vec<KeyEffect<'a>>, ScenarioError> {
         let (input, output) = (entry.input, entry.output);
         let text = |form: &Form<'a>, part| form.get(part).and_then(Form::name).unwrap_or("");
         let is_true = |part| {
@@ -102,7 +101,7 @@ impl<'a> Leases<'a> {
 }
 
 /// The effects of a transaction, whose answer is missing if its outcome is unknown.
-fn transaction<'a>(txn: &Form<'a>, answer: Option<&Form<'a>>) -> Vec<Effect<'a>> {
+fn transaction<'a>(txn: &Form<'a>, answer: Option<&Form<'a>>) -> Vec<KeyEffect<'a>> {
     let parts = |name| txn.get(name).map_or(&[][..], Form::elements);
     let (success, failure) = (parts("operationsOnSuccess"), parts("operationsOnFailure"));
     let Some(answer) = answer else {
@@ -121,7 +120,7 @@ fn transaction<'a>(txn: &Form<'a>, answer: Option<&Form<'a>>) -> Vec<Effect<'a>>
 }
 
 /// The effects of a part of a transaction.
-fn effects_of<'a>(part: &Form<'a>, result: Option<&Form<'a>>) -> Vec<Effect<'a>> {
+fn effects_of<'a>(part: &Form<'a>, result: Option<&Form<'a>>) -> Vec<KeyEffect<'a>> {
     let end = |value: &Form<'a>| match result {
         Some(_) => Outcome::Done(value.clone()),
         None => Outcome::Unknown,
@@ -137,7 +136,7 @@ fn effects_of<'a>(part: &Form<'a>, result: Option<&Form<'a>>) -> Vec<Effect<'a>>
                 return Vec::new();
             };
             let value = value(put.get("value"), put);
-            vec![Effect {
+            vec![KeyEffect {
                 f: "put",
                 at: put.at.clone(),
                 key: Some(key.clone()),
@@ -155,8 +154,8 @@ fn effects_of<'a>(part: &Form<'a>, result: Option<&Form<'a>>) -> Vec<Effect<'a>>
     }
 }
 
-fn delete<'a>(key: &Form<'a>, end: Outcome<'a>) -> Effect<'a> {
-    Effect {
+fn delete<'a>(key: &Form<'a>, end: Outcome<'a>) -> KeyEffect<'a> {
+    KeyEffect {
         f: "delete",
         at: key.at.clone(),
         key: Some(key.clone()),
@@ -166,8 +165,8 @@ fn delete<'a>(key: &Form<'a>, end: Outcome<'a>) -> Effect<'a> {
 }
 
 /// The reads of a range: of each key that it returned, or of its only key.
-fn reads<'a>(range: &Form<'a>, found: &Form<'a>) -> Vec<Effect<'a>> {
-    let read = |key: &Form<'a>, value: Form<'a>| Effect {
+fn reads<'a>(range: &Form<'a>, found: &Form<'a>) -> Vec<KeyEffect<'a>> {
+    let read = |key: &Form<'a>, value: Form<'a>| KeyEffect {
         f: "get",
         at: range.at.clone(),
         key: Some(key.clone()),

@@ -6,6 +6,7 @@ use netsplit::SortedMap;
 use netsplit_format::source::{ScenarioError, Source};
 
 use super::edn::{Entries, Form, FormKind, Reader, bare};
+use super::model::known_operation;
 
 /// The expected form of an event, for error messages.
 pub(super) const EVENT_HELP: &str =
@@ -226,7 +227,7 @@ pub(super) fn from_lines<'a>(
                 (forms.next()?, forms.next()?, forms.next()?)
             {
                 if !is_number(&source.text[process.at.clone()])
-                    && super::known_operation(&source.text[f.at.clone()]).is_none()
+                    && known_operation(&source.text[f.at.clone()]).is_none()
                 {
                     skipped.add(&process, &kind, &f);
                     continue;
@@ -285,7 +286,7 @@ fn event_in(line: &str, is_log: bool) -> Option<usize> {
     } else {
         kind.strip_prefix(':')
             .is_some_and(|kind| TYPES.contains(&kind))
-            && (super::known_operation(f).is_some() || kind == ":invoke" && f.starts_with(':'))
+            && (known_operation(f).is_some() || kind == ":invoke" && f.starts_with(':'))
             && !is_nemesis(process)
     };
     is_event.then(|| line.len() - message.len())

@@ -40,6 +40,23 @@ pub(super) enum Outcome<'a> {
     Unknown,
 }
 
+/// An operation as Porcupine writes it.
+pub(super) struct PorcupineEntry<'f, 'a> {
+    pub(super) process: &'a str,
+    pub(super) input: &'f Form<'a>,
+    pub(super) output: &'f Form<'a>,
+    pub(super) at: Range<usize>,
+}
+
+/// Effect of a [`PorcupineEntry`] on one key, without its times.
+pub(super) struct KeyEffect<'a> {
+    pub(super) f: &'static str,
+    pub(super) at: Range<usize>,
+    pub(super) key: Option<Form<'a>>,
+    pub(super) input: Form<'a>,
+    pub(super) end: Outcome<'a>,
+}
+
 impl<'a> Operation<'a> {
     /// The value of the response.
     pub(super) fn output(&self) -> Option<&Form<'a>> {

@@ -5,9 +5,8 @@ use std::str::FromStr;
 
 use netsplit_format::source::{ScenarioError, Source, shell_word};
 
-use super::Model;
-use super::edn::Reader;
-use super::register::{Effect, Register};
+use super::register::Register;
+use super::register_op::Effect;
 use crate::check::CheckResult;
 
 /// The number of keys that a suggestion names.
@@ -72,22 +71,8 @@ pub(super) fn by_key<'i>(
     Ok(keys.iter().map(value).collect())
 }
 
-/// The texts that a given value may have in the file. A shell drops the quotes of a string.
-pub(super) fn notations(model: Model, given: &str) -> Result<[String; 2], ScenarioError> {
-    let source = Source::new("--initial", given);
-    let forms = Reader::of(&source, 0..given.len()).all()?;
-    let quoted = match model {
-        Model::Kv => given.to_owned(),
-        _ => format!("\"{given}\""),
-    };
-    Ok(match &forms[..] {
-        [form] => [super::register::text(model, form).into_owned(), quoted],
-        _ => [quoted.clone(), quoted],
-    })
-}
-
 /// The initial value that would explain why a register is not linearizable: the first one that was observed, if no
-/// operation tried to write it. With whether the whole history is linearizable then.
+/// operation tried to write it. Also returns whether the whole history is linearizable from that value.
 ///
 /// `end` is the position of the first violation.
 pub(super) fn suggestion(register: &Register, end: u64, budget: u64) -> Option<(u32, bool)> {

@@ -7,7 +7,8 @@
 use std::cell::Cell;
 use std::iter;
 
-use super::register::{Register, RegisterOp};
+use super::register::{MINIMIZE_BUDGET, Register};
+use super::register_op::RegisterOp;
 use crate::check::CheckResult;
 
 /// The number of responses that are checked first.
@@ -38,7 +39,7 @@ pub(super) fn find(register: &Register, budget: u64) -> Result<Counterexample, C
     let start = Some(register.start);
     let is_certain = Cell::new(true);
     let is_impossible_from_start = |ops: &[RegisterOp]| {
-        let result = register.check(ops, start, super::MINIMIZE_BUDGET);
+        let result = register.check(ops, start, MINIMIZE_BUDGET);
         is_certain.set(is_certain.get() && !matches!(result, CheckResult::Unknown(_)));
         matches!(result, CheckResult::Violated(_))
     };

@@ -56,10 +56,10 @@
 //!
 //! `file` decodes a file, and `edn` parses values and keeps their positions. `events` reads events, and `pairing` pairs
 //! each invocation with its completion, in the order of `timestamp` if need be. `porcupine` and `etcd` read operations.
-//! `reader` chooses among them, and returns a `history`.
+//! `reader` chooses among them, and returns a `history`. `model` has the operations of each model.
 //! For registers, `register` converts the operations to calls for [`linearizable`](super::linearizable), with the help
 //! of `appends` and `order`, and `minimize` drops responses as long as the checker still reports a violation. `initial` has the
-//! initial values.
+//! initial values, and `register_op` the types that these modules share.
 //! `results` builds the evidence over all keys, and `render` draws it. `json_lines` writes histories.
 
 mod appends;
@@ -71,11 +71,13 @@ mod history;
 mod initial;
 pub mod json_lines;
 mod minimize;
+mod model;
 mod order;
 mod pairing;
 mod porcupine;
 mod reader;
 mod register;
+mod register_op;
 mod render;
 mod results;
 mod set;
@@ -85,89 +87,15 @@ mod timestamp;
 mod unique_ids;
 
 use std::fmt::{self, Write};
-use std::ops::Range;
 
-use clap::ValueEnum;
 use netsplit_format::source::{ScenarioError, Source};
 
 pub use self::file::decode;
 use self::history::{Operation, Outcome, RecordedHistory};
 pub use self::initial::InitialValue;
+pub use self::model::Model;
+use self::model::{known_operation, unknown_operation_at};
 use super::CheckResult;
-
-/// The limit of states for each check while a counterexample is minimized. There are many such checks, and one without
-/// a result costs at most one more operation in the counterexample.
-const MINIMIZE_BUDGET: u64 = 20_000;
-
-/// The data type that a history belongs to, which determines its operations and its guarantee.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
-pub enum Model {
-    /// Reads and writes
-    Register,
-    /// Reads, writes and compare-and-sets
-    CasRegister,
-    /// Keys with get, put, append, delete and cas
-    Kv,
-    /// Elements are added, and all are read
-    Set,
-    /// Ids are generated, each once
-    Ids,
-}
-
-impl Model {
-    /// The names of its operations.
-    fn operations(self) -> &'static [&'static str] {
-        match self {
-            Model::Register => &["read", "write"],
-            Model::CasRegister => &["read", "write", "cas"],
-            Model::Kv => &["get", "put", "append", "delete", "cas", "read", "write"],
-            Model::Set => &["add", "read"],
-            Model::Ids => &["generate"],
-        }
-    }
-
-    /// Returns true for an operation of this model. A register also has the names of a key-value store.
-    fn has(self, f: &str) -> bool {
-        let f = match (self, f) {
-            (Model::Register | Model::CasRegister, "get") => "read",
-            (Model::Register | Model::CasRegister, "put") => "write",
-            _ => f,
-        };
-        self.operations().contains(&f)
-    }
-
-    /// The guarantee that is checked.
-    fn guarantee(self) -> &'static str {
-        match self {
-            Model::Register | Model::CasRegister | Model::Kv => "linearizable",
-            Model::Set => "every read returns all known elements",
-            Model::Ids => "no id is issued twice",
-        }
-    }
-}
-
-/// The name of an operation as the models write it, whatever its letter case in the file.
-fn operation_name(f: &str) -> &str {
-    if matches!(f, "read" | "write" | "cas" | "get" | "put") {
-        return f;
-    }
-    known_operation(f).unwrap_or(edn::bare(f))
-}
-
-/// The operation of any model that has this name.
-fn known_operation(f: &str) -> Option<&'static str> {
-    let all = Model::value_variants().iter();
-    let mut all = all.flat_map(|model| model.operations());
-    let f = edn::bare(f);
-    all.find(|known| known.eq_ignore_ascii_case(f)).copied()
-}
-
-impl fmt::Display for Model {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let value = self.to_possible_value();
-        f.write_str(value.as_ref().map_or("", |value| value.get_name()))
-    }
-}
 
 /// Result for a recorded history.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -299,7 +227,7 @@ fn refuse_skipped_clients(
         && let Some(f) = processes.find_map(|process| recorded.skipped.get(&process))
     {
         let name = f.name().unwrap_or(&source.text[f.at.clone()]);
-        return Err(unknown_at(source, model, name, f.at.clone()));
+        return Err(unknown_operation_at(source, model, name, f.at.clone()));
     }
     Ok(())
 }
@@ -327,7 +255,7 @@ fn all_reads_failed(operations: &[Operation<'_>]) -> bool {
 
 /// The indices of the operations by key, in the order of the file.
 fn by_key(operations: &[Operation<'_>]) -> Vec<(String, Vec<usize>)> {
-    let mut slots = register::Values::default();
+    let mut slots = register_op::Values::default();
     let mut keys: Vec<(String, Vec<usize>)> = Vec::new();
     let mut key = String::new();
     for (position, operation) in operations.iter().enumerate() {
@@ -344,17 +272,6 @@ fn by_key(operations: &[Operation<'_>]) -> Vec<(String, Vec<usize>)> {
     keys
 }
 
-/// The error for an operation that a model does not have.
-fn unknown(source: &Source, model: Model, operation: &Operation<'_>) -> ScenarioError {
-    unknown_at(source, model, operation.f, operation.at.clone())
-}
-
-fn unknown_at(source: &Source, model: Model, f: &str, at: Range<usize>) -> ScenarioError {
-    let what = format!("known operation of the model `{model}`");
-    let known = model.operations();
-    ScenarioError::unknown(source, Some(at), &what, f, known.iter().copied())
-}
-
 /// As in `history.edn: 8 operations by 4 processes, 1 of unknown outcome; as register`.
 ///
 /// Adds the first [`other_value_note`] in the same pass.
@@ -366,7 +283,7 @@ fn summary(
     notes: &mut Vec<String>,
 ) -> String {
     let operations = &recorded.operations;
-    let (mut failed, mut open, mut processes) = (0, 0, register::Values::default());
+    let (mut failed, mut open, mut processes) = (0, 0, register_op::Values::default());
     let mut note = None;
     for operation in operations {
         note = note.or_else(|| other_value_note(recorded, operation));

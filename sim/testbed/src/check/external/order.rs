@@ -16,7 +16,7 @@
 
 use netsplit::SortedSet;
 
-use super::register::{Effect, RegisterOp, Values};
+use super::register_op::{Effect, RegisterOp, Values};
 use crate::sort::SortByNumber;
 
 /// The approximate memory limit of the search, in bytes.

@@ -8,6 +8,7 @@ use netsplit_format::source::{ScenarioError, Source, nearest};
 use super::edn::{Form, FormKind};
 use super::events::{EVENT_HELP, Event};
 use super::history::{Operation, Outcome};
+use super::model::operation_name;
 
 /// Operations that write their value.
 const WRITES: [&str; 3] = ["write", "put", "add"];
@@ -112,7 +113,7 @@ fn mismatch(operation: &Operation<'_>, response: &Event<'_>) -> Option<&'static 
     if response
         .f
         .name()
-        .is_some_and(|f| super::operation_name(f) != operation.f)
+        .is_some_and(|f| operation_name(f) != operation.f)
     {
         return Some("`f`");
     }
@@ -173,7 +174,7 @@ fn invocation<'a>(
     };
     Ok(Operation {
         process: event.process,
-        f: super::operation_name(f),
+        f: operation_name(f),
         at: event.f.at.clone(),
         key: event.key.clone().map(Box::new),
         input: event

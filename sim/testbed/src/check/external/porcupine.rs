@@ -26,7 +26,7 @@ use netsplit_format::source::{ScenarioError, Source};
 
 use super::edn::{Form, FormKind};
 use super::etcd;
-use super::history::{self, Operation, Outcome, RecordedHistory};
+use super::history::{self, KeyEffect, Operation, Outcome, PorcupineEntry, RecordedHistory};
 use super::timestamp::Timestamp;
 
 /// The expected form of an operation, for error messages.
@@ -55,23 +55,6 @@ const IDENTITIES: [&str; 8] = [
     "version",
     "arg",
 ];
-
-/// An operation as Porcupine writes it.
-pub(super) struct Entry<'f, 'a> {
-    pub(super) process: &'a str,
-    pub(super) input: &'f Form<'a>,
-    pub(super) output: &'f Form<'a>,
-    pub(super) at: Range<usize>,
-}
-
-/// Effect of an entry on one key, without its times.
-pub(super) struct Effect<'a> {
-    pub(super) f: &'static str,
-    pub(super) at: Range<usize>,
-    pub(super) key: Option<Form<'a>>,
-    pub(super) input: Form<'a>,
-    pub(super) end: Outcome<'a>,
-}
 
 /// Returns true if a value has the fields of an operation.
 pub(super) fn is_operation(form: &Form<'_>) -> bool {
@@ -197,7 +180,7 @@ fn entry<'f, 'a>(
     form: &'f Form<'a>,
     nothing: &'f Form<'a>,
     has_returned: bool,
-) -> Result<Entry<'f, 'a>, ScenarioError> {
+) -> Result<PorcupineEntry<'f, 'a>, ScenarioError> {
     let without = |name: &str| {
         let message = format!("this operation has no `{name}`");
         ScenarioError::new(source, Some(form.at.clone()), message).help(OPERATION_HELP)
@@ -206,7 +189,7 @@ fn entry<'f, 'a>(
     if output.is_none() && has_returned {
         return Err(without("Output"));
     }
-    Ok(Entry {
+    Ok(PorcupineEntry {
         process: process(form),
         input: form.get("input").ok_or_else(|| without("Input"))?,
         output: output.unwrap_or(nothing),
@@ -255,9 +238,9 @@ fn times_of<'a>(
 /// The effect of an operation of a user's own type.
 fn effect<'a>(
     source: &Source,
-    entry: &Entry<'_, 'a>,
+    entry: &PorcupineEntry<'_, 'a>,
     is_ok_for_cas: bool,
-) -> Result<Effect<'a>, ScenarioError> {
+) -> Result<KeyEffect<'a>, ScenarioError> {
     let (input, output) = (entry.input, entry.output);
     let refuse = |at: &Range<usize>, message: String| {
         Err(ScenarioError::new(source, Some(at.clone()), message).help(OPERATION_HELP))
@@ -294,7 +277,7 @@ fn effect<'a>(
             format!("this `Output` of a `{f}` has no `Value`"),
         );
     };
-    Ok(Effect {
+    Ok(KeyEffect {
         f,
         at: name.at.clone(),
         key,

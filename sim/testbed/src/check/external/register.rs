@@ -4,111 +4,22 @@
 //! more write, before all others, sets the initial value. So `nil` is a value like any other that can be written and
 //! compared, and a register can be checked from any initial value.
 
-use std::borrow::Cow;
-use std::hash::{Hash, Hasher};
-
-use hashbrown::HashTable;
 use netsplit::kv::{Key, KvCall, Request, Response, Revision, Value};
 use netsplit::{NodeId, OpId, SortedSet, Time};
 use netsplit_format::source::{ScenarioError, Source};
-use rustc_hash::FxHasher;
 
 use super::appends::{self, Interpretation};
-use super::edn::{Form, FormKind, with_canonical_escapes};
+use super::edn::{Form, FormKind};
 use super::history::{Operation, Outcome};
-use super::{MINIMIZE_BUDGET, Model, initial, order};
+use super::model::{Model, unknown_operation};
+use super::order;
+use super::register_op::{Effect, RegisterOp, Values, notations, text};
 use crate::check::linearizable::{self, Calls};
 use crate::check::{Call, CheckResult};
 
-/// Effect of an operation on its register, with the numbers of values.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Effect {
-    /// Returned this value.
-    Read(u32),
-    /// Set this value.
-    Write(u32),
-    /// Found the first value, and set the second.
-    CompareAndSet(u32, u32),
-    /// Appended this value to the present one.
-    Append(u32),
-}
-
-/// An operation on a register.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct RegisterOp {
-    pub(super) effect: Effect,
-    /// Its index among the operations of the file.
-    pub(super) operation: u32,
-    pub(super) invoked: u64,
-    /// `u64::MAX` if the outcome is unknown: it may take effect at any later time, or never.
-    pub(super) returned: u64,
-}
-
-impl RegisterOp {
-    /// The same operation with an unknown outcome; none for a read, which then has no effect.
-    pub(super) fn open(self) -> Option<RegisterOp> {
-        let is_read = matches!(self.effect, Effect::Read(_));
-        (!is_read).then_some(RegisterOp {
-            returned: u64::MAX,
-            ..self
-        })
-    }
-}
-
-/// The values of a register, numbered.
-#[derive(Default, Debug)]
-pub(super) struct Values {
-    /// The texts of all values, one after another.
-    texts: String,
-    /// The end of each.
-    ends: Vec<usize>,
-    /// The numbers, by the hashes of their texts. Each has its hash with it, so that the table grows without reading the texts.
-    numbers: HashTable<(u32, u32)>,
-}
-
-impl Values {
-    pub(super) fn number(&mut self, text: &str) -> u32 {
-        if let Some(number) = self.known(text) {
-            return number;
-        }
-        let number = self.ends.len() as u32;
-        self.texts.push_str(text);
-        self.ends.push(self.texts.len());
-        let (hash, hash_in) = (hash_of(text), |&(_, hash): &(u32, u32)| widen(hash));
-        self.numbers
-            .insert_unique(widen(hash), (number, hash), hash_in);
-        number
-    }
-
-    pub(super) fn len(&self) -> usize {
-        self.ends.len()
-    }
-
-    /// The number of a text that has one.
-    pub(super) fn known(&self, text: &str) -> Option<u32> {
-        let hash = hash_of(text);
-        let is_same = |&(number, its): &(u32, u32)| its == hash && self.text(number) == text;
-        let found = self.numbers.find(widen(hash), is_same);
-        found.map(|(number, _)| *number)
-    }
-
-    pub(super) fn text(&self, number: u32) -> &str {
-        let number = number as usize;
-        let start = number.checked_sub(1).map_or(0, |before| self.ends[before]);
-        &self.texts[start..self.ends[number]]
-    }
-}
-
-/// The table reads the highest bits of a hash as well as the lowest.
-fn widen(hash: u32) -> u64 {
-    u64::from(hash) << 32 | u64::from(hash)
-}
-
-fn hash_of(text: &str) -> u32 {
-    let mut hasher = const { FxHasher::default() };
-    text.hash(&mut hasher);
-    hasher.finish() as u32
-}
+/// The limit of states for each check while a counterexample is minimized. There are many such checks, and one without
+/// a result costs at most one more operation in the counterexample.
+pub(super) const MINIMIZE_BUDGET: u64 = 20_000;
 
 /// The operations on one register.
 #[derive(Debug)]
@@ -152,7 +63,7 @@ impl Register {
         }
         let start = match initial {
             Some(given) => {
-                let [plain, quoted] = initial::notations(model, given)?;
+                let [plain, quoted] = notations(model, given)?;
                 let is_quoted = values.known(&plain).is_none() && values.known(&quoted).is_some();
                 values.number(if is_quoted { &quoted } else { &plain })
             }
@@ -318,7 +229,7 @@ fn effect(
     values: &mut Values,
 ) -> Result<Option<Effect>, ScenarioError> {
     if !model.has(operation.f) {
-        return Err(super::unknown(source, model, operation));
+        return Err(unknown_operation(source, model, operation));
     }
     let nothing = Form::nil(0..0);
     let mut number = |form: &Form<'_>| values.number(&text(model, form));
@@ -344,16 +255,4 @@ fn effect(
         },
         _ => Effect::Write(number(&operation.input)),
     }))
-}
-
-/// The text by which a value is compared. In a key-value store `nil` and the empty string both mean absent, since a
-/// store with appends starts with either. Strings lose their quotes, so that they can be concatenated.
-pub(super) fn text<'a>(model: Model, form: &Form<'a>) -> Cow<'a, str> {
-    match (model, &form.kind) {
-        (Model::Kv, FormKind::Nil) => "".into(),
-        (Model::Kv, FormKind::Text(text)) => with_canonical_escapes(text),
-        (_, FormKind::Nil) => "nil".into(),
-        (_, FormKind::Plain(text)) => (*text).into(),
-        _ => form.to_string().into(),
-    }
 }

@@ -4,8 +4,9 @@ use netsplit_format::source::{ScenarioError, Source};
 
 use super::history::{Operation, RecordedHistory};
 use super::minimize::Counterexample;
+use super::model::{Model, unknown_operation};
 use super::register::Register;
-use super::{Model, initial, minimize, render, set, unique_ids};
+use super::{initial, minimize, render, set, unique_ids};
 use crate::check::CheckResult;
 use crate::sort::SortByNumber;
 
@@ -157,7 +158,7 @@ pub(super) fn generators(
 ) -> Result<CheckResult, ScenarioError> {
     let is_other = |operation: &&Operation<'_>| operation.f != "generate";
     if let Some(other) = recorded.operations.iter().find(is_other) {
-        return Err(super::unknown(source, Model::Ids, other));
+        return Err(unknown_operation(source, Model::Ids, other));
     }
     let mut anomalies = Vec::new();
     for (key, positions) in keys {

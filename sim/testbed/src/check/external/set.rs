@@ -13,9 +13,9 @@
 use netsplit::{SortedMap, SortedSet};
 use netsplit_format::source::{ScenarioError, Source};
 
-use super::Model;
 use super::edn::{Form, FormKind};
 use super::history::{Operation, Outcome, RecordedHistory};
+use super::model::{Model, unknown_operation};
 use crate::sort::SortByNumber;
 
 /// Violation of the rule by one element.
@@ -94,7 +94,7 @@ pub(super) fn check<'o>(
                     found,
                 });
             }
-            _ => return Err(super::unknown(source, Model::Set, operation)),
+            _ => return Err(unknown_operation(source, Model::Set, operation)),
         }
     }
     result

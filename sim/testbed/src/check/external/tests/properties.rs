@@ -7,7 +7,8 @@ use proptest::prelude::*;
 use super::super::edn::Form;
 use super::super::history::{Operation, Outcome, RecordedHistory};
 use super::super::reader;
-use super::super::register::{Register, RegisterOp};
+use super::super::register::Register;
+use super::super::register_op::RegisterOp;
 use super::super::{minimize, order, set};
 use super::*;
 

@@ -1,0 +1,127 @@
+//! Operations on a register, and the interned values that they refer to.
+
+use std::borrow::Cow;
+use std::hash::{Hash, Hasher};
+
+use hashbrown::HashTable;
+use netsplit_format::source::{ScenarioError, Source};
+use rustc_hash::FxHasher;
+
+use super::edn::{Form, FormKind, Reader, with_canonical_escapes};
+use super::model::Model;
+
+/// Effect of an operation on its register, with the numbers of values.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Effect {
+    /// Returned this value.
+    Read(u32),
+    /// Set this value.
+    Write(u32),
+    /// Found the first value, and set the second.
+    CompareAndSet(u32, u32),
+    /// Appended this value to the present one.
+    Append(u32),
+}
+
+/// An operation on a register.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct RegisterOp {
+    pub(super) effect: Effect,
+    /// Its index among the operations of the file.
+    pub(super) operation: u32,
+    pub(super) invoked: u64,
+    /// `u64::MAX` if the outcome is unknown: it may take effect at any later time, or never.
+    pub(super) returned: u64,
+}
+
+impl RegisterOp {
+    /// The same operation with an unknown outcome; none for a read, which then has no effect.
+    pub(super) fn open(self) -> Option<RegisterOp> {
+        let is_read = matches!(self.effect, Effect::Read(_));
+        (!is_read).then_some(RegisterOp {
+            returned: u64::MAX,
+            ..self
+        })
+    }
+}
+
+/// Interned values of a register: each distinct text has a number.
+#[derive(Default, Debug)]
+pub(super) struct Values {
+    /// The texts of all values, one after another.
+    texts: String,
+    /// End offset of each text in `texts`.
+    ends: Vec<usize>,
+    /// The numbers, by the hashes of their texts. Each has its hash with it, so that the table grows without reading the texts.
+    numbers: HashTable<(u32, u32)>,
+}
+
+impl Values {
+    pub(super) fn number(&mut self, text: &str) -> u32 {
+        if let Some(number) = self.known(text) {
+            return number;
+        }
+        let number = self.ends.len() as u32;
+        self.texts.push_str(text);
+        self.ends.push(self.texts.len());
+        let (hash, hash_in) = (hash_of(text), |&(_, hash): &(u32, u32)| widen(hash));
+        self.numbers
+            .insert_unique(widen(hash), (number, hash), hash_in);
+        number
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.ends.len()
+    }
+
+    /// Number of a text, if it is interned.
+    pub(super) fn known(&self, text: &str) -> Option<u32> {
+        let hash = hash_of(text);
+        let is_same = |&(number, its): &(u32, u32)| its == hash && self.text(number) == text;
+        let found = self.numbers.find(widen(hash), is_same);
+        found.map(|(number, _)| *number)
+    }
+
+    pub(super) fn text(&self, number: u32) -> &str {
+        let number = number as usize;
+        let start = number.checked_sub(1).map_or(0, |before| self.ends[before]);
+        &self.texts[start..self.ends[number]]
+    }
+}
+
+/// The table reads the highest bits of a hash as well as the lowest.
+fn widen(hash: u32) -> u64 {
+    u64::from(hash) << 32 | u64::from(hash)
+}
+
+fn hash_of(text: &str) -> u32 {
+    let mut hasher = const { FxHasher::default() };
+    text.hash(&mut hasher);
+    hasher.finish() as u32
+}
+
+/// The text by which a value is compared. In a key-value store `nil` and the empty string both mean absent, since a
+/// store with appends starts with either. Strings lose their quotes, so that they can be concatenated.
+pub(super) fn text<'a>(model: Model, form: &Form<'a>) -> Cow<'a, str> {
+    match (model, &form.kind) {
+        (Model::Kv, FormKind::Nil) => "".into(),
+        (Model::Kv, FormKind::Text(text)) => with_canonical_escapes(text),
+        (_, FormKind::Nil) => "nil".into(),
+        (_, FormKind::Plain(text)) => (*text).into(),
+        _ => form.to_string().into(),
+    }
+}
+
+/// The texts that a given value may have in the file. A shell drops the quotes of a string.
+pub(super) fn notations(model: Model, given: &str) -> Result<[String; 2], ScenarioError> {
+    let source = Source::new("--initial", given);
+    let forms = Reader::of(&source, 0..given.len()).all()?;
+    let quoted = match model {
+        Model::Kv => given.to_owned(),
+        _ => format!("\"{given}\""),
+    };
+    Ok(match &forms[..] {
+        [form] => [text(model, form).into_owned(), quoted],
+        _ => [quoted.clone(), quoted],
+    })
+}
