@@ -7,6 +7,7 @@ mod ci;
 mod detect_bugs;
 mod determinism;
 mod event_pairs;
+mod exit_code;
 mod files;
 mod interrupt;
 mod merge;
@@ -33,6 +34,7 @@ use netsplit_testbed::run::{Run, Runnable, Summary, Verdict};
 use netsplit_testbed::scenario::{Source, scenario_seeds};
 use netsplit_testbed::world::runtime::Backend;
 
+use self::exit_code::{INVALID, SUCCESS, code};
 use self::files::{create, file, try_folder, try_reports, try_target, write, wrong};
 use self::stdout::print;
 use crate::explore;
@@ -46,15 +48,6 @@ const FOLDER: &str = "scenarios";
 
 /// Number of scenarios up to which `run` also tells what clients lost.
 const FEW: usize = 3;
-
-/// Everything is as expected.
-const FINE: u8 = 0;
-/// A guarantee or invariant is violated.
-const VIOLATION: u8 = 1;
-/// A verdict is unknown.
-const UNKNOWN: u8 = 2;
-/// The command or a scenario is invalid.
-const WRONG: u8 = 3;
 
 /// A deterministic simulation testbed for replication protocols.
 ///
@@ -170,12 +163,12 @@ pub fn run(
             // Help and version are asked for; anything else is wrong.
             let wrong = error.use_stderr();
             let _ = error.print();
-            return if wrong { WRONG } else { FINE };
+            return if wrong { INVALID } else { SUCCESS };
         }
     };
     if let Err(error) = modes.iter().try_for_each(|mode| mode.check_declaration()) {
         diagnostic::print(&error);
-        return WRONG;
+        return INVALID;
     }
     watchdog::start();
     let done = match cli.command {
@@ -196,13 +189,13 @@ pub fn run(
     };
     let code = done.unwrap_or_else(|report| {
         diagnostic::print(report.as_ref());
-        WRONG
+        INVALID
     });
     match stdout::finish() {
         None => code,
         Some(error) => {
             eprintln!("standard output: {error}");
-            WRONG
+            INVALID
         }
     }
 }
@@ -427,14 +420,6 @@ fn threads(asked: Option<u16>) -> usize {
     asked.map(usize::from).or_else(cores).unwrap_or(1)
 }
 
-fn code(worst: Option<Verdict>) -> u8 {
-    match worst {
-        Some(Verdict::Violated) => VIOLATION,
-        Some(Verdict::Unknown) => UNKNOWN,
-        Some(Verdict::Holds) | None => FINE,
-    }
-}
-
 /// Progress bar on a terminal; hidden elsewhere.
 fn progress(runs: u64) -> ProgressBar {
     if !io::stderr().is_terminal() {
@@ -478,7 +463,7 @@ fn list(modes: &[&dyn AnyMode], only: Option<&str>) -> Result<u8, Report> {
         None => modes.to_vec(),
     };
     print(&list::render(&wanted, &schema::docs(modes)));
-    Ok(FINE)
+    Ok(SUCCESS)
 }
 
 /// Prints the schema or the manual of scenario files, of all modes or of one.
@@ -496,5 +481,5 @@ fn print_form(
         (Some(_), Some(mode)) => manual::page(mode),
     };
     print(&text);
-    Ok(FINE)
+    Ok(SUCCESS)
 }

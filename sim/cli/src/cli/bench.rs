@@ -7,7 +7,8 @@ use clap::Args;
 use miette::Report;
 use netsplit_testbed::modes::AnyMode;
 
-use super::{FINE, Testbed, VIOLATION, print, progress, threads, write};
+use super::exit_code::{SUCCESS, VIOLATION};
+use super::{Testbed, print, progress, threads, write};
 use crate::bench::{self, Results, baseline, matrix};
 use crate::report::throughput;
 
@@ -57,12 +58,12 @@ impl Testbed<'_> {
         let page = throughput::page(&modes, &results);
         let Some(folder) = &args.out else {
             print(&page);
-            return Ok(FINE);
+            return Ok(SUCCESS);
         };
         draw(&folder.join("throughput.svg"), &modes, &results)?;
         write(&folder.join("throughput.md"), &page)?;
         write(&folder.join(FIGURES), &in_lines(&results))?;
-        Ok(FINE)
+        Ok(SUCCESS)
     }
 
     /// Reads the file of `--check`. That option also takes a mode that follows it for its file.
@@ -81,7 +82,7 @@ impl Testbed<'_> {
         let changed = baseline::compare(committed, results);
         if changed.is_empty() {
             print(&format!("{} cases: as committed\n", results.len()));
-            return FINE;
+            return SUCCESS;
         }
         print(&format!(
             "{}\n{} of {} cases differ. If that is intended: {} bench --out reports\n",

@@ -7,7 +7,9 @@ use miette::Report;
 use netsplit_testbed::check::external::{self, InitialValue, Model, json_lines};
 use netsplit_testbed::check::{BUDGET, Call, CheckResult};
 
-use super::{FINE, UNKNOWN, VIOLATION, print};
+use super::exit_code::{SUCCESS, UNKNOWN, VIOLATION};
+use super::files;
+use super::stdout::print;
 
 #[derive(Args)]
 pub(super) struct CheckArgs {
@@ -28,11 +30,11 @@ pub(super) struct CheckArgs {
 
 /// Checks the history, and prints the result.
 pub(super) fn run(args: &CheckArgs) -> Result<u8, Report> {
-    let source = super::file(&args.file)?;
+    let source = files::file(&args.file)?;
     let report = external::check_from(&source, args.model, args.budget, &args.initial)?;
     print(&report.to_string());
     Ok(match report.result {
-        CheckResult::Holds => FINE,
+        CheckResult::Holds => SUCCESS,
         CheckResult::Violated(_) => VIOLATION,
         CheckResult::Unknown(_) => UNKNOWN,
     })
@@ -46,5 +48,5 @@ pub(super) fn write(path: &Path, calls: Option<Vec<Call>>) -> Result<(), Report>
             "this mode does not guarantee linearizability, so --history has nothing to write"
         )
     })?;
-    super::write(path, &json_lines::write(&calls))
+    files::write(path, &json_lines::write(&calls))
 }

@@ -7,8 +7,9 @@ use indicatif::ProgressBar;
 use miette::Report;
 use netsplit_testbed::modes::AnyMode;
 
+use super::exit_code::{SUCCESS, VIOLATION};
 use super::sweep::known_bug;
-use super::{FINE, Testbed, VIOLATION, print, threads, write};
+use super::{Testbed, print, threads, write};
 use crate::explore::bug_detection;
 use crate::explore::shrink::Shrinker;
 use crate::report::{self, counted};
@@ -96,6 +97,6 @@ impl Testbed<'_> {
                 Some(folder) => write(&folder.join(format!("{}.md", mode.name())), &page)?,
             }
         }
-        Ok(if missed == 0 { FINE } else { VIOLATION })
+        Ok(if missed == 0 { SUCCESS } else { VIOLATION })
     }
 }

@@ -13,8 +13,9 @@ use netsplit_testbed::run::Verdict;
 use netsplit_testbed::scenario::seed_range;
 use rustc_hash::FxBuildHasher;
 
+use super::exit_code::{SUCCESS, UNKNOWN, VIOLATION};
 use super::summary::SweepSummary;
-use super::{FINE, Testbed, UNKNOWN, VIOLATION, print, threads, try_folder, try_reports, write};
+use super::{Testbed, print, threads, try_folder, try_reports, write};
 use crate::explore::failure_groups::{FailureGroup, FailureGroups};
 use crate::explore::result_lines;
 use crate::explore::sweep::SeedResult;
@@ -160,7 +161,7 @@ impl Testbed<'_> {
         }
         try_reports(&args.summary)?;
         let (mut all, incomplete) = self.read_results(&args.files)?;
-        let (mut code, mut markdown) = (FINE, String::from("## Sweeps\n"));
+        let (mut code, mut markdown) = (SUCCESS, String::from("## Sweeps\n"));
         for merged in &mut all {
             let goals = self.mode(&merged.mode)?.goals();
             let (title, warning) = (merged.title(), merged.warning());
@@ -177,11 +178,11 @@ impl Testbed<'_> {
             }
             let own = match (warning.is_empty(), merged.summary.code()) {
                 (false, _) => VIOLATION,
-                (true, FINE) if !missing.is_empty() => UNKNOWN,
+                (true, SUCCESS) if !missing.is_empty() => UNKNOWN,
                 (true, code) => code,
             };
             code = match (code, own) {
-                (FINE, other) | (other, FINE) => other,
+                (SUCCESS, other) | (other, SUCCESS) => other,
                 (one, other) => one.min(other),
             };
         }
@@ -190,7 +191,7 @@ impl Testbed<'_> {
             let _ = writeln!(markdown, "\n{warning}");
         }
         // With --seeds it is known whether another file has the seed of a cut line.
-        if code == FINE && incomplete.has_cut_line && args.seeds.is_none() {
+        if code == SUCCESS && incomplete.has_cut_line && args.seeds.is_none() {
             code = UNKNOWN;
         }
         for group in all.iter().flat_map(|merged| merged.failures.iter()) {

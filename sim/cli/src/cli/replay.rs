@@ -10,7 +10,8 @@ use netsplit_testbed::run::{Run, Runnable, Verdict};
 use netsplit_testbed::scenario::Source;
 use netsplit_testbed::world::runtime::Backend;
 
-use super::{Testbed, check, code, print, threads, write};
+use super::exit_code::code;
+use super::{Testbed, check, print, threads, write};
 use crate::explore::shrink::Shrinker;
 use crate::report::trace::{self, TraceFilter};
 use crate::report::{TimeRange, list_item, timeline, verdict};

@@ -9,7 +9,8 @@ use miette::Report;
 use netsplit_testbed::modes;
 use netsplit_testbed::scenario::Source;
 
-use super::{FINE, Testbed, WRONG, interrupt, print, threads, write};
+use super::exit_code::{INVALID, SUCCESS};
+use super::{Testbed, interrupt, print, threads, write};
 use crate::explore::shrink::{Failure, Shrinker};
 use crate::report::counted;
 
@@ -55,13 +56,13 @@ impl Testbed<'_> {
                 "{}, {seeds}: nothing is violated, so there is no failure to shrink",
                 source.path
             );
-            return Ok(WRONG);
+            return Ok(INVALID);
         };
         match &args.out {
             None => print(&text),
             Some(path) => write(path, &text)?,
         }
-        Ok(FINE)
+        Ok(SUCCESS)
     }
 
     /// The smallest scenario that is found within a time and fails as this one does; `None` if this one passes. Standard error

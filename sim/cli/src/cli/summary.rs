@@ -4,7 +4,7 @@ use netsplit::SortedMap;
 use netsplit_testbed::run::Verdict;
 use netsplit_testbed::world::event_pairs::EventPairs;
 
-use super::{FINE, UNKNOWN, VIOLATION};
+use super::exit_code::{SUCCESS, UNKNOWN, VIOLATION};
 use crate::explore::sweep::SeedResult;
 
 /// Failing seeds that are shown for each violated guarantee.
@@ -90,7 +90,7 @@ impl SweepSummary {
 
     pub(super) fn code(&self) -> u8 {
         match (self.violated, self.unknown) {
-            (0, 0) => FINE,
+            (0, 0) => SUCCESS,
             (0, _) => UNKNOWN,
             _ => VIOLATION,
         }

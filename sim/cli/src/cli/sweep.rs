@@ -16,8 +16,9 @@ use netsplit_testbed::world::runtime::Backend;
 use rustc_hash::FxBuildHasher;
 
 use super::determinism;
+use super::exit_code::{SUCCESS, UNKNOWN};
 use super::summary::SweepSummary;
-use super::{FINE, Testbed, UNKNOWN, event_pairs, find_mode, interrupt, print, progress, threads};
+use super::{Testbed, event_pairs, find_mode, interrupt, print, progress, threads};
 use crate::explore::result_lines::{self, Encoding};
 use crate::explore::sweep::{self, SeedResult, Shard};
 use crate::report::list_item;
@@ -220,7 +221,7 @@ impl Testbed<'_> {
         let goals = mode.goals();
         if let Some(seed) = args.print_scenario {
             print(&mode.draw(seed, bug)?.text);
-            return Ok(FINE);
+            return Ok(SUCCESS);
         }
         let endless = args.minutes.map(|_| 0..u64::MAX);
         let seeds = args.seeds.clone().or(endless).unwrap_or(SEEDS);
@@ -277,7 +278,7 @@ impl Testbed<'_> {
         self.tell_swept(mode, bug, &sum.shown, &done)?;
         self.keep_failures(args, mode, bug, &sum.shown)?;
         Ok(match sum.code() {
-            FINE if interrupt::asked() => UNKNOWN,
+            SUCCESS if interrupt::asked() => UNKNOWN,
             code => code,
         })
     }

@@ -15,7 +15,7 @@ use netsplit_testbed::world::runtime::Backend;
 use serde::Serialize;
 
 use self::events::Recording;
-use self::size::Subject;
+use self::size::{Subject, micros};
 use super::{TimeRange, verdict};
 
 const PAGE: &str = include_str!("page.html");
@@ -213,8 +213,4 @@ impl<'a> Fault<'a> {
             parts: happened.map(part).collect(),
         }
     }
-}
-
-fn micros(at: Time) -> u64 {
-    at.as_nanos() / 1000
 }

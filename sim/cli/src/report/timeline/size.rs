@@ -8,7 +8,6 @@ use netsplit_testbed::run::Run;
 
 use super::super::TimeRange;
 use super::events::{Mark, NodeState, Recording};
-use super::micros;
 use super::outline::{Grid, Outline};
 
 /// Largest size of the events of a page in bytes, so that a browser opens it at once.
@@ -229,6 +228,10 @@ impl Subject {
         }
         parts
     }
+}
+
+pub(super) fn micros(at: Time) -> u64 {
+    at.as_nanos() / 1000
 }
 
 #[cfg(test)]
