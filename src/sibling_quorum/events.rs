@@ -36,6 +36,8 @@ pub enum Event {
     RefusesOldPrimary(NodeId, Epoch),
     /// A node has removed the entries from this position on, since they conflict with the primary's.
     RollsBack(Seq),
+    /// A node has replaced its log up to this position by a copy of the resources.
+    Compacts(Seq),
     /// A primary has found that the resources of a backup differ from its own.
     ReplicaDiverged(NodeId),
     /// A primary starts a state transfer to a node.
@@ -99,6 +101,7 @@ netsplit::kinds! { Event {
     "corrupt record" => Self::CorruptRecord,
     "disk is empty" => Self::DiskIsEmpty,
     "disk failed" => Self::DiskFailed(_),
+    "compacts" => Self::Compacts(_),
 } }
 
 impl From<RecoveryError> for Event {
@@ -127,6 +130,7 @@ impl fmt::Display for Event {
             | Event::Deposed(epoch)
             | Event::StepsDown(epoch)
             | Event::LeaseExpired(epoch) => write!(f, ", epoch {epoch}"),
+            Event::Compacts(seq) => write!(f, " up to {seq}"),
             Event::RollsBack(seq) => write!(f, " from {seq}"),
             Event::StateTransfer(node) | Event::ReplaysLog(node) | Event::HandsOver(node) => {
                 write!(f, " to {node}")

@@ -394,7 +394,8 @@ impl GroupHistory {
             found.push(two_primaries(other, me, epoch));
         }
         let log = &replica.durable.log;
-        let all = (0..).zip(&self.accepted);
+        let base = log.base().seq.0;
+        let all = (base..).zip(self.accepted.iter().skip(base as usize));
         let mut all = all.filter_map(|(seq, accepted)| Some((Seq(seq), accepted.as_ref()?)));
         let missing = all.find(|(seq, accepted)| {
             let has = |at: Epoch| at == accepted.entry.epoch;

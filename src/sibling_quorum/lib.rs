@@ -56,7 +56,8 @@
 //!   present value after a timeout;
 //! * an order among the updates of different clients that are in flight at once;
 //! * a bound on response times while a fault lasts, or under more load than the machines can bear;
-//! * bounded disk space: logs are not compacted, and each resource remembers the last update of each client.
+//! * bounded disk space: logs are not compacted while a member is down, controllers do not compact their disks, and each
+//!   resource remembers the last update of each client.
 //!
 //! Differences from the source, and decisions where it is silent:
 //!
@@ -79,7 +80,7 @@
 //! of the controllers, the registration, the retries and the recovery that the text describes.
 //!
 //! In reading order: [`quorum`], [`log`], [`request`], [`state_machine`], [`group_config`], [`message`], [`events`],
-//! [`storage`], [`server`]; managing nodes: [`node`], [`replica`], [`backup`], [`state_transfer`]; the primary:
+//! [`storage`], [`server`]; managing nodes: [`node`], [`replica`], [`backup`], [`state_transfer`], `compaction`; the primary:
 //! [`primary`], `client_requests`, [`membership`], [`progress`], `replication`; controllers: [`controller`], [`failover`],
 //! `config_register`; clients: [`client`], [`routing`]; then [`options`], [`invariants`] with `quorum_invariants`,
 //! `primary_invariants`, `membership_invariants`, `controller_invariants`, `expected_resources` and `disk_model`,
@@ -101,6 +102,7 @@ pub mod backup;
 mod bugs;
 pub mod client;
 mod client_requests;
+mod compaction;
 mod config_register;
 pub mod controller;
 mod controller_invariants;

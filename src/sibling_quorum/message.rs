@@ -151,6 +151,8 @@ pub enum Payload {
     },
     /// Primary to former backup: this node is removed from the group.
     Removed(Epoch),
+    /// Primary to backup: all members have the log up to this position, so that none will need these entries again.
+    Compact(Seq),
 
     /// Primary to controller: heartbeat, with a request to renew the lease if it has a renewal number.
     Heartbeat {
@@ -250,6 +252,7 @@ netsplit::kinds! { Payload {
     "handover" => Self::Handover(_),
     "handed_over" => Self::HandedOver(_),
     "register" => Self::Register(_),
+    "compact" => Self::Compact(_),
 } }
 
 impl Kinds for Message {
@@ -282,6 +285,7 @@ impl Size for Message {
             Payload::ReportPrimary(_)
             | Payload::StaleEpoch(_)
             | Payload::Removed(_)
+            | Payload::Compact(_)
             | Payload::SteppedDown(_)
             | Payload::HandedOver(_) => 8,
             Payload::Fence { .. } | Payload::Fenced { .. } => 24,
@@ -350,6 +354,7 @@ impl fmt::Display for Payload {
                 let renews = renewal.map_or("", |_| ", renew the lease");
                 write!(f, " epoch {epoch}{renews}")
             }
+            Payload::Compact(upto) => write!(f, " up to {upto}"),
             Payload::StaleEpoch(epoch) => write!(f, ", epoch {epoch} is promised"),
             Payload::ReportPrimary(epoch)
             | Payload::Removed(epoch)

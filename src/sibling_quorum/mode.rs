@@ -306,7 +306,7 @@ impl Mode for SiblingQuorum {
             &["", "", "backups = 2", "backups = 3"],
             &["", "", "groups = 2"],
             &["", "", "", "locations = 2"],
-            &["", "", "", "batch = 2\nwindow = 1"],
+            &["", "", "compact_after = 10", "batch = 2\nwindow = 1"],
             &["", "copy_batch = 4", "copy_batch = 4\nadmin_targets = [3]"],
         ],
         storm: SpanRange::new(Span::secs(10), Span::secs(40)),

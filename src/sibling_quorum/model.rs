@@ -243,30 +243,9 @@ impl SmallWorld for SiblingQuorumModel {
         let disk: Vec<_> = records.drain(..).map(Ok).collect();
         let groups = recover(&disk).expect("the model has no disk faults");
         for (group, found) in groups {
-            let (mut durable, machine) = (found.durable, found.machine);
+            let mut durable = found.durable;
             canonicalize_last_led(&mut durable, &self.rules);
-            let at = durable.log.base();
-            let resources = machine.resources(None, None);
-            canonical.push(Record::Base {
-                group,
-                at,
-                resources,
-            });
-            canonical.push(Record::Promise {
-                group,
-                promised: durable.promised,
-                last_led: durable.last_led,
-                copy: durable.copy,
-            });
-            let first = at.seq.next();
-            let entries = Entries::from(durable.log.slice(first, usize::MAX));
-            if !entries.is_empty() {
-                canonical.push(Record::Entries {
-                    group,
-                    first,
-                    entries,
-                });
-            }
+            canonical.extend(durable.records(group, found.base_resources));
         }
         *records = canonical;
     }

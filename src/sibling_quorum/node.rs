@@ -10,7 +10,7 @@ use super::SiblingQuorum;
 use super::events::Event;
 use super::group_config::{CopyId, GroupConfig};
 use super::log::{Epoch, Position};
-use super::message::{GroupId, Message, Timer};
+use super::message::{GroupId, Message, Payload, Timer};
 use super::replica::{Replica, ReplicaRole};
 use super::state_machine::Resource;
 use super::storage::{Record, Recovered, recover};
@@ -92,6 +92,13 @@ impl Node {
         out: &mut Outbox<SiblingQuorum>,
     ) {
         match input {
+            Input::Delivered(
+                _,
+                Message {
+                    group,
+                    payload: Payload::Compact(upto),
+                },
+            ) => self.compact(group, upto, out),
             Input::Delivered(from, Message { group, payload }) => {
                 if let Some(replica) = self.replica(group) {
                     replica.on_message(now, from, payload, out);
@@ -141,13 +148,19 @@ impl Node {
             return;
         };
         match timer {
-            Timer::Heartbeat(_) => replica.on_heartbeat(now, out),
+            Timer::Heartbeat(_) => {
+                let upto = replica.request_compaction(out);
+                replica.on_heartbeat(now, out);
+                if let Some(upto) = upto {
+                    self.compact(group, upto, out);
+                }
+            }
             Timer::Resend(_, node) => replica.on_resend(node, out),
             _ => replica.request_state_transfer(out),
         }
     }
 
-    fn replica(&mut self, group: GroupId) -> Option<&mut Replica> {
+    pub(super) fn replica(&mut self, group: GroupId) -> Option<&mut Replica> {
         self.replicas.get_mut(group.0 as usize)
     }
 

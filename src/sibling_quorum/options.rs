@@ -31,6 +31,8 @@ pub struct Options {
     pub resources: u32,
     /// Size of each of these resources, in bytes. Default 64.
     pub resource_bytes: u32,
+    /// Number of entries that all members have, beyond which logs are compacted; at least one for each resource. Default 10000.
+    pub compact_after: u64,
 
     /// Interval of the primary's heartbeats to backups and controllers, each of which renews the lease. Default 1s.
     pub heartbeat: Span,
@@ -145,6 +147,7 @@ impl Default for Options {
             admin_targets: Vec::new(),
             resources: 0,
             resource_bytes: 64,
+            compact_after: 10_000,
             heartbeat: Span::secs(1),
             lease: Span::secs(5),
             lease_margin: Span::millis(500),

@@ -14,7 +14,7 @@ use super::message::{GroupId, Message, Payload, Timer};
 use super::options::Rules;
 use super::primary::PrimaryState;
 use super::request::RequestId;
-use super::state_machine::StateMachine;
+use super::state_machine::{Resources, StateMachine};
 use super::state_transfer::StateTransferReceiver;
 use super::storage::{DurableState, Record, Recovered};
 
@@ -30,6 +30,8 @@ pub struct Replica {
     pub accepted: Seq,
     /// The resources.
     pub machine: StateMachine,
+    /// The resources as of the base of the log.
+    pub(super) base_resources: Resources,
     /// Role in the group.
     pub role: ReplicaRole,
     /// True if the controllers have recorded this node as a backup, according to its primary.
@@ -67,7 +69,11 @@ impl Replica {
         found: Recovered,
         out: &mut Outbox<SiblingQuorum>,
     ) -> Replica {
-        let Recovered { durable, machine } = found;
+        let Recovered {
+            durable,
+            machine,
+            base_resources,
+        } = found;
         let mut replica = Replica {
             me,
             group,
@@ -75,6 +81,7 @@ impl Replica {
             accepted: durable.log.base().seq,
             durable,
             machine,
+            base_resources,
             role: ReplicaRole::NonMember,
             is_voter: false,
         };
@@ -245,12 +252,7 @@ impl Replica {
 
     /// Record of the promised epoch and the copy.
     pub(super) fn promise(&self) -> Record {
-        Record::Promise {
-            group: self.group,
-            promised: self.durable.promised,
-            last_led: self.durable.last_led,
-            copy: self.durable.copy,
-        }
+        self.durable.promise(self.group)
     }
 
     /// Flushes, unless the rule S8 is off.

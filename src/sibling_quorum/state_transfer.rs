@@ -416,6 +416,7 @@ impl Replica {
             self.role = ReplicaRole::Backup(Some(from));
             let group = self.group;
             let resources = self.machine.resources(None, None);
+            self.base_resources = resources.clone();
             out.note(Event::BecomesActive);
             out.disarm(Timer::RequestStateTransfer(group));
             out.write(Record::Base {

@@ -72,6 +72,43 @@ pub struct Recovered {
     pub durable: DurableState,
     /// State machine as of the base of the log.
     pub machine: StateMachine,
+    /// The same resources, as the disk has them.
+    pub base_resources: Resources,
+}
+
+impl DurableState {
+    /// The fewest records from which this state is recovered, given the resources as of the base of the log.
+    pub(super) fn records(&self, group: GroupId, resources: Resources) -> Vec<Record> {
+        let at = self.log.base();
+        let mut records = vec![
+            Record::Base {
+                group,
+                at,
+                resources,
+            },
+            self.promise(group),
+        ];
+        let first = at.seq.next();
+        let entries = Entries::from(self.log.slice(first, usize::MAX));
+        if !entries.is_empty() {
+            records.push(Record::Entries {
+                group,
+                first,
+                entries,
+            });
+        }
+        records
+    }
+
+    /// Record of the promised epoch and the copy.
+    pub(super) fn promise(&self, group: GroupId) -> Record {
+        Record::Promise {
+            group,
+            promised: self.promised,
+            last_led: self.last_led,
+            copy: self.copy,
+        }
+    }
 }
 
 /// True for the record that every disk is formatted with.
@@ -108,6 +145,7 @@ pub fn recover(
                 let found = groups.entry(*group).or_default();
                 found.durable.log = Log::starting_after(*at);
                 found.machine = StateMachine::from_resources(resources);
+                found.base_resources = resources.clone();
             }
             Record::Entries {
                 group,

@@ -230,3 +230,21 @@ fn removed_backup_is_a_non_member() {
 fn primary_panics_on_a_second_primary_of_its_epoch() {
     serving(3).receive(m(2), replicate(1, at(1, 1), &[1], 0));
 }
+
+#[test]
+fn backup_compacts_accepted_entries_only_and_recovers_from_the_rest() {
+    let mut backup = backup(&[]);
+    let entries = [update(1, 1, put(7, 70)), update(1, 2, put(7, 71))];
+    backup.receive(m(1), replicating(1, at(0, 0), &entries, 1));
+    let output = backup.receive(m(1), Payload::Compact(Seq(2)));
+    let [_, netsplit::Effect::Rewrite(records)] = output.effects() else {
+        panic!("the backup rewrites its disk");
+    };
+    let mut restarted = node(m(2), 4, records);
+    assert_eq!(restarted.replica().durable.log.base(), at(1, 1));
+    assert_eq!(restarted.replica().durable, backup.replica().durable);
+    assert_eq!(restarted.replica().machine, backup.replica().machine);
+    backup
+        .receive(m(1), Payload::Compact(Seq(2)))
+        .assert_effects("");
+}
