@@ -98,7 +98,13 @@ impl Node {
                     group,
                     payload: Payload::Compact(upto),
                 },
-            ) => self.compact(group, upto, out),
+            ) => {
+                // A late request can reach a new primary, which may have to replay these entries to a joining node.
+                let role = self.replica(group).map(|replica| &replica.role);
+                if matches!(role, Some(ReplicaRole::Backup(_))) {
+                    self.compact(group, upto, out);
+                }
+            }
             Input::Delivered(from, Message { group, payload }) => {
                 if let Some(replica) = self.replica(group) {
                     replica.on_message(now, from, payload, out);

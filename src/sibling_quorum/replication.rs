@@ -189,7 +189,8 @@ impl Replica {
         let Some(backup) = state.progress_of(from).filter(|one| one.is_replicated()) else {
             return;
         };
-        if hint.seq < base.seq || prev <= base.seq && prev > backup.matched {
+        // The hint of a late rejection can be older than a confirmation, and than the compaction that followed it.
+        if hint.seq.max(backup.matched) < base.seq || prev <= base.seq && prev > backup.matched {
             // The logs differ at or before the base, so this log does not have all entries that the backup needs.
             return self.start_state_transfer(from, out);
         }
