@@ -87,7 +87,7 @@ impl Server {
             self.install_snapshot(snapshot, out);
             out.flush();
             out.send(from, self.append_ok(last.index, round));
-            return;
+            return self.answer_forwarded_reads(out);
         } else {
             out.note(Event::SnapshotDamaged(last));
             received = 0;

@@ -59,6 +59,9 @@ pub(super) struct ForwardedReads {
     pub(super) count: u64,
     /// The newest read with a known read index, and that index.
     pub(super) known: (u64, Index),
+    /// Read indexes that are not applied yet, each with the newest read that it covers. A follower that stays behind would never
+    /// reach the newest one.
+    unapplied: VecDeque<(u64, Index)>,
     /// Pending reads, each with its number, session, sequence number and key.
     pub(super) reads: Queue<(u64, Session, u64, Key)>,
 }
@@ -107,6 +110,7 @@ impl ForwardedReads {
             life,
             count: 0,
             known: (0, Index(0)),
+            unapplied: VecDeque::new(),
             reads: Queue::new(capacity),
         }
     }
@@ -273,15 +277,18 @@ impl Server {
         let known = &mut self.forwarded_reads.known;
         if life == self.forwarded_reads.life && read > known.0 {
             *known = (read, index.max(known.1));
+            self.forwarded_reads.unapplied.push_back(*known);
             self.answer_forwarded_reads(out);
         }
     }
 
     /// Answers the reads at this follower whose read index is applied.
     pub(super) fn answer_forwarded_reads(&mut self, out: &mut Outbox<Raft>) {
-        let (known, index) = self.forwarded_reads.known;
-        while index <= self.commit
-            && let Some((read, ..)) = self.forwarded_reads.reads.front()
+        let (unapplied, mut known) = (&mut self.forwarded_reads.unapplied, 0);
+        while let Some((read, _)) = unapplied.pop_front_if(|(_, index)| *index <= self.commit) {
+            known = read;
+        }
+        while let Some((read, ..)) = self.forwarded_reads.reads.front()
             && *read <= known
             && let Some((_, session, seq, key)) = self.forwarded_reads.reads.pop()
         {

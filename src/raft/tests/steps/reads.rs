@@ -179,6 +179,9 @@ fn follower_answers_read_once_read_index_is_applied() {
         .deliver(n(2), read_index(1, 1))
         .assert_effects("send c1 past flush: response 1: found nothing @0");
     follower.deliver(n(2), read_index(2, 2)).assert_effects("");
+    // The higher index of a later read does not hold it up.
+    follower.deliver(c(3), request(1, get(7)));
+    follower.deliver(n(2), read_index(3, 3)).assert_effects("");
     let output = follower.deliver(n(2), append(1, at(1, 1), &[1], 2));
     assert!(
         output
