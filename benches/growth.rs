@@ -139,6 +139,15 @@ fn main() {
         assert!(long <= 1.5 * short, "a write sends more and more bytes");
         check_restarts(mode);
     }
+    check_states_with_many_clients();
+}
+
+/// Checks that old states of `caspaxos` are freed. Each has a record of every client.
+fn check_states_with_many_clients() {
+    let [short, long] = [15, 45].map(|seconds| run("caspaxos", Mix::Writes, seconds, (50, 50)));
+    let each = (long.bytes - short.bytes) / (long.operations - short.operations);
+    println!("caspaxos: with 50 clients each further write keeps {each} bytes");
+    assert!(each <= BYTES_PER_OPERATION, "old states are kept");
 }
 
 /// Checks that a restart sends no messages for all that was ever written. A new leader of `raft` responds again to the entries since its

@@ -13,7 +13,7 @@
 //! |---|---|
 //! | `one_value_per_ballot` | all servers accept the same state with one ballot |
 //! | `promises_are_kept` | an acceptor that has promised a ballot accepts no lower one |
-//! | `ballots_never_decrease` | neither the promised nor the accepted ballot of a register decreases at a running server |
+//! | `ballots_never_decrease` | neither the promised nor the accepted ballot of a register decreases at a running server, or by a compaction of its disk |
 //! | `proposers_hold_durable_promises` | the ballot of a proposal is promised on the disks of a quorum |
 //! | `chosen_is_stable` | a state that is accepted with a higher ballot than a chosen one descends from it |
 //! | `answered_is_chosen` | the state in a response is on the disks of a quorum |
@@ -35,20 +35,22 @@
 mod acknowledged;
 mod chosen_states;
 mod configurations;
+mod server_history;
 mod servers;
 
 use acknowledged::Acknowledged;
 use chosen_states::RegisterHistory;
 use configurations::ConfigurationHistory;
+use netsplit::NodeId;
 use netsplit::invariant::{Cluster, InvariantViolation, Invariants};
 use netsplit::kv::Key;
 use netsplit::process::Damage;
-use netsplit::{Incarnation, NodeId};
 use netsplit_common::key_map::KeyMap;
 use netsplit_common::membership::{Members, ServerSet};
 use netsplit_common::register::{self, Ballot, Register};
+use server_history::{Ballots, ServerHistory};
 
-use super::configuration::{Configuration, initial_members};
+use super::configuration::initial_members;
 use super::mode::CasPaxos;
 use super::server::{ChosenBallot, Server};
 use super::storage::{Content, Record};
@@ -63,45 +65,6 @@ pub struct CasPaxosInvariants {
     /// Ballots that a server has accepted before their proposer's own disk had.
     accepted_elsewhere: Vec<(Key, Ballot)>,
     acknowledged: Acknowledged,
-}
-
-/// History of a server.
-#[derive(Default)]
-struct ServerHistory {
-    /// Number of records of its disk that have been read.
-    read: usize,
-    /// Generation of the disk that they belong to.
-    generation: u32,
-    /// Highest ballot that its disk has ever promised, including disks that were wiped since.
-    promised: KeyMap<Ballot>,
-    /// The same for the configuration register.
-    promised_configuration: Ballot,
-    /// Ballot that its disk has accepted last in the configuration register.
-    accepted_configuration: Ballot,
-    /// Ballot that its disk has accepted last.
-    accepted: KeyMap<Ballot>,
-    /// Configuration that the last record belongs to; none if it is the initial one.
-    configuration: Option<Configuration>,
-    /// Current incarnation, which the following fields belong to.
-    life: Incarnation,
-    /// Whether it has found its disk empty or corrupt.
-    is_damaged: bool,
-    /// Ballots of each register as of its last step.
-    ballots: KeyMap<Ballots>,
-    /// Ballots that it has accepted in memory, as far as its disk lacks them.
-    unflushed: Vec<(Key, Ballot)>,
-    /// Number of changes that its proposers have answered.
-    answered: u64,
-}
-
-/// Ballots of a register at one server, in memory.
-#[derive(Clone, Copy, Default)]
-struct Ballots {
-    promised: Ballot,
-    accepted: Ballot,
-    proposed: Option<Ballot>,
-    /// Last ballot of its own that it has accepted.
-    own: Ballot,
 }
 
 impl Invariants<CasPaxos> for CasPaxosInvariants {
@@ -173,53 +136,6 @@ impl Invariants<CasPaxos> for CasPaxosInvariants {
     }
 }
 
-impl ServerHistory {
-    /// Number of records at the start of a compacted, wiped or damaged disk that say nothing new. Promises of before a wipe
-    /// remain binding.
-    fn known_records(&mut self, records: &[Result<Record, Damage>]) -> usize {
-        if !matches!(records.first(), Some(Ok(Record::Identity(_)) | Err(_))) {
-            self.configuration = None;
-            return 0;
-        }
-        let is_known = |record: &&Result<Record, Damage>| match record {
-            Ok(Record::Identity(_)) | Err(_) => true,
-            Ok(Record::Configuration(its)) => self
-                .configuration
-                .is_some_and(|last| its.epoch <= last.epoch),
-            Ok(Record::ConfigurationRegister(record)) => match record {
-                register::Record::Promised(ballot) => *ballot <= self.promised_configuration,
-                register::Record::Accepted(ballot, _) => *ballot <= self.accepted_configuration,
-            },
-            Ok(Record::Register(key, record)) => match record {
-                register::Record::Promised(ballot) => Some(ballot) <= self.promised.get(*key),
-                register::Record::Accepted(ballot, _) => Some(ballot) <= self.accepted.get(*key),
-            },
-        };
-        records.iter().take_while(is_known).count()
-    }
-
-    /// Reads a new record of the configuration register.
-    fn on_configuration_record(
-        &mut self,
-        node: NodeId,
-        record: &register::Record<Members>,
-        found: &mut Vec<InvariantViolation>,
-    ) {
-        let promised = self.promised_configuration;
-        if let register::Record::Accepted(ballot, held) = record {
-            self.accepted_configuration = *ballot;
-            if *ballot < promised {
-                let evidence = format!(
-                    "{node} accepted configuration {ballot}: {held}, although it had promised {promised}"
-                );
-                found.push(InvariantViolation::new("promises_are_kept", evidence));
-            }
-        }
-        let (register::Record::Promised(ballot) | register::Record::Accepted(ballot, _)) = record;
-        self.promised_configuration = promised.max(*ballot);
-    }
-}
-
 impl CasPaxosInvariants {
     /// Reads the new records of a disk.
     #[inline]
@@ -240,6 +156,7 @@ impl CasPaxosInvariants {
             std::mem::replace(&mut history.generation, view.generation) != view.generation;
         if is_replaced {
             history.read = history.known_records(records);
+            history.check_compacted(node, records, found);
         }
         if records.len() != history.read {
             self.read_records(cluster, node, records, found);

@@ -20,7 +20,8 @@ pub struct Options {
     pub operation_timeout: Span,
     /// Number of servers that are acceptors at first; the others only propose until an operator adds them. Default 0: all.
     pub initial_acceptors: u32,
-    /// Number of new records after which a server compacts its disk; at least two for each key. Default 10000.
+    /// Number of new records after which a server compacts its disk, once no flush is in progress; at least two for each
+    /// key. Default 10000.
     pub compact_after: u64,
 }
 

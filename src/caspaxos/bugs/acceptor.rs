@@ -7,6 +7,7 @@ use netsplit_common::register::{self, Ballot};
 use super::shared::{In, Out};
 use crate::message::Message;
 use crate::server::Server;
+use crate::storage::Record;
 
 /// Key and ballot of a `prepare` or `accept` request.
 fn requested(input: &In) -> Option<(Key, Ballot)> {
@@ -68,6 +69,16 @@ pub(super) fn repeats_promise_past_flush(server: &mut Server, now: Now, input: I
         } = effect
         {
             *pass = true;
+        }
+    }
+}
+
+/// Keeps only the accepted states when it compacts its disk.
+pub(super) fn compacts_without_promises(server: &mut Server, now: Now, input: In, out: &mut Out) {
+    server.step(now, input, out);
+    for effect in out.effects_mut() {
+        if let Effect::Rewrite(records) = effect {
+            records.retain(|it| !matches!(it, Record::Register(_, register::Record::Promised(_))));
         }
     }
 }

@@ -8,7 +8,10 @@ mod shared;
 
 use std::sync::Arc;
 
-use acceptor::{accepts_without_promising, ignores_proposer_in_ballot, repeats_promise_past_flush};
+use acceptor::{
+    accepts_without_promising, compacts_without_promises, ignores_proposer_in_ballot,
+    repeats_promise_past_flush,
+};
 use acceptor_change::{
     ForgetsItsConfiguration, accepts_older_configurations, keeps_former_acceptors,
     leaves_without_copying, reports_change_early, skips_joint_acceptors,
@@ -127,6 +130,11 @@ pub(super) static ALL: &[InjectedBug<Server>] = &[
         "repeats_promise_past_flush",
         "an acceptor answers a repeated request for a promise before the promise is on disk",
         || Box::new(repeats_promise_past_flush),
+    ),
+    InjectedBug::new(
+        "compacts_without_promises",
+        "a server keeps only its accepted states when it compacts its disk",
+        || Box::new(compacts_without_promises),
     ),
     InjectedBug::new(
         "counts_own_rejection",
