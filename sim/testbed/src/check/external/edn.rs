@@ -479,44 +479,6 @@ impl<'a> Reader<'a> {
     }
 }
 
-/// The number of the event at a position, if its line holds several. The text may be malformed after it.
-pub(super) fn number_of_event(text: &str, place: usize) -> Option<usize> {
-    let opens = |c: char| c.is_whitespace() || c == '\u{feff}';
-    let outer = usize::from(text.trim_start_matches(opens).starts_with(['[', '(']));
-    let (mut depth, mut number) = (0_usize, 0);
-    // The event at the place, whether another one begins in its line, and the line of the last one.
-    let (mut found, mut is_shared, mut line, mut last) = (None, false, 0, None);
-    let mut bytes = text.bytes().enumerate();
-    while let Some((at, byte)) = bytes.next() {
-        match byte {
-            b'"' => {
-                while let Some((_, byte)) = bytes.next().filter(|(_, byte)| *byte != b'"') {
-                    if byte == b'\\' {
-                        bytes.next();
-                    }
-                }
-            }
-            b'\\' => drop(bytes.next()),
-            b'\n' if at > place => break,
-            b'\n' => line += 1,
-            b'{' | b'[' | b'(' => {
-                if byte == b'{' && depth == outer {
-                    number += 1;
-                    is_shared = last == Some(line) || is_shared && at > place;
-                    last = Some(line);
-                    if at <= place {
-                        found = Some(number);
-                    }
-                }
-                depth += 1;
-            }
-            b'}' | b']' | b')' => depth = depth.saturating_sub(1),
-            _ => {}
-        }
-    }
-    found.filter(|_| is_shared)
-}
-
 /// For each byte, whether it is an ASCII character that does not end a token.
 static IS_IN_TOKEN: [bool; 256] = {
     let (mut all, mut byte) = ([false; 256], 0_u8);

@@ -162,7 +162,7 @@ pub fn check_from(
     let result = check_operations(source, model, budget, initial);
     result.map_err(|problem| {
         let place = problem.place().map(|place| place.start);
-        match place.and_then(|place| edn::number_of_event(&source.text, place)) {
+        match place.and_then(|place| history::number_of_event(&source.text, place)) {
             Some(number) => problem.within(format_args!("event {number}")),
             None => problem,
         }
