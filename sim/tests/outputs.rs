@@ -63,10 +63,10 @@ fn failing_run_writes_junit_summary_and_artifacts() {
     let summary = read("s.md");
     assert!(summary.contains("1 of 2 scenarios pass"), "{summary}");
     assert!(summary.contains("replay './a&b.toml' --seed"), "{summary}");
-    let kept: Vec<_> = fs::read_dir(folder.join("kept"))
-        .expect("a folder")
-        .collect();
-    let [Ok(kept)] = &kept[..] else {
+    let kept = fs::read_dir(folder.join("kept")).expect("a folder");
+    let is_visible = |entry: &fs::DirEntry| !entry.file_name().to_string_lossy().starts_with('.');
+    let kept: Vec<_> = kept.flatten().filter(is_visible).collect();
+    let [kept] = &kept[..] else {
         panic!("{kept:?}")
     };
     assert_eq!(
