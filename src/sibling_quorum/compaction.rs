@@ -16,6 +16,9 @@ use super::replica::{Replica, ReplicaRole};
 use super::state_machine::StateMachine;
 use super::storage::{DurableState, Record};
 
+/// Least number of removed entries for each resource, so that writing all resources adds at most a quarter to the work of the disk.
+const ENTRIES_PER_RESOURCE: u64 = 4;
+
 impl Node {
     /// Compacts the log of a group up to a position, as far as it is accepted here, and rewrites the disk. That needs no flush, since
     /// the old records lead to the same state.
@@ -51,11 +54,10 @@ impl Replica {
             upto = upto.min(member.is_replicated().then_some(member.matched)?);
         }
         let entries = upto.0.saturating_sub(self.durable.log.base().seq.0);
-        let least = self.config.options.compact_after;
+        let least = ENTRIES_PER_RESOURCE * self.machine.count() as u64;
+        let least = least.max(self.config.options.compact_after);
         // Without a rule, equal positions can have different entries or results.
-        if entries <= least.max(self.base_resources.len() as u64)
-            || *self.rules() != Rules::default()
-        {
+        if entries <= least || *self.rules() != Rules::default() {
             return None;
         }
         for member in &state.progress {

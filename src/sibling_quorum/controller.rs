@@ -332,7 +332,8 @@ impl GroupController {
         if !self.known.contains(from) {
             self.send_config(from, out);
         } else if self.known.primary == Some(from) {
-            self.suspect(now, true, out);
+            // The request names no epoch. It may be from before the node got its copy, so its lease still counts.
+            self.suspect(now, false, out);
         } else if let Some(primary) = self.known.primary {
             let payload = Payload::AddBackup {
                 node: from,

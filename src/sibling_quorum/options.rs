@@ -31,7 +31,7 @@ pub struct Options {
     pub resources: u32,
     /// Size of each of these resources, in bytes. Default 64.
     pub resource_bytes: u32,
-    /// Number of entries that all members have, beyond which logs are compacted; at least one for each resource. Default 10000.
+    /// Number of entries that all members have, beyond which logs are compacted; at least four for each resource. Default 10000.
     pub compact_after: u64,
 
     /// Interval of the primary's heartbeats to backups and controllers, each of which renews the lease. Default 1s.

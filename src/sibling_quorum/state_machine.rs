@@ -258,6 +258,11 @@ impl StateMachine {
         keys.next().map(|_| *key)
     }
 
+    /// Number of resources.
+    pub(super) fn count(&self) -> usize {
+        self.resources.len()
+    }
+
     /// Hash of all resources.
     pub fn hash(&self) -> u64 {
         self.hash

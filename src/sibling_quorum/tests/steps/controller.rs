@@ -196,27 +196,12 @@ fn controller_grants_no_state_transfer_to_a_non_member() {
 }
 
 #[test]
-fn primary_without_a_copy_is_replaced() {
+fn primary_without_a_copy_is_replaced_after_its_lease() {
     let mut controller = controller();
-    controller
-        .receive(m(1), Payload::RequestStateTransfer)
-        .assert_effects(
-            "note suspects m1, primary of epoch 1
-         write g0 promised 2/l1/0
-         flush
-         write g0 promised 3/l1/0
-         flush
-         write g0 accepted 3/l1/0: epoch 2, no primary after m1, backups m2 m3 m4 @1
-         flush
-         disarm LeaseExpired(GroupId(0))
-         disarm Failover(GroupId(0))
-         note starts failover, epoch 2
-         send m1: g0 fence epoch 2
-         send m2: g0 fence epoch 2
-         send m3: g0 fence epoch 2
-         send m4: g0 fence epoch 2
-         arm Failover(GroupId(0)) within 200ms",
-        );
+    controller.receive(m(1), Payload::RequestStateTransfer);
+    assert_eq!(controller.group().known.epoch, Epoch(1));
+    controller.fire(Timer::LeaseExpired(GROUP));
+    assert_eq!(controller.group().known.epoch, Epoch(2));
 }
 
 /// Controller of a system with five managing nodes, and its effects after an operator's request.

@@ -332,3 +332,12 @@ fn new_primary_recognises_updates_of_its_predecessor() {
          send c1 past flush: g0 response 1: written @1",
     );
 }
+
+#[test]
+fn primary_ignores_a_request_to_compact() {
+    let mut primary = serving(3);
+    assert_eq!(primary.accepted(), 1);
+    primary
+        .receive(m(2), Payload::Compact(Seq(1)))
+        .assert_effects("");
+}
