@@ -45,8 +45,10 @@ pub(super) struct Event<'a> {
 #[derive(Default)]
 pub(super) struct Skipped<'a> {
     pub(super) notes: Vec<String>,
-    /// The first such operation that each process invokes.
+    /// The first such operation of each process that has not failed.
     pub(super) invoked: SortedMap<&'a str, Form<'a>>,
+    /// Number of those operations of each process.
+    counts: SortedMap<&'a str, usize>,
 }
 
 impl<'a> Skipped<'a> {
@@ -55,10 +57,19 @@ impl<'a> Skipped<'a> {
         if self.notes.len() < MAX_NOTES && !self.notes.contains(&note) {
             self.notes.push(note);
         }
-        if let FormKind::Keyword(name) | FormKind::Plain(name) = process.kind
-            && type_name(kind).is_some_and(|kind| kind.eq_ignore_ascii_case("invoke"))
-        {
+        let (FormKind::Keyword(name) | FormKind::Plain(name)) = process.kind else {
+            return;
+        };
+        let is = |wanted| type_name(kind).is_some_and(|kind| kind.eq_ignore_ascii_case(wanted));
+        let count = self.counts.entry(name).or_default();
+        if is("invoke") {
+            *count += 1;
             self.invoked.entry(name).or_insert_with(|| f.clone());
+        } else if is("fail") {
+            *count = count.saturating_sub(1);
+            if *count == 0 {
+                self.invoked.remove(name);
+            }
         }
     }
 }

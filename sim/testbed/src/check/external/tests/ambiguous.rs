@@ -150,6 +150,8 @@ fn unknown_operation_of_a_named_client_is_refused() {
     }
     let logged = events(":a info connect\n:a invoke read\n:a ok read");
     assert_holds(Model::Register, &logged);
+    let failed = events(":a invoke incr\n:a fail incr\n:a invoke read\n:a ok read");
+    assert_holds(Model::Register, &failed);
 }
 
 #[test]
