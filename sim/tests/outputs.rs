@@ -390,6 +390,35 @@ fn artifacts_of_relative_paths_have_released_and_visible_names() {
 }
 
 #[test]
+fn artifacts_of_two_files_with_one_name_are_both_kept() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let (folder, other) = (folder.path(), format!("{FAILS}# other\n"));
+    fs::create_dir(folder.join("scenarios")).expect("a folder");
+    fs::write(folder.join("a.toml"), FAILS).expect("it is written");
+    fs::write(folder.join("scenarios/a.toml"), &other).expect("it is written");
+    run_line(
+        folder,
+        "run ./a.toml scenarios/a.toml --seed 0 --artifacts kept",
+    );
+    for (name, text) in [("a", &*other), (".-a", FAILS), ("_a", FAILS)] {
+        let copy = folder.join(format!("kept/{name}-seed-0/scenario.toml"));
+        assert_eq!(fs::read_to_string(copy).expect(name), text);
+    }
+}
+
+#[test]
+fn shrink_tries_the_seeds_of_the_file_until_its_time_is_over() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let passes = FAILS.replace("bug =", "# bug =");
+    fs::write(folder.path().join("a.toml"), passes).expect("it is written");
+    for (seconds, tried) in [("0", "seed 0:"), ("3600", "seeds 0..4:")] {
+        let output = netsplit(folder.path(), &["shrink", "a.toml", "--seconds", seconds]);
+        let said = String::from_utf8_lossy(&output.stderr);
+        assert!(said.contains(tried), "{said}");
+    }
+}
+
+#[test]
 fn explore_prints_or_writes_failing_scenarios() {
     let folder = tempfile::tempdir().expect("a folder");
     let explore = "explore caspaxos --minutes 0 --bug reads_locally";

@@ -5,6 +5,7 @@ use std::io::{self, BufWriter};
 use std::path::Path;
 
 use miette::Report;
+use netsplit::SortedSet;
 use netsplit_testbed::modes;
 use netsplit_testbed::run::Runnable;
 use netsplit_testbed::scenario::Source;
@@ -16,26 +17,45 @@ use crate::report::{TimeRange, timeline, verdict};
 const SCENARIO: &str = "scenario.toml";
 
 impl Testbed<'_> {
-    /// Writes the artifacts of a scenario file. They replace those of an earlier version of the file.
-    pub(super) fn keep_run(
+    /// Writes the artifacts of scenario files, each with its seed. They replace those of earlier versions of the files.
+    pub(super) fn keep_runs(
         &self,
         folder: &Path,
-        scenario: &dyn Runnable,
-        seed: u64,
+        runs: &[(&dyn Runnable, u64)],
     ) -> Result<(), Report> {
-        let name = format!("{}-seed-{seed}", title(scenario));
-        let visible = visible_name(&name);
-        let whole = folder.join(&visible);
+        let name =
+            |(scenario, seed): (&dyn Runnable, u64)| format!("{}-seed-{seed}", title(scenario));
+        // Where two files have one name, the one that needs no other name keeps it.
+        let mut runs = runs.to_vec();
+        runs.sort_by_key(|run| name(*run).starts_with('.'));
+        let mut taken = SortedSet::new();
+        for run in runs {
+            let mut visible = visible_name(&name(run));
+            while !taken.insert(visible.clone()) {
+                visible.insert(0, '_');
+            }
+            self.keep_run(folder, (&name(run), &visible), run)?;
+        }
+        Ok(())
+    }
+
+    fn keep_run(
+        &self,
+        folder: &Path,
+        (name, visible): (&str, &str),
+        (scenario, seed): (&dyn Runnable, u64),
+    ) -> Result<(), Report> {
+        let whole = folder.join(visible);
         let part = whole.with_added_extension("part");
         self.write_artifacts(&part, &whole, scenario, seed)?;
         replace(&part, &whole).map_err(|error| wrong(&whole, &error))?;
-        if visible == name {
+        if !name.starts_with('.') {
             return Ok(());
         }
         let hidden = folder.join(name);
         remove(&hidden).map_err(|error| wrong(&hidden, &error))?;
         #[cfg(unix)]
-        if std::os::unix::fs::symlink(&visible, &hidden).is_ok() {
+        if std::os::unix::fs::symlink(visible, &hidden).is_ok() {
             return Ok(());
         }
         // Not every file system has links.

@@ -69,12 +69,13 @@ impl Testbed<'_> {
         let Some(folder) = &args.artifacts else {
             return Ok(());
         };
+        let mut failures = Vec::new();
         for (scenario, summary) in rows {
             if let (Verdict::Violated, Some((seed, _))) = (summary.verdict, &summary.first_failing)
             {
-                self.keep_run(folder, *scenario, *seed)?;
+                failures.push((*scenario, *seed));
             }
         }
-        Ok(())
+        self.keep_runs(folder, &failures)
     }
 }

@@ -21,7 +21,7 @@ pub(super) struct ReplayArgs {
     /// The scenario file; `-` for standard input.
     file: PathBuf,
     /// The seed. Default: the first of the file.
-    #[arg(long)]
+    #[arg(long, value_parser = |text: &str| text.parse::<u64>().or(Err("write one number, as in 17")))]
     seed: Option<u64>,
     /// Show every event. Default: the events that NETSPLIT_LOG selects, as in `raft=debug,world=trace`.
     #[arg(long)]

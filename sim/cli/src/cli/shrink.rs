@@ -44,13 +44,19 @@ impl Testbed<'_> {
             None => modes::read(self.modes, &source)?.seeds(),
         };
         let (limit, threads) = (Duration::from_secs(args.seconds), threads(args.jobs));
-        let smallest = |seed| self.smallest(&source, seed, limit, threads).transpose();
-        let mut tried = seeds.clone().take_while(|_| !interrupt::asked());
-        let Some(text) = tried.find_map(smallest).transpose()? else {
-            let seeds = match seeds.end - seeds.start {
-                _ if interrupt::asked() => "seeds until the interruption".to_owned(),
-                1 => format!("seed {}", seeds.start),
-                _ => format!("seeds {seeds:?}"),
+        let (watch, mut tried, mut smallest) =
+            (ProgressBar::hidden(), seeds.start..seeds.start, None);
+        for seed in seeds {
+            smallest = self.smallest(&source, seed, limit, threads)?;
+            tried.end += 1;
+            if smallest.is_some() || watch.elapsed() >= limit || interrupt::asked() {
+                break;
+            }
+        }
+        let Some(text) = smallest else {
+            let seeds = match tried.end - tried.start {
+                1 => format!("seed {}", tried.start),
+                _ => format!("seeds {tried:?}"),
             };
             eprintln!(
                 "{}, {seeds}: nothing is violated, so there is no failure to shrink",
