@@ -96,7 +96,6 @@ fn main() {
     for mode in SHIPPED {
         let mode = mode.name();
         let small = run(mode, Mix::WritesAndReads, seconds, (10, 10));
-        // A store may remember something of each client for each key.
         for (what, most, large) in [
             (
                 "length",
@@ -105,7 +104,7 @@ fn main() {
             ),
             (
                 "clients",
-                2.0,
+                1.2,
                 run(mode, Mix::WritesAndReads, seconds, (100, 100)),
             ),
             (

@@ -15,9 +15,6 @@ pub(crate) const CLIENT: NodeId = NodeId::client(1);
 
 /// A protocol in which one server takes all writes.
 pub(crate) trait Core: Mode {
-    /// Number of writes after which a new cluster replaces one whose log grows without limit.
-    const MAX_WRITES: u64;
-
     /// Options of the servers.
     fn options() -> Self::Options {
         Self::Options::default()
@@ -168,9 +165,6 @@ impl<C: Core> CoreCluster<C> {
     /// Sends `batch` writes at once, and runs until every server has applied all of them. Returns their number.
     pub(crate) fn run_writes(&mut self, batch: usize) -> usize {
         let bytes = self.bytes;
-        if C::applied_and_last(self.leader()).0 > C::MAX_WRITES {
-            *self = CoreCluster::new(self.servers.len() as u32, bytes);
-        }
         self.run_requests(batch, |name| Request::Put(key(name), Value { name, bytes }));
         // Followers learn of the last commit by the next message, here a heartbeat.
         self.step(0, Input::Fired(C::heartbeat()));

@@ -8,9 +8,6 @@ use netsplit::{Incarnation, Input, NodeId};
 use super::{Core, CoreCluster};
 
 impl Core for Raft {
-    /// Unlimited, since Raft compacts its log.
-    const MAX_WRITES: u64 = u64::MAX;
-
     /// Logs are compacted as often and as far as those of raft-rs, because a short log stays in the processor's cache.
     fn options() -> Options {
         Options {

@@ -14,10 +14,6 @@ const GROUP: GroupId = GroupId(0);
 
 /// There are no controllers. The primary would send them a heartbeat in every round here, and sends one a second in reality.
 impl Core for SiblingQuorum {
-    /// Small, because a short log stays in the processor's cache: with 20,000 entries a write in a batch of 64 takes twice as
-    /// long.
-    const MAX_WRITES: u64 = 2_000;
-
     fn servers(count: u32) -> Vec<NodeId> {
         (1..=count).map(|number| NodeId::new('m', number)).collect()
     }

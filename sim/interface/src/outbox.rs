@@ -101,7 +101,7 @@ impl<P: Protocol> Outbox<P> {
     /// Adds an effect, built in place. `Vec::push` alone first builds it on the stack, which takes several times as long.
     #[inline(always)]
     fn add(&mut self, effect: Effect<P>) {
-        // An effect that a failed allocation had to drop would need an address.
+        // If a failed allocation had to drop the effect, the compiler would keep it on the stack.
         let effect = ManuallyDrop::new(effect);
         let place = self.add_placeholder();
         mem::forget(mem::replace(place, ManuallyDrop::into_inner(effect)));
