@@ -16,9 +16,7 @@ pub(crate) const CLIENT: NodeId = NodeId::client(1);
 /// A protocol in which one server takes all writes.
 pub(crate) trait Core: Mode {
     /// Options of the servers.
-    fn options() -> Self::Options {
-        Self::Options::default()
-    }
+    fn options() -> Self::Options;
 
     /// Names of the servers. The first one becomes the leader.
     fn servers(count: u32) -> Vec<NodeId>;

@@ -5,7 +5,9 @@ use netsplit::sibling_quorum::group_config::GroupConfig;
 use netsplit::sibling_quorum::log::Seq;
 use netsplit::sibling_quorum::replica::Replica;
 use netsplit::sibling_quorum::request::RequestId;
-use netsplit::sibling_quorum::{GroupId, Message, Payload, Request, Server, SiblingQuorum, Timer};
+use netsplit::sibling_quorum::{
+    GroupId, Message, Options, Payload, Request, Server, SiblingQuorum, Timer,
+};
 use netsplit::{Incarnation, Input, NodeId};
 
 use super::{Core, CoreCluster};
@@ -14,6 +16,14 @@ const GROUP: GroupId = GroupId(0);
 
 /// There are no controllers. The primary would send them a heartbeat in every round here, and sends one a second in reality.
 impl Core for SiblingQuorum {
+    /// Logs are compacted as often as those of Raft, because a short log stays in the processor's cache.
+    fn options() -> Options {
+        Options {
+            compact_after: 1_000,
+            ..Options::default()
+        }
+    }
+
     fn servers(count: u32) -> Vec<NodeId> {
         (1..=count).map(|number| NodeId::new('m', number)).collect()
     }
