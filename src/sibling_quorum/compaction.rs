@@ -56,7 +56,7 @@ impl Replica {
         let entries = upto.0.saturating_sub(self.durable.log.base().seq.0);
         let least = ENTRIES_PER_RESOURCE * self.machine.count() as u64;
         let least = least.max(self.config.options.compact_after);
-        // Without a rule, equal positions can have different entries or results.
+        // With a rule switched off, equal positions can have different entries or results.
         if entries <= least || *self.rules() != Rules::default() {
             return None;
         }
