@@ -4,9 +4,8 @@ use std::sync::Arc;
 
 use netsplit::kv::{Key, KvCall, Value, ValueList};
 use netsplit::{
-    GeneratedId, Guarantee, IdView, LimitCall, LimitView, LogCall, LogOp, LogView, NodeId, OpId,
-    PresenceCall, PresenceView, Protocol, RecordedCall, RegistryCall, RegistryView, SortedMap,
-    View,
+    GeneratedId, IdView, LimitCall, LimitView, LogCall, LogOp, LogView, NodeId, OpId, PresenceCall,
+    PresenceView, Protocol, RecordedCall, RegistryCall, RegistryView, SortedMap, View,
 };
 
 use super::Call;
@@ -31,45 +30,6 @@ impl<'a, P: Protocol> CheckerHistories<'a, P> {
         CheckerHistories {
             history,
             calls: Vec::new(),
-        }
-    }
-
-    /// Returns true if the history has a completed operation that this guarantee is about.
-    pub fn has_operations_for(&mut self, guarantee: &Guarantee<P>) -> bool {
-        let is_answered = |call: &Call| call.response.is_some();
-        match *guarantee {
-            Guarantee::Linearizable(view)
-            | Guarantee::Durable(view)
-            | Guarantee::Genuine(view)
-            | Guarantee::Monotonic(view)
-            | Guarantee::NewestWins { view, .. }
-            | Guarantee::ReadYourWrites { view, .. }
-            | Guarantee::SessionOrder { view, .. }
-            | Guarantee::SessionAffinity { view, .. }
-            | Guarantee::Expires(view) => self.calls(view).iter().any(is_answered),
-            Guarantee::Limited { view, .. } | Guarantee::NoNeedlessRefusals { view, .. } => {
-                !self.history.admitted_requests(view).is_empty()
-            }
-            Guarantee::Registry { view, .. } => {
-                !self.history.registry_history(view).reads.is_empty()
-            }
-            Guarantee::ExactlyOnce(view)
-            | Guarantee::BoundedLoss { view, .. }
-            | Guarantee::Fresh { view, .. } => !self.history.log_history(view).reads.is_empty(),
-            Guarantee::Presence { view, .. } => {
-                let responses = self.history.presence_responses(view);
-                responses.iter().any(|response| response.listed.is_some())
-            }
-            Guarantee::UniqueIds(view) => !self.history.issued_ids(view).is_empty(),
-            Guarantee::Sequential(checker) => {
-                let calls = self.history.recorded_calls();
-                let is_answered = |call: &RecordedCall<'_, P>| {
-                    call.response.is_some() && checker.concerns(call.request)
-                };
-                calls.iter().any(is_answered)
-            }
-            // It looks for operations without a response, so completed ones are no sign that it was tested.
-            Guarantee::Available { .. } | Guarantee::Prompt { .. } => false,
         }
     }
 

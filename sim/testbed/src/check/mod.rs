@@ -51,7 +51,7 @@ use std::fmt;
 use std::ops::Deref;
 
 use netsplit::kv::KvCall;
-use netsplit::{Guarantee, NodeId, OpId, Protocol, SequentialResult, Time};
+use netsplit::{Guarantee, NodeId, OpId, Protocol, RecordedCall, SequentialResult, Time};
 
 pub use self::checker_histories::CheckerHistories;
 use self::fault_log::FaultLog;
@@ -334,6 +334,47 @@ fn run_checker<P: Protocol>(
             let requests = history.served_requests(|request| view(request, None).is_some());
             let by_operators = history.served_requests(is_operator_request);
             promptness::check(&requests, &by_operators, faults, within, recovery)
+        }
+    }
+}
+
+impl<P: Protocol> CheckerHistories<'_, P> {
+    /// Returns true if the history has a completed operation that this guarantee is about.
+    pub fn has_operations_for(&mut self, guarantee: &Guarantee<P>) -> bool {
+        let is_answered = |call: &Call| call.response.is_some();
+        match *guarantee {
+            Guarantee::Linearizable(view)
+            | Guarantee::Durable(view)
+            | Guarantee::Genuine(view)
+            | Guarantee::Monotonic(view)
+            | Guarantee::NewestWins { view, .. }
+            | Guarantee::ReadYourWrites { view, .. }
+            | Guarantee::SessionOrder { view, .. }
+            | Guarantee::SessionAffinity { view, .. }
+            | Guarantee::Expires(view) => self.calls(view).iter().any(is_answered),
+            Guarantee::Limited { view, .. } | Guarantee::NoNeedlessRefusals { view, .. } => {
+                !self.history.admitted_requests(view).is_empty()
+            }
+            Guarantee::Registry { view, .. } => {
+                !self.history.registry_history(view).reads.is_empty()
+            }
+            Guarantee::ExactlyOnce(view)
+            | Guarantee::BoundedLoss { view, .. }
+            | Guarantee::Fresh { view, .. } => !self.history.log_history(view).reads.is_empty(),
+            Guarantee::Presence { view, .. } => {
+                let responses = self.history.presence_responses(view);
+                responses.iter().any(|response| response.listed.is_some())
+            }
+            Guarantee::UniqueIds(view) => !self.history.issued_ids(view).is_empty(),
+            Guarantee::Sequential(checker) => {
+                let calls = self.history.recorded_calls();
+                let is_answered = |call: &RecordedCall<'_, P>| {
+                    call.response.is_some() && checker.concerns(call.request)
+                };
+                calls.iter().any(is_answered)
+            }
+            // It looks for operations without a response, so completed ones are no sign that it was tested.
+            Guarantee::Available { .. } | Guarantee::Prompt { .. } => false,
         }
     }
 }
