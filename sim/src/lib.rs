@@ -117,6 +117,8 @@
 //! `scenarios/README.md` is the reference of scenario files, and `netsplit schema` prints their schema for editors. Unit tests of
 //! single steps use [`netsplit::test_node`].
 
+#[cfg(feature = "modes")]
+mod mode_list;
 #[cfg(doc)]
 pub mod sans_io;
 #[cfg(feature = "modes")]

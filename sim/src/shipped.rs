@@ -1,26 +1,18 @@
 //! The modes and scenarios that ship, embedded: an installed `netsplit` works from anywhere.
 
 use include_dir::{Dir, include_dir};
-use netsplit::caspaxos::CasPaxos;
-use netsplit::raft::Raft;
-use netsplit::ravel::Ravel;
-use netsplit::session_data::SessionData;
-use netsplit::sibling_quorum::SiblingQuorum;
-use netsplit::sticky_session::StickySession;
-use netsplit::zone_sync::ZoneSync;
-
 use netsplit_testbed::{AnyMode, Source};
 
+use crate::mode_list::map_modes;
+
 /// The modes that ship. A static, and no constant, so that they are compiled here, and not wherever they are named.
-pub static SHIPPED: [&dyn AnyMode; 7] = [
-    &Raft,
-    &Ravel,
-    &SiblingQuorum,
-    &SessionData,
-    &StickySession,
-    &ZoneSync,
-    &CasPaxos,
-];
+pub static SHIPPED: [&dyn AnyMode; COUNT] = map_modes!(as_any_mode);
+
+const COUNT: usize = map_modes!(size_of_val).len();
+
+const fn as_any_mode(mode: &dyn AnyMode) -> &dyn AnyMode {
+    mode
+}
 
 static SCENARIOS: Dir<'static> = include_dir!("$CARGO_MANIFEST_DIR/scenarios");
 

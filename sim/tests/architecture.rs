@@ -6,16 +6,11 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use netsplit::caspaxos::CasPaxos;
-use netsplit::raft::Raft;
-use netsplit::ravel::Ravel;
-use netsplit::session_data::SessionData;
-use netsplit::sibling_quorum::SiblingQuorum;
-use netsplit::sticky_session::StickySession;
-use netsplit::zone_sync::ZoneSync;
 use netsplit::{Guarantee, Invariants, Mode};
 use netsplit_sim::world::WORLD_GUARANTEES;
 use netsplit_sim::{modes, shipped};
+
+use crate::mode_list::map_modes;
 
 /// Maximum lines of a source file, without comments and unit tests.
 const MAX_LINES: usize = 500;
@@ -160,24 +155,13 @@ fn testbed_names_no_mode() {
         "sim/cli/src/report",
         "sim/testbed/src/small_world",
     ];
-    let modes = [
-        "Raft",
-        "Ravel",
-        "ZoneSync",
-        "CasPaxos",
-        "SiblingQuorum",
-        "SessionData",
-        "StickySession",
-        "raft::",
-        "ravel::",
-        "zone_sync::",
-        "caspaxos::",
-        "sibling_quorum::",
-        "session_data::",
-        "sticky_session::",
-        "netsplit::register",
-    ];
-    assert_absent(&folders, &modes, &[]);
+    let types = map_modes!(std::any::type_name_of_val);
+    let types = types.map(|path| path.rsplit("::").next().unwrap_or(path));
+    let modules = modes::SHIPPED.map(|mode| format!("{}::", mode.name()));
+    let mut words = vec!["netsplit::register"];
+    words.extend(types);
+    words.extend(modules.iter().map(String::as_str));
+    assert_absent(&folders, &words, &[]);
 }
 
 /// Modules of the testbed and the command line, from the bottom up.
@@ -332,7 +316,7 @@ fn values_in_scenarios(folders: &[&str], mode: &str, key: &str) -> BTreeSet<Stri
 }
 
 /// Injected bugs that no scenario uses, and guarantees and invariants that no scenario violates.
-fn untested<M: Mode>() -> Vec<&'static str> {
+fn untested<M: Mode>(_: &M) -> Vec<&'static str> {
     let injected = values_in_scenarios(&["must_fail", "incidents"], M::NAME, "bug");
     let violated = values_in_scenarios(&["must_fail", "weakness"], M::NAME, "violated");
     let config = modes::usual::<M>();
@@ -352,17 +336,7 @@ fn untested<M: Mode>() -> Vec<&'static str> {
 
 #[test]
 fn every_bug_is_injected_and_every_guarantee_and_invariant_violated_by_some_scenario() {
-    let untested = [
-        untested::<Raft>(),
-        untested::<Ravel>(),
-        untested::<ZoneSync>(),
-        untested::<CasPaxos>(),
-        untested::<SiblingQuorum>(),
-        untested::<SessionData>(),
-        untested::<StickySession>(),
-    ];
-    assert_eq!(untested.len(), modes::SHIPPED.len(), "a line for each mode");
-    assert_eq!(untested.concat(), [""; 0]);
+    assert_eq!(map_modes!(untested).concat(), [""; 0]);
 }
 
 #[test]

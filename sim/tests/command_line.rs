@@ -6,6 +6,8 @@ use std::fs;
 use std::process::{Command, Output};
 
 use insta::assert_snapshot;
+use netsplit_sim::modes::SHIPPED;
+use netsplit_sim::scenario::schema_docs::SchemaDocs;
 
 /// Runs the program.
 pub(crate) fn netsplit(args: &[&str]) -> Output {
@@ -65,6 +67,13 @@ fn error_of(scenario: &str) -> String {
     text
 }
 
+/// Replaces the complete list of faults by a placeholder. The snapshot of `list_prints_all_names_of_a_mode` has their names.
+fn redact_faults(error: &str) -> String {
+    let docs = SchemaDocs::common();
+    let keys: Vec<&str> = docs.faults().iter().map(|fault| fault.key.name).collect();
+    error.replace(&keys.join(", "), "[all faults]")
+}
+
 #[test]
 fn unknown_key_is_rejected_with_suggestion() {
     assert_snapshot!(error_after_change("duration =", "duratoin ="));
@@ -72,7 +81,8 @@ fn unknown_key_is_rejected_with_suggestion() {
 
 #[test]
 fn unknown_fault_key_is_rejected_with_suggestion() {
-    assert_snapshot!(error_after_change("partition =", "partitoin ="));
+    let error = error_after_change("partition =", "partitoin =");
+    assert_snapshot!(redact_faults(&error));
 }
 
 #[test]
@@ -82,7 +92,9 @@ fn unknown_option_is_rejected_with_suggestion() {
 
 #[test]
 fn unknown_mode_is_rejected_with_suggestion() {
-    assert_snapshot!(error_after_change("\"raft\"", "\"rafd\""));
+    let error = error_after_change("\"raft\"", "\"rafd\"");
+    let modes = SHIPPED.map(|mode| mode.name()).join(", ");
+    assert_snapshot!(error.replace(&modes, "[all modes]"));
 }
 
 #[test]
@@ -147,10 +159,8 @@ fn fault_without_duration_is_rejected() {
 
 #[test]
 fn fault_without_effect_is_rejected() {
-    assert_snapshot!(error_after_change(
-        "partition = [\"leader\", \"others\"]\n",
-        ""
-    ));
+    let error = error_after_change("partition = [\"leader\", \"others\"]\n", "");
+    assert_snapshot!(redact_faults(&error));
 }
 
 #[test]

@@ -16,6 +16,8 @@ mod machine_presets;
 mod madsim_backend;
 mod manual;
 mod mode_declarations;
+#[path = "../src/mode_list.rs"]
+mod mode_list;
 mod model_check;
 mod node_classes;
 mod outputs;

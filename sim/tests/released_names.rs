@@ -19,6 +19,8 @@ use netsplit::{
 use netsplit_sim::world::runtime::Backend;
 use netsplit_sim::{Source, modes, shipped};
 
+use crate::mode_list::map_modes;
+
 /// Scenario files of release 0.1.0, unchanged.
 const SCENARIOS: &str = concat!(
     env!("CARGO_MANIFEST_DIR"),
@@ -28,7 +30,7 @@ const SCENARIOS: &str = concat!(
 /// Former names without a current one, and those that are current names too, so that old files would change their meaning.
 ///
 /// Ravel has all former names of Raft, whose messages and events are its own too, but not the invariants and injected bugs.
-fn wrong_names<M: Mode>() -> Vec<String> {
+fn wrong_names<M: Mode>(_: &M) -> Vec<String> {
     let bugs: Vec<&str> = M::BUGS.iter().map(|bug| bug.name).collect();
     let kinds = [
         <M::Message as Kinds>::KINDS,
@@ -50,16 +52,7 @@ fn wrong_names<M: Mode>() -> Vec<String> {
 
 #[test]
 fn former_names_map_to_existing_names() {
-    let wrong = [
-        wrong_names::<Raft>(),
-        wrong_names::<Ravel>(),
-        wrong_names::<CasPaxos>(),
-        wrong_names::<SiblingQuorum>(),
-        wrong_names::<SessionData>(),
-        wrong_names::<StickySession>(),
-        wrong_names::<ZoneSync>(),
-    ];
-    assert_eq!(wrong.concat(), [""; 0]);
+    assert_eq!(map_modes!(wrong_names).concat(), [""; 0]);
 }
 
 /// Content of a scenario, and the digest of its first seed.

@@ -4,12 +4,7 @@
 use std::ops::{ControlFlow, Range};
 
 use netsplit::caspaxos::CasPaxos;
-use netsplit::raft::Raft;
-use netsplit::ravel::Ravel;
 use netsplit::session_data::SessionData;
-use netsplit::sibling_quorum::SiblingQuorum;
-use netsplit::sticky_session::StickySession;
-use netsplit::zone_sync::ZoneSync;
 use netsplit::{Kinds, Mode};
 use netsplit_sim::explore::shrink::Shrinker;
 use netsplit_sim::explore::sweep::{SeedResult, Shard, sweep};
@@ -18,6 +13,8 @@ use netsplit_sim::run::{Run, Summary, Verdict};
 use netsplit_sim::world::runtime::Backend;
 use netsplit_sim::{AnyMode, Source, modes};
 use walkdir::WalkDir;
+
+use crate::mode_list::map_modes;
 
 fn sweep_results(
     mode: &dyn AnyMode,
@@ -82,7 +79,7 @@ fn sweep_in_shards_finds_the_same() {
 }
 
 /// Asserts that every line of the generator is valid in a scenario, and that every event of a coverage goal exists.
-fn assert_generator_is_valid<M: Mode>() {
+fn assert_generator_is_valid<M: Mode>(_: &M) {
     let default_nodes = M::SERVERS.iter().map(|class| {
         let number = 3.clamp(*class.number.start(), *class.number.end());
         format!("{} = {number}", class.name)
@@ -127,16 +124,7 @@ fn assert_generator_is_valid<M: Mode>() {
 
 #[test]
 fn generator_options_are_valid() {
-    let modes: [fn(); modes::SHIPPED.len()] = [
-        assert_generator_is_valid::<Raft>,
-        assert_generator_is_valid::<Ravel>,
-        assert_generator_is_valid::<SiblingQuorum>,
-        assert_generator_is_valid::<SessionData>,
-        assert_generator_is_valid::<StickySession>,
-        assert_generator_is_valid::<ZoneSync>,
-        assert_generator_is_valid::<CasPaxos>,
-    ];
-    modes.iter().for_each(|assert| assert());
+    let _ = map_modes!(assert_generator_is_valid);
 }
 
 /// The files in `cases/` are generated scenarios that have failed by a fault of a protocol or of an invariant.
