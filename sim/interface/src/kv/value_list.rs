@@ -25,14 +25,40 @@ use crate::hash::mix;
 /// ```
 #[derive(Clone, Default)]
 pub struct ValueList {
-    first: Option<Arc<Chunk>>,
+    /// None if the list is empty. The last segment has at least one of its values.
+    segments: Option<Arc<Vec<Segment>>>,
     len: usize,
     bytes: u64,
     /// Hash of all values, so that the hash of a long list takes no longer than that of a short one.
     hash: u64,
 }
 
-/// Part of a list, twice as long as the one before. A place is written once, so all lists that share it agree on it.
+/// Values from a position at which a list has forked from another one, or from position 0.
+#[derive(Clone)]
+struct Segment {
+    start: usize,
+    first: Arc<Chunk>,
+}
+
+impl Segment {
+    fn place(&self, position: usize) -> &OnceLock<Value> {
+        self.first.place(position - self.start)
+    }
+
+    fn values_from(&self, position: usize) -> impl Iterator<Item = &Value> {
+        let mut to_skip = position - self.start;
+        let chunks = successors(Some(&*self.first), |chunk| {
+            chunk.next.get().map(Box::as_ref)
+        });
+        chunks.flat_map(move |chunk| {
+            let skipped = to_skip.min(chunk.values.len());
+            to_skip -= skipped;
+            chunk.values[skipped..].iter().map_while(OnceLock::get)
+        })
+    }
+}
+
+/// Part of a segment, twice as long as the one before. A place is written once, so all lists that share it agree on it.
 struct Chunk {
     values: Box<[OnceLock<Value>]>,
     next: OnceLock<Box<Chunk>>,
@@ -60,12 +86,15 @@ impl Chunk {
 }
 
 impl ValueList {
-    /// Appends a value. If another clone has gone on differently from here, this one is copied first.
+    /// Appends a value. If another clone has gone on differently from here, both still share the values before it.
     pub fn push(&mut self, value: Value) {
-        let chunk = || Arc::new(Chunk::new(Chunk::FIRST));
-        let place = self.first.get_or_insert_with(chunk).place(self.len);
-        if *place.get_or_init(|| value) != value {
-            *self = self.iter().copied().collect();
+        let fits = |last: &Segment| *last.place(self.len).get_or_init(|| value) == value;
+        if !self.segments().last().is_some_and(fits) {
+            let segment = Segment {
+                start: self.len,
+                first: Arc::new(Chunk::new(Chunk::FIRST)),
+            };
+            self.segments = Some(Arc::new([self.segments(), &[segment]].concat()));
             return self.push(value);
         }
         self.len += 1;
@@ -93,18 +122,22 @@ impl ValueList {
 
     /// The values, the oldest first.
     pub fn iter(&self) -> impl Iterator<Item = &Value> {
-        let chunks = successors(self.first.as_deref(), |chunk| {
-            chunk.next.get().map(Box::as_ref)
-        });
-        let values = chunks.flat_map(|chunk| chunk.values.iter().filter_map(OnceLock::get));
-        values.take(self.len)
+        self.iter_from(0)
+    }
+
+    /// The values from a position on, without going through those before it.
+    pub fn iter_from(&self, position: usize) -> impl Iterator<Item = &Value> {
+        self.segments_with_ends().flat_map(move |(segment, end)| {
+            let from = position.max(segment.start);
+            segment.values_from(from).take(end.saturating_sub(from))
+        })
     }
 
     /// The newest value.
     #[inline]
     pub fn last(&self) -> Option<&Value> {
         let newest = self.len.checked_sub(1)?;
-        self.first.as_ref()?.place(newest).get()
+        self.segments().last()?.place(newest).get()
     }
 
     /// Whether it holds a value. Takes time with its length.
@@ -116,16 +149,36 @@ impl ValueList {
     /// Whether this list went on from the other one.
     #[inline]
     pub fn starts_with(&self, other: &ValueList) -> bool {
-        other.len <= self.len
-            && (self.shares_values_with(other)
-                || self.iter().zip(other.iter()).all(|(a, b)| a == b))
+        other.len <= self.len && self.common_prefix_len(other) == other.len
+    }
+
+    /// Number of leading values that both lists have. Only those that they do not share are compared.
+    pub fn common_prefix_len(&self, other: &ValueList) -> usize {
+        if self.shares_values_with(other) {
+            return self.len.min(other.len);
+        }
+        let both = self.segments_with_ends().zip(other.segments_with_ends());
+        let shared = both.take_while(|((a, _), (b, _))| Arc::ptr_eq(&a.first, &b.first));
+        let shared = shared.last().map_or(0, |((_, a), (_, b))| a.min(b));
+        let rest = self.iter_from(shared).zip(other.iter_from(shared));
+        shared + rest.take_while(|(a, b)| a == b).count()
     }
 
     /// Whether both are states of one list, so that their lengths tell all differences.
     #[inline]
     pub fn shares_values_with(&self, other: &ValueList) -> bool {
-        let both = self.first.as_ref().zip(other.first.as_ref());
+        let both = self.segments.as_ref().zip(other.segments.as_ref());
         both.is_some_and(|(one, other)| Arc::ptr_eq(one, other))
+    }
+
+    #[inline]
+    fn segments(&self) -> &[Segment] {
+        self.segments.as_deref().map_or(&[], Vec::as_slice)
+    }
+
+    fn segments_with_ends(&self) -> impl Iterator<Item = (&Segment, usize)> {
+        let ends = self.segments().iter().skip(1).map(|next| next.start);
+        self.segments().iter().zip(ends.chain([self.len]))
     }
 }
 
@@ -200,7 +253,12 @@ mod tests {
                 prop_assert!(list.iter().eq(values));
                 prop_assert_eq!((list.len(), list.last()), (values.len(), values.last()));
                 prop_assert_eq!(list.bytes(), values.iter().map(|value| u64::from(value.bytes)).sum::<u64>());
+                for from in 0..values.len() + 2 {
+                    prop_assert!(list.iter_from(from).eq(values.iter().skip(from)));
+                }
                 for (other, others) in &lists {
+                    let common = values.iter().zip(others).take_while(|(a, b)| a == b);
+                    prop_assert_eq!(list.common_prefix_len(other), common.count());
                     prop_assert_eq!(list.starts_with(other), values.starts_with(others));
                     prop_assert_eq!(list == other, values == others);
                 }

@@ -31,7 +31,8 @@ use netsplit::kv::Value;
 use netsplit::{NodeId, ReadFrom, SortedMap, Span};
 
 use super::CheckResult;
-use super::append_log::{Branch, Branches, LogAppend, LogHistory, LogRead, LogResponse, branches};
+use super::append_log::branches::{Branch, Branches, timelines};
+use super::append_log::{LogAppend, LogHistory, LogRead, LogResponse};
 use super::fault_free::FaultFree;
 use super::fault_log::FaultLog;
 use crate::history::Moment;
@@ -46,8 +47,8 @@ pub struct Bounds {
     pub recovery: Span,
 }
 
-/// Checks a history. In O(s + n t log n) for n operations in t timelines, where s is the number of values that all
-/// reads return, as long as the reads of a timeline agree.
+/// Checks a history. In O(n log n) for n operations, as long as the reads of a timeline agree and share their values,
+/// and each timeline keeps most values of the one before.
 pub fn check(history: &LogHistory, faults: &FaultLog, bounds: Bounds) -> CheckResult {
     CheckResult::from_rules(LossChecker::new(history, faults, bounds).violations())
 }
@@ -107,7 +108,7 @@ impl<'a> LossChecker<'a> {
             faults,
             bounds,
             fault_free: FaultFree::new(faults, bounds.recovery),
-            branches: branches(history.reads.iter().filter(is_of_source)),
+            branches: Branches::of(history.reads.iter().filter(is_of_source)),
             responses: SortedMap::new(),
             reports: SortedMap::new(),
             latest: SortedMap::new(),
@@ -148,21 +149,11 @@ impl<'a> LossChecker<'a> {
         ]
     }
 
-    /// The branches of the log that an append went to, in the order of timelines.
-    fn branches_of(&self, append: &LogAppend) -> impl Iterator<Item = (u32, &[Branch<'a>])> {
-        let of_key = (append.key, 0)..=(append.key, u32::MAX);
-        let branches = self.branches.range(of_key);
-        branches.map(|((_, timeline), branches)| (*timeline, branches.as_slice()))
-    }
-
     /// Rule 1: an acknowledged append is present until a newer timeline begins.
     fn lost_without_failover(&self, append: &LogAppend) -> Option<String> {
         let (acknowledged, timeline) = append.acknowledged()?;
-        let mut branches = self.branches_of(append);
-        let read = branches
-            .by_ref()
-            .take_while(|(other, _)| *other <= timeline)
-            .find_map(|(_, branches)| read_without(branches, append, acknowledged))?;
+        let branches = self.branches.read_after(append.key, timeline, acknowledged);
+        let read = read_without(branches, append, acknowledged)?;
         Some(format!(
             "{append}, acknowledged in timeline {timeline}, but then {read} and did not find it in timeline {}: it was lost \
              without a failover",
@@ -174,10 +165,8 @@ impl<'a> LossChecker<'a> {
     fn find_loss(&self, append: &'a LogAppend) -> Option<Loss<'a>> {
         let (acknowledged, timeline) = append.acknowledged()?;
         let mut newest = timeline;
-        for (other, branches) in self.branches_of(append) {
-            if other <= timeline {
-                continue;
-            }
+        let (_, later) = self.branches.split(append.key, timeline);
+        for branches in timelines(later).take_while(|it| !it[0].is_stable(append.value)) {
             if let Some(read) = read_without(branches, append, acknowledged) {
                 return Some(Loss {
                     append,
@@ -187,7 +176,7 @@ impl<'a> LossChecker<'a> {
                 });
             }
             if branches.iter().any(|branch| branch.contains(append.value)) {
-                newest = other;
+                newest = branches[0].timeline();
             }
         }
         None
@@ -224,8 +213,8 @@ impl<'a> LossChecker<'a> {
         let client = loss.append.client;
         let responses = self.responses.get(&client)?;
         let is_lost_in = |timeline: u32| {
-            let branches = self.branches.get(&(loss.append.key, timeline));
-            branches.is_some_and(|it| read_without(it, loss.append, loss.acknowledged).is_some())
+            let branches = self.branches.in_timeline(loss.append.key, timeline);
+            read_without(branches, loss.append, loss.acknowledged).is_some()
         };
         let must_report = |response: &&&LogResponse| {
             response.invoked.order > loss.acknowledged.order
@@ -249,10 +238,10 @@ impl<'a> LossChecker<'a> {
     /// Rule 4: no read returns an append that was reported lost, in a timeline that goes on from the report.
     fn reappeared(&self, append: &LogAppend) -> Option<String> {
         let report = self.reports.get(&(append.client, append.value))?;
-        let read = self.branches_of(append).find_map(|(timeline, branches)| {
-            let mut branches = branches.iter();
-            let read = branches.find_map(|it| it.read_with(append.value, report.returned));
-            read.filter(|_| self.goes_on_from(report, timeline))
+        let mut branches = self.branches.containing(append.key, append.value);
+        let read = branches.find_map(|branch| {
+            let read = branch.read_with(append.value, report.returned);
+            read.filter(|read| self.goes_on_from(report, read.timeline))
         })?;
         Some(format!(
             "{append}, which was reported lost at {} ({}), but then {read} and found it",
@@ -268,8 +257,8 @@ impl<'a> LossChecker<'a> {
             append.invoked.order > report.returned.order && acknowledged_in == Some(report.timeline)
         };
         let is_there = |append: &LogAppend| {
-            let branches = self.branches.get(&(append.key, timeline));
-            branches.is_some_and(|all| all.iter().any(|branch| branch.contains(append.value)))
+            let branches = self.branches.in_timeline(append.key, timeline);
+            branches.iter().any(|branch| branch.contains(append.value))
         };
         timeline == report.timeline || self.appends.iter().filter(is_later).any(is_there)
     }

@@ -18,7 +18,8 @@
 use netsplit::{ReadFrom, Span, Time};
 
 use super::CheckResult;
-use super::append_log::{LogAppend, LogHistory, LogRead, branches};
+use super::append_log::branches::Branches;
+use super::append_log::{LogAppend, LogHistory, LogRead};
 use super::fault_free::{FaultFree, earlier};
 use super::fault_log::FaultLog;
 use crate::history::Moment;
@@ -34,8 +35,8 @@ pub struct Bounds {
     pub recovery: Span,
 }
 
-/// Checks a history. In O(s + n t log n) for n operations in t timelines, where s is the number of values that all
-/// reads return, as long as the reads of a timeline agree.
+/// Checks a history. In O(n log n) for n operations, as long as the reads of a timeline agree and share their values,
+/// and each timeline keeps most values of the one before.
 pub fn check(history: &LogHistory, faults: &FaultLog, bounds: Bounds) -> CheckResult {
     CheckResult::from_rules(violations(history, faults, bounds))
 }
@@ -105,14 +106,15 @@ impl SourceResponses {
 /// The acknowledged appends that a read of no newer timeline does not return, although it was invoked at least `delay`
 /// later.
 fn stale_reads(appends: &[LogAppend], reads: &[LogRead], delay: Span) -> Vec<String> {
-    let branches = branches(reads);
+    let branches = Branches::of(reads);
     let mut violations = Vec::new();
     for append in appends {
         let Some((acknowledged, timeline)) = append.acknowledged() else {
             continue;
         };
-        let due = branches.range((append.key, 0)..=(append.key, timeline));
-        let mut due = due.flat_map(|(_, branches)| branches);
+        let mut due = branches
+            .read_after(append.key, timeline, acknowledged)
+            .iter();
         let read = due.find_map(|branch| branch.read_without(append.value, acknowledged, delay));
         if let Some(read) = read {
             let age = read.invoked.at.since(acknowledged.at);

@@ -13,17 +13,16 @@
 //! An operation invoked at the instant of its client's crash belongs to no incarnation.
 
 use netsplit::kv::{Key, Value};
-use netsplit::{NodeId, SortedMap, SortedSet};
+use netsplit::{NodeId, SortedMap};
 
 use super::CheckResult;
-use super::append_log::{
-    AppendOutcome, Branch, Branches, LogAppend, LogHistory, LogRead, branches,
-};
+use super::append_log::branches::{Branch, Branches, timelines};
+use super::append_log::{AppendOutcome, LogAppend, LogHistory, LogRead};
 use super::fault_log::FaultLog;
 use crate::sort::SortByNumber;
 
-/// Checks a history. In O(s + n log n) for n operations, where s is the number of values that all reads return, as long
-/// as the third rule holds.
+/// Checks a history. In O(n log n) for n operations, as long as the reads of a timeline agree and share their values,
+/// and each timeline keeps most values of the one before.
 pub fn check(history: &LogHistory, faults: &FaultLog) -> CheckResult {
     CheckResult::from_rules(violations(history, faults))
 }
@@ -33,16 +32,17 @@ fn violations(history: &LogHistory, faults: &FaultLog) -> [Vec<String>; 5] {
     let appends = history.appends.iter();
     let appends: SortedMap<Value, &LogAppend> =
         appends.map(|append| (append.value, append)).collect();
-    let branches = branches(&history.reads);
-    let all = || branches.values().flatten();
+    let branches = Branches::of(&history.reads);
+    let all = || branches.logs().flatten();
     [
         all()
             .flat_map(|branch| phantom_values(branch, &appends))
             .collect(),
         all().flat_map(duplicate_values).collect(),
         forks(&branches),
-        all()
-            .flat_map(|branch| reordered_appends(branch, &appends, faults))
+        branches
+            .logs()
+            .flat_map(|log| reordered_appends(log, &appends, faults))
             .collect(),
         non_monotonic_reads(&history.reads, faults),
     ]
@@ -51,7 +51,7 @@ fn violations(history: &LogHistory, faults: &FaultLog) -> [Vec<String>; 5] {
 /// Rule 1: returned values were appended to that log, before, and the append did not fail.
 fn phantom_values(branch: &Branch, appends: &SortedMap<Value, &LogAppend>) -> Vec<String> {
     let mut violations = Vec::new();
-    for (value, read) in branch.entries() {
+    for ((_, value), read) in branch.new_entries() {
         let why = match appends.get(&value) {
             None => "no client appended that".to_owned(),
             Some(append) if append.key != read.key => append.to_string(),
@@ -70,20 +70,21 @@ fn phantom_values(branch: &Branch, appends: &SortedMap<Value, &LogAppend>) -> Ve
 
 /// Rule 2: a log holds no value twice.
 fn duplicate_values(branch: &Branch) -> Vec<String> {
-    let mut known = SortedSet::new();
-    let duplicates = branch.entries().filter(|(value, _)| !known.insert(*value));
-    duplicates
-        .map(|(value, read)| format!("{read} and found {value} twice"))
+    branch
+        .new_entries()
+        .filter(|((position, value), _)| branch.position(*value) != Some(*position))
+        .map(|((_, value), read)| format!("{read} and found {value} twice"))
         .collect()
 }
 
 /// Rule 3: a log has one branch in each timeline.
 fn forks(branches: &Branches) -> Vec<String> {
     let mut violations = Vec::new();
-    for ((key, timeline), branches) in branches {
+    for branches in branches.logs().flat_map(timelines) {
         let Some((first, others)) = branches.split_first() else {
             continue;
         };
+        let (key, timeline) = (first.longest.key, first.timeline());
         for other in others {
             let (one, other) = (first.longest, other.longest);
             let mut both = one.values.iter().zip(other.values.iter()).zip(1..);
@@ -100,30 +101,36 @@ fn forks(branches: &Branches) -> Vec<String> {
 
 /// Rule 4: the appends of one incarnation of a client stand in the order of their invocation.
 fn reordered_appends(
-    branch: &Branch,
+    log: &[Branch],
     appends: &SortedMap<Value, &LogAppend>,
     faults: &FaultLog,
 ) -> Vec<String> {
-    let mut newest: SortedMap<(NodeId, usize), &LogAppend> = SortedMap::new();
-    let mut known = SortedSet::new();
+    // The appends of each incarnation that are in order, with their positions in the current branch.
+    let mut ordered: SortedMap<(NodeId, usize), Vec<(usize, &LogAppend)>> = SortedMap::new();
     let mut violations = Vec::new();
-    for (value, read) in branch.entries() {
-        let append = appends.get(&value).filter(|it| it.key == read.key);
-        let Some(append) = append.filter(|_| known.insert(value)) else {
-            continue;
-        };
-        let invoked = append.invoked.at;
-        let Some(incarnation) = faults.incarnation(append.client, invoked, invoked) else {
-            continue;
-        };
-        let before = newest.entry((append.client, incarnation)).or_insert(append);
-        if append.invoked.order < before.invoked.order {
-            violations.push(format!(
-                "{read} and found {} before {value}, but {append}, and then {before}",
-                before.value
-            ));
-        } else {
-            *before = append;
+    for branch in log {
+        for own in ordered.values_mut() {
+            own.truncate(own.partition_point(|(position, _)| *position < branch.inherited));
+        }
+        for ((position, value), read) in branch.new_entries() {
+            let append = appends.get(&value).filter(|it| it.key == read.key);
+            let Some(append) = append.filter(|_| branch.position(value) == Some(position)) else {
+                continue;
+            };
+            let invoked = append.invoked.at;
+            let Some(incarnation) = faults.incarnation(append.client, invoked, invoked) else {
+                continue;
+            };
+            let own = ordered.entry((append.client, incarnation)).or_default();
+            match own.last() {
+                Some((_, before)) if append.invoked.order < before.invoked.order => {
+                    violations.push(format!(
+                        "{read} and found {} before {value}, but {append}, and then {before}",
+                        before.value
+                    ));
+                }
+                _ => own.push((position, append)),
+            }
         }
     }
     violations

@@ -1,12 +1,15 @@
 //! Grouping of reads into branches, and the conversion of histories.
 
 use netsplit::kv::{Request, Response, Revision};
-use netsplit::{Guarantee, LogCall, LogOp, Outcome};
+use netsplit::{Guarantee, LogCall, LogOp, Outcome, Span};
 
+use proptest::collection::vec;
 use proptest::strategy::{Strategy, ValueTree};
 use proptest::test_runner::TestRunner;
+use proptest::{prop_assert, prop_assert_eq, proptest};
 
 use super::super::test_util::{KEY, c, evidence, ms, no_faults, value};
+use super::branches::{Branches, timelines};
 use super::reference_model::{self, RECOVERY, mutate, mutations, planned_faults, planned_ops, run};
 use super::test_history::{log_history, read};
 use super::*;
@@ -23,8 +26,8 @@ fn reads_of_prefixes_of_one_list_form_a_branch() {
     let reads = reads.map(|(at, shown)| read(1, ms(10 * at), shown));
     let other_timeline = read(1, ms(90), &[1]).in_timeline(2);
     let history = log_history(reads.chain([other_timeline]));
-    let branches = branches(&history.reads);
-    let sizes = branches.into_values().map(|of_timeline| {
+    let branches = Branches::of(&history.reads);
+    let sizes = branches.logs().flat_map(timelines).map(|of_timeline| {
         let sizes = of_timeline.iter().map(|branch| branch.reads.len());
         sizes.collect::<Vec<_>>()
     });
@@ -37,10 +40,12 @@ fn branch_finds_reads_with_and_without_a_value() {
     let reads = (1..).zip(shown);
     let reads = reads.map(|(at, shown)| read(1, ms(10 * at), shown));
     let history = log_history(reads);
-    let branches = branches(&history.reads);
-    let branch = &branches[&(KEY, 1)][0];
+    let branches = Branches::of(&history.reads);
+    let branch = &branches.in_timeline(KEY, 1)[0];
     let at = |read: &LogRead| read.op.0;
-    let entries = branch.entries().map(|(value, read)| (value.name, at(read)));
+    let entries = branch
+        .new_entries()
+        .map(|((_, value), read)| (value.name, at(read)));
     assert_eq!(entries.collect::<Vec<_>>(), [(1, 10), (2, 20), (3, 20)]);
     let after = |place: usize| history.reads[place].returned;
     let without = |name, place| {
@@ -64,6 +69,39 @@ fn branch_finds_reads_with_and_without_a_value() {
         [Some(20), Some(20), None]
     );
     assert_eq!(with(3, 1), Some(40));
+}
+
+#[test]
+fn values_of_earlier_timelines_are_not_checked_again() {
+    let names: Vec<u64> = (1..=100).collect();
+    let reads = (1..=100).map(|n| read(1, ms(10 * n), &names[..n as usize]).in_timeline(n as u32));
+    let history = log_history(reads);
+    let branches = Branches::of(&history.reads);
+    for (branch, name) in branches.logs().flatten().zip(1..) {
+        assert_eq!(branch.new_entries().count(), 1);
+        assert!(branch.is_stable(value(name)));
+        let due = branches.read_after(KEY, branch.timeline(), branch.longest.invoked);
+        assert_eq!(due.len(), 1);
+    }
+}
+
+proptest! {
+    #[test]
+    fn index_agrees_with_a_search_of_all_reads(reads in vec((1..5u32, vec(1..4u64, 0..5)), 1..10), name in 1..4u64) {
+        let reads = (1..).zip(&reads).map(|(at, (timeline, shown))| read(1, ms(10 * at), shown).in_timeline(*timeline));
+        let history = log_history(reads);
+        let branches = Branches::of(&history.reads);
+        let (log, _) = branches.split(KEY, u32::MAX);
+        let value = value(name);
+        for (index, branch) in log.iter().enumerate() {
+            let position = branch.longest.values.iter().position(|held| *held == value);
+            prop_assert_eq!(branch.position(value), position);
+            let is_listed = branches.containing(KEY, value).any(|it| it.longest.op == branch.longest.op);
+            prop_assert_eq!(is_listed, position.is_some());
+            let mut later = log[index..].iter().flat_map(|it| &it.reads);
+            prop_assert!(!branch.is_stable(value) || later.all(|read| read.values.contains(&value)));
+        }
+    }
 }
 
 /// A view in which a put is an append, a get reads the source, and a compare-and-set reads a cache, and its response
