@@ -59,6 +59,11 @@ impl ReplicaOnDisk {
             && self.log == durable.log
     }
 
+    /// True if the log has an accepted entry, or has been compacted beyond it.
+    pub(super) fn has_accepted(&self, entry: Position) -> bool {
+        self.log.base().seq > entry.seq || self.log.contains(entry)
+    }
+
     /// True if the node has this copy, which is the recorded one, and responds to fences.
     pub(super) fn may_be_promoted(&self, recorded: CopyId) -> bool {
         !self.is_lost && self.copy == Some(recorded)

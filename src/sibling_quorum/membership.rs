@@ -52,7 +52,6 @@ impl Replica {
         let ReplicaRole::Primary(state) = &mut self.role else {
             return;
         };
-        let known = state.progress.iter().any(|one| one.id == node);
         // Every controller forwards the node's request, so the transfer may have just begun.
         let has_begun = |one: &Progress| {
             one.id == node && matches!(one.member_state, MemberState::StateTransfer { part: 0, .. })
@@ -60,17 +59,35 @@ impl Replica {
         if state.progress.iter().any(has_begun) {
             return;
         }
-        match known {
+        match state.progress.iter().find(|one| one.id == node) {
             // The transfer is under way or done.
-            true if !anew => return,
-            true => {}
-            false if node == me || state.progress.len() >= MAX_BACKUPS => return,
-            false => {
+            Some(_) if !anew => return,
+            Some(one) if one.is_replicated() => {
+                let payload = Payload::CheckCopy(one.copy);
+                return self.send(node, payload, out);
+            }
+            Some(_) => {}
+            None if node == me || state.progress.len() >= MAX_BACKUPS => return,
+            None => {
                 let learner = Progress::new(node, MemberState::Learner, next, resend_after);
                 state.progress.push(learner);
             }
         }
         self.start_state_transfer(node, out);
+    }
+
+    /// Replaces a copy that its node has lost.
+    pub(super) fn on_no_copy(
+        &mut self,
+        node: NodeId,
+        copy: CopyId,
+        out: &mut Outbox<SiblingQuorum>,
+    ) {
+        if let ReplicaRole::Primary(state) = &mut self.role
+            && state.progress_of(node).is_some_and(|one| one.copy == copy)
+        {
+            self.start_state_transfer(node, out);
+        }
     }
 
     pub(super) fn on_remove_backup(&mut self, node: NodeId, out: &mut Outbox<SiblingQuorum>) {

@@ -2,8 +2,8 @@
 
 use std::fmt;
 
-use netsplit::NodeId;
 use netsplit::process::{Kinds, Size};
+use netsplit::{Incarnation, NodeId};
 use netsplit_common::register;
 
 use super::group_config::{CopyId, GroupConfig, MemberList};
@@ -118,6 +118,8 @@ pub enum Payload {
         copy: CopyId,
         /// Number of the part.
         part: u64,
+        /// Incarnation of the joining node.
+        incarnation: Incarnation,
     },
     /// Primary to joining node: updates that were logged during the transfer.
     Replay {
@@ -141,6 +143,9 @@ pub enum Payload {
         copy: CopyId,
         /// Position at which the node's log begins.
         at: Position,
+        /// Incarnation that may become active. Otherwise late duplicates could rebuild a recorded copy on a wiped disk, without
+        /// the entries that the node had confirmed.
+        incarnation: Incarnation,
     },
     /// Joining node to primary: the copy is on disk.
     Active {
@@ -149,6 +154,10 @@ pub enum Payload {
         /// Position at which the node's log begins.
         at: Position,
     },
+    /// Primary to backup: is this copy lost? The node's request for a state transfer may be older than the copy.
+    CheckCopy(CopyId),
+    /// Response to that, only of a node without a copy.
+    NoCopy(CopyId),
     /// Primary to former backup: this node is removed from the group.
     Removed(Epoch),
     /// Primary to backup: all members have the log up to this position, so that none will need these entries again.
@@ -253,6 +262,8 @@ netsplit::kinds! { Payload {
     "handed_over" => Self::HandedOver(_),
     "register" => Self::Register(_),
     "compact" => Self::Compact(_),
+    "check_copy" => Self::CheckCopy(_),
+    "no_copy" => Self::NoCopy(_),
 } }
 
 impl Kinds for Message {
@@ -278,9 +289,12 @@ impl Size for Message {
             Payload::Confirmed { .. } => 33,
             Payload::MissingEntries { .. } => 32,
             Payload::StateTransfer { resources, .. } => 33 + size_of_resources(resources),
-            Payload::StateTransferAck { .. } | Payload::Replayed { .. } => 24,
+            Payload::StateTransferAck { .. } => 28,
+            Payload::Replayed { .. } => 24,
             Payload::Replay { entries, .. } => 24 + entries.size(),
-            Payload::Activate { .. } | Payload::Active { .. } => 32,
+            Payload::Activate { .. } => 36,
+            Payload::Active { .. } => 32,
+            Payload::CheckCopy(_) | Payload::NoCopy(_) => 16,
             Payload::Heartbeat { .. } | Payload::LeaseRenewed { .. } => 16,
             Payload::ReportPrimary(_)
             | Payload::StaleEpoch(_)
@@ -363,7 +377,7 @@ impl fmt::Display for Payload {
             | Payload::HandedOver(epoch)
             | Payload::Fence { epoch, .. } => write!(f, " epoch {epoch}"),
             Payload::Fenced { epoch, last } => write!(f, " epoch {epoch}, log ends {last}"),
-            Payload::RequestStateTransfer => Ok(()),
+            Payload::RequestStateTransfer | Payload::CheckCopy(_) | Payload::NoCopy(_) => Ok(()),
             Payload::AddBackup { node, .. } | Payload::RemoveBackup(node) => write!(f, " {node}"),
             Payload::RecordMembers { epoch, members }
             | Payload::MembersRecorded { epoch, members } => {

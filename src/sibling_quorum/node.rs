@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use netsplit::kv::{Key, Value};
 use netsplit::process::{Config, Damage, Input, Role};
-use netsplit::{NodeId, Now, Outbox, SortedMap};
+use netsplit::{Incarnation, NodeId, Now, Outbox, SortedMap};
 
 use super::SiblingQuorum;
 use super::events::Event;
@@ -61,7 +61,7 @@ fn initial_resources(
 impl Node {
     pub(super) fn boot(
         config: &Arc<Config<SiblingQuorum>>,
-        me: NodeId,
+        (me, incarnation): (NodeId, Incarnation),
         disk: &[Result<Record, Damage>],
         out: &mut Outbox<SiblingQuorum>,
     ) -> Node {
@@ -77,7 +77,7 @@ impl Node {
         });
         let replica = |group| {
             let found = found.remove(&group).unwrap_or_default();
-            Replica::boot(me, group, config, found, out)
+            Replica::boot((me, incarnation), group, config, found, out)
         };
         let groups = (0..config.options.groups).map(GroupId);
         Node {

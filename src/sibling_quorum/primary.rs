@@ -115,8 +115,12 @@ impl Replica {
             Payload::MissingEntries { epoch, prev, hint } if epoch == mine => {
                 self.on_missing_entries(from, prev, hint, out);
             }
-            Payload::StateTransferAck { copy, part } => {
-                self.on_state_transfer_ack(from, copy, part, out);
+            Payload::StateTransferAck {
+                copy,
+                part,
+                incarnation,
+            } => {
+                self.on_state_transfer_ack((from, incarnation), copy, part, out);
             }
             Payload::Replayed { copy, upto } => self.on_replayed(from, copy, upto, out),
             Payload::Active { copy, at } => self.on_active(now, from, copy, at, out),
@@ -124,6 +128,7 @@ impl Replica {
                 self.on_lease_renewed(now, epoch, renewal, out);
             }
             Payload::AddBackup { node, anew } => self.on_add_backup(node, anew, out),
+            Payload::NoCopy(copy) => self.on_no_copy(from, copy, out),
             Payload::RemoveBackup(node) => self.on_remove_backup(node, out),
             Payload::MembersRecorded { epoch, members } if epoch == mine => {
                 self.on_members_recorded(now, members, out);

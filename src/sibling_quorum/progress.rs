@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 
 use netsplit::kv::Key;
-use netsplit::{NodeId, Span};
+use netsplit::{Incarnation, NodeId, Span};
 
 use super::group_config::CopyId;
 use super::log::Seq;
@@ -52,6 +52,8 @@ pub enum MemberState {
     Replay {
         /// Position up to which it has executed them.
         upto: Seq,
+        /// Incarnation that has received the last part.
+        incarnation: Incarnation,
     },
 }
 

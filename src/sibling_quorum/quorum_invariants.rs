@@ -62,8 +62,7 @@ pub(super) fn check_recorded(
     }
     let has = |node: &&NodeId| {
         let on_disk = disks.replica(**node, group);
-        let has_entry = on_disk.log.base().seq > newest.seq || on_disk.log.contains(newest);
-        has_entry || !on_disk.may_be_promoted(config.copy(**node))
+        on_disk.has_accepted(newest) || !on_disk.may_be_promoted(config.copy(**node))
     };
     let holders = config.backups.iter().filter(has).count();
     let (all, quorum) = (config.backups.len(), config.accept_quorum());
@@ -156,7 +155,7 @@ pub(super) fn check_quorum(
     // A node without the recorded copy cannot be promoted.
     let has = |node: NodeId| {
         let on_disk = step.disks.replica(node, group);
-        let counts = on_disk.promised >= state.epoch && on_disk.log.contains(newest);
+        let counts = on_disk.promised >= state.epoch && on_disk.has_accepted(newest);
         counts || !on_disk.may_be_promoted(config.copy(node))
     };
     found.extend(missing_quorum(

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use netsplit::kv::Key;
 use netsplit::process::Config;
-use netsplit::{FlushId, NodeId, Now, Outbox, SortedMap};
+use netsplit::{FlushId, Incarnation, NodeId, Now, Outbox, SortedMap};
 
 use super::SiblingQuorum;
 use super::events::Event;
@@ -22,6 +22,7 @@ use super::storage::{DurableState, Record, Recovered};
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Replica {
     pub(super) me: NodeId,
+    pub(super) incarnation: Incarnation,
     pub(super) group: GroupId,
     pub(super) config: Arc<Config<SiblingQuorum>>,
     /// State on disk.
@@ -63,7 +64,7 @@ impl ReplicaRole {
 
 impl Replica {
     pub(super) fn boot(
-        me: NodeId,
+        (me, incarnation): (NodeId, Incarnation),
         group: GroupId,
         config: &Arc<Config<SiblingQuorum>>,
         found: Recovered,
@@ -76,6 +77,7 @@ impl Replica {
         } = found;
         let mut replica = Replica {
             me,
+            incarnation,
             group,
             config: Arc::clone(config),
             accepted: durable.log.base().seq,
@@ -125,6 +127,9 @@ impl Replica {
             Payload::StaleEpoch(epoch) => self.step_down_before(now, epoch, out),
             Payload::StateTransfer { .. } | Payload::Replay { .. } | Payload::Activate { .. } => {
                 self.on_state_transfer(now, from, payload, out);
+            }
+            Payload::CheckCopy(copy) if self.durable.copy.is_none() => {
+                self.send(from, Payload::NoCopy(copy), out);
             }
             Payload::Removed(epoch) => {
                 if epoch >= self.durable.promised && matches!(self.role, ReplicaRole::Backup(_)) {

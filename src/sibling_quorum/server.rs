@@ -42,7 +42,7 @@ impl Process for Server {
         if is_controller(me) {
             Server::Controller(Controller::boot(config, (me, incarnation), now, disk, out))
         } else {
-            Server::Node(Node::boot(config, me, disk, out))
+            Server::Node(Node::boot(config, (me, incarnation), disk, out))
         }
     }
 

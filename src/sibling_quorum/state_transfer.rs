@@ -14,7 +14,7 @@
 //! ```
 
 use netsplit::kv::Key;
-use netsplit::{NodeId, Now, Outbox};
+use netsplit::{Incarnation, NodeId, Now, Outbox};
 
 use super::SiblingQuorum;
 use super::events::Event;
@@ -161,7 +161,7 @@ impl Replica {
 
     pub(super) fn on_state_transfer_ack(
         &mut self,
-        from: NodeId,
+        (from, incarnation): (NodeId, Incarnation),
         copy: CopyId,
         part: u64,
         out: &mut Outbox<SiblingQuorum>,
@@ -193,7 +193,7 @@ impl Replica {
             return self.send_part(from, out);
         }
         let upto = if replays_all { *replay_from } else { accepted };
-        receiver.member_state = MemberState::Replay { upto };
+        receiver.member_state = MemberState::Replay { upto, incarnation };
         out.note(Event::ReplaysLog(from));
         self.send_replay(from, out);
     }
@@ -206,7 +206,7 @@ impl Replica {
         };
         let receiver = state.progress_of(node);
         let receiver = receiver.map(|one| (one.copy, one.member_state));
-        let Some((copy, MemberState::Replay { upto })) = receiver else {
+        let Some((copy, MemberState::Replay { upto, incarnation })) = receiver else {
             return;
         };
         let limit = self
@@ -226,7 +226,12 @@ impl Replica {
             self.send(node, payload, out);
         }
         if let Some(at) = self.durable.log.position(accepted).filter(|_| is_complete) {
-            self.send(node, Payload::Activate { copy, at }, out);
+            let payload = Payload::Activate {
+                copy,
+                at,
+                incarnation,
+            };
+            self.send(node, payload, out);
         }
         self.arm_resend(node, out);
     }
@@ -245,7 +250,7 @@ impl Replica {
         let Some(receiver) = state.progress_of(from) else {
             return;
         };
-        if let MemberState::Replay { upto: known } = &mut receiver.member_state
+        if let MemberState::Replay { upto: known, .. } = &mut receiver.member_state
             && receiver.copy == copy
             && *known < upto
             && upto <= accepted
@@ -321,8 +326,10 @@ impl Replica {
                 ..
             } => self.on_part(copy, part, (resources, upto, last)),
             Payload::Replay { prev, entries, .. } => self.on_replay(now, copy, prev, &entries),
-            Payload::Activate { at, .. } => {
-                self.on_activate(from, copy, at, out);
+            Payload::Activate {
+                at, incarnation, ..
+            } => {
+                self.on_activate(from, (copy, incarnation), at, out);
                 return;
             }
             _ => {}
@@ -335,7 +342,11 @@ impl Replica {
         }
         let ack = match (transfer.replayed, transfer.next_part.checked_sub(1)) {
             (Some(upto), _) if is_replay => Payload::Replayed { copy, upto },
-            (_, Some(part)) if !is_replay => Payload::StateTransferAck { copy, part },
+            (_, Some(part)) if !is_replay => Payload::StateTransferAck {
+                copy,
+                part,
+                incarnation: self.incarnation,
+            },
             _ => return,
         };
         self.send(from, ack, out);
@@ -399,17 +410,22 @@ impl Replica {
     fn on_activate(
         &mut self,
         from: NodeId,
-        copy: CopyId,
+        (copy, incarnation): (CopyId, Incarnation),
         at: Position,
         out: &mut Outbox<SiblingQuorum>,
     ) {
         let needs_replay = self.rules().replay_before_active;
         if let ReplicaRole::Joining(transfer) = &mut self.role
             && transfer.copy == copy
+            && incarnation == self.incarnation
             && transfer.end_as_of.is_some()
             && (transfer.replayed == Some(at.seq) || !needs_replay)
         {
             self.machine = std::mem::take(&mut transfer.machine);
+            // A crash between the next records must not leave the new log under the id of the old copy.
+            if self.durable.copy.take().is_some() {
+                out.write(self.promise());
+            }
             self.durable.copy = Some(copy);
             self.durable.log = Log::starting_after(at);
             self.accepted = at.seq;

@@ -98,8 +98,14 @@ impl Bug<Server> for PromotesBeforeReplayEnds {
             Some(Payload::Fence { .. }) => {
                 if let Some((copy, at)) = self.end.take()
                     && let Input::Delivered(from, message) = &input
+                    && let Server::Node(node) = server
                 {
-                    let (group, payload) = (message.group, Payload::Activate { copy, at });
+                    let (group, incarnation) = (message.group, node.replicas[0].incarnation);
+                    let payload = Payload::Activate {
+                        copy,
+                        at,
+                        incarnation,
+                    };
                     let message = Message { group, payload };
                     server.step(now, Input::Delivered(*from, message), out);
                 }

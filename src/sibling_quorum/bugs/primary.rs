@@ -174,7 +174,7 @@ fn deliver_responses(
 pub(super) fn counts_while_syncing(server: &mut Server, now: Now, input: In, out: &mut Out) {
     server.step(now, input, out);
     deliver_responses(server, now, out, |payload| match payload {
-        Payload::Activate { copy, at } => Some(Payload::Active {
+        Payload::Activate { copy, at, .. } => Some(Payload::Active {
             copy: *copy,
             at: *at,
         }),

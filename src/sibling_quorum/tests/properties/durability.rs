@@ -57,6 +57,7 @@ fn input(
         8 => from(Payload::Activate {
             copy: new_copy,
             at: prev,
+            incarnation: Incarnation(0),
         }),
         _ => Input::Flushed(flush),
     }

@@ -44,7 +44,11 @@ fn replay(prev: u64, entries: &[Entry]) -> Payload {
 
 fn activate(at: Position) -> Payload {
     let copy = copy(2, 1);
-    Payload::Activate { copy, at }
+    Payload::Activate {
+        copy,
+        at,
+        incarnation: Incarnation(0),
+    }
 }
 
 #[test]
@@ -186,6 +190,46 @@ fn joining_node_flushes_its_copy_before_it_is_active() {
     );
     assert_eq!((node.role(), node.accepted()), ("backup", 5));
     assert_eq!(node.replica().durable.log.base(), at(5, 2));
+}
+
+#[test]
+fn joining_node_ignores_the_activation_of_another_incarnation() {
+    let mut node = with_all_parts();
+    node.receive(m(1), replay(4, &[update(2, 1, put(1, 100))]));
+    let payload = Payload::Activate {
+        copy: copy(2, 1),
+        at: at(5, 2),
+        incarnation: Incarnation(1),
+    };
+    node.receive(m(1), payload).assert_effects("");
+}
+
+#[test]
+fn torn_activation_never_leaves_the_new_log_under_the_old_copy() {
+    let old = [promised(2, 0, Some(copy(1, 1))), logged(1, &[1, 1])];
+    let boot = |disk: &[Record]| node_with(m(3), 3, Options::default(), disk);
+    let mut node = boot(&old);
+    node.receive(m(1), part(0, &[], 0, true));
+    node.receive(m(1), replay(0, &[]));
+    let mut disk = old.to_vec();
+    for effect in node.receive(m(1), activate(at(0, 0))).effects() {
+        if let Effect::Write(record) = effect {
+            disk.push(record.clone());
+            assert_ne!(boot(&disk).replica().durable.copy, Some(copy(1, 1)));
+        }
+    }
+    assert_eq!(boot(&disk).replica().durable.copy, Some(copy(2, 1)));
+}
+
+#[test]
+fn only_a_node_without_a_copy_confirms_its_loss() {
+    let check = || Payload::CheckCopy(CopyId::default());
+    non_member()
+        .receive(m(1), check())
+        .assert_effects("send m1: g0 no_copy");
+    node_with(m(2), 3, Options::default(), &[])
+        .receive(m(1), check())
+        .assert_effects("");
 }
 
 #[test]

@@ -34,7 +34,11 @@ fn add(number: u32) -> Payload {
 
 fn acknowledge(transfer: u64, part: u64) -> Payload {
     let copy = copy(1, transfer);
-    Payload::StateTransferAck { copy, part }
+    Payload::StateTransferAck {
+        copy,
+        part,
+        incarnation: Incarnation(0),
+    }
 }
 
 fn active(transfer: u64, at: Position) -> Payload {
@@ -349,6 +353,12 @@ fn backup_without_a_copy_counts_again_when_its_new_copy_is_recorded() {
     let node = m(3);
     primary
         .receive(l(1), Payload::AddBackup { node, anew: true })
+        .assert_effects("send m3: g0 check_copy");
+    primary
+        .receive(node, Payload::NoCopy(copy(1, 7)))
+        .assert_effects("");
+    primary
+        .receive(node, Payload::NoCopy(CopyId::default()))
         .assert_effects(
             "note state transfer to m3
          send m3: g0 state_transfer 0: 0 resources as of 1",
