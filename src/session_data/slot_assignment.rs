@@ -155,8 +155,9 @@ fn rebalance(
         match slot.followers.iter_mut().find(|node| **node == fewest) {
             Some(place) => *place = *most,
             None => {
-                slot.followers.pop();
-                slot.followers.push(*most);
+                if let Some(last) = slot.followers.last_mut() {
+                    *last = *most;
+                }
             }
         }
         slot.leader = Some(fewest);

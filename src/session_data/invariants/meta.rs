@@ -4,10 +4,12 @@ use std::sync::Arc;
 
 use netsplit::invariant::{Cluster, InvariantViolation};
 use netsplit::{NodeId, SortedMap, Time};
+use netsplit_common::register;
 
 use super::super::SessionData;
 use super::super::data::Data;
 use super::super::ids::{Epoch, ProcessId, SlotId};
+use super::super::lock::Record;
 use super::super::meta::{LeaderTerm, Meta};
 use super::super::server::Server;
 use super::super::slot_table::{ServerList, SlotAssignment, SlotTable};
@@ -25,6 +27,20 @@ pub(super) struct MetaLeaders {
     lists: SortedMap<Epoch, Arc<ServerList>>,
 }
 
+/// Whether the last lock on the disk of a meta server is this one, or one of a later term.
+fn is_durable(
+    cluster: &impl Cluster<SessionData>,
+    id: NodeId,
+    (term, holder): (u32, ProcessId),
+) -> bool {
+    let mut records = cluster.disk(id).records.iter().rev();
+    let lock = records.find_map(|record| match record {
+        Ok(Record::Lock(register::Record::Accepted(_, held))) => Some(held.value),
+        _ => None,
+    });
+    lock.is_some_and(|lock| lock.term > term || (lock.term, lock.holder) == (term, Some(holder)))
+}
+
 impl MetaLeaders {
     pub(super) fn check(
         &mut self,
@@ -37,6 +53,12 @@ impl MetaLeaders {
         let Some(leader) = &meta.leader_term else {
             return;
         };
+        // Until the lock is on disk, no message of the term leaves the server, and a crash may undo the term.
+        if self.terms.get(&leader.term) != Some(&meta.me)
+            && !is_durable(cluster, id, (leader.term, meta.me))
+        {
+            return;
+        }
         if leader.server_list.epoch > Epoch::default() {
             let epoch = leader.server_list.epoch;
             let list = || Arc::clone(&leader.server_list);
