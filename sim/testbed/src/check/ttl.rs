@@ -8,7 +8,8 @@
 //!
 //! A put that is returned under a newer revision than it was acknowledged with was executed a second time: the client
 //! had sent it to another server before, which received it late. The instant of that execution is not known, so such a
-//! value is not checked either.
+//! value is not checked either. The network's duplicate of a put-if-absent counts as a renewal of unknown outcome, and
+//! may write its value again.
 
 use netsplit::kv::{Key, Request, Value};
 use netsplit::{SortedMap, Span, Time};
@@ -27,17 +28,21 @@ pub fn check(calls: &[Call], faults: &FaultLog) -> CheckResult {
     let mut renewals: SortedMap<Value, Vec<(u64, Time)>> = SortedMap::new();
     let mut unknown: SortedMap<Key, Vec<u64>> = SortedMap::new();
     for call in calls {
-        if let (Some(value), Some(_)) = (call.value_to_write(), call.written_revision()) {
-            writes.insert(value, call);
-        }
+        let mut is_duplicated = false;
         if let Request::Cas(key, ..) = call.request {
-            match (call.read_value(), call.returned_at) {
-                (Some(value), Some(at)) => {
-                    renewals.entry(value).or_default().push((call.invoked, at))
-                }
-                (None, None) => unknown.entry(key).or_default().push(call.invoked),
-                _ => {}
+            let until = call.returned_at.unwrap_or(Time::NEVER);
+            is_duplicated = faults.has_duplicated(call.client, call.invoked_at, until);
+            if let (Some(value), Some(at)) = (call.read_value(), call.returned_at) {
+                renewals.entry(value).or_default().push((call.invoked, at));
             }
+            if is_duplicated || call.returned_at.is_none() {
+                unknown.entry(key).or_default().push(call.invoked);
+            }
+        }
+        if let (Some(value), Some(_)) = (call.value_to_write(), call.written_revision())
+            && !is_duplicated
+        {
+            writes.insert(value, call);
         }
     }
     for renewals in renewals.values_mut() {
