@@ -6,6 +6,7 @@ mod command_line;
 mod determinism;
 mod events_and_steps;
 mod expectations;
+mod explaining_failures;
 mod external_histories;
 mod failing_clients;
 mod fault_tolerance;

@@ -259,7 +259,7 @@ fn invalid_nodes_are_rejected_with_suggestion() {
     refused(
         "5",
         crash,
-        "fronted has 2 kinds of node: write nodes = { front = 5, store = 5 }",
+        "fronted has 2 kinds of node: write nodes = { front = 4, store = 5 }",
     );
     refused(
         "{ front = 2 }",

@@ -13,7 +13,7 @@ use netsplit_sim::modes::SHIPPED;
 const FIGURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../reports/throughput.json");
 
 /// Runs `netsplit` in a folder.
-fn netsplit(folder: &Path, args: &[&str]) -> Output {
+pub(crate) fn netsplit(folder: &Path, args: &[&str]) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_netsplit"));
     command.current_dir(folder).args(args);
     command.output().expect("the binary runs")

@@ -75,6 +75,10 @@ impl<S: Service> AnyMode for Madsim<S> {
         Self::mode().goals()
     }
 
+    fn refuses_bench(&self) -> Option<&'static str> {
+        Some("madsim simulates no processor time, bandwidth or disk latency")
+    }
+
     fn load(&self) -> &'static BenchProfile {
         Self::mode().load()
     }

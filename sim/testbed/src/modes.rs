@@ -53,6 +53,10 @@ pub trait AnyMode: Sync {
     fn goals(&self) -> Vec<(&'static str, usize)>;
     /// Benchmark profile.
     fn load(&self) -> &'static BenchProfile;
+    /// Reason why the mode cannot be benchmarked, if there is one.
+    fn refuses_bench(&self) -> Option<&'static str> {
+        None
+    }
     /// Operations, and whether they read or write.
     fn operations(&self) -> Vec<(&'static str, OpKind)>;
     /// Names of the injected bugs.

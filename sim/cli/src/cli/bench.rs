@@ -38,6 +38,11 @@ impl Testbed<'_> {
             .map(|name| self.mode(name))
             .transpose()?;
         let modes: Vec<&dyn AnyMode> = one.map_or_else(|| self.modes.to_vec(), |one| vec![one]);
+        for mode in &modes {
+            if let Some(reason) = mode.refuses_bench() {
+                miette::bail!("{} cannot be benchmarked: {reason}", mode.name());
+            }
+        }
         let mut cases: Vec<matrix::Case<'_>> =
             modes.iter().flat_map(|mode| matrix::of(*mode)).collect();
         cases.retain(|case| case.is_watched || args.check.is_none());

@@ -250,7 +250,7 @@ impl Testbed<'_> {
     fn describe(&self, group: &FailureGroup) -> String {
         let (smallest, count) = (&group.smallest, group.count);
         let mut text = format!(
-            "{}, {count} failing, smallest seed {}:\n",
+            "{}, {count} failing, the smallest is seed {}:\n",
             smallest.mode, smallest.seed
         );
         for (broken, evidence) in &smallest.violated {

@@ -7,7 +7,9 @@ use clap::Args;
 use indicatif::ProgressBar;
 use miette::Report;
 use netsplit_testbed::modes;
+use netsplit_testbed::run::{Runnable, Summary, Verdict};
 use netsplit_testbed::scenario::Source;
+use netsplit_testbed::world::runtime::Backend;
 
 use super::exit_code::{INVALID, SUCCESS};
 use super::{Testbed, interrupt, print, threads, write};
@@ -18,7 +20,7 @@ use crate::report::counted;
 pub(super) struct ShrinkArgs {
     /// The scenario file; `-` for standard input.
     file: PathBuf,
-    /// A seed that fails. Default: the first one in the file that does.
+    /// A seed that fails. Default: the first one in the file that does, preferring a violation that the file does not expect.
     #[arg(long, value_parser = super::one_seed)]
     seed: Option<u64>,
     /// Where to write the smaller scenario. Default: standard output.
@@ -32,6 +34,19 @@ pub(super) struct ShrinkArgs {
     jobs: Option<u16>,
 }
 
+/// First seed with another violation than those that the scenario expects, if one is found in time.
+fn unexpected_seed(scenario: &dyn Runnable, limit: Duration) -> Option<u64> {
+    if scenario.violated().is_empty() {
+        return None;
+    }
+    let watch = ProgressBar::hidden();
+    let has_time = |_: &u64| watch.elapsed() < limit && !interrupt::asked();
+    scenario.seeds().take_while(has_time).find(|seed| {
+        let runs = [scenario.run(*seed, Backend::Default)];
+        Summary::of(scenario, &runs, true).verdict == Verdict::Violated
+    })
+}
+
 impl Testbed<'_> {
     pub(super) fn shrink(&self, args: &ShrinkArgs) -> Result<u8, Report> {
         let source = self.one(&args.file)?;
@@ -39,11 +54,12 @@ impl Testbed<'_> {
             super::files::refuse_results(path)?;
             super::try_target(path)?;
         }
-        let seeds = match args.seed {
-            Some(seed) => seed..seed + 1,
-            None => modes::read(self.modes, &source)?.seeds(),
-        };
         let (limit, threads) = (Duration::from_secs(args.seconds), threads(args.jobs));
+        let scenario = modes::read(self.modes, &source)?;
+        let seeds = match args.seed.or_else(|| unexpected_seed(&*scenario, limit)) {
+            Some(seed) => seed..seed + 1,
+            None => scenario.seeds(),
+        };
         let (watch, mut tried, mut smallest) =
             (ProgressBar::hidden(), seeds.start..seeds.start, None);
         for seed in seeds {

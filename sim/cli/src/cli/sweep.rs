@@ -11,7 +11,7 @@ use hashbrown::HashMap;
 use miette::Report;
 use netsplit_testbed::modes::AnyMode;
 use netsplit_testbed::run::{Runnable, Verdict};
-use netsplit_testbed::scenario::seed_range;
+use netsplit_testbed::scenario::{Source, seed_range};
 use netsplit_testbed::world::runtime::Backend;
 use rustc_hash::FxBuildHasher;
 
@@ -213,6 +213,20 @@ fn print_event_pairs(mode: &dyn AnyMode, sum: &SweepSummary, resumed: usize) {
     print(&event_pairs::report(mode.events(), &sum.event_pairs));
 }
 
+/// Writes a generated scenario as `MODE-SEED.toml`. If that file holds another one, such as that of another bug, the name gets a number.
+fn keep_scenario(folder: &Path, source: &Source) -> Result<(), Report> {
+    let stem = source.path.trim_end_matches(".toml");
+    let (mut path, mut number) = (folder.join(&source.path), 1);
+    while std::fs::read(&path).is_ok_and(|text| text != source.text.as_bytes()) {
+        number += 1;
+        path = folder.join(format!("{stem}-{number}.toml"));
+    }
+    if number > 1 {
+        print(&format!("the scenario is in {}\n", path.display()));
+    }
+    super::write(&path, &source.text)
+}
+
 impl Testbed<'_> {
     pub(super) fn sweep(&self, args: &SweepArgs) -> Result<u8, Report> {
         let mode = self.mode(&args.mode)?;
@@ -297,7 +311,7 @@ impl Testbed<'_> {
             if let Some(folder) = &args.artifacts {
                 self.keep_generated_run(folder, &*scenario, swept.seed)?;
                 if args.is_explore {
-                    super::write(&folder.join(&source.path), &source.text)?;
+                    keep_scenario(folder, source)?;
                 }
             } else if args.is_explore {
                 print(&format!("\n{}", source.text));

@@ -233,7 +233,12 @@ impl<'a> Validator<'a> {
                 let message = format!("{} has {} kinds of node", self.mode.name, classes.len());
                 let all: Vec<String> = classes
                     .iter()
-                    .map(|class| format!("{} = {number}", class.name))
+                    .map(|class| {
+                        let number = (*number)
+                            .min(*class.number.end())
+                            .max(*class.number.start());
+                        format!("{} = {number}", class.name)
+                    })
                     .collect();
                 let help = format!("write nodes = {{ {} }}", all.join(", "));
                 return Err(self.at(nodes.span(), message).help(help));

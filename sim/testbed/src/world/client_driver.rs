@@ -213,11 +213,17 @@ impl Environment<'_> {
         false
     }
 
-    /// Lists clients that still wait for a response, and nodes that failed to boot.
+    /// Lists clients that still wait for a response, the longest wait first, and nodes that failed to boot.
     fn blockers(&self) -> String {
-        let waits = self.ids[self.servers..].iter().zip(&self.clients.open);
-        let waits = waits.filter_map(|(id, open)| open.as_ref().map(|(op, _)| (id, op)));
-        let waits = waits.map(|(id, op)| format!("; {id} has no response to {op}"));
+        let clients = self.ids[self.servers..].iter().zip(&self.clients.open);
+        let mut waits: Vec<_> = (clients.zip(&self.clients.attempted))
+            .filter_map(|((id, open), at)| open.as_ref().map(|(op, _)| (*at, id, op)))
+            .collect();
+        waits.sort_by_key(|(at, ..)| *at);
+        let waits = waits.into_iter().map(|(at, id, op)| match at {
+            Time::ZERO => format!("; {id} has no response to {op} of the fault phase"),
+            _ => format!("; {id} has no response to {op}, invoked at {at}"),
+        });
         let lost = self.machines.iter().filter(|machine| machine.boot_failed);
         let lost = lost.map(|machine| format!("; {} stopped while it booted", machine.id));
         waits.take(3).chain(lost).collect()

@@ -279,7 +279,7 @@ impl Environment<'_> {
             match this.after.filter(|after| after.kind == kind) {
                 None => schedule.triggers.push(fault),
                 Some(after) => {
-                    (this.that_node, this.is_triggered) = (Some(slot), true);
+                    (this.that_node, this.is_triggered) = (Some(slot), !schedule.over);
                     let delay = this.draws.next_draw().within(after.delay);
                     nodes.schedule(self.now + delay, EnvEvent::Fault(fault));
                 }

@@ -352,6 +352,8 @@ impl<'a, M: Mode> World<'a, M> {
         if !env.schedule.over {
             env.observe_active_faults();
         }
+        env.schedule
+            .trim_rolling_restarts(&env.setup.faults, env.now);
         env.log_clocks();
         env.log.run_ended(env.now);
         let mut digest = env.stats.digest;

@@ -13,7 +13,7 @@ use crate::explore::in_order;
 
 impl Shrinker<'_> {
     /// The scenario without one part, such that its run passes under the same seed, and the name of that part: a fault, the
-    /// last one first; the injected bug; all faults.
+    /// last one first; the injected bug; all faults; network noise.
     pub fn nearest(&self, failure: &Failure) -> Option<(Source, String)> {
         let document = failure.document.without_expectations();
         let faults = document.faults();
@@ -33,6 +33,15 @@ impl Shrinker<'_> {
             (0..faults.len()).rev().map(without).collect();
         candidates.push((document.with(&["bug"], None), "the injected bug".into()));
         candidates.push((document.with_faults(Vec::new()), "all faults".into()));
+        let mut quiet = document.with_faults(Vec::new());
+        for key in ["loss", "duplicate", "late_duplicate", "reorder", "corrupt"] {
+            let path = ["network", key];
+            if document.at(&path).is_some() {
+                candidates.push((document.with(&path, None), format!("network.{key}")));
+                quiet = quiet.with(&path, None);
+            }
+        }
+        candidates.push((quiet, "all faults and network noise".into()));
         let holds = |place: usize| {
             let (document, name) = &candidates[place];
             let source = Source::new("-", document.write(""));

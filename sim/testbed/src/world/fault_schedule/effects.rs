@@ -1,7 +1,9 @@
 //! Faults that had no effect in a run, which then shows less than intended.
 
+use netsplit::Time;
+
 use super::{FaultSchedule, ScheduledFault};
-use crate::world::fault::Fault;
+use crate::world::fault::{Fault, FaultSpec};
 
 /// Reason why a fault cannot begin.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -13,6 +15,22 @@ pub(super) enum Obstacle {
 }
 
 impl FaultSchedule {
+    /// Leaves the nodes whose turn never came out of the descriptions of rolling restarts.
+    pub(in crate::world) fn trim_rolling_restarts(&mut self, specs: &[FaultSpec], ended: Time) {
+        for record in &mut self.records {
+            let kind = record.spec.map(|spec| &specs[spec].kind);
+            let Some(kind @ Fault::RollingRestart { .. }) = kind else {
+                continue;
+            };
+            let begun = record.parts.iter().filter(|part| part.from <= ended);
+            let nodes = begun.flat_map(|part| part.groups.concat());
+            let names: Vec<String> = nodes.map(|id| id.to_string()).collect();
+            if !names.is_empty() {
+                record.text = kind.describe(&[names.join(" ")]);
+            }
+        }
+    }
+
     /// Explains which specifications never took effect. A repeated fault counts if it took effect once: a late repetition
     /// may find no target.
     pub(in crate::world) fn without_effect(&self) -> Vec<String> {
