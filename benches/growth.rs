@@ -3,7 +3,7 @@
 //! All are counted, so they are the same on every machine. Fails if memory grows faster than the events, if a long run keeps more than
 //! a kilobyte for each operation, or if a write sends more bytes the longer the run is, or under restarts more messages.
 
-use netsplit_sim::modes::SHIPPED;
+use netsplit_sim::modes::{self, SHIPPED};
 use netsplit_sim::scenario::Source;
 use netsplit_sim::world::runtime::Backend;
 use peak_alloc::PeakAlloc;
@@ -72,7 +72,12 @@ fn run(mode: &str, mix: Mix, seconds: u32, (clients, keys): (u32, u32)) -> Cost 
         10 * clients,
         profile.options
     );
-    let scenario = shipped.read(&Source::new("growth.toml", text));
+    measure(text)
+}
+
+/// Runs a scenario.
+fn measure(text: String) -> Cost {
+    let scenario = modes::read(&SHIPPED, &Source::new("growth.toml", text));
     let scenario = scenario.expect("the scenario is valid");
     MEMORY.reset_peak_usage();
     let before = MEMORY.current_usage();
@@ -139,6 +144,32 @@ fn main() {
         check_restarts(mode);
     }
     check_states_with_many_clients();
+    check_idle_disks();
+}
+
+/// Checks that leases and other periodic writes do not pile up on a disk, which each restart would have to read.
+fn check_idle_disks() {
+    for (mode, nodes, mix, options) in [
+        ("ravel", "admin = 3, replica = 3", "get", "clusters = 1"),
+        (
+            "session_data",
+            "session = 1, data = 1, meta = 3",
+            "look",
+            "slots = 1",
+        ),
+        ("sibling_quorum", "managing = 4, controllers = 3", "get", ""),
+    ] {
+        let [short, long] = [1000, 3000].map(|seconds| {
+            let text = format!(
+                "mode = '{mode}'\nnodes = {{ {nodes} }}\nseeds = '0..1'\nduration = '{seconds}s'\n\
+                 [workload]\nclients = 1\nrate = '1/min'\nmix = {{ {mix} = 1 }}\n[options]\n{options}"
+            );
+            measure(text).bytes
+        });
+        let each = long.saturating_sub(short) / 2000;
+        println!("{mode}: an idle cluster keeps {each} bytes for each further second");
+        assert!(each <= 50, "a disk grows without end");
+    }
 }
 
 /// Checks that old states of `caspaxos` are freed. Each has a record of every client.

@@ -1,7 +1,6 @@
 //! Compaction of the disk: only the newest promise and the newest accepted state of each register stay.
 
 use netsplit::{FlushId, Outbox};
-use netsplit_common::register::{self, Ballot, Register};
 
 use super::events::Event;
 use super::mode::CasPaxos;
@@ -27,25 +26,17 @@ impl Server {
         let mut records = vec![Record::Identity(self.me)];
         records.extend(self.change.configuration.clone().map(Record::Configuration));
         if let Some(register) = &self.change.register {
-            records.extend(current_records(register).map(Record::ConfigurationRegister));
+            records.extend(register.needed_records().map(Record::ConfigurationRegister));
         }
         for (key, register) in self.registers.iter() {
-            records.extend(current_records(register).map(|record| Record::Register(key, record)));
+            records.extend(
+                register
+                    .needed_records()
+                    .map(|record| Record::Register(key, record)),
+            );
         }
         self.plan_compaction(records.len(), out);
         out.note(Event::Compacts(records.len()));
         out.rewrite(records);
     }
-}
-
-/// Records of a register, without those that its initial state or an accepted ballot implies.
-fn current_records<V: Clone + Eq>(
-    register: &Register<V>,
-) -> impl Iterator<Item = register::Record<V>> {
-    let accepted = register.accepted_ballot();
-    let records = register.records().into_iter();
-    records.filter(move |record| match record {
-        register::Record::Accepted(..) => accepted != Ballot::ZERO,
-        register::Record::Promised(promised) => *promised > accepted,
-    })
 }

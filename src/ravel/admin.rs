@@ -11,7 +11,7 @@ use netsplit::process::{Config, Damage, Input, Role};
 use netsplit::{Incarnation, NodeId, Now, Outbox, SortedMap, Span, SpanRange, Time};
 use netsplit_common::history_variable::HistoryVariable;
 use netsplit_common::register::{
-    Action, Answer, Change, ChangeId, Register, Timeouts, Version, carry_out,
+    Action, Answer, Change, ChangeId, Register, Timeouts, Version, carry_out, is_compaction_due,
 };
 use raft::log::Term;
 use raft::membership::Members;
@@ -135,6 +135,11 @@ impl Admin {
             Input::Failed(error) => {
                 out.note(Event::DiskFailed(error));
                 out.stop("its disk failed");
+            }
+            Input::Flushed(flush) if is_compaction_due(flush, *out.last_flush()) => {
+                let mut records = vec![Record::Identity(self.me)];
+                records.extend(self.register.needed_records().map(Record::Directory));
+                out.rewrite(records);
             }
             Input::Quit => out.stop("was asked to quit"),
             // The outbox holds back what depends on a flush.

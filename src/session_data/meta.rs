@@ -8,7 +8,7 @@ use netsplit::{Incarnation, NodeId, Now, Outbox, SortedMap, Span, SpanRange, Tim
 use netsplit_common::history_variable::HistoryVariable;
 use netsplit_common::register::{
     Action, Answer, Change, ChangeId, ChangeOutcome, Decision, Register, Timeouts, Version,
-    carry_out,
+    carry_out, is_compaction_due,
 };
 
 use super::SessionData;
@@ -182,6 +182,11 @@ impl Meta {
             Input::Fired(Timer::Elect) => self.on_lock_check(now, out),
             Input::Fired(Timer::Rebalance) => self.on_rebalance(now, out),
             Input::Failed(error) => self.on_disk_error(error, out),
+            Input::Flushed(flush) if is_compaction_due(flush, *out.last_flush()) => {
+                let mut records = vec![Record::Identity(self.me.node)];
+                records.extend(self.register.needed_records().map(Record::Lock));
+                out.rewrite(records);
+            }
             Input::Quit => out.stop("was asked to quit"),
             // Only the outbox waits for flushes, and nobody opens a connection to a meta server.
             Input::Flushed(_) | Input::Resolved(_) | Input::Requested(..) => {}

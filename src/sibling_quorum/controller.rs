@@ -7,7 +7,7 @@ use netsplit::process::{Config, Damage, Input, Role};
 use netsplit::recovery::{RecoveryError, readable};
 use netsplit::{Incarnation, NodeId, Now, Outbox, SortedMap, Span, SpanRange, Time};
 use netsplit_common::history_variable::HistoryVariable;
-use netsplit_common::register::{Change, Register, Timeouts, Version};
+use netsplit_common::register::{Change, Register, Timeouts, Version, is_compaction_due};
 
 use super::SiblingQuorum;
 use super::config_register::Purpose;
@@ -134,6 +134,14 @@ impl Controller {
             Input::Failed(error) => {
                 out.note(Event::DiskFailed(error));
                 out.stop("its disk failed");
+            }
+            Input::Flushed(flush) if is_compaction_due(flush, *out.last_flush()) => {
+                let mut records = format(self.groups[0].me);
+                for one in &self.groups {
+                    let needed = one.register.needed_records();
+                    records.extend(needed.map(|record| Record::Register(one.group, record)));
+                }
+                out.rewrite(records);
             }
             Input::Quit => out.stop("was asked to quit"),
             // The protocol uses datagrams, and servers know each other from their configuration.

@@ -56,7 +56,7 @@
 //!   present value after a timeout;
 //! * an order among the updates of different clients that are in flight at once;
 //! * a bound on response times while a fault lasts, or under more load than the machines can bear;
-//! * bounded disk space: logs are not compacted while a member is down, controllers do not compact their disks, and each
+//! * bounded disk space: logs are not compacted while a member is down, and each
 //!   resource remembers the last update of each client.
 //!
 //! Differences from the source, and decisions where it is silent:

@@ -198,6 +198,17 @@ impl<V: Clone + Eq> Register<V> {
         ]
     }
 
+    /// The same without the records that the initial state or the accepted ballot implies.
+    pub fn needed_records(&self) -> impl Iterator<Item = Record<V>> {
+        let accepted = self.acceptor.accepted;
+        self.records()
+            .into_iter()
+            .filter(move |record| match record {
+                Record::Accepted(..) => accepted != Ballot::ZERO,
+                Record::Promised(promised) => *promised > accepted,
+            })
+    }
+
     /// Ballot of the `accept` requests whose replies this member waits for.
     pub fn proposed_ballot(&self) -> Option<Ballot> {
         self.proposer.accepting_ballot()

@@ -99,6 +99,7 @@
 
 pub mod acceptor;
 pub mod ballot;
+mod compaction;
 pub mod member;
 pub mod message;
 pub mod proposer;
@@ -109,6 +110,7 @@ mod tests;
 
 pub use acceptor::Record;
 pub use ballot::{Ballot, ChangeId, Version};
+pub use compaction::is_compaction_due;
 pub use member::{Action, ProposerEvent, Register, RegisterHost, Timeouts, carry_out};
 pub use message::Message;
 pub use quorum::Acceptors;
