@@ -229,9 +229,11 @@ impl VotersRequest {
         self.is_removal_of_lost() && !pending.is_removal_of_lost()
     }
 
-    /// Whether another request asks for the same, so that it needs no new round.
+    /// Whether another request asks for the same, so that it needs no new round. A server that has lost its disk again needs one:
+    /// another leader may have made it a voter since.
     fn is_repeated_by(&self, other: &VotersRequest) -> bool {
         (self.voters, self.of_lost_disk) == (other.voters, other.of_lost_disk)
+            && (!self.of_lost_disk || self.requester == other.requester)
     }
 }
 

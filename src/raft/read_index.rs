@@ -245,12 +245,12 @@ impl Server {
         let ForwardedReads {
             life, count, reads, ..
         } = &mut self.forwarded_reads;
-        let read = *count + 1;
-        if reads.push((read, session, seq, key)).is_err() {
-            out.note(Event::ReadsOverflow(session.client));
-            return;
+        match reads.push((*count + 1, session, seq, key)) {
+            Ok(()) => *count += 1,
+            // The leader is still asked, since the requests for all queued reads may be lost.
+            Err(_) => out.note(Event::ReadsOverflow(session.client)),
         }
-        *count = read;
+        let read = *count;
         // Past the flush: the request depends on nothing that was written.
         out.send_past_flush(leader, Message::ReadIndex { life: *life, read });
     }
