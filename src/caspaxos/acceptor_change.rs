@@ -411,7 +411,11 @@ impl Server {
         if epoch > self.epoch() {
             self.adopt(Arc::new(Configuration { epoch, acceptors }), out);
         }
-        if !is_awaited {
+        // Another server has completed the proposal of this one, and leaves the rest of the change to it.
+        let is_own = self.change.step.is_none()
+            && self.acceptors().is_joint()
+            && answer.made() == Some(self.epoch());
+        if !is_awaited && !is_own {
             return;
         }
         let is_present = |version: Version| version == self.epoch();

@@ -127,11 +127,20 @@ impl Invariants<CasPaxos> for CasPaxosInvariants {
         if let Some((key, register)) = server.last_key.zip(register) {
             self.check_register(cluster, node, key, register, found);
         }
-        let (answered, last) = server.answered;
+        let (answered, _) = server.answered;
         let before = std::mem::replace(&mut self.servers[number - 1].answered, answered);
-        if let Some(chosen) = last.filter(|_| answered != before) {
-            self.answered_is_chosen(cluster, node, chosen, found);
-            self.acknowledged.answered(server, chosen);
+        let newest = server.answers.0.iter().rev();
+        for answer in newest.take(answered.saturating_sub(before) as usize).rev() {
+            let key = answer.chosen.key;
+            if server.last_key != Some(key)
+                && let Some(register) = server.registers.get(key)
+            {
+                self.check_register(cluster, node, key, register, found);
+            }
+            self.answered_is_chosen(cluster, node, answer.chosen, found);
+            if answer.id.by != node {
+                self.acknowledged.answered(server, answer);
+            }
         }
     }
 }
@@ -330,7 +339,14 @@ impl CasPaxosInvariants {
             .map(Server::acceptors)
             .unwrap_or_default();
         let history = &self.servers[node.number() as usize - 1];
-        let holds = |ballots: &Ballots| ballots.own == ballot || ballots.accepted == ballot;
+        // A sole acceptor can accept several of its own ballots in one step.
+        let is_alone =
+            || ballot.node == node && acceptors.is_quorum(ServerSet::default().with(node));
+        let holds = |ballots: &Ballots| {
+            ballots.own == ballot
+                || ballots.accepted == ballot
+                || ballots.own > ballot && is_alone()
+        };
         let is_held = history.ballots.get(key).is_some_and(holds);
         let own = if is_held || history.unflushed.contains(&(key, ballot)) {
             ServerSet::default().with(node)
@@ -345,9 +361,10 @@ impl CasPaxosInvariants {
         if self.holds_on_disk(cluster, found, |invariants| {
             acceptors.is_quorum(holders(invariants))
         }) {
-            if let Some(history) = self.registers.get_mut(key) {
-                history.answered(key, ballot, acceptors, found);
-            }
+            let history = self
+                .registers
+                .get_or_insert_with(key, RegisterHistory::default);
+            history.answered(key, ballot, acceptors, found);
             return;
         }
         let holders = holders(self);

@@ -122,6 +122,7 @@ impl Mode for CasPaxos {
             "initial_acceptors = 3",
             "initial_acceptors = 3",
             "initial_acceptors = 2",
+            "initial_acceptors = 1",
             "compact_after = 20",
             "compact_after = 20\ninitial_acceptors = 3",
         ]],

@@ -34,16 +34,22 @@ pub struct Server {
     pub(super) last_key: Option<Key>,
     /// Number of changes that its proposers have answered, and the last of them.
     pub(super) answered: (u64, Option<ChosenBallot>),
-    /// Last change that its proposers have answered with a decision.
-    pub(super) last_decision: HistoryVariable<Option<AnsweredChange>>,
-    /// Last read of a client that its proposers have answered.
-    pub(super) last_read: HistoryVariable<Option<AnsweredRead>>,
+    /// Answers of the last step, after the last earlier one. A new configuration can decide the proposals of all keys at once.
+    pub(super) answers: HistoryVariable<Vec<RecordedAnswer>>,
     /// Configuration, and changes of it.
     pub(super) change: OptionalState<ChangeState>,
     /// Flush from which the disk is compacted next. Each record has a flush of its own, so flushes count records.
     pub(super) compact_at: FlushId,
     /// Last flush that is done.
     pub(super) flushed: FlushId,
+}
+
+/// An answer of a proposer, for the invariants.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub(super) struct RecordedAnswer {
+    pub(super) id: ChangeId,
+    pub(super) chosen: ChosenBallot,
+    pub(super) outcome: ChangeOutcome<Content>,
 }
 
 /// A write whose decision a proposer has answered.
@@ -91,8 +97,7 @@ impl Process for Server {
             registers: KeyMap::default(),
             last_key: None,
             answered: (0, None),
-            last_decision: HistoryVariable(None),
-            last_read: HistoryVariable(None),
+            answers: HistoryVariable::default(),
             change: OptionalState::default(),
             compact_at: FlushId(u64::MAX),
             flushed: *out.last_flush(),
@@ -120,6 +125,8 @@ impl Process for Server {
 
     fn step(&mut self, now: Now, input: Input<CasPaxos>, out: &mut Outbox<CasPaxos>) {
         self.last_key = None;
+        let answers = &mut self.answers.0;
+        answers.drain(..answers.len().saturating_sub(1));
         self.compact_if_due(out);
         self.expire_admin_requests(now.mono);
         match input {
@@ -289,18 +296,15 @@ impl Server {
             let ballot = answer.ballot;
             let chosen = ChosenBallot { key, ballot };
             self.answered = (self.answered.0 + 1, Some(chosen));
-            let id = answer.id;
+            let (id, outcome) = (answer.id, answer.outcome.clone());
+            self.answers.0.push(RecordedAnswer {
+                id,
+                chosen,
+                outcome,
+            });
             if id.by == self.me {
                 self.on_copied(id, out);
                 continue;
-            }
-            match &answer.outcome {
-                ChangeOutcome::Decided(decision) => {
-                    let decision = decision.clone();
-                    self.last_decision.0 = Some(AnsweredChange { key, id, decision });
-                }
-                ChangeOutcome::Read => self.last_read.0 = Some(AnsweredRead { id, chosen }),
-                ChangeOutcome::Superseded => {}
             }
             let ChangeId { by, life, seq } = id;
             if let Some(response) = response(&answer) {

@@ -5,13 +5,13 @@ use std::cmp::Ordering;
 use netsplit::invariant::{Cluster, InvariantViolation};
 use netsplit::{Incarnation, NodeId, SortedMap};
 use netsplit_common::membership::{Members, ServerSet};
-use netsplit_common::register::{Ballot, ChangeId, Version};
+use netsplit_common::register::{Ballot, ChangeId, ChangeOutcome, Version};
 use netsplit_common::round_robin::RoundRobin;
 
 use super::CasPaxosInvariants;
 use super::chosen_states::describe;
 use crate::mode::CasPaxos;
-use crate::server::{AnsweredChange, AnsweredRead, ChosenBallot, Server};
+use crate::server::{AnsweredChange, AnsweredRead, ChosenBallot, RecordedAnswer, Server};
 
 /// Answers that clients may have, and what was checked.
 #[derive(Default)]
@@ -29,20 +29,22 @@ pub(super) struct Acknowledged {
 }
 
 impl Acknowledged {
-    /// Records the last answer of a server, which shows a chosen state.
-    pub(super) fn answered(&mut self, server: &Server, chosen: ChosenBallot) {
-        if let Some(change) = &server.last_decision.0 {
-            self.writes.retain(|other| other.id != change.id);
-            self.writes.push(change.clone());
-        }
-        let Some(read) = server.last_read.0.filter(|read| read.chosen == chosen) else {
-            return;
-        };
-        // The initial state is on every disk.
-        if chosen.ballot == Ballot::ZERO {
-            self.set_durable(read.id, server.me);
-        } else {
-            self.reads.push((read, server.me, server.acceptors()));
+    /// Records an answer of a server to a client.
+    pub(super) fn answered(&mut self, server: &Server, answer: &RecordedAnswer) {
+        let RecordedAnswer { id, chosen, .. } = *answer;
+        match &answer.outcome {
+            ChangeOutcome::Decided(decision) => {
+                let (key, decision) = (chosen.key, decision.clone());
+                self.writes.retain(|other| other.id != id);
+                self.writes.push(AnsweredChange { key, id, decision });
+            }
+            // The initial state is on every disk.
+            ChangeOutcome::Read if chosen.ballot == Ballot::ZERO => self.set_durable(id, server.me),
+            ChangeOutcome::Read => {
+                self.reads
+                    .push((AnsweredRead { id, chosen }, server.me, server.acceptors()))
+            }
+            ChangeOutcome::Superseded => {}
         }
     }
 

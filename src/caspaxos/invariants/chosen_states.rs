@@ -17,6 +17,8 @@ pub(super) struct RegisterHistory {
     pub(super) proposals: SortedMap<Ballot, Proposal>,
     /// Decision on each change whose state was chosen.
     pub(super) decided: SortedMap<ChangeId, Decision<Content>>,
+    /// Ballots that a sole acceptor has answered with before its disk had them, and the acceptors at that time.
+    answered_unflushed: SortedMap<Ballot, Members>,
     /// Chosen state with the highest ballot.
     newest: Option<(Ballot, Arc<RegisterState<Content>>)>,
 }
@@ -60,7 +62,7 @@ impl RegisterHistory {
             held: Arc::downgrade(held),
             by: node,
             configuration,
-            reread_by: None,
+            reread_by: self.answered_unflushed.remove(&ballot),
             holders: ServerSet::default(),
             chosen: false,
         });
@@ -111,9 +113,11 @@ impl RegisterHistory {
         acceptors: Members,
         found: &mut Vec<InvariantViolation>,
     ) {
-        if let Some(proposal) = self.proposals.get_mut(&ballot)
-            && proposal.configuration.acceptors != acceptors
-        {
+        let Some(proposal) = self.proposals.get_mut(&ballot) else {
+            self.answered_unflushed.insert(ballot, acceptors);
+            return;
+        };
+        if proposal.configuration.acceptors != acceptors {
             proposal.reread_by = Some(acceptors);
             if proposal.is_held_by_quorum() {
                 self.choose(key, ballot, found);
