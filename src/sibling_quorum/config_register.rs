@@ -6,7 +6,9 @@ use netsplit_common::register::{self, Answer, Change, ChangeId};
 use super::SiblingQuorum;
 use super::controller::{AdminRequest, GroupController};
 use super::failover::Failover;
-use super::group_config::{GroupConfig, Location, MemberList, controllers, location};
+use super::group_config::{
+    GroupConfig, Location, MemberList, controllers, location, location_count,
+};
 use super::log::Epoch;
 use super::message::{GroupId, Message, Payload, Timer};
 use super::request::Response;
@@ -244,7 +246,7 @@ impl GroupController {
 
     /// Location of this controller.
     pub(super) fn location(&self) -> Location {
-        location(self.me, self.config.options.locations)
+        location(self.me, location_count(&self.config))
     }
 
     pub(super) fn send_config(&self, to: NodeId, out: &mut Outbox<SiblingQuorum>) {

@@ -13,7 +13,7 @@ use super::SiblingQuorum;
 use super::config_register::Purpose;
 use super::events::Event;
 use super::failover::Failover;
-use super::group_config::{GroupConfig, controllers, location, managing};
+use super::group_config::{GroupConfig, controllers, location, location_count, managing};
 use super::log::{Epoch, Seq};
 use super::message::{GroupId, Message, Payload, Timer};
 use super::request::{Request, RequestId, Response};
@@ -172,7 +172,7 @@ impl GroupController {
         out: &mut Outbox<SiblingQuorum>,
     ) -> GroupController {
         let members: Vec<NodeId> = if config.options.rules.one_register {
-            controllers(config, location(me, config.options.locations)).collect()
+            controllers(config, location(me, location_count(config))).collect()
         } else {
             // Without the rule S2 each controller has a register of its own.
             vec![me]

@@ -16,7 +16,7 @@ use super::SiblingQuorum;
 use super::config_register::Purpose;
 use super::controller::GroupController;
 use super::events::Event;
-use super::group_config::{GroupConfig, location, managing};
+use super::group_config::{GroupConfig, location, location_count, managing};
 use super::log::{Epoch, Position};
 use super::message::{Payload, Timer};
 
@@ -242,7 +242,7 @@ impl GroupController {
         out: &mut Outbox<SiblingQuorum>,
     ) {
         self.failover = Failover::RecordingPrimary;
-        let location = location(primary, self.config.options.locations);
+        let location = location(primary, location_count(&self.config));
         let group_config = self.known.with_primary(primary, location);
         self.compare_and_set(now, Purpose::RecordPrimary, group_config, out);
     }

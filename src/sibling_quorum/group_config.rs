@@ -74,6 +74,17 @@ pub fn location(server: NodeId, locations: u32) -> Location {
     Location((server.number() - 1) % locations)
 }
 
+/// Number of locations. Each needs a controller, so there are no more than controllers.
+pub fn location_count(config: &Config<SiblingQuorum>) -> u32 {
+    match config.options.locations {
+        1 => 1,
+        wanted => {
+            let controllers = config.servers.iter().filter(|id| is_controller(**id));
+            wanted.min(controllers.count() as u32)
+        }
+    }
+}
+
 /// All managing nodes.
 pub fn managing(config: &Config<SiblingQuorum>) -> impl Iterator<Item = NodeId> {
     let servers = config.servers.iter().copied();
@@ -83,7 +94,7 @@ pub fn managing(config: &Config<SiblingQuorum>) -> impl Iterator<Item = NodeId> 
 /// Controllers of a location.
 pub fn controllers(config: &Config<SiblingQuorum>, of: Location) -> impl Iterator<Item = NodeId> {
     let servers = config.servers.iter().copied();
-    let locations = config.options.locations;
+    let locations = location_count(config);
     servers.filter(move |server| is_controller(*server) && location(*server, locations) == of)
 }
 
@@ -103,7 +114,7 @@ impl GroupConfig {
             copies: SortedMap::new(),
             members_version: 0,
             lease_renewals: 0,
-            location: location(primary, config.options.locations),
+            location: location(primary, location_count(config)),
             quorum_rule: QuorumRule(config.options.confirmations),
         }
     }

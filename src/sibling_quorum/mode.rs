@@ -17,7 +17,9 @@ use super::client::Client;
 use super::controller::LIVELOCK_ROUND_TRIP;
 use super::convergence;
 use super::events::Event;
-use super::group_config::{CONTROLLER, GroupConfig, Location, MANAGING, controllers};
+use super::group_config::{
+    CONTROLLER, GroupConfig, Location, MANAGING, controllers, location_count,
+};
 use super::invariants::SiblingQuorumInvariants;
 use super::message::{GroupId, Message, Timer};
 use super::options::Options;
@@ -416,7 +418,7 @@ impl Mode for SiblingQuorum {
             group_config.accept_quorum().saturating_sub(1)
         };
         let nodes = groups.map(spare_backups).min().unwrap_or(0);
-        let locations = (0..config.options.locations).map(Location);
+        let locations = (0..location_count(config)).map(Location);
         let spare_controllers =
             locations.map(|location| controllers(config, location).count().saturating_sub(1) / 2);
         FaultModel {
@@ -446,7 +448,7 @@ impl Mode for SiblingQuorum {
             let members = members.count();
             members > group_config.accept_quorum() && members >= group_config.query_quorum()
         };
-        let mut locations = (0..config.options.locations).map(Location);
+        let mut locations = (0..location_count(config)).map(Location);
         let has_majority = |location| {
             let all = controllers(config, location).count();
             let up = controllers(config, location).filter(|node| core.contains(node));

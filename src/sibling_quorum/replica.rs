@@ -8,7 +8,7 @@ use netsplit::{FlushId, Incarnation, NodeId, Now, Outbox, SortedMap};
 
 use super::SiblingQuorum;
 use super::events::Event;
-use super::group_config::{GroupConfig, controllers, is_controller, location};
+use super::group_config::{GroupConfig, controllers, is_controller, location, location_count};
 use super::log::{Command, Epoch, Seq};
 use super::message::{GroupId, Message, Payload, Timer};
 use super::options::Rules;
@@ -128,7 +128,8 @@ impl Replica {
             Payload::StateTransfer { .. } | Payload::Replay { .. } | Payload::Activate { .. } => {
                 self.on_state_transfer(now, from, payload, out);
             }
-            Payload::CheckCopy(copy) if self.durable.copy.is_none() => {
+            // After a wipe, a deposed primary may have given it an older copy.
+            Payload::CheckCopy(copy) if self.durable.copy < Some(copy) => {
                 self.send(from, Payload::NoCopy(copy), out);
             }
             Payload::Removed(epoch) => {
@@ -295,7 +296,7 @@ impl Replica {
     pub(super) fn local_controllers(&self) -> impl Iterator<Item = NodeId> {
         controllers(
             &self.config,
-            location(self.me, self.config.options.locations),
+            location(self.me, location_count(&self.config)),
         )
     }
 

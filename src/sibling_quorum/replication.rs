@@ -242,6 +242,10 @@ impl Replica {
                     if !one.recently_active {
                         one.rewind();
                     }
+                    if is_lost {
+                        let payload = Payload::CheckCopy(one.copy);
+                        self.send(node, payload, out);
+                    }
                     self.replicate_to(node, out);
                     self.arm_resend(node, out);
                 }

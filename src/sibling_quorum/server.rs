@@ -7,7 +7,7 @@ use netsplit::{Incarnation, NodeId, Now, Outbox};
 
 use super::SiblingQuorum;
 use super::controller::{self, Controller};
-use super::group_config::is_controller;
+use super::group_config::{is_controller, location_count};
 use super::node::{self, Node};
 use super::storage::Record;
 
@@ -68,6 +68,6 @@ impl Server {
             Server::Node(node) => node.replicas.first().map(|one| &one.config),
             Server::Controller(controller) => controller.groups.first().map(|one| &one.config),
         };
-        config.map_or(1, |config| config.options.locations)
+        config.map_or(1, |config| location_count(config))
     }
 }

@@ -414,10 +414,18 @@ impl Replica {
         at: Position,
         out: &mut Outbox<SiblingQuorum>,
     ) {
+        // This transfer can never end. Without responses the primary begins another.
+        if incarnation != self.incarnation
+            && matches!(&self.role, ReplicaRole::Joining(transfer) if transfer.copy == copy)
+        {
+            self.role = match self.durable.copy {
+                Some(_) => ReplicaRole::Backup(None),
+                None => ReplicaRole::NonMember,
+            };
+        }
         let needs_replay = self.rules().replay_before_active;
         if let ReplicaRole::Joining(transfer) = &mut self.role
             && transfer.copy == copy
-            && incarnation == self.incarnation
             && transfer.end_as_of.is_some()
             && (transfer.replayed == Some(at.seq) || !needs_replay)
         {

@@ -39,8 +39,14 @@ pub(super) fn ignores_new_quorum(server: &mut Server, now: Now, input: In, out: 
 }
 
 pub(super) fn waits_for_failed_transfer(server: &mut Server, now: Now, input: In, out: &mut Out) {
-    if let (Server::Node(node), Input::Fired(Timer::RequestStateTransfer(group))) =
-        (&mut *server, &input)
+    let group = match &input {
+        Input::Fired(Timer::RequestStateTransfer(group)) => Some(*group),
+        Input::Delivered(_, message) if matches!(message.payload, Payload::CheckCopy(_)) => {
+            Some(message.group)
+        }
+        _ => None,
+    };
+    if let (Server::Node(node), Some(group)) = (&*server, group)
         && let Some(replica) = node.replicas.get(group.0 as usize)
         && matches!(replica.role, ReplicaRole::Joining(_))
     {

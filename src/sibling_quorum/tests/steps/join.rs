@@ -193,7 +193,7 @@ fn joining_node_flushes_its_copy_before_it_is_active() {
 }
 
 #[test]
-fn joining_node_ignores_the_activation_of_another_incarnation() {
+fn joining_node_abandons_the_transfer_to_another_incarnation() {
     let mut node = with_all_parts();
     node.receive(m(1), replay(4, &[update(2, 1, put(1, 100))]));
     let payload = Payload::Activate {
@@ -202,6 +202,7 @@ fn joining_node_ignores_the_activation_of_another_incarnation() {
         incarnation: Incarnation(1),
     };
     node.receive(m(1), payload).assert_effects("");
+    assert_eq!(node.role(), "non-member");
 }
 
 #[test]
@@ -222,7 +223,7 @@ fn torn_activation_never_leaves_the_new_log_under_the_old_copy() {
 }
 
 #[test]
-fn only_a_node_without_a_copy_confirms_its_loss() {
+fn only_a_node_without_the_copy_confirms_its_loss() {
     let check = || Payload::CheckCopy(CopyId::default());
     non_member()
         .receive(m(1), check())
