@@ -63,7 +63,7 @@ pub(super) fn next_frame(
                 }
                 let (name, total) = (shared.module.zone(), shared.zone.total());
                 out.note(Event::SentSnapshot(peer, name, scan.records_sent, total));
-                cursor.scan = None;
+                cursor.scan = scan.next.take();
                 return Some(zone_frame(shared, size, FrameKind::SnapshotEnd).finish());
             }
         }

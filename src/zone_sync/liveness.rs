@@ -106,6 +106,9 @@ impl Node {
         let peers = self.peers.iter().filter(|(id, _)| takes_over(**id));
         let peers: Vec<NodeId> = peers.filter_map(needs_scan).collect();
         for id in peers {
+            if let Some(peer) = self.peers.get_mut(&id).and_then(Peer::replication_mut) {
+                peer.repeat_scans(self.config.options.digests);
+            }
             self.start_scans(id, now, out);
         }
     }

@@ -26,8 +26,8 @@ pub struct Options {
     pub discovery: Discovery,
     /// Time after which a node asks the name service again (`valid` of `resolver`). Default 20s.
     pub valid: Span,
-    /// Resolution of the wall clock in stamps. Without `hybrid_clock`, writes within one unit have equal times. Default
-    /// 1ms.
+    /// Resolution of the wall clock in stamps. Without `hybrid_clock`, writes within one unit have equal times. A time to
+    /// live counts from the stamp, so a record expires up to one unit early, which can violate `read_your_writes`. Default 1ms.
     pub unit: Span,
     /// Whether the writer decides between records with equal times. If not, two nodes can differ permanently. Default true.
     pub tie_break: bool,
@@ -68,7 +68,8 @@ pub struct Options {
     pub leeway: Span,
     /// Time after which a client sends its request to another node. Default 200ms..400ms.
     pub request_timeout: SpanRange,
-    /// Time after which a client gives an operation up: a read has failed, the result of a write is unknown. Default 5s.
+    /// Time after which a client gives an operation up: a read has failed, the result of a write is unknown. It should
+    /// exceed `leeway`, or each `find` of an absent key fails. Default 5s.
     pub operation_timeout: Span,
 }
 

@@ -107,6 +107,8 @@ pub struct AntiEntropyScan {
     pub phase: ScanPhase,
     /// Number of records that were sent.
     pub records_sent: u64,
+    /// Scan that follows this one.
+    pub next: Option<Box<AntiEntropyScan>>,
 }
 
 /// Phase of an [`AntiEntropyScan`].
@@ -131,6 +133,7 @@ impl AntiEntropyScan {
         AntiEntropyScan {
             phase,
             records_sent: 0,
+            next: None,
         }
     }
 }
@@ -192,6 +195,13 @@ impl PeerReplication {
     /// Size limit of a frame, given the size of a buffer.
     pub(super) fn frame_size(&self, buffer: usize) -> usize {
         buffer.min(self.max_frame as usize).max(MIN_BUFFER_SIZE)
+    }
+
+    /// Lets another scan follow each one in progress, which may have passed the records that the peer lacks now.
+    pub(super) fn repeat_scans(&mut self, digests: bool) {
+        for scan in self.cursors.iter_mut().filter_map(|it| it.scan.as_mut()) {
+            scan.next = Some(Box::new(AntiEntropyScan::new(digests)));
+        }
     }
 
     /// Starts a scan of each zone that has none in progress.
