@@ -42,6 +42,7 @@ const SHORT_RENEWALS: &str = "ring = { renew = \"10s\", first_renew_from = \"3s\
 pub(super) const GENERATOR: GeneratorConfig = GeneratorConfig {
     nodes: &[
         "{ session = 1, data = 3, meta = 3 }",
+        "{ session = 2, data = 2, meta = 1 }",
         "{ session = 2, data = 2, meta = 3 }",
         "{ session = 2, data = 3, meta = 3 }",
         "{ session = 3, data = 4, meta = 3 }",
@@ -59,7 +60,7 @@ pub(super) const GENERATOR: GeneratorConfig = GeneratorConfig {
             "data.follower_compare_interval = \"20s\"",
             "data.follower_compare_interval = \"5s\"",
         ],
-        &["", "replicas = 3"],
+        &["", "", "replicas = 1", "replicas = 3", "replicas = 3"],
         &["", "", SHORT_TERMS, TIGHT_TERMS],
         &["", "", "session.write_queue = 5"],
         &["", "", "session.batch = 5", SMALL_BATCHES],

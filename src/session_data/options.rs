@@ -429,6 +429,7 @@ impl Options {
             ("meta.elect", meta.elect),
             ("session.backoff", session.backoff),
             ("session.timeout", session.timeout),
+            ("client.give_up", client.give_up),
             ("session.scan", session.scan),
             ("session.push_timeout", session.push_timeout),
             ("session.sweep", session.sweep),

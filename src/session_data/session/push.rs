@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use netsplit::kv::Key;
-use netsplit::{NodeId, Outbox, Queue, SortedMap, SortedSet, StreamId};
+use netsplit::{NodeId, Outbox, Queue, SortedMap, SortedSet, Span, StreamId};
 
 use super::super::SessionData;
 use super::super::events::Event;
@@ -284,7 +284,11 @@ pub(in super::super) trait SubscriptionServer {
         let (subscriptions, _, options) = self.parts();
         if let Some(service) = subscriptions.services.get_mut(key) {
             service.fetching = true;
-            out.arm(Timer::Fetch(key), options.session.debounce);
+            let delay = match options.session.debounce {
+                Span::ZERO => options.session.backoff,
+                debounce => debounce,
+            };
+            out.arm(Timer::Fetch(key), delay);
         }
     }
 
