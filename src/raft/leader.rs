@@ -33,6 +33,8 @@ pub struct LeaderState {
     pub(super) flushes: VecDeque<(FlushId, Index)>,
     /// Bytes of entries of this term that are not committed.
     pub(super) uncommitted_bytes: usize,
+    /// End of the log at the last heartbeat, if entries were waiting for the window of every follower then; otherwise 0.
+    backlog_end: Index,
     /// Progress of all other members, learners included.
     pub(super) followers: Vec<Progress>,
     /// Rounds that confirm its leadership.
@@ -62,6 +64,7 @@ impl Server {
             durable: next.before(),
             flushes: VecDeque::new(),
             uncommitted_bytes: 0,
+            backlog_end: Index(0),
             followers: others.iter().map(|id| Progress::new(id, next)).collect(),
             rounds: ReadIndexRounds::new(self.now),
             reads: Queue::new(options.max_pending_reads),
@@ -126,7 +129,7 @@ impl Server {
             );
         } else if leader.uncommitted_bytes > options.max_uncommitted_bytes {
             out.note(Event::UncommittedLimitReached(from));
-        } else {
+        } else if !self.is_in_backlog(leader, (session, seq)) {
             self.propose(
                 Command::Client {
                     session,
@@ -137,6 +140,21 @@ impl Server {
                 out,
             );
         }
+    }
+
+    /// Whether a request has been waiting for replication since the last heartbeat. Its retries are not appended, since they would
+    /// delay later requests until these are retried too, and the overload would never end.
+    #[inline]
+    fn is_in_backlog(&self, leader: &LeaderState, request: (Session, u64)) -> bool {
+        let count = leader.backlog_end.0.saturating_sub(self.commit.0) as usize;
+        let is_same = |entry: &Entry| matches!(entry.command, Command::Client { session, seq, .. } if (session, seq) == request);
+        count > 0
+            && self
+                .durable
+                .log
+                .slice(self.commit.next(), count)
+                .iter()
+                .any(is_same)
     }
 
     /// Redirects a client to the leader, if one is known, or to the target of a leadership transfer.
@@ -240,9 +258,15 @@ impl Server {
     }
 
     pub(super) fn on_heartbeat_timer(&mut self, out: &mut Outbox<Raft>) {
-        if !matches!(self.role, Role::Leader(_)) {
+        let Role::Leader(leader) = &mut self.role else {
             return;
-        }
+        };
+        let last = self.durable.log.last().index;
+        let replicating = leader.followers.iter().filter(|it| it.is_replicating());
+        leader.backlog_end = match replicating.map(|it| it.next).max() {
+            Some(unsent) if unsent <= last => last,
+            _ => Index(0),
+        };
         out.arm(Timer::Heartbeat, self.config.options.heartbeat);
         self.start_round(out);
     }
