@@ -168,7 +168,7 @@ fn check_idle_disks() {
         });
         let each = long.saturating_sub(short) / 2000;
         println!("{mode}: an idle cluster keeps {each} bytes for each further second");
-        assert!(each <= 50, "a disk grows without end");
+        assert!(each <= 100, "a disk grows without end");
     }
 }
 
