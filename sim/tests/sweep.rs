@@ -204,7 +204,7 @@ fn shrunk_failure_is_valid_and_deterministic() {
     );
 }
 
-/// Under seed 0 each of several partitions has its part in the stale read; under others the first one is enough.
+/// Under some seeds each of several partitions has its part in the stale read; under others the first one is enough.
 #[test]
 fn shrinker_goes_on_from_another_seed_with_fewer_faults() {
     let text = "
@@ -226,8 +226,11 @@ fn shrinker_goes_on_from_another_seed_with_fewer_faults() {
         enough: &|| false,
     };
     let source = Source::new("sticks.toml", text);
-    let first = shrinker.first(&source, 0).expect("it can be read");
-    let first = first.expect("seed 0 violates linearizability");
+    let failure = |seed| shrinker.first(&source, seed).expect("it can be read");
+    let sticks =
+        |seed: &u64| failure(*seed).is_some_and(|it| shrinker.shrink(it, |_| {}).faults() > 1);
+    let first = (0..32).find(sticks).and_then(failure);
+    let first = first.expect("the failure of some seed needs several faults");
     let smallest = shrinker.shrink_with_other_seeds(&first, |_| {});
     assert_eq!(smallest.faults(), 1, "{}", smallest.source().text);
 }
