@@ -367,6 +367,9 @@ impl GroupController {
             _ => return self.send_config(from, out),
         };
         let node = managing(&self.config).find(|id| id.number() == node);
+        if let Some(node) = node.filter(|_| !adds) {
+            self.cancel_join(from, id, node, out);
+        }
         let backups = &self.known.backups;
         let response = match node {
             None => Some(Response::Refused),
@@ -400,6 +403,26 @@ impl GroupController {
             members.version += 1;
             members.backups.retain(|backup| *backup != node);
             self.on_record_members(now, primary, self.known.epoch, members, out);
+        }
+    }
+
+    /// Cancels a join that the operator asked for before the request `id`. The join of another operator goes on, since
+    /// repeated removals would starve it.
+    fn cancel_join(
+        &mut self,
+        operator: NodeId,
+        id: RequestId,
+        node: NodeId,
+        out: &mut Outbox<SiblingQuorum>,
+    ) {
+        let is_join = |request: &AdminRequest| {
+            request.adds && (request.client, request.node) == (operator, node) && request.id < id
+        };
+        if let Some(place) = self.admin_requests.iter().position(is_join) {
+            self.admin_requests.remove(place);
+            if let Some(primary) = self.known.primary {
+                self.send(primary, Payload::RemoveBackup(node), out);
+            }
         }
     }
 

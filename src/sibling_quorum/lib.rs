@@ -55,6 +55,8 @@
 //! * the newest state in reads from backups, nor a notification of each update: a subscriber that hears of none reads the
 //!   present value after a timeout;
 //! * an order among the updates of different clients that are in flight at once;
+//! * an order among `register` and `remove` of one node: a delayed or timed-out request can undo a later one, and a
+//!   controller responds by the members that it has last read. Accepted updates survive in any order;
 //! * a bound on response times while a fault lasts, or under more load than the machines can bear;
 //! * bounded disk space: logs are not compacted while a member is down, and each
 //!   resource remembers the last update of each client.

@@ -67,6 +67,8 @@ impl Replica {
                 return self.send(node, payload, out);
             }
             Some(_) => {}
+            // The node was removed after it had asked for a copy. Only an operator adds it again.
+            None if anew => return,
             None if node == me || state.progress.len() >= MAX_BACKUPS => return,
             None => {
                 let learner = Progress::new(node, MemberState::Learner, next, resend_after);

@@ -268,6 +268,24 @@ fn controller_forwards_the_removal_of_one_of_two_backups() {
 }
 
 #[test]
+fn removal_cancels_only_an_earlier_join_of_the_same_operator() {
+    let (mut controller, _) = operator(3, register(5));
+    controller.receive(c(1), request(3, register(5)));
+    controller
+        .receive(c(1), request(2, remove(5)))
+        .assert_effects("send c1: g0 response 2: recorded");
+    controller
+        .receive(c(2), request(4, remove(5)))
+        .assert_effects("send c2: g0 response 4: recorded");
+    controller
+        .receive(c(1), request(4, remove(5)))
+        .assert_effects(
+            "send m1: g0 remove_backup m5
+         send c1: g0 response 4: recorded",
+        );
+}
+
+#[test]
 fn operator_gets_a_response_when_the_change_is_recorded() {
     let (mut controller, output) = operator(3, register(5));
     output.assert_effects("send m1: g0 add_backup m5");

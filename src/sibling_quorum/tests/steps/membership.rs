@@ -330,6 +330,17 @@ fn removal_waits_for_a_responsive_quorum_of_the_others() {
 }
 
 #[test]
+fn late_request_for_a_copy_does_not_add_a_removed_backup() {
+    let mut primary = primary(2);
+    let node = m(3);
+    primary.receive(l(1), Payload::RemoveBackup(node));
+    primary.receive(l(1), members_recorded(1, &[2], &[]));
+    primary
+        .receive(l(1), Payload::AddBackup { node, anew: true })
+        .assert_effects("");
+}
+
+#[test]
 fn primary_does_not_remove_its_last_backup() {
     let mut primary = primary(1);
     primary
