@@ -65,7 +65,7 @@ pub(super) fn check_converged(cluster: &impl Cluster<SessionData>) -> Result<(),
 /// Process of a session or data server, with its heartbeats, and a session server's connections to data servers.
 type Member<'a> = (ProcessId, &'a Heartbeats, Option<&'a DataConnections>);
 
-fn member(server: &Server) -> Option<Member<'_>> {
+pub(super) fn member(server: &Server) -> Option<Member<'_>> {
     match server {
         Server::Session(one) => Some((one.me, &one.heartbeats, Some(&one.connections))),
         Server::Data(one) => Some((one.me, &one.heartbeats, None)),
@@ -75,20 +75,39 @@ fn member(server: &Server) -> Option<Member<'_>> {
     }
 }
 
+/// Newest term of the meta servers that must recover, with the option `meta.moves`.
+fn newest_term(cluster: &impl Cluster<SessionData>) -> Option<(&LeaderTerm, u32)> {
+    let sound = cluster.up().filter(|(id, _)| cluster.is_sound(*id));
+    let terms = sound.filter_map(|(_, server)| match server {
+        Server::Meta(meta) => Some((meta.leader_term.as_ref()?, meta.config.options.meta.moves)),
+        _ => None,
+    });
+    terms.max_by_key(|(leader, _)| leader.term)
+}
+
+/// Measure of the rebalancing that is left, or 0. It is a sum of squares, so that every move of a slot lowers it.
+pub(super) fn imbalance(cluster: &impl Cluster<SessionData>) -> u64 {
+    let Some((leader, moves)) = newest_term(cluster) else {
+        return 0;
+    };
+    let data: Vec<NodeId> = leader.server_list.data.keys().copied().collect();
+    if moves == 0 || is_balanced(&leader.table, &data) {
+        return 0;
+    }
+    let led = |node: NodeId| leader.table.led_by(node).count() as u64;
+    data.iter().map(|node| led(*node).pow(2)).sum()
+}
+
 /// Checks that a meta leader lists every session and data server, that they have its slot table and list, and that session servers
 /// are connected to all data servers. Otherwise nobody would make up for the next failure.
 fn meta_leader(cluster: &impl Cluster<SessionData>) -> Result<(), String> {
     let sound = || cluster.up().filter(|(id, _)| cluster.is_sound(*id));
-    let terms = sound().filter_map(|(_, server)| match server {
-        Server::Meta(meta) => meta.leader_term.as_ref(),
-        _ => None,
-    });
-    let Some(leader) = terms.max_by_key(|leader: &&LeaderTerm| leader.term) else {
+    let Some((leader, moves)) = newest_term(cluster) else {
         return Err("no meta server leads".into());
     };
     let (table, list) = (&leader.table, &leader.server_list);
     let data: Vec<NodeId> = list.data.keys().copied().collect();
-    if !is_balanced(table, &data) {
+    if moves > 0 && !is_balanced(table, &data) {
         return Err(format!(
             "some data servers lead far more slots of {table} than others"
         ));

@@ -13,7 +13,7 @@ use netsplit::{
 
 use super::bugs;
 use super::client::Client;
-use super::convergence::check_converged;
+use super::convergence::{check_converged, imbalance};
 use super::events::Event;
 use super::generator;
 use super::ids::{DATA, META, SESSION};
@@ -263,6 +263,11 @@ impl Mode for SessionData {
         }
         let followed = options.data.follower_compare_interval + options.data.timeout * 2;
         options.recovery() + options.gone() + options.lag() * 2 + followed + options.client.give_up
+    }
+
+    /// Rebalancing moves a few slots at a time, so it can outlast the recovery timeout.
+    fn backlog(cluster: &impl Cluster<SessionData>) -> u64 {
+        imbalance(cluster)
     }
 
     fn settled(cluster: &impl Cluster<SessionData>) -> Result<(), String> {

@@ -63,7 +63,7 @@ pub struct Meta {
     /// Time for which a new leader only collects heartbeats, to learn the live servers and the current slot table; a run
     /// begins with it, and nothing is served until then. Default 30s.
     pub warm_up: Span,
-    /// Most slots that change their leader in one step of rebalancing. Default 6.
+    /// Most slots that change their leader in one step of rebalancing; 0 turns rebalancing off. Default 6.
     pub moves: u32,
     /// A session or data server that is asked to stop leaves the list first, and others take over a data server's slots.
     /// Without: its lease has to expire. Version 6 only. Default true.

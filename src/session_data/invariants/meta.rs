@@ -7,6 +7,7 @@ use netsplit::{NodeId, SortedMap, Time};
 use netsplit_common::register;
 
 use super::super::SessionData;
+use super::super::convergence::member;
 use super::super::data::Data;
 use super::super::ids::{Epoch, ProcessId, SlotId};
 use super::super::lock::Record;
@@ -41,6 +42,12 @@ fn is_durable(
     lock.is_some_and(|lock| lock.term > term || (lock.term, lock.holder) == (term, Some(holder)))
 }
 
+/// Whether a session or data server has received a list of servers of this term.
+fn is_published(cluster: &impl Cluster<SessionData>, term: u32) -> bool {
+    let mut members = cluster.up().filter_map(|(_, server)| member(server));
+    members.any(|(_, heartbeats, _)| heartbeats.server_list.epoch.term == term)
+}
+
 impl MetaLeaders {
     pub(super) fn check(
         &mut self,
@@ -53,9 +60,10 @@ impl MetaLeaders {
         let Some(leader) = &meta.leader_term else {
             return;
         };
-        // Until the lock is on disk, no message of the term leaves the server, and a crash may undo the term.
+        // A crash may undo a term that is neither on disk nor published. A published term counts even without its flush.
         if self.terms.get(&leader.term) != Some(&meta.me)
             && !is_durable(cluster, id, (leader.term, meta.me))
+            && !is_published(cluster, leader.term)
         {
             return;
         }

@@ -99,7 +99,10 @@ impl V5Data {
             accepts_writes: false,
             accepts_renewals: false,
             store: Store::default(),
-            events: Queue::new(options.ring.events),
+            events: Queue::new(match options.ring.events {
+                0 => usize::MAX,
+                capacity => capacity,
+            }),
             merge_scheduled: false,
             closed_connections: SortedMap::new(),
             leases: SortedMap::new(),

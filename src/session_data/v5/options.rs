@@ -49,7 +49,7 @@ pub struct Ring {
     pub clean_delay: Span,
     /// Time for which acknowledged changes are collected before they are applied. Default 500ms.
     pub merge: Span,
-    /// Capacity of the queue of acknowledged changes. Default 40960.
+    /// Capacity of the queue of acknowledged changes; 0 for no limit. Default 40960.
     pub events: usize,
     /// Delay between a change and the notification of other owners. Default 1s.
     pub copy_delay: Span,
