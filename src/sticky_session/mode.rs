@@ -462,6 +462,9 @@ impl Mode for StickySession {
     }
 
     /// A database that has lost its disk gets everything from the other one. If that is not complete, only backups are left.
+    ///
+    /// The count applies to servers of any class. With fewer than 3 backup stores, the loss of one ends all progress, but a
+    /// count of 0 would also refuse the loss of a database, which such a cluster survives.
     fn fault_model(config: &Config<StickySession>) -> FaultModel {
         FaultModel {
             lost_servers: config.options.database.restore.into(),

@@ -94,7 +94,8 @@ pub struct Database {
     /// Interval at which each database sends a snapshot to the backup stores. Default 60s.
     pub backup: Span,
     /// Whether the replica becomes master with the newest backup, if the master has lost its disk and the replica is not
-    /// complete. Otherwise the system waits for an operator. Default false.
+    /// complete. Otherwise the system waits for an operator. With it, a scenario may wipe or corrupt the disk of one server. A
+    /// backup store that loses its disk stays down, so the system recovers from that only with 3 or more stores. Default false.
     pub restore: bool,
     /// Number of entries on disk after which a snapshot replaces them. Default 5000.
     pub compact: usize,
