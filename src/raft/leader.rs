@@ -33,7 +33,7 @@ pub struct LeaderState {
     pub(super) flushes: VecDeque<(FlushId, Index)>,
     /// Bytes of entries of this term that are not committed.
     pub(super) uncommitted_bytes: usize,
-    /// End of the log at the last heartbeat, if entries were waiting for the window of every follower then; otherwise 0.
+    /// End of the log at the last heartbeat, if full windows kept its last entry from a quorum then; otherwise 0.
     backlog_end: Index,
     /// Progress of all other members, learners included.
     pub(super) followers: Vec<Progress>,
@@ -258,15 +258,17 @@ impl Server {
     }
 
     pub(super) fn on_heartbeat_timer(&mut self, out: &mut Outbox<Raft>) {
+        let members = self.members();
         let Role::Leader(leader) = &mut self.role else {
             return;
         };
         let last = self.durable.log.last().index;
         let replicating = leader.followers.iter().filter(|it| it.is_replicating());
-        leader.backlog_end = match replicating.map(|it| it.next).max() {
-            Some(unsent) if unsent <= last => last,
-            _ => Index(0),
-        };
+        let sent_all = replicating.clone().filter(|it| it.next > last);
+        let sent_all: ServerSet = sent_all.map(|it| it.id).collect();
+        let has_backlog =
+            sent_all.len() < replicating.count() && !members.is_quorum(sent_all.with(self.me));
+        leader.backlog_end = if has_backlog { last } else { Index(0) };
         out.arm(Timer::Heartbeat, self.config.options.heartbeat);
         self.start_round(out);
     }
