@@ -162,6 +162,11 @@ impl Client {
         let Some((op, request)) = self.pending.take() else {
             return;
         };
+        // A client whose timeout usually precedes its first retry would stay with a dead server.
+        let options = &self.config.options;
+        if options.operation_timeout * 2 <= options.retry.min + options.retry.max {
+            self.target = (self.target + 1) % self.config.servers.len();
+        }
         out.note(Event::ClientTimeout(request));
         out.disarm(Timer::Retry);
         let outcome = if request.is_read() {

@@ -103,7 +103,7 @@ impl Process for Client {
                 self.on_redirect(life, seq, leader, out);
             }
             Input::Fired(Timer::Retry) => self.on_retry(out),
-            Input::Fired(Timer::GiveUp) => self.on_timeout(out),
+            Input::Fired(Timer::GiveUp) => self.on_give_up(out),
             // Raft uses datagrams to servers that are configured.
             Input::Opened { .. } | Input::Arrived(..) | Input::Credit(..) | Input::Closed(..) => {}
             Input::Resolved(_) => {}
@@ -231,6 +231,16 @@ impl Client {
             self.target = (self.target + 1) % self.config.servers.len();
         }
         self.send_request(out);
+    }
+
+    /// Turns to the next server if the timeout usually precedes the first retry, since the client would stay with a dead one otherwise.
+    fn on_give_up(&mut self, out: &mut Outbox<Raft>) {
+        let options = &self.config.options;
+        let has_tried_target = self.pending.as_ref().is_some_and(|it| !it.redirected);
+        if has_tried_target && options.give_up * 2 <= options.retry.min + options.retry.max {
+            self.target = (self.target + 1) % self.config.servers.len();
+        }
+        self.on_timeout(out);
     }
 
     /// Gives up: a read has failed, the result of a write is unknown.

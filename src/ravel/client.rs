@@ -178,6 +178,11 @@ impl Client {
         let Some(pending) = self.pending.take() else {
             return;
         };
+        // A client whose timeout usually precedes its first retry would stay with a dead admin.
+        let options = &self.config.options;
+        if options.operation_timeout * 2 <= options.retry.min + options.retry.max {
+            self.retries += 1;
+        }
         out.note(Event::RequestTimeout(pending.request));
         out.disarm(Timer::Retry);
         let is_read = matches!(pending.request, Request::Store(request) if request.is_read());
