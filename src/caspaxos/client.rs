@@ -164,7 +164,7 @@ impl Client {
         };
         // A client whose timeout usually precedes its first retry would stay with a dead server.
         let options = &self.config.options;
-        if options.operation_timeout * 2 <= options.retry.min + options.retry.max {
+        if options.operation_timeout <= options.retry.midpoint() {
             self.target = (self.target + 1) % self.config.servers.len();
         }
         out.note(Event::ClientTimeout(request));

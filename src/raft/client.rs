@@ -237,7 +237,7 @@ impl Client {
     fn on_give_up(&mut self, out: &mut Outbox<Raft>) {
         let options = &self.config.options;
         let has_tried_target = self.pending.as_ref().is_some_and(|it| !it.redirected);
-        if has_tried_target && options.give_up * 2 <= options.retry.min + options.retry.max {
+        if has_tried_target && options.give_up <= options.retry.midpoint() {
             self.target = (self.target + 1) % self.config.servers.len();
         }
         self.on_timeout(out);

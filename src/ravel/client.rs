@@ -180,7 +180,7 @@ impl Client {
         };
         // A client whose timeout usually precedes its first retry would stay with a dead admin.
         let options = &self.config.options;
-        if options.operation_timeout * 2 <= options.retry.min + options.retry.max {
+        if options.operation_timeout <= options.retry.midpoint() {
             self.retries += 1;
         }
         out.note(Event::RequestTimeout(pending.request));

@@ -76,7 +76,7 @@ impl Process for Client {
             }
             Input::Fired(Timer::Retry) => self.on_retry(now, out),
             Input::Fired(Timer::WatchTimeout) => self.on_watch_timeout(now, out),
-            Input::Fired(Timer::OperationTimeout) => self.on_operation_timeout(out),
+            Input::Fired(Timer::OperationTimeout) => self.on_operation_timeout(now, out),
             // The protocol uses datagrams, and clients know the servers from their configuration.
             Input::Opened { .. } | Input::Arrived(..) | Input::Credit(..) | Input::Closed(..) => {}
             Input::Resolved(_) => {}
@@ -284,8 +284,14 @@ impl Client {
         }
     }
 
-    /// Sends the request to the next node under the same id, and reports a primary that has not responded.
+    /// Sends the request to the next node under the same id.
     fn on_retry(&mut self, now: Now, out: &mut Outbox<SiblingQuorum>) {
+        self.leave_silent_node(now, out);
+        self.send_request(now, out);
+    }
+
+    /// Turns away from the node that has not responded, and reports it if it is the primary.
+    fn leave_silent_node(&mut self, now: Now, out: &mut Outbox<SiblingQuorum>) {
         let Some(pending) = &mut self.pending else {
             return;
         };
@@ -302,7 +308,6 @@ impl Client {
                 _ => {}
             }
         }
-        self.send_request(now, out);
     }
 
     /// Reports the primary to a controller, and turns to the next member, which may be the new primary.
@@ -327,7 +332,12 @@ impl Client {
         }
     }
 
-    fn on_operation_timeout(&mut self, out: &mut Outbox<SiblingQuorum>) {
+    fn on_operation_timeout(&mut self, now: Now, out: &mut Outbox<SiblingQuorum>) {
+        // A client whose timeout usually precedes its first retry would stay with a dead primary.
+        let options = &self.config.options;
+        if options.operation_timeout <= options.request_timeout.midpoint() {
+            self.leave_silent_node(now, out);
+        }
         let Some(pending) = self.pending.take() else {
             return;
         };

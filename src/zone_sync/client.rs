@@ -27,8 +27,6 @@ pub struct Client {
     /// Whether the next request goes to the same node even with `new_node_per_request`. So it is after other nodes did not
     /// respond: a patch needs a node that has the pair, and its result is known only if no other node was asked.
     keeps_target: bool,
-    /// Time for which the last operation that timed out had waited for one node. Invariants read it.
-    pub(super) last_wait: HistoryVariable<Span>,
     /// Operation of the last request, with its sequence number.
     last_request: HistoryVariable<Option<(u64, OpId)>>,
 }
@@ -66,7 +64,6 @@ impl Process for Client {
             seq: 0,
             pending: None,
             keeps_target: false,
-            last_wait: HistoryVariable(Span::ZERO),
             last_request: HistoryVariable(None),
         }
     }
@@ -126,14 +123,6 @@ impl Client {
     /// Request of the operation in progress.
     pub(super) fn pending_request(&self) -> Option<&Request> {
         self.pending.as_ref().map(|pending| &pending.request)
-    }
-
-    /// Longest time for which a client waits for one node, repetitions of a [`Request::Find`] included. It is less than the
-    /// whole operation takes.
-    pub(super) fn longest_wait(&self) -> Span {
-        let options = &self.config.options;
-        let wait = options.request_timeout.max + FIND_INTERVAL;
-        wait.min(options.operation_timeout - Span::nanos(1))
     }
 
     fn next_target(&mut self) {
@@ -250,13 +239,18 @@ impl Client {
             return;
         };
         // A timeout fires late at a client that was paused, which could ask nobody else.
-        let is_late =
-            now.mono.since(since) > self.config.options.operation_timeout + Span::micros(1);
-        self.last_wait.0 = if is_late {
-            Span::ZERO
-        } else {
-            now.mono.since(asked.0)
-        };
+        let options = &self.config.options;
+        let is_late = now.mono.since(since) > options.operation_timeout + Span::micros(1);
+        let wait = now.mono.since(asked.0);
+        assert!(
+            is_late || wait <= options.request_timeout.max + FIND_INTERVAL,
+            "{op} has waited {wait} for one node, which is longer than `request_timeout`"
+        );
+        // A client whose timeout usually precedes its first retry would stay with a dead node.
+        if options.operation_timeout <= options.request_timeout.midpoint() {
+            self.next_target();
+            self.keeps_target = true;
+        }
         out.note(Event::ClientTimeout(request));
         out.disarm(Timer::RequestTimeout);
         out.disarm(Timer::RepeatFind);

@@ -28,10 +28,8 @@
 //! | `no_writes_while_quitting` | a node that was asked to quit writes nothing for clients any more |
 //! | `idle_buckets_removed` | the bucket of a limit is removed when its requests have leaked, and not before |
 //! | `comparisons_go_on` | a connected node compares its records with a peer at least once in each `anti_entropy_interval` |
-//! | `clients_ask_the_next_node` | a client sends its request to another node before its operation times out |
 //! | `leaked_requests_do_not_count` | a counter of another node fills a bucket only with requests that have not leaked yet |
 
-mod clients;
 mod connections;
 mod limits;
 mod records;
@@ -135,7 +133,6 @@ impl Invariants<ZoneSync> for ZoneSyncInvariants {
         "no_writes_while_quitting",
         "idle_buckets_removed",
         "comparisons_go_on",
-        "clients_ask_the_next_node",
         "leaked_requests_do_not_count",
     ];
     const DOCS: &'static [&'static str] = &[include_str!("invariants.rs")];
@@ -193,7 +190,6 @@ impl Invariants<ZoneSync> for ZoneSyncInvariants {
             seen.comparisons.check(id, node, found);
             seen.buckets.check(id, node, found);
             seen.silence.check(id, node, found);
-            clients::check(cluster, found);
             seen.note_sent((id, node), &mut self.due, found);
         }
         if let Some(before) = seen.compared.replace(node.last_compared) {

@@ -69,8 +69,8 @@ pub struct Options {
     /// Time after which a client sends its request to another node. Default 200ms..400ms.
     pub request_timeout: SpanRange,
     /// Time after which a client gives an operation up: a read has failed, the result of a write is unknown. It should
-    /// exceed `leeway`, or each `find` of an absent key fails, which violates `recovers` even if the mix has no `find`. It
-    /// should also exceed `request_timeout`, or a silent node violates `clients_ask_the_next_node`. Default 5s.
+    /// exceed `leeway`, or each `find` of an absent key fails, which violates `recovers` even if the mix has no `find`.
+    /// Default 5s.
     pub operation_timeout: Span,
 }
 

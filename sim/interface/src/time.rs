@@ -337,6 +337,11 @@ impl SpanRange {
         SpanRange { min, max }
     }
 
+    /// Mean of both ends.
+    pub const fn midpoint(self) -> Span {
+        Span(self.min.0.midpoint(self.max.0))
+    }
+
     /// Exactly `span`.
     pub const fn exactly(span: Span) -> SpanRange {
         SpanRange {
