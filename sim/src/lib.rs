@@ -51,14 +51,15 @@
 //! 5. **scenarios** in TOML. Add each file to `scenarios()` in `main.rs`: the program and its tests run it.
 //!
 //! Your program then has the whole command line ([`main()`]): sweeps, replays with a trace, shrinking, the schema for editors.
-//! A scenario is a test of one line ([`assert_scenario()`]):
+//! A scenario is a test of one line ([`assert_scenario()`]). Name the [`Source`] by its path from the root of your crate, since a
+//! failure prints a replay command with that name:
 //!
 //! ```no_run
 #![cfg_attr(feature = "modes", doc = "# use netsplit::raft::Raft as Register;")]
 //! #[test]
 //! fn register_survives_crashes() {
 //!     let scenario = include_str!("../examples/register/scenarios/crashes.toml");
-//!     netsplit_sim::assert_scenario(&[&Register], &netsplit_sim::Source::new("crashes.toml", scenario));
+//!     netsplit_sim::assert_scenario(&[&Register], &netsplit_sim::Source::new("scenarios/crashes.toml", scenario));
 //! }
 //! ```
 //!
@@ -88,6 +89,26 @@
 //! }
 //! ```
 //!
+//! # Determinism
+//!
+//! A seed repeats its run only if each process depends on its inputs alone. Use `BTreeMap` and `BTreeSet`: the order of a
+//! `HashMap` or `HashSet` differs from run to run. Take the time from [`Now`](netsplit::Now), and seed random numbers with
+//! [`Outbox::boot_seed`](netsplit::Outbox::boot_seed). [`assert_scenario()`] does not check this; the following command does, and
+//! shows the first event that differs:
+//!
+//! ```text
+//! cargo run -- run scenarios --check-determinism
+//! ```
+//!
+//! # Violations that every protocol can have
+//!
+//! | name | usual cause |
+//! |---|---|
+//! | `no_panic` | a panic in a process or an invariant; a message to a node that does not exist; a second `respond` to one operation |
+//! | `no_livelock` | a timer that is armed again with a delay of zero |
+//! | `no_message_storm` | such a timer that also sends; messages that each cause several more |
+//! | `recovers` | a lost message that is never sent again; a [`calm_budget`](netsplit::Mode::calm_budget) that is too short |
+//!
 //! # From a bug to a regression test
 //!
 //! The register has one injected bug, `backup_skips_flush`: a backup acknowledges entries that it did not flush. In
@@ -113,6 +134,9 @@
 //! After the fix of a real bug, the scenario passes, and [`assert_scenario()`] in a test keeps it so. A scenario with an injected
 //! bug expects the violation, and tests the checker: `violated`, under `[expect]`, names every guarantee and invariant that is
 //! violated on its seeds, and no other.
+//!
+//! For a real bug, `shrink` lists rare events of the failing run under `sometimes`, so that the test still has to reach them. Delete
+//! an event there if your fix prevents it.
 //!
 //! `scenarios/README.md` is the reference of scenario files, and `netsplit schema` prints their schema for editors. Unit tests of
 //! single steps use [`netsplit::test_node`].

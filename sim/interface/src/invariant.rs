@@ -66,11 +66,13 @@ pub trait Cluster<M: Mode> {
 pub trait Invariants<M: Mode>: Default {
     /// Names, as verdicts show them.
     const NAMES: &'static [&'static str];
-    /// Sources with a table of the invariants in their docs, as by `include_str!("invariants.rs")`. Its rows, such as
+    /// Sources with a table of the invariants in their `//!` docs, as by `include_str!("invariants.rs")`. Its rows, such as
     /// ``| `log_matching` | logs with an equal entry are equal up to there |``, describe the invariants in `netsplit list` and the manual.
     const DOCS: &'static [&'static str] = &[];
 
     /// Checks the cluster after a server has started or taken a step, and adds violations to `found`.
+    ///
+    /// Servers start one after another, so [`Cluster::server`] can be `None` even in a run without faults.
     fn after_step(
         &mut self,
         cluster: &impl Cluster<M>,

@@ -81,11 +81,11 @@ pub trait Mode: Protocol {
     const FORMER_OPTIONS: &'static [(&'static str, &'static str)] = &[];
 
     /// Source of the options' types, as by `include_str!("options.rs")`. Their doc comments describe the options in
-    /// `netsplit list`, the schema and the manual.
+    /// `netsplit list`, the schema and the manual. The outermost struct must be named `Options`.
     const OPTION_DOCS: &'static str = "";
 
     /// Sources of the types of messages, as by `include_str!("message.rs")`. The doc comments of their variants describe the
-    /// messages in `netsplit list` and the manual.
+    /// messages in `netsplit list` and the manual. Include the file with their [`kinds!`](crate::kinds), which has one kind a line.
     const MESSAGE_DOCS: &'static [&'static str] = &[];
 
     /// The same for events ([`Protocol::Note`]).

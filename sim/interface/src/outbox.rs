@@ -172,7 +172,8 @@ impl<P: Protocol> Outbox<P> {
         self.add(Effect::Close(stream));
     }
 
-    /// Ends an operation of a client.
+    /// Ends an operation. Only the client that got the [request](crate::Input::Requested) calls it, and only once; a server
+    /// responds with a message to that client.
     #[inline]
     pub fn respond(&mut self, op: OpId, outcome: Outcome<P::Response>) {
         self.add(Effect::Respond(op, outcome));
