@@ -8,8 +8,8 @@
 //!
 //! The example is a key-value store with a log on disk and a TCP port. `sim/async/examples/store/` has it with its scenarios.
 //!
-//! **1. Let the service name its runtime in one place.** In its files, `tokio::net`, `tokio::fs`, `tokio::select!` and `tokio::spawn`
-//! become `crate::rt::net` and so on. `tokio::io`, `tokio::sync` and other crates without a runtime of their own stay.
+//! **1. Let the service name its runtime in one place.** In its files, `tokio::net`, `tokio::fs`, `tokio::time`, `tokio::select!` and
+//! `tokio::spawn` become `crate::rt::net` and so on. `tokio::io`, `tokio::sync` and other crates without a runtime of their own stay.
 //! In production, `rt` is tokio:
 //!
 //! ```ignore

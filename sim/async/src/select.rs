@@ -19,6 +19,9 @@ macro_rules! select {
     (biased; $($branches:tt)*) => {
         $crate::__tokio::select! { biased; $($branches)* }
     };
+    ($(else => $otherwise:expr $(,)?)?) => {
+        $crate::__tokio::select! { $(else => $otherwise)? }
+    };
     // This is the form that `tokio::select!` gives itself, with another generator.
     ($($branches:tt)*) => {
         $crate::__tokio::select! {

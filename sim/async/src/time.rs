@@ -35,6 +35,9 @@ pub mod error {
 /// Wall clock of a run at its start: 1 January 2026.
 const START_OF_WALL_CLOCK: Duration = Duration::from_secs(1_767_225_600);
 
+/// How far instants reach before the start of the machine: on Linux, `Instant::now() - age` is exact whatever the uptime.
+const BEFORE_BOOT: Span = Span::nanos(100 * 365 * 86_400 * 1_000_000_000);
+
 /// An instant on this node's monotonic clock.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Instant(Time);
@@ -57,6 +60,14 @@ fn assert_fits_instant(duration: Duration) {
 }
 
 impl Instant {
+    /// Reading of the node's clock at this instant; zero before the start of the machine.
+    fn reading(self) -> Time {
+        if self.0 == Time::NEVER {
+            return Time::NEVER;
+        }
+        Time::from_nanos(self.0.as_nanos().saturating_sub(BEFORE_BOOT.as_nanos()))
+    }
+
     fn saturating_add(self, duration: Duration) -> Instant {
         Instant(self.0 + span(duration))
     }
@@ -64,7 +75,7 @@ impl Instant {
     /// The present instant.
     #[must_use]
     pub fn now() -> Instant {
-        Instant(system(|system| system.time()))
+        Instant(system(|system| system.time()) + BEFORE_BOOT)
     }
 
     /// Time since this instant.
@@ -98,7 +109,7 @@ impl Instant {
         (later < Time::NEVER).then_some(Instant(later))
     }
 
-    /// The instant `duration` earlier; `None` if that is before the start of the clock.
+    /// The instant `duration` earlier; `None` if that is over a century before the start of the machine.
     #[must_use]
     pub fn checked_sub(&self, duration: Duration) -> Option<Instant> {
         let nanos = self.0.as_nanos().checked_sub(span(duration).as_nanos())?;
@@ -123,7 +134,7 @@ impl AddAssign<Duration> for Instant {
 
 impl Sub<Duration> for Instant {
     type Output = Instant;
-    /// The start of the clock, if `duration` reaches before it.
+    /// Saturates a century before the start of the machine.
     #[track_caller]
     fn sub(self, duration: Duration) -> Instant {
         assert_fits_instant(duration);
@@ -146,7 +157,10 @@ impl Sub for Instant {
 
 impl fmt::Debug for Instant {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "Instant({})", self.0)
+        match BEFORE_BOOT.as_nanos().saturating_sub(self.0.as_nanos()) {
+            0 => write!(f, "Instant({})", self.reading()),
+            early => write!(f, "Instant(-{})", Time::from_nanos(early)),
+        }
     }
 }
 
@@ -213,7 +227,7 @@ impl Future for Sleep {
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<()> {
         self.is_started = true;
-        let (deadline, timer) = (self.deadline.0, self.timer);
+        let (deadline, timer) = (self.deadline.reading(), self.timer);
         self.timer = system(|system| {
             let now = system.time();
             if deadline <= now {

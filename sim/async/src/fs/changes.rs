@@ -1,12 +1,12 @@
 //! Changes that wait for the disk, such as renaming and removing a file.
 
 use std::future::poll_fn;
-use std::io;
+use std::io::{self, ErrorKind};
 use std::path::Path;
 
-use super::disk::{Batch, normalized};
+use super::disk::{Batch, Disk};
 use super::record::Record;
-use super::stat::{check_new_name, not_found};
+use super::stat::{below, check_new_name, check_no_file_in, is_directory, no_file, resolved};
 use crate::context::{System, system};
 
 /// Waits until the disk has accepted the changes of a batch.
@@ -23,17 +23,33 @@ async fn change(record: impl FnOnce(&mut System) -> io::Result<Record>) -> io::R
     written(batch).await
 }
 
-/// Renames a file. It replaces the file of the new name as a whole, also after a crash. It is durable after the next sync.
+fn check_rename(disk: &Disk, from: &Path, to: &Path) -> io::Result<()> {
+    if disk.names.contains_key(from) {
+        return check_new_name(disk, to);
+    }
+    if !is_directory(disk, from) {
+        return Err(no_file(disk, from));
+    }
+    check_no_file_in(disk, to)?;
+    if from == to {
+        Ok(())
+    } else if to.starts_with(from) {
+        Err(ErrorKind::InvalidInput.into())
+    } else if below(disk, to).next().is_some() {
+        Err(ErrorKind::DirectoryNotEmpty.into())
+    } else {
+        Ok(())
+    }
+}
+
+/// Renames a file or directory. It replaces the one of the new name as a whole, also after a crash. It is durable after the next sync.
 ///
 /// # Errors
-/// `NotFound`; `IsADirectory` or `NotADirectory` for the new name; or those of the disk.
+/// `NotFound`; `IsADirectory`, `NotADirectory`, `DirectoryNotEmpty` or `InvalidInput` for the new name; or those of the disk.
 pub async fn rename(from: impl AsRef<Path>, to: impl AsRef<Path>) -> io::Result<()> {
-    let [from, to] = [from.as_ref(), to.as_ref()].map(normalized);
+    let (from, to) = (resolved(from.as_ref())?, resolved(to.as_ref())?);
     change(|system| {
-        if !system.disk.names.contains_key(&from) {
-            return Err(not_found(&from));
-        }
-        check_new_name(&system.disk, &to)?;
+        check_rename(&system.disk, &from, &to)?;
         Ok(Record::Rename { from, to })
     })
     .await
@@ -42,12 +58,12 @@ pub async fn rename(from: impl AsRef<Path>, to: impl AsRef<Path>) -> io::Result<
 /// Removes a file.
 ///
 /// # Errors
-/// `NotFound`, or those of the disk.
+/// `NotFound`, `IsADirectory`, `NotADirectory`, or those of the disk.
 pub async fn remove_file(path: impl AsRef<Path>) -> io::Result<()> {
-    let path = normalized(path.as_ref());
+    let path = resolved(path.as_ref())?;
     change(|system| {
         if !system.disk.names.contains_key(&path) {
-            return Err(not_found(&path));
+            return Err(no_file(&system.disk, &path));
         }
         Ok(Record::Remove { path })
     })

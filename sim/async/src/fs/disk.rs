@@ -43,6 +43,8 @@ pub(crate) struct WriteBatch<'a> {
 /// Reversal of a change.
 enum Undo {
     Names(Vec<(PathBuf, Option<FileId>)>),
+    /// These were the names of all files and directories.
+    Tree(BTreeMap<PathBuf, FileId>, BTreeSet<PathBuf>),
     /// The file had this length, and these bytes at this place.
     Content(FileId, usize, usize, Vec<u8>),
     /// The page cache had no id above this one.
@@ -214,7 +216,7 @@ impl Disk {
             }
             Record::Rename { from, to } => {
                 let Some(file) = self.names.remove(from) else {
-                    return Undo::Nothing;
+                    return self.rename_directory(from, to);
                 };
                 let replaced = self.names.insert(to.clone(), file);
                 Undo::Names(vec![(from.clone(), Some(file)), (to.clone(), replaced)])
@@ -226,6 +228,21 @@ impl Disk {
             Record::Cached { change, .. } => self.apply(change),
             Record::WriteBack { .. } => Undo::Nothing,
         }
+    }
+
+    fn rename_directory(&mut self, from: &Path, to: &Path) -> Undo {
+        let moved = |path: &PathBuf| match path.strip_prefix(from) {
+            Ok(rest) => to.iter().chain(rest).collect(),
+            Err(_) => path.clone(),
+        };
+        let names = std::mem::take(&mut self.names);
+        let directories = std::mem::take(&mut self.directories);
+        self.names = names
+            .iter()
+            .map(|(path, file)| (moved(path), *file))
+            .collect();
+        self.directories = directories.iter().map(moved).collect();
+        Undo::Tree(names, directories)
     }
 
     fn take_back(&mut self, undo: Undo) {
@@ -248,6 +265,7 @@ impl Disk {
                     }
                 }
             }
+            Undo::Tree(names, directories) => (self.names, self.directories) = (names, directories),
             Undo::Cached(last) => self.page_cache.forget_after(last),
             Undo::Nothing => {}
         }

@@ -11,9 +11,9 @@ use std::task::{Context, Poll, ready};
 use tokio::io::{AsyncRead, AsyncSeek, AsyncWrite, ReadBuf};
 
 use super::changes::written;
-use super::disk::{Batch, normalized};
+use super::disk::Batch;
 use super::record::{FileId, Record};
-use super::stat::{FileType, Metadata, check_new_name, is_directory, not_found};
+use super::stat::{FileType, Metadata, check_new_name, is_directory, no_file, resolved};
 use crate::context::{system, try_system};
 
 /// Id of every directory that is opened. Those of files begin at 1.
@@ -114,11 +114,11 @@ impl OpenOptions {
     /// # Errors
     /// `NotFound`, `AlreadyExists`, `InvalidInput` for options that contradict each other, or those of the disk.
     pub async fn open(&self, path: impl AsRef<Path>) -> io::Result<File> {
-        let (path, options) = (normalized(path.as_ref()), *self);
+        let (path, options) = (resolved(path.as_ref())?, *self);
         let writes = options.write || options.append;
         let changes = options.truncate || options.create || options.create_new;
         let is_allowed = writes || options.read && !changes;
-        if !is_allowed || options.truncate && options.append {
+        if !is_allowed || options.truncate && options.append && !options.create_new {
             let text = "a file is opened for reading, writing or appending; `create` and `truncate` \
                         need `write(true)`";
             return Err(io::Error::new(ErrorKind::InvalidInput, text));
@@ -133,6 +133,7 @@ impl OpenOptions {
                 }
                 Some(file) => (file, None),
                 None if is_directory(disk, &path) => match writes {
+                    true if options.create_new => return Err(ErrorKind::AlreadyExists.into()),
                     true => return Err(ErrorKind::IsADirectory.into()),
                     false => return Ok((DIRECTORY, None)),
                 },
@@ -141,7 +142,7 @@ impl OpenOptions {
                     let file = disk.new_file();
                     (file, Some(Record::Create { path, file }))
                 }
-                None => return Err(not_found(&path)),
+                None => return Err(no_file(disk, &path)),
             };
             let change = change.map(|record| disk.change(record));
             disk.files.entry(file).or_default().handles += 1;

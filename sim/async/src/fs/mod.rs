@@ -21,6 +21,7 @@
 //! | no checksum on unsynced data | a crash keeps a prefix, never a later page without an earlier one |
 //! | taking a cancelled [`write()`], [`copy`] or [`remove_dir_all`] for stopped | it stops, where tokio's thread finishes it |
 //! | using a directory that was never created | a restart forgets empty directories, so a missing one counts as empty |
+//! | a `/` after the name of a file, or a [`copy`] of a file onto itself | the `/` is ignored; the file keeps its content, where Linux empties it |
 //! | leaked handles, wrong permissions, a rename across mounts | there is one file system, without limits or permissions |
 
 mod changes;
@@ -43,20 +44,19 @@ pub use self::file::{File, OpenOptions};
 pub use self::record::{DirtyId, FileId, Record};
 pub use self::stat::{FileType, Metadata, metadata, try_exists};
 
-use self::disk::normalized;
-use self::stat::not_found;
+use self::stat::{no_file, resolved};
 use crate::context::system;
 
 /// Reads a whole file.
 ///
 /// # Errors
-/// `NotFound`, or that of a corrupt disk.
+/// `NotFound`, `IsADirectory`, `NotADirectory`, or that of a corrupt disk.
 pub async fn read(path: impl AsRef<Path>) -> io::Result<Vec<u8>> {
     crate::task::yield_now().await;
-    let path = normalized(path.as_ref());
+    let path = resolved(path.as_ref())?;
     system(|system| {
         let file = system.disk.names.get(&path);
-        let file = file.ok_or_else(|| not_found(&path))?;
+        let file = file.ok_or_else(|| no_file(&system.disk, &path))?;
         system.disk.content(*file).map(<[u8]>::to_vec)
     })
 }

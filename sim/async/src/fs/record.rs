@@ -40,7 +40,7 @@ pub enum Record {
         /// Its new length.
         length: u64,
     },
-    /// A file gets another name, and replaces the file of that name.
+    /// A file or directory gets another name, and replaces the one of that name.
     Rename {
         /// Old name.
         from: PathBuf,

@@ -68,9 +68,9 @@ impl FileType {
 /// Reads the metadata of a file or directory.
 ///
 /// # Errors
-/// `NotFound`.
+/// `NotFound`, or `NotADirectory` if a parent is a file.
 pub async fn metadata(path: impl AsRef<Path>) -> io::Result<Metadata> {
-    let path = normalized(path.as_ref());
+    let path = resolved(path.as_ref())?;
     crate::task::yield_now().await;
     let length = system(|system| {
         let file = system.disk.names.get(&path)?;
@@ -78,7 +78,7 @@ pub async fn metadata(path: impl AsRef<Path>) -> io::Result<Metadata> {
         Some(content.data.len() as u64)
     });
     if length.is_none() && !system(|system| is_directory(&system.disk, &path)) {
-        return Err(not_found(&path));
+        return Err(system(|system| no_file(&system.disk, &path)));
     }
     Ok(Metadata {
         length: length.unwrap_or(0),
@@ -91,12 +91,30 @@ pub async fn metadata(path: impl AsRef<Path>) -> io::Result<Metadata> {
 /// Whether there is a file or directory of this name.
 ///
 /// # Errors
-/// Never; tokio's can fail.
+/// `NotADirectory` if a parent is a file.
 pub async fn try_exists(path: impl AsRef<Path>) -> io::Result<bool> {
-    Ok(metadata(path).await.is_ok())
+    match metadata(path).await {
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(false),
+        result => result.map(|_| true),
+    }
 }
 
-pub(super) fn not_found(path: &Path) -> io::Error {
+/// Normalizes a path. The empty one, which is the `parent` of a bare file name, names nothing.
+pub(super) fn resolved(path: &Path) -> io::Result<PathBuf> {
+    if path.as_os_str().is_empty() {
+        return Err(not_found(path));
+    }
+    Ok(normalized(path))
+}
+
+/// Error for a normalized path that names no file.
+pub(super) fn no_file(disk: &Disk, path: &Path) -> io::Error {
+    check_new_name(disk, path)
+        .err()
+        .unwrap_or_else(|| not_found(path))
+}
+
+fn not_found(path: &Path) -> io::Error {
     let text = format!("there is no file `{}`", path.display());
     io::Error::new(ErrorKind::NotFound, text)
 }

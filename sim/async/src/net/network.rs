@@ -234,6 +234,11 @@ impl Network {
         if unread == Some(false) {
             self.finish(id);
         }
+        self.remove(id);
+    }
+
+    /// Forgets a connection. Its peer sees a reset, unless it was finished.
+    fn remove(&mut self, id: ConnectionId) {
         let Some(connection) = self.connections.remove(id) else {
             return;
         };
@@ -250,7 +255,7 @@ impl Network {
 
     pub(crate) fn close_listener(&mut self, port: u16) {
         if let Some(listener) = self.listeners.remove(&port) {
-            listener.backlog.into_iter().for_each(|id| self.close(id));
+            listener.backlog.into_iter().for_each(|id| self.remove(id));
         }
     }
 

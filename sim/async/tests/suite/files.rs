@@ -332,3 +332,82 @@ fn path_is_never_both_a_file_and_a_directory() {
     });
     assert_eq!(ended, 1);
 }
+
+#[test]
+fn wrong_paths_give_the_errors_of_linux() {
+    fn kind<T>(result: std::io::Result<T>) -> ErrorKind {
+        result.err().expect("the call fails").kind()
+    }
+    let ended = simulate!(1, 1, "", async |_: Node| {
+        fs::write("d/f", "").await.unwrap();
+        for (path, expected) in [
+            ("", ErrorKind::NotFound),
+            ("d/f/x", ErrorKind::NotADirectory),
+        ] {
+            assert_eq!(kind(File::open(path).await), expected);
+            assert_eq!(kind(fs::read(path).await), expected);
+            assert_eq!(kind(fs::metadata(path).await), expected);
+            assert_eq!(kind(fs::remove_file(path).await), expected);
+        }
+        assert_eq!(
+            kind(fs::try_exists("d/f/x").await),
+            ErrorKind::NotADirectory
+        );
+        assert_eq!(kind(fs::read("d").await), ErrorKind::IsADirectory);
+        assert_eq!(kind(fs::remove_file("d").await), ErrorKind::IsADirectory);
+        let mut new = File::options();
+        new.append(true).truncate(true).create_new(true);
+        assert_eq!(kind(new.open("d").await), ErrorKind::AlreadyExists);
+        new.open("g").await.unwrap();
+        fs::create_dir("e").await.unwrap();
+        assert_eq!(
+            kind(fs::rename("e", "d").await),
+            ErrorKind::DirectoryNotEmpty
+        );
+        assert_eq!(kind(fs::rename("d", "g").await), ErrorKind::NotADirectory);
+        assert_eq!(kind(fs::rename("d", "d/e").await), ErrorKind::InvalidInput);
+        fs::rename("d", "d").await.unwrap();
+        fs::rename("d", "e").await.unwrap();
+    });
+    assert_eq!(ended, 1);
+}
+
+#[test]
+fn renamed_directory_has_its_files_after_a_crash() {
+    let crash = "[[fault]]\nat = '1s'\nfor = '100ms'\ncrash = 'all'";
+    let ended = simulate!(1, 4, crash, async |node: Node| {
+        if node.restarts == 0 {
+            fs::create_dir_all("new/part").await.unwrap();
+            fs::write("new/part/a", "one").await.unwrap();
+            fs::write("newer", "").await.unwrap();
+            File::open("new/part/a")
+                .await
+                .unwrap()
+                .sync_all()
+                .await
+                .unwrap();
+            fs::rename("new", "snapshot").await.unwrap();
+            File::open(".").await.unwrap().sync_all().await.unwrap();
+        }
+        assert_eq!(fs::read("snapshot/part/a").await.unwrap(), b"one");
+        assert!(!fs::try_exists("new").await.unwrap());
+        assert!(fs::try_exists("newer").await.unwrap());
+    });
+    assert_eq!(ended, 8);
+}
+
+#[test]
+fn failed_rename_of_a_directory_changes_nothing() {
+    let full = "[[fault]]\nat = '1s'\nfor = '2s'\ndisk_full = 'all'";
+    let ended = simulate!(1, 1, full, async |_: Node| {
+        fs::create_dir_all("new/empty").await.unwrap();
+        fs::write("new/a", "one").await.unwrap();
+        sleep(Duration::from_secs(2)).await;
+        let error = fs::rename("new", "snapshot").await.unwrap_err();
+        assert_eq!(error.kind(), ErrorKind::StorageFull);
+        assert_eq!(fs::read("new/a").await.unwrap(), b"one");
+        assert!(fs::try_exists("new/empty").await.unwrap());
+        assert!(!fs::try_exists("snapshot").await.unwrap());
+    });
+    assert_eq!(ended, 1);
+}

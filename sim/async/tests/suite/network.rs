@@ -239,3 +239,19 @@ fn first_write_to_a_closed_peer_succeeds_and_the_second_fails() {
     });
     assert_eq!(ended, 4);
 }
+
+#[test]
+fn dropped_listener_resets_what_it_has_not_accepted() {
+    let ended = simulate!(2, 4, "", async |node: Node| {
+        if node.name == "n1" {
+            let _listener = TcpListener::bind("0.0.0.0:80").await.unwrap();
+            sleep(Duration::from_secs(2)).await;
+        } else {
+            sleep(Duration::from_secs(1)).await;
+            let mut stream = TcpStream::connect("n1:80").await.unwrap();
+            let error = stream.read_u8().await.unwrap_err();
+            assert_eq!(error.kind(), ErrorKind::ConnectionReset);
+        }
+    });
+    assert_eq!(ended, 8);
+}

@@ -240,3 +240,19 @@ fn sleep_elapses_only_after_a_poll() {
     });
     assert_eq!(ended, 1);
 }
+
+#[test]
+fn instant_reaches_before_the_start_of_the_machine() {
+    let ended = simulate!(1, 4, "", async |_: Node| {
+        let (now, year) = (Instant::now(), Duration::from_secs(365 * 86_400));
+        assert_eq!((now - year).elapsed(), year);
+        sleep_until(now.checked_sub(year).unwrap()).await;
+        assert_eq!(Instant::now(), now);
+    });
+    assert_eq!(ended, 4);
+}
+
+#[test]
+fn select_needs_no_branch_but_else() {
+    assert_eq!(netsplit_async::select! { else => 3 }, 3);
+}
