@@ -25,7 +25,7 @@
 //! netsplit = { path = "../netsplit", default-features = false }
 //! netsplit-madsim = { path = "../netsplit/sim/madsim" }
 //! netsplit-sim = { path = "../netsplit/sim", default-features = false }
-//! tokio = { package = "madsim-tokio", version = "0.2", features = ["io-util", "net", "rt", "sync", "time"] }
+//! tokio = { package = "madsim-tokio", version = "0.2", features = ["io-util", "macros", "net", "rt", "signal", "sync", "time"] }
 //!
 //! [profile.dev]
 //! opt-level = 1                  # without optimisation runs take five to ten times as long
@@ -67,7 +67,7 @@
 //!  crashes   pass        16    13239      81       40    14.1     21.9         76.6  726ms 20%     3.2              -
 //! ```
 //!
-//! All commands work as for any mode: `sweep store` generates scenarios and names those that fail, `shrink` makes a failing one minimal, and
+//! All commands but `bench` work: `sweep store` generates scenarios and names those that fail, `shrink` makes a failing one minimal, and
 //! `replay --trace` or `--html` shows a run. They always run the service on madsim, so `--host madsim` may be left out. A test of one
 //! line keeps a scenario: `netsplit_sim::assert_scenario(&[&Madsim::new(Store)], &source)`.
 //!
@@ -94,8 +94,10 @@
 //! | `[clock]`, `step_clock`, `freeze_clock` | All nodes share one clock. |
 //! | latencies of single links, or with another distribution than a range | madsim has one range for the whole network. |
 //! | duplicated, reordered or corrupt packets; faults of single streams or kinds of messages | madsim only loses packets. |
-//! | `machine`, `[cpu]`, `slow_cpu`, bandwidth, `bench` | Neither processing nor transmission takes time. |
+//! | `machine`, `[cpu]`, `slow_cpu`, bandwidth | Neither processing nor transmission takes time. |
 //! | roles as targets, events, invariants | The simulation sees what clients see, and nothing inside a server. |
+//!
+//! The command `bench` is refused too, with exit code 3.
 //!
 //! Async code on [`netsplit_async`] has all of these, for a change of its `use` lines.
 //!
@@ -110,7 +112,7 @@
 //! | `tokio::select!` without `biased;` | tokio's own random numbers, which differ between runs | `biased;` |
 //! | `tokio::sync::watch` with several receivers | wakes them in an order from the same numbers | one receiver each |
 //! | `rand::thread_rng`, `getrandom` | may ask the operating system | `madsim::rand` |
-//! | `tokio::fs` | panics: it is not simulated | `madsim::fs` |
+//! | `tokio::fs` | panics: it is not simulated | `madsim::fs`, which cannot rename or remove a file |
 //! | `std::thread::spawn` | panics | `tokio::spawn` |
 //! | `static` state | all nodes share it, and a restart does not clear it | state of the service |
 //! | a loop without `await` | the run never ends | |

@@ -189,3 +189,15 @@ fn panic_of_a_task_is_a_violation_of_its_node() {
     let expected = "n1 panicked: a task fails (";
     assert!(violation.evidence.starts_with(expected), "{violation}");
 }
+
+#[test]
+fn bench_is_refused_with_exit_code_3() {
+    let mode = Madsim::new(Store);
+    assert!(
+        mode.refuses_bench()
+            .is_some_and(|reason| reason.contains("no processor time"))
+    );
+    for words in [&["store", "bench"][..], &["store", "bench", "store"]] {
+        assert_eq!(cli::run(&[&mode], &[], words.iter().map(Into::into)), 3);
+    }
+}
