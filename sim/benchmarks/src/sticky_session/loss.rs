@@ -60,7 +60,7 @@ pub(crate) fn row(interval: Option<u64>) -> String {
         oldest = ages.max().unwrap_or_default().max(oldest);
     }
     counts.sort_unstable();
-    let replication = interval.map_or("always the same".into(), |interval| {
+    let replication = interval.map_or("synchronous".into(), |interval| {
         format!("updated every {}", Span::millis(interval))
     });
     let (min, median, max) = (

@@ -14,9 +14,9 @@ pub(crate) fn print(selection: &Selection) {
     let introduction = format!(
         "Clients on all nodes create and touch {SESSIONS} sessions of 53 bytes on the wire, once the nodes are connected: \
          {WARM_UP} s of warm-up, and {WINDOW} s that count.\n\n\
-         - *staleness*: time from a write at one node until another node has it, over all records and all pairs of nodes\n\
+         - *staleness*: time from a write at one node until another node has it, over the records that arrived\n\
          - *bytes*: bytes that nodes sent, for each update and each other node. A record without overhead has 53. An update \
-         costs nothing if a newer one of its session replaces it in the log before it is sent.\n\
+         costs nothing if it stays in the backlog, or a newer one replaces it in the log.\n\
          - *backlog*: records of all nodes that had waited for a whole interval, at the first and at the last interval that \
          count. A growing backlog means that more is written than can be sent: staleness then grows up to the capacity of a \
          zone.\n\n\

@@ -49,7 +49,7 @@ pub fn render(mode: &str, about: &str, rows: &[Row<'_>]) -> String {
             .map(|(scenario, summary)| (*scenario, summary.digest)),
     );
     let mut text = format!(
-        "# Results: `{mode}`\n\n{about}\n\nEvery shipped scenario on all of its seeds; made by `{COMMAND}`, the same on every \
+        "# Results: `{mode}`\n\n{about}\n\nScenarios outside `must_fail/`, on all seeds; made by `{COMMAND}`, the same on every \
          machine.\n\n## Passing scenarios\n\n*ok* counts successful operations, *p50* and *p99* are their latencies in virtual time, \
          and *recovery* is the median time from the end of the fault phase until the system had recovered.\n\n\
          | scenario | what happens | seeds | ok | p50 | p99 | recovery |\n|---|---|---:|---:|---:|---:|---:|\n"
@@ -104,9 +104,9 @@ fn weaknesses(rows: &[Row<'_>]) -> String {
         .map(|name| name.replace('_', " "))
         .collect();
     let mut text = format!(
-        "\n## Known limitations\n\nViolations that clients or invariants see when a mechanism is off, or when a fault is beyond the \
+        "\n## Known limitations\n\nAn x marks a violation, caused by an injected bug, by the options, or by a fault beyond the \
          fault model.\n\n\
-         | | off | {} |\n|---|---|{}\n",
+         | | options off | {} |\n|---|---|{}\n",
         names.join(" | "),
         ":-:|".repeat(names.len())
     );
