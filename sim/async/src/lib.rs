@@ -28,7 +28,15 @@
 //! # fn main() {}
 //! ```
 //!
-//! **2. Make a program for the simulation**, beside the one for production. It needs these dependencies:
+//! **2. Make a program for the simulation**, beside the one for production. Both declare `mod service;` and their own `mod rt`, so
+//! Cargo compiles the same files once for each runtime. The service must be a module of each program: in a library, `crate::rt`
+//! would be the library's. There are two layouts:
+//!
+//! * One package with two `[[bin]]` targets, `path = "src/production.rs"` and `path = "src/simulated.rs"`, beside `src/service/`.
+//! * A package `sim/` for the simulation, which keeps netsplit out of production's dependencies. Its `src/main.rs` has
+//!   `#[path = "../../src/service/mod.rs"] mod service;`, and its manifest repeats the service's dependencies.
+//!
+//! The simulation needs these dependencies:
 //!
 //! ```toml
 //! [dependencies]
