@@ -208,17 +208,16 @@ impl Sleep {
         self.is_started && self.deadline <= Instant::now()
     }
 
-    /// Waits until another instant.
+    /// Waits until another instant. A task that waits already is woken then, without another poll.
     pub fn reset(mut self: Pin<&mut Self>, deadline: Instant) {
-        self.cancel();
+        self.timer = self.timer.and_then(|timer| {
+            try_system(|system| {
+                let now = system.time();
+                system.timers.reset(timer, deadline.reading(), now)
+            })?
+        });
         self.deadline = deadline;
         self.is_started = true;
-    }
-
-    fn cancel(&mut self) {
-        if let Some(timer) = self.timer.take() {
-            try_system(|system| system.timers.remove(timer));
-        }
     }
 }
 
@@ -254,6 +253,8 @@ impl Future for Sleep {
 
 impl Drop for Sleep {
     fn drop(&mut self) {
-        self.cancel();
+        if let Some(timer) = self.timer {
+            try_system(|system| system.timers.remove(timer));
+        }
     }
 }

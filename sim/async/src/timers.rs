@@ -54,6 +54,16 @@ impl Timers {
         self.waiting.remove(&key);
     }
 
+    /// Moves a waiting timer to another deadline, or fires it if that has passed. Returns its key if it still waits.
+    pub(crate) fn reset(&mut self, key: TimerKey, deadline: Time, now: Time) -> Option<TimerKey> {
+        let waker = self.waiting.remove(&key)?;
+        if deadline <= now {
+            waker.wake();
+            return None;
+        }
+        Some(self.insert(deadline, &waker))
+    }
+
     /// Wakes all whose deadline has come.
     #[inline]
     pub(crate) fn fire(&mut self, now: Time) {

@@ -2,10 +2,12 @@
 
 use std::task::Waker;
 
-/// Waker of the only task that waits for an event. It is kept after the wakeup, since the same task will wait again.
+/// Wakers of the tasks that wait for an event.
 #[derive(Default)]
 pub(crate) struct Waiter {
+    /// Waker of the last poll. It is kept after the wakeup, since the same task will wait again.
     waker: Option<Waker>,
+    shared: Vec<Waker>,
     is_waiting: bool,
 }
 
@@ -19,8 +21,16 @@ impl Waiter {
         self.is_waiting = true;
     }
 
+    /// Waits without replacing the waker of another task.
+    pub(crate) fn wait_shared(&mut self, waker: &Waker) {
+        add_waker(&mut self.shared, waker);
+    }
+
     #[inline]
     pub(crate) fn wake(&mut self) {
+        while let Some(waker) = self.shared.pop() {
+            waker.wake();
+        }
         if std::mem::take(&mut self.is_waiting) {
             self.waker.iter().for_each(Waker::wake_by_ref);
         }

@@ -1,4 +1,4 @@
-//! Directories. The disk holds only the paths of files; the process remembers the directories that it has created.
+//! Directories. The disk holds only the paths of files; the process remembers the directories that it has created or found.
 
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};

@@ -56,7 +56,7 @@ enum Undo {
 pub(crate) struct Disk {
     pub(crate) names: BTreeMap<PathBuf, FileId>,
     pub(crate) files: BTreeMap<FileId, FileContent>,
-    /// Directories that this incarnation has created.
+    /// Directories that this incarnation has created, or that had files at its start.
     pub(crate) directories: BTreeSet<PathBuf>,
     last_file: FileId,
     page_cache: PageCache,
@@ -119,6 +119,8 @@ impl Disk {
         for record in on_disk {
             disk.apply(record);
         }
+        let parents = disk.names.keys().flat_map(|path| path.ancestors().skip(1));
+        disk.directories = parents.map(Path::to_path_buf).collect();
         disk.compacts_at = MIN_COMPACTED.max(2 * disk.live_size());
         if records.contains(&Err(Damage::Rotten)) {
             let files = disk.files.values_mut();

@@ -268,11 +268,12 @@ impl File {
     /// Cuts the file, or fills it with zeros.
     ///
     /// # Errors
-    /// Those of the disk.
+    /// `InvalidInput` if the file is not open for writing, or those of the disk.
     pub async fn set_len(&self, length: u64) -> io::Result<()> {
         self.write_ended().await;
         if !self.is_writable() {
-            return Err(not_open_for_this());
+            let text = "`set_len` needs a file that is open for writing";
+            return Err(io::Error::new(ErrorKind::InvalidInput, text));
         }
         let file = self.file;
         let change = Record::SetLength { file, length };

@@ -60,8 +60,10 @@ pub(crate) struct Connection {
     pub(crate) credit: u32,
     /// Whether this end has said that it sends no more.
     pub(crate) has_finished: bool,
-    /// Whether this end has written since the peer closed its socket.
-    has_lost_write: bool,
+    /// Whether a reset has arrived, from the peer's close or in answer to a later write.
+    is_reset: bool,
+    /// `TCP_NODELAY`, which is only read back.
+    pub(crate) nodelay: bool,
     pub(crate) reader: Waiter,
     pub(crate) writer: Waiter,
 }
@@ -87,7 +89,8 @@ impl Connection {
             peer_room: RECEIVE_BUFFER,
             credit: 0,
             has_finished: false,
-            has_lost_write: false,
+            is_reset: false,
+            nodelay: false,
             reader: Waiter::default(),
             writer: Waiter::default(),
         }
@@ -100,6 +103,7 @@ impl Connection {
 
     pub(crate) fn fail(&mut self, kind: ErrorKind) {
         self.error.get_or_insert(kind);
+        self.is_reset |= kind == ErrorKind::ConnectionReset;
         self.wake();
     }
 
@@ -117,7 +121,7 @@ impl Connection {
     }
 
     /// Copies received bytes into a buffer without taking them; `None` if the reader has to wait.
-    pub(crate) fn peek(&self, into: &mut ReadBuf<'_>) -> Option<io::Result<()>> {
+    pub(crate) fn peek(&mut self, into: &mut ReadBuf<'_>) -> Option<io::Result<()>> {
         for (place, data) in self.received.iter().enumerate() {
             let data = &data[if place == 0 { self.taken } else { 0 }..];
             let length = data.len().min(into.remaining());
@@ -178,13 +182,34 @@ impl Connection {
         copy
     }
 
-    /// Result of the next read; `None` if the reader has to wait.
+    /// Whether a read returns at once.
+    pub(crate) fn is_readable(&self) -> bool {
+        self.has_unread() || self.is_finished || self.error.is_some()
+    }
+
+    /// Whether the connection was reset, or finished by both ends: TCP's state `CLOSED`.
+    pub(crate) fn is_closed(&self) -> bool {
+        self.is_reset || self.is_finished && self.has_finished
+    }
+
+    /// Result of a read; `None` if the reader has to wait.
     #[inline]
-    pub(crate) fn read_result(&self) -> Option<io::Result<()>> {
+    fn read_result(&mut self) -> Option<io::Result<()>> {
         if self.has_unread() || self.is_finished {
             return Some(Ok(()));
         }
-        self.error.map(|kind| Err(kind.into()))
+        self.take_error().map(|kind| Err(kind.into()))
+    }
+
+    /// Error for a read or write. Linux reports a reset once: later reads find the end of the data, and writes a broken pipe.
+    #[inline]
+    fn take_error(&mut self) -> Option<ErrorKind> {
+        let kind = self.error?;
+        if kind == ErrorKind::ConnectionReset {
+            self.error = Some(ErrorKind::BrokenPipe);
+            self.is_finished = true;
+        }
+        Some(kind)
     }
 
     /// Bytes that the peer may send again, in units of half a buffer.
@@ -193,12 +218,14 @@ impl Connection {
         is_due.then(|| std::mem::take(&mut self.unreported))
     }
 
-    /// Whether this write succeeds and is lost: the first one after the peer has closed its socket. TCP cannot tell a close from
-    /// a shutdown until the peer answers data with a reset.
-    pub(crate) fn loses_write(&mut self) -> bool {
-        self.error == Some(ErrorKind::BrokenPipe)
-            && !self.has_finished
-            && !std::mem::replace(&mut self.has_lost_write, true)
+    /// Result of a write that cannot be sent. The first one after the peer has closed its socket succeeds and is lost: TCP cannot
+    /// tell a close from a shutdown until the peer answers data with a reset.
+    pub(crate) fn discard_write(&mut self, length: usize) -> io::Result<usize> {
+        if self.error == Some(ErrorKind::BrokenPipe) && !self.is_closed() {
+            self.is_reset = length > 0;
+            return Ok(length);
+        }
+        Err(self.take_error().unwrap_or(ErrorKind::BrokenPipe).into())
     }
 
     /// Number of bytes that can be sent now; `None` if the writer has to wait.

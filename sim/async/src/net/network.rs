@@ -48,6 +48,8 @@ impl Listener {
 /// UDP socket.
 pub(crate) struct Datagrams {
     ip: IpAddr,
+    /// Connected address. Datagrams from other addresses are dropped when they arrive.
+    pub(crate) peer: Option<SocketAddr>,
     pub(crate) received: VecDeque<(SocketAddr, Vec<u8>)>,
     pub(crate) waiting: Vec<Waker>,
 }
@@ -56,6 +58,7 @@ impl Datagrams {
     pub(crate) fn new(ip: IpAddr) -> Datagrams {
         Datagrams {
             ip,
+            peer: None,
             received: VecDeque::new(),
             waiting: Vec::new(),
         }
@@ -404,6 +407,7 @@ impl Network {
     fn queue_datagram(&mut self, from: SocketAddr, to: SocketAddr, data: Vec<u8>) {
         if let Some(socket) = self.datagrams.get_mut(&to.port())
             && receives(socket.ip, to.ip())
+            && socket.peer.is_none_or(|peer| peer == from)
             && socket.received.len() < MAX_DATAGRAMS
         {
             socket.received.push_back((from, data));

@@ -9,6 +9,7 @@ use tokio::io::ReadBuf;
 
 use super::split::{OwnedReadHalf, OwnedWriteHalf, ReadHalf, WriteHalf};
 use super::tcp::TcpStream;
+use crate::waiter::Waiter;
 
 /// Size of the buffer through which `try_read_buf` reads.
 const READ_BUFFER: usize = 8 << 10;
@@ -29,7 +30,7 @@ macro_rules! reads {
             /// # Errors
             /// If the connection is gone. Other errors come with the read.
             pub async fn readable(&self) -> io::Result<()> {
-                poll_fn(|cx| self.as_ref().poll_read_ready(cx)).await
+                poll_fn(|cx| self.as_ref().poll_readable(|reader| reader.wait_shared(cx.waker()))).await
             }
 
             /// Reads what has arrived.
@@ -64,7 +65,7 @@ macro_rules! writes {
             /// # Errors
             /// If the connection is gone. Other errors come with the write.
             pub async fn writable(&self) -> io::Result<()> {
-                poll_fn(|cx| self.as_ref().poll_write_ready(cx)).await
+                poll_fn(|cx| self.as_ref().poll_writable(|writer| writer.wait_shared(cx.waker()))).await
             }
 
             /// Writes as much as the peer has room for.
@@ -87,11 +88,15 @@ impl TcpStream {
     /// # Errors
     /// If the connection is gone.
     pub fn poll_read_ready(&self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.poll_readable(|reader| reader.wait(cx.waker()))
+    }
+
+    fn poll_readable(&self, wait: impl FnOnce(&mut Waiter)) -> Poll<io::Result<()>> {
         self.handle.with_connection(|connection| {
-            if connection.read_result().is_some() {
+            if connection.is_readable() {
                 return Poll::Ready(Ok(()));
             }
-            connection.reader.wait(cx.waker());
+            wait(&mut connection.reader);
             Poll::Pending
         })
     }
@@ -101,11 +106,15 @@ impl TcpStream {
     /// # Errors
     /// If the connection is gone.
     pub fn poll_write_ready(&self, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.poll_writable(|writer| writer.wait(cx.waker()))
+    }
+
+    fn poll_writable(&self, wait: impl FnOnce(&mut Waiter)) -> Poll<io::Result<()>> {
         self.handle.with_connection(|connection| {
             if connection.room().is_some() {
                 return Poll::Ready(Ok(()));
             }
-            connection.writer.wait(cx.waker());
+            wait(&mut connection.writer);
             Poll::Pending
         })
     }

@@ -3,6 +3,7 @@
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::sync::OnceLock;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::tcp::{TcpListener, TcpStream, ignored_options};
 use crate::context::system;
@@ -12,6 +13,7 @@ use crate::context::system;
 #[derive(Debug, Default)]
 pub struct TcpSocket {
     address: OnceLock<SocketAddr>,
+    nodelay: AtomicBool,
 }
 
 impl TcpSocket {
@@ -33,11 +35,19 @@ impl TcpSocket {
 
     ignored_options! {
         set_keepalive(bool);
-        set_nodelay(bool);
         set_recv_buffer_size(u32);
         set_reuseaddr(bool);
         set_reuseport(bool);
         set_send_buffer_size(u32);
+    }
+
+    /// Sets `TCP_NODELAY` for the streams that the socket connects or accepts.
+    ///
+    /// # Errors
+    /// Never; tokio's can fail.
+    pub fn set_nodelay(&self, nodelay: bool) -> io::Result<()> {
+        self.nodelay.store(nodelay, Ordering::Relaxed);
+        Ok(())
     }
 
     /// Sets the address on which the socket will listen.
@@ -64,7 +74,7 @@ impl TcpSocket {
     /// # Errors
     /// As [`TcpListener::bind`].
     pub fn listen(self, _backlog: u32) -> io::Result<TcpListener> {
-        TcpListener::listen(self.local_addr()?)
+        TcpListener::listen(self.local_addr()?, self.nodelay.into_inner())
     }
 
     /// Connects to a node, from a free port.
@@ -74,6 +84,8 @@ impl TcpSocket {
     pub async fn connect(self, address: SocketAddr) -> io::Result<TcpStream> {
         let from = self.local_addr()?;
         system(|system| system.network.route(from, address))?;
-        TcpStream::connect(address).await
+        let stream = TcpStream::connect(address).await?;
+        stream.set_nodelay(self.nodelay.into_inner())?;
+        Ok(stream)
     }
 }

@@ -81,7 +81,7 @@ impl Handle {
     fn poll_peek(&self, cx: &Context<'_>, into: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         self.with_connection(|connection| {
             let Some(result) = connection.peek(into) else {
-                connection.reader.wait(cx.waker());
+                connection.reader.wait_shared(cx.waker());
                 return Poll::Pending;
             };
             Poll::Ready(result)
@@ -98,10 +98,10 @@ impl Handle {
                 waker.inspect(|waker| connection.writer.wait(waker));
                 return Poll::Pending;
             };
-            if room.is_err() && !data.is_empty() && connection.loses_write() {
-                return Poll::Ready(Ok(data.len()));
-            }
-            let length = room?.min(data.len());
+            let Ok(room) = room else {
+                return Poll::Ready(connection.discard_write(data.len()));
+            };
+            let length = room.min(data.len());
             if length > 0 {
                 let (peer, data) = (connection.peer, connection.copy_to_send(&data[..length]));
                 system.network.push_to(peer, Message::Data(data));
@@ -114,27 +114,27 @@ impl Handle {
         try_system(|system| system.network.finish(self.0));
     }
 
-    fn addresses(&self) -> io::Result<(SocketAddr, SocketAddr)> {
+    fn access<T>(&self, access: impl FnOnce(&mut Connection) -> T) -> io::Result<T> {
         system(|system| {
-            let connection = system.network.connections.get(self.0);
-            let connection = connection.ok_or_else(closed)?;
-            Ok((connection.local, connection.remote))
+            let connection = system.network.connections.get_mut(self.0);
+            connection.map(access).ok_or_else(closed)
         })
     }
 
     pub(super) fn local_addr(&self) -> io::Result<SocketAddr> {
-        Ok(self.addresses()?.0)
+        self.access(|connection| connection.local)
     }
 
     pub(super) fn peer_addr(&self) -> io::Result<SocketAddr> {
-        Ok(self.addresses()?.1)
+        self.access(|connection| (!connection.is_closed()).then_some(connection.remote))?
+            .ok_or_else(closed)
     }
 }
 
 /// TCP connection to another process.
 ///
-/// If the other process dies, reads and writes fail with `ConnectionReset`; if its machine loses power or the network is cut, they
-/// wait: timeouts are the caller's part.
+/// If the other process dies, one read or write fails with `ConnectionReset`. As on Linux, later reads find the end of the data, and
+/// later writes fail with `BrokenPipe`. If its machine loses power or the network is cut, they wait: timeouts are the caller's part.
 #[derive(Debug)]
 pub struct TcpStream {
     pub(super) handle: Arc<Handle>,
@@ -192,7 +192,7 @@ impl TcpStream {
     /// Address of the other side.
     ///
     /// # Errors
-    /// If the connection is gone.
+    /// `NotConnected` after a reset, or after both sides have shut down.
     pub fn peer_addr(&self) -> io::Result<SocketAddr> {
         self.handle.peer_addr()
     }
@@ -208,16 +208,24 @@ impl TcpStream {
     }
 
     ignored_options! {
-        set_nodelay(bool);
         set_ttl(u32);
     }
 
-    /// Whether writes leave at once: always.
+    /// Sets `TCP_NODELAY`. Writes leave at once either way.
+    ///
+    /// # Errors
+    /// Never; tokio's can fail.
+    pub fn set_nodelay(&self, nodelay: bool) -> io::Result<()> {
+        self.handle
+            .access(|connection| connection.nodelay = nodelay)
+    }
+
+    /// Whether `TCP_NODELAY` is set.
     ///
     /// # Errors
     /// Never; tokio's can fail.
     pub fn nodelay(&self) -> io::Result<bool> {
-        Ok(true)
+        self.handle.access(|connection| connection.nodelay)
     }
 }
 
@@ -262,6 +270,8 @@ impl AsyncWrite for TcpStream {
 #[derive(Debug)]
 pub struct TcpListener {
     address: SocketAddr,
+    /// `TCP_NODELAY`, which accepted streams inherit.
+    nodelay: bool,
 }
 
 impl TcpListener {
@@ -270,10 +280,10 @@ impl TcpListener {
     /// # Errors
     /// `AddrInUse` if the port is taken; `AddrNotAvailable` if the address belongs to another node.
     pub async fn bind<A: ToSocketAddrs>(address: A) -> io::Result<TcpListener> {
-        TcpListener::listen(address.to_first_address()?)
+        TcpListener::listen(address.to_first_address()?, false)
     }
 
-    pub(super) fn listen(wanted: SocketAddr) -> io::Result<TcpListener> {
+    pub(super) fn listen(wanted: SocketAddr, nodelay: bool) -> io::Result<TcpListener> {
         let address = system(|system| {
             let address = system.network.bind(wanted)?;
             if system.network.listeners.contains_key(&address.port()) {
@@ -284,7 +294,7 @@ impl TcpListener {
             listeners.insert(address.port(), Listener::new(address.ip()));
             Ok(address)
         })?;
-        Ok(TcpListener { address })
+        Ok(TcpListener { address, nodelay })
     }
 
     /// Waits for the next connection.
@@ -307,9 +317,10 @@ impl TcpListener {
                 add_waker(&mut listener.waiting, cx.waker());
                 return Poll::Pending;
             };
-            let connection = system.network.connections.get(id);
-            let remote = connection.ok_or_else(closed)?.remote;
-            Poll::Ready(Ok((TcpStream::new(id), remote)))
+            let connection = system.network.connections.get_mut(id);
+            let connection = connection.ok_or_else(closed)?;
+            connection.nodelay = self.nodelay;
+            Poll::Ready(Ok((TcpStream::new(id), connection.remote)))
         })
     }
 

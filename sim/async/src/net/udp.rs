@@ -4,7 +4,6 @@ use std::collections::VecDeque;
 use std::future::poll_fn;
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
-use std::sync::OnceLock;
 use std::task::{Poll, Waker};
 
 use super::address::{ToSocketAddrs, destination};
@@ -20,7 +19,6 @@ const MAX_DATAGRAM: usize = 65_507;
 #[derive(Debug)]
 pub struct UdpSocket {
     address: SocketAddr,
-    peer: OnceLock<SocketAddr>,
 }
 
 impl UdpSocket {
@@ -40,24 +38,21 @@ impl UdpSocket {
             sockets.insert(address.port(), Datagrams::new(address.ip()));
             Ok(address)
         })?;
-        Ok(UdpSocket {
-            address,
-            peer: OnceLock::new(),
-        })
+        Ok(UdpSocket { address })
     }
 
-    /// Sets the address to which [`UdpSocket::send`] sends, and from which [`UdpSocket::recv`] receives.
+    /// Sets the address to which [`UdpSocket::send`] sends, and from which [`UdpSocket::recv`] receives. Datagrams that have
+    /// arrived from other addresses stay queued.
     ///
     /// # Errors
-    /// If the address is wrong, or the socket is connected already.
+    /// If the address is wrong.
     pub async fn connect<A: ToSocketAddrs>(&self, address: A) -> io::Result<()> {
         let address = address.to_first_address()?;
-        system(|system| system.network.route(self.address, address))?;
-        self.peer.set(destination(address)).map_err(|_| {
-            io::Error::new(
-                ErrorKind::Unsupported,
-                "the socket is connected: bind a new one",
-            )
+        system(|system| {
+            system.network.route(self.address, address)?;
+            let socket = system.network.datagrams.get_mut(&self.address.port());
+            socket.ok_or(ErrorKind::NotConnected)?.peer = Some(destination(address));
+            Ok(())
         })
     }
 
@@ -66,7 +61,7 @@ impl UdpSocket {
     /// # Errors
     /// `NotConnected` if there is none.
     pub fn peer_addr(&self) -> io::Result<SocketAddr> {
-        let peer = self.peer.get().copied();
+        let peer = system(|system| system.network.datagrams.get(&self.address.port())?.peer);
         peer.ok_or_else(|| ErrorKind::NotConnected.into())
     }
 
@@ -126,12 +121,11 @@ impl UdpSocket {
         or_would_block(self.receive(None, buffer))
     }
 
-    /// Receives a datagram that has arrived from the connected address.
+    /// Receives a datagram that has arrived, without the address of its sender.
     ///
     /// # Errors
-    /// `WouldBlock` if none has, or if the socket is not connected.
+    /// `WouldBlock` if none has.
     pub fn try_recv(&self, buffer: &mut [u8]) -> io::Result<usize> {
-        self.peer_addr()?;
         Ok(self.try_recv_from(buffer)?.0)
     }
 
@@ -164,7 +158,7 @@ impl UdpSocket {
         })
     }
 
-    /// Hands the received datagrams to `take` if the first one is for this socket. Otherwise `waker` is woken by the next.
+    /// Hands the received datagrams to `take` if there are any. Otherwise `waker` is woken by the next.
     fn poll_next<T>(
         &self,
         waker: Option<&Waker>,
@@ -173,10 +167,6 @@ impl UdpSocket {
         system(|system| {
             let socket = system.network.datagrams.get_mut(&self.address.port());
             let socket = socket.ok_or(ErrorKind::NotConnected)?;
-            let is_foreign = |(from, _): &mut (SocketAddr, Vec<u8>)| {
-                self.peer.get().is_some_and(|peer| peer != from)
-            };
-            while socket.received.pop_front_if(is_foreign).is_some() {}
             if socket.received.is_empty() {
                 waker.inspect(|waker| add_waker(&mut socket.waiting, waker));
                 return Poll::Pending;
@@ -185,12 +175,11 @@ impl UdpSocket {
         })
     }
 
-    /// Receives the next datagram from the connected address.
+    /// Receives the next datagram, without the address of its sender.
     ///
     /// # Errors
-    /// If the socket is not connected.
+    /// Never; tokio's can fail.
     pub async fn recv(&self, buffer: &mut [u8]) -> io::Result<usize> {
-        self.peer_addr()?;
         Ok(self.recv_from(buffer).await?.0)
     }
 

@@ -411,3 +411,19 @@ fn failed_rename_of_a_directory_changes_nothing() {
     });
     assert_eq!(ended, 1);
 }
+
+#[test]
+fn directory_from_before_a_restart_outlives_its_last_file() {
+    let crash = "[[fault]]\nat = '1s'\nfor = '1s'\ncrash = 'all'";
+    let ended = simulate!(1, 1, crash, async |node: Node| {
+        if node.restarts == 0 {
+            fs::create_dir_all("data/log").await.unwrap();
+            fs::write("data/log/1", "one").await.unwrap();
+        } else {
+            fs::remove_file("data/log/1").await.unwrap();
+        }
+        let directory = File::open("data/log").await.unwrap();
+        directory.sync_all().await.unwrap();
+    });
+    assert_eq!(ended, 2);
+}

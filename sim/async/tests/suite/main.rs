@@ -1,6 +1,7 @@
 //! Processes of async code in simulated worlds.
 
 mod checks;
+mod conformance;
 mod files;
 mod network;
 mod simulate;

@@ -92,6 +92,7 @@ fn crash_of_a_process_resets_its_connections() {
             let mut stream = TcpStream::connect("n1:80").await.unwrap();
             let reset = stream.read(&mut [0]).await.unwrap_err();
             assert_eq!(reset.kind(), ErrorKind::ConnectionReset);
+            assert_eq!(stream.read(&mut [0]).await.unwrap(), 0);
         }
     });
     assert_eq!(ended, 2);

@@ -1,0 +1,165 @@
+//! Corner cases whose expected results are those of tokio on Linux.
+
+use std::fmt::Debug;
+use std::future::poll_fn;
+use std::io::{self, ErrorKind};
+use std::pin::pin;
+use std::sync::Arc;
+
+use netsplit_async::fs;
+use netsplit_async::net::{TcpListener, TcpSocket, TcpStream, UdpSocket};
+use netsplit_async::task::JoinSet;
+use netsplit_async::time::{Duration, Instant, sleep};
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+use crate::simulate;
+
+const LOOPBACK: &str = "127.0.0.1:0";
+const PAUSE: Duration = Duration::from_millis(100);
+
+fn kind(result: io::Result<impl Debug>) -> ErrorKind {
+    result.unwrap_err().kind()
+}
+
+async fn pair() -> (TcpStream, TcpStream) {
+    let listener = TcpListener::bind(LOOPBACK).await.unwrap();
+    let near = TcpStream::connect(listener.local_addr().unwrap()).await;
+    (near.unwrap(), listener.accept().await.unwrap().0)
+}
+
+#[test]
+fn sleep_that_is_reset_wakes_its_task_without_another_poll() {
+    let ended = simulate!(1, 2, "", async |_| {
+        for after in [Duration::ZERO, PAUSE, 3 * PAUSE] {
+            let start = Instant::now();
+            let mut timer = pin!(sleep(2 * PAUSE));
+            let mut deadline = Some(start + after);
+            poll_fn(|cx| {
+                let poll = timer.as_mut().poll(cx);
+                if let Some(deadline) = deadline.take() {
+                    timer.as_mut().reset(deadline);
+                }
+                poll
+            })
+            .await;
+            assert!((after..after + PAUSE).contains(&start.elapsed()));
+        }
+    });
+    assert_eq!(ended, 2);
+}
+
+#[test]
+fn reset_is_reported_to_the_first_read_peek_or_write_only() {
+    let ended = simulate!(1, 2, "", async |_| {
+        for first in 0..3 {
+            let (mut near, far) = pair().await;
+            near.write_u8(1).await.unwrap();
+            far.readable().await.unwrap();
+            drop(far);
+            sleep(PAUSE).await;
+            assert_eq!(kind(near.peer_addr()), ErrorKind::NotConnected);
+            let result = match first {
+                0 => near.read(&mut [0]).await,
+                1 => near.peek(&mut [0]).await,
+                _ => near.write(b"a").await,
+            };
+            assert_eq!(kind(result), ErrorKind::ConnectionReset);
+            assert_eq!(near.read(&mut [0]).await.unwrap(), 0);
+            assert_eq!(kind(near.write(b"a").await), ErrorKind::BrokenPipe);
+        }
+    });
+    assert_eq!(ended, 2);
+}
+
+#[test]
+fn stream_to_a_closed_peer_is_connected_until_it_sends_data_or_shuts_down() {
+    let ended = simulate!(1, 2, "", async |_| {
+        for shuts_down in [false, true] {
+            let (mut near, _) = pair().await;
+            sleep(PAUSE).await;
+            assert_eq!(near.write(b"").await.unwrap(), 0);
+            near.peer_addr().unwrap();
+            if shuts_down {
+                near.shutdown().await.unwrap();
+            } else {
+                near.write_u8(1).await.unwrap();
+            }
+            sleep(PAUSE).await;
+            assert_eq!(kind(near.peer_addr()), ErrorKind::NotConnected);
+        }
+    });
+    assert_eq!(ended, 2);
+}
+
+#[test]
+fn shared_stream_wakes_every_waiting_task() {
+    let ended = simulate!(1, 2, "", async |_| {
+        let (near, mut far) = pair().await;
+        while near.try_write(&[0; 4096]).is_ok() {}
+        let (near, mut tasks) = (Arc::new(near), JoinSet::new());
+        for task in 0..6 {
+            let near = Arc::clone(&near);
+            tasks.spawn(async move {
+                match task % 3 {
+                    0 => near.readable().await.unwrap(),
+                    1 => near.writable().await.unwrap(),
+                    _ => assert_eq!(near.peek(&mut [0]).await.unwrap(), 1),
+                }
+            });
+        }
+        sleep(PAUSE).await;
+        far.write_u8(1).await.unwrap();
+        drop(far);
+        tasks.join_all().await;
+    });
+    assert_eq!(ended, 2);
+}
+
+#[test]
+fn nodelay_is_off_until_it_is_set_or_inherited() {
+    let ended = simulate!(1, 2, "", async |_| {
+        let (near, far) = pair().await;
+        near.set_nodelay(true).unwrap();
+        assert!(near.nodelay().unwrap() && !far.nodelay().unwrap());
+        let [server, client] = [(); 2].map(|()| TcpSocket::new_v4().unwrap());
+        server.set_nodelay(true).unwrap();
+        client.set_nodelay(true).unwrap();
+        server.bind(LOOPBACK.parse().unwrap()).unwrap();
+        let listener = server.listen(1).unwrap();
+        let near = client.connect(listener.local_addr().unwrap()).await;
+        assert!(near.unwrap().nodelay().unwrap());
+        assert!(listener.accept().await.unwrap().0.nodelay().unwrap());
+    });
+    assert_eq!(ended, 2);
+}
+
+#[test]
+fn udp_socket_filters_by_the_peer_that_it_has_when_a_datagram_arrives() {
+    let ended = simulate!(1, 2, "", async |_| {
+        let socket = UdpSocket::bind(LOOPBACK).await.unwrap();
+        let sender = UdpSocket::bind(LOOPBACK).await.unwrap();
+        let (to, from) = (socket.local_addr().unwrap(), sender.local_addr().unwrap());
+        assert_eq!(kind(socket.try_recv(&mut [0])), ErrorKind::WouldBlock);
+        sender.send_to(&[0], to).await.unwrap();
+        assert_eq!(socket.recv(&mut [0]).await.unwrap(), 1);
+        for (length, next_peer) in [(2, to), (3, from), (4, from)] {
+            sender.send_to(&vec![0; length], to).await.unwrap();
+            sleep(PAUSE).await;
+            socket.connect(next_peer).await.unwrap();
+        }
+        assert_eq!(socket.recv(&mut [0; 8]).await.unwrap(), 2);
+        assert_eq!(socket.recv(&mut [0; 8]).await.unwrap(), 4);
+    });
+    assert_eq!(ended, 2);
+}
+
+#[test]
+fn set_len_of_a_read_only_file_is_invalid_input() {
+    let ended = simulate!(1, 2, "", async |_| {
+        fs::write("a", "one").await.unwrap();
+        let file = fs::File::open("a").await.unwrap();
+        assert_eq!(kind(file.set_len(0).await), ErrorKind::InvalidInput);
+        assert_eq!(fs::read("a").await.unwrap(), b"one");
+    });
+    assert_eq!(ended, 2);
+}
