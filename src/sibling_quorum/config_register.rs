@@ -4,7 +4,8 @@ use netsplit::{NodeId, Now, Outbox};
 use netsplit_common::register::{self, Answer, Change, ChangeId};
 
 use super::SiblingQuorum;
-use super::controller::{AdminRequest, GroupController};
+use super::admin_requests::AdminRequest;
+use super::controller::GroupController;
 use super::failover::Failover;
 use super::group_config::{
     GroupConfig, Location, MemberList, controllers, location, location_count,
@@ -19,6 +20,8 @@ use super::storage::Record;
 pub(super) enum Purpose {
     /// Read the configuration.
     Read,
+    /// Read the configuration, to answer these requests by it.
+    VerifyRequests(Vec<AdminRequest>),
     /// Renew the lease of this primary.
     RenewLease(NodeId, Epoch, u64),
     /// Record the members that this primary has sent.
@@ -161,6 +164,7 @@ impl GroupController {
                 self.on_config_read(now, out);
                 self.promote(out);
             }
+            Purpose::VerifyRequests(requests) => self.on_requests_verified(now, &requests, out),
             Purpose::OpenEpoch(epoch) => self.on_epoch_opened(now, epoch, succeeded, out),
             Purpose::RecordPrimary => self.on_primary_recorded(succeeded, out),
             Purpose::RenewLease(primary, epoch, renewal) => {

@@ -1,5 +1,4 @@
-//! Location controller: records the configuration of each group, renews the primary's lease, and verifies membership
-//! changes.
+//! Location controller: records the configuration of each group, and renews the primary's lease.
 
 use std::sync::Arc;
 
@@ -10,13 +9,13 @@ use netsplit_common::history_variable::HistoryVariable;
 use netsplit_common::register::{Change, Register, Timeouts, Version, is_compaction_due};
 
 use super::SiblingQuorum;
+use super::admin_requests::AdminRequest;
 use super::config_register::Purpose;
 use super::events::Event;
 use super::failover::Failover;
-use super::group_config::{GroupConfig, controllers, location, location_count, managing};
-use super::log::{Epoch, Seq};
+use super::group_config::{GroupConfig, controllers, location, location_count};
+use super::log::Epoch;
 use super::message::{GroupId, Message, Payload, Timer};
-use super::request::{Request, RequestId, Response};
 use super::storage::{Record, is_identity};
 
 /// Location controller.
@@ -55,18 +54,10 @@ pub struct GroupController {
     pub(super) awaited_renewal: HistoryVariable<u64>,
     /// Membership changes that operators wait for.
     pub(super) admin_requests: Vec<AdminRequest>,
+    /// Requests that wait for a read of the register, one for each operator.
+    pub(super) unverified: Vec<AdminRequest>,
     /// Newest epoch in which another location has confirmed that it is in charge.
     pub(super) handed_over: Epoch,
-}
-
-/// Membership change that an operator waits for.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(super) struct AdminRequest {
-    pub(super) client: NodeId,
-    pub(super) id: RequestId,
-    pub(super) node: NodeId,
-    /// True if the node is added, false if it is removed.
-    pub(super) adds: bool,
 }
 
 /// Timeouts of the register. They are short, since its members are in one location.
@@ -208,6 +199,7 @@ impl GroupController {
             failover: Failover::Idle,
             awaited_renewal: HistoryVariable::default(),
             admin_requests: Vec::new(),
+            unverified: Vec::new(),
             handed_over: Epoch(1),
         };
         out.arm(Timer::CheckPrimary(group), config.options.heartbeat);
@@ -349,96 +341,6 @@ impl GroupController {
             };
             self.send(primary, payload, out);
         }
-    }
-
-    /// Verifies a membership change of an operator, and forwards it to the primary.
-    fn on_request(
-        &mut self,
-        now: Now,
-        from: NodeId,
-        id: RequestId,
-        request: Request,
-        out: &mut Outbox<SiblingQuorum>,
-    ) {
-        let (node, adds) = match request {
-            Request::Register(_, node) => (node, true),
-            Request::Remove(_, node) => (node, false),
-            // A client that reads from the nearest node asks for the members.
-            _ => return self.send_config(from, out),
-        };
-        let node = managing(&self.config).find(|id| id.number() == node);
-        if let Some(node) = node.filter(|_| !adds) {
-            self.cancel_join(from, id, node, out);
-        }
-        let backups = &self.known.backups;
-        let response = match node {
-            None => Some(Response::Refused),
-            Some(node) if adds == self.known.contains(node) => Some(Response::Recorded),
-            Some(node) if !adds && (!backups.contains(&node) || backups.len() == 1) => {
-                Some(Response::Refused)
-            }
-            Some(_) => None,
-        };
-        let (Some(node), None) = (node, response) else {
-            let response = response.unwrap_or(Response::Refused);
-            return self.respond(from, id, response, out);
-        };
-        self.admin_requests.retain(|other| other.client != from);
-        self.admin_requests.push(AdminRequest {
-            client: from,
-            id,
-            node,
-            adds,
-        });
-        let Some(primary) = self.known.primary else {
-            return;
-        };
-        if adds {
-            self.send(primary, Payload::AddBackup { node, anew: false }, out);
-        } else if self.config.options.rules.joint {
-            self.send(primary, Payload::RemoveBackup(node), out);
-        } else {
-            // Without the rule S12 the backup is removed from the configuration first, and the primary is told afterwards.
-            let mut members = self.known.member_list();
-            members.version += 1;
-            members.backups.retain(|backup| *backup != node);
-            self.on_record_members(now, primary, self.known.epoch, members, out);
-        }
-    }
-
-    /// Cancels a join that the operator asked for before the request `id`. The join of another operator goes on, since
-    /// repeated removals would starve it.
-    fn cancel_join(
-        &mut self,
-        operator: NodeId,
-        id: RequestId,
-        node: NodeId,
-        out: &mut Outbox<SiblingQuorum>,
-    ) {
-        let is_join = |request: &AdminRequest| {
-            request.adds && (request.client, request.node) == (operator, node) && request.id < id
-        };
-        if let Some(place) = self.admin_requests.iter().position(is_join) {
-            self.admin_requests.remove(place);
-            if let Some(primary) = self.known.primary {
-                self.send(primary, Payload::RemoveBackup(node), out);
-            }
-        }
-    }
-
-    pub(super) fn respond(
-        &self,
-        to: NodeId,
-        id: RequestId,
-        response: Response,
-        out: &mut Outbox<SiblingQuorum>,
-    ) {
-        let payload = Payload::Response {
-            id,
-            response,
-            seen: Seq(0),
-        };
-        self.send(to, payload, out);
     }
 
     /// Restarts the numbers of operations and versions at 0, for the bounded model, which has one controller.

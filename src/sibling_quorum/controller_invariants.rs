@@ -11,7 +11,7 @@ use super::log::{Epoch, Position};
 use super::quorum_invariants::{missing_promises, requires_promises};
 
 /// Most operations on the register for which a controller waits at a time: one of each kind.
-const MOST_PENDING: usize = 6;
+const MOST_PENDING: usize = 7;
 
 /// State of one group at a controller after its last step.
 #[derive(Default)]

@@ -55,8 +55,8 @@
 //! * the newest state in reads from backups, nor a notification of each update: a subscriber that hears of none reads the
 //!   present value after a timeout;
 //! * an order among the updates of different clients that are in flight at once;
-//! * an order among `register` and `remove` of one node: a delayed or timed-out request can undo a later one, and a
-//!   controller responds by the members that it has last read. Accepted updates survive in any order;
+//! * an order among `register` and `remove` of one node: a delayed or timed-out request can undo a later one.
+//!   Accepted updates survive in any order;
 //! * a bound on response times while a fault lasts, or under more load than the machines can bear;
 //! * bounded disk space: logs are not compacted while a member is down, and each
 //!   resource remembers the last update of each client.
@@ -84,7 +84,7 @@
 //! In reading order: [`quorum`], [`log`], [`request`], [`state_machine`], [`group_config`], [`message`], [`events`],
 //! [`storage`], [`server`]; managing nodes: [`node`], [`replica`], [`backup`], [`state_transfer`], `compaction`; the primary:
 //! [`primary`], `client_requests`, [`membership`], [`progress`], `replication`; controllers: [`controller`], [`failover`],
-//! `config_register`; clients: [`client`], [`routing`]; then [`options`], [`invariants`] with `quorum_invariants`,
+//! `config_register`, `admin_requests`; clients: [`client`], [`routing`]; then [`options`], [`invariants`] with `quorum_invariants`,
 //! `primary_invariants`, `membership_invariants`, `controller_invariants`, `expected_resources` and `disk_model`,
 //! `convergence`, `bugs`, [`mode`], and the bounded [`model`] with [`model_invariants`].
 //!
@@ -100,6 +100,7 @@
 //!   whose new members do not respond is given up, as long as no controller has been asked to record it.
 #![doc = include_str!("conformance.md")]
 
+mod admin_requests;
 pub mod backup;
 mod bugs;
 pub mod client;
