@@ -38,6 +38,30 @@ fn shrink_prefers_a_violation_that_is_not_expected() {
 }
 
 #[test]
+fn shrink_follows_an_unexpected_violation_behind_an_expected_one() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let scenario = "mode = 'zone_sync'\nnodes = 3\nseeds = '0..1'\nduration = '10s'\n\
+                    options.keyval.tombstones = false\nexpect.violated = 'monotonic'\n\
+                    workload = { clients = 6, rate = '60/s', keys = 20, mix = { put = 3, get = 3, delete = 1 } }\n";
+    let first = printed(folder.path(), scenario, "replay a.toml");
+    let place = |name| first.find(name).expect("both are violated");
+    assert!(
+        place("monotonic at") < place("read_your_writes at"),
+        "{first}"
+    );
+    let shrunk = printed(
+        folder.path(),
+        scenario,
+        "shrink a.toml --seconds 2 --jobs 1",
+    );
+    let mut story = shrunk.lines().filter(|line| line.starts_with('#'));
+    assert!(
+        story.any(|line| line.contains("read_your_writes")),
+        "{shrunk}"
+    );
+}
+
+#[test]
 fn failure_from_network_noise_is_compared_with_a_run_without_it() {
     let folder = tempfile::tempdir().expect("a folder");
     let scenario = format!("{RAFT}network.loss = 0.3\nexpect.unavailable = '500ms'\n");

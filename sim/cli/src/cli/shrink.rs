@@ -106,6 +106,13 @@ impl Testbed<'_> {
         let Some(first) = shrinker.first(source, seed)? else {
             return Ok(None);
         };
+        let again = modes::read(self.modes, source)?.run(seed, Backend::Default);
+        if again.digest != first.run.digest {
+            eprintln!(
+                "{}, seed {seed}: NOT DETERMINISTIC, so the result may not fail again; see `run --check-determinism`",
+                source.path
+            );
+        }
         let size = |failure: &Failure| {
             let faults = counted(failure.faults() as u64, "fault");
             let nodes = counted(failure.nodes as u64, "node");
@@ -120,6 +127,9 @@ impl Testbed<'_> {
             size(&smallest),
             watch.elapsed().as_secs_f32()
         );
+        if watch.elapsed() >= limit {
+            eprintln!("time is up: `shrink --seconds` may find a smaller scenario");
+        }
         Ok(Some(smallest.source().text))
     }
 }

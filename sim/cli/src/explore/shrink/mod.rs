@@ -45,6 +45,8 @@ pub struct Failure {
     document: Document,
     /// Whether an injected bug causes it, and has to remain the cause.
     is_injected: bool,
+    /// Violations that the original file expects, if its run has another one. Shrinking follows that other one.
+    expected: Vec<&'static str>,
     /// Rarest protocol events of the run.
     rare_events: Vec<&'static str>,
     /// Run.
@@ -113,13 +115,18 @@ impl Shrinker<'_> {
     /// If something is wrong with the scenario.
     pub fn first(&self, source: &Source, seed: u64) -> Result<Option<Failure>, ScenarioError> {
         let scenario = modes::read(self.modes, source)?;
-        let run = scenario.run(seed, Backend::Default);
+        let mut run = scenario.run(seed, Backend::Default);
         let document = steps::of_seed(&Document::read(source)?, seed);
         let nodes = scenario.nodes().len();
         if run.violations.is_empty() {
             return Ok(None);
         }
+        let mut expected = scenario.violated().to_vec();
+        if !move_unexpected_first(&mut run, &expected) {
+            expected.clear();
+        }
         Ok(Some(Failure {
+            expected,
             is_injected: self.passes_without_bug(&document),
             rare_events: rarest_events(&*scenario, &run),
             document,
@@ -284,13 +291,15 @@ impl Shrinker<'_> {
             let Ok(scenario) = modes::read(self.modes, &source) else {
                 return (0, None);
             };
-            let run = scenario.run(scenario.seeds().start, Backend::Default);
+            let mut run = scenario.run(scenario.seeds().start, Backend::Default);
+            move_unexpected_first(&mut run, &failure.expected);
             let events = run.events;
             let is_found = is_same_failure(&failure.run, &run)
                 && (!failure.is_injected || self.passes_without_bug(document));
             let found = is_found.then(|| Failure {
                 document: document.clone(),
                 is_injected: failure.is_injected,
+                expected: failure.expected.clone(),
                 rare_events: rarest_events(&*scenario, &run),
                 run,
                 nodes: scenario.nodes().len(),
@@ -318,6 +327,17 @@ fn rarest_events(scenario: &dyn Runnable, run: &Run) -> Vec<&'static str> {
     events.sort_by_key(|(count, _)| **count);
     events.truncate(REQUIRED_EVENTS);
     events.into_iter().map(|(_, name)| *name).collect()
+}
+
+/// Makes the first violation that is not expected the first one of the run. Returns false if there is none.
+fn move_unexpected_first(run: &mut Run, expected: &[&str]) -> bool {
+    let mut violations = run.violations.iter();
+    let place = violations.position(|found| !expected.contains(&found.broken));
+    if let Some(place @ 1..) = place {
+        run.violations[..=place].rotate_right(1);
+        run.cause.clear();
+    }
+    place.is_some()
 }
 
 /// Whether two runs violate the same guarantee for the same cause.
