@@ -2,7 +2,7 @@
 
 use netsplit::SortedMap;
 
-use super::option_docs::snake_case;
+use super::option_docs::{snake_case, without_visibility};
 use super::schema_docs::first_sentence;
 
 /// Each name with its meaning, as `name: meaning`. Without any description, the names alone.
@@ -79,7 +79,7 @@ fn variants(sources: &[&str]) -> SortedMap<Variant, String> {
             about.push(text.trim());
             continue;
         }
-        if let Some(name) = line.strip_prefix("pub enum ") {
+        if let Some(name) = without_visibility(line).strip_prefix("enum ") {
             current = word(name);
         }
         let name = word(line);
@@ -134,7 +134,7 @@ pub enum Message {
     Inner(Inner),
 }
 
-pub enum Inner {
+pub(crate) enum Inner {
     /// Leaves, after [`Message::ByHand`].
     Quit { why: u8 },
     /// Not in the macro.

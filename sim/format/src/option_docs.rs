@@ -32,12 +32,9 @@ fn members(source: &str) -> SortedMap<String, Vec<Member>> {
             is_snake_case |= line.contains("rename_all = \"snake_case\"");
             continue;
         }
-        let begins = line
-            .strip_prefix("pub struct ")
-            .or(line.strip_prefix("pub enum "));
-        let field = line
-            .strip_prefix("pub ")
-            .and_then(|line| line.split_once(": "));
+        let line = without_visibility(line);
+        let begins = line.strip_prefix("struct ").or(line.strip_prefix("enum "));
+        let field = line.split_once(": ");
         match (&current, begins, field) {
             (_, Some(name), _) => current = name.split_whitespace().next().map(str::to_owned),
             (Some(of), None, _) if line.ends_with(',') => {
@@ -61,6 +58,13 @@ fn members(source: &str) -> SortedMap<String, Vec<Member>> {
         rename = None;
     }
     types
+}
+
+/// A line without its leading `pub`, `pub(crate)` or the like.
+pub(super) fn without_visibility(line: &str) -> &str {
+    let restricted = || Some(line.strip_prefix("pub(")?.split_once(") ")?.1);
+    let rest = line.strip_prefix("pub ").or_else(restricted);
+    rest.unwrap_or(line)
 }
 
 /// `AtConflict` as `at_conflict`.
@@ -132,7 +136,7 @@ mod tests {
         let source = "/// All.\npub struct Options {\n    /// How often. At least 1.\n    ///\n    /// More.\n    pub count: u32,\n    \
                       /// The design.\n    pub design: Design,\n    pub rules: Rules,\n}\n\
                       pub enum Design {\n    /// New.\n    #[serde(rename = \"new\")]\n    V2,\n    #[serde(rename = \"old\")]\n    V1,\n}\n\
-                      pub struct Rules {\n    /// Whether it is strict.\n    pub strict: bool,\n}\n";
+                      pub(crate) struct Rules {\n    /// Whether it is strict.\n    strict: bool,\n}\n";
         let mut schema = json!({ "properties": {
             "count": { "default": 3 },
             "design": { "default": "new" },
