@@ -236,7 +236,9 @@ impl<M: Mode> Nodes<'_, M> {
     fn send(&mut self, env: &mut Environment, slot: usize, to: NodeId, message: M::Message) {
         let (kind, bytes) = (message.kind(), message.size());
         if let Some(sent_at) = self.begin_send(env, slot, kind, bytes) {
-            let receiver = env.node_index.slot(to);
+            let Some(receiver) = env.node_index.find(to) else {
+                no_such_receiver(env.ids[slot], M::Message::KINDS[kind], to)
+            };
             self.put_on_link(env, sent_at, (slot, receiver), (kind, bytes), message);
         }
     }
@@ -407,4 +409,9 @@ impl Environment<'_> {
             }
         }
     }
+}
+
+#[cold]
+fn no_such_receiver(from: NodeId, kind: &str, to: NodeId) -> ! {
+    panic!("{from} sends `{kind}` to {to}, but there is no {to}")
 }

@@ -312,7 +312,9 @@ impl<'a, M: Mode> World<'a, M> {
             at_this_time += 1;
             *event_count += 1;
             if at_this_time > MAX_EVENTS_AT_ONE_TIME {
-                let evidence = format!("more than {MAX_EVENTS_AT_ONE_TIME} events at {}", env.now);
+                let evidence = format!(
+                    "more than {MAX_EVENTS_AT_ONE_TIME} events at one instant, as from a timer that is armed again with a delay of zero"
+                );
                 env.violate("no_livelock", "", evidence);
                 return;
             }

@@ -30,9 +30,13 @@ impl NodeIndex {
     }
 
     #[inline]
-    pub(super) fn slot(&self, id: NodeId) -> usize {
+    pub(super) fn find(&self, id: NodeId) -> Option<usize> {
         let (first, count) = self.classes[NodeIndex::class(id)];
-        assert!(id.number() <= count, "there is no {id}");
-        (first + id.number() - 1) as usize
+        (id.number() <= count).then(|| (first + id.number() - 1) as usize)
+    }
+
+    #[inline]
+    pub(super) fn slot(&self, id: NodeId) -> usize {
+        self.find(id).unwrap_or_else(|| panic!("there is no {id}"))
     }
 }
