@@ -80,9 +80,12 @@ impl Repair {
     }
 
     fn verdict(&self) -> String {
-        match self.violated.join(", ") {
+        match self.violated.join("`, `") {
             violated if violated.is_empty() => format!("pass in {SEEDS}"),
-            violated => format!("{violated} in {} of {SEEDS}", SEEDS - self.passed),
+            violated => format!(
+                "violates `{violated}` in {} of {SEEDS}",
+                SEEDS - self.passed
+            ),
         }
     }
 }

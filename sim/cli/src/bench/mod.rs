@@ -97,7 +97,9 @@ fn figures(case: &Case<'_>) -> Result<Figures, ScenarioError> {
         }
         Metric::Healed { seeds } => {
             let runs = (0..seeds).map(|seed| scenario.run_inline(seed).converged);
-            note("recovery", &mut runs.flatten().collect(), &FEW);
+            // A run that never recovers counts with the timeout, or it would improve the figure.
+            let times = runs.map(|time| time.unwrap_or(scenario.recovery_timeout()));
+            note("recovery", &mut times.collect(), &FEW);
             figures.insert(
                 "recovery timeout us".into(),
                 scenario.recovery_timeout().as_nanos() / 1_000,

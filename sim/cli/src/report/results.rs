@@ -106,7 +106,7 @@ fn weaknesses(rows: &[Row<'_>]) -> String {
     let mut text = format!(
         "\n## Known limitations\n\nAn x marks a violation, caused by an injected bug, by the options, or by a fault beyond the \
          fault model.\n\n\
-         | | options off | {} |\n|---|---|{}\n",
+         | | bug, or options off | {} |\n|---|---|{}\n",
         names.join(" | "),
         ":-:|".repeat(names.len())
     );
@@ -117,7 +117,10 @@ fn weaknesses(rows: &[Row<'_>]) -> String {
                 true => "x |",
                 false => " |",
             });
-        let off = off(&scenario.source().text);
+        let off = match scenario.bug() {
+            Some(bug) => format!("bug `{bug}`"),
+            None => off(&scenario.source().text),
+        };
         let _ = writeln!(
             text,
             "| {} | {off} | {}",
