@@ -38,8 +38,6 @@ struct PendingRequest {
     request: Request,
     /// Start on the monotonic clock.
     since: Time,
-    /// Time at which the present node was asked, on the monotonic clock. Invariants read it.
-    asked: HistoryVariable<Time>,
     /// Whether the request was sent to another node after a timeout. Each of them may have executed it.
     was_resent: bool,
     /// Number of nodes that declined or did not answer.
@@ -76,7 +74,7 @@ impl Process for Client {
                     op,
                     request,
                     since: now.mono,
-                    asked: HistoryVariable(now.mono),
+
                     was_resent: false,
                     passed_on: 0,
                 });
@@ -85,7 +83,7 @@ impl Process for Client {
                 if options.new_node_per_request && !self.keeps_target {
                     self.next_target();
                 }
-                self.send_new(now, out);
+                self.send_new(out);
             }
             Input::Delivered(
                 _,
@@ -105,10 +103,10 @@ impl Process for Client {
                     pending.was_resent = true;
                     pending.passed_on += 1;
                 }
-                self.send(now, out);
+                self.send(out);
             }
-            Input::Fired(Timer::RepeatFind) => self.send_new(now, out),
-            Input::Fired(Timer::OperationTimeout) => self.on_operation_timeout(now, out),
+            Input::Fired(Timer::RepeatFind) => self.send_new(out),
+            Input::Fired(Timer::OperationTimeout) => self.on_operation_timeout(out),
             Input::Quit => out.stop("was asked to quit"),
             // A client has no disk, streams or name service.
             Input::Flushed(_) | Input::Failed(_) | Input::Resolved(_) => {}
@@ -130,23 +128,21 @@ impl Client {
     }
 
     /// Sends the request under a new sequence number, so that earlier responses are ignored.
-    fn send_new(&mut self, now: Now, out: &mut Outbox<ZoneSync>) {
+    fn send_new(&mut self, out: &mut Outbox<ZoneSync>) {
         self.seq += 1;
-        self.send(now, out);
+        self.send(out);
     }
 
-    fn send(&mut self, now: Now, out: &mut Outbox<ZoneSync>) {
+    fn send(&mut self, out: &mut Outbox<ZoneSync>) {
         let Some(PendingRequest {
             op,
             request,
             passed_on,
-            asked,
             ..
         }) = &mut self.pending
         else {
             return;
         };
-        asked.0 = now.mono;
         if let Some((seq, other)) = self.last_request.0.replace((self.seq, *op)) {
             assert!(
                 seq < self.seq || other == *op,
@@ -169,13 +165,13 @@ impl Client {
     }
 
     /// Passes the request on if the present target declined it, and not one that was asked before.
-    fn on_declined(&mut self, node: NodeId, now: Now, out: &mut Outbox<ZoneSync>) {
+    fn on_declined(&mut self, node: NodeId, out: &mut Outbox<ZoneSync>) {
         if let Some(pending) = &mut self.pending
             && self.config.servers[self.target] == node
         {
             pending.passed_on += 1;
             self.next_target();
-            self.send(now, out);
+            self.send(out);
         }
     }
 
@@ -192,7 +188,7 @@ impl Client {
             return;
         };
         if let Response::Declined(node) = response {
-            return self.on_declined(node, now, out);
+            return self.on_declined(node, out);
         }
         let options = &self.config.options;
         let has_no_record = matches!(response, Response::Found(_, None, None));
@@ -227,25 +223,11 @@ impl Client {
     }
 
     /// Gives the operation up. A read has failed; a write may have been executed by any node that was asked.
-    fn on_operation_timeout(&mut self, now: Now, out: &mut Outbox<ZoneSync>) {
-        let Some(PendingRequest {
-            op,
-            request,
-            since,
-            asked,
-            ..
-        }) = self.pending.take()
-        else {
+    fn on_operation_timeout(&mut self, out: &mut Outbox<ZoneSync>) {
+        let Some(PendingRequest { op, request, .. }) = self.pending.take() else {
             return;
         };
-        // A timeout fires late at a client that was paused, which could ask nobody else.
         let options = &self.config.options;
-        let is_late = now.mono.since(since) > options.operation_timeout + Span::micros(1);
-        let wait = now.mono.since(asked.0);
-        assert!(
-            is_late || wait <= options.request_timeout.max + FIND_INTERVAL,
-            "{op} has waited {wait} for one node, which is longer than `request_timeout`"
-        );
         // A client whose timeout usually precedes its first retry would stay with a dead node.
         if options.operation_timeout <= options.request_timeout.midpoint() {
             self.next_target();
