@@ -1,7 +1,7 @@
 //! Requests of operators at a controller: `register` and `remove`.
 //!
-//! A controller's configuration can be older than the register. A response that needs no change therefore waits for a read of the
-//! register that began after the request had arrived.
+//! A controller's configuration can be older than the register. If the controller has accepted a change that it has not read yet, a
+//! response that needs no change waits for a read. A read for every request would preempt the renewals of the lease.
 
 use netsplit::{NodeId, Now, Outbox};
 use netsplit_common::register::Change;
@@ -54,11 +54,13 @@ impl GroupController {
             adds,
         };
         self.unverified.retain(|other| other.client != from);
-        if self.response_without_change(request).is_some() {
-            self.unverified.push(request);
-            self.verify_requests(now, out);
-        } else {
-            self.forward(now, request, out);
+        match self.response_without_change(request) {
+            Some(_) if self.has_unread_change() => {
+                self.unverified.push(request);
+                self.verify_requests(now, out);
+            }
+            Some(response) => self.respond(from, id, response, out),
+            None => self.forward(now, request, out),
         }
     }
 

@@ -257,6 +257,14 @@ impl GroupController {
         }
     }
 
+    /// True if this controller has accepted other members than it knows: a change of the configuration has begun, or is recorded.
+    pub(super) fn has_unread_change(&self) -> bool {
+        let accepted = &self.register.accepted().value;
+        (accepted.epoch, accepted.primary, accepted.location)
+            != (self.known.epoch, self.known.primary, self.known.location)
+            || accepted.backups != self.known.backups
+    }
+
     /// Promotes the primary until it has sent a heartbeat, and suspects it when its heartbeats stop.
     fn check_primary(&mut self, now: Now, out: &mut Outbox<SiblingQuorum>) {
         let options = self.config.options.clone();
@@ -264,12 +272,7 @@ impl GroupController {
         if self.known.location != self.location() {
             return self.hand_over(out);
         }
-        // Another controller may have changed the configuration, or begun to.
-        let accepted = &self.register.accepted().value;
-        let has_changed = (accepted.epoch, accepted.primary, accepted.location)
-            != (self.known.epoch, self.known.primary, self.known.location)
-            || accepted.backups != self.known.backups;
-        if has_changed {
+        if self.has_unread_change() {
             self.read_config(now, out);
         }
         match (self.known.primary, &self.failover) {

@@ -55,8 +55,8 @@
 //! * the newest state in reads from backups, nor a notification of each update: a subscriber that hears of none reads the
 //!   present value after a timeout;
 //! * an order among the updates of different clients that are in flight at once;
-//! * an order among `register` and `remove` of one node: a delayed or timed-out request can undo a later one.
-//!   Accepted updates survive in any order;
+//! * an order among `register` and `remove` of one node: a delayed or timed-out request can undo a later one, and a
+//!   controller that no message of a change has reached responds by the members before it. Accepted updates survive in any order;
 //! * a bound on response times while a fault lasts, or under more load than the machines can bear;
 //! * bounded disk space: logs are not compacted while a member is down, and each
 //!   resource remembers the last update of each client.

@@ -75,6 +75,9 @@ pub(super) struct Lease {
     pub(super) until: Option<Time>,
     /// Last renewal that was requested and not granted yet, with the time of the request.
     requested: Option<(u64, Time)>,
+    /// True if the last grant came too late. The first renewal of a controller takes several round trips, so a primary that turned
+    /// to the next one at each heartbeat would never get a lease on a slow network.
+    is_slow: bool,
     /// Number of renewals that were requested.
     renewals: u64,
     /// Index of the controller that is asked.
@@ -248,7 +251,11 @@ impl Replica {
         out.arm(Timer::Heartbeat(self.group), self.config.options.heartbeat);
         let lease = &mut state.lease;
         let requested_at = lease.requested_at();
-        let is_pending = requested_at.is_some_and(|at| now.mono.since(at) < RENEWAL_TIMEOUT);
+        let timeout = match lease.is_slow {
+            true => RENEWAL_TIMEOUT.max(self.config.options.lease / 2),
+            false => RENEWAL_TIMEOUT,
+        };
+        let is_pending = requested_at.is_some_and(|at| now.mono.since(at) < timeout);
         if !is_pending {
             if requested_at.is_some() {
                 // The last renewal was not granted: ask another controller.
@@ -291,6 +298,8 @@ impl Replica {
         };
         state.lease.last_heard = now.mono;
         let requested = state.lease.requested;
+        state.lease.is_slow =
+            state.epoch == epoch && requested.is_some_and(|(number, _)| renewal < number);
         if let Some((_, at)) =
             requested.filter(|(number, _)| (state.epoch, *number) == (epoch, renewal))
         {

@@ -215,11 +215,6 @@ fn operator(backups: u32, change: Request) -> (TestNode<Server>, StepOutput) {
     (controller, output)
 }
 
-/// Effects of a read of the register in this ballot, and then of a response.
-fn after_read(ballot: u32, response: &str) -> String {
-    format!("write g0 promised {ballot}/l1/0\nflush\n{response}")
-}
-
 fn register(number: u32) -> Request {
     Request::Register(Key(7), number)
 }
@@ -242,27 +237,27 @@ fn controller_refuses_unknown_nodes() {
 fn controller_confirms_a_change_that_is_recorded_already() {
     operator(3, register(1))
         .1
-        .assert_effects(&after_read(2, "send c1: g0 response 1: recorded"));
+        .assert_effects("send c1: g0 response 1: recorded");
     operator(3, register(4))
         .1
-        .assert_effects(&after_read(2, "send c1: g0 response 1: recorded"));
+        .assert_effects("send c1: g0 response 1: recorded");
     operator(3, remove(5))
         .1
-        .assert_effects(&after_read(2, "send c1: g0 response 1: recorded"));
+        .assert_effects("send c1: g0 response 1: recorded");
 }
 
 #[test]
 fn controller_refuses_to_remove_the_primary() {
     operator(3, remove(1))
         .1
-        .assert_effects(&after_read(2, "send c1: g0 response 1: refused"));
+        .assert_effects("send c1: g0 response 1: refused");
 }
 
 #[test]
 fn controller_refuses_to_remove_the_last_backup() {
     operator(1, remove(2))
         .1
-        .assert_effects(&after_read(2, "send c1: g0 response 1: refused"));
+        .assert_effects("send c1: g0 response 1: refused");
 }
 
 #[test]
@@ -278,16 +273,14 @@ fn removal_cancels_only_an_earlier_join_of_the_same_operator() {
     controller.receive(c(1), request(3, register(5)));
     controller
         .receive(c(1), request(2, remove(5)))
-        .assert_effects(&after_read(2, "send c1: g0 response 2: recorded"));
+        .assert_effects("send c1: g0 response 2: recorded");
     controller
         .receive(c(2), request(4, remove(5)))
-        .assert_effects(&after_read(3, "send c2: g0 response 4: recorded"));
+        .assert_effects("send c2: g0 response 4: recorded");
     controller
         .receive(c(1), request(4, remove(5)))
         .assert_effects(
             "send m1: g0 remove_backup m5
-         write g0 promised 4/l1/0
-         flush
          send c1: g0 response 4: recorded",
         );
 }
