@@ -135,7 +135,10 @@ fn check_cluster(
         term: leader.durable.term,
         members,
     };
-    let is_behind = |admin: &Admin| admin.leaders.get(&id) != Some(&present);
+    // A leader that announces itself only once reports no later term or members.
+    let is_behind = |admin: &Admin| {
+        admin.config.options.repeated_notices && admin.leaders.get(&id) != Some(&present)
+    };
     match sound_admins(cluster).find(|(_, admin)| is_behind(admin)) {
         Some((admin, _)) => {
             let Leader {

@@ -314,20 +314,23 @@ impl Mode for Ravel {
     fn promises(config: &Config<Ravel>) -> Vec<Guarantee<Ravel>> {
         let options = &config.options;
         let (retry, takeover) = (options.retry.max, options.takeover_delay);
-        let recovery = options.election.max * 10 + takeover * 2;
+        // A request can wait for a reconciliation, and for the announcement of a leader.
+        let admins_learn = options.leader_announce_interval + options.reconcile_interval;
+        let within = (retry * 5).max(admins_learn * 2);
+        let recovery = options.election.max * 10 + (takeover * 2).max(admins_learn * 4);
         vec![
             Guarantee::Linearizable(request::view),
             Guarantee::Durable(request::view),
             Guarantee::Available {
                 view: request::view,
-                within: retry * 5,
+                within,
                 is_operator_request: request::is_admin,
                 per_operator_request: retry,
                 recovery,
             },
             Guarantee::Available {
                 view: request::admin_call,
-                within: retry * 5 + takeover,
+                within: within + takeover,
                 is_operator_request: request::is_admin,
                 per_operator_request: retry,
                 recovery,
