@@ -18,13 +18,16 @@ const LOOPBACK: &str = "127.0.0.1:0";
 const PAUSE: Duration = Duration::from_millis(100);
 
 fn kind(result: io::Result<impl Debug>) -> ErrorKind {
-    result.unwrap_err().kind()
+    result.expect_err("the call fails").kind()
 }
 
 async fn pair() -> (TcpStream, TcpStream) {
-    let listener = TcpListener::bind(LOOPBACK).await.unwrap();
-    let near = TcpStream::connect(listener.local_addr().unwrap()).await;
-    (near.unwrap(), listener.accept().await.unwrap().0)
+    let listener = TcpListener::bind(LOOPBACK).await.expect("a free port");
+    let near = TcpStream::connect(listener.local_addr().expect("it is bound")).await;
+    (
+        near.expect("it connects"),
+        listener.accept().await.expect("it accepts").0,
+    )
 }
 
 #[test]
