@@ -74,7 +74,6 @@ impl Process for Client {
                     op,
                     request,
                     since: now.mono,
-
                     was_resent: false,
                     passed_on: 0,
                 });
