@@ -233,7 +233,7 @@ fn released_command_lines_work() {
     for (line, output) in [
         (
             "run scenarios/raft/quiet.toml --seed 1 --twice",
-            "each of 1 runs",
+            "the run gave the same digest",
         ),
         (
             "run scenarios/caspaxos/halves.toml --pages pages",

@@ -100,7 +100,7 @@ fn merge_names_seeds_with_different_digests() {
     fs::write(&path, line(7, "0a") + &line(3, "0b") + &line(7, "0c")).expect("a file");
     let (code, text, _) = run(&["merge", &path]);
     assert_eq!(code, 1);
-    assert!(text.contains("NOT DETERMINISTIC, unless the files are of several versions: other digests for seeds 7\n"), "{text}");
+    assert!(text.contains("NOT DETERMINISTIC, unless the files are of several versions: other digests for seed 7\n"), "{text}");
 }
 
 const HOLDS: &str = r#""verdict":"holds""#;
@@ -155,7 +155,7 @@ fn resumed_sweep_counts_a_seed_once_and_qualifies_old_results() {
         &path,
     ]);
     for expected in [
-        "1 scenarios: 0 pass, 1 fail",
+        "1 scenario: 0 pass, 1 fail",
         "only new seeds count",
         "unless the resumed file is of another version",
     ] {

@@ -38,7 +38,7 @@ use self::exit_code::{INVALID, SUCCESS, code};
 use self::files::{create, file, try_folder, try_reports, try_target, write, wrong};
 use self::stdout::print;
 use crate::explore;
-use crate::report::{diagnostic, editor_schema, list, manual, schema, verdict};
+use crate::report::{counted, diagnostic, editor_schema, list, manual, schema, verdict};
 
 /// Budget of events for all shipped scenarios: a minute and a half on two slow cores at 250,000 events a second each.
 const BUDGET: u64 = 40_000_000;
@@ -223,7 +223,8 @@ impl Testbed<'_> {
         self.tell(&rows, Backend::Default);
         if cut > 0 {
             print(&format!(
-                "\n{cut} scenarios were run on their first seeds only; `{} run PATH` runs all\n",
+                "\n{} ran on the first seeds only; `{} run PATH` runs all\n",
+                counted(cut as u64, "scenario"),
                 self.program
             ));
         }
@@ -317,8 +318,10 @@ impl Testbed<'_> {
         let (mut rows, runs) = self.rows(scenarios, &jobs, seeds.is_none(), backend, threads);
         let (made, all) = (runs.len(), jobs.len());
         let is_whole = made == all;
-        let interruption =
-            (!is_whole).then(|| format!("interrupted: {made} of {all} runs were made"));
+        let interruption = (!is_whole).then(|| match all {
+            1 => "interrupted: the run was not made".to_owned(),
+            _ => format!("interrupted: {made} of {all} runs were made"),
+        });
         if let Some(interruption) = &interruption {
             print(&format!("\n{interruption}\n"));
         }
@@ -345,9 +348,12 @@ impl Testbed<'_> {
         }
         self.write_reports(&args.ci, &rows, backend, interruption.as_deref())?;
         if twice && divergences.is_empty() {
+            let which = match all {
+                1 => "the run".to_owned(),
+                _ => format!("each of {all} runs"),
+            };
             print(&format!(
-                "\neach of {} runs gave the same digest in a fresh process\n",
-                jobs.len()
+                "\n{which} gave the same digest in a fresh process\n"
             ));
         }
         let worst = rows.iter().map(|(_, summary)| summary.verdict).max();

@@ -10,7 +10,7 @@ use netsplit_testbed::modes::AnyMode;
 use super::exit_code::{SUCCESS, VIOLATION};
 use super::{Testbed, print, progress, threads, write};
 use crate::bench::{self, Results, baseline, matrix};
-use crate::report::throughput;
+use crate::report::{counted, throughput};
 
 /// Name of the results in a folder of reports.
 const FIGURES: &str = "throughput.json";
@@ -85,15 +85,20 @@ impl Testbed<'_> {
 
     fn compare(&self, committed: &Results, results: &Results) -> u8 {
         let changed = baseline::compare(committed, results);
+        let cases = counted(results.len() as u64, "case");
         if changed.is_empty() {
-            print(&format!("{} cases: as committed\n", results.len()));
+            print(&format!("{cases}: as committed\n"));
             return SUCCESS;
         }
         print(&format!(
-            "{}\n{} of {} cases differ. If that is intended: {} bench --out reports\n",
+            "{}\n{} of {cases} {}. If that is intended: {} bench --out reports\n",
             changed.join("\n"),
             changed.len(),
-            results.len(),
+            if results.len() == 1 {
+                "differs"
+            } else {
+                "differ"
+            },
             self.program
         ));
         VIOLATION

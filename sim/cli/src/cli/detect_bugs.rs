@@ -70,8 +70,8 @@ impl Testbed<'_> {
                 let detection = bug_detection::detect(*mode, bug, seeds.clone(), &shrinker)?;
                 let seconds = watch.elapsed().as_secs_f32();
                 if args.learn {
-                    let runs = detection
-                        .map_or("not found".into(), |found| format!("{} runs", found.seeds));
+                    let runs =
+                        detection.map_or("not found".into(), |found| counted(found.seeds, "run"));
                     let name = args.bug.as_deref().unwrap_or(bug);
                     print(&format!("{} {name}: {runs}, {seconds:.1} s\n", mode.name()));
                     continue;

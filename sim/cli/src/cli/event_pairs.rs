@@ -27,10 +27,10 @@ pub(super) fn report(events: &[&str], pairs: &EventPairs) -> String {
             lines.push(format!("  {}: {}", events[*first], names(&never)));
         }
     }
-    let pairs = seen.len() * seen.len();
+    let pairs = crate::report::counted((seen.len() * seen.len()) as u64, "pair");
     lines.insert(
         0,
-        format!("{met} of {pairs} pairs of events happened within {MEETING}; never behind"),
+        format!("{met} of {pairs} of events happened within {MEETING}; never behind"),
     );
     if !alone.is_empty() {
         lines.push(format!("near no other event, or never: {}", names(&alone)));

@@ -129,6 +129,9 @@ impl Merged {
         let Range { start, end } = seeds;
         let present = self.seeds.keys().filter(|seed| seeds.contains(seed));
         let count = end - start - present.count() as u64;
+        if count == 1 {
+            return format!("  INCOMPLETE: seed {first} of {start}..{end} has no result\n");
+        }
         format!(
             "  INCOMPLETE: {count} seeds of {start}..{end} have no result, the first is {first}\n"
         )
@@ -148,7 +151,12 @@ impl Merged {
             ""
         };
         format!(
-            "  NOT DETERMINISTIC, unless the files are of several versions: other digests for seeds {}{more}\n",
+            "  NOT DETERMINISTIC, unless the files are of several versions: other digests for {} {}{more}\n",
+            if self.differing.len() == 1 {
+                "seed"
+            } else {
+                "seeds"
+            },
             seeds.collect::<Vec<_>>().join(", ")
         )
     }

@@ -116,7 +116,8 @@ impl Testbed<'_> {
         let size = |failure: &Failure| {
             let faults = counted(failure.faults() as u64, "fault");
             let nodes = counted(failure.nodes as u64, "node");
-            format!("{faults}, {nodes}, {} events", failure.run.events)
+            let events = counted(failure.run.events, "event");
+            format!("{faults}, {nodes}, {events}")
         };
         let before = size(&first);
         let smallest =

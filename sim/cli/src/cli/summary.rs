@@ -6,6 +6,7 @@ use netsplit_testbed::world::event_pairs::EventPairs;
 
 use super::exit_code::{SUCCESS, UNKNOWN, VIOLATION};
 use crate::explore::sweep::SeedResult;
+use crate::report::counted;
 
 /// Failing seeds that are shown for each violated guarantee.
 const SHOWN: usize = 3;
@@ -100,8 +101,11 @@ impl SweepSummary {
     pub(super) fn words(&self, goals: &[(&str, usize)]) -> String {
         let held = self.runs - self.violated - self.unknown;
         let mut lines = vec![format!(
-            "{} scenarios: {held} pass, {} fail, {} unknown; in {} a fault never struck",
-            self.runs, self.violated, self.unknown, self.missed
+            "{}: {held} pass, {} fail, {} unknown; in {} a fault never struck",
+            counted(self.runs, "scenario"),
+            self.violated,
+            self.unknown,
+            self.missed
         )];
         if held == self.runs && self.runs >= 100 {
             // The rule of three: with a higher rate, so many runs would show no failure in less than one of twenty sweeps.
@@ -112,7 +116,8 @@ impl SweepSummary {
         }
         for ((name, steps), (reached, furthest)) in goals.iter().zip(&self.goals) {
             lines.push(if *reached == 0 {
-                format!("  never covered: {name} (at most {furthest} of {steps} events in order)")
+                let events = counted(*steps as u64, "event");
+                format!("  never covered: {name} (at most {furthest} of {events} in order)")
             } else {
                 format!("  covered in {reached}: {name}")
             });
@@ -124,7 +129,8 @@ impl SweepSummary {
                 let first: Vec<String> = first.iter().take(NAMED).map(u64::to_string).collect();
                 let more = if seeds.len() > NAMED { ", ..." } else { "" };
                 let (count, first) = (seeds.len(), first.join(", "));
-                lines.push(format!("  {what} in {count}: {name}: seeds {first}{more}"));
+                let noun = if count == 1 { "seed" } else { "seeds" };
+                lines.push(format!("  {what} in {count}: {name}: {noun} {first}{more}"));
             }
         }
         lines.join("\n") + "\n"
@@ -165,6 +171,22 @@ mod tests {
         insta::assert_snapshot!(summary.words(&[]), @r"
         90000 scenarios: 90000 pass, 0 fail, 0 unknown; in 0 a fault never struck
           so fewer than 1 in 30000 such scenarios fail, with 95 % confidence
+        ");
+    }
+
+    #[test]
+    fn sweep_of_one_scenario_is_told_in_the_singular() {
+        let summary = SweepSummary {
+            runs: 1,
+            violated: 1,
+            broken: SortedMap::from([("durable".to_owned(), vec![3])]),
+            goals: vec![(0, 0)],
+            ..SweepSummary::default()
+        };
+        insta::assert_snapshot!(summary.words(&[("an election", 1)]), @r"
+        1 scenario: 0 pass, 1 fail, 0 unknown; in 0 a fault never struck
+          never covered: an election (at most 0 of 1 event in order)
+          violated in 1: durable: seed 3
         ");
     }
 

@@ -43,12 +43,13 @@ pub fn render(
     };
     let mut text = format!(
         "# Bug detection: `{mode}`\n\n{} injected bug of the mode, and the number of generated scenarios (seeds {first}, {} and so on) until \
-         one fails. That one is shrunk. Made by `{command}`, the same on every machine.\n\n{} of {} are found{medians}.\n\n\
+         one fails. That one is shrunk. Made by `{command}`, the same on every machine.\n\n{} of {} {} found{medians}.\n\n\
          | bug | seeds | violated | faults | nodes |\n|---|---:|---|---:|---:|\n",
         only.map_or("Every", |_| "One"),
         first + 1,
         found.len(),
-        bugs.len()
+        bugs.len(),
+        if found.len() == 1 { "is" } else { "are" }
     );
     for (name, found) in bugs {
         let _ = match found {

@@ -7,6 +7,7 @@ use anstream::adapter::strip_str;
 use netsplit_testbed::run::{Runnable, Summary, Verdict, percentile};
 use netsplit_testbed::world::runtime::Backend;
 
+use super::counted;
 use super::verdict::{command, identity, replay, title};
 
 /// A scenario as a JUnit test case.
@@ -187,9 +188,11 @@ pub fn summary(rows: &[(&dyn Runnable, Summary)], program: &str, backend: Backen
         .collect();
     let seeds: usize = rows.iter().map(|(_, summary)| summary.seeds).sum();
     let mut text = format!(
-        "## netsplit\n\n{} of {} scenarios pass, in {seeds} runs.\n",
+        "## netsplit\n\n{} of {} {}, in {}.\n",
         rows.len() - wrong.len(),
-        rows.len()
+        counted(rows.len() as u64, "scenario"),
+        if rows.len() == 1 { "passes" } else { "pass" },
+        counted(seeds as u64, "run")
     );
     for (scenario, summary) in wrong {
         let verdict = match summary.verdict {

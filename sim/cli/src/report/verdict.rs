@@ -11,7 +11,7 @@ use netsplit_testbed::run::{Run, Runnable, Summary, Verdict, percentile, served_
 use netsplit_testbed::scenario::Source;
 use netsplit_testbed::world::runtime::Backend;
 
-use super::list_item;
+use super::{counted, list_item};
 
 /// Columns of the table after the name of the scenario and its result, with their smallest widths.
 const COLUMNS: [(&str, usize); 10] = [
@@ -235,12 +235,12 @@ static BUILD: LazyLock<u64> = LazyLock::new(|| {
 /// Service that clients had, in lines: operations, outages, losses and stale answers.
 pub fn service(scenario: &dyn Runnable, run: &Run) -> Vec<String> {
     let mut lines = vec![format!(
-        "{} operations ok ({:.1}/s in the fault phase), {} failed, {} unknown; {} messages; ended at {}",
-        run.ok,
+        "{} ok ({:.1}/s in the fault phase), {} failed, {} unknown; {}; ended at {}",
+        counted(run.ok as u64, "operation"),
         served_per_second(scenario, std::slice::from_ref(run)),
         run.failed,
         run.open,
-        run.messages,
+        counted(run.messages, "message"),
         run.ended
     )];
     if let Some(outage) = run.outages.longest {

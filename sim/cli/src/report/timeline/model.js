@@ -221,6 +221,8 @@ const charge = { operations: new Set(), nodes: new Set(), at: null, name: '' };
 
 const seconds = (at) => `${(at / 1e6).toFixed(6)}s`;
 
+const messageCount = (count) => `${count.toLocaleString('en')} message${count === 1 ? '' : 's'}`;
+
 function span(micros) {
   if (micros >= 1e6) return `${+(micros / 1e6).toFixed(3)} s`;
   if (micros >= 1e3) return `${+(micros / 1e3).toFixed(2)} ms`;

@@ -39,8 +39,8 @@ function draw() {
   Object.assign(document.body.dataset, { drawn: scene.drawn, took: took.toFixed(2) });
   const counted = scene.traffic.reduce((sum, { count }) => sum + count, 0);
   const messages = [
-    counted && `${counted.toLocaleString('en')} messages counted`,
-    scene.arrows.length && `${scene.arrows.length.toLocaleString('en')} messages drawn`,
+    counted && `${messageCount(counted)} counted`,
+    scene.arrows.length && `${messageCount(scene.arrows.length)} drawn`,
   ];
   find('drawn').textContent = [span(view.until - view.from), ...messages.filter(Boolean)].join(', ');
 }

@@ -118,7 +118,7 @@ const COUNTED = 'counted only: --from and --until show each';
 
 function describeTraffic({ lane, from, until, count, gone }) {
   const lost = gone ? `, ${gone} of them lost` : '';
-  const head = `${run.nodes[lane.node]} sends ${count} messages in ${span(until - from)}${lost}`;
+  const head = `${run.nodes[lane.node]} sends ${messageCount(count)} in ${span(until - from)}${lost}`;
   const kinds = run.kinds.map(() => 0);
   const { sent, shown, kind } = messages;
   let one = countWhile(messages.count, (place) => sent[place] < from);
