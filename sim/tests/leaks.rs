@@ -1,8 +1,8 @@
 //! `netsplit run --check-determinism` finds processes that use ambient randomness or the iteration order of a hash map.
-//! This program has its own command line with two such modes.
+//! This program has its own command line with two such modes, and with modes whose mistakes end a run.
 
 use std::fmt;
-use std::process::{Command, ExitCode};
+use std::process::{Command, ExitCode, Output};
 use std::sync::Arc;
 use std::{env, fs};
 
@@ -13,13 +13,17 @@ use netsplit::{
 };
 use netsplit_sim::modes::AnyMode;
 
-/// Nodes that send beats. `LEAK` selects the source of nondeterminism.
+/// Nodes that send beats. `LEAK` selects the source of nondeterminism, or another mistake.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 struct Leaky<const LEAK: usize>;
 
 const NOTHING: usize = 0;
 const RANDOMNESS: usize = 1;
 const MAP_ORDER: usize = 2;
+const UNKNOWN_RECEIVER: usize = 3;
+const ZERO_DELAY: usize = 4;
+/// Ambient randomness in a mode that never recovers, so that every run fails.
+const FAILING_RANDOMNESS: usize = 5;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct Node<const LEAK: usize>(Vec<NodeId>);
@@ -78,8 +82,10 @@ impl<const LEAK: usize> Process for Node<LEAK> {
 
     fn step(&mut self, _: Now, input: Input<Leaky<LEAK>>, out: &mut Outbox<Leaky<LEAK>>) {
         match input {
+            Input::Fired(()) if LEAK == UNKNOWN_RECEIVER => out.send(NodeId::server(6), Beat),
+            Input::Fired(()) if LEAK == ZERO_DELAY => out.arm((), Span::ZERO),
             Input::Fired(()) => {
-                let wait = if LEAK == RANDOMNESS {
+                let wait = if LEAK == RANDOMNESS || LEAK == FAILING_RANDOMNESS {
                     ambient_randomness() % 10_000_000
                 } else {
                     5_000_000
@@ -99,7 +105,14 @@ impl<const LEAK: usize> Process for Node<LEAK> {
 }
 
 impl<const LEAK: usize> Mode for Leaky<LEAK> {
-    const NAME: &'static str = ["tight", "leaks_randomness", "leaks_map_order"][LEAK];
+    const NAME: &'static str = [
+        "tight",
+        "leaks_randomness",
+        "leaks_map_order",
+        "unknown_receiver",
+        "zero_delay",
+        "fails_with_randomness",
+    ][LEAK];
     const ABOUT: &'static str = "beats with nondeterministic times or receivers";
     const SERVERS: &'static [NodeClass] = &[NodeClass::alike(1..=9)];
     const OPERATIONS: &'static [Operation<Self>] = &[Operation {
@@ -122,16 +135,26 @@ impl<const LEAK: usize> Mode for Leaky<LEAK> {
     }
 
     fn settled(_: &impl Cluster<Self>) -> Result<(), String> {
+        if LEAK == FAILING_RANDOMNESS {
+            return Err("the beats go on".into());
+        }
         Ok(())
     }
 }
 
-const MODES: [&dyn AnyMode; 3] = [&Leaky::<NOTHING>, &Leaky::<RANDOMNESS>, &Leaky::<MAP_ORDER>];
+const MODES: [&dyn AnyMode; 6] = [
+    &Leaky::<NOTHING>,
+    &Leaky::<RANDOMNESS>,
+    &Leaky::<MAP_ORDER>,
+    &Leaky::<UNKNOWN_RECEIVER>,
+    &Leaky::<ZERO_DELAY>,
+    &Leaky::<FAILING_RANDOMNESS>,
+];
 
 fn main() -> ExitCode {
     if env::args()
         .nth(1)
-        .is_some_and(|arg| arg == "run" || arg == "replay")
+        .is_some_and(|arg| arg == "run" || arg == "replay" || arg == "shrink")
     {
         return netsplit_sim::main(&MODES, &[]);
     }
@@ -149,21 +172,70 @@ fn main() -> ExitCode {
         Trial::test("hash_map_order_is_found_with_first_differing_event", || {
             expect("leaks_map_order", 1, "  - ")
         }),
+        Trial::test("unknown_receiver_is_named_with_the_message", || {
+            expect_violation("unknown_receiver", "sends `beat` to n6, but there is no n6")
+        }),
+        Trial::test("timer_with_zero_delay_is_a_livelock", || {
+            expect_violation("zero_delay", "armed again with a delay of zero")
+        }),
+        Trial::test("shrink_warns_only_of_a_nondeterministic_failure", || {
+            let warning = "seed 0: NOT DETERMINISTIC";
+            expect_warning("fails_with_randomness", "0", warning, true)?;
+            expect_warning("unknown_receiver", "0", warning, false)
+        }),
+        Trial::test("shrink_warns_only_of_a_time_limit_that_it_reached", || {
+            expect_warning("unknown_receiver", "0", "time is up", true)?;
+            expect_warning("unknown_receiver", "3600", "time is up", false)
+        }),
     ];
     libtest_mimic::run(&Arguments::from_args(), trials).exit_code()
+}
+
+/// Scenario of a mode with five servers and no faults.
+fn scenario(mode: &str) -> String {
+    format!(
+        "mode = '{mode}'\nnodes = 5\nseeds = '0..3'\nduration = '1s'\n\
+         workload = {{ clients = 1, rate = '5/s', mix = {{ echo = 1 }} }}\n"
+    )
+}
+
+/// Output of a command of this program for seed 0 of a mode's scenario.
+fn output_of(mode: &str, args: &[&str]) -> Result<Output, Failed> {
+    let folder = tempfile::tempdir()?;
+    fs::write(folder.path().join("leak.toml"), scenario(mode))?;
+    let output = Command::new(env::current_exe()?)
+        .args(args)
+        .args(["leak.toml", "--seed", "0", "--jobs", "1"])
+        .current_dir(&folder)
+        .output()?;
+    Ok(output)
+}
+
+/// Checks that a run of a mode fails with this evidence.
+fn expect_violation(mode: &str, evidence: &str) -> Result<(), Failed> {
+    let output = output_of(mode, &["run"])?;
+    let printed = String::from_utf8_lossy(&output.stdout);
+    if output.status.code() == Some(1) && printed.contains(evidence) {
+        return Ok(());
+    }
+    Err(format!("{output:?}").into())
+}
+
+/// Checks that `shrink` succeeds with a time limit, and whether it prints a warning.
+fn expect_warning(mode: &str, seconds: &str, warning: &str, warns: bool) -> Result<(), Failed> {
+    let output = output_of(mode, &["shrink", "--seconds", seconds])?;
+    let printed = String::from_utf8_lossy(&output.stderr);
+    if output.status.success() && printed.contains(warning) == warns {
+        return Ok(());
+    }
+    Err(format!("{output:?}").into())
 }
 
 /// Runs a scenario of a mode with this program, and checks the exit code, the output and the JUnit file.
 fn expect(mode: &str, code: i32, text: &str) -> Result<(), Failed> {
     let folder = tempfile::tempdir()?;
     let file = folder.path().join("leak.toml");
-    fs::write(
-        &file,
-        format!(
-            "mode = '{mode}'\nnodes = 5\nseeds = '0..3'\nduration = '1s'\n\
-             workload = {{ clients = 1, rate = '5/s', mix = {{ echo = 1 }} }}\n"
-        ),
-    )?;
+    fs::write(&file, scenario(mode))?;
     let output = Command::new(env::current_exe()?)
         .arg("run")
         .arg(&file)
