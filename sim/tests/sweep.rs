@@ -2,6 +2,7 @@
 #![cfg(feature = "modes")]
 
 use std::ops::{ControlFlow, Range};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use netsplit::caspaxos::CasPaxos;
 use netsplit::session_data::SessionData;
@@ -207,32 +208,41 @@ fn shrunk_failure_is_valid_and_deterministic() {
 /// Under some seeds each of several partitions has its part in the stale read; under others the first one is enough.
 #[test]
 fn shrinker_goes_on_from_another_seed_with_fewer_faults() {
+    /// Number of seeds that a single step tries. Only the search for another seed gets further.
+    const SEEDS_OF_A_STEP: u64 = 30;
     let text = "
         mode = 'raft'
         nodes = 3
         seeds = '0..8'
-        duration = '60s'
+        duration = '16s'
         bug = 'serves_stale_read'
         workload = { clients = 4, rate = '100/s', mix = { put = 1, get = 1 } }
-        fault = [
-            { at = '5s', every = '5s', for = '1s', partition = ['leader', 'others'] },
-            { at = '7s', for = '10s', slow_link = { from = 'n1', to = 'n2', factor = 50 } },
-        ]
+        fault = [{ at = '1s', every = '2s', for = '1s', partition = ['leader', 'others'] }]
     ";
-    let shrinker = Shrinker {
-        modes: &modes::SHIPPED,
-        threads: 2,
-        events: 20_000_000,
-        enough: &|| false,
-    };
     let source = Source::new("sticks.toml", text);
-    let failure = |seed| shrinker.first(&source, seed).expect("it can be read");
-    let sticks =
-        |seed: &u64| failure(*seed).is_some_and(|it| shrinker.shrink(it, |_| {}).faults() > 1);
-    let first = (0..32).find(sticks).and_then(failure);
-    let first = first.expect("the failure of some seed needs several faults");
-    let smallest = shrinker.shrink_with_other_seeds(&first, |_| {});
-    assert_eq!(smallest.faults(), 1, "{}", smallest.source().text);
+    let goes_on = |seed: u64| {
+        // Shrinking stops at the first other seed or at one fault, since the later passes are slow.
+        let is_decided = AtomicBool::new(false);
+        let shrinker = Shrinker {
+            modes: &modes::SHIPPED,
+            threads: 2,
+            events: 20_000_000,
+            enough: &|| is_decided.load(Ordering::Relaxed),
+        };
+        let Some(first) = shrinker.first(&source, seed).expect("it can be read") else {
+            return false;
+        };
+        let smaller = shrinker.shrink_with_other_seeds(&first, |failure| {
+            if failure.run.seed != seed || failure.run.faults.len() <= 1 {
+                is_decided.store(true, Ordering::Relaxed);
+            }
+        });
+        smaller.run.seed >= seed + SEEDS_OF_A_STEP && smaller.run.faults.len() == 1
+    };
+    assert!(
+        (0..400).any(goes_on),
+        "no failure went on from a distant seed with one fault"
+    );
 }
 
 /// Whenever the budget ends, the many partitions of the run have not replaced the one that is written.
