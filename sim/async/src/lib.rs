@@ -116,6 +116,32 @@
 //!
 //! A test of one line keeps a scenario: `netsplit_sim::assert_scenario(&[&Async::new(Store)], &source)`.
 //!
+//! # An injected bug of your own
+//!
+//! `bug` and `--bug` know only `skip_sync`. Make your own bug an option: implement [`Service`], since [`KeyValue`] has no options,
+//! and set [`Service::Options`] to a type like this one. It needs `serde` with the feature `derive`.
+//!
+//! ```
+//! #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, serde::Serialize, serde::Deserialize)]
+//! #[serde(default, deny_unknown_fields)]
+//! struct Options {
+//!     /// Injected bug: the primary responds before its backups have the write.
+//!     responds_early: bool,
+//! }
+//! ```
+//!
+//! [`Service::server`] passes `node.options.responds_early` to the service. A scenario switches the bug on, and expects the violation:
+//!
+//! ```toml
+//! [options]
+//! responds_early = true
+//!
+//! [expect]
+//! violated = "linearizable"
+//! ```
+//!
+//! A sweep leaves the option off, unless [`Service::GENERATOR`] has `options: &[&["responds_early = true"]]`.
+//!
 //! # A replicated service with `hyper`
 //!
 //! `sim/guests/kv_http/` is a primary with backups that speak HTTP through `hyper`, as published. `src/service/` is the whole service.
