@@ -244,6 +244,16 @@ fn path_without_scenarios_is_rejected() {
 }
 
 #[test]
+fn misspelled_scenario_is_rejected_with_suggestion() {
+    for path in ["raft/leader_cutoff", "scenarios/raft/leader_cutoff.toml"] {
+        let output = netsplit(&["run", path]);
+        let error = String::from_utf8_lossy(&output.stderr);
+        assert_eq!(output.status.code(), Some(3), "{error}");
+        assert!(error.contains("mean `raft/leader_cut_off`?"), "{error}");
+    }
+}
+
+#[test]
 fn folder_with_the_extension_of_a_scenario_is_searched() {
     let folder = tempfile::tempdir().expect("a folder for the scenario");
     let below = folder.path().join("old.toml");

@@ -294,13 +294,26 @@ impl Testbed<'_> {
             }
             if sources.len() == before {
                 return Err(miette::miette!(
-                    help = "name a .toml file or a folder of them",
+                    help = self.path_help(path),
                     "{}: no scenario there",
                     path.display()
                 ));
             }
         }
         Ok(sources)
+    }
+
+    /// Help for a path without scenarios: the nearest embedded scenario of the same folder, if any is similar.
+    fn path_help(&self, path: &Path) -> String {
+        let title = verdict::title(&Source::new(path.display().to_string(), ""));
+        let (folder, name) = title.split_at(title.rfind('/').map_or(0, |slash| slash + 1));
+        let titles: Vec<String> = self.shipped.iter().map(verdict::title).collect();
+        let below = titles.iter().filter_map(|title| title.strip_prefix(folder));
+        let names: Vec<&str> = below.filter(|name| !name.contains('/')).collect();
+        match nearest(name, &names) {
+            Some(near) => format!("did you mean `{folder}{near}`?"),
+            None => "name a .toml file or a folder of them".to_owned(),
+        }
     }
 
     /// Runs scenarios on the requested seeds or their own, and prints the table.
