@@ -23,6 +23,8 @@ pub(super) struct Timers<T> {
     free: Vec<u32>,
     /// Number of indices at which idle timers are forgotten next.
     limit: usize,
+    /// Index of the timer that was cancelled last.
+    cancelled: Option<u32>,
     draws: Key,
     drawn: u64,
 }
@@ -53,6 +55,7 @@ impl<T: Copy + Eq + Hash> Timers<T> {
             indices: HashTable::new(),
             free: Vec::new(),
             limit: REUSE_FROM,
+            cancelled: None,
             draws,
             drawn: 0,
         }
@@ -87,6 +90,9 @@ impl<T: Copy + Eq + Hash> Timers<T> {
     }
 
     fn add(&mut self, timer: T) -> usize {
+        if self.timers.len() >= REUSE_FROM {
+            self.forget_cancelled();
+        }
         if self.free.is_empty() && self.timers.len() >= self.limit {
             self.forget_idle();
         }
@@ -105,6 +111,21 @@ impl<T: Copy + Eq + Hash> Timers<T> {
         self.indices
             .insert_unique(hash(&timer), index as u32, hash_of);
         index
+    }
+
+    /// Frees the index of the timer that was cancelled last, so that the next one takes over its queued event. One timeout often
+    /// replaces another, and in a large mesh the void events would be a tenth of all memory.
+    fn forget_cancelled(&mut self) {
+        let Some(index) = self.cancelled.take() else {
+            return;
+        };
+        let TimerState { timer, due, .. } = self.timers[index as usize];
+        if due == Time::NEVER
+            && let Ok(entry) = self.indices.find_entry(hash(&timer), |it| *it == index)
+        {
+            entry.remove();
+            self.free.push(index);
+        }
     }
 
     /// Frees the indices of timers that are not set and have no event. An event that was replaced by an earlier one may still name
@@ -126,6 +147,7 @@ impl<T: Copy + Eq + Hash> Timers<T> {
     pub(super) fn cancel(&mut self, timer: T) {
         if let Some(index) = self.index(timer) {
             self.timers[index].due = Time::NEVER;
+            self.cancelled = Some(index as u32);
         }
     }
 
@@ -172,6 +194,7 @@ impl<T: Copy + Eq + Hash> Timers<T> {
         self.timers.clear();
         self.indices.clear();
         self.free.clear();
+        self.cancelled = None;
     }
 }
 
@@ -266,6 +289,25 @@ mod tests {
         timers.cancel(0);
         assert_eq!(timers.on_event(0, at(10)), TimerEvent::Void);
         assert_eq!(timers.on_event(0, at(20)), TimerEvent::Due(REUSE_FROM));
+    }
+
+    #[test]
+    fn new_timer_takes_over_the_event_of_a_cancelled_one() {
+        let mut timers = Timers::new(Key::new(1, Purpose::Timer(0)));
+        for call in 0..REUSE_FROM {
+            timers.set(call, exactly(10), at(0), &CLOCK());
+        }
+        timers.cancel(3);
+        assert_eq!(timers.set(REUSE_FROM, exactly(19), at(1), &CLOCK()), None);
+        timers.cancel(3);
+        assert_eq!(timers.on_event(3, at(10)), TimerEvent::Postponed(at(20)));
+        // A cancelled timer that is set again keeps its event.
+        timers.cancel(4);
+        timers.set(4, exactly(0), at(10), &CLOCK());
+        let next = timers.set(3, exactly(1), at(10), &CLOCK());
+        assert_eq!(next, Some((REUSE_FROM, at(11))));
+        assert_eq!(timers.on_event(4, at(10)), TimerEvent::Due(4));
+        assert_eq!(timers.on_event(3, at(20)), TimerEvent::Due(REUSE_FROM));
     }
 
     #[test]
