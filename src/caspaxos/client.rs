@@ -6,7 +6,7 @@ use netsplit::process::{Config, Damage, Input, Outcome, Process};
 use netsplit::{Incarnation, NodeId, Now, OpId, Outbox};
 use netsplit_common::history_variable::HistoryVariable;
 use netsplit_common::membership::ServerSet;
-use netsplit_common::operation_deadline::OperationDeadline;
+use netsplit_common::operation_deadline::{OperationDeadline, precedes_first_retry};
 
 use super::events::Event;
 use super::message::{Message, Timer};
@@ -162,9 +162,8 @@ impl Client {
         let Some((op, request)) = self.pending.take() else {
             return;
         };
-        // A client whose timeout usually precedes its first retry would stay with a dead server.
         let options = &self.config.options;
-        if options.operation_timeout <= options.retry.midpoint() {
+        if precedes_first_retry(options.operation_timeout, options.retry) {
             self.target = (self.target + 1) % self.config.servers.len();
         }
         out.note(Event::ClientTimeout(request));

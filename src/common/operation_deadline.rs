@@ -1,6 +1,6 @@
 //! Deadline of a client's operation, by which a check of convergence sees whether the client observes its timeout.
 
-use netsplit::{Cluster, Mode, Time};
+use netsplit::{Cluster, Mode, Span, SpanRange, Time};
 
 use crate::history_variable::HistoryVariable;
 
@@ -38,6 +38,12 @@ impl OperationDeadline {
     pub fn was_missed(&self) -> bool {
         self.0.0.was_missed
     }
+}
+
+/// Whether operations usually time out before their first retry. A client must then change its server at the timeout, or it would
+/// stay with a dead one.
+pub fn precedes_first_retry(timeout: Span, retry: SpanRange) -> bool {
+    timeout.as_nanos() <= retry.min.as_nanos().midpoint(retry.max.as_nanos())
 }
 
 /// Checks that no client has gone on with an operation after its timeout.

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use netsplit::kv;
 use netsplit::process::{Config, Damage, Input, Outcome, Process};
 use netsplit::{Incarnation, NodeId, Now, OpId, Outbox};
+use netsplit_common::operation_deadline::precedes_first_retry;
 
 use super::Raft;
 use super::events::Event;
@@ -38,6 +39,8 @@ struct PendingRequest {
     after: Index,
     /// Whether the target comes from a redirect, and has not been tried since.
     redirected: bool,
+    /// Whether it was sent again, so that the target had only a part of the timeout.
+    was_resent: bool,
 }
 
 impl Process for Client {
@@ -129,6 +132,7 @@ impl Client {
             request,
             after: self.known_commit,
             redirected: false,
+            was_resent: false,
         });
         if self.config.options.follower_reads && is_read(&request) {
             self.target = (self.target + 1) % self.config.servers.len();
@@ -223,9 +227,10 @@ impl Client {
     }
 
     fn on_retry(&mut self, out: &mut Outbox<Raft>) {
-        let Some(pending) = &self.pending else {
+        let Some(pending) = &mut self.pending else {
             return;
         };
+        pending.was_resent = true;
         self.late_responder = None;
         if !pending.redirected {
             self.target = (self.target + 1) % self.config.servers.len();
@@ -233,11 +238,12 @@ impl Client {
         self.send_request(out);
     }
 
-    /// Turns to the next server if the timeout usually precedes the first retry, since the client would stay with a dead one otherwise.
+    /// Gives up, and turns away from a server that was silent for the whole of a short timeout.
     fn on_give_up(&mut self, out: &mut Outbox<Raft>) {
         let options = &self.config.options;
-        let has_tried_target = self.pending.as_ref().is_some_and(|it| !it.redirected);
-        if has_tried_target && options.give_up <= options.retry.midpoint() {
+        let pending = self.pending.as_ref();
+        let is_first_attempt = pending.is_some_and(|it| !it.redirected && !it.was_resent);
+        if is_first_attempt && precedes_first_retry(options.give_up, options.retry) {
             self.target = (self.target + 1) % self.config.servers.len();
         }
         self.on_timeout(out);

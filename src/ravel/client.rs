@@ -5,7 +5,7 @@ use std::sync::Arc;
 use netsplit::process::{Config, Damage, Input, Outcome, Process};
 use netsplit::{Incarnation, NodeId, Now, OpId, Outbox};
 use netsplit_common::history_variable::HistoryVariable;
-use netsplit_common::operation_deadline::OperationDeadline;
+use netsplit_common::operation_deadline::{OperationDeadline, precedes_first_retry};
 
 use super::Ravel;
 use super::events::Event;
@@ -178,9 +178,8 @@ impl Client {
         let Some(pending) = self.pending.take() else {
             return;
         };
-        // A client whose timeout usually precedes its first retry would stay with a dead admin.
         let options = &self.config.options;
-        if options.operation_timeout <= options.retry.midpoint() {
+        if precedes_first_retry(options.operation_timeout, options.retry) {
             self.retries += 1;
         }
         out.note(Event::RequestTimeout(pending.request));

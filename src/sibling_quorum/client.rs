@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use netsplit::process::{Config, Damage, Input, Outcome, Process};
 use netsplit::{Incarnation, NodeId, Now, OpId, Outbox, SortedMap, Time};
+use netsplit_common::operation_deadline::precedes_first_retry;
 
 use super::SiblingQuorum;
 use super::events::Event;
@@ -333,9 +334,8 @@ impl Client {
     }
 
     fn on_operation_timeout(&mut self, now: Now, out: &mut Outbox<SiblingQuorum>) {
-        // A client whose timeout usually precedes its first retry would stay with a dead primary.
         let options = &self.config.options;
-        if options.operation_timeout <= options.request_timeout.midpoint() {
+        if precedes_first_retry(options.operation_timeout, options.request_timeout) {
             self.leave_silent_node(now, out);
         }
         let Some(pending) = self.pending.take() else {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use netsplit::process::{Config, Damage, Input, Outcome, Process};
 use netsplit::{Incarnation, NodeId, Now, OpId, Outbox, Span, Time};
 use netsplit_common::history_variable::HistoryVariable;
+use netsplit_common::operation_deadline::precedes_first_retry;
 
 use super::ZoneSync;
 use super::events::Event;
@@ -227,8 +228,7 @@ impl Client {
             return;
         };
         let options = &self.config.options;
-        // A client whose timeout usually precedes its first retry would stay with a dead node.
-        if options.operation_timeout <= options.request_timeout.midpoint() {
+        if precedes_first_retry(options.operation_timeout, options.request_timeout) {
             self.next_target();
             self.keeps_target = true;
         }

@@ -337,11 +337,6 @@ impl SpanRange {
         SpanRange { min, max }
     }
 
-    /// Mean of both ends.
-    pub const fn midpoint(self) -> Span {
-        Span(self.min.0.midpoint(self.max.0))
-    }
-
     /// Exactly `span`.
     pub const fn exactly(span: Span) -> SpanRange {
         SpanRange {
@@ -393,7 +388,13 @@ impl FromStr for SpanRange {
 
     fn from_str(text: &str) -> Result<SpanRange, BadSpan> {
         let Some((min, max)) = text.split_once("..") else {
-            return Ok(SpanRange::exactly(text.parse()?));
+            let has_dash = text.trim().chars().skip(1).any(|it| it == '-' || it == '–');
+            return match text.parse() {
+                Err(_) if has_dash => Err(BadSpan(format!(
+                    "`{text}` is not a range: write two dots and both units, as in `3s..4s`"
+                ))),
+                span => span.map(SpanRange::exactly),
+            };
         };
         let (min, max): (Span, Span) = (min.parse()?, max.parse()?);
         if min > max {
@@ -423,6 +424,14 @@ impl Serialize for SpanRange {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn range_with_a_dash_is_refused_with_the_right_form() {
+        for text in ["1-2s", "1s – 2s"] {
+            let error = text.parse::<SpanRange>().unwrap_err();
+            assert!(error.0.contains("`3s..4s`"), "{error}");
+        }
+    }
 
     #[test]
     fn spans_are_read_with_their_unit() {
