@@ -75,9 +75,9 @@ pub(super) struct Lease {
     pub(super) until: Option<Time>,
     /// Last renewal that was requested and not granted yet, with the time of the request.
     requested: Option<(u64, Time)>,
-    /// True if the last grant came too late. The first renewal of a controller takes several round trips, so a primary that turned
-    /// to the next one at each heartbeat would never get a lease on a slow network.
-    is_slow: bool,
+    /// Number of grants in a row that came too late. The first renewal of a controller takes several round trips, so a primary that
+    /// turned to the next one at each heartbeat would never get a lease on a slow network. A single one may be from a paused controller.
+    late_grants: u8,
     /// Number of renewals that were requested.
     renewals: u64,
     /// Index of the controller that is asked.
@@ -251,7 +251,7 @@ impl Replica {
         out.arm(Timer::Heartbeat(self.group), self.config.options.heartbeat);
         let lease = &mut state.lease;
         let requested_at = lease.requested_at();
-        let timeout = match lease.is_slow {
+        let timeout = match lease.late_grants > 1 {
             true => RENEWAL_TIMEOUT.max(self.config.options.lease / 2),
             false => RENEWAL_TIMEOUT,
         };
@@ -298,8 +298,11 @@ impl Replica {
         };
         state.lease.last_heard = now.mono;
         let requested = state.lease.requested;
-        state.lease.is_slow =
-            state.epoch == epoch && requested.is_some_and(|(number, _)| renewal < number);
+        let is_late = state.epoch == epoch && requested.is_some_and(|(number, _)| renewal < number);
+        state.lease.late_grants = match is_late {
+            true => state.lease.late_grants.saturating_add(1),
+            false => 0,
+        };
         if let Some((_, at)) =
             requested.filter(|(number, _)| (state.epoch, *number) == (epoch, renewal))
         {
