@@ -11,6 +11,12 @@ use super::member::{Action, ProposerEvent, Register};
 use super::message::Message;
 use super::state::{Answer, Change, ChangeOutcome, RegisterState};
 
+/// Factor of a proposer's longest waits: 2 from the eighth retry on, and doubled after every 4 more, up to 16. If a round takes longer
+/// than the timeouts allow for, proposers would preempt each other without end.
+fn slowdown(attempts: u32) -> u64 {
+    1 << (attempts.saturating_sub(4) / 4).min(4)
+}
+
 /// State of a proposer.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Proposer<V> {
@@ -139,7 +145,7 @@ impl<V: Clone + Eq> Register<V> {
         } else {
             self.proposer.highest_count = ballot.count;
         }
-        self.arm(self.timeouts.patience, actions);
+        self.arm(self.patience(attempts), actions);
         self.proposer.proposal = Some(Proposal {
             pending,
             ballot,
@@ -258,7 +264,7 @@ impl<V: Clone + Eq> Register<V> {
         let Some(proposal) = self.proposer.proposal.as_mut() else {
             return;
         };
-        let ballot = proposal.ballot;
+        let (ballot, attempts) = (proposal.ballot, proposal.attempts);
         let mut accepted = Vec::new();
         // Before the own record, so that the request waits only for the flush of the own promise, which the majority includes.
         let message = Message::Accept {
@@ -286,7 +292,7 @@ impl<V: Clone + Eq> Register<V> {
         if holds {
             actions.push(Action::Write(Record::Accepted(ballot, held)));
         }
-        self.arm(self.timeouts.patience, actions);
+        self.arm(self.patience(attempts), actions);
         self.count_accepted(actions);
         self.count_refused(actions);
     }
@@ -381,9 +387,16 @@ impl<V: Clone + Eq> Register<V> {
         if let Some(proposal) = &mut self.proposer.proposal {
             proposal.phase = Phase::BackingOff;
             let SpanRange { min, max } = self.timeouts.backoff;
-            let backoff = SpanRange::new(min, max * (1 << proposal.attempts.min(4)));
+            let factor = (1 << proposal.attempts.min(4)) * slowdown(proposal.attempts);
+            let backoff = SpanRange::new(min, max * factor);
             self.arm(backoff, actions);
         }
+    }
+
+    /// Time to wait for replies. While a member is down, refusals alone may never end a ballot, so this is a backoff too.
+    fn patience(&self, attempts: u32) -> SpanRange {
+        let SpanRange { min, max } = self.timeouts.patience;
+        SpanRange::new(min, max * slowdown(attempts))
     }
 
     /// Continues after a timeout. If no member refused, the request is sent again with the same ballot, so that replies that
@@ -395,7 +408,7 @@ impl<V: Clone + Eq> Register<V> {
         if !proposal.refused.is_empty() {
             return self.propose(proposal.pending, proposal.attempts + 1, actions);
         }
-        let ballot = proposal.ballot;
+        let (ballot, attempts) = (proposal.ballot, proposal.attempts);
         let (message, replied) = match &proposal.phase {
             Phase::Preparing { promised, .. } => (Message::Prepare { ballot }, promised.clone()),
             Phase::Accepting { accepted, held, .. } => {
@@ -418,7 +431,7 @@ impl<V: Clone + Eq> Register<V> {
                 pass,
             });
         }
-        self.arm(self.timeouts.patience, actions);
+        self.arm(self.patience(attempts), actions);
     }
 
     fn broadcast(&self, message: &Message<V>, pass: bool, actions: &mut Vec<Action<V>>) {
