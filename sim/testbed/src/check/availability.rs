@@ -48,9 +48,12 @@ pub fn check(
     let within = |request: &ServedRequest| {
         let (from, until) = (request.invoked_at, request.invoked_at + bounds.within);
         let is_meanwhile = |other: &&ServedRequest| {
+            // Servers may go on for a while with a request that its operator has given up.
+            let abandoned_at = other.given_up_at.map(|at| at + bounds.recovery);
+            let ended_at = other.answered_at.or(abandoned_at);
             other.op != request.op
                 && other.invoked_at <= until
-                && other.answered_at.is_none_or(|at| at >= from)
+                && ended_at.is_none_or(|at| at >= from)
         };
         let disturbances = by_operators.iter().filter(is_meanwhile).count();
         bounds.within + bounds.per_operator_request * disturbances as u64
@@ -77,11 +80,18 @@ pub fn check(
             op,
             invoked_at,
             answered_at,
-            ..
+            given_up_at,
         } = request;
-        let answer = answered_at.map_or("no response".into(), |at| {
-            format!("a response only after {}", at.since(*invoked_at))
-        });
+        let answer = match (answered_at, given_up_at) {
+            (Some(at), _) => format!("a response only after {}", at.since(*invoked_at)),
+            (None, Some(at)) if *at < *invoked_at + within(request) => {
+                format!(
+                    "no response before its timeout of {}",
+                    at.since(*invoked_at)
+                )
+            }
+            (None, _) => "no response".into(),
+        };
         format!(
             "{client} invoked {op} at {invoked_at}, and got {answer}, although no fault was active (expected: within {})",
             within(request)
@@ -142,8 +152,14 @@ mod tests {
             ..request(invoked, answered)
         };
         let before = by_operator(100, Some(199));
+        let given_up = |at| ServedRequest {
+            given_up_at: Some(ms(at)),
+            ..by_operator(100, None)
+        };
         for (operators, last) in [
             (&[before][..], 300),
+            (&[given_up(149)], 300),
+            (&[given_up(150)], 320),
             (
                 &[by_operator(100, Some(200)), by_operator(300, None), before],
                 340,
