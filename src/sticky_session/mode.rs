@@ -462,9 +462,6 @@ impl Mode for StickySession {
     }
 
     /// A database that has lost its disk gets everything from the other one. If that is not complete, only backups are left.
-    ///
-    /// The count applies to servers of any class. With fewer than 3 backup stores, the loss of one ends all progress, but a
-    /// count of 0 would also refuse the loss of a database, which such a cluster survives.
     fn fault_model(config: &Config<StickySession>) -> FaultModel {
         FaultModel {
             lost_servers: config.options.database.restore.into(),
@@ -473,6 +470,13 @@ impl Mode for StickySession {
             clocks_apart: None,
             queue_missed: Span::ZERO,
         }
+    }
+
+    /// A backup store does not rejoin without its disk, and a majority of fewer than 3 is all of them.
+    fn needed_disks(config: &Config<StickySession>) -> Vec<NodeId> {
+        let servers = config.servers.iter().copied();
+        let stores: Vec<NodeId> = servers.filter(|id| id.letter() == BACKUP).collect();
+        if stores.len() < 3 { stores } else { Vec::new() }
     }
 
     /// All load balancers, one application server, both databases and a majority of the backup stores are needed, but no cache.

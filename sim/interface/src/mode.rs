@@ -145,6 +145,11 @@ pub trait Mode: Protocol {
         Self::envelope(config)
     }
 
+    /// Servers that must keep their disks, whatever [`FaultModel::lost_servers`] permits. Default none.
+    fn needed_disks(_config: &Config<Self>) -> Vec<NodeId> {
+        Vec::new()
+    }
+
     /// Timeouts within which other servers have to answer, or the system makes no progress even without faults. A scenario
     /// whose round trips are longer gets a warning. Default none.
     fn answer_timeouts(_config: &Config<Self>) -> Vec<AnswerTimeout> {

@@ -104,7 +104,7 @@ impl Validator<'_> {
             }
             let (name, round_trip) = (self.mode.name, timeout.round_trip);
             let message = format!(
-                "a round trip between servers takes {fastest} or more, and {name} makes no progress from {round_trip} on"
+                "a round trip between servers takes {fastest} or more, and {name} makes little or no progress from {round_trip} on"
             );
             let remedy = match timeout.option {
                 Some(option) => format!("raise `{option}` under [options], or lower the latency"),

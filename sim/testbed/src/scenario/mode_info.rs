@@ -86,6 +86,8 @@ impl ActionInfo {
 pub struct Contract {
     /// Faults that it survives.
     pub fault_model: FaultModel,
+    /// Servers that must keep their disks.
+    pub needed_disks: Vec<NodeId>,
     /// Names of its guarantees.
     pub guarantees: Vec<&'static str>,
     /// Recovery timeout.
@@ -108,6 +110,7 @@ impl Contract {
         }
         Contract {
             fault_model: M::fault_model(config),
+            needed_disks: M::needed_disks(config),
             guarantees,
             recovery_timeout: M::calm_budget(config),
             uses_dns: M::uses_dns(config),

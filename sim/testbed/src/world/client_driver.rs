@@ -75,6 +75,9 @@ impl Environment<'_> {
         if self.clients.workload.is_recovering() {
             return;
         }
+        if self.schedule.has_waiting() && self.clients.open[client].is_none() {
+            self.begin_waiting_steps(nodes);
+        }
         if self.clients.open[client].is_some() {
             self.clients.overdue[client] = true;
             return;

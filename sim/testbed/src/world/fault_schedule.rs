@@ -115,6 +115,12 @@ pub(super) struct ScheduledFault {
     pub(super) parts: Vec<ScheduledPart>,
 }
 
+impl ScheduledFault {
+    fn is_step(&self) -> bool {
+        matches!(self.kind, Fault::Step { .. })
+    }
+}
+
 /// Part of a fault that begins and ends at one time.
 pub(super) struct ScheduledPart {
     /// Affected slots, by group of targets.
@@ -194,6 +200,12 @@ impl FaultSchedule {
         !self.triggers.is_empty()
     }
 
+    /// Whether a fault waits for an event or for a target, and can still begin.
+    #[inline]
+    pub(super) fn has_waiting(&self) -> bool {
+        !self.waiting.is_empty() && !self.over
+    }
+
     /// Whether an earlier fault of the same specification still waits for its event or for a target. In that case this one is
     /// skipped.
     fn is_skipped(&self, fault: usize) -> bool {
@@ -210,6 +222,10 @@ impl Environment<'_> {
             return;
         }
         let this = &self.schedule.faults[fault];
+        if this.is_step() && this.began_at < Time::NEVER {
+            // It has found a client since its last attempt.
+            return;
+        }
         let spec = this.spec;
         if this.after.is_some() && this.that_node.is_none() {
             self.schedule.waiting.insert(spec, fault);
@@ -219,7 +235,7 @@ impl Environment<'_> {
         let Some(groups) = self.bind(nodes, fault) else {
             self.schedule.waiting.insert(spec, fault);
             let this = &mut self.schedule.faults[fault];
-            if this.after.is_some() && !matches!(this.kind, Fault::Step { .. }) {
+            if this.after.is_some() && !this.is_step() {
                 // The event has passed, so the fault waits for the next one. A step waits for a client that is free.
                 this.that_node = None;
                 self.schedule.triggers.push(fault);
@@ -228,6 +244,27 @@ impl Environment<'_> {
             }
             return;
         };
+        self.begin_bound(nodes, fault, groups);
+    }
+
+    /// Begins the steps that wait for a free client. A saturated client is free only for an instant, which their retries miss.
+    #[cold]
+    pub(super) fn begin_waiting_steps(&mut self, nodes: &mut dyn Processes) {
+        let FaultSchedule {
+            waiting, faults, ..
+        } = &self.schedule;
+        let is_due = |fault: &usize| faults[*fault].is_step() && faults[*fault].obstacle.is_some();
+        let due: Vec<usize> = waiting.values().copied().filter(is_due).collect();
+        for fault in due {
+            if let Some(groups) = self.bind(nodes, fault) {
+                self.begin_bound(nodes, fault, groups);
+            }
+        }
+    }
+
+    /// Begins a fault whose targets are bound.
+    fn begin_bound(&mut self, nodes: &mut dyn Processes, fault: usize, groups: Vec<Vec<usize>>) {
+        let spec = self.schedule.faults[fault].spec;
         self.schedule.waiting.remove(&spec);
         if self
             .schedule
@@ -346,6 +383,10 @@ impl Environment<'_> {
     fn may_lose_disks(&self, slots: &[usize]) -> bool {
         if !self.setup.expect.violated.is_empty() {
             return true;
+        }
+        let needed = &self.setup.contract.needed_disks;
+        if slots.iter().any(|slot| needed.contains(&self.ids[*slot])) {
+            return false;
         }
         let lost = |slot: &usize| {
             self.machines[*slot].boot_failed || self.machines[*slot].disk_ever_damaged
