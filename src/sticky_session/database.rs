@@ -28,6 +28,8 @@ pub struct Database {
     /// The other database.
     pub(super) peer: NodeId,
     pub(super) backup_stores: Vec<NodeId>,
+    /// Index of the backup store that gets a lease request first: the last one that answered, so that a dead one delays one renewal only.
+    pub(super) first_store: usize,
     /// The log and its state.
     pub log: Log,
     /// Whether the disk was lost, and no data of the master was received since.
@@ -84,6 +86,7 @@ impl Database {
                 .find(|id| *id != me.node)
                 .expect("a system has two databases"),
             backup_stores: of(BACKUP).collect(),
+            first_store: me.node.number() as usize,
             lost_disk: log.is_err(),
             log: log.unwrap_or_default(),
             lease: None,
@@ -161,7 +164,7 @@ impl Database {
                 made,
                 version,
                 lease,
-            } => self.on_lease_result(now, id, made, (version, lease), out),
+            } => self.on_lease_result(now, from, id, made, (version, lease), out),
             Message::Backup(backup) => self.on_backup(from, backup),
             message => self.on_master_message(now, from, message, out),
         }

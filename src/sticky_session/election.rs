@@ -74,8 +74,8 @@ impl Database {
 
     fn send_lease_request(&self, out: &mut Outbox<StickySession>) {
         if let Some(pending) = &self.pending {
-            let first = self.me.node.number() as usize;
-            let store = self.backup_stores[(first + pending.attempts) % self.backup_stores.len()];
+            let turn = self.first_store + pending.attempts;
+            let store = self.backup_stores[turn % self.backup_stores.len()];
             let change = pending.change.clone();
             out.send(store, Message::LeaseRequest(pending.id, change));
             out.arm(Timer::LeaseRequest, self.config.options.database.answer);
@@ -239,6 +239,7 @@ impl Database {
     pub(super) fn on_lease_result(
         &mut self,
         now: Now,
+        from: NodeId,
         id: ChangeId,
         made: bool,
         (version, lease): (Version, MasterLease),
@@ -247,6 +248,8 @@ impl Database {
         let Some(pending) = self.pending.take_if(|pending| pending.id == id) else {
             return;
         };
+        let store = self.backup_stores.iter().position(|store| *store == from);
+        self.first_store = store.unwrap_or(self.first_store);
         out.disarm(Timer::LeaseRequest);
         let before = self.lease;
         if before.is_none_or(|before| before.version != version) {

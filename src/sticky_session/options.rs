@@ -89,7 +89,7 @@ pub struct Database {
     pub leader_lease: Span,
     /// How long the replica waits for a renewal before it takes the lease over. Default 10s.
     pub lock_ttl: Span,
-    /// How long a backup store has to answer. Default 300ms.
+    /// How long a backup store has to answer, which takes three round trips, before the next one is asked too. Default 300ms.
     pub answer: Span,
     /// Interval at which each database sends a snapshot to the backup stores. Default 60s.
     pub backup: Span,
