@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use super::changes::remove_file;
 use super::disk::normalized;
-use super::stat::{FileType, Metadata, below, check_no_file_in, metadata};
+use super::stat::{FileType, Metadata, below, check_no_file_in, metadata, resolved};
 use crate::context::system;
 
 /// Creates a directory.
@@ -39,9 +39,9 @@ pub async fn create_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
 /// Removes a directory without entries.
 ///
 /// # Errors
-/// `DirectoryNotEmpty`, or `NotADirectory` for a file.
+/// `DirectoryNotEmpty`, `NotADirectory` for a file, or `NotFound` for an empty path.
 pub async fn remove_dir(path: impl AsRef<Path>) -> io::Result<()> {
-    let path = normalized(path.as_ref());
+    let path = resolved(path.as_ref())?;
     system(|system| {
         check_no_file_in(&system.disk, &path)?;
         if below(&system.disk, &path).next().is_some() {
@@ -55,9 +55,9 @@ pub async fn remove_dir(path: impl AsRef<Path>) -> io::Result<()> {
 /// Removes a directory with everything below it.
 ///
 /// # Errors
-/// `NotADirectory` for a file, or those of the disk.
+/// `NotADirectory` for a file, `NotFound` for an empty path, or those of the disk.
 pub async fn remove_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
-    let path = normalized(path.as_ref());
+    let path = resolved(path.as_ref())?;
     system(|system| check_no_file_in(&system.disk, &path))?;
     let files: Vec<PathBuf> = system(|system| {
         let disk = &mut system.disk;
@@ -82,9 +82,9 @@ pub struct DirEntry(PathBuf);
 /// A directory that does not exist has no entries, since it may have been forgotten.
 ///
 /// # Errors
-/// `NotADirectory` for a file.
+/// `NotADirectory` for a file, or `NotFound` for an empty path.
 pub async fn read_dir(path: impl AsRef<Path>) -> io::Result<ReadDir> {
-    let (given, folder) = (path.as_ref(), normalized(path.as_ref()));
+    let (given, folder) = (path.as_ref(), resolved(path.as_ref())?);
     let depth = folder.components().count();
     system(|system| {
         check_no_file_in(&system.disk, &folder)?;

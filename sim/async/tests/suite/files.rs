@@ -208,6 +208,9 @@ fn directory_is_created_listed_synced_and_removed() {
             kind(fs::remove_dir("/data").await),
             ErrorKind::DirectoryNotEmpty
         );
+        assert_eq!(kind(fs::remove_dir_all("").await), ErrorKind::NotFound);
+        assert_eq!(kind(fs::remove_dir("").await), ErrorKind::NotFound);
+        assert_eq!(kind(fs::read_dir("").await.map(drop)), ErrorKind::NotFound);
         fs::remove_dir_all("/data").await.unwrap();
         assert!(!fs::try_exists("/data").await.unwrap());
     });
