@@ -48,7 +48,11 @@ fn code(folders: &[&str]) -> Vec<(String, Vec<String>)> {
     };
     let read = |path: PathBuf| {
         let text = fs::read_to_string(&path).expect("sources can be read");
-        let lines = text.lines().take_while(|line| *line != "#[cfg(test)]");
+        let all: Vec<&str> = text.lines().collect();
+        // Code goes on behind a line such as `mod tests;`.
+        let is_tests = |pair: &[&str]| pair[0] == "#[cfg(test)]" && !pair[1].ends_with(';');
+        let end = all.windows(2).position(is_tests).unwrap_or(all.len());
+        let lines = all.into_iter().take(end);
         let lines = lines.filter(|line| !line.trim_start().starts_with("//"));
         let path = path.strip_prefix(root()).expect("it is in the repository");
         (
