@@ -135,7 +135,7 @@ fn check_cluster(
         term: leader.durable.term,
         members,
     };
-    // A leader that announces itself only once reports no later term or members.
+    // If leaders announce themselves only once, an admin may stay behind. That counts only where operations fail for it.
     let is_behind = |admin: &Admin| {
         admin.config.options.repeated_notices && admin.leaders.get(&id) != Some(&present)
     };
