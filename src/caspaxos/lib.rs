@@ -23,7 +23,7 @@
 //! number of nodes, as long as disks keep what they flushed. With a majority up and connected the store makes progress.
 //! *Not guaranteed:* progress without a majority; short waits when many clients change one key at once; cheap reads;
 //! transactions over several keys; bounded memory. A deleted key keeps its register, and each key keeps a record of every
-//! client that changed it. Competing proposers can preempt each other without end unless the longest backoff, 256 times the
+//! client that changed it. Competing proposers can preempt each other without end unless the longest backoff, 16 times the
 //! upper end of `backoff`, lasts several round trips and flushes.
 //!
 //! *Invariants:* see [`invariants`].

@@ -284,7 +284,7 @@ impl Mode for CasPaxos {
     }
 
     /// One operation until its timeout, ten requests without response, ten rounds without a quorum, and two proposers with the
-    /// longest backoff of their first attempts.
+    /// longest backoff.
     fn calm_budget(config: &Config<CasPaxos>) -> Span {
         let options = &config.options;
         options.operation_timeout

@@ -66,7 +66,7 @@ const REGISTER_TIMEOUTS: Timeouts = Timeouts {
     backoff: SpanRange::new(Span::millis(5), Span::millis(20)),
 };
 
-/// Round trip from which on controllers preempt each other for ever: the longest backoff is shorter than a proposal.
+/// Round trip from which on controllers preempt each other so often that a primary loses its lease.
 pub(super) const LIVELOCK_ROUND_TRIP: Span = Span::millis(340);
 
 pub(super) fn format(me: NodeId) -> Vec<Record> {

@@ -117,6 +117,7 @@ pub mod failover;
 pub mod group_config;
 mod ids;
 pub mod invariants;
+mod lease;
 pub mod log;
 pub mod membership;
 mod membership_invariants;

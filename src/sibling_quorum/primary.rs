@@ -3,12 +3,13 @@
 use std::collections::VecDeque;
 
 use netsplit::kv::Key;
-use netsplit::{FlushId, NodeId, Now, Outbox, SortedMap, Span, Time};
+use netsplit::{FlushId, NodeId, Now, Outbox, SortedMap};
 
 use super::SiblingQuorum;
 use super::client_requests::PendingRead;
 use super::events::Event;
 use super::group_config::{CopyId, GroupConfig};
+use super::lease::Lease;
 use super::log::{Command, Entries, Entry, Epoch, Seq};
 use super::membership::MembershipChange;
 use super::message::{Payload, Timer};
@@ -62,35 +63,6 @@ pub struct PrimaryState {
     pub(super) first_hash: Seq,
     /// Last response to each client, if the rule S10 is off.
     pub(super) answered: SortedMap<NodeId, (RequestId, Response)>,
-}
-
-/// Time for a controller to record a renewal. If heartbeats are more frequent, a primary that asked another controller at each of
-/// them would make the controllers preempt each other, and would take no renewal for the one that it waits for.
-const RENEWAL_TIMEOUT: Span = Span::millis(200);
-
-/// Lease of a primary.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
-pub(super) struct Lease {
-    /// Expiry by the primary's monotonic clock; none before the first lease.
-    pub(super) until: Option<Time>,
-    /// Last renewal that was requested and not granted yet, with the time of the request.
-    requested: Option<(u64, Time)>,
-    /// Number of grants in a row that came too late. The first renewal of a controller takes several round trips, so a primary that
-    /// turned to the next one at each heartbeat would never get a lease on a slow network. A single one may be from a paused controller.
-    late_grants: u8,
-    /// Number of renewals that were requested.
-    renewals: u64,
-    /// Index of the controller that is asked.
-    pub(super) controller: usize,
-    /// Time of the last message from a controller.
-    pub(super) last_heard: Time,
-}
-
-impl Lease {
-    /// Time of the last requested renewal, unless it was granted.
-    pub(super) fn requested_at(&self) -> Option<Time> {
-        self.requested.map(|(_, at)| at)
-    }
 }
 
 impl Replica {
@@ -196,10 +168,7 @@ impl Replica {
             noop: next,
             durable: next.before(),
             flushes: VecDeque::new(),
-            lease: Lease {
-                last_heard: now.mono,
-                ..Lease::default()
-            },
+            lease: Lease::new(now.mono),
             pending_reads: SortedMap::new(),
             subscribers: SortedMap::new(),
             hashes: VecDeque::from([self.machine.hash()]),
@@ -250,30 +219,16 @@ impl Replica {
         };
         out.arm(Timer::Heartbeat(self.group), self.config.options.heartbeat);
         let lease = &mut state.lease;
-        let requested_at = lease.requested_at();
-        let timeout = match lease.late_grants > 1 {
-            true => RENEWAL_TIMEOUT.max(self.config.options.lease / 2),
-            false => RENEWAL_TIMEOUT,
-        };
-        let is_pending = requested_at.is_some_and(|at| now.mono.since(at) < timeout);
-        if !is_pending {
-            if requested_at.is_some() {
-                // The last renewal was not granted: ask another controller.
-                lease.controller += 1;
-            }
-            lease.renewals += 1;
-            lease.requested = Some((lease.renewals, now.mono));
-        }
+        let renewal = lease.next_renewal(now.mono, self.config.options.lease);
         // A primary that receives nothing cannot serve. It must not keep its role by heartbeats, so it reports itself.
         let is_cut_off = now.mono.since(lease.last_heard) > self.config.options.lease;
-        let (epoch, renewals, asked) = (state.epoch, lease.renewals, lease.controller);
+        let (epoch, asked) = (state.epoch, lease.controller);
         state
             .change
             .iter_mut()
             .for_each(MembershipChange::request_again);
         for (place, controller) in controllers.iter().enumerate() {
-            let is_asked = !is_pending && place == asked % controllers.len();
-            let renewal = is_asked.then_some(renewals);
+            let renewal = renewal.filter(|_| place == asked % controllers.len());
             let payload = match is_cut_off {
                 true => Payload::ReportPrimary(epoch),
                 false => Payload::Heartbeat { epoch, renewal },
@@ -297,17 +252,8 @@ impl Replica {
             return;
         };
         state.lease.last_heard = now.mono;
-        let requested = state.lease.requested;
-        let is_late = state.epoch == epoch && requested.is_some_and(|(number, _)| renewal < number);
-        state.lease.late_grants = match is_late {
-            true => state.lease.late_grants.saturating_add(1),
-            false => 0,
-        };
-        if let Some((_, at)) =
-            requested.filter(|(number, _)| (state.epoch, *number) == (epoch, renewal))
-        {
-            state.lease.requested = None;
-            state.lease.until = Some(at + self.config.options.lease);
+        let duration = self.config.options.lease;
+        if state.epoch == epoch && state.lease.on_granted(renewal, now.mono, duration) {
             self.answer_pending_reads(now, out);
         }
     }
