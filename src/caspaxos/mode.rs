@@ -284,13 +284,13 @@ impl Mode for CasPaxos {
     }
 
     /// One operation until its timeout, ten requests without response, ten rounds without a quorum, and two proposers with the
-    /// longest backoff.
+    /// longest patience and backoff.
     fn calm_budget(config: &Config<CasPaxos>) -> Span {
         let options = &config.options;
         options.operation_timeout
             + options.retry.max * 10
             + options.patience.max * 10
-            + options.backoff.max * 16 * 2
+            + (options.patience.max * 8 + options.backoff.max * 16) * 2
     }
 
     /// Every server is up and has no change in progress. States may differ: a majority with the newest one is enough.

@@ -10,10 +10,11 @@ use serde::{Deserialize, Serialize};
 #[serde(default, deny_unknown_fields)]
 pub struct Options {
     /// Time for a majority to reply to a proposer, before it sends the request again. It has to be longer than a link takes for the
-    /// values of an eighth of the keys (8 to 128), which a change of the acceptors reads at once. Default 100ms..200ms.
+    /// values of an eighth of the keys (8 to 128), which a change of the acceptors reads at once. After many preemptions the upper end
+    /// grows, up to 8 times. Default 100ms..200ms.
     pub patience: SpanRange,
-    /// Wait of a preempted proposer before its next attempt; the upper end doubles with each attempt, up to 16 times. From the eighth
-    /// retry on, it and that of `patience` grow by up to 16 times more. Default 5ms..50ms.
+    /// Wait of a preempted proposer before its next attempt; the upper end doubles with each attempt, up to 16 times.
+    /// Default 5ms..50ms.
     pub backoff: SpanRange,
     /// Time for a server to respond to a client, before the client tries the next server. Default 200ms..400ms.
     pub retry: SpanRange,

@@ -11,12 +11,6 @@ use super::member::{Action, ProposerEvent, Register};
 use super::message::Message;
 use super::state::{Answer, Change, ChangeOutcome, RegisterState};
 
-/// Factor of a proposer's longest waits: 2 from the eighth retry on, and doubled after every 4 more, up to 16. If a round takes longer
-/// than the timeouts allow for, proposers would preempt each other without end.
-fn slowdown(attempts: u32) -> u64 {
-    1 << (attempts.saturating_sub(4) / 4).min(4)
-}
-
 /// State of a proposer.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Proposer<V> {
@@ -387,16 +381,17 @@ impl<V: Clone + Eq> Register<V> {
         if let Some(proposal) = &mut self.proposer.proposal {
             proposal.phase = Phase::BackingOff;
             let SpanRange { min, max } = self.timeouts.backoff;
-            let factor = (1 << proposal.attempts.min(4)) * slowdown(proposal.attempts);
-            let backoff = SpanRange::new(min, max * factor);
+            let backoff = SpanRange::new(min, max * (1 << proposal.attempts.min(4)));
             self.arm(backoff, actions);
         }
     }
 
-    /// Time to wait for replies. While a member is down, refusals alone may never end a ballot, so this is a backoff too.
+    /// Time to wait for replies. Its upper end doubles at retries 8, 12 and 16. A ballot that only a minority refuses ends by this
+    /// timeout, so proposers whose rounds take longer would preempt each other without end.
     fn patience(&self, attempts: u32) -> SpanRange {
         let SpanRange { min, max } = self.timeouts.patience;
-        SpanRange::new(min, max * slowdown(attempts))
+        let doublings = (attempts.saturating_sub(4) / 4).min(3);
+        SpanRange::new(min, max * (1 << doublings))
     }
 
     /// Continues after a timeout. If no member refused, the request is sent again with the same ballot, so that replies that
