@@ -57,8 +57,20 @@ pub(super) fn backlog(cluster: &impl Cluster<Ravel>) -> u64 {
     let disks = SortedMap::new();
     let views = directory.clusters.keys();
     let views = views.map(|id| ClusterView::new(cluster, *id, &disks));
-    let missing: u64 = views.map(|view| Raft::backlog(&view)).sum();
+    let clusters = views.zip(directory.clusters.values());
+    let missing: u64 = clusters
+        .map(|(view, spec)| missing_entries(&view, spec))
+        .sum();
     (to_move + directory.migrations.len()) as u64 + missing
+}
+
+/// Entries that the members of a cluster lack. A removed replica keeps its log, and falls behind with each migration.
+fn missing_entries(view: &impl Cluster<Raft>, spec: &ClusterSpec) -> u64 {
+    let end = |server: &raft::Server| server.durable.log.last().index.0;
+    let sound = || view.up().filter(|(id, _)| view.is_sound(*id));
+    let longest = sound().map(|(_, it)| end(it)).max().unwrap_or_default();
+    let members = sound().filter(|(id, _)| spec.members.contains(*id));
+    members.map(|(_, server)| longest - end(server)).sum()
 }
 
 /// All admins have the same directory, and no migration is in progress or necessary.
