@@ -25,6 +25,8 @@ pub(crate) struct PendingConfChange {
     id: AdminRequestId,
     /// Time of the last retry of the request.
     last_retry: Time,
+    /// End of the log when the request arrived. A server that has a later entry was alive since then.
+    log_end: u64,
 }
 
 impl Server {
@@ -66,10 +68,13 @@ impl Server {
                     change.voters != voters && last_retry.since(change.last_retry) <= timeout
                 };
                 if !self.pending_conf_change.is_some_and(is_busy) {
+                    let same = self.pending_conf_change.filter(|it| it.voters == voters);
+                    let last = self.node.raft.raft_log.last_index();
                     let change = PendingConfChange {
                         voters,
                         id,
                         last_retry,
+                        log_end: same.map_or(last, |it| it.log_end),
                     };
                     self.pending_conf_change = Some(change);
                 }
@@ -90,8 +95,12 @@ impl Server {
 
     /// Proposes the next step of the pending membership change, once the previous one is applied.
     pub(crate) fn advance_conf_change(&mut self, out: &mut Outbox<RaftCrate>) {
-        let Some(PendingConfChange { voters, id, .. }) =
-            self.pending_conf_change.filter(|_| self.is_leader())
+        let Some(PendingConfChange {
+            voters,
+            id,
+            log_end,
+            ..
+        }) = self.pending_conf_change.filter(|_| self.is_leader())
         else {
             return;
         };
@@ -104,12 +113,17 @@ impl Server {
         if self.node.raft.has_pending_conf() || members.is_joint() {
             return;
         }
+        if self.node.raft.raft_log.last_index() <= log_end {
+            // An empty entry shows who is alive. During a transfer it is refused, and proposed again later.
+            let _ = self.node.propose(Vec::new(), Vec::new());
+        }
         let last = self.durable().log.last().index.0;
         let is_ready = |server: NodeId| {
             let progress = self.node.raft.prs().get(raft_id(server));
             server == self.me
                 || progress.is_some_and(|progress| {
                     progress.recent_active
+                        && progress.matched > log_end
                         && progress.matched + self.config.options.batch as u64 >= last
                 })
         };

@@ -75,6 +75,10 @@ const CRATE_ONLY: &[(&str, &str)] = &[
         include_str!("../scenarios/must_fail/ticks_while_it_installs.toml"),
     ),
     (
+        "regressions/voters_that_just_broke.toml",
+        include_str!("../scenarios/regressions/voters_that_just_broke.toml"),
+    ),
+    (
         "weakness/lease_reads.toml",
         include_str!("../scenarios/weakness/lease_reads.toml"),
     ),

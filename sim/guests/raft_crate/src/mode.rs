@@ -123,10 +123,10 @@ impl Mode for RaftCrate {
     }
 
     /// The core must contain a quorum of every membership that can still be in force at a server: the newest one that it has
-    /// applied, all later ones in its log, and the one of a pending change. The crate switches to a membership when it is
+    /// applied, all later ones in its log, and those of a pending change. The crate switches to a membership when it is
     /// applied.
     fn can_make_progress(
-        _: &Config<RaftCrate>,
+        config: &Config<RaftCrate>,
         cluster: &impl Cluster<RaftCrate>,
         core: &[NodeId],
     ) -> bool {
@@ -140,11 +140,15 @@ impl Mode for RaftCrate {
         let mut servers = cluster.servers().iter();
         servers.all(|id| match cluster.server(*id) {
             Some(server) => {
-                let change = server
-                    .pending_conf_change
-                    .map(|change| Members::of(change.voters.iter()));
+                let step = |members: &Members| {
+                    let wanted = server.pending_conf_change?.voters;
+                    // In the worst case the servers of the core leave first.
+                    let is_ready = |id| wanted.contains(id) || !core.contains(id);
+                    members.next_step(wanted, config.options.joint_consensus, *id, is_ready)
+                };
+                let newest = server.durable().log.all_members().last().map(|it| it.1);
                 is_enough(server.durable(), server.commit())
-                    && change.is_none_or(|members| members.is_quorum(core))
+                    && std::iter::successors(newest, step).all(|it| it.is_quorum(core))
             }
             None => recover(cluster.disk(*id).records)
                 .map_or(true, |durable| is_enough(&durable, Index(0))),
