@@ -26,6 +26,17 @@ pub struct ServedRequest {
     pub given_up_at: Option<Time>,
 }
 
+impl ServedRequest {
+    /// When its client stopped waiting without a response, by a timeout or a crash.
+    pub(super) fn abandoned_at(&self, faults: &FaultLog) -> Option<Time> {
+        let crashes = || faults.crashes_in(self.client, self.invoked_at, Time::NEVER);
+        match self.answered_at {
+            Some(_) => None,
+            None => self.given_up_at.or_else(|| crashes().first().copied()),
+        }
+    }
+}
+
 /// Bounds of a mode.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Bounds {
@@ -49,7 +60,7 @@ pub fn check(
         let (from, until) = (request.invoked_at, request.invoked_at + bounds.within);
         let is_meanwhile = |other: &&ServedRequest| {
             // Servers may go on for a while with a request that its operator has given up.
-            let abandoned_at = other.given_up_at.map(|at| at + bounds.recovery);
+            let abandoned_at = other.abandoned_at(faults).map(|at| at + bounds.recovery);
             let ended_at = other.answered_at.or(abandoned_at);
             other.op != request.op
                 && other.invoked_at <= until

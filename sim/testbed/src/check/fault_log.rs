@@ -45,7 +45,8 @@ pub struct FaultLog {
     duplicates: SortedMap<NodeId, Vec<Time>>,
     /// Start of the recovery phase, for the servers that stay broken.
     broken: SortedMap<NodeId, Time>,
-    max_clock_skew: Span,
+    /// The largest skew at each measurement of the clocks, with the time of the next one. Invariant: the skews decrease.
+    clock_skews: Vec<(Span, Time)>,
     usual_delays: Option<UsualDelays>,
     run_end: Time,
 }
@@ -272,7 +273,19 @@ impl FaultLog {
 
     /// Logs the distance of a wall clock from world time.
     pub fn clock_skewed(&mut self, by: Span) {
-        self.max_clock_skew = self.max_clock_skew.max(by);
+        // An earlier skew that is no larger does not matter any more.
+        self.clock_skews.retain(|(skew, _)| *skew > by);
+        let last = self.clock_skews.last();
+        if last.is_none_or(|(_, until)| *until < Time::NEVER) {
+            self.clock_skews.push((by, Time::NEVER));
+        }
+    }
+
+    /// Logs that the clocks are measured anew. [`FaultLog::clock_skewed`] follows for each.
+    pub fn clocks_measured(&mut self, at: Time) {
+        if let Some((_, until)) = self.clock_skews.last_mut() {
+            *until = at;
+        }
     }
 
     /// Sets the delays that the world has without faults; none if they depend on the load.
@@ -325,7 +338,15 @@ impl FaultLog {
 
     /// The largest distance of any wall clock from world time, in either direction.
     pub fn max_clock_skew(&self) -> Span {
-        self.max_clock_skew
+        self.clock_skew_since(Time::ZERO)
+    }
+
+    /// The largest skew that matters from an instant on. A skew outlasts its end by twice its size, since stamps that a
+    /// wrong clock has issued stay ahead of the other clocks.
+    pub fn clock_skew_since(&self, from: Time) -> Span {
+        let skews = self.clock_skews.iter();
+        let skews = skews.filter(|(by, until)| *until >= from || *until + *by * 2 >= from);
+        skews.map(|(by, _)| *by).max().unwrap_or(Span::ZERO)
     }
 
     /// Delays that the world has without faults; none if they depend on the load.

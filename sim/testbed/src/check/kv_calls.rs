@@ -3,7 +3,7 @@
 use std::cell::OnceCell;
 
 use netsplit::kv::{Key, Request, Response, Revision, Value};
-use netsplit::{SortedMap, Span, Time};
+use netsplit::{SortedMap, Time};
 
 use super::Call;
 use super::fault_log::FaultLog;
@@ -87,9 +87,10 @@ impl Call {
         matches!(self.request, Request::Delete(_))
     }
 
-    /// Returns true if the written value may have expired at an instant, by any clock of the run: the writer's clock
+    /// Returns true if the written value may have expired at an instant, by any clock since then: the writer's clock
     /// may be ahead, and the reader's too. An access may have renewed the value, but no server has to know of it.
-    pub(super) fn may_have_expired(&self, at: Time, skew: Span) -> bool {
+    pub(super) fn may_have_expired(&self, at: Time, faults: &FaultLog) -> bool {
+        let skew = faults.clock_skew_since(self.invoked_at);
         let is_over = |ttl| at + skew * 2 >= self.invoked_at + ttl;
         self.life.is_some_and(is_over)
     }
@@ -115,8 +116,10 @@ impl KeyCalls<'_> {
     /// write itself. A call of unknown outcome may be newer than any other, and so may a write that several servers may
     /// have done, or one server twice.
     pub(super) fn explains_absence(&self, read: &Call, write: &Call, faults: &FaultLog) -> bool {
-        let skew = faults.max_clock_skew();
         let at = read.returned_at.unwrap_or(Time::NEVER);
+        // A server that had a newer delete would not name an older revision.
+        let is_older = |seen| seen > Revision(0) && Some(seen) < write.written_revision();
+        let is_behind = read.read_revision().is_some_and(is_older);
         let may_be_newer = |other: &Call| match other.response {
             None => !other.request.is_read(),
             Some(_) => {
@@ -127,7 +130,7 @@ impl KeyCalls<'_> {
         };
         self.calls.iter().any(|other| {
             let is_before = other.invoked < read.returned && other.op != read.op;
-            let removes = other.is_delete() || other.may_have_expired(at, skew);
+            let removes = (other.is_delete() && !is_behind) || other.may_have_expired(at, faults);
             is_before && removes && may_be_newer(other)
         })
     }
@@ -144,13 +147,14 @@ impl KeyCalls<'_> {
         revision: Revision,
         faults: &FaultLog,
     ) -> bool {
-        let skew = faults.max_clock_skew();
         let at = read.returned_at.unwrap_or(Time::NEVER);
         let Some(found) = read.read_value() else {
             return false;
         };
         let writes_it = |other: &&&Call| other.value_to_write() == Some(found);
-        let ttl = self.calls.iter().find(writes_it).and_then(|it| it.life);
+        let source = self.calls.iter().find(writes_it);
+        let ttl = source.and_then(|it| it.life);
+        let written_at = source.map_or(Time::ZERO, |it| it.invoked_at);
         let is_newer = |other: &Call| match other.response {
             None => true,
             Some(_) => {
@@ -158,11 +162,12 @@ impl KeyCalls<'_> {
             }
         };
         self.calls.iter().any(|other| {
+            let skew = faults.clock_skew_since(written_at.min(other.invoked_at));
             let ends_before = |newer| ttl.is_none_or(|older| newer < older + skew * 2);
             let is_shorter = other.life.is_some_and(ends_before);
             let is_another = other.value_to_write().is_some_and(|value| value != found);
             let is_before = other.invoked < read.returned && is_another;
-            is_before && is_shorter && other.may_have_expired(at, skew) && is_newer(other)
+            is_before && is_shorter && other.may_have_expired(at, faults) && is_newer(other)
         })
     }
 

@@ -72,12 +72,12 @@ impl FinalRead<'_> {
     fn check(&self, key_calls: &KeyCalls<'_>) -> Option<String> {
         let (found, seen) = self.read.observed()?;
         let returned_at = self.read.returned_at?;
-        let skew = self.faults.max_clock_skew();
         let is_newer = |write: &&Call| write.written_revision().is_some_and(|it| it > seen);
         let mut newer: Vec<&Call> = key_calls.calls.iter().copied().filter(is_newer).collect();
         newer.sort_unstable_by_key(|write| std::cmp::Reverse(write.written_revision()));
-        let is_due =
-            |write: &&Call| self.must_return(write) && !write.may_have_expired(returned_at, skew);
+        let is_due = |write: &&Call| {
+            self.must_return(write) && !write.may_have_expired(returned_at, self.faults)
+        };
         let write = newer.into_iter().find(is_due)?;
         if key_calls.explains_older_value(self.read, write.written_revision()?, self.faults) {
             return None;

@@ -61,8 +61,6 @@ const ONE: u128 = 1_000_000_000;
 
 /// Checks a history.
 pub fn check(requests: &[LimitedRequest], faults: &FaultLog, limit: Limit) -> CheckResult {
-    let lag = limit.lag + faults.max_clock_skew() * 2;
-    let limit = Limit { lag, ..limit };
     let mut keys: SortedMap<Key, Vec<&LimitedRequest>> = SortedMap::new();
     for request in requests {
         keys.entry(request.key).or_default().push(request);
@@ -75,7 +73,8 @@ pub fn check(requests: &[LimitedRequest], faults: &FaultLog, limit: Limit) -> Ch
 
 /// The needless refusals of one key.
 fn check_key(requests: &[&LimitedRequest], faults: &FaultLog, limit: Limit) -> Vec<String> {
-    let admissions = Admissions::of(requests, faults, limit);
+    let lag = limit.lag + faults.max_clock_skew() * 2;
+    let admissions = Admissions::of(requests, faults, Limit { lag, ..limit });
     let lost = requests.iter().filter(|request| request.returned.is_none());
     let lost: Vec<Time> = lost.map(|request| request.invoked_at).collect();
     let mut violations = Vec::new();
@@ -90,7 +89,8 @@ fn check_key(requests: &[&LimitedRequest], faults: &FaultLog, limit: Limit) -> V
         if is_excused {
             continue;
         }
-        let before = earlier(request.invoked_at, limit.lag);
+        let lag = limit.lag + faults.clock_skew_since(since) * 2;
+        let before = earlier(request.invoked_at, lag);
         let level = admissions.level_with_lag(before, returned_at, limit.rate);
         if level <= u128::from(limit.burst) * ONE {
             violations.push(format!(

@@ -6,6 +6,7 @@ use netsplit::{Outcome, Span, Time};
 
 use super::fault_log::FaultLog;
 use crate::history::Header;
+use crate::workload::{LoadInterval, LoadPhase};
 
 /// Shortest time without a success that counts as an outage, however fast operations are.
 const SHORTEST: Span = Span::millis(100);
@@ -36,6 +37,7 @@ impl Outages {
     pub(crate) fn among(
         operations: &mut dyn Iterator<Item = Header>,
         faults: &FaultLog,
+        loads: &[LoadPhase],
         phase: Span,
         latencies: &[Span],
         limit: Option<Span>,
@@ -51,7 +53,7 @@ impl Outages {
         let end = Time::ZERO + phase;
         let mut found = Outages::default();
         let mut total = 0;
-        for mut outage in intervals(operations, faults, end, shortest) {
+        for mut outage in intervals(operations, faults, loads, end, shortest) {
             outage.lasted = Span::millis(outage.lasted.as_nanos() / 1_000_000);
             if outage.lasted < shortest {
                 continue;
@@ -125,18 +127,32 @@ fn changes(
     })
 }
 
-/// Times from a request that finds no service, or from the last success while others wait, to the next success, or to the crash of
-/// the last client that waits.
+/// Times from a request that finds no service, or from the last success while others wait, to the next success, to the crash of
+/// the last client that waits, or to a phase of silence in which none waits.
 fn intervals(
     operations: &mut dyn Iterator<Item = Header>,
     faults: &FaultLog,
+    loads: &[LoadPhase],
     end: Time,
     shortest: Span,
 ) -> Vec<Outage> {
     let (mut open, mut since, mut last, mut found) = (0_u64, None, end, Vec::new());
     // A refused client asks again, so an outage goes on although no operation is open.
     let mut is_refused = false;
+    let mut previous = Time::ZERO;
     for (at, change) in changes(operations, faults) {
+        let is_between = |load: &&LoadPhase| {
+            load.interval == LoadInterval::Quiet && load.from < at && load.until > previous
+        };
+        if open == 0
+            && let Some(from) = since
+            && let Some(silence) = loads.iter().find(is_between)
+        {
+            let lasted = silence.from.max(previous).since(from);
+            found.push(Outage { lasted, from });
+            (since, is_refused) = (None, false);
+        }
+        previous = at;
         last = last.max(at);
         match change {
             Change::Asked => {
@@ -215,6 +231,7 @@ mod tests {
         Outages::among(
             &mut history.headers(),
             &faults,
+            &[],
             Span::secs(1),
             &latencies,
             None,

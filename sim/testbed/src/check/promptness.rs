@@ -23,7 +23,7 @@ pub fn check(
     recovery: Span,
 ) -> CheckResult {
     let fault_free = FaultFree::new(faults, recovery);
-    let operators = OperatorsAtWork::new(by_operators, within, faults.run_end());
+    let operators = OperatorsAtWork::new(by_operators, within, faults);
     let latency = |request: &ServedRequest| {
         let (from, until) = (request.invoked_at, request.answered_at?);
         let counts = fault_free.contains(from, until)
@@ -49,11 +49,11 @@ pub fn check(
 struct OperatorsAtWork(Vec<(Time, Time)>);
 
 impl OperatorsAtWork {
-    fn new(requests: &[ServedRequest], aftermath: Span, run_end: Time) -> OperatorsAtWork {
+    fn new(requests: &[ServedRequest], aftermath: Span, faults: &FaultLog) -> OperatorsAtWork {
         let mut latest = Time::ZERO;
         let span = |request: &ServedRequest| {
-            let ended = request.answered_at.or(request.given_up_at);
-            latest = latest.max(ended.unwrap_or(run_end) + aftermath);
+            let ended = request.answered_at.or(request.abandoned_at(faults));
+            latest = latest.max(ended.unwrap_or(faults.run_end()) + aftermath);
             (request.invoked_at, latest)
         };
         OperatorsAtWork(requests.iter().map(span).collect())

@@ -102,9 +102,8 @@ impl Read<'_> {
     ) -> Option<String> {
         let bound = self.bound(write, faults, bounds)?;
         let age = self.call.invoked_at.since(write.returned_at?);
-        let skew = faults.max_clock_skew();
         let is_due = bound == Span::ZERO || age > bound;
-        if !is_due || write.may_have_expired(self.returned_at, skew) {
+        if !is_due || write.may_have_expired(self.returned_at, faults) {
             return None;
         }
         let is_excused = if self.found_nothing {

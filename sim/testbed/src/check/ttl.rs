@@ -2,7 +2,7 @@
 //!
 //! A value lives from the instant at which it was written, at the latest the return of its write, and again from each
 //! access that renewed it: a put-if-absent that returned it. The writer's clock may be ahead, and the clock of the
-//! server that returns the value behind, each by the skew of the run. A write of unknown outcome is not checked, since
+//! server that returns the value behind, each by the skew since then. A write of unknown outcome is not checked, since
 //! it may have taken effect at any time. A renewal of unknown outcome may have reached each server just before the value
 //! expired, so it can have extended its life by one time to live for each server.
 //!
@@ -22,7 +22,6 @@ const TICK: Span = Span::millis(1);
 
 /// Checks a history. Values without a time to live are left out.
 pub fn check(calls: &[Call], faults: &FaultLog) -> CheckResult {
-    let skew = faults.max_clock_skew() * 2 + TICK;
     let servers = faults.servers().len().max(1);
     let mut writes: SortedMap<Value, &Call> = SortedMap::new();
     let mut renewals: SortedMap<Value, Vec<(u64, Time)>> = SortedMap::new();
@@ -75,6 +74,7 @@ pub fn check(calls: &[Call], faults: &FaultLog) -> CheckResult {
         let latest = renewed.map_or(written_at, |at| at.max(written_at));
         let unknown = unknown.get(&call.request.key());
         let unknown = unknown.map_or(0, |calls| calls.partition_point(|at| *at < call.invoked));
+        let skew = faults.clock_skew_since(write.invoked_at) * 2 + TICK;
         let expired = latest + (ttl + skew) * (1 + (unknown * servers) as u64);
         if call.invoked_at > expired {
             let age = call.invoked_at.since(latest);

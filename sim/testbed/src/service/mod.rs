@@ -72,7 +72,9 @@ fn partial_outages(
     let mut measure = |name: String, belongs: &dyn Fn(&Header) -> bool| {
         let mut group = operations.clone().filter(belongs);
         let (latencies, ..) = outcomes_of(&mut group.clone());
-        let longest = Outages::among(&mut group, faults, setup.length, &latencies, None).longest;
+        let loads = &setup.workload.phases;
+        let longest =
+            Outages::among(&mut group, faults, loads, setup.length, &latencies, None).longest;
         // With fewer requests, the longest time without a success is somewhat longer by chance.
         let longer = longest.filter(|outage| outage.lasted > whole + whole / 4);
         found.extend(longer.map(|outage| (name, outage)));
