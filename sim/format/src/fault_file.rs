@@ -99,7 +99,8 @@ pub struct FaultFile {
     #[schemars(extend("x-kind" = "process"))]
     #[schemars(with = "Option<Group>", extend("examples" = ["leader", "any_zone"]))]
     pub power_loss: Option<Spanned<Names>>,
-    /// The process crashes, and restarts with an empty disk. If the protocol needs durable state, the node does not rejoin.
+    /// The process crashes, and restarts with an empty disk. If the protocol needs durable state, the node does not rejoin. A node
+    /// that stays down counts as a fault for the rest of the run, so `available` and `prompt` are no longer checked.
     #[schemars(extend("x-kind" = "process"))]
     #[schemars(with = "Option<Group>", extend("examples" = ["any"]))]
     pub wipe: Option<Spanned<Names>>,
@@ -125,7 +126,8 @@ pub struct FaultFile {
     #[schemars(extend("x-kind" = "process"))]
     #[schemars(with = "Option<Group>", extend("examples" = ["leader"]))]
     pub pause: Option<Spanned<Names>>,
-    /// Processing takes `factor` times as long. Needs processor time from `machine` or `cpu`.
+    /// Processing takes `factor` times as long. Needs processor time from `machine` or `cpu`. Work that has begun stays slow
+    /// after the fault, and its messages leave even if the process crashes meanwhile.
     #[schemars(extend("x-kind" = "process"))]
     #[schemars(extend("examples" = [{ "on": "leader", "factor": 10 }]))]
     pub slow_cpu: Option<SlowFile>,
@@ -174,7 +176,7 @@ pub struct FaultFile {
     #[schemars(extend("x-kind" = "dns"))]
     #[schemars(extend("examples" = [{ "on": "all", "answer": "nothing" }]))]
     pub dns_fault: Option<ResolverFile>,
-    /// Items of an in-memory queue are lost, at once and without notice. Waits until there are some.
+    /// Items of an in-memory queue are lost, at once and without notice. Looks every 5ms until there are some.
     #[schemars(extend("x-kind" = "queue"))]
     #[schemars(extend("examples" = [{ "on": "leader", "queue": "reads", "share": 0.5 }]))]
     pub drop_queue: Option<DropQueueFile>,

@@ -60,7 +60,7 @@ pub struct File {
     /// Duration of the fault phase. The recovery phase follows by itself.
     #[schemars(with = "Length")]
     pub duration: Spanned<Span>,
-    /// Parts that heal after the fault phase: `all`, or a random minimal `core` that can make progress, while the other servers
+    /// Parts that heal after the fault phase: `all`, or a random `core` that can make progress, while the other servers
     /// stay faulty for good: they crash, are paused or partitioned. With `core_one_way` some of them can still send, or still
     /// receive. Default all.
     #[schemars(with = "Option<Calms>")]
@@ -226,7 +226,7 @@ pub struct ExpectFile {
     /// Guarantees and invariants that must be violated, each for at least one seed, and no others.
     #[schemars(with = "Option<Promises>")]
     pub violated: Option<Spanned<Names>>,
-    /// Events that must occur after the first fault, each for at least one seed. If one does not, the scenario does not test
+    /// Events that must occur after the first fault or step, each for at least one seed. If one does not, the scenario does not test
     /// what it should, and its result is unknown. With `--seed` or `--seeds` this is not checked.
     #[schemars(with = "Option<Notes>")]
     pub sometimes: Option<Spanned<Names>>,
@@ -287,7 +287,7 @@ pub struct StepFile {
     /// Time from the event of `after` to the operation. Default 0s.
     #[schemars(with = "Option<Lengths>")]
     pub delay: Option<Spanned<SpanRange>>,
-    /// Time from one step to the next. Without it there is one.
+    /// Time from one step to the next. Without it there is one. While a step waits for its event or a client, the next is skipped.
     #[schemars(with = "Option<Lengths>")]
     pub every: Option<Spanned<SpanRange>>,
     /// Operation of the mode, and the key or the servers that it is for. What is not named is random.

@@ -25,6 +25,8 @@ pub(super) struct ClientDriver {
     pub(super) open: Vec<Option<(OpId, GeneratedOp)>>,
     /// Clients that were still busy when their next operation was due.
     overdue: Vec<bool>,
+    /// Clients whose due operation has let a step go first. It does so once, or a frequent step would displace the workload.
+    has_yielded: Vec<bool>,
     /// Time at which each client has invoked its last operation of the recovery, or before which it may not repeat it.
     attempted: Vec<Time>,
     /// Time at which the recovery counts as failed.
@@ -52,6 +54,7 @@ impl ClientDriver {
             workload: Workload::new(seed, setup),
             open: vec![None; count],
             overdue: vec![false; count],
+            has_yielded: vec![false; count],
             attempted: vec![Time::ZERO; count],
             deadline: Time::NEVER,
             backlog: None,
@@ -75,8 +78,12 @@ impl Environment<'_> {
         if self.clients.workload.is_recovering() {
             return;
         }
-        if self.schedule.has_waiting() && self.clients.open[client].is_none() {
+        if self.clients.open[client].is_none()
+            && !std::mem::take(&mut self.clients.has_yielded[client])
+            && self.schedule.has_waiting()
+        {
             self.begin_waiting_steps(nodes);
+            self.clients.has_yielded[client] = self.clients.open[client].is_some();
         }
         if self.clients.open[client].is_some() {
             self.clients.overdue[client] = true;

@@ -94,6 +94,8 @@ pub(super) struct ScheduledFault {
     /// Line of its specification.
     line: usize,
     pub(super) at: Time,
+    /// Time from which on it tries to begin: `at`, or the end of the delay after its event.
+    due: Time,
     after: Option<EventTrigger>,
     /// Slot of the node at which its event happened.
     that_node: Option<usize>,
@@ -155,6 +157,7 @@ impl FaultSchedule {
                     spec: number,
                     line: spec.line,
                     at,
+                    due: at,
                     after: spec.after,
                     that_node: None,
                     is_triggered: false,
@@ -221,11 +224,14 @@ impl Environment<'_> {
         if self.schedule.over || self.schedule.is_skipped(fault) {
             return;
         }
-        let this = &self.schedule.faults[fault];
-        if this.is_step() && this.began_at < Time::NEVER {
-            // It has found a client since its last attempt.
-            return;
+        if self.schedule.faults[fault].is_step() {
+            // Steps that were due earlier come first. This one may be among them.
+            self.begin_waiting_steps(nodes);
+            if self.schedule.faults[fault].began_at < Time::NEVER {
+                return;
+            }
         }
+        let this = &self.schedule.faults[fault];
         let spec = this.spec;
         if this.after.is_some() && this.that_node.is_none() {
             self.schedule.waiting.insert(spec, fault);
@@ -254,7 +260,8 @@ impl Environment<'_> {
             waiting, faults, ..
         } = &self.schedule;
         let is_due = |fault: &usize| faults[*fault].is_step() && faults[*fault].obstacle.is_some();
-        let due: Vec<usize> = waiting.values().copied().filter(is_due).collect();
+        let mut due: Vec<usize> = waiting.values().copied().filter(is_due).collect();
+        due.sort_by_key(|fault| faults[*fault].due);
         for fault in due {
             if let Some(groups) = self.bind(nodes, fault) {
                 self.begin_bound(nodes, fault, groups);
@@ -318,7 +325,8 @@ impl Environment<'_> {
                 Some(after) => {
                     (this.that_node, this.is_triggered) = (Some(slot), !schedule.over);
                     let delay = this.draws.next_draw().within(after.delay);
-                    nodes.schedule(self.now + delay, EnvEvent::Fault(fault));
+                    this.due = self.now + delay;
+                    nodes.schedule(this.due, EnvEvent::Fault(fault));
                 }
             }
         }

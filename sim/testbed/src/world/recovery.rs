@@ -16,7 +16,7 @@ pub enum RecoveryScope {
     /// All nodes.
     #[default]
     All,
-    /// All clients and a random minimal set of servers that can make progress, the core. All other servers stay broken.
+    /// All clients and a random set of servers that can make progress, the core. All other servers stay broken.
     Core,
     /// As [`RecoveryScope::Core`], but another server may still send and receive nothing, or receive and send nothing.
     CoreOneWay,

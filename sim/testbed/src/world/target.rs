@@ -123,19 +123,26 @@ pub fn bind(
 ) -> Option<Vec<Vec<usize>>> {
     let mut bound: Vec<Vec<usize>> = Vec::new();
     let mut taken: Few<bool> = smallvec![false; candidates.servers.len()];
+    let mut has_all = false;
     for pass in 0..3 {
+        if has_all {
+            taken.fill(true);
+        }
         for (number, group) in groups.iter().enumerate() {
             for target in group.iter().filter(|target| target.pass() == pass) {
-                let found = target.slots(candidates, &taken, draws);
+                let mut found = target.slots(candidates, &taken, draws);
                 if found.is_empty() {
                     return None;
                 }
-                for slot in &found {
+                // `all` leaves its servers to a role, as in `from = "all", to = "leader"`.
+                has_all |= *target == Target::All;
+                for slot in found.iter().filter(|_| *target != Target::All) {
                     if let Some(taken) = taken.get_mut(*slot) {
                         *taken = true;
                     }
                 }
                 bound.resize_with(groups.len(), Vec::new);
+                found.retain(|slot| !bound[number].contains(slot));
                 bound[number].extend_from_slice(&found);
             }
         }

@@ -70,7 +70,7 @@ impl ScheduledFault {
                 (Fault::Crash { .. }, true) => {
                     "more disks would be lost than the mode survives, which needs `violated` under [expect]"
                 }
-                (Fault::DropQueue { .. }, true) => "the queue was always empty",
+                (Fault::DropQueue { .. }, true) => "the queue was empty at every attempt",
                 (Fault::ResetStreams { .. } | Fault::StallStreams { .. }, true) => {
                     "no stream was open between its targets"
                 }
