@@ -63,6 +63,28 @@ fn step_asks_for_its_operation_at_its_time() {
 }
 
 #[test]
+fn waiting_steps_begin_in_the_order_of_their_times() {
+    let tables = "fault = [{ at = '2s', for = '500ms', pause = 'c1' }]\n\
+                  step = [{ at = '2203ms', do = 'get k1', client = 'c1' },\n\
+                          { at = '2101ms', do = 'put k1', client = 'c1' }]";
+    let run = run(tables).expect("valid");
+    let texts: Vec<&str> = run.faults.iter().map(|fault| fault.text.as_str()).collect();
+    assert_eq!(
+        texts,
+        ["pause c1", "c1 invokes put k1", "c1 invokes get k1"]
+    );
+}
+
+#[test]
+fn frequent_steps_do_not_displace_the_workload() {
+    // One for each client, and due again long before its response.
+    let steps = "[[step]]\nat = '0s'\nevery = '10ms'\ndo = 'get k1'\n".repeat(3);
+    let run = run(&format!("network.latency = '20ms..30ms'\n{steps}")).expect("valid");
+    let (steps, all) = (run.faults.len(), run.begun);
+    assert!(steps > 50 && all > steps + 50, "{steps} of {all}");
+}
+
+#[test]
 fn wrong_steps_and_triggers_are_refused_with_what_would_be_right() {
     let fault = |when: &str| {
         error(&format!(

@@ -134,6 +134,18 @@ fn clock_steps_and_largest_skew_are_logged() {
 }
 
 #[test]
+fn end_of_a_clock_skew_is_logged() {
+    for effect in [
+        "step_clock = { on = 'n2', by = '50ms' }",
+        "freeze_clock = 'n2'",
+    ] {
+        let log = trace::fault_log("", &[&format!("at = '100ms', for = '50ms', {effect}")]);
+        let skew = |from| log.clock_skew_since(Time::ZERO + Span::millis(from));
+        assert_eq!([skew(250), skew(251)], [Span::millis(50), Span::ZERO]);
+    }
+}
+
+#[test]
 fn flapping_fault_is_logged_each_time() {
     let fault = "at = '100ms', for = '100ms', flap = '20ms', pause = 'n1'";
     let windows = windows_of("", &[fault]);

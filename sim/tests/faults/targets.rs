@@ -136,6 +136,26 @@ fn role_is_resolved_when_fault_starts_and_awaited() {
 }
 
 #[test]
+fn node_that_is_named_twice_is_struck_once() {
+    let trace = simulate(
+        0,
+        "",
+        &["at = '105ms', for = '50ms', crash = ['n2', 'all']"],
+    );
+    assert_eq!(trace.faults(), [(105_000, "crash n2 n1 n3")]);
+}
+
+#[test]
+fn role_is_found_behind_all() {
+    let fault = "at = '105ms', for = '50ms', partition_one_way = { from = 'all', to = 'boss' }";
+    let trace = simulate(0, "", &[fault]);
+    assert_eq!(
+        trace.faults(),
+        [(105_000, "one-way partition n1 n2 n3 -> n1")]
+    );
+}
+
+#[test]
 fn fault_without_target_leaves_verdict_unknown() {
     assert_eq!(
         simulate(0, "", &["at = '31ms', for = '20ms', crash = 'ghost'"]).unknown(),

@@ -114,7 +114,7 @@ pub fn check(
 
 #[cfg(test)]
 mod tests {
-    use super::super::test_util::{c, ms, n};
+    use super::super::test_util::{c, ms, n, with_client_crash};
     use super::*;
     use crate::check::fault_log::Scope;
 
@@ -180,6 +180,21 @@ mod tests {
                 let result = check(&[request(200, Some(answered))], operators, &faults, BOUNDS);
                 assert_eq!(matches!(result, CheckResult::Violated(_)), expected);
             }
+        }
+    }
+
+    #[test]
+    fn request_of_a_crashed_operator_extends_the_bound_until_recovery() {
+        let by_operator = [ServedRequest {
+            client: c(2),
+            op: OpId(1),
+            ..request(100, None)
+        }];
+        // A crash before the request does not end it.
+        for (crash, expected) in [(99, false), (149, true), (150, false)] {
+            let faults = with_client_crash(2, crash, crash + 1);
+            let result = check(&[request(200, Some(301))], &by_operator, &faults, BOUNDS);
+            assert_eq!(matches!(result, CheckResult::Violated(_)), expected);
         }
     }
 

@@ -678,6 +678,19 @@ mod tests {
     }
 
     #[test]
+    fn clock_skew_outlasts_its_end_by_twice_its_size() {
+        let mut faults = faults(2, &[]);
+        for (when, skews) in [(0, [2, 0]), (10, [2, 8]), (20, [3, 0]), (50, [0, 1])] {
+            faults.clocks_measured(at(when));
+            for skew in skews {
+                faults.clock_skewed(Span::nanos(skew));
+            }
+        }
+        let skew = |from| faults.clock_skew_since(at(from)).as_nanos();
+        assert_eq!([0, 36, 37, 56, 57, 100].map(skew), [8, 8, 3, 3, 1, 1]);
+    }
+
+    #[test]
     fn client_crash_is_no_fault_of_a_server() {
         let mut faults = faults(2, &[]);
         let client = NodeId::client(1);

@@ -67,14 +67,14 @@ impl OperatorsAtWork {
 
 #[cfg(test)]
 mod tests {
-    use netsplit::{NodeId, OpId};
+    use netsplit::OpId;
 
-    use super::super::test_util::{c, ms, n};
+    use super::super::test_util::{c, ms, n, no_faults, with_client_crash, with_fault};
     use super::*;
     use crate::check::fault_log::Scope;
 
     /// Result for operations that take 10 ms each, and `slow` ones that take 50 ms.
-    fn result(slow: usize, fault: bool, by_operators: &[ServedRequest]) -> CheckResult {
+    fn result(slow: usize, faults: &FaultLog, by_operators: &[ServedRequest]) -> CheckResult {
         let request = |number: usize| {
             let invoked_at = ms(1_000 + 100 * number as u64);
             let takes = if number < slow { 50 } else { 10 };
@@ -87,25 +87,23 @@ mod tests {
             }
         };
         let requests: Vec<_> = (0..60).map(request).collect();
-        let mut faults = FaultLog::new(vec![n(1), NodeId::server(2)]);
-        if fault {
-            faults.fault_began(Scope::Node(n(1)), ms(500));
-            faults.fault_ended(Scope::Node(n(1)), ms(6_000));
-        }
-        faults.run_ended(ms(10_000));
         let (within, recovery) = (Span::millis(20), Span::millis(100));
-        check(&requests, by_operators, &faults, within, recovery)
+        check(&requests, by_operators, faults, within, recovery)
     }
 
     #[test]
     fn fewer_than_half_of_the_operations_may_be_slow() {
-        assert_eq!(result(29, false, &[]), CheckResult::Holds);
-        assert!(matches!(result(30, false, &[]), CheckResult::Violated(_)));
+        assert_eq!(result(29, &no_faults(), &[]), CheckResult::Holds);
+        assert!(matches!(
+            result(30, &no_faults(), &[]),
+            CheckResult::Violated(_)
+        ));
     }
 
     #[test]
     fn operations_during_a_fault_do_not_count() {
-        assert_eq!(result(60, true, &[]), CheckResult::Holds);
+        let faults = with_fault(Scope::Node(n(1)), 500, 6_000);
+        assert_eq!(result(60, &faults, &[]), CheckResult::Holds);
     }
 
     #[test]
@@ -119,7 +117,25 @@ mod tests {
                 answered_at: Some(ms(answered)),
                 given_up_at: None,
             };
-            assert_eq!(result(30, false, &[request]) == CheckResult::Holds, holds);
+            assert_eq!(
+                result(30, &no_faults(), &[request]) == CheckResult::Holds,
+                holds
+            );
+        }
+    }
+
+    #[test]
+    fn request_of_an_operator_ends_with_its_crash() {
+        let open = [ServedRequest {
+            client: c(2),
+            op: OpId(100),
+            invoked_at: ms(900),
+            answered_at: None,
+            given_up_at: None,
+        }];
+        for (crash, holds) in [(980, false), (981, true)] {
+            let faults = with_client_crash(2, crash, 990);
+            assert_eq!(result(30, &faults, &open) == CheckResult::Holds, holds);
         }
     }
 }

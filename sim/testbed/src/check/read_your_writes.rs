@@ -341,6 +341,20 @@ mod tests {
     }
 
     #[test]
+    fn unknown_delete_does_not_excuse_a_read_of_an_older_revision() {
+        let calls = |revision| {
+            [
+                delete(3, (1_900, 1_950), 4).unanswered(),
+                put(1, (2_000, 2_010), 7, 5),
+                get(2, (3_000, 3_001), None, revision),
+            ]
+        };
+        assert_violated(&calls(4), &no_faults(), "found nothing");
+        assert_holds(&calls(6), &no_faults());
+        assert_holds(&calls(0), &no_faults());
+    }
+
+    #[test]
     fn put_if_absent_counts_as_a_read() {
         let write = put(1, (2_000, 2_010), 7, 5);
         assert_holds(&[write, renew(2, (3_000, 3_001), 7, 5)], &no_faults());

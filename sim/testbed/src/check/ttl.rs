@@ -88,7 +88,9 @@ pub fn check(calls: &[Call], faults: &FaultLog) -> CheckResult {
 
 #[cfg(test)]
 mod tests {
-    use super::super::test_util::{create, evidence, get, no_faults, put, renew, with_clock_skew};
+    use super::super::test_util::{
+        create, evidence, get, ms, no_faults, put, renew, with_clock_skew,
+    };
     use super::*;
 
     #[test]
@@ -129,6 +131,20 @@ mod tests {
         };
         assert_eq!(check(&found(131), &with_clock_skew(5)), CheckResult::Holds);
         assert!(evidence(check(&found(132), &with_clock_skew(5))).is_some());
+    }
+
+    #[test]
+    fn clock_skew_that_is_over_before_the_write_does_not_count() {
+        let calls = [
+            put(1, (50, 60), 7, 1).with_ttl(100),
+            get(2, (162, 163), Some(7), 1),
+        ];
+        for (ends, holds) in [(39, false), (40, true)] {
+            let mut faults = with_clock_skew(5);
+            faults.clocks_measured(ms(ends));
+            faults.clock_skewed(Span::ZERO);
+            assert_eq!(check(&calls, &faults) == CheckResult::Holds, holds);
+        }
     }
 
     #[test]
