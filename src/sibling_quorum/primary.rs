@@ -219,9 +219,13 @@ impl Replica {
         };
         out.arm(Timer::Heartbeat(self.group), self.config.options.heartbeat);
         let lease = &mut state.lease;
-        let renewal = lease.next_renewal(now.mono, self.config.options.lease);
         // A primary that receives nothing cannot serve. It must not keep its role by heartbeats, so it reports itself.
         let is_cut_off = now.mono.since(lease.last_heard) > self.config.options.lease;
+        // A report requests no renewal, so none must be awaited for it.
+        let renewal = match is_cut_off {
+            true => None,
+            false => lease.next_renewal(now.mono, self.config.options.lease),
+        };
         let (epoch, asked) = (state.epoch, lease.controller);
         state
             .change
