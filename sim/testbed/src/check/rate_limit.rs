@@ -16,7 +16,8 @@
 //!
 //! A request is admitted somewhere between its invocation and its return. Admissions are taken in the order of their
 //! returns, and the bound is raised by what drains during the longest request, so that no window counts as shorter than
-//! it was.
+//! it was. The bound holds for any subset of the admissions, so the check is repeated without the slowest requests: one
+//! late response does not raise the bound for the whole window.
 
 use netsplit::kv::Key;
 use netsplit::{OpId, SortedMap, Span, Time};
@@ -73,7 +74,7 @@ pub fn check(requests: &[AdmittedRequest], faults: &FaultLog, limit: RateLimit) 
     CheckResult::from_violations(violations.collect())
 }
 
-/// Checks the requests for a key in a fault-free window: a bucket that leaks at the rate never rises above the bound.
+/// Checks the requests for a key in a fault-free window: all of them, and then ever faster ones.
 fn check_window(
     mut window: Vec<AdmittedRequest>,
     servers: u64,
@@ -81,7 +82,23 @@ fn check_window(
 ) -> Option<String> {
     window.sort_unstable_by_key(|request| (request.returned_at, request.op));
     let duration = |request: &AdmittedRequest| request.returned_at.since(request.invoked_at);
-    let longest = window.iter().map(duration).max()?;
+    while let Some(longest) = window.iter().map(duration).max() {
+        let violation = check_bucket(&window, longest, servers, limit);
+        if violation.is_some() {
+            return violation;
+        }
+        window.retain(|request| duration(request) * 2 < longest);
+    }
+    None
+}
+
+/// Checks requests in the order of their returns: a bucket that leaks at the rate never rises above the bound.
+fn check_bucket(
+    window: &[AdmittedRequest],
+    longest: Span,
+    servers: u64,
+    limit: RateLimit,
+) -> Option<String> {
     let drains = |span: Span| u128::from(limit.rate) * u128::from(span.as_nanos());
     let at_once = u128::from(servers) * (u128::from(limit.burst) + 1) * ONE;
     let unheard = u128::from(servers.saturating_sub(1)) * drains(limit.lag);
@@ -160,6 +177,14 @@ mod tests {
         assert!(holds(&requests(100, [5_000; 15]), &no_faults()));
         assert!(holds(&requests(199, [5_000; 15]), &no_faults()));
         assert!(!holds(&requests(99, [5_000; 15]), &no_faults()));
+    }
+
+    #[test]
+    fn slow_request_does_not_excuse_a_burst_of_fast_ones() {
+        let with_burst =
+            |size| [requests(4_000, [6_000]), requests(1, vec![50_000; size])].concat();
+        assert!(holds(&with_burst(14), &no_faults()));
+        assert!(!holds(&with_burst(15), &no_faults()));
     }
 
     #[test]

@@ -220,7 +220,8 @@ impl<'a> RegistryChecker<'a> {
             {
                 for update in self.updates_found(before) {
                     let known = newest.entry(publisher(update)).or_insert((update, before));
-                    if known.0.invoked.order < update.invoked.order {
+                    // The last read of a value counts, since a partition may have followed the first.
+                    if known.0.invoked.order <= update.invoked.order {
                         *known = (update, before);
                     }
                 }

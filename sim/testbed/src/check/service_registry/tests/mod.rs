@@ -315,6 +315,25 @@ fn watcher_may_read_an_older_value_across_a_partition() {
 }
 
 #[test]
+fn value_that_is_read_again_after_a_partition_binds_the_watcher() {
+    let ops = |again| {
+        [
+            publish(1, (2_000, 2_010), 7),
+            publish(1, (2_200, 2_210), 8),
+            read(2, ms(2_500), &[(1, 8)]),
+            read(2, ms(again), &[(1, 8)]),
+            read(2, ms(50_000), &[(1, 7)]),
+        ]
+    };
+    // The crash excuses a stale read, so only the second rule applies.
+    let mut faults = with_crash(1, 49_000, 51_000);
+    faults.partitioned(ms(3_000));
+    faults.healed(ms(3_100));
+    assert_holds(ops(4_100), &faults);
+    assert_violated(ops(4_101), &faults, "read an older value");
+}
+
+#[test]
 fn restarted_publisher_counts_as_another_publisher() {
     let ops = |shown: &[(u32, u64)]| {
         [
