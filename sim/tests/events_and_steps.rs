@@ -79,9 +79,13 @@ fn waiting_steps_begin_in_the_order_of_their_times() {
 fn frequent_steps_do_not_displace_the_workload() {
     // One for each client, and due again long before its response.
     let steps = "[[step]]\nat = '0s'\nevery = '10ms'\ndo = 'get k1'\n".repeat(3);
-    let run = run(&format!("network.latency = '20ms..30ms'\n{steps}")).expect("valid");
-    let (steps, all) = (run.faults.len(), run.begun);
-    assert!(steps > 50 && all > steps + 50, "{steps} of {all}");
+    // With fixed times, the attempts of a step coincide with responses.
+    for latency in ["20ms..30ms", "20ms"] {
+        let world = format!("network.latency = '{latency}'\ndisk.flush = '5ms'");
+        let run = run(&format!("{world}\n{steps}")).expect("valid");
+        let (steps, all) = (run.faults.len(), run.begun);
+        assert!(steps > 50 && all > steps + 50, "{steps} of {all}");
+    }
 }
 
 #[test]

@@ -27,7 +27,8 @@ pub struct Options {
     /// Time after which a node asks the name service again (`valid` of `resolver`). Default 20s.
     pub valid: Span,
     /// Resolution of the wall clock in stamps. Without `hybrid_clock`, writes within one unit have equal times. A time to
-    /// live counts from the stamp, so a record expires up to one unit early, which can violate `read_your_writes`. Default 1ms.
+    /// live counts from the stamp, so a record expires up to one unit early, which can violate `read_your_writes` and
+    /// `session_affinity`. Default 1ms.
     pub unit: Span,
     /// Whether the writer decides between records with equal times. If not, two nodes can differ permanently. Default true.
     pub tie_break: bool,

@@ -62,7 +62,7 @@ pub struct FaultFile {
     #[schemars(extend("x-kind" = "network"))]
     #[schemars(with = "Option<LinksFile>", extend("examples" = [{ "message": "append_ok" }, { "from": "leader", "to": "any" }]))]
     pub drop: Option<Spanned<LinksFile>>,
-    /// Messages are held back until the fault ends, and then all sent at once.
+    /// Messages are held back until the fault ends, and then all sent at once. Where it overlaps a `drop`, the earlier fault applies.
     #[schemars(extend("x-kind" = "network"))]
     #[schemars(with = "Option<LinksFile>", extend("examples" = [{ "from": "leader" }]))]
     pub clog: Option<Spanned<LinksFile>>,
@@ -80,7 +80,7 @@ pub struct FaultFile {
     #[schemars(with = "Option<Group>", extend("examples" = ["all"]))]
     pub swizzle: Option<Spanned<Names>>,
     /// Streams that one group has opened to another are reset at once. Both ends are told, and a suffix of what is in flight
-    /// is lost. Waits until there is one.
+    /// is lost. A stall, clog or partition delays the notice. Waits until there is a stream.
     #[schemars(extend("x-kind" = "network"))]
     #[schemars(extend("examples" = [{ "from": "any", "to": "others" }]))]
     pub reset_streams: Option<CutFile>,
@@ -95,7 +95,7 @@ pub struct FaultFile {
     pub crash: Option<Spanned<Names>>,
     /// The machines of the processes lose power, all at the same instant; each has its own downtime from `for`. Messages that
     /// are clogged on their way out are lost too, and the peers of their streams get no reset: they notice when a segment of
-    /// theirs reaches the restarted machine.
+    /// theirs reaches the restarted machine. Messages in the queue of a link with a `bandwidth` still arrive.
     #[schemars(extend("x-kind" = "process"))]
     #[schemars(with = "Option<Group>", extend("examples" = ["leader", "any_zone"]))]
     pub power_loss: Option<Spanned<Names>>,
@@ -135,7 +135,7 @@ pub struct FaultFile {
     #[schemars(extend("x-kind" = "disk"))]
     #[schemars(extend("examples" = [{ "on": "leader", "factor": 40 }]))]
     pub slow_disk: Option<SlowFile>,
-    /// No flush completes.
+    /// No flush completes. A running one begins anew when the fault ends.
     #[schemars(extend("x-kind" = "disk"))]
     #[schemars(with = "Option<Group>", extend("examples" = ["minority"]))]
     pub stall_disk: Option<Spanned<Names>>,
@@ -151,7 +151,7 @@ pub struct FaultFile {
     #[schemars(extend("x-kind" = "disk"))]
     #[schemars(with = "Option<Group>", extend("examples" = ["any"]))]
     pub failed_fsync: Option<Spanned<Names>>,
-    /// Lying fsync: flushes report success, and a crash still loses what they cover. Few modes survive it.
+    /// Lying fsync: flushes report success, and a crash still loses what they cover, until the first flush after the fault. Few modes survive it.
     #[schemars(extend("x-kind" = "disk"))]
     #[schemars(with = "Option<Group>", extend("examples" = ["majority"]))]
     pub lying_fsync: Option<Spanned<Names>>,
@@ -250,7 +250,7 @@ pub struct SlowLinkFile {
     /// Receivers. Default: all servers and clients.
     #[schemars(with = "Option<Group>")]
     pub to: Option<Spanned<Names>>,
-    /// Only this kind of message, which the others then overtake.
+    /// Only this kind of message. Except on streams, later messages of any kind then overtake it.
     #[schemars(with = "Option<Message>")]
     pub message: Option<Spanned<String>>,
     /// Multiplier of the latency, from 1.

@@ -198,6 +198,20 @@ fn clogged_kind_is_overtaken_by_other_messages() {
 }
 
 #[test]
+fn end_of_a_drop_does_not_reorder_a_slow_link() {
+    let faults = [
+        "at = '0s', for = '390ms', slow_link = { from = 'n1', to = 'n2', factor = 20 }",
+        "at = '0s', for = '390ms', flap = '2ms', drop = { from = 'n3', to = 'n1' }",
+    ];
+    let trace = simulate(0, "network.latency = '1ms..5ms'", &faults);
+    let beats = trace.received("n2", "n1", "beat", 0..390_000);
+    assert!(
+        beats.len() > 20 && beats.is_sorted_by_key(|(_, beat)| *beat),
+        "{beats:?}"
+    );
+}
+
+#[test]
 fn overlapping_clogs_hold_until_both_end() {
     let faults = [
         "at = '105ms', for = '60ms', clog = { from = 'n1' }",

@@ -65,6 +65,11 @@ impl ClientDriver {
             recheck: Time::ZERO,
         }
     }
+
+    /// Whether a step may take a client. With an overdue operation, `invoke_next` decides which goes first.
+    pub(super) fn is_free(&self, client: usize) -> bool {
+        self.open[client].is_none() && !self.overdue[client]
+    }
 }
 
 /// Time to the next check for convergence, `since` the end of the fault phase.
@@ -78,6 +83,7 @@ impl Environment<'_> {
         if self.clients.workload.is_recovering() {
             return;
         }
+        self.clients.overdue[client] = false;
         if self.clients.open[client].is_none()
             && !std::mem::take(&mut self.clients.has_yielded[client])
             && self.schedule.has_waiting()
@@ -130,7 +136,7 @@ impl Environment<'_> {
             }
             let at = clients.attempted[client].max(self.now);
             nodes.schedule(at, EnvEvent::CheckRecovery);
-        } else if std::mem::take(&mut clients.overdue[client]) {
+        } else if clients.overdue[client] {
             let client = client as u32;
             nodes.schedule(self.now, EnvEvent::Invoke { client });
         }

@@ -330,6 +330,7 @@ impl<M: Mode> Nodes<'_, M> {
 
     pub(super) fn start_flush(&mut self, env: &mut Environment, slot: usize) {
         if self.all[slot].disk.start() {
+            env.machines[slot].flush_ends_at = Time::NEVER;
             self.schedule_flush_end(env, slot);
         }
     }
@@ -340,6 +341,7 @@ impl<M: Mode> Nodes<'_, M> {
         machine.disk_ordinal += 1;
         machine.disk_accesses += 1;
         if machine.disk_faults.stalled > 0 {
+            machine.flush_ends_at = Time::NEVER;
             return;
         }
         let (host, flush) = (slot as u32, machine.disk_ordinal);
@@ -348,8 +350,10 @@ impl<M: Mode> Nodes<'_, M> {
         let bytes = has_bandwidth.then(|| self.all[slot].disk.flushing_bytes());
         let takes = env.setup.disk.flush_takes(draw, bytes.unwrap_or(0));
         let takes = takes * machine.disk_faults.slow.max();
+        // The end of a slowdown never delays a flush.
+        machine.flush_ends_at = machine.flush_ends_at.min(env.now + takes);
         self.events
-            .push(env.now + takes, Event::Flushed { host, flush });
+            .push(machine.flush_ends_at, Event::Flushed { host, flush });
     }
 }
 

@@ -367,7 +367,7 @@ impl Environment<'_> {
                 groups[0].retain(|slot| {
                     let machine = &self.machines[*slot];
                     let is_up = machine.up && machine.pause_faults == 0;
-                    is_up && client(slot).is_some_and(|client| self.clients.open[client].is_none())
+                    is_up && client(slot).is_some_and(|client| self.clients.is_free(client))
                 });
                 groups[0].truncate(1);
                 !groups[0].is_empty()

@@ -18,6 +18,8 @@ pub(super) struct Machine {
     pub(super) clock: Clock,
     /// Active disk faults.
     pub(super) disk_faults: ActiveDiskFaults,
+    /// Scheduled end of the running flush; [`Time::NEVER`] while it is stalled.
+    pub(super) flush_ends_at: Time,
     /// Random draws for the disk: duration of a flush, and effect of a crash.
     pub(super) disk_draws: Key,
     /// Ordinal of the last flush or crash, which keys the draws for it.
@@ -62,6 +64,7 @@ impl Machine {
             pause_faults: 0,
             clock: Clock::draw(clock, &mut Key::new(seed, Purpose::Clock(slot)).stream()),
             disk_faults: ActiveDiskFaults::default(),
+            flush_ends_at: Time::NEVER,
             disk_draws: Key::new(seed, Purpose::Disk(slot)),
             disk_ordinal: 0,
             disk_accesses: 0,

@@ -470,8 +470,11 @@ impl Network {
     /// Removes the rules of a fault part. Messages that it delayed stay delayed, but others may overtake them.
     #[inline]
     pub fn end(&mut self, part: (usize, usize), now: Time) {
+        let mut ending = self.rules.iter().filter(|active| active.part == part);
+        if ending.any(|active| matches!(active.rule.effect, LinkFault::Slow(_))) {
+            self.allow_overtaking(now);
+        }
         self.rules.retain(|active| active.part != part);
-        self.allow_overtaking(now);
     }
 
     /// Lets new messages overtake messages that are later than the link's own greatest latency.
