@@ -50,6 +50,15 @@ struct Parts<'v> {
     lengths: SortedSet<usize>,
 }
 
+/// The offsets of a piece in a text, including overlapping ones, which `match_indices` skips.
+fn occurrences(text: &str, piece: &str) -> impl Iterator<Item = usize> {
+    let step = piece.chars().next().map_or(1, char::len_utf8);
+    std::iter::successors(text.find(piece), move |at| {
+        let from = at + step;
+        Some(from + text.get(from..)?.find(piece)?)
+    })
+}
+
 /// Numbers every state that an append can have found or left, as far as a read shows it.
 pub(super) fn number_states(ops: &[RegisterOp], values: &mut Values) {
     let mut states = SortedSet::new();
@@ -57,7 +66,7 @@ pub(super) fn number_states(ops: &[RegisterOp], values: &mut Values) {
         let piece = values.text(piece);
         for (read, _) in reads(ops) {
             let read = values.text(read);
-            for (at, _) in read.match_indices(piece) {
+            for at in occurrences(read, piece) {
                 states.extend([read[..at].to_owned(), read[..at + piece.len()].to_owned()]);
             }
         }
@@ -73,7 +82,7 @@ pub(super) fn possible_states_before(piece: u32, ops: &[RegisterOp], values: &Va
     let mut found = Vec::new();
     for (read, _) in reads(ops) {
         let read = values.text(read);
-        let before = read.match_indices(piece).map(|(at, _)| &read[..at]);
+        let before = occurrences(read, piece).map(|at| &read[..at]);
         found.extend(before.filter_map(|state| values.known(state)));
     }
     found

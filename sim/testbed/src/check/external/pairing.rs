@@ -11,7 +11,7 @@ use super::history::{Operation, Outcome};
 use super::model::operation_name;
 
 /// Operations that write their value.
-const WRITES: [&str; 3] = ["write", "put", "add"];
+pub(super) const WRITES: [&str; 3] = ["write", "put", "add"];
 
 /// Operations whose invocation has a value.
 const WITH_INPUT: [&str; 5] = ["write", "put", "append", "cas", "add"];
@@ -116,6 +116,11 @@ fn mismatch(operation: &Operation<'_>, response: &Event<'_>) -> Option<&'static 
         .is_some_and(|f| operation_name(f) != operation.f)
     {
         return Some("`f`");
+    }
+    // A pair may hold the key: see `reader::find_keys`.
+    let has_no_key = operation.key.is_none() && operation.input.elements().is_empty();
+    if has_no_key && response.key.as_ref().is_some_and(|key| !key.is_nil()) {
+        return Some("key");
     }
     let (invoked, returned) = operation.key.as_deref().zip(response.key.as_ref())?;
     names_another(invoked, returned).then_some("key")

@@ -6,7 +6,7 @@ use netsplit_format::source::{ScenarioError, Source};
 use super::edn::{Form, FormKind, Reader};
 use super::events::{self, Event, Parts, Skipped};
 use super::history::{Operation, Outcome, RecordedHistory, line_ends, lines, unit};
-use super::pairing::{MISMATCH_HELP, Pairing, names_another};
+use super::pairing::{MISMATCH_HELP, Pairing, WRITES, names_another};
 use super::porcupine;
 use super::timestamp::Timestamp;
 
@@ -238,7 +238,7 @@ pub(super) fn find_keys<'a>(
         return Ok(());
     }
     for operation in operations {
-        let (key, value) = match operation.input.elements() {
+        let (key, mut input) = match operation.input.elements() {
             [key, value] => (key.clone(), value.clone()),
             [key, change @ ..] => {
                 let (kind, at) = (FormKind::List(change.into()), operation.input.at.clone());
@@ -255,9 +255,12 @@ pub(super) fn find_keys<'a>(
                 let at = Some(returned.at.clone());
                 return Err(ScenarioError::new(source, at, message).help(MISMATCH_HELP));
             }
+            if input.is_nil() && WRITES.contains(&operation.f) && !names_another(&key, returned) {
+                input = value.clone();
+            }
             *answer = value.clone();
         }
-        (operation.key, operation.input) = (Some(Box::new(key)), value);
+        (operation.key, operation.input) = (Some(Box::new(key)), input);
     }
     Ok(())
 }

@@ -137,7 +137,7 @@ pub(super) fn sets(
     }
     if anomalies.is_empty() && read == 0 {
         let why = format!(
-            "no read was invoked after an add had returned; {never_read} elements were never read"
+            "no read was invoked after an add had returned; elements never read: {never_read}"
         );
         return Ok(CheckResult::Unknown(why));
     }

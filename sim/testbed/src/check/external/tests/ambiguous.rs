@@ -169,3 +169,34 @@ fn unreadable_time_is_the_cause_if_others_go_back() {
     let history = "0 invoke read nil :time 2\n0 ok read nil :time x\n1 invoke read nil :time 1";
     assert_refuses(Model::Register, &events(history), "the time x is neither");
 }
+
+#[test]
+fn appended_text_may_overlap_itself() {
+    let history = |read: &str| {
+        let writes = [("put", "12"), ("append", "121"), ("append", "11")];
+        let writes =
+            writes.map(|(f, it)| format!("0 invoke {f} [0 {it:?}]\n0 ok {f} [0 {it:?}]\n"));
+        events(&format!(
+            "{}0 invoke get [0 nil]\n0 ok get [0 {read:?}]",
+            writes.concat()
+        ))
+    };
+    assert_holds(Model::Kv, &history("1212111"));
+    assert_violated(Model::Kv, &history("1211121"));
+}
+
+#[test]
+fn pair_may_name_the_written_value_only_in_the_response() {
+    let history = "0 invoke write [0 nil]\n0 ok write [0 3]\n0 invoke read [0 nil]\n0 ok read";
+    assert_holds(Model::Register, &events(&format!("{history} [0 3]")));
+    assert_violated(Model::Register, &events(&format!("{history} [0 nil]")));
+}
+
+#[test]
+fn key_that_only_the_response_has_is_refused() {
+    let source = Source::new("history", events("0 invoke write 1\n0 ok write 1 :key 0"));
+    let error = check(&source, Model::Register, BUDGET)
+        .map(drop)
+        .unwrap_err();
+    assert!(error.to_string().contains("key"), "{error}");
+}
