@@ -36,7 +36,8 @@ pub struct Options {
 
     /// Interval of the primary's heartbeats to backups and controllers, each of which renews the lease. Default 1s.
     pub heartbeat: Span,
-    /// Duration of the primary's lease, from its request. Default 5s.
+    /// Duration of the primary's lease, from its request. A renewal takes three round trips, so a lease below six round trips and
+    /// a heartbeat can expire between renewals. Frequent membership changes delay renewals further. Default 5s.
     pub lease: Span,
     /// Clock tolerance: time that controllers wait in addition to the lease. Default 500ms.
     pub lease_margin: Span,

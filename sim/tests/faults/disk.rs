@@ -10,6 +10,19 @@ fn receipts(trace: &Trace, time: std::ops::Range<u64>) -> Vec<(u64, u64)> {
 }
 
 #[test]
+fn flapping_slow_disk_stays_between_a_healthy_and_a_slow_one() {
+    let slow = "at = '0s', for = '390ms', slow_disk = { on = 'n1', factor = 2 }";
+    let flapping = format!("{slow}, flap = '1ms'");
+    for seed in 0..8 {
+        let first_receipts = [&[][..], &[flapping.as_str()], &[slow]].map(|faults| {
+            let trace = simulate(seed, "disk.flush = '1ms..80ms'", faults);
+            receipts(&trace, 0..390_000)[0]
+        });
+        assert!(first_receipts.is_sorted(), "{first_receipts:?}");
+    }
+}
+
+#[test]
 fn slow_disk_multiplies_flush_time() {
     for (factor, takes) in [(1, 500), (2, 1_000), (10, 5_000)] {
         let fault =

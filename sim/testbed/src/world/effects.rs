@@ -345,7 +345,11 @@ impl<M: Mode> Nodes<'_, M> {
             return;
         }
         let (host, flush) = (slot as u32, machine.disk_ordinal);
-        let draw = machine.disk_draws.draw(flush);
+        // A flush keeps its draw: the least of many would make a slow disk faster than a healthy one.
+        if machine.flush_ends_at == Time::NEVER {
+            machine.flush_ordinal = flush;
+        }
+        let draw = machine.disk_draws.draw(machine.flush_ordinal);
         let has_bandwidth = env.setup.disk.bandwidth.is_some();
         let bytes = has_bandwidth.then(|| self.all[slot].disk.flushing_bytes());
         let takes = env.setup.disk.flush_takes(draw, bytes.unwrap_or(0));

@@ -20,6 +20,8 @@ pub(super) struct Machine {
     pub(super) disk_faults: ActiveDiskFaults,
     /// Scheduled end of the running flush; [`Time::NEVER`] while it is stalled.
     pub(super) flush_ends_at: Time,
+    /// Ordinal that keys the duration of the running flush.
+    pub(super) flush_ordinal: u64,
     /// Random draws for the disk: duration of a flush, and effect of a crash.
     pub(super) disk_draws: Key,
     /// Ordinal of the last flush or crash, which keys the draws for it.
@@ -65,6 +67,7 @@ impl Machine {
             clock: Clock::draw(clock, &mut Key::new(seed, Purpose::Clock(slot)).stream()),
             disk_faults: ActiveDiskFaults::default(),
             flush_ends_at: Time::NEVER,
+            flush_ordinal: 0,
             disk_draws: Key::new(seed, Purpose::Disk(slot)),
             disk_ordinal: 0,
             disk_accesses: 0,
