@@ -12,7 +12,7 @@ use netsplit_testbed::scenario::Source;
 use netsplit_testbed::world::runtime::Backend;
 
 use super::exit_code::{INVALID, SUCCESS};
-use super::{Testbed, interrupt, print, threads, write};
+use super::{Testbed, determinism, interrupt, print, threads, write};
 use crate::explore::shrink::{Failure, Shrinker};
 use crate::report::counted;
 
@@ -106,8 +106,10 @@ impl Testbed<'_> {
         let Some(first) = shrinker.first(source, seed)? else {
             return Ok(None);
         };
-        let again = modes::read(self.modes, source)?.run(seed, Backend::Default);
-        if again.digest != first.run.digest {
+        // In this process, the madsim runtime would give a hash map the same order again.
+        let scenario = modes::read(self.modes, source)?;
+        let repeats = determinism::repeats(&*scenario, &first.run, Backend::Default);
+        if matches!(repeats, Ok(false)) && !interrupt::asked() {
             eprintln!(
                 "{}, seed {seed}: NOT DETERMINISTIC, so the result may not fail again; see `run --check-determinism`",
                 source.path

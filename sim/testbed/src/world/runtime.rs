@@ -4,7 +4,7 @@
 //! time ([`netsplit::Mode::READS_SYSTEM_CLOCK`]). Foreign code that reads the time, random numbers or a hash seed then gets a deterministic result. Without the
 //! flag, the same event queue runs alone. Digests are equal, because all randomness, time and order come from the
 //! simulation. madsim is a dependency under `cfg(madsim)` only, which this workspace sets, so an external crate has
-//! nothing to set up.
+//! nothing to set up. `replay` runs without a madsim runtime, so `--check-determinism` finds such reads in either build.
 //!
 //! Message delivery does not go through madsim's network by default. That network has one latency for all links, no
 //! duplication, no settings for single links, and a minimum of 1 ms for each message, and a message costs many times as
