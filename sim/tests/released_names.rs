@@ -249,7 +249,7 @@ fn released_command_lines_work() {
             "5 scenarios",
         ),
         ("report sweep.json", "caspaxos, 5 scenarios"),
-        ("explore caspaxos --minutes 0 --jobs 1", "scenarios"),
+        ("explore caspaxos --minutes 0 --jobs 1", "pass, 0 fail"),
         (
             "exam caspaxos --mistake counts_too_few --from 1",
             "counts_too_few",

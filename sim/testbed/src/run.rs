@@ -433,7 +433,7 @@ fn outages_of_clients<M: Mode>(
     Outages::among(
         &mut operations,
         log,
-        &scenario.workload.phases,
+        &scenario.workload.silences(),
         scenario.length,
         latencies,
         scenario.expect.unavailable,

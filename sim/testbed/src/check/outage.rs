@@ -1,12 +1,12 @@
 //! Outages: times in which clients asked for operations, and none succeeded.
 
 use std::fmt;
+use std::ops::Range;
 
 use netsplit::{Outcome, Span, Time};
 
 use super::fault_log::FaultLog;
 use crate::history::Header;
-use crate::workload::{LoadInterval, LoadPhase};
 
 /// Shortest time without a success that counts as an outage, however fast operations are.
 const SHORTEST: Span = Span::millis(100);
@@ -37,7 +37,7 @@ impl Outages {
     pub(crate) fn among(
         operations: &mut dyn Iterator<Item = Header>,
         faults: &FaultLog,
-        loads: &[LoadPhase],
+        silences: &[Range<Time>],
         phase: Span,
         latencies: &[Span],
         limit: Option<Span>,
@@ -53,7 +53,7 @@ impl Outages {
         let end = Time::ZERO + phase;
         let mut found = Outages::default();
         let mut total = 0;
-        for mut outage in intervals(operations, faults, loads, end, shortest) {
+        for mut outage in intervals(operations, faults, silences, end, shortest) {
             outage.lasted = Span::millis(outage.lasted.as_nanos() / 1_000_000);
             if outage.lasted < shortest {
                 continue;
@@ -132,7 +132,7 @@ fn changes(
 fn intervals(
     operations: &mut dyn Iterator<Item = Header>,
     faults: &FaultLog,
-    loads: &[LoadPhase],
+    silences: &[Range<Time>],
     end: Time,
     shortest: Span,
 ) -> Vec<Outage> {
@@ -141,14 +141,12 @@ fn intervals(
     let mut is_refused = false;
     let mut previous = Time::ZERO;
     for (at, change) in changes(operations, faults) {
-        let is_between = |load: &&LoadPhase| {
-            load.interval == LoadInterval::Quiet && load.from < at && load.until > previous
-        };
+        let is_between = |silence: &&Range<Time>| silence.start < at && silence.end > previous;
         if open == 0
             && let Some(from) = since
-            && let Some(silence) = loads.iter().find(is_between)
+            && let Some(silence) = silences.iter().find(is_between)
         {
-            let lasted = silence.from.max(previous).since(from);
+            let lasted = silence.start.max(previous).since(from);
             found.push(Outage { lasted, from });
             (since, is_refused) = (None, false);
         }

@@ -68,13 +68,13 @@ fn partial_outages(
     whole: Outages,
 ) -> Vec<(String, Outage)> {
     let whole = whole.longest.map_or(Span::ZERO, |outage| outage.lasted);
+    let silences = &setup.workload.silences();
     let mut found = Vec::new();
     let mut measure = |name: String, belongs: &dyn Fn(&Header) -> bool| {
         let mut group = operations.clone().filter(belongs);
         let (latencies, ..) = outcomes_of(&mut group.clone());
-        let loads = &setup.workload.phases;
         let longest =
-            Outages::among(&mut group, faults, loads, setup.length, &latencies, None).longest;
+            Outages::among(&mut group, faults, silences, setup.length, &latencies, None).longest;
         // With fewer requests, the longest time without a success is somewhat longer by chance.
         let longer = longest.filter(|outage| outage.lasted > whole + whole / 4);
         found.extend(longer.map(|outage| (name, outage)));

@@ -29,6 +29,13 @@ pub struct WorkloadConfig {
 }
 
 impl WorkloadConfig {
+    /// Times in which clients begin no operation, in order.
+    pub(crate) fn silences(&self) -> Vec<std::ops::Range<Time>> {
+        let is_quiet = |phase: &&LoadPhase| phase.interval == LoadInterval::Quiet;
+        let quiet = self.phases.iter().filter(is_quiet);
+        quiet.map(|phase| phase.from..phase.until).collect()
+    }
+
     /// The phase at an instant, and the next instant at which the load changes.
     fn phase(&self, at: Time) -> (Option<&LoadPhase>, Time) {
         let next = self.phases.partition_point(|phase| phase.until <= at);
