@@ -34,7 +34,8 @@
 //!
 //! A value that is missing is an error, and no `nil`. Names may be written in any letter case. Every process but the
 //! nemesis is a client; one named by a keyword only if a model has any of its operations.
-//! A response has the operation and the key of its invocation. A write has the value of its invocation.
+//! A response has the operation and the key of its invocation. A write has the value of its invocation, or
+//! that of its response if the invocation has `nil`. A keyword or a bare string in an `info` is taken for an error, and is no value.
 //!
 //! A history can have many keys, each of which is checked by itself. They stand under `:key`, or before every value, as
 //! Jepsen's independent keys do: `:value [k 3]`. The model `kv` needs keys.

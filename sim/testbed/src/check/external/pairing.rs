@@ -11,7 +11,7 @@ use super::history::{Operation, Outcome};
 use super::model::operation_name;
 
 /// Operations that write their value.
-pub(super) const WRITES: [&str; 3] = ["write", "put", "add"];
+pub(super) const WRITES: [&str; 4] = ["write", "put", "add", "append"];
 
 /// Operations whose invocation has a value.
 const WITH_INPUT: [&str; 5] = ["write", "put", "append", "cas", "add"];
@@ -134,6 +134,21 @@ pub(super) fn names_another(invoked: &Form<'_>, returned: &Form<'_>) -> bool {
         && invoked.to_string() != returned.to_string()
 }
 
+/// Whether the response to a write has the value that its invocation lacks.
+///
+/// An `info` may hold an error in place of the value, so it counts only with a number, or with a pair of the same key.
+fn supplies_value(input: &Form<'_>, kind: &str, value: &Form<'_>) -> bool {
+    match (kind, input.pair(), value.pair()) {
+        ("ok", ..) => input.is_nil(),
+        ("info", Some((key, input)), Some((returned, value))) => {
+            let is_same_key = !returned.is_nil() && !names_another(key, returned);
+            input.is_nil() && is_same_key && !matches!(value.kind, FormKind::Keyword(_))
+        }
+        ("info", ..) => input.is_nil() && matches!(value.kind, FormKind::Plain(_)),
+        _ => false,
+    }
+}
+
 /// Ends an operation with its response. Returns its `invocation`, which lacked the value, if the response does not have it either.
 fn end<'a>(
     source: &Source,
@@ -147,10 +162,9 @@ fn end<'a>(
         return Err(without_value(source, operation.f, "response", &response));
     }
     let mut invocation = invocation;
-    if is_ok
-        && operation.input.kind == FormKind::Nil
+    if let Some(value) = &response.value
+        && supplies_value(&operation.input, response.kind, value)
         && WRITES.contains(&operation.f)
-        && let Some(value) = &response.value
     {
         // Some clients name the written value only when they return.
         operation.input = value.clone();

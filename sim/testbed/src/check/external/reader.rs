@@ -249,13 +249,16 @@ pub(super) fn find_keys<'a>(
         if let Outcome::Done(answer) = &mut operation.end
             && let Some((returned, value)) = answer.pair()
         {
-            if matches!(operation.f, "read" | "get") && names_another(&key, returned) {
+            // The response to a write matters only if it has the value. Otherwise it may be any pair, such as the old and the new value.
+            let lacks_value = input.is_nil() && WRITES.contains(&operation.f);
+            let is_read = matches!(operation.f, "read" | "get");
+            if (is_read || lacks_value) && names_another(&key, returned) {
                 let message =
                     format!("this response is for key {returned}, and its invocation for {key}");
                 let at = Some(returned.at.clone());
                 return Err(ScenarioError::new(source, at, message).help(MISMATCH_HELP));
             }
-            if input.is_nil() && WRITES.contains(&operation.f) && !names_another(&key, returned) {
+            if lacks_value {
                 input = value.clone();
             }
             *answer = value.clone();

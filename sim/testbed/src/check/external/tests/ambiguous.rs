@@ -193,6 +193,36 @@ fn pair_may_name_the_written_value_only_in_the_response() {
 }
 
 #[test]
+fn write_of_unknown_outcome_may_name_its_value_in_the_response() {
+    for (nil, three, four) in [("nil", "3", "4"), ("[0 nil]", "[0 3]", "[0 4]")] {
+        let history =
+            format!("0 invoke write {nil}\n0 info write {three}\n1 invoke read {nil}\n1 ok read");
+        assert_holds(Model::Register, &events(&format!("{history} {three}")));
+        assert_violated(Model::Register, &events(&format!("{history} {four}")));
+    }
+    let timed_out = "0 invoke write 1\n0 ok write 1\n0 invoke write nil\n0 info write :timed-out";
+    assert_holds(
+        Model::Register,
+        &events(&format!("{timed_out}\n1 invoke read nil\n1 ok read nil")),
+    );
+}
+
+#[test]
+fn append_may_name_its_text_in_the_response() {
+    let history = "0 invoke append [0 nil]\n0 ok append [0 \"a\"]\n0 invoke get [0 nil]\n0 ok get";
+    assert_holds(Model::Kv, &events(&format!("{history} [0 \"a\"]")));
+    assert_violated(Model::Kv, &events(&format!("{history} [0 \"\"]")));
+}
+
+#[test]
+fn written_value_of_another_key_is_refused() {
+    let history = events("0 invoke write [0 nil]\n0 ok write [1 3]");
+    let result = check(&Source::new("history", history), Model::Register, BUDGET);
+    let error = result.map(drop).unwrap_err().to_string();
+    assert!(error.contains("response is for key 1"), "{error}");
+}
+
+#[test]
 fn key_that_only_the_response_has_is_refused() {
     let source = Source::new("history", events("0 invoke write 1\n0 ok write 1 :key 0"));
     let error = check(&source, Model::Register, BUDGET)
