@@ -139,9 +139,13 @@ fn intervals(
     let (mut open, mut since, mut last, mut found) = (0_u64, None, end, Vec::new());
     // A refused client asks again, so an outage goes on although no operation is open.
     let mut is_refused = false;
-    let mut previous = Time::ZERO;
+    let (mut previous, mut asked) = (Time::ZERO, Time::ZERO);
     for (at, change) in changes(operations, faults) {
-        let is_between = |silence: &&Range<Time>| silence.start < at && silence.end > previous;
+        let is_between = |silence: &&Range<Time>| {
+            // Steps go on asking during a silence.
+            let is_unbroken = asked < silence.start && at.since(previous) >= shortest;
+            silence.start < at && silence.end > previous && (silence.end <= at || is_unbroken)
+        };
         if open == 0
             && let Some(from) = since
             && let Some(silence) = silences.iter().find(is_between)
@@ -154,7 +158,7 @@ fn intervals(
         last = last.max(at);
         match change {
             Change::Asked => {
-                open += 1;
+                (open, asked) = (open + 1, at);
                 since.get_or_insert(at);
             }
             Change::Failed => (open, is_refused) = (open - 1, true),
@@ -204,6 +208,10 @@ mod tests {
 
     /// Operations by invocation, end, and whether they succeeded.
     fn outages(operations: &[(u64, u64, bool)]) -> Outages {
+        with_silences(operations, &[])
+    }
+
+    fn with_silences(operations: &[(u64, u64, bool)], silences: &[Range<Time>]) -> Outages {
         let mut moments: Vec<(u64, usize, bool)> = Vec::new();
         for (number, (invoked, ended, _)) in operations.iter().enumerate() {
             moments.extend([(*invoked, number, true), (*ended, number, false)]);
@@ -229,7 +237,7 @@ mod tests {
         Outages::among(
             &mut history.headers(),
             &faults,
-            &[],
+            silences,
             Span::secs(1),
             &latencies,
             None,
@@ -251,6 +259,24 @@ mod tests {
         assert!(
             found.beyond(Span::millis(499)).is_some() && found.beyond(Span::millis(500)).is_none()
         );
+    }
+
+    #[test]
+    fn silence_ends_an_outage_unless_steps_go_on_asking() {
+        let silence = ms(150)..ms(900);
+        for (operations, lasted) in [
+            (&[(0, 200, false), (950, 955, true)][..], 200),
+            (&[(0, 200, false), (800, 805, true)], 200),
+            (&[(0, 200, false), (210, 400, false), (800, 805, true)], 805),
+            (
+                &[(200, 300, false), (500, 600, false), (950, 955, true)],
+                400,
+            ),
+        ] {
+            let found = with_silences(operations, std::slice::from_ref(&silence));
+            let longest = found.longest.map(|outage| outage.lasted);
+            assert_eq!(longest, Some(Span::millis(lasted)), "{operations:?}");
+        }
     }
 
     #[test]
