@@ -243,3 +243,20 @@ fn fault_that_is_active_at_a_violation_is_not_idle() {
     assert_eq!(run.verdict(), Verdict::Violated);
     assert!(run.idle_faults.is_empty());
 }
+
+#[test]
+fn convergence_beyond_the_limit_is_unknown_if_final_reads_overlap_it() {
+    let run = |limit: &str| {
+        let text = format!(
+            "mode = 'sibling_quorum'\nnodes = {{ managing = 4, controllers = 3 }}\nseeds = '0..1'\nduration = '5s'\n\
+             workload = {{ clients = 4, keys = 2000, rate = '200/s', mix = {{ put = 1, get = 1 }} }}\n\
+             fault = [{{ at = '3s', for = '2s', crash = 'backup' }}]\nexpect.recovers_within = '{limit}'"
+        );
+        read(&Source::new("mine.toml", text)).run(0, Backend::Default)
+    };
+    let took = run("5s").converged.expect("it recovers").as_nanos();
+    assert_eq!(run(&format!("{took}ns")).verdict(), Verdict::Holds);
+    let late = run(&format!("{}ns", took / 2));
+    assert_eq!(late.verdict(), Verdict::Unknown, "{:?}", late.violations);
+    assert!(late.unknown[0].contains("the final reads"));
+}

@@ -378,6 +378,7 @@ fn check_run<M: Mode>(
     let ok = latencies.len();
     let outages = outages_of_clients(scenario, &history, &log, &latencies);
     violations.extend(long_outage(&outages, scenario.expect.unavailable));
+    unknown.extend(late_convergence(converged, scenario.expect.recovers_within));
     if ok == 0 && violations.is_empty() {
         unknown.push("no operation completed, so nothing was checked".into());
     }
@@ -448,6 +449,17 @@ fn long_outage(outages: &Outages, limit: Option<Span>) -> Option<Violation> {
         at,
         evidence,
     })
+}
+
+/// Reason for an unknown verdict if the final reads have carried the recovery beyond the scenario's limit.
+///
+/// That is no violation, since reads can keep replicas from agreeing.
+fn late_convergence(converged: Option<Span>, limit: Option<Span>) -> Option<String> {
+    let (took, limit) = converged.zip(limit).filter(|(took, limit)| took > limit)?;
+    Some(format!(
+        "recovers: the replicas agreed {took} after the fault phase (expected: within {limit}), but the final reads may have \
+         delayed that; raise `recovers_within`, or lower `keys` to shorten the reads"
+    ))
 }
 
 /// Number of operations that clients began before an instant.
