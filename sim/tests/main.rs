@@ -1,6 +1,7 @@
 //! Integration tests of the testbed. They are one program, because each program links every protocol again.
 
 mod architecture;
+mod bench_results;
 mod budget;
 mod command_line;
 mod determinism;

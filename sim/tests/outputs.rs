@@ -1,27 +1,15 @@
-//! Files that a run writes: JUnit XML, a summary, artifacts and benchmark results.
+//! Files that a run writes: JUnit XML, a summary, artifacts and pages.
 #![cfg(feature = "modes")]
 
 use std::fs;
 use std::path::Path;
 use std::process::{Command, Output};
 
-use netsplit::caspaxos::CasPaxos;
-use netsplit_sim::bench::matrix::{self, CLIENT, FLUSH, LINKS, LoadLevel, Parameter};
-use netsplit_sim::bench::{Figures, Results};
-use netsplit_sim::modes::SHIPPED;
-
-const FIGURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../reports/throughput.json");
-
 /// Runs `netsplit` in a folder.
 pub(crate) fn netsplit(folder: &Path, args: &[&str]) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_netsplit"));
     command.current_dir(folder).args(args);
     command.output().expect("the binary runs")
-}
-
-fn committed() -> Results {
-    let text = fs::read_to_string(FIGURES).expect("the figures are committed");
-    serde_json::from_str(&text).expect("they are JSON")
 }
 
 /// A failing scenario, with markup in its comment.
@@ -292,53 +280,8 @@ fn output_folder_is_tried_before_the_work() {
     }
 }
 
-#[test]
-fn bench_check_passes_committed_baseline_and_names_changes() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let folder = folder.path();
-    let same = netsplit(folder, &["bench", "caspaxos", "--check", FIGURES]);
-    assert_eq!(same.status.code(), Some(0), "{same:?}");
-    let mut results = committed();
-    let name = matrix::lost(&CasPaxos);
-    let figures: &mut Figures = results.get_mut(&name).expect("it is measured");
-    let figure = figures
-        .get_mut("max latency median us")
-        .expect("it is measured");
-    *figure *= 2;
-    let text = serde_json::to_string(&results).expect("it is JSON");
-    fs::write(folder.join("other.json"), text).expect("it is written");
-    let other = netsplit(folder, &["bench", "caspaxos", "--check", "other.json"]);
-    let text = String::from_utf8_lossy(&other.stdout);
-    assert_eq!(other.status.code(), Some(1), "{text}");
-    assert!(text.contains(&name) && text.contains("(-50.0 %)"), "{text}");
-    let wrong = netsplit(folder, &["bench", "--check", "nowhere.json"]);
-    assert_eq!(wrong.status.code(), Some(3), "{wrong:?}");
-}
-
-#[test]
-fn measured_latency_respects_lower_bound() {
-    let results = committed();
-    for mode in SHIPPED {
-        let (load, lower_bound) = (mode.load(), mode.load().least);
-        for (link, setting) in Parameter::Links.points(load) {
-            let (_, latency) = LINKS[setting.link];
-            let lower_bound = CLIENT * u64::from(lower_bound.with_client)
-                + latency * u64::from(lower_bound.among_servers)
-                + FLUSH * u64::from(lower_bound.flushes);
-            let figures = results.get(&matrix::name(mode, LoadLevel::Steady, &setting));
-            let figures = figures.expect("`netsplit bench --out reports` has measured every mode");
-            let measured = figures["latency p50 us"];
-            assert!(
-                measured >= lower_bound.as_nanos() / 1_000,
-                "{} {link}: {measured} us",
-                mode.name()
-            );
-        }
-    }
-}
-
 /// Exit code, standard output and standard error of a command line.
-fn run_line(folder: &Path, line: &str) -> (Option<i32>, String, String) {
+pub(crate) fn run_line(folder: &Path, line: &str) -> (Option<i32>, String, String) {
     let output = netsplit(folder, &line.split(' ').collect::<Vec<_>>());
     let text = |bytes| String::from_utf8(bytes).expect("UTF-8");
     (
@@ -407,18 +350,6 @@ fn artifacts_of_two_files_with_one_name_are_both_kept() {
 }
 
 #[test]
-fn shrink_tries_the_seeds_of_the_file_until_its_time_is_over() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let passes = FAILS.replace("bug =", "# bug =");
-    fs::write(folder.path().join("a.toml"), passes).expect("it is written");
-    for (seconds, tried) in [("0", "seed 0:"), ("3600", "seeds 0..4:")] {
-        let output = netsplit(folder.path(), &["shrink", "a.toml", "--seconds", seconds]);
-        let said = String::from_utf8_lossy(&output.stderr);
-        assert!(said.contains(tried), "{said}");
-    }
-}
-
-#[test]
 fn explore_prints_or_writes_failing_scenarios() {
     let folder = tempfile::tempdir().expect("a folder");
     let explore = "explore caspaxos --minutes 0 --bug reads_locally";
@@ -426,13 +357,6 @@ fn explore_prints_or_writes_failing_scenarios() {
     let scenario = fs::read_to_string(folder.path().join("found/caspaxos-0.toml"));
     let (_, text, _) = run_line(folder.path(), explore);
     assert!(text.contains(&scenario.expect("it is written")), "{text}");
-}
-
-#[test]
-fn bench_check_before_a_mode_suggests_the_other_order() {
-    let (code, _, error) = run_line(Path::new("."), "bench --check raft");
-    assert_eq!(code, Some(3));
-    assert!(error.contains("bench raft --check"), "{error}");
 }
 
 #[test]
@@ -481,4 +405,42 @@ fn report_to_a_descriptor_reaches_its_open_file() {
         .output()
         .expect("the binary runs");
     assert!(std::io::read_to_string(file).is_ok_and(|text| text.starts_with("<?xml")));
+}
+
+#[test]
+fn page_of_a_mode_lists_unexpected_results_apart() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let folder = folder.path();
+    let passes = FAILS.replace("bug = \"reads_locally\"\n", "");
+    let misses = format!("{passes}[expect]\nviolated = [\"linearizable\"]\n");
+    for (name, text) in [("f.toml", FAILS), ("p.toml", &passes), ("m.toml", &misses)] {
+        fs::write(folder.join(name), text).expect("it is written");
+    }
+    netsplit(
+        folder,
+        &["run", "f.toml", "p.toml", "m.toml", "--report-dir", "."],
+    );
+    let page = fs::read_to_string(folder.join("caspaxos.md")).expect("it was written");
+    let (unexpected, rest) = page.split_once("## Passing").expect("it has the section");
+    assert!(unexpected.contains("| `f.toml` | FAIL | 0 |"), "{page}");
+    assert!(unexpected.contains("| `m.toml` | UNKNOWN | - |"), "{page}");
+    assert!(rest.contains("| `p.toml` |"), "{page}");
+    assert_eq!(rest.matches(".toml").count(), 1, "{page}");
+}
+
+#[test]
+fn shrink_denies_a_failure_only_after_all_seeds() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let passes = FAILS.replace("bug = \"reads_locally\"\n", "");
+    for (seeds, seconds, code, text) in [
+        ("0..1", "0", 3, "seed 0: nothing is violated"),
+        ("0..4", "3600", 3, "seeds 0..4: nothing is violated"),
+        ("0..2", "0", 2, "stopped after seeds 0..1 of 0..2"),
+    ] {
+        let scenario = passes.replace("0..4", seeds);
+        fs::write(folder.path().join("a.toml"), scenario).expect("it is written");
+        let output = netsplit(folder.path(), &["shrink", "a.toml", "--seconds", seconds]);
+        assert_eq!(output.status.code(), Some(code), "{output:?}");
+        assert!(String::from_utf8_lossy(&output.stderr).contains(text));
+    }
 }

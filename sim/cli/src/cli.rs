@@ -89,7 +89,7 @@ enum Command {
     Check(check::CheckArgs),
     /// List modes, with their roles, operations, options, guarantees, invariants and injected bugs; and faults.
     List {
-        /// Only this mode.
+        /// Only this mode; `faults` for the faults alone.
         mode: Option<String>,
     },
     /// Print the JSON Schema of scenario files, for editors.
@@ -453,7 +453,11 @@ fn find_mode<'a>(modes: &[&'a dyn AnyMode], name: &str) -> Result<&'a dyn AnyMod
     let found = modes.iter().find(|mode| mode.name() == name);
     found.copied().ok_or_else(|| {
         let known: Vec<&str> = modes.iter().map(|mode| mode.name()).collect();
-        miette::miette!(help = suggestion(name, &known), "`{name}` is not a mode")
+        let mut help = suggestion(name, &known);
+        if Path::new(name).extension().is_some_and(|it| it == "toml") {
+            help += "; `run FILE --seeds 0..1000` tries a scenario file with many seeds";
+        }
+        miette::miette!(help = help, "`{name}` is not a mode")
     })
 }
 
@@ -478,6 +482,7 @@ fn suggestion(name: &str, known: &[&str]) -> String {
 
 fn list(modes: &[&dyn AnyMode], only: Option<&str>) -> Result<u8, Report> {
     let wanted = match only {
+        Some("faults") if find_mode(modes, "faults").is_err() => Vec::new(),
         Some(name) => vec![find_mode(modes, name)?],
         None => modes.to_vec(),
     };

@@ -94,7 +94,7 @@ impl Testbed<'_> {
             "{}\n{} of {cases} {}. If that is intended: {} bench --out reports\n",
             changed.join("\n"),
             changed.len(),
-            if results.len() == 1 {
+            if changed.len() == 1 {
                 "differs"
             } else {
                 "differ"

@@ -21,7 +21,7 @@ pub(super) struct CiArgs {
     /// Write the scenario, the trace and an HTML page of each failure into this folder.
     #[arg(long, value_name = "FOLDER", conflicts_with = "host")]
     artifacts: Option<PathBuf>,
-    /// Write a page for each mode into this folder: passing scenarios, and known limitations.
+    /// Write a page for each mode into this folder: unexpected results, passing scenarios, and known limitations.
     #[arg(long, alias = "pages", value_name = "FOLDER", conflicts_with_all = ["seed", "seeds", "host"])]
     report_dir: Option<PathBuf>,
 }

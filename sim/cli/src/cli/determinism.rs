@@ -53,20 +53,11 @@ pub(super) fn check(
     Ok(divergences)
 }
 
-/// Whether a run has the same digest in a fresh process.
-///
-/// # Errors
-/// If this program cannot be started again.
-pub(super) fn repeats(scenario: &dyn Runnable, run: &Run, backend: Backend) -> io::Result<bool> {
-    let flags = [&["--digest"], backend.flags()].concat();
-    let digest = replay(scenario, run.seed, &flags)?;
-    Ok(digest.trim() == format!("{:016x}", run.digest))
-}
-
 /// Repeats one run; `None` if it is the same.
 fn again(scenario: &dyn Runnable, run: &Run, backend: Backend) -> io::Result<Option<String>> {
     let seed = run.seed;
-    if repeats(scenario, run, backend)? {
+    let digest = replay(scenario, seed, &[&["--digest"], backend.flags()].concat())?;
+    if digest.trim() == format!("{:016x}", run.digest) {
         return Ok(None);
     }
     let there = replay(scenario, seed, &[&["--trace"], backend.flags()].concat())?;

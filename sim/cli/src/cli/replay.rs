@@ -45,7 +45,7 @@ pub(super) struct ReplayArgs {
     /// the faults, or from --from to --until, and counts of the others.
     #[arg(long, value_name = "OUT", conflicts_with_all = ["trace", "node", "key", "host"])]
     html: Option<PathBuf>,
-    /// Show a failing run beside the nearest passing one: without one fault, the injected bug, or network noise such as `loss`.
+    /// With --html, show a failing run beside the nearest passing one: without one fault, the injected bug, or network noise such as `loss`.
     #[arg(long, alias = "beside", requires = "html")]
     compare: bool,
     /// Print only the digest.

@@ -11,8 +11,8 @@ use netsplit_testbed::run::{Runnable, Summary, Verdict};
 use netsplit_testbed::scenario::Source;
 use netsplit_testbed::world::runtime::Backend;
 
-use super::exit_code::{INVALID, SUCCESS};
-use super::{Testbed, determinism, interrupt, print, threads, write};
+use super::exit_code::{INVALID, SUCCESS, UNKNOWN};
+use super::{Testbed, interrupt, print, threads, write};
 use crate::explore::shrink::{Failure, Shrinker};
 use crate::report::counted;
 
@@ -62,7 +62,7 @@ impl Testbed<'_> {
         };
         let (watch, mut tried, mut smallest) =
             (ProgressBar::hidden(), seeds.start..seeds.start, None);
-        for seed in seeds {
+        for seed in seeds.clone() {
             smallest = self.smallest(&source, seed, limit, threads)?;
             tried.end += 1;
             if smallest.is_some() || watch.elapsed() >= limit || interrupt::asked() {
@@ -70,6 +70,13 @@ impl Testbed<'_> {
             }
         }
         let Some(text) = smallest else {
+            if tried != seeds {
+                eprintln!(
+                    "{}: stopped after seeds {tried:?} of {seeds:?}, without a violation; name a failing seed with --seed, or raise --seconds",
+                    source.path
+                );
+                return Ok(UNKNOWN);
+            }
             let seeds = match tried.end - tried.start {
                 1 => format!("seed {}", tried.start),
                 _ => format!("seeds {tried:?}"),
@@ -106,10 +113,9 @@ impl Testbed<'_> {
         let Some(first) = shrinker.first(source, seed)? else {
             return Ok(None);
         };
-        // In this process, the madsim runtime would give a hash map the same order again.
-        let scenario = modes::read(self.modes, source)?;
-        let repeats = determinism::repeats(&*scenario, &first.run, Backend::Default);
-        if matches!(repeats, Ok(false)) && !interrupt::asked() {
+        // As `replay` runs it: a madsim runtime would give a hash map the same order again.
+        let again = modes::read(self.modes, source)?.run_inline(seed);
+        if again.digest != first.run.digest {
             eprintln!(
                 "{}, seed {seed}: NOT DETERMINISTIC, so the result may not fail again; see `run --check-determinism`",
                 source.path
@@ -119,7 +125,7 @@ impl Testbed<'_> {
             let faults = counted(failure.faults() as u64, "fault");
             let nodes = counted(failure.nodes as u64, "node");
             let events = counted(failure.run.events, "event");
-            format!("{faults}, {nodes}, {events}")
+            format!("{faults}, {nodes} including clients, {events}")
         };
         let before = size(&first);
         let smallest =

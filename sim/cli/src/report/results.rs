@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use std::hash::Hasher;
 
 use netsplit::Span;
-use netsplit_testbed::run::{Run, Runnable, Summary, percentile};
+use netsplit_testbed::run::{Run, Runnable, Summary, Verdict, percentile};
 use rustc_hash::FxHasher;
 use toml::{Table, Value};
 
@@ -48,15 +48,21 @@ pub fn render(mode: &str, about: &str, rows: &[Row<'_>]) -> String {
         rows.iter()
             .map(|(scenario, summary)| (*scenario, summary.digest)),
     );
+    let command = match rows.iter().all(|(scenario, _)| is_in_scenarios(*scenario)) {
+        true => COMMAND,
+        false => "run --report-dir",
+    };
+    let unexpected = unexpected_results(rows);
     let mut text = format!(
-        "# Results: `{mode}`\n\n{about}\n\nScenarios outside `must_fail/`, on all seeds; made by `{COMMAND}`, the same on every \
-         machine.\n\n## Passing scenarios\n\n*ok* counts successful operations, *p50* and *p99* are their latencies in virtual time, \
+        "# Results: `{mode}`\n\n{about}\n\nScenarios outside `must_fail/`, on all seeds; made by `{command}`, the same on every \
+         machine.\n\n{unexpected}## Passing scenarios\n\n*ok* counts successful operations, *p50* and *p99* are their latencies in virtual time, \
          and *recovery* is the median time from the end of the fault phase until the system had recovered.\n\n\
          | scenario | what happens | seeds | ok | p50 | p99 | recovery |\n|---|---|---:|---:|---:|---:|---:|\n"
     );
     let (weak, strong): (Vec<Row<'_>>, Vec<Row<'_>>) = rows
         .iter()
         .copied()
+        .filter(|(_, summary)| summary.verdict == Verdict::Holds)
         .partition(|(scenario, _)| !scenario.violated().is_empty());
     for (scenario, summary) in strong {
         let time = |span: Option<Span>| {
@@ -81,7 +87,36 @@ pub fn render(mode: &str, about: &str, rows: &[Row<'_>]) -> String {
     text
 }
 
+/// Section of the scenarios that failed or proved nothing; empty without any.
+fn unexpected_results(rows: &[Row<'_>]) -> String {
+    let line = |(scenario, summary): &Row<'_>| {
+        let result = match summary.verdict {
+            Verdict::Holds => return None,
+            Verdict::Violated => "FAIL",
+            Verdict::Unknown => "UNKNOWN",
+        };
+        let first = summary.first_failing.as_ref();
+        let seed = first.map_or("-".into(), |(seed, _)| seed.to_string());
+        Some(format!("| {} | {result} | {seed} |\n", link(*scenario)))
+    };
+    let lines: String = rows.iter().filter_map(line).collect();
+    if lines.is_empty() {
+        return lines;
+    }
+    format!(
+        "## Unexpected results\n\n| scenario | result | first failing seed |\n|---|---|---:|\n{lines}\n"
+    )
+}
+
+/// Whether a scenario is below a folder `scenarios`, which a page in reports/results/ can link to.
+fn is_in_scenarios(scenario: &dyn Runnable) -> bool {
+    scenario.source().path.contains("scenarios/")
+}
+
 fn link(scenario: &dyn Runnable) -> String {
+    if !is_in_scenarios(scenario) {
+        return format!("`{}`", scenario.source().path);
+    }
     let title = title(scenario.source());
     let name = title.rsplit('/').next().unwrap_or(&title).replace('_', " ");
     format!("[{name}](../../scenarios/{title}.toml)")

@@ -1,0 +1,71 @@
+//! Results of `netsplit bench`, and their comparison with a baseline.
+#![cfg(feature = "modes")]
+
+use std::fs;
+use std::path::Path;
+
+use netsplit::caspaxos::CasPaxos;
+use netsplit_sim::bench::matrix::{self, CLIENT, FLUSH, LINKS, LoadLevel, Parameter};
+use netsplit_sim::bench::{Figures, Results};
+use netsplit_sim::modes::SHIPPED;
+
+use crate::outputs::{netsplit, run_line};
+
+const FIGURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../reports/throughput.json");
+
+fn committed() -> Results {
+    let text = fs::read_to_string(FIGURES).expect("the figures are committed");
+    serde_json::from_str(&text).expect("they are JSON")
+}
+
+#[test]
+fn bench_check_passes_committed_baseline_and_names_changes() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let folder = folder.path();
+    let same = netsplit(folder, &["bench", "caspaxos", "--check", FIGURES]);
+    assert_eq!(same.status.code(), Some(0), "{same:?}");
+    let mut results = committed();
+    let name = matrix::lost(&CasPaxos);
+    let figures: &mut Figures = results.get_mut(&name).expect("it is measured");
+    let figure = figures
+        .get_mut("max latency median us")
+        .expect("it is measured");
+    *figure *= 2;
+    let text = serde_json::to_string(&results).expect("it is JSON");
+    fs::write(folder.join("other.json"), text).expect("it is written");
+    let other = netsplit(folder, &["bench", "caspaxos", "--check", "other.json"]);
+    let text = String::from_utf8_lossy(&other.stdout);
+    assert_eq!(other.status.code(), Some(1), "{text}");
+    assert!(text.contains(&name) && text.contains("(-50.0 %)"), "{text}");
+    let wrong = netsplit(folder, &["bench", "--check", "nowhere.json"]);
+    assert_eq!(wrong.status.code(), Some(3), "{wrong:?}");
+}
+
+#[test]
+fn measured_latency_respects_lower_bound() {
+    let results = committed();
+    for mode in SHIPPED {
+        let (load, lower_bound) = (mode.load(), mode.load().least);
+        for (link, setting) in Parameter::Links.points(load) {
+            let (_, latency) = LINKS[setting.link];
+            let lower_bound = CLIENT * u64::from(lower_bound.with_client)
+                + latency * u64::from(lower_bound.among_servers)
+                + FLUSH * u64::from(lower_bound.flushes);
+            let figures = results.get(&matrix::name(mode, LoadLevel::Steady, &setting));
+            let figures = figures.expect("`netsplit bench --out reports` has measured every mode");
+            let measured = figures["latency p50 us"];
+            assert!(
+                measured >= lower_bound.as_nanos() / 1_000,
+                "{} {link}: {measured} us",
+                mode.name()
+            );
+        }
+    }
+}
+
+#[test]
+fn bench_check_before_a_mode_suggests_the_other_order() {
+    let (code, _, error) = run_line(Path::new("."), "bench --check raft");
+    assert_eq!(code, Some(3));
+    assert!(error.contains("bench raft --check"), "{error}");
+}
