@@ -58,7 +58,7 @@ impl ScenarioError {
         {
             let place = place.filter(|place| place.len() < source.text.len());
             return ScenarioError::new(source, place, format!("the key `{field}` is missing"))
-                .help(format!("add `{field} = ...`"));
+                .help(how_to_add(field));
         }
         // Rust's names for numbers are not the user's.
         let message = message.replace(
@@ -78,6 +78,30 @@ impl ScenarioError {
             None => problem,
         }
     }
+}
+
+/// Correction for a missing key, with a valid value if the key belongs to the common format.
+fn how_to_add(key: &str) -> String {
+    let example = match key {
+        "mode" => "\"raft\"",
+        "nodes" | "clients" => "3",
+        "seeds" => "\"0..32\"",
+        "duration" => "\"20s\"",
+        "workload" => "{ clients = 3, rate = \"50/s\", mix = { put = 1, get = 1 } }",
+        "rate" => "\"50/s\"",
+        "mix" => "{ put = 1, get = 1 }",
+        "at" | "for" | "by" => "\"2s\"",
+        "on" | "from" => "\"any\"",
+        "to" => "\"others\"",
+        "factor" => "10",
+        "answer" => "\"nothing\"",
+        "base" | "mean" | "normal" => "\"5ms\"",
+        "slow" => "\"200ms\"",
+        "slow_probability" => "0.01",
+        "do" | "queue" => return format!("add `{key} = \"NAME\"`; `list MODE` shows the names"),
+        _ => return format!("add `{key} = ...`"),
+    };
+    format!("add it, as in `{key} = {example}`")
 }
 
 /// Message and correction for a character that looks like another one, as word processors and web pages put it there.

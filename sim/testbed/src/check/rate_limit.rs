@@ -24,6 +24,7 @@ use netsplit::{OpId, SortedMap, Span, Time};
 
 use super::CheckResult;
 use super::fault_log::FaultLog;
+use crate::plural::counted;
 
 /// A request that the limiter admitted.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -115,9 +116,10 @@ fn check_bucket(
         if level > bound {
             let admitted = &window[since..=index];
             let (first, last) = (admitted[0].returned_at, request.returned_at);
+            let servers = counted(servers, "server");
             let most = (bound + drains(last.since(first))) / ONE;
             return Some(format!(
-                "{} requests for {} were admitted from {first} to {last}, but {servers} servers may admit {most}",
+                "{} requests for {} were admitted from {first} to {last}, but {servers} may admit {most}",
                 admitted.len(),
                 request.key,
             ));

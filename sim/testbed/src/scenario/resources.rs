@@ -10,6 +10,7 @@ use toml::Spanned;
 
 use super::ScenarioError;
 use super::validator::Validator;
+use crate::plural::counted;
 use crate::world::clock::ClockSetup;
 use crate::world::cpu::CpuSetup;
 use crate::world::disk::DiskSetup;
@@ -290,7 +291,7 @@ impl Validator<'_> {
         let servers = self.servers.len() as u32;
         let most = MOST_ZONES.min(servers);
         if count == 0 || count > most {
-            let message = format!("{count} zones of {servers} servers");
+            let message = format!("{count} zones of {}", counted(servers.into(), "server"));
             return Err(self.at(place, message).help(format!("from 1 to {most}")));
         }
         let servers = self.servers.iter().copied();

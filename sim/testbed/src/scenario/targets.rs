@@ -42,7 +42,7 @@ impl Validator<'_> {
                 let shape = self.find(name, place.clone(), "shape of a partition", &shapes)?;
                 let (_, shape, least) = PartitionShape::ALL[shape];
                 if self.servers.len() < least {
-                    let message = format!("{} nodes make no {name}", self.servers.len());
+                    let message = format!("too few nodes for `{name}`: {}", self.servers.len());
                     return Err(self
                         .at(place, message)
                         .help(format!("it takes {least} or more")));
@@ -119,7 +119,7 @@ impl Validator<'_> {
         }
         if let Some((_, target)) = WORDS.iter().find(|(word, _)| *word == name) {
             if matches!(target, Target::Minority) && self.servers.len() < 3 {
-                let message = format!("{} nodes have no minority", self.servers.len());
+                let message = format!("too few nodes for `minority`: {}", self.servers.len());
                 return Err(self.at(place, message).help("it takes 3 nodes or more"));
             }
             return Ok(target.clone());

@@ -366,7 +366,7 @@ pub fn seed_range(text: &str) -> Result<Range<u64>, String> {
         .split_once("..")
         .map(|(first, end)| (first.trim().parse(), end.trim().parse()));
     let Some((Ok(first), Ok(end))) = ends else {
-        return Err(format!("`{text}` is not a range of seeds"));
+        return Err(format!("`{text}` is not a range of seeds, such as `0..16`"));
     };
     if first >= end {
         return Err(format!("`{text}` holds no seed"));

@@ -160,6 +160,7 @@ impl<W: SmallWorld> Model<W> {
                 };
                 let lost = match node.cache.len() - usize::from(kept_writes) {
                     0 => String::new(),
+                    1 => " without its last write".into(),
                     lost => format!(" without its last {lost} writes"),
                 };
                 format!("{} {verb}{lost}", id(server))

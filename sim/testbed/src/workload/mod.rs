@@ -312,7 +312,11 @@ impl Workload {
         let recovery = self.recovery.as_ref()?;
         let to_come = recovery.rounds.iter().map(Vec::len).sum::<usize>();
         let unfinished = recovery.open + recovery.pending_count + to_come;
-        (unfinished > 0).then(|| format!("{unfinished} fresh operations have not succeeded"))
+        match unfinished {
+            0 => None,
+            1 => Some("1 fresh operation has not succeeded".into()),
+            _ => Some(format!("{unfinished} fresh operations have not succeeded")),
+        }
     }
 }
 

@@ -45,7 +45,7 @@ fn cache_returns_acknowledged_append_after_its_bound_under_any_fault() {
     assert_violated(
         stale(ReadFrom::Cache, due),
         &faults,
-        "c1 appended v7 to k1 at 2.000000s (#2000), which was acknowledged, but 500ms later c2 read a cache of k1 \
+        "c1 appended v7 to k1 at 2.000000s (#2000), which was acknowledged at 2.010000s, but 500ms later c2 read a cache of k1 \
          at 2.510000s (#2510) and did not find it",
     );
     let [appended, _] = stale(ReadFrom::Cache, due);

@@ -365,7 +365,7 @@ fn acknowledged_update_is_returned_after_the_bound() {
     assert_violated(
         stale(due),
         &no_faults(),
-        "c1 published k1=v7 at 2.000000s (#2000), which was acknowledged, but 50ms later c2 read k1 at 2.060000s \
+        "c1 published k1=v7 at 2.000000s (#2000), which was acknowledged at 2.010000s, but 50ms later c2 read k1 at 2.060000s \
          (#2060) and found v6 of c1",
     );
     let nothing = |at| [publish(1, (2_000, 2_010), 7), read(2, at, &[])];
@@ -400,7 +400,7 @@ fn withdrawn_value_is_removed_after_the_bound() {
     assert_violated(
         ops(due, &[(1, 6)]),
         &no_faults(),
-        "c1 withdrew from k1 at 2.000000s (#2000), which was acknowledged, but 50ms later",
+        "c1 withdrew from k1 at 2.000000s (#2000), which was acknowledged at 2.010000s, but 50ms later",
     );
 }
 
