@@ -145,7 +145,8 @@ pub trait Mode: Protocol {
         Self::envelope(config)
     }
 
-    /// Servers that must keep their disks, whatever [`FaultModel::lost_servers`] permits. Default none.
+    /// Servers that must keep their disks, whatever [`FaultModel::lost_servers`] permits, unless the scenario expects a
+    /// violation. Default none.
     fn needed_disks(_config: &Config<Self>) -> Vec<NodeId> {
         Vec::new()
     }
