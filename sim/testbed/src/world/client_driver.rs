@@ -146,6 +146,7 @@ impl Environment<'_> {
     /// agree.
     #[cold]
     pub(super) fn check_recovery(&mut self, nodes: &mut dyn Processes) {
+        let was_in_final_reads = self.clients.workload.is_in_final_reads();
         for client in 0..self.clients.open.len() {
             // This runs for every operation that ends, and there may be as many as clients.
             if !self.clients.workload.has_recovery_op() {
@@ -159,6 +160,9 @@ impl Environment<'_> {
                 self.clients.attempted[client] = self.now;
                 nodes.invoke(self, client, generated, &[]);
             }
+        }
+        if !was_in_final_reads && self.clients.workload.is_in_final_reads() {
+            self.clients.deadline = self.now + self.setup.recovery_timeout();
         }
         let missing = self.clients.workload.unfinished();
         let is_done = missing.is_none();
