@@ -80,7 +80,9 @@ impl<'a> Pairing<'a> {
         };
         let invocation = self.without.remove(&index);
         let operation = &mut self.operations[index];
-        if let Some(difference) = mismatch(operation, &event) {
+        if event.kind == "ok"
+            && let Some(difference) = mismatch(operation, &event)
+        {
             let (unit, place) = (self.unit, places[operation.invoked as usize]);
             let message = format!(
                 "this response has another {difference} than its invocation in {unit} {place}"
@@ -105,11 +107,8 @@ impl<'a> Pairing<'a> {
     }
 }
 
-/// Field in which a successful response contradicts its invocation.
+/// Field in which a response contradicts its invocation.
 fn mismatch(operation: &Operation<'_>, response: &Event<'_>) -> Option<&'static str> {
-    if response.kind != "ok" {
-        return None;
-    }
     if response
         .f
         .name()
@@ -136,15 +135,23 @@ pub(super) fn names_another(invoked: &Form<'_>, returned: &Form<'_>) -> bool {
 
 /// Whether the response to a write has the value that its invocation lacks.
 ///
-/// An `info` may hold an error in place of the value, so it counts only with a number, or with a pair of the same key.
+/// An `info` may hold an error in place of the value, so it counts only with a number, a boolean, a character, or a pair of the
+/// same key.
 fn supplies_value(input: &Form<'_>, kind: &str, value: &Form<'_>) -> bool {
+    let is_literal = |form: &Form<'_>| match form.kind {
+        FormKind::Plain("true" | "false") => true,
+        FormKind::Plain(text) => text
+            .trim_start_matches(['-', '+'])
+            .starts_with(|c: char| c.is_ascii_digit() || c == '\\'),
+        _ => false,
+    };
     match (kind, input.pair(), value.pair()) {
         ("ok", ..) => input.is_nil(),
         ("info", Some((key, input)), Some((returned, value))) => {
             let is_same_key = !returned.is_nil() && !names_another(key, returned);
             input.is_nil() && is_same_key && !matches!(value.kind, FormKind::Keyword(_))
         }
-        ("info", ..) => input.is_nil() && matches!(value.kind, FormKind::Plain(_)),
+        ("info", ..) => input.is_nil() && is_literal(value),
         _ => false,
     }
 }
@@ -165,6 +172,7 @@ fn end<'a>(
     if let Some(value) = &response.value
         && supplies_value(&operation.input, response.kind, value)
         && WRITES.contains(&operation.f)
+        && mismatch(operation, &response).is_none()
     {
         // Some clients name the written value only when they return.
         operation.input = value.clone();

@@ -194,17 +194,21 @@ fn pair_may_name_the_written_value_only_in_the_response() {
 
 #[test]
 fn write_of_unknown_outcome_may_name_its_value_in_the_response() {
-    for (nil, three, four) in [("nil", "3", "4"), ("[0 nil]", "[0 3]", "[0 4]")] {
+    for (nil, three, four) in [
+        ("nil", "3", "4"),
+        ("nil", "true", "false"),
+        ("[0 nil]", "[0 3]", "[0 4]"),
+    ] {
         let history =
             format!("0 invoke write {nil}\n0 info write {three}\n1 invoke read {nil}\n1 ok read");
         assert_holds(Model::Register, &events(&format!("{history} {three}")));
         assert_violated(Model::Register, &events(&format!("{history} {four}")));
     }
-    let timed_out = "0 invoke write 1\n0 ok write 1\n0 invoke write nil\n0 info write :timed-out";
-    assert_holds(
-        Model::Register,
-        &events(&format!("{timed_out}\n1 invoke read nil\n1 ok read nil")),
-    );
+    let begun = "0 invoke write 1\n0 ok write 1\n0 invoke write nil";
+    for no_value in ["write :timed-out", "write timeout", "read 3"] {
+        let history = format!("{begun}\n0 info {no_value}\n1 invoke read nil\n1 ok read nil");
+        assert_holds(Model::Register, &events(&history));
+    }
 }
 
 #[test]
