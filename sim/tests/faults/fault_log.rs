@@ -134,13 +134,15 @@ fn clock_steps_and_largest_skew_are_logged() {
 }
 
 #[test]
-fn end_of_a_clock_skew_is_logged() {
+fn start_and_end_of_a_clock_skew_are_logged() {
     for effect in [
         "step_clock = { on = 'n2', by = '50ms' }",
         "freeze_clock = 'n2'",
     ] {
         let log = trace::fault_log("", &[&format!("at = '100ms', for = '50ms', {effect}")]);
-        let skew = |from| log.clock_skew_since(Time::ZERO + Span::millis(from));
+        let at = |millis| Time::ZERO + Span::millis(millis);
+        let skew = |millis| log.clock_skew_in(at(millis), at(millis));
+        assert_eq!([skew(99), skew(100)], [Span::ZERO, Span::millis(50)]);
         assert_eq!([skew(250), skew(251)], [Span::millis(50), Span::ZERO]);
     }
 }

@@ -119,7 +119,8 @@ fn stale_reads(appends: &[LogAppend], reads: &[LogRead], delay: Span) -> Vec<Str
         if let Some(read) = read {
             let age = read.invoked.at.since(acknowledged.at);
             violations.push(format!(
-                "{append}, which was acknowledged at {}, but {age} later {read} and did not find it", acknowledged.at
+                "{append}, which was acknowledged at {}, but {age} later {read} and did not find it",
+                acknowledged.at
             ));
         }
     }

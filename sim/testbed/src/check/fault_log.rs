@@ -16,6 +16,8 @@ use std::fmt;
 
 use netsplit::{NodeId, SortedMap, SortedSet, Span, Time};
 
+use super::clock_skew::ClockSkews;
+
 /// Longest usual delays of a world without faults.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct UsualDelays {
@@ -45,8 +47,7 @@ pub struct FaultLog {
     duplicates: SortedMap<NodeId, Vec<Time>>,
     /// Start of the recovery phase, for the servers that stay broken.
     broken: SortedMap<NodeId, Time>,
-    /// The largest skew at each measurement of the clocks, with the time of the next one. Invariant: the skews decrease.
-    clock_skews: Vec<(Span, Time)>,
+    clock_skews: ClockSkews,
     usual_delays: Option<UsualDelays>,
     run_end: Time,
 }
@@ -271,21 +272,9 @@ impl FaultLog {
         }
     }
 
-    /// Logs the distance of a wall clock from world time.
-    pub fn clock_skewed(&mut self, by: Span) {
-        // An earlier skew that is no larger does not matter any more.
-        self.clock_skews.retain(|(skew, _)| *skew > by);
-        let last = self.clock_skews.last();
-        if last.is_none_or(|(_, until)| *until < Time::NEVER) {
-            self.clock_skews.push((by, Time::NEVER));
-        }
-    }
-
-    /// Logs that the clocks are measured anew. [`FaultLog::clock_skewed`] follows for each.
-    pub fn clocks_measured(&mut self, at: Time) {
-        if let Some((_, until)) = self.clock_skews.last_mut() {
-            *until = at;
-        }
+    /// Logs the largest distance of a wall clock from world time.
+    pub fn clocks_measured(&mut self, at: Time, skew: Span) {
+        self.clock_skews.push(at, skew);
     }
 
     /// Sets the delays that the world has without faults; none if they depend on the load.
@@ -338,15 +327,13 @@ impl FaultLog {
 
     /// The largest distance of any wall clock from world time, in either direction.
     pub fn max_clock_skew(&self) -> Span {
-        self.clock_skew_since(Time::ZERO)
+        self.clock_skew_in(Time::ZERO, Time::NEVER)
     }
 
-    /// The largest skew that matters from an instant on. A skew outlasts its end by twice its size, since stamps that a
+    /// The largest skew that matters in a span. A skew outlasts its end by twice its size, since stamps that a
     /// wrong clock has issued stay ahead of the other clocks.
-    pub fn clock_skew_since(&self, from: Time) -> Span {
-        let skews = self.clock_skews.iter();
-        let skews = skews.filter(|(by, until)| *until >= from || *until + *by * 2 >= from);
-        skews.map(|(by, _)| *by).max().unwrap_or(Span::ZERO)
+    pub fn clock_skew_in(&self, from: Time, until: Time) -> Span {
+        self.clock_skews.max_in(from, until)
     }
 
     /// Delays that the world has without faults; none if they depend on the load.
@@ -675,19 +662,6 @@ mod tests {
             [0, 1, 2].map(Some)
         );
         assert_eq!([life(0, 10), life(10, 11), life(9, 31)], [None; 3]);
-    }
-
-    #[test]
-    fn clock_skew_outlasts_its_end_by_twice_its_size() {
-        let mut faults = faults(2, &[]);
-        for (when, skews) in [(0, [2, 0]), (10, [2, 8]), (20, [3, 0]), (50, [0, 1])] {
-            faults.clocks_measured(at(when));
-            for skew in skews {
-                faults.clock_skewed(Span::nanos(skew));
-            }
-        }
-        let skew = |from| faults.clock_skew_since(at(from)).as_nanos();
-        assert_eq!([0, 36, 37, 56, 57, 100].map(skew), [8, 8, 3, 3, 1, 1]);
     }
 
     #[test]

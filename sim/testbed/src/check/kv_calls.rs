@@ -90,7 +90,7 @@ impl Call {
     /// Returns true if the written value may have expired at an instant, by any clock since then: the writer's clock
     /// may be ahead, and the reader's too. An access may have renewed the value, but no server has to know of it.
     pub(super) fn may_have_expired(&self, at: Time, faults: &FaultLog) -> bool {
-        let skew = faults.clock_skew_since(self.invoked_at);
+        let skew = faults.clock_skew_in(self.invoked_at, at);
         let is_over = |ttl| at + skew * 2 >= self.invoked_at + ttl;
         self.life.is_some_and(is_over)
     }
@@ -162,7 +162,7 @@ impl KeyCalls<'_> {
             }
         };
         self.calls.iter().any(|other| {
-            let skew = faults.clock_skew_since(written_at.min(other.invoked_at));
+            let skew = faults.clock_skew_in(written_at.min(other.invoked_at), at);
             let ends_before = |newer| ttl.is_none_or(|older| newer < older + skew * 2);
             let is_shorter = other.life.is_some_and(ends_before);
             let is_another = other.value_to_write().is_some_and(|value| value != found);

@@ -19,6 +19,7 @@ pub mod availability;
 pub mod bounded_loss;
 pub mod bounded_staleness;
 mod checker_histories;
+mod clock_skew;
 pub mod durable;
 pub mod exactly_once;
 pub mod external;

@@ -89,7 +89,7 @@ fn check_key(requests: &[&LimitedRequest], faults: &FaultLog, limit: Limit) -> V
         if is_excused {
             continue;
         }
-        let lag = limit.lag + faults.clock_skew_since(since) * 2;
+        let lag = limit.lag + faults.clock_skew_in(since, returned_at) * 2;
         let before = earlier(request.invoked_at, lag);
         let level = admissions.level_with_lag(before, returned_at, limit.rate);
         if level <= u128::from(limit.burst) * ONE {

@@ -302,7 +302,8 @@ impl<'a> RegistryChecker<'a> {
         let found = describe(found);
         (!is_excused).then(|| {
             format!(
-                "{latest}, which was acknowledged at {}, but {age} later {read} and found {found} of {publisher}", acknowledged.at
+                "{latest}, which was acknowledged at {}, but {age} later {read} and found {found} of {publisher}",
+                acknowledged.at
             )
         })
     }

@@ -81,7 +81,7 @@ impl Rule<'_> {
         else {
             return false;
         };
-        let skew = self.faults.clock_skew_since(known.invoked_at) * 2 + TICK;
+        let skew = self.faults.clock_skew_in(known.invoked_at, created_at) * 2 + TICK;
         let is_alive = known
             .life
             .is_none_or(|ttl| created_at + skew < known.invoked_at + ttl);

@@ -153,7 +153,7 @@ pub(super) fn with_client_crash(client: u32, from: u64, until: u64) -> FaultLog 
 /// The same run with skewed clocks.
 pub(super) fn with_clock_skew(millis: u64) -> FaultLog {
     let mut faults = no_faults();
-    faults.clock_skewed(Span::millis(millis));
+    faults.clocks_measured(ms(0), Span::millis(millis));
     faults
 }
 

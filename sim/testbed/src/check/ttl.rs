@@ -74,7 +74,8 @@ pub fn check(calls: &[Call], faults: &FaultLog) -> CheckResult {
         let latest = renewed.map_or(written_at, |at| at.max(written_at));
         let unknown = unknown.get(&call.request.key());
         let unknown = unknown.map_or(0, |calls| calls.partition_point(|at| *at < call.invoked));
-        let skew = faults.clock_skew_since(write.invoked_at) * 2 + TICK;
+        let read_until = call.returned_at.unwrap_or(Time::NEVER);
+        let skew = faults.clock_skew_in(write.invoked_at, read_until) * 2 + TICK;
         let expired = latest + (ttl + skew) * (1 + (unknown * servers) as u64);
         if call.invoked_at > expired {
             let age = call.invoked_at.since(latest);
@@ -141,8 +142,21 @@ mod tests {
         ];
         for (ends, holds) in [(39, false), (40, true)] {
             let mut faults = with_clock_skew(5);
-            faults.clocks_measured(ms(ends));
-            faults.clock_skewed(Span::ZERO);
+            faults.clocks_measured(ms(ends), Span::ZERO);
+            assert_eq!(check(&calls, &faults) == CheckResult::Holds, holds);
+        }
+    }
+
+    #[test]
+    fn clock_step_after_the_read_does_not_count() {
+        let calls = [
+            put(1, (50, 60), 7, 1).with_ttl(100),
+            get(2, (162, 163), Some(7), 1),
+        ];
+        for (begins, holds) in [(163, true), (164, false)] {
+            let mut faults = no_faults();
+            faults.clocks_measured(ms(begins), Span::ZERO);
+            faults.clocks_measured(ms(begins), Span::millis(5));
             assert_eq!(check(&calls, &faults) == CheckResult::Holds, holds);
         }
     }

@@ -124,9 +124,8 @@ impl Environment<'_> {
     /// Between two entries the error of a clock only grows or only shrinks, because a clock either drifts evenly or is
     /// frozen. So an entry at each clock fault and at the end is enough.
     pub(super) fn log_clocks(&mut self) {
-        self.log.clocks_measured(self.now);
-        for machine in &self.machines {
-            self.log.clock_skewed(machine.clock.is_off(self.now));
-        }
+        let skews = self.machines.iter().map(|it| it.clock.is_off(self.now));
+        let largest = skews.max().unwrap_or_default();
+        self.log.clocks_measured(self.now, largest);
     }
 }
