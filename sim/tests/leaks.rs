@@ -151,7 +151,26 @@ const MODES: [&dyn AnyMode; 6] = [
     &Leaky::<FAILING_RANDOMNESS>,
 ];
 
+/// Set for a program whose fresh processes end without a result.
+const FAILING_REPLAY: &str = "FAILING_REPLAY";
+
+fn failed_process_is_no_divergence() -> Result<(), Failed> {
+    let folder = tempfile::tempdir()?;
+    fs::write(folder.path().join("a.toml"), scenario("tight"))?;
+    let output = Command::new(env::current_exe()?)
+        .args(["run", "a.toml", "--check-determinism"])
+        .env(FAILING_REPLAY, "1")
+        .current_dir(&folder)
+        .output()?;
+    let printed = String::from_utf8_lossy(&output.stdout);
+    let is_right = output.status.code() == Some(2) && printed.contains("could not be repeated");
+    is_right.then_some(()).ok_or(format!("{output:?}").into())
+}
+
 fn main() -> ExitCode {
+    if env::var_os(FAILING_REPLAY).is_some() && env::args().any(|arg| arg == "replay") {
+        return ExitCode::FAILURE;
+    }
     if env::args()
         .nth(1)
         .is_some_and(|arg| arg == "run" || arg == "replay" || arg == "shrink")
@@ -159,6 +178,10 @@ fn main() -> ExitCode {
         return netsplit_sim::main(&MODES, &[]);
     }
     let trials = vec![
+        Trial::test(
+            "failed_process_is_no_divergence",
+            failed_process_is_no_divergence,
+        ),
         Trial::test("deterministic_mode_passes", || {
             expect(
                 "tight",

@@ -418,13 +418,19 @@ fn page_of_a_mode_lists_unexpected_results_apart() {
     }
     netsplit(
         folder,
-        &["run", "f.toml", "p.toml", "m.toml", "--report-dir", "."],
+        &["run", "f.toml", "p.toml", "m.toml", "--report-dir", "out"],
     );
-    let page = fs::read_to_string(folder.join("caspaxos.md")).expect("it was written");
+    let page = fs::read_to_string(folder.join("out/caspaxos.md")).expect("it was written");
     let (unexpected, rest) = page.split_once("## Passing").expect("it has the section");
-    assert!(unexpected.contains("| `f.toml` | FAIL | 0 |"), "{page}");
-    assert!(unexpected.contains("| `m.toml` | UNKNOWN | - |"), "{page}");
-    assert!(rest.contains("| `p.toml` |"), "{page}");
+    assert!(
+        unexpected.contains("| [f](../f.toml) | FAIL | 0 |"),
+        "{page}"
+    );
+    assert!(
+        unexpected.contains("| [m](../m.toml) | UNKNOWN | - |"),
+        "{page}"
+    );
+    assert!(rest.contains("| [p](../p.toml) |"), "{page}");
     assert_eq!(rest.matches(".toml").count(), 1, "{page}");
 }
 

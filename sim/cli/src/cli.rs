@@ -331,21 +331,27 @@ impl Testbed<'_> {
         let (mut rows, runs) = self.rows(scenarios, &jobs, seeds.is_none(), backend, threads);
         let (made, all) = (runs.len(), jobs.len());
         let is_whole = made == all;
-        let interruption = (!is_whole).then(|| match all {
+        let mut interruption = (!is_whole).then(|| match all {
             1 => "interrupted: the run was not made".to_owned(),
             _ => format!("interrupted: {made} of {all} runs were made"),
         });
+        let mut divergences = Vec::new();
+        if twice && is_whole {
+            let bar = progress(jobs.len() as u64);
+            for found in
+                determinism::check(scenarios, &jobs, &runs, backend, threads, || bar.inc(1))
+            {
+                match found {
+                    Ok(divergence) => divergences.push(divergence),
+                    Err(error) => {
+                        interruption = Some(format!("a run could not be repeated: {error}"))
+                    }
+                }
+            }
+        }
         if let Some(interruption) = &interruption {
             print(&format!("\n{interruption}\n"));
         }
-        let twice = twice && is_whole;
-        let divergences = if twice {
-            let bar = progress(jobs.len() as u64);
-            determinism::check(scenarios, &jobs, &runs, backend, threads, || bar.inc(1))
-                .map_err(|error| miette::miette!("a run could not be repeated: {error}"))?
-        } else {
-            Vec::new()
-        };
         print(&verdict::losses(&rows));
         print(&verdict::failures(&rows, &self.program, backend));
         for divergence in &divergences {
@@ -360,7 +366,7 @@ impl Testbed<'_> {
             summary.why.push(why);
         }
         self.write_reports(&args.ci, &rows, backend, interruption.as_deref())?;
-        if twice && divergences.is_empty() {
+        if twice && interruption.is_none() && divergences.is_empty() {
             let which = match all {
                 1 => "the run".to_owned(),
                 _ => format!("each of {all} runs"),
@@ -371,7 +377,7 @@ impl Testbed<'_> {
         }
         let worst = rows.iter().map(|(_, summary)| summary.verdict).max();
         // What was not run is not known.
-        let missing = (!is_whole).then_some(Verdict::Unknown);
+        let missing = interruption.map(|_| Verdict::Unknown);
         Ok(code(worst.max(missing)))
     }
 

@@ -101,7 +101,12 @@ fn how_to_add(key: &str) -> String {
         "do" | "queue" => return format!("add `{key} = \"NAME\"`; `list MODE` shows the names"),
         _ => return format!("add `{key} = ...`"),
     };
-    format!("add it, as in `{key} = {example}`")
+    let remark = match key {
+        "nodes" => ", or with a number for each kind of node that `list MODE` shows",
+        "workload" | "mix" => ", with operations that `list MODE` shows",
+        _ => "",
+    };
+    format!("add it, as in `{key} = {example}`{remark}")
 }
 
 /// Message and correction for a character that looks like another one, as word processors and web pages put it there.

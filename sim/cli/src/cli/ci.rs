@@ -61,7 +61,7 @@ impl Testbed<'_> {
                 };
                 let of_mode: Vec<_> = rows.iter().filter(is_of).collect();
                 if !of_mode.is_empty() {
-                    let page = results::render(mode.name(), mode.about(), &of_mode);
+                    let page = results::render(folder, mode.name(), mode.about(), &of_mode);
                     write(&folder.join(format!("{}.md", mode.name())), &page)?;
                 }
             }

@@ -23,9 +23,7 @@ pub(super) struct Divergence {
 }
 
 /// Repeats every run in a process of its own, and returns those that differ, in the order of `jobs`.
-///
-/// # Errors
-/// If this program cannot be started again.
+/// An error stands for each run whose process did not start, or ended without a result.
 pub(super) fn check(
     scenarios: &[Box<dyn Runnable>],
     jobs: &[Job],
@@ -33,24 +31,19 @@ pub(super) fn check(
     backend: Backend,
     threads: usize,
     done: impl Fn() + Sync,
-) -> io::Result<Vec<Divergence>> {
-    let mut found = Vec::with_capacity(jobs.len());
+) -> Vec<io::Result<Divergence>> {
+    let mut found = Vec::new();
     let make = |place: usize| {
-        let (scenario, _) = jobs[place];
-        let again = again(&*scenarios[scenario], &runs[place], backend);
+        let job = jobs[place];
+        let story = again(&*scenarios[job.0], &runs[place], backend);
         done();
-        again
+        Some(story.transpose()?.map(|story| Divergence { job, story }))
     };
     in_order(jobs.len(), threads, make, |again| {
-        found.push(again);
+        found.extend(again);
         ControlFlow::Continue(())
     });
-    let mut divergences = Vec::new();
-    for (job, again) in jobs.iter().zip(found) {
-        let job = *job;
-        divergences.extend(again?.map(|story| Divergence { job, story }));
-    }
-    Ok(divergences)
+    found
 }
 
 /// Repeats one run; `None` if it is the same.
@@ -60,7 +53,10 @@ fn again(scenario: &dyn Runnable, run: &Run, backend: Backend) -> io::Result<Opt
     if digest.trim() == format!("{:016x}", run.digest) {
         return Ok(None);
     }
-    let there = replay(scenario, seed, &[&["--trace"], backend.flags()].concat())?;
+    let there = match replay(scenario, seed, &[&["--trace"], backend.flags()].concat()) {
+        Ok(there) => there,
+        Err(error) => return Ok(Some(format!("the digests differ; no trace: {error}"))),
+    };
     let (_, here) = trace::text(TraceFilter::everything(), || {
         scenario.run_traced(seed, backend)
     });
@@ -77,12 +73,21 @@ fn replay(scenario: &dyn Runnable, seed: u64, flags: &[&str]) -> io::Result<Stri
         .env_remove(trace::VARIABLE)
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
-        .stderr(Stdio::null());
+        .stderr(Stdio::piped());
     let mut child = command.spawn()?;
     if let Some(mut input) = child.stdin.take() {
         input.write_all(scenario.source().text.as_bytes())?;
     }
-    Ok(String::from_utf8_lossy(&child.wait_with_output()?.stdout).into_owned())
+    let output = child.wait_with_output()?;
+    // A process that was killed or refused the scenario says nothing about determinism.
+    if output.status.code().is_none() || output.stdout.is_empty() {
+        let (path, status) = (&scenario.source().path, output.status);
+        let cause = String::from_utf8_lossy(&output.stderr);
+        let text =
+            format!("{path}, seed {seed}: the fresh process gave no result ({status})\n{cause}");
+        return Err(io::Error::other(text.trim_end()));
+    }
+    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
 }
 
 /// First line that differs, with the lines before it.

@@ -38,7 +38,8 @@ pub(super) struct ReplayArgs {
     /// Show every event about this key, and what affects all: k7.
     #[arg(long)]
     key: Option<String>,
-    /// Write the history of client operations to this file, for `netsplit check --model kv` and other checkers.
+    /// Write the history of client operations to this file, for `netsplit check --model kv` and other checkers. It has
+    /// no revisions, so `check` misses a violation that only they show.
     #[arg(long, value_name = "FILE", conflicts_with = "host")]
     history: Option<PathBuf>,
     /// Write the run as an HTML page, to be opened in a browser. Of a long run it shows each event around the violation and

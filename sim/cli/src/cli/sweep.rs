@@ -336,8 +336,7 @@ impl Testbed<'_> {
             run.digest = u64::from_str_radix(&swept.digest, 16).unwrap_or(run.digest);
             let runs = [run];
             let differs =
-                determinism::check(&scenarios, &[(0, seed)], &runs, Backend::Default, 1, || {})
-                    .map_err(|error| miette::miette!("no run could be made again: {error}"))?;
+                determinism::check(&scenarios, &[(0, seed)], &runs, Backend::Default, 1, || {});
             let mut text = format!("\n{}, seed {seed}:\n", mode.name());
             for (broken, evidence) in &swept.violated {
                 text += &list_item(&format!("{broken} {evidence}"));
@@ -345,11 +344,12 @@ impl Testbed<'_> {
             }
             text += &match differs.first() {
                 None => "  the same in a fresh process\n".to_owned(),
-                Some(_) if resumed.contains_key(&seed) => format!(
+                Some(Err(error)) => format!("  the run could not be repeated: {error}\n"),
+                Some(Ok(_)) if resumed.contains_key(&seed) => format!(
                     "  NOT DETERMINISTIC, unless the resumed file is of another version: a fresh process does not give its digest {}\n",
                     swept.digest
                 ),
-                Some(other) => format!(
+                Some(Ok(other)) => format!(
                     "  NOT DETERMINISTIC, - here, + in a fresh process\n{}\n",
                     other.story
                 ),

@@ -2,8 +2,10 @@
 //! of each.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsStr;
 use std::fmt::Write as _;
 use std::hash::Hasher;
+use std::path::Path;
 
 use netsplit::Span;
 use netsplit_testbed::run::{Run, Runnable, Summary, Verdict, percentile};
@@ -42,17 +44,18 @@ pub fn inputs<'a>(runs: impl IntoIterator<Item = (&'a dyn Runnable, u64)>) -> St
     format!("{:016x}", hasher.finish())
 }
 
-/// The page of a mode.
-pub fn render(mode: &str, about: &str, rows: &[Row<'_>]) -> String {
+/// The page of a mode, with links from the existing folder that it is written to.
+pub fn render(folder: &Path, mode: &str, about: &str, rows: &[Row<'_>]) -> String {
     let inputs = inputs(
         rows.iter()
             .map(|(scenario, summary)| (*scenario, summary.digest)),
     );
-    let command = match rows.iter().all(|(scenario, _)| is_in_scenarios(*scenario)) {
+    let is_in_scenarios = |row: &Row<'_>| row.0.source().path.contains("scenarios/");
+    let command = match folder.ends_with("reports/results") && rows.iter().all(is_in_scenarios) {
         true => COMMAND,
         false => "run --report-dir",
     };
-    let unexpected = unexpected_results(rows);
+    let unexpected = unexpected_results(folder, rows);
     let mut text = format!(
         "# Results: `{mode}`\n\n{about}\n\nScenarios outside `must_fail/`, on all seeds; made by `{command}`, the same on every \
          machine.\n\n{unexpected}## Passing scenarios\n\n*ok* counts successful operations, *p50* and *p99* are their latencies in virtual time, \
@@ -71,7 +74,7 @@ pub fn render(mode: &str, about: &str, rows: &[Row<'_>]) -> String {
         let _ = writeln!(
             text,
             "| {} | {} | {} | {} | {} | {} | {} |",
-            link(*scenario),
+            link(folder, *scenario),
             first_sentence(scenario.story()),
             summary.seeds,
             summary.ok,
@@ -81,14 +84,14 @@ pub fn render(mode: &str, about: &str, rows: &[Row<'_>]) -> String {
         );
     }
     if !weak.is_empty() {
-        text.push_str(&weaknesses(&weak));
+        text.push_str(&weaknesses(folder, &weak));
     }
     let _ = writeln!(text, "\nInputs: `{inputs}`.");
     text
 }
 
 /// Section of the scenarios that failed or proved nothing; empty without any.
-fn unexpected_results(rows: &[Row<'_>]) -> String {
+fn unexpected_results(folder: &Path, rows: &[Row<'_>]) -> String {
     let line = |(scenario, summary): &Row<'_>| {
         let result = match summary.verdict {
             Verdict::Holds => return None,
@@ -97,7 +100,10 @@ fn unexpected_results(rows: &[Row<'_>]) -> String {
         };
         let first = summary.first_failing.as_ref();
         let seed = first.map_or("-".into(), |(seed, _)| seed.to_string());
-        Some(format!("| {} | {result} | {seed} |\n", link(*scenario)))
+        Some(format!(
+            "| {} | {result} | {seed} |\n",
+            link(folder, *scenario)
+        ))
     };
     let lines: String = rows.iter().filter_map(line).collect();
     if lines.is_empty() {
@@ -108,18 +114,25 @@ fn unexpected_results(rows: &[Row<'_>]) -> String {
     )
 }
 
-/// Whether a scenario is below a folder `scenarios`, which a page in reports/results/ can link to.
-fn is_in_scenarios(scenario: &dyn Runnable) -> bool {
-    scenario.source().path.contains("scenarios/")
+/// Path of a scenario's file from a folder; none for an embedded scenario without a file, and for standard input.
+fn path_from(folder: &Path, scenario: &dyn Runnable) -> Option<String> {
+    let file = Path::new(&scenario.source().path).canonicalize().ok()?;
+    let folder = folder.canonicalize().ok()?;
+    let mut above = folder.ancestors().enumerate();
+    let (up, below) = above.find_map(|(up, base)| Some((up, file.strip_prefix(base).ok()?)))?;
+    let parts: Option<Vec<&str>> = below.iter().map(OsStr::to_str).collect();
+    Some("../".repeat(up) + &parts?.join("/"))
 }
 
-fn link(scenario: &dyn Runnable) -> String {
-    if !is_in_scenarios(scenario) {
+/// Link to a scenario from a page in a folder; only its path if a link would need escapes.
+fn link(folder: &Path, scenario: &dyn Runnable) -> String {
+    let is_plain = |c: char| c.is_alphanumeric() || "/._-".contains(c);
+    let Some(path) = path_from(folder, scenario).filter(|path| path.chars().all(is_plain)) else {
         return format!("`{}`", scenario.source().path);
-    }
+    };
     let title = title(scenario.source());
     let name = title.rsplit('/').next().unwrap_or(&title).replace('_', " ");
-    format!("[{name}](../../scenarios/{title}.toml)")
+    format!("[{name}]({path})")
 }
 
 fn first_sentence(story: &str) -> String {
@@ -129,7 +142,7 @@ fn first_sentence(story: &str) -> String {
 }
 
 /// Known limitations: what is violated with which mechanism off, and a trace of each.
-fn weaknesses(rows: &[Row<'_>]) -> String {
+fn weaknesses(folder: &Path, rows: &[Row<'_>]) -> String {
     let anomalies: BTreeSet<&str> = rows
         .iter()
         .flat_map(|(scenario, _)| scenario.violated().iter().copied())
@@ -159,7 +172,7 @@ fn weaknesses(rows: &[Row<'_>]) -> String {
         let _ = writeln!(
             text,
             "| {} | {off} | {}",
-            link(*scenario),
+            link(folder, *scenario),
             cells.collect::<Vec<_>>().join(" ")
         );
     }
