@@ -55,7 +55,9 @@ impl Server {
             return;
         }
         let newer = term > self.durable.term;
-        if newer && !transfer && self.has_active_leader() {
+        // Another message may have raised the term since this server has confirmed the lease of its leader.
+        let has_free_vote = newer || self.durable.vote.is_none();
+        if has_free_vote && !transfer && self.has_active_leader() {
             out.note(Event::IgnoresCandidate(term, from));
             return;
         }

@@ -150,7 +150,7 @@ impl ServerInvariants {
         // Raft thesis, section 4.2.3. The leader that a server heard before its restart may hold a lease.
         let started_at = options.lease_reads.then_some(started_at);
         let hears_leader = was_leader || heard_at.max(started_at).is_some_and(is_recent);
-        if options.check_quorum && term_before < term && hears_leader && !campaign.by_transfer {
+        if options.check_quorum && hears_leader && !campaign.by_transfer {
             let evidence = format!(
                 "{node} votes for {candidate} in term {term}, but has led until now, or may have heard a leader less than {} ago",
                 options.election.min
