@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use netsplit::kv::Key;
-use netsplit::{NodeId, Outbox, SortedSet, SpanRange, Time};
+use netsplit::{FlushId, NodeId, Outbox, SortedSet, SpanRange, Time};
 use netsplit_common::membership::{Members, ServerSet};
 use netsplit_common::register::{
     Action, Answer, Change, ChangeId, ChangeOutcome, Decision, Register, Version, carry_out,
@@ -36,6 +36,10 @@ pub(super) struct ChangeState {
     /// Newest configuration that this server knows; none while it is the initial one. It is written to disk before anything
     /// that depends on it leaves.
     pub(super) configuration: SenderConfiguration,
+    /// Flush of that configuration.
+    configuration_flush: FlushId,
+    /// Time from which it may ask other servers for a newer configuration again.
+    next_inquiry: Time,
     /// Register whose value is the configuration; none until the first change.
     pub(super) register: Option<Register<Members>>,
     /// Requests of operators, oldest first. Invariant: at most one for each client.
@@ -156,7 +160,7 @@ impl Server {
     fn adopt(&mut self, configuration: Arc<Configuration>, out: &mut Outbox<CasPaxos>) {
         out.note(Event::AdoptsConfiguration(Arc::clone(&configuration)));
         out.write(Record::Configuration(Arc::clone(&configuration)));
-        out.flush();
+        self.change.configuration_flush = out.flush();
         self.change.configuration = Some(configuration);
         self.change.step = None;
         let keys: Vec<Key> = self.registers.keys().collect();
@@ -176,6 +180,42 @@ impl Server {
             self.watch_change(out);
         } else {
             self.begin_step(false, out);
+        }
+    }
+
+    /// Lets no message pass the flush of the configuration that it carries. The quorum that has chosen the configuration may
+    /// include this server's own acceptance, which a crash before the flush undoes.
+    pub(super) fn hold_behind_configuration<V>(&self, actions: &mut [Action<V>]) {
+        if self.flushed >= self.change.configuration_flush {
+            return;
+        }
+        for action in actions {
+            if let Action::Send { pass, .. } = action {
+                *pass = false;
+            }
+        }
+    }
+
+    /// Shows its configuration to the servers that are no acceptors in it; one that knows a newer configuration responds with
+    /// that. The acceptors of a server that has missed a change may be switched off.
+    pub(super) fn inquire_configuration(&mut self, now: Time, out: &mut Outbox<CasPaxos>) {
+        if self.has_fixed_acceptors() || now < self.change.next_inquiry {
+            return;
+        }
+        self.change.next_inquiry = now + self.config.options.patience.max * 5;
+        let acceptors = self.acceptors().all_voters();
+        for to in self
+            .config
+            .others(self.me)
+            .filter(|id| !acceptors.contains(*id))
+        {
+            let message = Message::Confirm {
+                configuration: self.change.configuration.clone(),
+                // No step has this number, so a confirmation has no effect.
+                seq: 0,
+                keys: false,
+            };
+            out.send(to, message);
         }
     }
 
@@ -234,6 +274,10 @@ impl Server {
             None if is_coordinator => present,
             None => {
                 self.change.step = None;
+                // It may have accepted the proposal of another coordinator during its own step.
+                if self.is_changing() {
+                    return self.watch_change(out);
+                }
                 return out.disarm(Timer::AcceptorChange);
             }
         };
@@ -391,9 +435,10 @@ impl Server {
     /// Carries out actions of the configuration register.
     pub(super) fn carry_out_configuration(
         &mut self,
-        actions: Vec<Action<Members>>,
+        mut actions: Vec<Action<Members>>,
         out: &mut Outbox<CasPaxos>,
     ) {
+        self.hold_behind_configuration(&mut actions);
         let host = ConfigurationRegister(self.change.configuration.clone());
         for answer in carry_out(actions, &host, out) {
             self.on_decided(&answer, out);

@@ -40,9 +40,10 @@ pub enum Message {
     },
     /// Server to server: message of the configuration register.
     ConfigurationRegister(SenderConfiguration, register::Message<Members>),
-    /// Coordinator of a change to servers: asks each to confirm that it has the sender's configuration on disk.
+    /// Coordinator of a change to servers: asks each to confirm that it has the sender's configuration on disk. Any server
+    /// sends it with `seq` 0 to learn of a newer configuration.
     Confirm {
-        /// Configuration of the coordinator.
+        /// Configuration of the sender.
         configuration: SenderConfiguration,
         /// Sequence number of the question.
         seq: u64,

@@ -129,6 +129,9 @@ impl Process for Server {
         answers.drain(..answers.len().saturating_sub(1));
         self.compact_if_due(out);
         self.expire_admin_requests(now.mono);
+        if matches!(input, Input::Fired(_)) {
+            self.inquire_configuration(now.mono, out);
+        }
         match input {
             Input::Delivered(from, message) => {
                 let is_rejected = message
@@ -198,7 +201,7 @@ impl Server {
     }
 
     /// Whether all servers are acceptors, and always have been.
-    fn has_fixed_acceptors(&self) -> bool {
+    pub(super) fn has_fixed_acceptors(&self) -> bool {
         replaced_acceptors(&self.config, &self.change).is_none()
     }
 
@@ -287,10 +290,11 @@ impl Server {
     pub(super) fn carry_out(
         &mut self,
         key: Key,
-        actions: Vec<Action<Content>>,
+        mut actions: Vec<Action<Content>>,
         out: &mut Outbox<CasPaxos>,
     ) {
         self.last_key = Some(key);
+        self.hold_behind_configuration(&mut actions);
         let configuration = &self.change.configuration;
         for answer in carry_out(actions, &KeyRegister { key, configuration }, out) {
             let ballot = answer.ballot;

@@ -165,6 +165,7 @@ send n4: confirm 2, with keys, epoch @1
 #[test]
 fn coordinator_reads_keys_before_it_leaves_the_old_acceptors() {
     let (mut server, joint) = coordinator();
+    server.flushed(100);
     let known = confirmed(Some(&joint), 2, &[K]);
     server.deliver(n(2), known).assert_effects(
         "note copies keys: 1
@@ -233,7 +234,9 @@ fn change_does_not_begin_without_a_majority_of_the_new_acceptors() {
     server
         .deliver(n(2), confirmed(None, 1, &[]))
         .assert_effects("");
-    for _ in 0..4 {
+    let first = server.fire(Timer::AcceptorChange).to_string();
+    assert!(first.starts_with("send n4: confirm 0"), "{first}");
+    for _ in 0..3 {
         server.fire(Timer::AcceptorChange).assert_effects(
             "arm AcceptorChange within 100ms..200ms
              send n3: confirm 1
@@ -304,7 +307,7 @@ fn server_adopts_newer_configuration_and_proposes_again() {
         "note adopts configuration @2: n1 n3
          write configuration @2: n1 n3
          flush
-         send n3 past flush: k7 prepare 2/n1/0, epoch @2
+         send n3: k7 prepare 2/n1/0, epoch @2
          write k7 promised 2/n1/0
          flush
          arm Register(Key(7)) within 100ms..200ms
