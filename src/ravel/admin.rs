@@ -45,7 +45,7 @@ pub struct Admin {
     pub directory: Directory,
     /// Version of that directory.
     pub version: Version,
-    /// Time at which it learned of that directory.
+    /// Time at which it learned of the last change of clusters or migrations.
     changed_at: Time,
     /// Known leader of each cluster.
     pub(super) leaders: SortedMap<ClusterId, Leader>,
@@ -254,11 +254,12 @@ impl Admin {
         match next {
             // The operator asks again.
             Ok(Some(next)) if self.changes_cluster_without_leader(&next) => {}
-            Ok(Some(mut next)) => {
+            Ok(next) => {
+                // A request that needs no change is recorded too. That fails if this directory is outdated.
+                let mut next = next.unwrap_or_else(|| self.directory.clone());
                 next.operator_requests.insert(operator, (life, seq));
                 self.update_directory(now, next, Some(pending), out);
             }
-            Ok(None) => respond(id, Response::Done, out),
             Err(error) => respond(id, Response::Refused(error), out),
         }
     }
@@ -298,13 +299,14 @@ impl Admin {
         }
     }
 
-    /// Tells a replica whether it belongs to a cluster, or whether the cluster is dissolved.
+    /// Tells a replica to join a cluster, or that the cluster is dissolved.
+    ///
+    /// The members in the directory do not matter here. A replica that it has replaced stays a voter until the cluster commits
+    /// the change, and that may need this replica's vote.
     fn on_find_cluster(&self, from: NodeId, cluster: ClusterId, out: &mut Outbox<Ravel>) {
         if self.directory.is_dissolved(cluster) {
             out.send(from, Message::ClusterDissolved(cluster));
-        } else if let Some(spec) = self.directory.clusters.get(&cluster)
-            && spec.members.contains(from)
-        {
+        } else if let Some(spec) = self.directory.clusters.get(&cluster) {
             assign(from, cluster, spec, out);
         }
     }
@@ -342,6 +344,8 @@ impl Admin {
         let (cluster, stage) = match migration.from {
             None => (migration.to, ShardState::Serving),
             Some(from) if migration.served => (from, ShardState::Dropped),
+            // Frozen shards are not served, and a new cluster may never form.
+            Some(_) if !self.leaders.contains_key(&migration.to) => return,
             Some(from) => (from, ShardState::Frozen),
         };
         self.send_migrate(migration, cluster, stage, &Arc::default(), out);
@@ -470,8 +474,13 @@ impl Admin {
         let held = &answer.held;
         let acts = held.version <= self.version && self.may_act(now);
         if held.version > self.version {
+            // A request without effect does not show that another admin is at work.
+            let requests = &held.value.operator_requests;
+            self.directory.operator_requests.clone_from(requests);
+            if self.directory != held.value {
+                self.changed_at = now.mono;
+            }
             (self.version, self.directory) = (held.version, held.value.clone());
-            self.changed_at = now.mono;
             let Directory {
                 migrations,
                 clusters,

@@ -28,7 +28,7 @@ pub struct Directory {
     pub owners: Vec<ClusterId>,
     /// Migrations in progress.
     pub migrations: Vec<Migration>,
-    /// Last request of each operator that changed the directory, for deduplication.
+    /// Last request of each operator that was applied, for deduplication.
     pub operator_requests: SortedMap<NodeId, (Incarnation, u64)>,
 }
 

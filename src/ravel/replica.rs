@@ -334,7 +334,7 @@ impl Replica {
         }
     }
 
-    /// Asks an admin whether this replica belongs to a cluster, and whether the cluster still exists.
+    /// Asks an admin for the initial members of a cluster, and whether the cluster still exists.
     fn find_cluster(&self, cluster: ClusterId, out: &mut Outbox<Ravel>) {
         if !self.dissolved.contains(&cluster) {
             let admins = admins(&self.config);

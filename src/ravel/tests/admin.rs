@@ -108,3 +108,28 @@ fn busy_admin_applies_request_until_operator_asks_another() {
     assert!(applies_request_after(retry));
     assert!(!applies_request_after(retry + Span::nanos(1)));
 }
+
+#[test]
+fn admin_assigns_asking_replica_that_directory_does_not_list() {
+    let [mut admin, _] = admins();
+    let assignment = Message::AssignCluster {
+        cluster: ONE,
+        initial_members: [n(1), n(2), n(3)].into_iter().collect(),
+    };
+    let output = admin.deliver(n(6), Message::FindCluster(ONE));
+    assert_eq!(output.answer(), assignment);
+}
+
+#[test]
+fn admin_confirms_request_without_effect_only_with_a_majority() {
+    let [mut admin, _] = admins();
+    let operator = NodeId::client(1);
+    let request = Message::OperatorRequest {
+        life: Incarnation(0),
+        seq: 1,
+        request: OperatorRequest::Leave(n(6)),
+    };
+    let output = admin.deliver(operator, request);
+    assert!(starts_change(&output));
+    assert!(output.messages().all(|(to, _)| to != operator));
+}
