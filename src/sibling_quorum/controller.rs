@@ -269,11 +269,12 @@ impl GroupController {
     fn check_primary(&mut self, now: Now, out: &mut Outbox<SiblingQuorum>) {
         let options = self.config.options.clone();
         out.arm(Timer::CheckPrimary(self.group), options.heartbeat);
-        if self.known.location != self.location() {
-            return self.hand_over(out);
-        }
+        // The change may be a handover to this location, which only one controller has to confirm.
         if self.has_unread_change() {
             self.read_config(now, out);
+        }
+        if self.known.location != self.location() {
+            return self.hand_over(out);
         }
         match (self.known.primary, &self.failover) {
             (Some(_), Failover::Idle) => {

@@ -24,6 +24,9 @@ pub struct MembershipChange {
     pub backups: Vec<NodeId>,
     /// The node that is added, removed, or has a new copy.
     pub node: NodeId,
+    /// Copy of `node` when the change began; none if it is removed. A later copy may lack accepted updates, and needs a change
+    /// of its own.
+    copy: Option<CopyId>,
     /// Position up to which updates were accepted before the change began. A quorum of the new backups must reach it. If the
     /// backups do not change, `node` must: its previous copy may have been part of a quorum.
     since: Seq,
@@ -205,9 +208,8 @@ impl PrimaryState {
     fn members_after(&self, change: &MembershipChange) -> MemberList {
         let mut copies: SortedMap<NodeId, CopyId> = self.copies.clone();
         copies.remove(&change.node);
-        let added = self.progress.iter().find(|one| one.id == change.node);
-        if let Some(one) = added.filter(|one| change.backups.contains(&one.id)) {
-            copies.insert(one.id, one.copy);
+        if let Some(copy) = change.copy {
+            copies.insert(change.node, copy);
         }
         MemberList {
             version: self.members_version + 1,
@@ -240,9 +242,10 @@ impl PrimaryState {
 
     /// Next change that can be made: a learner to record, or a backup to remove.
     fn next_change(&self, since: Seq, limit: Span) -> Option<MembershipChange> {
-        let change = |backups, node| MembershipChange {
+        let change = |backups, node, copy| MembershipChange {
             backups,
             node,
+            copy,
             since,
             may_be_recorded: false,
             requested: false,
@@ -253,13 +256,13 @@ impl PrimaryState {
             if !backups.contains(&one.id) {
                 backups.push(one.id);
             }
-            change(backups, one.id)
+            change(backups, one.id, Some(one.copy))
         });
         // The last backup stays, since a primary without backups accepts alone.
         let removable = |node: &&NodeId| self.backups.contains(node) && self.backups.len() > 1;
         let removals = self.removals.iter().filter(removable).map(|node| {
             let stay = self.backups.iter().filter(|backup| *backup != node);
-            change(stay.copied().collect(), *node)
+            change(stay.copied().collect(), *node, None)
         });
         additions
             .chain(removals)
