@@ -82,6 +82,7 @@ impl DataServer {
         };
         let table = SlotTable {
             epoch: EPOCH,
+            server_list: EPOCH,
             slots: vec![assignment; SLOTS as usize],
         };
         let sessions = (0..SESSIONS).map(session);

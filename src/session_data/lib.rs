@@ -35,7 +35,7 @@
 //! *Guarantees:* a registration that was acknowledged to a client is held by its session server for as long as the two are
 //! connected. Without faults, data servers hold exactly what session servers hold, subscribers are shown exactly that, and
 //! every loss is repaired; [`options::Options`] computes the bounds (`lag`, `gone`, `recovery`). A subscriber is never
-//! shown a registration that no client made, nor, while tombstones outlast delayed batches, an older state than before.
+//! shown a registration that no client made, nor an older state than before, as long as a server remembers the newer one.
 //!
 //! *Not guaranteed:* that a registration is shown at every instant (it may lapse while its session server is unreachable);
 //! that a withdrawn one disappears at once; reads while a slot has no leader, or one that has not compared yet; that a
@@ -61,6 +61,9 @@
 //!   measure how long they last.
 //! - Tombstones must outlast the delay of a batch. Only the batches of one session process are ordered: that of a client's former
 //!   session server can undo a withdrawal whose tombstone has expired (`batch_of_a_former_session_outlives_the_tombstones`).
+//! - Nothing is on disk. If a client, its session server and the slot's leader all crash, an older value can come back from a late
+//!   batch, or from the client's half-open connection at another session server (`all_holders_of_the_newer_value_crash`). An
+//!   expired lease leaves no tombstones either, since its session server may only be cut off.
 //! - Slots move whatever the age of their followers' copies (not W6.11), since a leader compares before it serves.
 //! - A session server with a full queue refuses a registration and does not store it (not W6.12).
 //! - Programming errors of the real code (W5.6, W5.7) are not part of the design and are left out.

@@ -177,6 +177,8 @@ pub enum Message {
         up_to: Option<RegisterId>,
         /// All registrations that the sender holds within the bounds, in order.
         known: Arc<[(RegisterId, Stamp)]>,
+        /// Whether the response is to have tombstones, as for `Digests`.
+        with_tombstones: bool,
     },
     /// Response to `Summaries`.
     Publishers {
@@ -188,6 +190,8 @@ pub enum Message {
         updated: Arc<[Registration]>,
         /// Registrations that the responder does not hold.
         removed: Arc<[(RegisterId, Stamp)]>,
+        /// Tombstones within the compared bounds: a registration may have been withdrawn since `Differing`.
+        tombstones: Arc<[(RegisterId, Stamp)]>,
         /// Last registration that was compared, if more follow.
         more: Option<RegisterId>,
     },

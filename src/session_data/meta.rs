@@ -435,6 +435,7 @@ impl Meta {
         let changed = assign_slots(&mut table, &data, options, is_quiet, &mut epochs);
         if changed || (table.epoch.term < leader_term.term && !table.slots.is_empty()) {
             table.epoch = epochs();
+            table.server_list = leader_term.server_list.epoch;
             out.note(Event::Rebalances(table.epoch));
             let epoch = table.epoch;
             leader_term.table = Arc::new(table);

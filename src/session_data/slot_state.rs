@@ -168,9 +168,9 @@ impl Data {
         // This is called for each comparison, and to find all session processes takes long.
         let listed = self.heartbeats.server_list.sessions.len();
         // A new meta leader distributes the slot table of an earlier term before it publishes a list of servers. An older list than
-        // the table may lack session processes.
+        // the table's own may lack session processes.
         let (table, list) = (&self.heartbeats.table, &self.heartbeats.server_list);
-        let has_list = list.epoch > Epoch::default() && list.epoch.term >= table.epoch.term;
+        let has_list = list.epoch > Epoch::default() && list.epoch >= table.server_list;
         if !has_list || self.nearly_compared_slots(listed).is_empty() {
             return;
         }

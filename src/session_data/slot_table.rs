@@ -12,6 +12,8 @@ use super::ids::{Epoch, ProcessId, SlotId};
 pub struct SlotTable {
     /// Epoch of the table. The table with the highest epoch is valid.
     pub epoch: Epoch,
+    /// Epoch of the list of servers from which the table was made.
+    pub server_list: Epoch,
     /// Assignment of each slot. Empty until the first meta leader has assigned them.
     pub slots: Vec<SlotAssignment>,
 }
@@ -74,11 +76,11 @@ impl ServerList {
     }
 }
 
-/// 8 bytes for the epoch; for each slot 8 for the leader epoch and 4 for each of its servers.
+/// 8 bytes for each of the two epochs; for each slot 8 for the leader epoch and 4 for each of its servers.
 impl Size for SlotTable {
     fn size(&self) -> usize {
         let of = |slot: &SlotAssignment| 12 + 4 * slot.followers.len();
-        8 + self.slots.iter().map(of).sum::<usize>()
+        16 + self.slots.iter().map(of).sum::<usize>()
     }
 }
 

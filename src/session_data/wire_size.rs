@@ -45,10 +45,13 @@ impl Size for Message {
                 services, known, ..
             } => 44 + 4 * services.len() + 32 * known.len(),
             Message::Publishers {
-                updated, removed, ..
+                updated,
+                removed,
+                tombstones,
+                ..
             } => {
                 let updated = updated.iter().map(Size::size);
-                33 + updated.sum::<usize>() + 32 * removed.len()
+                33 + updated.sum::<usize>() + 32 * (removed.len() + tombstones.len())
             }
             Message::Outdated { items, .. } => 8 + 32 * items.len(),
             Message::Heartbeat(beat) => 28 + beat.known.as_ref().map_or(0, |table| table.size()),

@@ -10,7 +10,7 @@ use super::super::SessionData;
 use super::super::data::{ChangeCause, ChangedRegistration, Data};
 use super::super::digest::Sum;
 use super::super::events::Event;
-use super::super::ids::{CallId, Epoch, ProcessId, RegisterId, SlotId, Stamp};
+use super::super::ids::{Epoch, ProcessId, RegisterId, SlotId, Stamp};
 use super::super::message::Message;
 use super::super::slot_state::{SlotReplica, SlotRole};
 use super::super::store::{PutResult, Registration};
@@ -212,7 +212,10 @@ impl Data {
                     && self.is_current(&comparison)
                 {
                     comparison.services = services;
-                    self.apply_tombstones(now, &comparison, (process, last), &tombstones, out);
+                    if let Some(replica) = self.slots.get_mut(&comparison.slot) {
+                        replica.record_calls(process, last);
+                    }
+                    self.apply_tombstones(now, &comparison, process, &tombstones, out);
                     self.request_summaries(now, (from, process), comparison, out);
                 }
             }
@@ -221,12 +224,14 @@ impl Data {
                 process,
                 updated,
                 removed,
+                tombstones,
                 more,
             } => {
                 if let Some(PendingComparison::Slot(comparison)) =
                     self.calls.complete(call, from, out)
                     && self.is_current(&comparison)
                 {
+                    self.apply_tombstones(now, &comparison, process, &tombstones, out);
                     let diff = ReceivedDiff {
                         process,
                         updated: &updated,
@@ -276,6 +281,7 @@ impl Data {
                 after,
                 up_to,
                 known,
+                ..
             } => {
                 let request = DiffRequest {
                     services: &services,
@@ -292,6 +298,7 @@ impl Data {
                             process: self.me,
                             updated: diff.updated.into(),
                             removed: diff.removed.into(),
+                            tombstones: Arc::default(),
                             more: diff.more,
                         }
                     }
@@ -308,13 +315,10 @@ impl Data {
         &mut self,
         now: Now,
         comparison: &SlotComparison,
-        (process, last): (ProcessId, CallId),
+        process: ProcessId,
         gone: &[(RegisterId, Stamp)],
         out: &mut Outbox<SessionData>,
     ) {
-        if let Some(replica) = self.slots.get_mut(&comparison.slot) {
-            replica.record_calls(process, last);
-        }
         for (id, stamp) in gone {
             let gone = Registration {
                 id: *id,
@@ -407,6 +411,7 @@ impl Data {
                 after,
                 up_to,
                 known: known.into(),
+                with_tombstones: replica.leads() && !replica.serves(),
             },
         );
     }

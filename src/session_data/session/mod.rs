@@ -117,7 +117,7 @@ impl Session {
             Input::Fired(timer) => self.on_timer(now, timer, out),
             Input::Opened { stream, .. } => self.on_opened(now, stream, out),
             Input::Arrived(stream, message) => self.on_keep_alive(now, stream, &message, out),
-            Input::Closed(stream, _) => self.on_closed(stream, out),
+            Input::Closed(stream, _) => self.on_closed(now, stream, out),
             Input::Quit => self.on_quit(out),
             // Keep-alives are few and small, so credit never runs out; and a session server writes nothing to disk.
             Input::Credit(..) | Input::Flushed(_) | Input::Failed(_) => {}
@@ -248,6 +248,7 @@ impl Session {
                 after,
                 up_to,
                 known,
+                with_tombstones,
             } => {
                 let request = DiffRequest {
                     services: &services,
@@ -255,7 +256,7 @@ impl Session {
                     up_to,
                     known: &known,
                 };
-                self.send_publishers(from, (call, slot), &request, out);
+                self.send_publishers(from, (call, slot), &request, with_tombstones, out);
             }
             Message::Outdated { process, items } if process == me => self.remove_outdated(&items),
             _ => {}
@@ -268,6 +269,7 @@ impl Session {
         from: NodeId,
         (call, slot): (CallId, SlotId),
         request: &DiffRequest<'_>,
+        with_tombstones: bool,
         out: &mut Outbox<SessionData>,
     ) {
         let most = self.config.options.data.reply_batch;
@@ -278,6 +280,13 @@ impl Session {
             slot,
         };
         let diff = diff(&mine, request, most);
+        let is_compared = |(id, _): &(RegisterId, Stamp)| {
+            request.services.binary_search(&id.service).is_ok()
+                && request.after < Some(*id)
+                && diff.more.or(request.up_to).is_none_or(|last| *id <= last)
+        };
+        let tombstones =
+            with_tombstones.then(|| publishers.tombstones(slot).filter(is_compared).collect());
         out.send(
             from,
             Message::Publishers {
@@ -285,6 +294,7 @@ impl Session {
                 process: me,
                 updated: diff.updated.into(),
                 removed: diff.removed.into(),
+                tombstones: tombstones.unwrap_or_default(),
                 more: diff.more,
             },
         );
@@ -372,10 +382,10 @@ impl Session {
         }
     }
 
-    fn on_closed(&mut self, stream: StreamId, out: &mut Outbox<SessionData>) {
+    fn on_closed(&mut self, now: Now, stream: StreamId, out: &mut Outbox<SessionData>) {
         let options = &self.config.options.client;
         if !self.connections.on_closed(stream, options, out) {
-            self.client_off(stream, out);
+            self.client_off(now, stream, out);
         }
     }
 
@@ -394,7 +404,7 @@ impl Session {
             .collect();
         for stream in silent {
             out.close(stream);
-            self.client_off(stream, out);
+            self.client_off(now, stream, out);
         }
     }
 

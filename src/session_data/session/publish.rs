@@ -130,7 +130,12 @@ impl Session {
     }
 
     /// Removes a closed client connection with its registrations and subscriptions.
-    pub(super) fn client_off(&mut self, connection: StreamId, out: &mut Outbox<SessionData>) {
+    pub(super) fn client_off(
+        &mut self,
+        now: Now,
+        connection: StreamId,
+        out: &mut Outbox<SessionData>,
+    ) {
         if self.clients.remove(&connection).is_none() {
             return;
         }
@@ -139,6 +144,10 @@ impl Session {
         out.note(Event::ClientOff(connection, gone.len()));
         let mut by_slot: SortedMap<SlotId, Vec<(RegisterId, Stamp)>> = SortedMap::new();
         for (id, stamp) in gone {
+            if self.config.options.rules.session_tombstones {
+                self.publishers
+                    .remove(id, Some((stamp.tombstone(), now.mono)));
+            }
             let slot = self.publishers.slot(id.service);
             by_slot.entry(slot).or_default().push((id, stamp));
         }

@@ -72,6 +72,7 @@ fn publishers(
         process,
         updated: updated.into(),
         removed: removed.into(),
+        tombstones: Arc::default(),
         more: None,
     }
 }
@@ -343,6 +344,20 @@ fn comparison_request_is_split_into_batches() {
 }
 
 #[test]
+fn new_leader_serves_only_with_the_list_of_its_table() {
+    let mut server = boot(D1, |_| {});
+    server.deliver(M1, heartbeat_ack(1, D2, &[]));
+    let mut only_table = heartbeat_ack(2, D1, &[]);
+    if let Message::HeartbeatAck { server_list, .. } = &mut only_table {
+        *server_list = None;
+    }
+    server.deliver(M1, only_table);
+    assert!(!data(&server).slots[&SLOT].serves());
+    server.deliver(M1, heartbeat_ack(2, D1, &[]));
+    assert!(data(&server).slots[&SLOT].serves());
+}
+
+#[test]
 fn registrations_expire_with_lease_of_session_process() {
     let mut server = serving(|_| {});
     register(&mut server, 1, 1);
@@ -516,6 +531,7 @@ fn stopping_data_server_serves_until_it_holds_no_slot() {
     assert_eq!(fetch(&mut server), Ok(0));
     let table = SlotTable {
         epoch: Epoch { term: 1, count: 9 },
+        server_list: Epoch { term: 1, count: 1 },
         slots: vec![SlotAssignment {
             leader: Some(D2),
             leader_epoch: Epoch { term: 1, count: 9 },

@@ -142,6 +142,7 @@ fn slots_stay_until_newest_slot_table_has_arrived() {
     };
     let table = SlotTable {
         epoch: known,
+        server_list: known,
         slots: vec![slot],
     };
     server.deliver(D2, Message::Heartbeat(heartbeat(Some(Arc::new(table)))));
@@ -154,6 +155,7 @@ fn recovered_slot_table_gets_new_leader_epochs() {
     let mut server = new_leader();
     let known = SlotTable {
         epoch: Epoch { term: 0, count: 7 },
+        server_list: Epoch { term: 0, count: 1 },
         slots: vec![SlotAssignment {
             leader: Some(D2),
             leader_epoch: Epoch { term: 0, count: 5 },

@@ -119,6 +119,7 @@ fn heartbeat_ack(count: u32, leader: NodeId, sessions: &[ProcessId]) -> Message 
     };
     let table = SlotTable {
         epoch: leader_epoch,
+        server_list: leader_epoch,
         slots: vec![slot],
     };
     let of = |all: &[ProcessId]| -> SortedMap<NodeId, Incarnation> {

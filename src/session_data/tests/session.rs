@@ -283,6 +283,7 @@ fn comparison_response_is_split_into_batches() {
     }
     let services: Arc<[Key]> = [1, 2, 3].map(Key).into();
     let summaries = |after| Message::Summaries {
+        with_tombstones: false,
         call: CallId(1),
         slot: SLOT,
         services: Arc::clone(&services),
