@@ -322,7 +322,7 @@ impl AppServer {
         };
         match reply {
             Reply::Welcome { .. } => known.is_confirmed = true,
-            Reply::SessionExpired { .. } | Reply::Reset => {
+            Reply::SessionExpired { .. } | Reply::NewTimeline { .. } | Reply::Reset => {
                 self.connections.remove(&client);
             }
             _ => {}

@@ -40,6 +40,8 @@ pub struct Client {
     shown: SortedMap<Key, (u32, usize)>,
     /// The operation in progress.
     current: Option<(OpId, Request)>,
+    /// Timeline in which that operation began.
+    current_timeline: u32,
     /// Attempts to connect or to get an answer, since the last success.
     attempts: u32,
 }
@@ -80,6 +82,7 @@ impl Process for Client {
             rooms: SortedMap::new(),
             shown: SortedMap::new(),
             current: None,
+            current_timeline: 0,
             attempts: 0,
         }
     }
@@ -138,6 +141,7 @@ impl Client {
         out: &mut Outbox<StickySession>,
     ) {
         self.current = Some((op, request));
+        self.current_timeline = self.timeline;
         self.attempts = 0;
         out.arm(Timer::OperationTimeout, self.config.options.client.give_up);
         match request {
@@ -272,6 +276,12 @@ impl Client {
             Reply::SessionExpired { timeline, done } if self.last_heard.is_none() => {
                 self.on_session_expired(now, timeline, done, out);
             }
+            Reply::NewTimeline { timeline, done } => {
+                self.reconcile(now, timeline, done, out);
+                self.complete_post(out);
+                self.attempts = 0;
+                self.reconnect(out);
+            }
             Reply::Reset => self.reconnect(out),
             Reply::SubmitAck(done) if self.last_heard.is_some() => {
                 self.queue.ack(done, now);
@@ -315,7 +325,7 @@ impl Client {
         out: &mut Outbox<StickySession>,
     ) {
         out.note(Event::SessionRejected(self.connection.session));
-        let outcome = if timeline == self.timeline {
+        let outcome = if timeline == self.current_timeline {
             Outcome::Failed
         } else {
             Outcome::Unknown

@@ -147,6 +147,9 @@ impl Display for Reply {
             Reply::SessionExpired { timeline, done } => {
                 write!(f, "session_expired, timeline {timeline}, {done} done")
             }
+            Reply::NewTimeline { timeline, done } => {
+                write!(f, "new_timeline, timeline {timeline}, {done} done")
+            }
             Reply::Reset => f.write_str("reset"),
             Reply::SubmitAck(done) => write!(f, "submit_ack {done}"),
             Reply::Notifications(first, notifications) => {

@@ -34,7 +34,7 @@
 //!   lose the last ones, no more than the replica may lack, and their clients are told.
 //! * No client reads an older state than before, nor a stale copy for long.
 //! * The list of connected clients includes the caller at once, other clients after a bounded time, and no client twice.
-//! * Ids are unique, and those of one server grow.
+//! * Ids are unique, and those with the same worker id grow. A server whose lease has expired may get another worker id.
 //! * A client stays at its server while that is up, also when another one joins. If load balancers go by addresses, a server
 //!   that joins gets its share of the clients that connect again.
 //!

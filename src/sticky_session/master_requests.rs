@@ -135,6 +135,14 @@ impl Database {
         out: &mut Outbox<StickySession>,
     ) {
         match self.log.state.resume(connection, server) {
+            // This may be a late duplicate, whose client still uses the connection in its old timeline.
+            ResumeResult::Accepted if timeline < self.log.state.timeline => {
+                // The stored session may still be that of the client's previous process.
+                let done = self.log.state.done(connection.session.client);
+                let timeline = self.log.state.timeline;
+                let refusal = Reply::NewTimeline { timeline, done };
+                return self.reply(now, (server, connection), refusal, out);
+            }
             ResumeResult::Accepted => {
                 // Each timeline numbers its notifications from 1.
                 let is_same = timeline == self.log.state.timeline;

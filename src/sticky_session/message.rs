@@ -214,6 +214,13 @@ pub enum Reply {
         /// Number of the client's operations that were executed.
         done: u64,
     },
+    /// The connection is refused, since it was requested in an earlier timeline.
+    NewTimeline {
+        /// Timeline of the data.
+        timeline: u32,
+        /// Number of the client's operations that are executed.
+        done: u64,
+    },
     /// The connection is unknown or closed.
     Reset,
     /// Acknowledges operations: so many of the client's are executed.
@@ -314,6 +321,7 @@ netsplit::kinds! { Message {
     "get_backup" => Self::GetBackup,
     "backup" => Self::Backup(_),
     "lease_register" => Self::LeaseRegister(_),
+    "new_timeline" => Self::Downstream(_, Reply::NewTimeline { .. }),
 } }
 
 /// Timers of all nodes.

@@ -68,7 +68,7 @@ impl Size for Query {
 impl Size for Reply {
     fn size(&self) -> usize {
         match self {
-            Reply::Welcome { .. } | Reply::SessionExpired { .. } => 12,
+            Reply::Welcome { .. } | Reply::SessionExpired { .. } | Reply::NewTimeline { .. } => 12,
             Reply::Reset | Reply::HeartbeatAck => 1,
             Reply::SubmitAck(_) => 8,
             Reply::Notifications(_, notifications) => 8 + total_size(notifications),
