@@ -1,7 +1,7 @@
 //! Anti-entropy: a scan over all records of a zone, which sends a peer those that it lacks.
 //!
 //! A scan starts when a stream is opened, since it is unknown what the peer has; periodically, since a change log can lose
-//! entries; and when a peer loses its connection from another node:
+//! entries; when a restarted peer asks for it; and when a peer loses its connection from another node:
 //!
 //! ```text
 //!  n1                                      n2
@@ -28,7 +28,7 @@ use super::hybrid_clock::wall_micros;
 use super::message::Timer;
 use super::module::SharedZone;
 use super::node::Node;
-use super::peer::{Peer, ScanPhase, ZoneCursor};
+use super::peer::{AntiEntropyScan, Peer, ScanPhase, ZoneCursor};
 use super::range_digest::MAX_KEY;
 
 /// Records for each digest. If one of them differs, all are sent. A digest takes 12 bytes.
@@ -168,6 +168,27 @@ impl Node {
                 self.replicate_to(from, now, out);
                 self.stop_if_drained(out);
             }
+        }
+    }
+
+    /// Starts a scan of one zone that a peer has asked for, after the one in progress.
+    pub(super) fn on_rescan(
+        &mut self,
+        from: NodeId,
+        position: usize,
+        now: Now,
+        out: &mut Outbox<ZoneSync>,
+    ) {
+        let Some(peer) = self.peers.get_mut(&from).and_then(Peer::replication_mut) else {
+            return;
+        };
+        let new = Some(Box::new(AntiEntropyScan::new(self.config.options.digests)));
+        match &mut peer.cursors[position].scan {
+            Some(scan) => scan.next = new,
+            none => *none = new,
+        }
+        if self.config.options.refill {
+            self.replicate_to(from, now, out);
         }
     }
 

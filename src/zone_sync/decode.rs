@@ -140,7 +140,7 @@ pub fn decode(bytes: &[u8]) -> Result<Frame<'_>, DecodeError> {
                 reader.node()?;
             }
         }
-        FrameKind::SnapshotEnd | FrameKind::Keepalive => {
+        FrameKind::SnapshotEnd | FrameKind::Keepalive | FrameKind::Rescan => {
             if !body.is_empty() {
                 return Err(DecodeErrorKind::Trailing(body.len()).at(reader.at));
             }
@@ -202,6 +202,7 @@ impl<'a> Reader<'a> {
             4 => FrameKind::Keepalive,
             5 => FrameKind::Want,
             6 => FrameKind::Unreachable,
+            7 => FrameKind::Rescan,
             other => return Err(DecodeErrorKind::FrameKind(other).at(at)),
         };
         Ok(Header {
@@ -380,7 +381,9 @@ impl fmt::Display for Frame<'_> {
                 write!(f, " of {zone}")
             }
             FrameKind::Unreachable => summarize(self.unreachable(), f),
-            FrameKind::SnapshotEnd | FrameKind::Keepalive => f.write_str("nothing"),
+            FrameKind::SnapshotEnd | FrameKind::Keepalive | FrameKind::Rescan => {
+                f.write_str("nothing")
+            }
         }
     }
 }

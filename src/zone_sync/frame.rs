@@ -60,6 +60,8 @@ pub enum FrameKind {
     Want,
     /// Nodes from which the sender has no connection.
     Unreachable,
+    /// Request for another scan of the zone, in reply to a snapshot; no body.
+    Rescan,
 }
 
 impl FrameKind {
@@ -72,6 +74,7 @@ impl FrameKind {
             FrameKind::Keepalive => 4,
             FrameKind::Want => 5,
             FrameKind::Unreachable => 6,
+            FrameKind::Rescan => 7,
         }
     }
 
@@ -90,7 +93,10 @@ impl FrameKind {
 
     /// Returns true if the frame has no body.
     pub fn is_header_only(self) -> bool {
-        matches!(self, FrameKind::SnapshotEnd | FrameKind::Keepalive)
+        matches!(
+            self,
+            FrameKind::SnapshotEnd | FrameKind::Keepalive | FrameKind::Rescan
+        )
     }
 }
 
@@ -164,6 +170,7 @@ impl fmt::Display for FrameKind {
             FrameKind::Keepalive => f.write_str("keepalive"),
             FrameKind::Want => f.write_str("want"),
             FrameKind::Unreachable => f.write_str("unreachable"),
+            FrameKind::Rescan => f.write_str("rescan"),
         }
     }
 }

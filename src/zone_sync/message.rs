@@ -51,6 +51,7 @@ netsplit::kinds! { Message {
     "unreachable" => frame!(FrameKind::Unreachable),
     "request" => Self::Request { .. },
     "response" => Self::Response { .. },
+    "rescan" => frame!(FrameKind::Rescan),
 } }
 
 impl Size for Message {

@@ -69,7 +69,7 @@ impl Process for Node {
     fn boot(
         config: &Arc<Config<ZoneSync>>,
         me: NodeId,
-        _: Incarnation,
+        life: Incarnation,
         now: Now,
         disk: &[Result<SavedChange, Damage>],
         out: &mut Outbox<ZoneSync>,
@@ -100,7 +100,7 @@ impl Process for Node {
             comparisons: HistoryVariable(0),
             traffic: TrafficCounters::default(),
         };
-        node.session_sync = node.first_session_sync(now);
+        node.session_sync = node.first_session_sync(life, now);
         node.load(disk, now, out);
         let first_interval = SpanRange::new(Span::ZERO, options.interval);
         out.arm(Timer::Interval, first_interval);
@@ -333,6 +333,7 @@ impl Node {
             (FrameKind::Want, Some(position)) if is_reply => {
                 self.on_want(from, position, frame, now, out);
             }
+            (FrameKind::Rescan, Some(position)) => self.on_rescan(from, position, now, out),
             // Digests as a reply, or a reply to none: only a faulty peer sends these.
             (FrameKind::Digest { .. } | FrameKind::Want, Some(_)) => {}
         }

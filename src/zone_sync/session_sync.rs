@@ -4,11 +4,16 @@
 //! would move users in all nodes. So it answers for the sessions that it knows, and declines the others until every listed
 //! peer has sent a whole snapshot. The client then asks the next node. If no node answers for the session, it is new, or
 //! lost, and the client has it created ([`Request::VisitAnyway`]).
+//!
+//! Peers connect to a restarted node at different times. The last one may have passed new sessions to the others after their
+//! snapshots, and lost them in a restart of its own. So after the last snapshot the node asks the other peers for a second one.
 
-use netsplit::{NodeId, Now, Outbox, SortedSet, Time};
+use netsplit::{Incarnation, NodeId, Now, Outbox, SortedSet, Time};
 
 use super::ZoneSync;
+use super::encode::zone_frame;
 use super::events::Event;
+use super::frame::FrameKind;
 use super::hybrid_clock::wall_micros;
 use super::module::Module;
 use super::node::Node;
@@ -20,17 +25,20 @@ use super::request::Request;
 pub struct SessionSync {
     /// Peers that have sent a whole snapshot.
     complete: SortedSet<NodeId>,
+    /// Whether a second round of snapshots has to follow. At the start of a cluster all peers connect at once.
+    pub(super) needs_rescan: bool,
     /// Time on the monotonic clock after which the missing peers count as dead.
     until: Time,
 }
 
 impl Node {
     /// State of a node that starts; `None` if it waits for nobody.
-    pub(super) fn first_session_sync(&self, now: Now) -> Option<SessionSync> {
+    pub(super) fn first_session_sync(&self, life: Incarnation, now: Now) -> Option<SessionSync> {
         let options = &self.config.options;
         let is_alone = options.discovery == Discovery::Static && self.config.servers == [self.me];
         (options.sticky.sync_first && !is_alone).then(|| SessionSync {
             complete: SortedSet::new(),
+            needs_rescan: life > Incarnation(0),
             until: now.mono + options.recovery(),
         })
     }
@@ -60,10 +68,32 @@ impl Node {
             return;
         };
         sync.complete.insert(from);
-        let mut listed = self.peers.iter().filter(|(_, peer)| peer.is_listed);
-        if listed.all(|(id, _)| sync.complete.contains(id)) {
+        let listed = || {
+            self.peers
+                .iter()
+                .filter_map(|(id, peer)| peer.is_listed.then_some(*id))
+        };
+        if !listed().all(|id| sync.complete.contains(&id)) {
+            return;
+        }
+        let others: Vec<NodeId> = listed().filter(|id| *id != from).collect();
+        if std::mem::take(&mut sync.needs_rescan) && !others.is_empty() {
+            sync.complete.retain(|id| *id == from);
+            self.request_rescans(&others, out);
+        } else {
             self.session_sync = None;
             out.note(Event::SessionsComplete);
+        }
+    }
+
+    /// Asks peers for another snapshot of the sessions. A peer without a stream sends one when it connects.
+    fn request_rescans(&mut self, peers: &[NodeId], out: &mut Outbox<ZoneSync>) {
+        let Some(shared) = self.shared.iter().find(|it| it.module == Module::Sticky) else {
+            return;
+        };
+        let frame = zone_frame(shared, self.config.options.buffer_size, FrameKind::Rescan).finish();
+        for id in peers {
+            self.reply(*id, frame.clone(), out);
         }
     }
 

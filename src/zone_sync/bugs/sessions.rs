@@ -56,6 +56,10 @@ pub(super) fn renews_no_sessions(node: &mut Node, now: Now, input: In, out: &mut
 
 pub(super) fn takes_any_snapshot_for_sessions(node: &mut Node, now: Now, input: In, out: &mut Out) {
     let peer = sender_of_snapshot(node, &input);
+    // A second round would hide most early ends of the first.
+    if let Some(sync) = &mut node.session_sync {
+        sync.needs_rescan = false;
+    }
     node.step(now, input, out);
     if let Some(peer) = peer {
         node.on_snapshot_end(peer, Module::Sticky, out);

@@ -47,7 +47,7 @@ proptest! {
                 writer.push_unreachable(n(u32::from(value) + 1)).unwrap();
                 writer.push_unreachable(n(2)).unwrap();
             }
-            FrameKind::SnapshotEnd | FrameKind::Keepalive => {}
+            FrameKind::SnapshotEnd | FrameKind::Keepalive | FrameKind::Rescan => {}
         }
         let mut bytes = writer.finish().bytes().to_vec();
         assert_canonical(&bytes);
@@ -116,6 +116,7 @@ fn any_kind() -> impl Strategy<Value = FrameKind> {
         FrameKind::Keepalive,
         FrameKind::Want,
         FrameKind::Unreachable,
+        FrameKind::Rescan,
     ])
 }
 

@@ -253,7 +253,7 @@ fn decode_errors_name_the_field_and_its_offset() {
             "truncated: 256 bytes needed, 44 left, at byte 12",
         ),
         (12, &[0xff], "zone name is not UTF-8, at byte 12"),
-        (16, &[7], "unknown frame kind 7, at byte 16"),
+        (16, &[8], "unknown frame kind 8, at byte 16"),
         (32, b"N", "invalid node id 0x4e000001, at byte 29"),
         (29, &[0], "invalid node id 0x6e000000, at byte 29"),
         (41, &[1], "tombstone of 10 bytes instead of 0, at byte 42"),
