@@ -73,8 +73,7 @@ pub fn check(requests: &[LimitedRequest], faults: &FaultLog, limit: Limit) -> Ch
 
 /// The needless refusals of one key.
 fn check_key(requests: &[&LimitedRequest], faults: &FaultLog, limit: Limit) -> Vec<String> {
-    let lag = limit.lag + faults.max_clock_skew() * 2;
-    let admissions = Admissions::of(requests, faults, Limit { lag, ..limit });
+    let admissions = Admissions::of(requests, faults, limit);
     let lost = requests.iter().filter(|request| request.returned.is_none());
     let lost: Vec<Time> = lost.map(|request| request.invoked_at).collect();
     let mut violations = Vec::new();
@@ -138,11 +137,14 @@ impl Admissions {
         let mut admitted: Vec<(Time, u128, Time)> = admitted.chain(recovered).collect();
         admitted.sort_unstable();
         let (mut level, mut before) = (0, Time::ZERO);
-        let full = (u128::from(limit.burst) + 1) * ONE
-            + u128::from(limit.rate) * u128::from(limit.lag.as_nanos());
+        let full = |at| {
+            let lag = limit.lag + faults.clock_skew_in(Time::ZERO, at) * 2;
+            let unheard = u128::from(limit.rate) * u128::from(lag.as_nanos());
+            (u128::from(limit.burst) + 1) * ONE + unheard
+        };
         let with_level = |(at, times, invoked_at): (Time, u128, Time)| {
             level = match times {
-                0 => full,
+                0 => full(at),
                 _ => drained(level, at.since(before), limit.rate) + times * ONE,
             };
             before = at;
@@ -273,6 +275,13 @@ mod tests {
         let refused = |at| [request(at, Some((at, false)))];
         assert!(holds(&refused(4_799), &faults));
         assert!(!holds(&refused(4_800), &faults));
+    }
+
+    #[test]
+    fn later_clock_fault_fills_no_bucket() {
+        let mut faults = with_fault(Scope::link(n(1), n(2)), 3_000, 3_500);
+        faults.clocks_measured(ms(6_000), Span::secs(1));
+        assert!(!holds(&[request(4_800, Some((4_800, false)))], &faults));
     }
 
     #[test]
