@@ -5,7 +5,7 @@ use netsplit_common::history_variable::HistoryVariable;
 
 use super::Raft;
 use super::events::Event;
-use super::log::Term;
+use super::log::{Position, Term};
 use super::membership::{Members, ServerSet, VoteResult};
 use super::message::{Message, Timer};
 use super::server::{Role, Server};
@@ -47,20 +47,34 @@ impl Server {
     /// second case it may be the only server with that membership in its log. Then no other can be elected (Raft thesis, section
     /// 4.2.2).
     ///
-    /// One that has lost its disk waits until the newest membership in its log has it as a voter again, committed or not: if its log
-    /// is the newest, no other can be elected either.
+    /// One that has lost its disk counts only the memberships after its removal.
+    ///
+    /// A learner campaigns if its log is too new for a candidate that counts it as a voter. That candidate may need its vote.
     pub(super) fn is_promotable(&self) -> bool {
         let log = &self.durable.log;
         if log.last() < self.least_electable() {
             return false;
         }
-        let all = log.all_members().iter();
-        let mut uncommitted = all.filter(|(from, _)| *from > self.commit);
-        let is_voter = |members: &Members| members.all_voters().contains(self.me);
-        if self.is_rejoining() {
-            return is_voter(&self.members());
+        if self.refused_as_learner == Some(log.last()) {
+            return true;
         }
-        is_voter(&log.members_at(self.commit)) || uncommitted.any(|(_, members)| is_voter(members))
+        let commit = match self.is_rejoining() {
+            true => self.commit.max(self.member_since.index),
+            false => self.commit,
+        };
+        let all = log.all_members().iter();
+        let mut uncommitted = all.filter(|(from, _)| *from > commit);
+        let is_voter = |members: &Members| members.all_voters().contains(self.me);
+        is_voter(&log.members_at(commit)) || uncommitted.any(|(_, members)| is_voter(members))
+    }
+
+    /// Records a request for a vote that this server, a learner, refuses for the end of the candidate's log.
+    pub(super) fn record_refusal_as_learner(&mut self, last: Position) {
+        let (own, members) = (self.durable.log.last(), self.members());
+        let learners = members.all().difference(members.all_voters());
+        if last < own && learners.contains(self.me) && !self.has_active_leader() {
+            self.refused_as_learner = Some(own);
+        }
     }
 
     /// Campaigns at once, since the leader transfers leadership to this server.

@@ -21,6 +21,8 @@ pub struct Client {
     life: Incarnation,
     /// The server for the next attempt, as its position in the configuration.
     target: usize,
+    /// The server that the last timeout has turned to, until a response. Redirects do not move it.
+    last_in_turn: Option<usize>,
     /// The server that responded to the last request when the client had turned to another one already. That one usually redirects the
     /// next request, but a removed server knows no leader. It counts for the first attempt only.
     late_responder: Option<usize>,
@@ -60,6 +62,7 @@ impl Process for Client {
             config: Arc::clone(config),
             life,
             target,
+            last_in_turn: None,
             late_responder: None,
             seq: 0,
             known_commit: Index(0),
@@ -195,6 +198,7 @@ impl Client {
         if (life, seq) == (self.life, self.seq)
             && let Some(pending) = self.pending.take()
         {
+            self.last_in_turn = None;
             out.disarm(Timer::Retry);
             out.disarm(Timer::GiveUp);
             out.respond(pending.op, Outcome::Ok(response));
@@ -233,9 +237,19 @@ impl Client {
         pending.was_resent = true;
         self.late_responder = None;
         if !pending.redirected {
-            self.target = (self.target + 1) % self.config.servers.len();
+            self.turn_to_next();
         }
         self.send_request(out);
+    }
+
+    /// Turns to the next server after a timeout. Without `check_quorum` a minority can redirect to its deposed leader for ever,
+    /// so the order must not depend on redirects.
+    fn turn_to_next(&mut self) {
+        let last = self
+            .last_in_turn
+            .filter(|_| !self.config.options.check_quorum);
+        self.target = (last.unwrap_or(self.target) + 1) % self.config.servers.len();
+        self.last_in_turn = Some(self.target);
     }
 
     /// Gives up, and turns away from a server that was silent for the whole of a short timeout.
@@ -244,7 +258,7 @@ impl Client {
         let pending = self.pending.as_ref();
         let is_first_attempt = pending.is_some_and(|it| !it.redirected && !it.was_resent);
         if is_first_attempt && precedes_first_retry(options.give_up, options.retry) {
-            self.target = (self.target + 1) % self.config.servers.len();
+            self.turn_to_next();
         }
         self.on_timeout(out);
     }

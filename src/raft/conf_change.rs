@@ -2,6 +2,9 @@
 //!
 //! A client repeats an operator's request until it gets a response. So a leader leaves no pending request to the next one, which
 //! gets it from the client.
+//!
+//! Requests are not logged. A leader ignores one that is older than another of the same client, but any other late copy takes
+//! effect again. A pending change, also the addition of a rejoining server, holds up other changes while its client repeats it.
 
 use netsplit::{Incarnation, NodeId, Outbox, Time};
 
@@ -46,9 +49,14 @@ impl Server {
         out: &mut Outbox<Raft>,
     ) {
         let (client, life, seq) = requester;
-        if !matches!(self.role, Role::Leader(_)) {
+        let Role::Leader(leader) = &mut self.role else {
             return self.redirect(client, (life, seq), out);
+        };
+        // A late copy would undo the client's later request.
+        if leader.admin_requests.get(&client) > Some(&(life, seq)) {
+            return;
         }
+        leader.admin_requests.insert(client, (life, seq));
         match request {
             AdminRequest::ChangeVoters(voters) => self.on_change_voters(voters, requester, out),
             AdminRequest::TransferLeadership(target) => {
@@ -141,7 +149,11 @@ impl Server {
             return;
         };
         if !members.all_voters().contains(self.me) {
-            return self.step_down(out);
+            // An elected learner stays until its no-op is committed, so that a quorum has its log.
+            if self.commit >= leader.noop || !members.all().contains(self.me) {
+                self.step_down(out);
+            }
+            return;
         }
         let must_wait =
             self.config.options.conf_change_after_own_commit && self.commit < leader.noop;
@@ -212,7 +224,7 @@ impl Server {
         out.note(Event::StepsDownAfterRemoval(self.durable.term));
         if let Some(successor) = self.most_up_to_date_voter() {
             let term = self.durable.term;
-            out.send(successor, Message::TimeoutNow { term });
+            out.send_past_flush(successor, Message::TimeoutNow { term });
         }
         self.become_follower(None, out);
     }

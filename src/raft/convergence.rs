@@ -2,6 +2,7 @@
 
 use netsplit::{Cluster, NodeId};
 
+use super::Raft;
 use super::inspect::{InspectReplica, RaftSystem};
 
 /// The leader of a group. If several servers claim to lead, it is the one with the newest term.
@@ -17,6 +18,20 @@ pub fn missing_entries<M: RaftSystem>(cluster: &impl Cluster<M>) -> u64 {
     let ends: Vec<u64> = ends.collect();
     let longest = ends.iter().copied().max().unwrap_or_default();
     ends.iter().map(|end| longest - end).sum()
+}
+
+/// Number of snapshot items that the servers that must recover have received, and not installed yet.
+pub fn received_items(cluster: &impl Cluster<Raft>) -> u64 {
+    let sound = cluster.up().filter(|(id, _)| cluster.is_sound(*id));
+    let receivers = sound.filter_map(|(_, server)| server.snapshot_receiver.as_ref());
+    receivers.map(|receiver| receiver.items.len() as u64).sum()
+}
+
+/// Backlog that shrinks with the missing entries, and with each item of a snapshot that is going to bring them.
+pub fn backlog(missing_entries: u64, received_items: u64) -> u64 {
+    missing_entries
+        .saturating_mul(1 << 24)
+        .saturating_sub(received_items)
 }
 
 /// Checks that every member that must recover ([`Cluster::is_sound`]) has the leader's log and has committed all of it.

@@ -12,7 +12,7 @@ use super::storage::Record;
 impl Server {
     /// Whether the server leads, or has heard a leader within the shortest election timeout. It ignores candidates then (Raft
     /// thesis, section 4.2.3).
-    fn has_active_leader(&self) -> bool {
+    pub(super) fn has_active_leader(&self) -> bool {
         let options = &self.config.options;
         let since = self.leader_heard_at.map(|heard| self.now.since(heard));
         let is_leader = matches!(self.role, Role::Leader(_));
@@ -28,6 +28,7 @@ impl Server {
         last: Position,
         out: &mut Outbox<Raft>,
     ) {
+        self.record_refusal_as_learner(last);
         let granted =
             term > self.durable.term && last >= self.least_electable() && !self.has_active_leader();
         let term = if granted { term } else { self.durable.term };
@@ -64,6 +65,7 @@ impl Server {
         if newer {
             self.advance_term(term, out);
         }
+        self.record_refusal_as_learner(last);
         let free = self.durable.vote.is_none_or(|vote| vote == from);
         let up_to_date = last >= self.least_electable();
         let granted = free && up_to_date;
@@ -120,6 +122,7 @@ impl Server {
             self.me
         );
         self.become_follower(Some(from), out);
+        self.complete_transfer(from, out);
         self.leader_heard_at = Some(self.now);
         out.arm(Timer::Election, self.config.options.election);
         Some(newer)

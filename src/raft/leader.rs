@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use netsplit::kv::Request;
 use netsplit::lossy_queue::Queue;
 use netsplit::process::Size;
-use netsplit::{FlushId, Incarnation, NodeId, Now, Outbox, Time};
+use netsplit::{FlushId, Incarnation, NodeId, Now, Outbox, SortedMap, Time};
 use netsplit_common::history_variable::HistoryVariable;
 
 use super::Raft;
@@ -43,6 +43,8 @@ pub struct LeaderState {
     pub(super) reads: Queue<PendingRead>,
     /// Membership change that an operator has requested.
     pub(super) pending_conf_change: Option<PendingConfChange>,
+    /// Incarnation and sequence number of the newest administrative request of each client.
+    pub(super) admin_requests: SortedMap<NodeId, (Incarnation, u64)>,
     /// Target of a leadership transfer in progress.
     pub(super) transfer_target: Option<TransferTarget>,
     /// Followers that were removed in this term. Late responses of theirs may still arrive.
@@ -53,6 +55,7 @@ impl Server {
     /// Becomes leader and appends a no-op entry, since entries of earlier terms are committed only through one of the current
     /// term (Raft paper, section 5.4.2).
     pub(super) fn become_leader(&mut self, out: &mut Outbox<Raft>) {
+        self.complete_transfer(self.me, out);
         let term = self.durable.term;
         out.note(Event::BecomesLeader(term));
         let next = self.durable.log.last().index.next();
@@ -69,6 +72,7 @@ impl Server {
             rounds: ReadIndexRounds::new(self.now),
             reads: Queue::new(options.max_pending_reads),
             pending_conf_change: None,
+            admin_requests: SortedMap::new(),
             transfer_target: None,
             removed: ServerSet::default(),
         }));

@@ -26,6 +26,10 @@ impl Server {
         requester: Requester,
         out: &mut Outbox<Raft>,
     ) {
+        // The timer of its own transfer stops the server. The operator asks the successor.
+        if self.quitting {
+            return;
+        }
         let (is_voter, committed) = (self.members().voters.contains(id), self.last_committed());
         let Role::Leader(leader) = &mut self.role else {
             return;
@@ -68,17 +72,19 @@ impl Server {
         let has_whole_log =
             |follower: &Progress| follower.id == target.id && follower.matched == last;
         if leader.followers.iter().any(has_whole_log) {
-            out.send(target.id, Message::TimeoutNow { term });
+            // Past the flush: the term is durable, and a stalled disk is a reason for a transfer.
+            out.send_past_flush(target.id, Message::TimeoutNow { term });
         }
     }
 
-    /// Responds to the operator whose transfer is in progress when the leader is deposed.
-    pub(super) fn complete_transfer(&mut self, out: &mut Outbox<Raft>) {
-        if let Role::Leader(leader) = &self.role
-            && let Some(target) = &leader.transfer_target
+    /// Tells the operator of a transfer whether its target has become the next leader.
+    #[inline]
+    pub(super) fn complete_transfer(&mut self, leader: NodeId, out: &mut Outbox<Raft>) {
+        if let Some(target) = self.unanswered_transfer.take()
             && let Some(requester) = target.requester
         {
-            respond(requester, self.last_committed(), None, out);
+            let error = (target.id != leader).then_some(AdminError::TransferTimedOut);
+            respond(requester, self.last_committed(), error, out);
         }
     }
 

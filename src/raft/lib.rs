@@ -32,7 +32,8 @@
 //! partitions, as long as disks keep what they flushed. The group makes progress while a majority is up and connected.
 //!
 //! *Not guaranteed:* progress without a majority of the voters; that a retried request is executed after its client's session
-//! has expired; anything about lease reads where clocks drift by more than 5 %.
+//! has expired; anything about lease reads where clocks drift by more than 5 %; that a late copy of an operator's request has no
+//! effect; that the voters which a deposed leader reports as done are still in force.
 //!
 //! The document that this mode follows also has the leader wait until most followers have applied an entry before it responds.
 //! That is left out: an entry is safe once a majority has it on disk, and every read, also at a follower, waits until the

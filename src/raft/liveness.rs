@@ -58,6 +58,8 @@ struct Voter {
     id: NodeId,
     last: Position,
     members: Members,
+    /// Whether its log reaches the removal of its former self, if it has lost its disk.
+    is_electable: bool,
     may_campaign: bool,
 }
 
@@ -69,6 +71,7 @@ impl Voter {
                 id,
                 last: server.durable.log.last(),
                 members: server.members(),
+                is_electable: server.durable.log.last() >= server.member_since,
                 may_campaign: server.is_leader() || server.is_promotable(),
             });
         }
@@ -80,14 +83,15 @@ impl Voter {
             id,
             last: log.last(),
             members: log.members().1,
+            is_electable: log.last() >= since,
             may_campaign: log.last() >= since
                 && known.any(|(_, members)| members.all_voters().contains(id)),
         })
     }
 }
 
-/// Whether a server of the core can win an election with the votes of the core alone. A quorum is not always enough: a learner with the
-/// newest log does not campaign, and refuses its vote to servers that know of a change which makes it a voter.
+/// Whether a server of the core can win an election with the votes of the core alone. A learner campaigns only after
+/// it has refused a candidate.
 pub(super) fn can_elect(cluster: &impl Cluster<Raft>, core: &[NodeId]) -> bool {
     let voters = core.iter().filter_map(|id| Voter::of(cluster, *id));
     let voters: Vec<Voter> = voters.collect();
@@ -96,5 +100,13 @@ pub(super) fn can_elect(cluster: &impl Cluster<Raft>, core: &[NodeId]) -> bool {
         let granted: ServerSet = granted.map(|voter| voter.id).collect();
         candidate.members.is_quorum(granted)
     };
-    voters.iter().any(|voter| voter.may_campaign && wins(voter))
+    let refuses_candidate = |learner: &Voter| {
+        let asks = |it: &&Voter| it.may_campaign && it.members.all_voters().contains(learner.id);
+        let mut candidates = voters.iter().filter(asks);
+        learner.members.all().contains(learner.id)
+            && learner.is_electable
+            && candidates.any(|it| it.last < learner.last)
+    };
+    let campaigns = |voter: &&Voter| voter.may_campaign || refuses_candidate(voter);
+    voters.iter().filter(campaigns).any(wins)
 }

@@ -259,7 +259,8 @@ impl Mode for Raft {
     }
 
     fn backlog(cluster: &impl Cluster<Raft>) -> u64 {
-        convergence::missing_entries(cluster)
+        let missing = convergence::missing_entries(cluster);
+        convergence::backlog(missing, convergence::received_items(cluster))
     }
 
     fn settled(cluster: &impl Cluster<Raft>) -> Result<(), String> {

@@ -20,8 +20,8 @@ pub struct Options {
     pub min_voters: u32,
     /// Maximum number of entries in one append. Default 1024.
     pub batch: usize,
-    /// Maximum number of bytes of entries in one append, or of items in one snapshot chunk. A larger entry or item travels
-    /// alone. Default 1 MiB.
+    /// Maximum number of bytes of entries in one append; a larger entry travels alone. A snapshot chunk ends with the item
+    /// that reaches this size. Default 1 MiB.
     pub batch_bytes: usize,
     /// Maximum number of appends in flight to one follower. Entries that arrive meanwhile travel together. Default 4.
     pub window: usize,
@@ -52,8 +52,8 @@ pub struct Options {
     /// voter has responded. Default true. Without it, single changes by two leaders can lose a committed entry (Ongaro,
     /// raft-dev, 10 July 2015), and a change can start that a crashed server keeps from ending.
     pub conf_change_after_own_commit: bool,
-    /// Whether a server that has lost its disk comes back as a new member: the leader removes it, and adds it again. Default
-    /// false: it stops.
+    /// Whether a server that has lost its disk comes back as a new member: the leader removes it, and adds it as a voter, also
+    /// if it was none. Default false: it stops.
     pub rejoin_wiped: bool,
     /// Number of applied entries from one snapshot to the next. Default 8192.
     pub snapshot_interval: u64,

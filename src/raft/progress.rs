@@ -150,6 +150,8 @@ impl Progress {
             transfer.since = now;
         }
         transfer.acknowledged = received;
+        // The follower may have items from an earlier transfer of this snapshot.
+        transfer.sent = transfer.sent.max(received);
         let inflight = &mut transfer.inflight;
         while inflight.pop_front_if(|(end, _)| *end <= received).is_some() {}
         if inflight.front().is_some_and(|(_, sent)| *sent < round) {
@@ -269,22 +271,20 @@ impl Sender<'_> {
 
     /// Sends the next chunks of a snapshot, as many as the window allows.
     ///
-    /// If the follower acknowledges nothing new for an election timeout, the chunks in flight count as lost, and are sent
-    /// again. If the entries after the snapshot are compacted away by then, a newer one takes its place.
+    /// Chunks count as lost only when the follower responds to a later round: on a slow link a timer would repeat chunks that are
+    /// in transit. A newer snapshot replaces an outdated one of which the follower has nothing after an election timeout.
     #[cold]
     fn send_snapshot(&self, follower: &mut Progress, even_if_empty: bool, out: &mut Outbox<Raft>) {
         let ReplicationState::Snapshot(transfer) = &mut follower.state else {
             return;
         };
-        if self.now.since(transfer.since) >= self.options.election.max {
-            if transfer.snapshot.last.index < self.log.base().index
-                && let Some(newest) = self.snapshot
-            {
-                transfer.snapshot = Arc::clone(newest);
-                transfer.acknowledged = 0;
-            }
-            transfer.since = self.now;
-            transfer.sent = transfer.acknowledged;
+        if transfer.acknowledged == 0
+            && self.now.since(transfer.since) >= self.options.election.max
+            && transfer.snapshot.last.index < self.log.base().index
+            && let Some(newest) = self.snapshot
+        {
+            transfer.snapshot = Arc::clone(newest);
+            (transfer.since, transfer.sent) = (self.now, 0);
             transfer.inflight.clear();
         }
         let mut must_send = even_if_empty;

@@ -15,7 +15,8 @@
 //! member starts in that term, and votes only for servers whose log reaches that entry.
 //!
 //! A request for removal can arrive late, when the server is a voter again. So it names the newest round that the server has heard
-//! of since it lost its disk, and the leader ignores one from before it added the server.
+//! of since it lost its disk, and the leader ignores one from before it added the server, or from before a round that the
+//! server has confirmed.
 
 use netsplit::process::{Config, Input, Process};
 use netsplit::{Incarnation, NodeId, Outbox};
@@ -77,12 +78,12 @@ impl Server {
         self.rejoin.is_some()
     }
 
-    /// Asks the leader for the next stage, or another server who leads. A server that leads itself, after a leadership transfer, is a
-    /// voter.
+    /// Asks the leader for the next stage, or another server who leads. A server that leads itself reads its own log.
     pub(super) fn ask_to_rejoin(&mut self, out: &mut Outbox<Raft>) {
         let me = self.me;
         if let Role::Leader(leader) = &self.role {
-            if self.commit >= leader.noop {
+            let voters = self.durable.log.members_at(self.commit).all_voters();
+            if self.commit >= leader.noop && voters.contains(me) {
                 self.finish_return(out);
             } else {
                 out.arm(Timer::Retry, self.config.options.retry);
@@ -231,7 +232,8 @@ impl Server {
         followers
             .find(|follower| follower.id == server)
             .is_none_or(|follower| {
-                request.term == self.durable.term && request.round >= follower.first_round
+                request.term == self.durable.term
+                    && request.round >= follower.first_round.max(follower.round)
             })
     }
 }

@@ -11,6 +11,7 @@ use super::Raft;
 use super::candidate::VoteTally;
 use super::events::Event;
 use super::leader::LeaderState;
+use super::leader_transfer::TransferTarget;
 use super::log::{Command, Index, Position, Session, Term};
 use super::membership::Members;
 use super::message::{Message, Timer};
@@ -49,6 +50,10 @@ pub struct Server {
     pub(super) rejoin: Option<Rejoin>,
     /// The last committed entry when its former self was removed, if it has lost its disk.
     pub(super) member_since: Position,
+    /// End of its log when it last refused a candidate as a learner, since that log was newer than the candidate's.
+    pub(super) refused_as_learner: Option<Position>,
+    /// Leadership transfer that was in progress when it was deposed, until it knows the next leader.
+    pub(super) unanswered_transfer: Option<TransferTarget>,
 }
 
 /// Role in the current term, with its state.
@@ -133,6 +138,8 @@ impl Process for Server {
             quitting: false,
             rejoin: rejoin.map(|stage| Rejoin::new(life, stage)),
             member_since: new_member.map_or(Position::default(), |(since, _)| since),
+            refused_as_learner: None,
+            unanswered_transfer: None,
         };
         server.ask_to_rejoin(out);
         server
@@ -289,9 +296,9 @@ impl Server {
     /// that depends on the term.
     pub(super) fn advance_term(&mut self, term: Term, out: &mut Outbox<Raft>) {
         assert!(term > self.durable.term, "terms only grow");
-        if matches!(self.role, Role::Leader(_)) {
+        if let Role::Leader(leader) = &self.role {
             out.note(Event::Deposed(self.durable.term));
-            self.complete_transfer(out);
+            self.unanswered_transfer.clone_from(&leader.transfer_target);
         }
         (self.durable.term, self.durable.vote) = (term, None);
         self.become_follower(None, out);

@@ -58,7 +58,7 @@ pub struct SnapshotChunk {
 pub struct SnapshotReceiver {
     last: Position,
     checksum: u64,
-    items: Vec<SnapshotItem>,
+    pub(super) items: Vec<SnapshotItem>,
 }
 
 impl Snapshot {

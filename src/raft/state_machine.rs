@@ -148,6 +148,17 @@ impl StateMachine {
         }
     }
 
+    /// Whether this migration has imported a pair. An equal pair of an earlier one may still be dropped.
+    pub fn has_imported(&self, epoch: Epoch, item: &SnapshotItem) -> bool {
+        let SnapshotItem::Pair(key, value, revision) = *item else {
+            return false;
+        };
+        let shard = ShardSet::from_iter([Shard::of(key)]);
+        self.shards
+            .has_reached(epoch, ShardState::Importing, &shard)
+            && self.pairs.get(key) == Some(&(value, revision))
+    }
+
     /// Value of a key; none if another group serves it.
     pub fn get(&self, key: Key) -> Option<Response> {
         self.shards.serves(key)?;

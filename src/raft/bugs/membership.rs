@@ -286,6 +286,9 @@ pub(super) fn removes_server_on_late_request(
         && let AdminRequest::Rejoin(request) = request
     {
         (request.term, request.round) = (server.durable.term, u64::MAX);
+        if let Role::Leader(leader) = &mut server.role {
+            leader.admin_requests.clear();
+        }
     }
     server.step(now, input, out);
 }

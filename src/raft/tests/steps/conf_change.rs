@@ -215,7 +215,7 @@ fn removed_leader_steps_down_and_has_voter_campaign() {
         "note commits members: n2 n3 n4
          send c1 past flush: admin_response 1: done, commit 4@1
          note steps down after removal, term 1
-         send n3: timeout_now term 1
+         send n3 past flush: timeout_now term 1
          disarm Heartbeat
          disarm CheckQuorum
          arm Election within 150ms..300ms",

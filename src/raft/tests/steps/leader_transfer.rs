@@ -20,7 +20,7 @@ fn leader_transfers_leadership_once_target_has_whole_log() {
     );
     leader
         .deliver(n(3), append_ok(1, 2, 1))
-        .assert_effects("send n3: timeout_now term 1");
+        .assert_effects("send n3 past flush: timeout_now term 1");
     let output = leader.deliver(n(3), request_vote(2, at(2, 1)));
     output.assert_effects("note ignores a candidate: n3, term 2");
     let sent = Message::RequestVote {
@@ -28,17 +28,18 @@ fn leader_transfers_leadership_once_target_has_whole_log() {
         last: at(2, 1),
         transfer: true,
     };
-    let output = leader.deliver(n(3), sent);
-    assert!(
-        output
-            .messages()
-            .any(|sent| sent == (c(2), &admin_done(1, 1))),
-        "{output}"
-    );
-    assert!(
-        output.messages().any(|sent| sent == (n(3), &vote(2, true))),
-        "{output}"
-    );
+    assert_eq!(leader.deliver(n(3), sent).answer(), vote(2, true));
+}
+
+#[test]
+fn transfer_is_done_only_if_its_target_leads_next() {
+    for (successor, is_done) in [(n(3), true), (n(2), false)] {
+        let mut leader = settled_leader(3);
+        leader.deliver(c(2), transfer_to_n3());
+        let output = leader.deliver(successor, append(2, at(1, 1), &[], 1));
+        let (_, response) = output.messages().find(|(to, _)| *to == c(2)).unwrap();
+        assert_eq!(*response == admin_done(1, 1), is_done, "{output}");
+    }
 }
 
 #[test]
@@ -95,9 +96,11 @@ fn quitting_leader_transfers_leadership_first() {
     leader.step(Input::Quit).assert_effects(
         "note transfers leadership to n3
          arm Transfer within 300ms
-         send n3: timeout_now term 1",
+         send n3 past flush: timeout_now term 1",
     );
     leader.step(Input::Quit).assert_effects("");
+    let stay = admin_request(1, AdminRequest::TransferLeadership(n(1)));
+    leader.deliver(c(1), stay).assert_effects("");
     leader.fire(Timer::Transfer).assert_effects(
         "note transfer failed, n3 did not take over
          stop: was asked to quit",
@@ -105,4 +108,12 @@ fn quitting_leader_transfers_leadership_first() {
     settled_leader(1)
         .step(Input::Quit)
         .assert_effects("stop: was asked to quit");
+}
+
+#[test]
+fn leader_ignores_request_that_its_operator_has_superseded() {
+    let mut leader = settled_leader(3);
+    let stay = admin_request(2, AdminRequest::TransferLeadership(n(1)));
+    assert_eq!(leader.deliver(c(2), stay).answer(), admin_done(2, 1));
+    leader.deliver(c(2), transfer_to_n3()).assert_effects("");
 }
