@@ -1,7 +1,7 @@
 //! An admin: forwards client requests to the cluster that serves the key, and brings the clusters in line with the directory.
 //!
 //! Every admin has the directory and can do all of the work. To avoid duplicates, an admin with a higher number acts only after
-//! the directory has not changed for some time.
+//! no migration has advanced for some time.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -45,7 +45,7 @@ pub struct Admin {
     pub directory: Directory,
     /// Version of that directory.
     pub version: Version,
-    /// Time at which it learned of the last change of clusters or migrations.
+    /// Time at which it learned of the last change of the migrations.
     changed_at: Time,
     /// Known leader of each cluster.
     pub(super) leaders: SortedMap<ClusterId, Leader>,
@@ -79,7 +79,7 @@ type RequestId = (NodeId, Incarnation, u64);
 pub(super) struct PendingRequest {
     pub(super) id: RequestId,
     request: OperatorRequest,
-    /// Time from which the operator may ask the next admin. No change starts later, since that admin may refuse the request.
+    /// Arrival plus the operator's shortest timeout. No change starts later, since the next admin may refuse the request.
     expires: Time,
 }
 
@@ -321,7 +321,7 @@ impl Admin {
         }
     }
 
-    /// Returns true if the directory has not changed for long enough that this admin should act in place of those with lower
+    /// Returns true if no migration has advanced for long enough that this admin should act in place of those with lower
     /// numbers.
     fn may_act(&self, now: Now) -> bool {
         let before = admins(&self.config).iter().filter(|id| **id < self.me);
@@ -472,14 +472,14 @@ impl Admin {
         self.is_changing = false;
         let made = answer.made();
         let held = &answer.held;
-        let acts = held.version <= self.version && self.may_act(now);
-        if held.version > self.version {
-            // A request without effect does not show that another admin is at work.
-            let requests = &held.value.operator_requests;
-            self.directory.operator_requests.clone_from(requests);
-            if self.directory != held.value {
-                self.changed_at = now.mono;
-            }
+        let is_newer = held.version > self.version;
+        // Requests of operators do not show that another admin reaches the clusters.
+        let has_advanced = is_newer && held.value.migrations != self.directory.migrations;
+        let acts = !has_advanced && self.may_act(now);
+        if has_advanced {
+            self.changed_at = now.mono;
+        }
+        if is_newer {
             (self.version, self.directory) = (held.version, held.value.clone());
             let Directory {
                 migrations,
@@ -492,9 +492,9 @@ impl Admin {
                 .retain(|cluster, _| clusters.contains_key(cluster));
             if made.is_some() {
                 out.note(Event::ChangesDirectory(Box::new(self.directory.clone())));
-                self.reconcile(out);
             }
-        } else if acts {
+        }
+        if acts || is_newer && made.is_some() {
             // The answer confirms that this is the newest directory. Without it, an admin that is cut off from the others would
             // undo their later changes.
             self.reconcile(out);

@@ -57,11 +57,12 @@ pub(super) fn backlog(cluster: &impl Cluster<Ravel>) -> u64 {
     let disks = SortedMap::new();
     let views = directory.clusters.keys();
     let views = views.map(|id| ClusterView::new(cluster, *id, &disks));
-    let clusters = views.zip(directory.clusters.values());
-    let missing: u64 = clusters
-        .map(|(view, spec)| missing_entries(&view, spec))
-        .sum();
-    (to_move + directory.migrations.len()) as u64 + missing
+    let (mut missing, mut received) = ((to_move + directory.migrations.len()) as u64, 0);
+    for (view, spec) in views.zip(directory.clusters.values()) {
+        missing += missing_entries(&view, spec);
+        received += raft::convergence::received_items(&view);
+    }
+    raft::convergence::backlog(missing, received)
 }
 
 /// Entries that the members of a cluster lack. A removed replica keeps its log, and falls behind with each migration.

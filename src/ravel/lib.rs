@@ -27,7 +27,8 @@
 //! loss or partition of any number of nodes, as long as disks keep what they flushed. With a majority of the admins and of a
 //! cluster up, the keys of that cluster are served.
 //! *Not guaranteed:* transactions over several keys; service for the keys of a cluster without a majority, which do not
-//! migrate, and for shards on their way to such a cluster; that an admin which is cut off refuses a request for a reason that
+//! migrate, and for shards on their way to such a cluster, whose migrations later ones wait for; that a refused request stays
+//! without effect, since a late copy can be applied; that an admin which is cut off refuses a request for a reason that
 //! still holds; bounded memory. The deduplication record of a client is kept for ever: its key may have migrated, and the log of
 //! the new cluster does not show how old the record is.
 //!

@@ -21,7 +21,8 @@ pub struct Options {
     pub max_concurrent_moves: u32,
     /// Interval in which a leader announces itself to the admins. Default 500ms. In the source it does so once.
     pub leader_announce_interval: Span,
-    /// Interval in which an admin compares the clusters with the directory. Default 500ms.
+    /// Interval in which an admin compares the clusters with the directory. Default 500ms. Each time it sends the data of
+    /// unfinished migrations again, so links congest if that takes longer.
     pub reconcile_interval: Span,
     /// Time without progress after which the next admin takes the reconciliation over. Default 2s.
     pub takeover_delay: Span,
@@ -42,7 +43,8 @@ pub struct Options {
     pub election: SpanRange,
     /// Heartbeat interval of a leader. Default 50ms.
     pub heartbeat: Span,
-    /// Maximum size of the entries in one append, or of a snapshot's part in one message, in bytes. Default 1 MiB.
+    /// Maximum size of the entries in one append, or of a snapshot's part in one message, in bytes. Default 1 MiB. A message
+    /// that takes longer than `election` to cross a link causes an election.
     pub batch_bytes: usize,
     /// Number of applied entries from one snapshot to the next. Default 8192.
     pub snapshot_interval: u64,

@@ -323,7 +323,8 @@ impl Replica {
         let server = &self.clusters[&cluster];
         let (term, members) = (server.durable.term, server.members());
         for admin in admins(&self.config) {
-            out.send(
+            // Past the flush: the term is durable, and a leader with a stalled disk goes on leading.
+            out.send_past_flush(
                 *admin,
                 Message::LeaderAnnounce {
                     cluster,

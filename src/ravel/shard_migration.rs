@@ -54,11 +54,10 @@ impl Replica {
                 ShardState::Frozen => MigrationStep::Freeze(shards),
                 ShardState::Dropped => MigrationStep::Drop(shards),
             };
-            let steps = items
-                .iter()
-                .copied()
-                .map(MigrationStep::Import)
-                .chain([last]);
+            // An import that outlasts its leader goes on where that one has stopped.
+            let mut missing = items.to_vec();
+            missing.retain(|item| !server.state_machine.has_imported(epoch, item));
+            let steps = missing.into_iter().map(MigrationStep::Import).chain([last]);
             self.run(cluster, out, |server, effects| {
                 logged = server.propose_migration(now, epoch, steps, effects);
             });

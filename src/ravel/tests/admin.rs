@@ -133,19 +133,3 @@ fn admin_confirms_request_without_effect_only_with_a_majority() {
     assert!(starts_change(&output));
     assert!(output.messages().all(|(to, _)| to != operator));
 }
-
-#[test]
-fn takeover_is_delayed_only_by_request_with_effect() {
-    for (request, takes_over) in [
-        (OperatorRequest::Leave(n(6)), true),
-        (OperatorRequest::Create, false),
-    ] {
-        let mut admins = admins();
-        admins[1].advance(Options::default().takeover_delay);
-        let (life, seq) = (Incarnation(0), 1);
-        let message = Message::OperatorRequest { life, seq, request };
-        let output = admins[1].deliver(NodeId::client(1), message);
-        exchange(&mut admins, 1, &output);
-        assert_eq!(starts_change(&admins[1].fire(Timer::Reconcile)), takes_over);
-    }
-}
