@@ -18,7 +18,6 @@ use super::message::{ConfigurationRegister, Message, Timer};
 use super::mode::CasPaxos;
 use super::request::ChangeError;
 use super::server::Server;
-use super::storage::Record;
 
 /// Number of rounds in which a coordinator tries to read all keys. If it takes much longer, other servers take it for dead and
 /// read them too, and all preempt each other.
@@ -30,6 +29,9 @@ const KEYS_AT_ONCE: (usize, usize) = (8, 128);
 /// Number of times that a coordinator asks future acceptors before it gives a change up.
 const PROBES: u32 = 5;
 
+/// Sequence numbers that each incarnation has to itself, since a confirmation can arrive after a restart.
+const SEQS_OF_INCARNATION: u64 = 1_000_000_000;
+
 /// Configuration of a server, and its part in changes of it.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct ChangeState {
@@ -37,9 +39,9 @@ pub(super) struct ChangeState {
     /// that depends on it leaves.
     pub(super) configuration: SenderConfiguration,
     /// Flush of that configuration.
-    configuration_flush: FlushId,
+    pub(super) configuration_flush: FlushId,
     /// Time from which it may ask other servers for a newer configuration again.
-    next_inquiry: Time,
+    pub(super) next_inquiry: Time,
     /// Register whose value is the configuration; none until the first change.
     pub(super) register: Option<Register<Members>>,
     /// Requests of operators, oldest first. Invariant: at most one for each client.
@@ -57,6 +59,8 @@ pub(super) struct AcceptorRequest {
     pub(super) acceptors: ServerSet,
     /// Time by which the operator has given it up.
     expires: Time,
+    /// Last sequence number of this server when it arrived. Confirmations up to it may be older than the request.
+    after_seq: u64,
 }
 
 /// Step of a coordinator.
@@ -135,90 +139,6 @@ impl Server {
         })
     }
 
-    /// Compares the configuration of a sender with the own one, and adopts a newer one. A message of an older configuration is
-    /// rejected: its sender may count a quorum that is none any more.
-    pub(super) fn has_same_configuration(
-        &mut self,
-        from: NodeId,
-        theirs: &SenderConfiguration,
-        out: &mut Outbox<CasPaxos>,
-    ) -> bool {
-        if let Some(theirs) = theirs
-            && theirs.epoch > self.epoch()
-        {
-            self.adopt(Arc::clone(theirs), out);
-        }
-        let is_same = epoch(theirs) == self.epoch();
-        if !is_same && let Some(newer) = &self.change.configuration {
-            out.note(Event::RejectsConfiguration(epoch(theirs)));
-            out.send(from, Message::Configuration(Arc::clone(newer)));
-        }
-        is_same
-    }
-
-    /// Adopts a newer configuration. Proposals in progress start again.
-    fn adopt(&mut self, configuration: Arc<Configuration>, out: &mut Outbox<CasPaxos>) {
-        out.note(Event::AdoptsConfiguration(Arc::clone(&configuration)));
-        out.write(Record::Configuration(Arc::clone(&configuration)));
-        self.change.configuration_flush = out.flush();
-        self.change.configuration = Some(configuration);
-        self.change.step = None;
-        let keys: Vec<Key> = self.registers.keys().collect();
-        let acceptors = &self.acceptors().into();
-        for key in keys {
-            let actions = self.register(key).set_acceptors(acceptors);
-            if !actions.is_empty() {
-                self.carry_out(key, actions, out);
-            }
-        }
-        let actions = self.configuration_register().set_acceptors(acceptors);
-        self.carry_out_configuration(actions, out);
-        if self.change.step.is_some() {
-            return;
-        }
-        if self.is_changing() {
-            self.watch_change(out);
-        } else {
-            self.begin_step(false, out);
-        }
-    }
-
-    /// Lets no message pass the flush of the configuration that it carries. The quorum that has chosen the configuration may
-    /// include this server's own acceptance, which a crash before the flush undoes.
-    pub(super) fn hold_behind_configuration<V>(&self, actions: &mut [Action<V>]) {
-        if self.flushed >= self.change.configuration_flush {
-            return;
-        }
-        for action in actions {
-            if let Action::Send { pass, .. } = action {
-                *pass = false;
-            }
-        }
-    }
-
-    /// Shows its configuration to the servers that are no acceptors in it; one that knows a newer configuration responds with
-    /// that. The acceptors of a server that has missed a change may be switched off.
-    pub(super) fn inquire_configuration(&mut self, now: Time, out: &mut Outbox<CasPaxos>) {
-        if self.has_fixed_acceptors() || now < self.change.next_inquiry {
-            return;
-        }
-        self.change.next_inquiry = now + self.config.options.patience.max * 5;
-        let acceptors = self.acceptors().all_voters();
-        for to in self
-            .config
-            .others(self.me)
-            .filter(|id| !acceptors.contains(*id))
-        {
-            let message = Message::Confirm {
-                configuration: self.change.configuration.clone(),
-                // No step has this number, so a confirmation has no effect.
-                seq: 0,
-                keys: false,
-            };
-            out.send(to, message);
-        }
-    }
-
     /// Sets the timer after which this server completes the change of another coordinator.
     pub(super) fn watch_change(&self, out: &mut Outbox<CasPaxos>) {
         let patience = self.config.options.patience.max;
@@ -237,6 +157,7 @@ impl Server {
         if !(least..=self.config.servers.len()).contains(&acceptors.len()) {
             return respond(id, Some(ChangeError::AcceptorCount), out);
         }
+        let after_seq = self.change.seq;
         let requests = &mut self.change.requests;
         if requests.iter().any(|request| request.id == id) {
             return;
@@ -247,6 +168,7 @@ impl Server {
             id,
             acceptors,
             expires: now + self.config.options.operation_timeout,
+            after_seq,
         });
         if self.change.step.is_none() && !self.is_changing() {
             self.begin_step(false, out);
@@ -261,7 +183,7 @@ impl Server {
 
     /// Asks for the confirmations that the next step needs. There is none if no operator waits, unless this server coordinates
     /// a change (`is_coordinator`).
-    fn begin_step(&mut self, is_coordinator: bool, out: &mut Outbox<CasPaxos>) {
+    pub(super) fn begin_step(&mut self, is_coordinator: bool, out: &mut Outbox<CasPaxos>) {
         let present = self.acceptors();
         let quorum = match self.change.requests.first() {
             _ if present.is_joint() => present,
@@ -281,7 +203,8 @@ impl Server {
                 return out.disarm(Timer::AcceptorChange);
             }
         };
-        self.change.seq += 1;
+        let of_earlier_incarnations = u64::from(self.life.0) * SEQS_OF_INCARNATION;
+        self.change.seq = self.change.seq.max(of_earlier_incarnations) + 1;
         self.change.step = Some(ChangeStep::Confirming {
             seq: self.change.seq,
             quorum,
@@ -506,9 +429,9 @@ impl Server {
     fn finish(&mut self, out: &mut Outbox<CasPaxos>) {
         let voters = self.acceptors().voters;
         let requests = std::mem::take(&mut self.change.requests);
-        let (done, left) = requests
-            .into_iter()
-            .partition(|request| request.acceptors == voters);
+        let (done, left) = requests.into_iter().partition(|request| {
+            request.acceptors == voters && request.after_seq < self.change.seq
+        });
         self.change.requests = left;
         let done: Vec<AcceptorRequest> = done;
         for request in done {
@@ -530,6 +453,10 @@ impl Server {
             out.note(Event::CompletesChange);
             self.change.seq += 1;
             return self.decide(self.own_id(), None, out);
+        }
+        // The proposal that requests have waited for was not chosen.
+        if self.change.step.is_none() && !self.change.requests.is_empty() {
+            return self.begin_step(false, out);
         }
         let Some(ChangeStep::Confirming {
             quorum, attempts, ..

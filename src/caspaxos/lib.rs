@@ -33,7 +33,7 @@
 //! paper (section 6) in between: so any number of acceptors can change at once.
 //!
 //! In reading order: [`request`], [`message`], [`events`], [`configuration`], [`storage`], [`server`], `acceptor_change`,
-//! [`client`], [`options`], [`invariants`], `bugs`, [`mode`].
+//! `configuration_sync`, [`client`], [`options`], [`invariants`], `bugs`, [`mode`].
 //!
 //! # Changes of the acceptors
 //!
@@ -64,10 +64,12 @@
 //! - *Old and new:* before the new configuration is decided, a majority of the old acceptors has the joint one on disk. Without
 //!   them the old configuration decides nothing more. One of them knows each key for which it has promised or chosen anything.
 //!   The read of that key ends with its newest state at a majority of the new acceptors, and with a promise of theirs that is
-//!   higher than every ballot of the old configuration.
+//!   higher than every ballot that a majority of the old acceptors has promised.
 //!
-//! *There is one change at a time*, since the register decides each epoch once: a second operator is refused. The identifier of
-//! the request goes into the register, so a retry at another server does not make the change again. If the coordinator crashes,
+//! *There is one change at a time*, since the register decides each epoch once: a request that loses the race is refused, and
+//! one that arrives during a change waits. The identifier of the request goes into the register, so a retry at another server does
+//! not make the change again. A request that needs no change is not recorded, so a late copy of it can undo a later change.
+//! If the coordinator crashes,
 //! a server that has seen the joint configuration reads the register after a while and goes on from there. A request that
 //! has waited for `operation_timeout` is dropped, as its operator has given it up. Beyond a thousand keys the time of a change
 //! grows with their number, and operators need a longer `retry` and `operation_timeout`.
@@ -78,6 +80,7 @@ mod bugs;
 pub mod client;
 mod compaction;
 pub mod configuration;
+mod configuration_sync;
 pub mod events;
 pub mod invariants;
 pub mod message;

@@ -235,7 +235,7 @@ fn change_does_not_begin_without_a_majority_of_the_new_acceptors() {
         .deliver(n(2), confirmed(None, 1, &[]))
         .assert_effects("");
     let first = server.fire(Timer::AcceptorChange).to_string();
-    assert!(first.starts_with("send n4: confirm 0"), "{first}");
+    assert!(first.starts_with("send n2: confirm 0"), "{first}");
     for _ in 0..3 {
         server.fire(Timer::AcceptorChange).assert_effects(
             "arm AcceptorChange within 100ms..200ms
@@ -271,6 +271,46 @@ fn fewer_acceptors_than_at_first_are_refused() {
     assert_eq!(output.answer(), refused);
     let output = server.deliver(c(1), admin_request(2, &[1, 2, 3]));
     assert_eq!(output.messages().count(), 2, "{output}");
+}
+
+#[test]
+fn request_is_not_done_by_an_older_confirmation() {
+    let mut server = server_of_four(1, &[]);
+    server.deliver(c(1), admin_request(1, &[1, 2, 3]));
+    server.deliver(c(2), admin_request(1, &[1, 2, 3]));
+    for (seq, done, other) in [(1, c(1), c(2)), (2, c(2), c(1))] {
+        let output = server.deliver(n(2), confirmed(None, seq, &[]));
+        let told: Vec<_> = output.messages().map(|(to, _)| to).collect();
+        assert!(told.contains(&done) && !told.contains(&other), "{output}");
+    }
+}
+
+#[test]
+fn confirmation_for_an_earlier_incarnation_does_not_count() {
+    let mut server = server_of_four(1, &[]);
+    server.process.life = Incarnation(1);
+    server.deliver(c(1), admin_request(1, &[1, 2, 3]));
+    let late = server.deliver(n(2), confirmed(None, 1, &[]));
+    late.assert_effects("");
+}
+
+#[test]
+fn request_begins_when_the_proposal_before_it_is_overwritten() {
+    let mut server = server_of_four(1, &[]);
+    let accept = |count, configuration: Arc<Configuration>| {
+        let held = Arc::new(RegisterState {
+            version: configuration.epoch,
+            ..RegisterState::formatted(configuration.acceptors)
+        });
+        let ballot = ballot(count, 2);
+        of_register(None, register::Message::Accept { ballot, held })
+    };
+    server.deliver(n(2), accept(1, configuration(1, &[1, 2, 4], &[1, 2, 3])));
+    let waiting = server.deliver(c(1), admin_request(1, &[1, 3, 4]));
+    waiting.assert_effects("");
+    server.deliver(n(2), accept(2, configuration(0, &[1, 2, 3], &[])));
+    let output = server.fire(Timer::AcceptorChange).to_string();
+    assert!(output.contains("send n4: confirm 1"), "{output}");
 }
 
 #[test]
@@ -368,7 +408,10 @@ fn server_completes_change_of_silent_coordinator() {
     let joint = configuration(1, &[1, 2, 4], &[1, 2, 3]);
     let mut server = server_of_four(1, &[Ok(Record::Configuration(Arc::clone(&joint)))]);
     server.fire(Timer::AcceptorChange).assert_effects(
-        "note completes another's change
+        "send n2: confirm 0, epoch @1
+         send n3: confirm 0, epoch @1
+         send n4: confirm 0, epoch @1
+         note completes another's change
          disarm AcceptorChange
          send n2 past flush: configuration prepare 1/n1/0, epoch @1
          send n3 past flush: configuration prepare 1/n1/0, epoch @1

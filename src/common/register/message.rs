@@ -11,7 +11,7 @@ use super::state::RegisterState;
 /// A message of the protocol. All but [`Message::Refused`] wait for the sender's flushes where they depend on its disk.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Message<V> {
-    /// Proposer to all others, phase 1: asks for a promise to accept nothing below this ballot.
+    /// Proposer to the other acceptors, phase 1: asks for a promise to accept nothing below this ballot.
     Prepare {
         /// Ballot of the proposal.
         ballot: Ballot,
@@ -25,7 +25,7 @@ pub enum Message<V> {
         /// State that it accepted with that ballot.
         held: Arc<RegisterState<V>>,
     },
-    /// Proposer to all others, phase 2: asks to accept a state.
+    /// Proposer to the other acceptors, phase 2: asks to accept a state.
     Accept {
         /// Ballot of the proposal, which a majority has promised.
         ballot: Ballot,
