@@ -256,6 +256,10 @@ impl Client {
         let Some(pending) = &mut self.pending else {
             return;
         };
+        // A request for each duplicate would multiply the requests from member to member.
+        if pending.tried.contains(&from) {
+            return;
+        }
         pending.tried.push(from);
         let Some(route) = self.routes.get(&pending.group) else {
             return;

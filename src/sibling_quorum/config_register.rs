@@ -192,7 +192,7 @@ impl GroupController {
         let before = std::mem::replace(&mut self.known, group_config);
         if (before.epoch, before.primary) != (self.known.epoch, self.known.primary) {
             self.last_heard = now.mono;
-            (self.primary_heard, self.defers) = (false, false);
+            self.primary_heard = false;
             self.end_failover(out);
         } else if before.lease_renewals != self.known.lease_renewals
             && self.failover == Failover::AwaitingLeaseEnd

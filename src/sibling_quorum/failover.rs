@@ -208,7 +208,7 @@ impl GroupController {
     }
 
     pub(super) fn end_failover(&mut self, out: &mut Outbox<SiblingQuorum>) {
-        self.failover = Failover::Idle;
+        (self.failover, self.defers) = (Failover::Idle, false);
         out.disarm(Timer::LeaseExpired(self.group));
         out.disarm(Timer::Failover(self.group));
     }

@@ -39,7 +39,7 @@ pub struct GroupConfig {
     pub last_primary: NodeId,
     /// Backups, in the order in which clients try them.
     pub backups: Vec<NodeId>,
-    /// For each member, the id of the copy that holds every accepted update (default: the initial one). A node with another
+    /// For each member, the id of the copy that counts in quorums (default: the initial one). A node with another
     /// copy is never promoted.
     pub copies: SortedMap<NodeId, CopyId>,
     /// Version of the member list. A change names the next version, so that a delayed duplicate has no effect.

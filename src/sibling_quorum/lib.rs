@@ -51,6 +51,8 @@
 //! * progress after the lease has expired while the controllers of the primary's location are down (as in the source, only
 //!   they can promote a node);
 //! * progress while the controllers hear the primary but its backups do not;
+//! * a failover after the primary has lost its disk, if `confirmations` is below a majority: a state transfer replaces the copy of a
+//!   lagging backup before the new one is recorded (`copies_are_replaced_before_they_are_recorded`);
 //! * progress with two backups while one is down, since 51 % of two is two;
 //! * the newest state in reads from backups, nor a notification of each update: a subscriber that hears of none reads the
 //!   present value after a timeout;
@@ -96,7 +98,7 @@
 //! - The recorded id of each copy decides whether its node counts. A flag set by the primary would leave the group without a
 //!   candidate if the primary failed before the flag was recorded.
 //! - Members change by joint quorums. The primary proposes a new list when a quorum of it has all accepted updates, and
-//!   needs both quorums from then on. Lists are numbered, so that a repeated request cannot undo a newer list. A change
+//!   needs both quorums during the change. Lists are numbered, so that a repeated request cannot undo a newer list. A change
 //!   whose new members do not respond is given up, as long as no controller has been asked to record it.
 #![doc = include_str!("conformance.md")]
 

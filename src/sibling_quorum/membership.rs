@@ -1,7 +1,7 @@
 //! Membership changes at the primary: it adds and removes backups.
 //!
-//! The primary asks the controllers to record a new list only when a quorum of it has every accepted update. From then
-//! until the list is recorded, new updates need the quorums of both lists (joint consensus, as in Raft). So whichever list
+//! The primary asks the controllers to record a new list only when a quorum of it has every accepted update. From the start
+//! of the change until the list is recorded, new updates need the quorums of both lists (joint consensus, as in Raft). So whichever list
 //! a controller finds in the register, enough of its backups have every accepted update.
 
 use netsplit::{NodeId, Now, Outbox, SortedMap, Span};
@@ -234,8 +234,15 @@ impl PrimaryState {
             let one = self.progress.iter().find(|one| one.id == *id);
             one.is_some_and(|one| one.resend_after <= limit || one.recently_active)
         };
-        let responding = change.backups.iter().filter(|id| responds(id)).count();
         let changes_list = change.backups != self.backups;
+        // A node confirms no update during its state transfer, and updates wait for the quorum of a new list.
+        let confirms = |id: &NodeId| {
+            self.progress
+                .iter()
+                .any(|one| one.id == *id && one.is_replicated())
+        };
+        let counts = |id: &&NodeId| responds(id) && (!changes_list || confirms(id));
+        let responding = change.backups.iter().filter(counts).count();
         responding >= self.quorum_rule.accept_quorum(change.backups.len())
             && (changes_list || responds(&change.node))
     }

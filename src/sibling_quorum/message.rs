@@ -156,7 +156,7 @@ pub enum Payload {
     },
     /// Primary to backup: is this copy lost? The node's request for a state transfer may be older than the copy.
     CheckCopy(CopyId),
-    /// Response to that, only of a node with no copy or an older one.
+    /// Response to that, only of a node with no copy or another one.
     NoCopy(CopyId),
     /// Primary to former backup: this node is removed from the group.
     Removed(Epoch),

@@ -170,8 +170,7 @@ impl Node {
         self.replicas.get_mut(group.0 as usize)
     }
 
-    /// Highest role of the node in any group, in the order primary, joining node, backup, non-member. Scenario files use
-    /// the source's names.
+    /// Highest role of the node in any group, in the order primary, joining node, backup, non-member.
     pub(super) fn role(&self) -> Role {
         let role = |name, rank| Role { name, rank };
         let roles = self.replicas.iter().map(|replica| match &replica.role {

@@ -45,11 +45,13 @@ pub struct Options {
     pub failure_timeout: Span,
     /// The same if a client has reported that the primary does not respond. Default 2.5s.
     pub reported_failure_timeout: Span,
-    /// Time that a controller leaves to another one to finish its failover. Default 2s..4s.
+    /// Time that a controller leaves to another one to finish its failover, and interval of the requests for a copy.
+    /// Default 2s..4s.
     pub takeover: SpanRange,
     /// First delay before entries are resent to a backup that has not confirmed. It doubles each time. Default 200ms.
     pub resend_min: Span,
-    /// Longest delay before entries are resent. Default 5s.
+    /// Longest delay before entries are resent. A state transfer starts again if a part takes longer, and its receiver
+    /// waits up to twice as long for a primary that has failed. Default 5s.
     pub resend_max: Span,
     /// Maximum number of entries in a message. Default 1024.
     pub batch: usize,

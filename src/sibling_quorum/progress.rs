@@ -15,7 +15,7 @@ pub struct Progress {
     pub id: NodeId,
     /// Its state in the group.
     pub member_state: MemberState,
-    /// Position up to which its log is known to match the primary's. Invariant: only grows, and only by confirmations.
+    /// Position up to which its log is known to match the primary's. Only confirmations raise it; a state transfer resets it.
     pub matched: Seq,
     /// Next entry to send. Invariant: greater than `matched`.
     pub(super) next: Seq,

@@ -128,8 +128,8 @@ impl Replica {
             Payload::StateTransfer { .. } | Payload::Replay { .. } | Payload::Activate { .. } => {
                 self.on_state_transfer(now, from, payload, out);
             }
-            // After a wipe, a deposed primary may have given it an older copy.
-            Payload::CheckCopy(copy) if self.durable.copy < Some(copy) => {
+            // After a wipe, a deposed primary may have given it another copy.
+            Payload::CheckCopy(copy) if self.durable.copy != Some(copy) => {
                 self.send(from, Payload::NoCopy(copy), out);
             }
             Payload::Removed(epoch) => {
@@ -152,18 +152,21 @@ impl Replica {
         if self.durable.copy.is_some() {
             return;
         }
-        out.arm(
-            Timer::RequestStateTransfer(self.group),
-            self.config.options.takeover,
-        );
         if let ReplicaRole::Joining(transfer) = &mut self.role
             && !transfer.take_recently_active()
         {
             // The primary that had begun the transfer has failed.
             self.role = ReplicaRole::NonMember;
         }
+        let (timer, options) = (
+            Timer::RequestStateTransfer(self.group),
+            &self.config.options,
+        );
         if matches!(self.role, ReplicaRole::NonMember) {
+            out.arm(timer, options.takeover);
             self.send_to_controllers(|| Payload::RequestStateTransfer, out);
+        } else {
+            out.arm(timer, options.resend_max.max(options.takeover.max));
         }
     }
 

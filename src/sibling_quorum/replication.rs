@@ -149,13 +149,20 @@ impl Replica {
             return;
         };
         let diverged = compares && state.has_other_hash(executed, hash);
-        // The node has replaced an older copy since, and with it entries that it had confirmed.
-        let is_current = |one: &&mut Progress| one.is_replicated() && one.copy <= copy;
-        let Some(backup) = state.progress_of(from).filter(is_current) else {
+        let Some(backup) = state.progress_of(from).filter(|one| one.is_replicated()) else {
             return;
         };
+        // The confirmation is late, or a deposed primary has given the node an older copy.
+        if copy < backup.copy {
+            let payload = Payload::CheckCopy(backup.copy);
+            return self.send(from, payload, out);
+        }
         if diverged {
             out.note(Event::ReplicaDiverged(from));
+            return self.start_state_transfer(from, out);
+        }
+        // The entries that it has confirmed were lost with its previous copy.
+        if backup.copy != copy && backup.matched > Seq(0) {
             return self.start_state_transfer(from, out);
         }
         let before = (backup.matched, backup.copy);
@@ -193,6 +200,11 @@ impl Replica {
         if hint.seq.max(backup.matched) < base.seq || prev <= base.seq && prev > backup.matched {
             // The logs differ at or before the base, so this log does not have all entries that the backup needs.
             return self.start_state_transfer(from, out);
+        }
+        // The rejection is late, or the node has another copy by now.
+        if prev <= backup.matched {
+            let payload = Payload::CheckCopy(backup.copy);
+            return self.send(from, payload, out);
         }
         if backup.reject(prev, match_at) {
             self.replicate_to(from, out);

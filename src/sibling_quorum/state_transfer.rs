@@ -175,6 +175,16 @@ impl Replica {
             return;
         };
         let current = receiver.copy;
+        // The node is not lost while it acknowledges resent parts. The delay stays long, since they fill a slow link.
+        let is_repeated = match receiver.member_state {
+            MemberState::StateTransfer { part: awaited, .. } => awaited == part + 1,
+            state => matches!(state, MemberState::Replay { .. }),
+        };
+        if current == copy && is_repeated {
+            let options = &self.config.options;
+            let below_lost = options.resend_min.max(options.resend_max / 2);
+            receiver.resend_after = receiver.resend_after.min(below_lost);
+        }
         let MemberState::StateTransfer {
             replay_from,
             part: awaited,
@@ -252,12 +262,12 @@ impl Replica {
         };
         if let MemberState::Replay { upto: known, .. } = &mut receiver.member_state
             && receiver.copy == copy
-            && *known < upto
+            && *known <= upto
             && upto <= accepted
         {
-            *known = upto;
+            let has_advanced = std::mem::replace(known, upto) < upto;
             receiver.recently_active = true;
-            if upto < accepted {
+            if has_advanced && upto < accepted {
                 self.send_replay(from, out);
             }
         }
@@ -317,6 +327,9 @@ impl Replica {
             self.flush(out);
         }
         let is_replay = matches!(payload, Payload::Replay { .. });
+        if is_replay && self.durable.copy == Some(copy) {
+            return self.repeat_active(from, copy, out);
+        }
         match payload {
             Payload::StateTransfer {
                 part,
@@ -352,6 +365,15 @@ impl Replica {
         self.send(from, ack, out);
     }
 
+    /// Responds to a replay of the active copy. `Active` waits for the flush of the whole copy, and meanwhile the primary must not
+    /// take this node for lost.
+    fn repeat_active(&mut self, to: NodeId, copy: CopyId, out: &mut Outbox<SiblingQuorum>) {
+        let at = self.durable.log.base();
+        let upto = at.seq;
+        self.send_unflushed(to, Payload::Replayed { copy, upto }, out);
+        self.send(to, Payload::Active { copy, at }, out);
+    }
+
     /// Takes the next part of a copy. The first part starts a new transfer, unless this node has that copy or a newer one.
     fn on_part(
         &mut self,
@@ -367,9 +389,13 @@ impl Replica {
             self.role = ReplicaRole::Joining(StateTransferReceiver::new(copy));
         }
         if let ReplicaRole::Joining(transfer) = &mut self.role
-            && (transfer.copy, transfer.next_part) == (copy, part)
+            && transfer.copy == copy
         {
-            transfer.add_part(&resources, as_of, last);
+            // On a slow link, resent parts delay the next one.
+            transfer.recently_active |= part < transfer.next_part;
+            if part == transfer.next_part {
+                transfer.add_part(&resources, as_of, last);
+            }
         }
     }
 

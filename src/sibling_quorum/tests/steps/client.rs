@@ -192,6 +192,8 @@ fn read_tries_all_members_by_distance_and_then_waits() {
         "arm Retry within 2s..2.5s
          send m2: g0 request 1: near k7",
     );
+    let duplicate = client.deliver(m(1), stale_replica(1));
+    duplicate.assert_effects("");
     client.deliver(m(2), stale_replica(1)).assert_effects(
         "arm Retry within 2s..2.5s
          send m3: g0 request 1: near k7",

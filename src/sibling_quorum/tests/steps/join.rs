@@ -294,7 +294,7 @@ fn stalled_joining_node_requests_another_state_transfer() {
     let mut node = with_all_parts();
     let register = Timer::RequestStateTransfer(GROUP);
     node.fire(register)
-        .assert_effects("arm RequestStateTransfer(GroupId(0)) within 2s..4s");
+        .assert_effects("arm RequestStateTransfer(GroupId(0)) within 5s");
     assert_eq!(
         node.role(),
         "joining",

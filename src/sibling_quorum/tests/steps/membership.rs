@@ -405,7 +405,10 @@ fn backup_with_an_unrecorded_copy_does_not_count() {
     log_update(&mut primary, 1);
     primary
         .receive(m(2), confirmed_by(1, 2, 0, 0, copy(1, 7)))
-        .assert_effects("send l1: g0 record_members epoch 1, backups [m2]");
+        .assert_effects(
+            "note state transfer to m2
+             send m2: g0 state_transfer 0: 0 resources as of 1",
+        );
     assert_eq!(primary.accepted(), 1);
 }
 
@@ -459,7 +462,7 @@ fn delayed_rejection_starts_no_state_transfer() {
     primary.receive(m(2), confirmed(3, 5, 0));
     primary
         .receive(m(2), missing_entries(3, 5, at(5, 1)))
-        .assert_effects("");
+        .assert_effects("send m2: g0 check_copy");
 }
 
 #[test]

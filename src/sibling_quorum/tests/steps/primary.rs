@@ -189,7 +189,7 @@ fn primary_probes_at_the_hint_of_a_backup() {
     // A rejection of a position that is confirmed.
     primary
         .receive(m(2), missing_entries(3, 4, at(1, 1)))
-        .assert_effects("");
+        .assert_effects("send m2: g0 check_copy");
 }
 
 #[test]
