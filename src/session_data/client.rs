@@ -359,8 +359,14 @@ impl Client {
         });
         let requests: Vec<ClientRequest> = changes.chain(subscriptions).collect();
         if is_all {
-            let current = self.operation.map(|(_, request)| request.service());
-            self.has_backlog = requests.iter().any(|one| Some(one.service()) != current);
+            let is_of_operation = |one: &ClientRequest| {
+                let subscribes = matches!(one, ClientRequest::Subscribe(..));
+                self.operation.is_some_and(|(_, request)| {
+                    request.service() == one.service()
+                        && subscribes == matches!(request, Request::Look(_))
+                })
+            };
+            self.has_backlog = !requests.iter().all(is_of_operation);
         }
         if requests.is_empty() {
             return;

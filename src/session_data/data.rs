@@ -27,7 +27,7 @@ pub struct Data {
     pub slots: SortedMap<SlotId, SlotReplica>,
     /// Pending comparisons.
     pub(super) calls: PendingCalls<PendingComparison>,
-    /// When the last comparison of all slots with each session server ended.
+    /// When the last comparison of all slots with each session server began.
     pub(super) compared: SortedMap<NodeId, Time>,
     /// Connections of session servers: the process, once it has identified itself, and the time of its last message.
     pub(super) connected: SortedMap<StreamId, (Option<ProcessId>, Time)>,
@@ -175,10 +175,11 @@ impl Data {
             }
             Message::ChangedAck(call) => self.on_changed_ack(call, out),
             Message::HeartbeatAck {
+                to,
                 term,
                 table,
                 server_list,
-            } => {
+            } if to == self.me.incarnation => {
                 let updates = self.heartbeats.on_ack(term, table, server_list);
                 if updates.table {
                     self.on_table(now, out);

@@ -240,6 +240,7 @@ impl fmt::Display for Message {
                 term,
                 table,
                 server_list,
+                ..
             } => {
                 write!(f, "{kind}, term {term}")?;
                 if let Some(table) = table {

@@ -27,8 +27,14 @@ pub struct Heartbeats {
     /// The meta servers, and the position of the presumed leader among them.
     metas: Arc<[NodeId]>,
     leader: usize,
+    /// Position of the search for the leader. Hints do not move it, since a stale one would keep the search in a circle.
+    last_in_turn: usize,
     /// Whether the last heartbeat was answered.
     answered: bool,
+    /// Number of heartbeats since the last response of a leader.
+    unacknowledged: u64,
+    /// Whether no leader has responded to the heartbeats of a whole lease, at any time.
+    has_missed_leader: bool,
     /// Whether the server is about to stop, so that the meta leader takes it off the list.
     pub is_stopping: bool,
     /// Highest term seen.
@@ -44,11 +50,15 @@ impl Heartbeats {
     pub fn new(me: ProcessId, config: &Config<SessionData>) -> Heartbeats {
         let metas = config.servers.iter().filter(|id| id.letter() == META);
         let metas: Arc<[NodeId]> = metas.copied().collect();
+        let leader = me.node.number() as usize % metas.len();
         Heartbeats {
             me,
-            leader: me.node.number() as usize % metas.len(),
+            leader,
+            last_in_turn: leader,
             metas,
             answered: true,
+            unacknowledged: 0,
+            has_missed_leader: false,
             is_stopping: false,
             term: 0,
             table: Arc::default(),
@@ -56,11 +66,19 @@ impl Heartbeats {
         }
     }
 
+    /// Whether the first slot table is still expected.
+    pub fn awaits_table(&self) -> bool {
+        self.table.slots.is_empty() && !self.has_missed_leader
+    }
+
     /// Sends a heartbeat and sets the timer of the next one.
     pub fn send(&mut self, migrating: u32, options: &Options, out: &mut Outbox<SessionData>) {
         if !self.answered {
-            self.leader = (self.leader + 1) % self.metas.len();
+            self.last_in_turn = (self.last_in_turn + 1) % self.metas.len();
+            self.leader = self.last_in_turn;
         }
+        self.unacknowledged += 1;
+        self.has_missed_leader |= options.meta.heartbeat * self.unacknowledged > options.meta.lease;
         let is_answered = std::mem::take(&mut self.answered);
         out.arm(Timer::Heartbeat, options.meta.heartbeat);
         // A leader of a later term than the table's may not know the table.
@@ -85,6 +103,7 @@ impl Heartbeats {
         server_list: Option<Arc<ServerList>>,
     ) -> Updates {
         self.answered = true;
+        (self.last_in_turn, self.unacknowledged) = (self.leader, 0);
         if term < self.term {
             return Updates::default();
         }

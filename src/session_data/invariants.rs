@@ -70,13 +70,16 @@ use super::session::Session;
 use super::slot_state::SlotReplica;
 use super::store::StoredRegistration;
 
+/// Newest stamp that each data server has ever stored for each registration.
+type NewestStamps = SortedMap<(NodeId, RegisterId), Stamp>;
+
 /// Checkers of all invariants, with their history of the run.
 #[derive(Default)]
 pub struct SessionDataInvariants {
     /// Stores of the data servers at their last steps.
     last_seen: SortedMap<NodeId, Option<Box<DataServerView>>>,
     /// Newest stamp of each registration that a data server has ever stored, in any incarnation.
-    newest: SortedMap<(NodeId, RegisterId), Stamp>,
+    newest: NewestStamps,
     /// Data server that served a slot under a leader epoch.
     served: SortedMap<(SlotId, Epoch), NodeId>,
     /// Content of every version that was fetched.
@@ -214,7 +217,7 @@ impl SessionDataInvariants {
             self.one_leader_per_slot_epoch(id, *slot, data, found);
             if let Some(known) = seen.slots.get(slot) {
                 let sessions = self.metas.sessions(data);
-                let stored = &known.stored;
+                let stored = (&known.stored, &self.newest);
                 served_slot_is_complete(cluster, (id, data), (*slot, &sessions), stored, found);
                 dead_copies_are_not_served((id, data), *slot, &known.dead, found);
             }

@@ -60,11 +60,7 @@ impl Data {
             let Some(replica) = self.slots.get_mut(&slot) else {
                 continue;
             };
-            // No tombstones stay, so the known batches must not be applied again, not even the last one.
-            if let Some(last) = replica.batches.get_mut(&owner) {
-                last.0 += 1;
-            }
-            let gone = replica.store.remove_owner(owner);
+            let gone = replica.expire(owner);
             out.note(Event::SessionLeaseExpired(owner, gone.len()));
             for id in gone {
                 let cause = ChangeCause::Lease;

@@ -35,7 +35,8 @@
 //! *Guarantees:* a registration that was acknowledged to a client is held by its session server for as long as the two are
 //! connected. Without faults, data servers hold exactly what session servers hold, subscribers are shown exactly that, and
 //! every loss is repaired; [`options::Options`] computes the bounds (`lag`, `gone`, `recovery`). A subscriber is never
-//! shown a registration that no client made, nor an older state than before, as long as a server remembers the newer one.
+//! shown a registration that no client made, nor an older state than before, as long as the slot's leader, or a session server
+//! on its list, remembers the newer one (`holder_of_the_newer_value_is_evicted`), and servers are not partitioned.
 //!
 //! *Not guaranteed:* that a registration is shown at every instant (it may lapse while its session server is unreachable);
 //! that a withdrawn one disappears at once; reads while a slot has no leader, or one that has not compared yet; that a
@@ -90,7 +91,8 @@
 //!   from then on only whether that number has changed. With one digest for each session process in the other direction,
 //!   this takes a tenth of the messages of the real design when nothing changes (`reports/session_data.md`).
 //! - A session server that has compared with the leader of a slot ignores earlier leaders: an old one could show data that
-//!   the new one does not have.
+//!   the new one does not have. After a restart it compares with none until it has a table of the meta leader's term.
+//!   If no meta leader responds for a lease, it serves without one, and may then follow a deposed leader.
 #![doc = include_str!("conformance.md")]
 
 pub mod anti_entropy;

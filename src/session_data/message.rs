@@ -186,6 +186,8 @@ pub enum Message {
         call: CallId,
         /// Process that responds.
         process: ProcessId,
+        /// Last call of the responding process. Batches up to this call are older than the response.
+        last: CallId,
         /// Registrations that the requester lacks or holds in another state.
         updated: Arc<[Registration]>,
         /// Registrations that the responder does not hold.
@@ -209,6 +211,8 @@ pub enum Message {
     Heartbeat(Heartbeat),
     /// Response of the meta leader to `Heartbeat`.
     HeartbeatAck {
+        /// Incarnation that has sent the heartbeat. A later one could not tell that the table and the list are outdated.
+        to: Incarnation,
         /// Term of the leader.
         term: u32,
         /// Slot table, if it is newer than the sender's.

@@ -374,6 +374,7 @@ impl Meta {
         out.send(
             from,
             Message::HeartbeatAck {
+                to: heartbeat.process.incarnation,
                 term,
                 table,
                 server_list,

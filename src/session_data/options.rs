@@ -182,8 +182,8 @@ pub struct Rules {
     pub scan_versions: bool,
     /// Session servers keep tombstones, so that a delayed registration does not undo a withdrawal (W6.3). Default true.
     pub session_tombstones: bool,
-    /// A closed client connection leaves tombstones at data servers even for registrations that they never received (W6.4).
-    /// Default true.
+    /// A closed client connection leaves tombstones at data servers even for registrations that they never received, and
+    /// retries leave out superseded registrations (W6.4). Default true.
     pub tombstone_unknown: bool,
     /// Versions grow independently of the data server's clock and across changes of leader. Without: versions come from the
     /// clock, and none is given while it is behind (W6.5). Default true.

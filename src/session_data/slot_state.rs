@@ -8,7 +8,7 @@ use netsplit::{Incarnation, NodeId, Now, Outbox, SortedMap, SortedSet, Time};
 use super::SessionData;
 use super::data::{ChangeCause, ChangedRegistration, Data};
 use super::events::Event;
-use super::ids::{CallId, Epoch, ProcessId, SlotId, Version};
+use super::ids::{CallId, Epoch, ProcessId, RegisterId, SlotId, Version};
 use super::message::{SlotAddress, SlotStatus};
 use super::store::Store;
 
@@ -80,6 +80,18 @@ impl SlotReplica {
     pub(super) fn record_calls(&mut self, process: ProcessId, last: CallId) {
         let known = self.batches.entry(process).or_insert(last);
         *known = last.max(*known);
+    }
+
+    /// Removes the registrations of a session process that counts as dead. If it returns, it has to be compared again.
+    pub(super) fn expire(&mut self, owner: ProcessId) -> Vec<RegisterId> {
+        // No tombstones stay, so the known batches must not be applied again, not even the last one.
+        if let Some(last) = self.batches.get_mut(&owner) {
+            last.0 += 1;
+        }
+        if let Some(progress) = self.leader_progress() {
+            progress.compared.remove(&owner);
+        }
+        self.store.remove_owner(owner)
     }
 
     pub(super) fn leader_progress(&mut self) -> Option<&mut LeaderProgress> {
@@ -215,7 +227,7 @@ impl Data {
                 // since.
                 let owners: Vec<ProcessId> = replica.store.owners().collect();
                 for owner in owners.iter().filter(|owner| !compared.contains(owner)) {
-                    let gone = replica.store.remove_owner(*owner);
+                    let gone = replica.expire(*owner);
                     out.note(Event::SessionLeaseExpired(*owner, gone.len()));
                     let cause = ChangeCause::Lease;
                     self.changed

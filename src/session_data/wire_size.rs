@@ -51,7 +51,7 @@ impl Size for Message {
                 ..
             } => {
                 let updated = updated.iter().map(Size::size);
-                33 + updated.sum::<usize>() + 32 * (removed.len() + tombstones.len())
+                41 + updated.sum::<usize>() + 32 * (removed.len() + tombstones.len())
             }
             Message::Outdated { items, .. } => 8 + 32 * items.len(),
             Message::Heartbeat(beat) => 28 + beat.known.as_ref().map_or(0, |table| table.size()),
@@ -59,7 +59,7 @@ impl Size for Message {
                 table, server_list, ..
             } => {
                 let table = table.as_ref().map_or(0, |table| table.size());
-                5 + table
+                9 + table
                     + server_list
                         .as_ref()
                         .map_or(0, |server_list| server_list.size())

@@ -222,6 +222,7 @@ impl Data {
             Message::Publishers {
                 call,
                 process,
+                last,
                 updated,
                 removed,
                 tombstones,
@@ -231,6 +232,9 @@ impl Data {
                     self.calls.complete(call, from, out)
                     && self.is_current(&comparison)
                 {
+                    if let Some(replica) = self.slots.get_mut(&comparison.slot) {
+                        replica.record_calls(process, last);
+                    }
                     self.apply_tombstones(now, &comparison, process, &tombstones, out);
                     let diff = ReceivedDiff {
                         process,
@@ -296,6 +300,7 @@ impl Data {
                         Message::Publishers {
                             call,
                             process: self.me,
+                            last: self.calls.last_id(),
                             updated: diff.updated.into(),
                             removed: diff.removed.into(),
                             tombstones: Arc::default(),

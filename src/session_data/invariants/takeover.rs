@@ -9,7 +9,7 @@ use super::super::ids::{ProcessId, RegisterId, SlotId, Stamp};
 use super::super::publisher_store::SlotPublishers;
 use super::super::server::Server;
 use super::super::slot_state::SlotReplica;
-use super::SessionDataInvariants;
+use super::{NewestStamps, SessionDataInvariants};
 
 impl SessionDataInvariants {
     /// `one_leader_per_slot_epoch`: no two data servers serve a slot under the same leader epoch.
@@ -48,7 +48,7 @@ pub(super) fn served_slot_is_complete(
     cluster: &impl Cluster<SessionData>,
     (id, data): (NodeId, &Data),
     (slot, sessions): (SlotId, &[ProcessId]),
-    stored: &SortedMap<RegisterId, Stamp>,
+    (stored, newest): (&SortedMap<RegisterId, Stamp>, &NewestStamps),
     found: &mut Vec<InvariantViolation>,
 ) {
     let rules = &data.config.options.rules;
@@ -68,6 +68,10 @@ pub(super) fn served_slot_is_complete(
             let is_newer = |stamp: &Stamp| *stamp >= entry.stamp;
             let held = replica.store.get(register).map(|held| held.stamp);
             if held.as_ref().is_some_and(is_newer) || !stored.get(&register).is_some_and(is_newer) {
+                continue;
+            }
+            // A newer state has replaced this one, and expired with its session process.
+            if held.is_none() && newest.get(&(id, register)) > Some(&entry.stamp) {
                 continue;
             }
             let held = held.map_or("nothing".into(), |held| held.to_string());

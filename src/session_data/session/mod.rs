@@ -162,10 +162,15 @@ impl Session {
                 }
             }
             Message::HeartbeatAck {
+                to,
                 term,
                 table,
                 server_list,
-            } => {
+            } if to == self.me.incarnation => {
+                // The table that a meta leader recovers in its warm-up may be older than that of the former incarnation.
+                let is_first =
+                    self.config.options.rules.fence && self.heartbeats.table.slots.is_empty();
+                let table = table.filter(|table| !is_first || table.epoch.term == term);
                 let updates = self.heartbeats.on_ack(term, table, server_list);
                 if updates.server_list {
                     let data = &self.heartbeats.server_list.data;
@@ -192,8 +197,7 @@ impl Session {
         out: &mut Outbox<SessionData>,
     ) {
         let is_accepted = self.accepts_request(from, &message);
-        let compares = matches!(message, Message::Compare { .. } | Message::Digests { .. });
-        if compares && self.config.options.rules.in_order {
+        if self.config.options.rules.in_order {
             self.drop_superseded();
         }
         let (me, publishers, last) = (self.me, &self.publishers, self.calls.last_id());
@@ -292,6 +296,7 @@ impl Session {
             Message::Publishers {
                 call,
                 process: me,
+                last: self.calls.last_id(),
                 updated: diff.updated.into(),
                 removed: diff.removed.into(),
                 tombstones: tombstones.unwrap_or_default(),

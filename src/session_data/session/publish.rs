@@ -8,7 +8,7 @@ use super::super::SessionData;
 use super::super::events::Event;
 use super::super::ids::{CallId, Epoch, RegisterId, SlotId, Stamp};
 use super::super::message::{BatchItem, ClientRequest, Message, SlotAddress, Timer};
-use super::super::publisher_store::Entry;
+use super::super::publisher_store::{Entry, PublisherStore};
 use super::super::store::Registration;
 use super::super::write_queue::{FailedBatch, retain_items};
 use super::Session;
@@ -182,7 +182,8 @@ impl Session {
     /// otherwise serve newer content than the new leader starts with.
     pub(super) fn may_compare(&self, from: NodeId, slot: SlotId) -> bool {
         let leader = self.address(slot).map(|(leader, _)| leader);
-        leader.is_none_or(|leader| leader == from) || !self.config.options.rules.fence
+        leader.map_or(!self.heartbeats.awaits_table(), |leader| leader == from)
+            || !self.config.options.rules.fence
     }
 
     /// Records that a leader compares a slot. Returns false if a leader of a higher epoch has done so already.
@@ -193,6 +194,10 @@ impl Session {
         leader_epoch: Epoch,
     ) -> bool {
         let fence = self.config.options.rules.fence;
+        // Its former incarnation may have compared with a later leader.
+        if fence && self.heartbeats.awaits_table() {
+            return false;
+        }
         let compared = self.compared.get(&slot);
         if fence && compared.is_some_and(|(known, _)| *known > leader_epoch) {
             return false;
@@ -231,13 +236,7 @@ impl Session {
     /// new one.
     pub(super) fn drop_superseded(&mut self) {
         let publishers = &self.publishers;
-        let is_current = |item: &BatchItem| match item {
-            BatchItem::Put(one) if one.content.is_some() => {
-                let newest = publishers.newest_stamp(one.id);
-                newest.is_none_or(|newest| newest <= one.stamp)
-            }
-            BatchItem::Put(_) | BatchItem::ClientOff(_) => true,
-        };
+        let is_current = |item: &BatchItem| is_current(publishers, item);
         self.write_queue.retain(is_current);
         self.retry_queue.retain(is_current);
         for call in self.calls.iter_mut() {
@@ -300,8 +299,32 @@ impl Session {
 
     /// Sends a failed batch again, to the slot's current leader.
     pub(super) fn retry_batch(&mut self, call: CallId, out: &mut Outbox<SessionData>) {
-        if let Some(FailedBatch { slot, items, tries }) = self.retry_queue.take(call) {
+        let Some(FailedBatch {
+            slot,
+            mut items,
+            tries,
+        }) = self.retry_queue.take(call)
+        else {
+            return;
+        };
+        // The retry gets a newer call id than the batch that has replaced a registration.
+        let rules = &self.config.options.rules;
+        if rules.in_order && rules.tombstone_unknown {
+            retain_items(&mut items, |item| is_current(&self.publishers, item));
+        }
+        if !items.is_empty() {
             self.send_batch((slot, items, tries), out);
         }
+    }
+}
+
+/// Returns false for a registration that was replaced or withdrawn since.
+fn is_current(publishers: &PublisherStore, item: &BatchItem) -> bool {
+    match item {
+        BatchItem::Put(one) if one.content.is_some() => {
+            let newest = publishers.newest_stamp(one.id);
+            newest.is_none_or(|newest| newest <= one.stamp)
+        }
+        BatchItem::Put(_) | BatchItem::ClientOff(_) => true,
     }
 }

@@ -70,6 +70,7 @@ fn publishers(
     Message::Publishers {
         call,
         process,
+        last: CallId(0),
         updated: updated.into(),
         removed: removed.into(),
         tombstones: Arc::default(),
@@ -539,6 +540,7 @@ fn stopping_data_server_serves_until_it_holds_no_slot() {
         }],
     };
     let taken_over = Message::HeartbeatAck {
+        to: Incarnation(0),
         term: 1,
         table: Some(Arc::new(table)),
         server_list: None,

@@ -98,6 +98,7 @@ fn new_meta_leader_warms_up_before_it_assigns_slots() {
     run_for(&mut server, 29, &all);
     let response = heartbeat_response(&mut server, process(D1, 0), None);
     let nothing = Message::HeartbeatAck {
+        to: Incarnation(0),
         term: 1,
         table: None,
         server_list: None,

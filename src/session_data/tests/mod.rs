@@ -131,6 +131,7 @@ fn heartbeat_ack(count: u32, leader: NodeId, sessions: &[ProcessId]) -> Message 
         data: of(&[process(D1, 0), process(D2, 0)]),
     };
     Message::HeartbeatAck {
+        to: Incarnation(0),
         term: 1,
         table: Some(Arc::new(table)),
         server_list: Some(Arc::new(server_list)),

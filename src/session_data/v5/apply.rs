@@ -107,11 +107,17 @@ impl V5Data {
         out: &mut Outbox<SessionData>,
     ) -> Version {
         let options = &self.config.options;
-        if options.rules.monotonic_versions {
-            self.clock = self.clock.max(last.count);
-        }
-        let clock = (now.wall.as_nanos() / 1_000_000) << 15;
-        self.clock = clock.max(self.clock + 1);
+        let millis = now.wall.as_nanos() / 1_000_000;
+        self.clock = if options.rules.monotonic_versions {
+            // The low bits name the process, since two may go on from the same version with different changes. The counter has
+            // the five bits above them.
+            let process =
+                (u64::from(self.me.node.number()) << 8) | u64::from(self.me.incarnation.0 % 256);
+            let next = (self.clock.max(last.count) >> 15) + 1;
+            ((millis << 5).max(next) << 15) | process
+        } else {
+            (millis << 15).max(self.clock + 1)
+        };
         let version = Version {
             count: self.clock,
             ..Version::default()

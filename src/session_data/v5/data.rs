@@ -39,7 +39,7 @@ pub struct V5Data {
     pub(super) events: Queue<QueuedChange>,
     /// Whether the timer to apply them is set.
     pub(super) merge_scheduled: bool,
-    /// Client connections that were reported closed, with the time of the first report.
+    /// Client connections that were reported closed, with the time of the last report.
     pub(super) closed_connections: SortedMap<StreamId, u64>,
     /// Last renewal of each client connection, on the monotonic clock.
     pub leases: SortedMap<StreamId, Time>,
@@ -169,10 +169,11 @@ impl V5Data {
                 self.calls.complete(call, from, out);
             }
             Message::HeartbeatAck {
+                to,
                 term,
                 table,
                 server_list,
-            } => {
+            } if to == self.me.incarnation => {
                 let updates = self.heartbeats.on_ack(term, table, server_list);
                 self.on_updates(updates, out);
             }

@@ -30,7 +30,10 @@
 //!
 //! *Guarantees:* after the last fault, a registration that is missing at its first owner is restored within
 //! [`options::Ring::missing`] (seven minutes), and a stale one is removed within [`options::Ring::dirt`] (three quarters of
-//! an hour). Copies elsewhere are dropped later.
+//! an hour). Both bounds count from the connection's last write to that owner, if that is later: a connection that writes every
+//! `ring.silence` is never compared (`busy_connection_is_never_renewed`). Copies elsewhere are dropped after the next list of servers.
+//! `service_registry` allows a withdrawn registration only the shorter bound, and reports one that stays until a sweep
+//! (`lost_withdrawal_stays_until_the_sweep`).
 //!
 //! *Not guaranteed:* the properties of version 6. The known weaknesses:
 //!

@@ -24,11 +24,13 @@ pub struct ListReports {
     unanswered: SortedMap<NodeId, CallId>,
     /// Data servers that do not accept writes yet, as far as known, also from earlier lists.
     not_ready: SortedSet<NodeId>,
+    /// New data processes that have not answered a report of this one, under any list.
+    new: SortedSet<NodeId>,
 }
 
 impl V5Data {
     /// Applies a new list of servers: reports to every data server on it which services it owns now and did not before.
-    /// Fetches under the previous list are abandoned.
+    /// Reports under the previous list are abandoned.
     pub(super) fn on_updates(&mut self, updates: Updates, out: &mut Outbox<SessionData>) {
         if !updates.server_list {
             return;
@@ -45,6 +47,11 @@ impl V5Data {
         self.reports.unanswered.clear();
         let listed = |node: &NodeId| self.ring.incarnation(*node).is_some();
         self.reports.not_ready.retain(listed);
+        self.reports.new.retain(listed);
+        // A new process stays new, whatever lists follow, until it has answered a report.
+        let is_new =
+            |node: &NodeId| self.previous_ring.incarnation(*node) != self.ring.incarnation(*node);
+        self.reports.new.extend(self.ring.servers().filter(is_new));
         // A list also changes with the session servers and the meta leader, which does not concern the sweep.
         let is_postponed = ring.sweep_restarts && self.ring != self.previous_ring;
         if ring.sweeps && (is_postponed || self.list_is_first()) {
@@ -101,8 +108,7 @@ impl V5Data {
     /// started.
     fn services_for(&self, to: NodeId) -> Arc<[(Key, Version)]> {
         let ring = &self.config.options.ring;
-        let is_new = self.previous_ring.incarnation(to) != self.ring.incarnation(to)
-            || self.reports.not_ready.contains(&to);
+        let is_new = self.reports.new.contains(&to) || self.reports.not_ready.contains(&to);
         let owns = |list: &ConsistentHash, key| list.owners(key, ring.store_nodes).contains(&to);
         let all = self.store.iter();
         let updates = all.filter(|(key, _)| {
@@ -144,6 +150,7 @@ impl V5Data {
             }
             V5Message::Reported(call) if self.reports.unanswered.get(&from) == Some(&call) => {
                 self.reports.unanswered.remove(&from);
+                self.reports.new.remove(&from);
                 out.disarm(Timer::V5(V5Timer::Report(from)));
             }
             _ => {}

@@ -139,10 +139,11 @@ impl V5Session {
                 }
             }
             Message::HeartbeatAck {
+                to,
                 term,
                 table,
                 server_list,
-            } => {
+            } if to == self.me.incarnation => {
                 let updates = self.heartbeats.on_ack(term, table, server_list);
                 self.on_updates(updates, out);
             }
@@ -185,7 +186,7 @@ impl V5Session {
     }
 
     /// Handles a new connection: of a client, or to a data server. The data server is sent the client connections, which it
-    /// would evict otherwise.
+    /// removes when this process disconnects.
     fn on_opened(&mut self, now: Now, stream: StreamId, out: &mut Outbox<SessionData>) {
         let options = &self.config.options;
         if stream.opener != self.me.node {

@@ -92,6 +92,7 @@ fn list(count: u32, data: &[NodeId]) -> Message {
     let sessions = SortedMap::from([(S1, Incarnation(0))]);
     let data = data.iter().map(|node| (*node, Incarnation(0))).collect();
     Message::HeartbeatAck {
+        to: Incarnation(0),
         term: 1,
         table: None,
         server_list: Some(Arc::new(ServerList {
@@ -421,7 +422,13 @@ fn report_contains_only_newly_owned_services() {
         other => panic!("{other:?}"),
     };
     assert_eq!(sent(data.deliver(M1, list(2, &[D1, D2]))), 1);
-    assert_eq!(sent(data.deliver(M1, list(3, &[D1, D2]))), 0);
+    assert_eq!(sent(data.deliver(M1, list(3, &[D1, D2]))), 1);
+    let repeated = messages(&data.fire(Timer::V5(V5Timer::Report(D2))));
+    let [(D2, V5Message::Report { call, .. })] = repeated[..] else {
+        panic!("expected a report, found {repeated:?}");
+    };
+    data.deliver(D2, message(V5Message::Reported(call)));
+    assert_eq!(sent(data.deliver(M1, list(4, &[D1, D2]))), 0);
 }
 
 #[test]
