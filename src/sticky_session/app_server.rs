@@ -208,6 +208,11 @@ impl AppServer {
             return self.forward(connection, message, out);
         }
         match known.filter(|known| known.id == connection) {
+            // A client sends more only after a welcome, so a late hello has opened this connection again.
+            Some(known) if !known.is_confirmed => {
+                self.connections.remove(&client);
+                return self.reply(connection, Reply::Reset, out);
+            }
             Some(known) => known.last_heard = now.mono,
             None => return out.send(client, Message::Downstream(connection, Reply::Reset)),
         }
@@ -287,15 +292,13 @@ impl AppServer {
             return;
         }
         self.master = Some((from, epoch, timeline));
-        if self.worker_id(now.mono).is_none() {
-            // Asks for a worker id now, and not only with the next heartbeat.
-            self.send_status(now.mono, out);
-        }
         if before.is_some_and(|(_, _, known)| known != timeline) {
             for (client, connection) in std::mem::take(&mut self.connections) {
                 out.send(client, Message::Downstream(connection.id, Reply::Reset));
             }
         }
+        // Asks for the lease of a worker id now, and not only with the next heartbeat.
+        self.send_status(now.mono, out);
     }
 
     /// Forwards the master's reply to its client, and updates the cache.
@@ -321,6 +324,12 @@ impl AppServer {
             return;
         };
         match reply {
+            // The present master may know nothing of this connection.
+            Reply::Welcome { timeline, .. }
+                if self.master.is_some_and(|(.., present)| timeline < present) =>
+            {
+                return;
+            }
             Reply::Welcome { .. } => known.is_confirmed = true,
             Reply::SessionExpired { .. } | Reply::NewTimeline { .. } | Reply::Reset => {
                 self.connections.remove(&client);
@@ -395,6 +404,7 @@ impl AppServer {
         let connections: ConnectionDigest = confirmed.map(|it| it.id).collect();
         for database in &self.databases {
             let status = Message::ServerStatus {
+                epoch: self.master.map_or(0, |(_, epoch, _)| epoch),
                 incarnation: self.me.incarnation,
                 connections,
                 worker_id: self.worker_id(now),

@@ -284,8 +284,13 @@ impl Client {
             }
             Reply::Reset => self.reconnect(out),
             Reply::SubmitAck(done) if self.last_heard.is_some() => {
+                let before = self.queue.backlog();
                 self.queue.ack(done, now);
                 self.complete_post(out);
+                // Operations behind the window have not been sent yet.
+                if before > self.config.options.client.window && self.queue.backlog() < before {
+                    self.send_unacked(out);
+                }
             }
             Reply::Notifications(first, notifications) if self.last_heard.is_some() => {
                 self.on_notifications(first, &notifications, out);

@@ -72,6 +72,11 @@ impl ClientQueue {
         self.pending.is_empty()
     }
 
+    /// Number of operations that are not acknowledged.
+    pub fn backlog(&self) -> usize {
+        self.pending.len()
+    }
+
     /// The first unacknowledged operations, at most `most`, and the number of the one before them.
     pub fn unacked(&self, most: usize) -> (u64, Arc<[ClientOp]>) {
         let first = self.pending.iter().take(most);

@@ -30,11 +30,12 @@
 //! *Guarantees:*
 //!
 //! * An operation of a client is executed at most once, and in the client's order. An acknowledged one is executed.
-//! * With synchronous commit (the default), acknowledged writes survive the loss of any one disk. Without it, a failover may
-//!   lose the last ones, no more than the replica may lack, and their clients are told.
+//! * With synchronous commit (the default), acknowledged writes survive the loss of any one disk while the replica is complete.
+//!   Progress after that needs `database.restore`. Without synchronous commit, a failover may lose the last writes,
+//!   no more than the replica may lack, and their clients are told.
 //! * No client reads an older state than before, nor a stale copy for long.
 //! * The list of connected clients includes the caller at once, other clients after a bounded time, and no client twice.
-//! * Ids are unique, and those with the same worker id grow. A server whose lease has expired may get another worker id.
+//! * Ids are unique, and those with the same worker id grow. A server may get another worker id.
 //! * A client stays at its server while that is up, also when another one joins. If load balancers go by addresses, a server
 //!   that joins gets its share of the clients that connect again.
 //!
@@ -74,8 +75,8 @@
 //! - Each client counts its acknowledged operations, and compares that number with the master's at each connection. So it
 //!   learns of lost writes although nobody has stored what was lost.
 //! - An id server is granted a worker number together with a range of milliseconds that no server has had with that number.
-//!   Restarts, clocks that step back, and numbers that change hands are then the same case. After a failover, ids can be a
-//!   minute ahead of the time.
+//!   Restarts, clocks that step back, and numbers that change hands are then the same case. After a failover, ids can be
+//!   minutes ahead of the time.
 #![doc = include_str!("conformance.md")]
 
 pub mod app_server;

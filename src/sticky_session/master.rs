@@ -1,6 +1,6 @@
 //! Replication and periodic work of a master.
 //!
-//! Every reply depends on the log up to some position. So all messages of a master go through `send_when_replicated`, and
+//! Every reply depends on the log up to some position. So replies and announcements go through `send_when_replicated`, and
 //! wait there until the replica has the log up to that position, if replies wait for the replica.
 
 use std::collections::VecDeque;
@@ -122,6 +122,10 @@ impl Database {
         let Some(master) = &mut self.master else {
             return;
         };
+        // The connection may end before the next periodic work sees it.
+        if let Change::Connect { connection, .. } = &change {
+            master.disconnected.remove(&connection.client());
+        }
         let after = self.log.position;
         let entry = Entry {
             position: self.log.next_position(master.epoch),

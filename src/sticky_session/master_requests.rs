@@ -45,12 +45,13 @@ impl Database {
             Message::ServerStatus {
                 incarnation,
                 connections,
+                epoch,
                 worker_id,
                 sent_at,
             } => {
                 let server = process(incarnation);
                 self.on_server_heard(now, server);
-                self.on_server_status(now, server, (connections, worker_id, sent_at), out);
+                self.on_server_status(now, server, (connections, epoch, worker_id, sent_at), out);
             }
             Message::Connections {
                 up_to,
@@ -102,9 +103,11 @@ impl Database {
         if let ClientMessage::Hello { timeline, notified } = message {
             return self.on_hello(now, (server, connection), (timeline, notified), out);
         }
+        let stored = self.log.state.sessions.get(&connection.client());
         let is_accepted = self.log.state.is_current(connection)
             || !self.config.options.rules.one_connection
-                && self.log.state.sessions.contains_key(&connection.client());
+                && stored
+                    .is_some_and(|it| it.connection.session.client == connection.session.client);
         if !is_accepted {
             out.note(Event::StaleConnection(connection));
             return self.reply(now, (server, connection), Reply::Reset, out);
@@ -137,9 +140,7 @@ impl Database {
         match self.log.state.resume(connection, server) {
             // This may be a late duplicate, whose client still uses the connection in its old timeline.
             ResumeResult::Accepted if timeline < self.log.state.timeline => {
-                // The stored session may still be that of the client's previous process.
-                let done = self.log.state.done(connection.session.client);
-                let timeline = self.log.state.timeline;
+                let (timeline, done) = self.progress(connection);
                 let refusal = Reply::NewTimeline { timeline, done };
                 return self.reply(now, (server, connection), refusal, out);
             }
@@ -172,8 +173,8 @@ impl Database {
 
     /// The timeline, and the number of the client's operations that are executed.
     fn progress(&self, connection: ConnectionId) -> (u32, u64) {
-        let session = self.log.state.sessions.get(&connection.client());
-        let done = session.map_or(0, |session| session.done);
+        // The stored session may still be that of the client's previous process.
+        let done = self.log.state.done(connection.session.client);
         (self.log.state.timeline, done)
     }
 
@@ -363,19 +364,26 @@ impl Database {
         &mut self,
         now: Now,
         server: ProcessId,
-        (connections, worker_id, sent_at): (ConnectionDigest, Option<u16>, Time),
+        (connections, epoch, worker_id, sent_at): (ConnectionDigest, u32, Option<u16>, Time),
         out: &mut Outbox<StickySession>,
     ) {
         let Some(master) = &mut self.master else {
             return;
         };
         let ids = &self.config.options.ids;
-        let lease = master.worker_ids.lease(
-            (server, worker_id),
-            (now.mono, ids.worker_id_lease),
-            ids.worker_ids,
-            (ids.millisecond(now), master.ids_until),
-        );
+        let known = master.servers.get(&server.node);
+        let has_restarted = known.is_some_and(|(newest, _)| *newest > server.incarnation);
+        // A worker id that a server has named before this epoch may have changed hands since.
+        let lease = if has_restarted || worker_id.is_some() && epoch < master.epoch {
+            None
+        } else {
+            master.worker_ids.lease(
+                (server, worker_id),
+                (now.mono, ids.worker_id_lease),
+                ids.worker_ids,
+                (ids.millisecond(now), master.ids_until),
+            )
+        };
         let announce = Message::MasterAnnounce {
             epoch: master.epoch,
             timeline: self.log.state.timeline,

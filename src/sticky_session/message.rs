@@ -31,6 +31,8 @@ pub enum Message {
     ForwardResponse(ConnectionId, Reply, ResponseMeta),
     /// Server to both databases: heartbeat, with a digest of the server's connections.
     ServerStatus {
+        /// Epoch of the master that the server follows; 0 if it knows none.
+        epoch: u32,
         /// Incarnation of the server.
         incarnation: Incarnation,
         /// Digest of the connections that the master has confirmed.

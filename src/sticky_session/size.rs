@@ -20,7 +20,7 @@ impl Size for Message {
                 28 + reply.size() + changed.sum::<usize>()
             }
             Message::Probe | Message::ProbeAck | Message::GetBackup => 1,
-            Message::ServerStatus { .. } => 18,
+            Message::ServerStatus { .. } => 22,
             Message::MasterAnnounce { .. } => 26,
             Message::ListConnections { .. } | Message::BackupStored(_) => 12,
             Message::Connections { connections, .. } => 16 + 20 * connections.len(),

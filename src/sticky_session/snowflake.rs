@@ -9,6 +9,8 @@
 
 use std::fmt;
 
+use netsplit::SortedMap;
+
 /// Bits of the sequence number.
 const SEQUENCE_BITS: u32 = 12;
 /// Bits of the worker id.
@@ -89,6 +91,8 @@ pub struct Generator {
     lease: WorkerIdLease,
     /// Earliest millisecond of the next id, and its sequence number there.
     next: (u64, u64),
+    /// `next` of the worker ids that it had before, since a late renewal can bring one back.
+    earlier: SortedMap<u16, (u64, u64)>,
 }
 
 impl Generator {
@@ -97,6 +101,7 @@ impl Generator {
         Generator {
             lease,
             next: (lease.from, 0),
+            earlier: SortedMap::new(),
         }
     }
 
@@ -118,8 +123,9 @@ impl Generator {
     /// Takes a new lease, of the same worker id or another. No id is made twice either way.
     pub fn extend(&mut self, lease: WorkerIdLease) {
         if lease.worker_id != self.lease.worker_id {
-            *self = Generator::new(lease);
-            return;
+            self.earlier.insert(self.lease.worker_id, self.next);
+            self.next = self.earlier.remove(&lease.worker_id).unwrap_or_default();
+            self.lease = lease;
         }
         self.lease = WorkerIdLease {
             until: self.lease.until.max(lease.until),

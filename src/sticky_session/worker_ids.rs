@@ -85,7 +85,7 @@ impl WorkerIds {
         leased.max().unwrap_or(self.first)
     }
 
-    /// Worker id that the same server held before it restarted. No process uses it any more.
+    /// Worker id that the same server holds, or held before it restarted. No other process uses it.
     fn of_earlier_incarnation(&self, server: ProcessId) -> Option<u16> {
         let is_its_own = |leased: &Leased| {
             leased.holder.node == server.node && leased.holder.incarnation <= server.incarnation

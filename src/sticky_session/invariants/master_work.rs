@@ -3,7 +3,7 @@
 use netsplit::{InvariantViolation, NodeId, SortedMap, Span, Time};
 
 use super::super::database::Database;
-use super::super::ids::{LogPosition, ProcessId, SessionId};
+use super::super::ids::{ConnectionId, LogPosition, ProcessId};
 use super::super::master::MasterState;
 use super::super::store::ClientOp;
 use super::names::{
@@ -23,7 +23,7 @@ pub(super) struct MasterChecks {
 struct SeenSessions {
     /// The master's process and epoch.
     master: Option<(ProcessId, u32)>,
-    clients: SortedMap<NodeId, (SessionId, Option<Time>)>,
+    clients: SortedMap<NodeId, (ConnectionId, Option<Time>)>,
 }
 
 /// Since when a replica has not come further, though it lacks entries.
@@ -71,8 +71,9 @@ impl MasterChecks {
         for (client, session) in &database.log.state.sessions {
             let id = session.connection.session;
             let known = before.clients.get(client);
-            let known = known.filter(|(known, _)| before.master == process && *known == id);
-            let since = known.and_then(|(_, since)| *since);
+            let known = known.filter(|(known, _)| before.master == process && known.session == id);
+            let unchanged = known.filter(|(known, _)| *known == session.connection);
+            let since = unchanged.and_then(|(_, since)| *since);
             let silent = since.map_or(Span::ZERO, |since| now.since(since));
             if session.is_expired {
                 if known.is_some() && silent < timeout {
@@ -90,7 +91,7 @@ impl MasterChecks {
                 );
                 found.push(InvariantViolation::new(NOTHING_OVERDUE, evidence));
             }
-            clients.insert(*client, (id, since));
+            clients.insert(*client, (session.connection, since));
         }
         let seen = SeenSessions {
             master: process,

@@ -130,9 +130,9 @@ fn server_follows_the_newest_master_and_resets_connections_in_a_new_timeline() {
         [D1, D2, D2].map(Some)
     );
     server.deliver(D1, announce(3, 3)).assert_effects(
-        "send d1: server_status, incarnation 0, 1 connections
-         send d2: server_status, incarnation 0, 1 connections
-         send c1: c1.0/1#1 reset",
+        "send c1: c1.0/1#1 reset
+         send d1: server_status, incarnation 0, 0 connections
+         send d2: server_status, incarnation 0, 0 connections",
     );
 }
 

@@ -231,6 +231,7 @@ fn complete_replica_takes_the_lease_after_its_ttl_and_an_incomplete_one_does_not
 fn master_closes_connections_that_a_server_does_not_list_except_newer_ones() {
     let mut master = with_client(|_| {});
     let status = Message::ServerStatus {
+        epoch: 1,
         incarnation: Incarnation(0),
         connections: ConnectionDigest::default(),
         worker_id: None,
@@ -248,4 +249,23 @@ fn master_closes_connections_that_a_server_does_not_list_except_newer_ones() {
     master
         .deliver(S1, none(position(2)))
         .assert_effects("write 1:3 disconnect c1.0/1#1\nflush");
+}
+
+#[test]
+fn master_leases_no_worker_id_that_was_named_before_its_epoch() {
+    for (epoch, is_leased) in [(0, false), (1, true)] {
+        let mut master = with_client(|_| {});
+        let status = Message::ServerStatus {
+            epoch,
+            incarnation: Incarnation(0),
+            connections: ConnectionDigest::default(),
+            worker_id: Some(3),
+            sent_at: master.now.mono,
+        };
+        let output = master.deliver(S1, status);
+        let mut sent = output.messages();
+        let leases =
+            sent.any(|(_, it)| matches!(it, Message::MasterAnnounce { lease: Some(_), .. }));
+        assert_eq!(leases, is_leased, "{output}");
+    }
 }

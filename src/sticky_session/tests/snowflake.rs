@@ -44,6 +44,19 @@ fn lease(from: u64, until: u64) -> WorkerIdLease {
 }
 
 #[test]
+fn generator_goes_on_behind_its_ids_when_a_worker_id_comes_back() {
+    let own = lease(500, 1_000);
+    let mut ids = Generator::new(own);
+    let first = ids.make(100).unwrap();
+    ids.extend(WorkerIdLease {
+        worker_id: 8,
+        ..own
+    });
+    ids.extend(own);
+    assert!(ids.make(100).unwrap() > first);
+}
+
+#[test]
 fn generator_moves_to_the_next_millisecond_after_4096_ids() {
     let mut ids = Generator::new(lease(0, 1_000));
     let made: Vec<Id> = (0..5_000).map(|_| ids.make(100).unwrap()).collect();
