@@ -26,27 +26,31 @@
 //! - Without a fault, a write reaches every node after one interval and one message.
 //! - Nodes that are connected, directly or through others, converge after any loss, crash, restart or clock error.
 //! - Of the acknowledged writes of a key the newest wins. The hybrid clock of a node is never behind a stamp that the node
-//!   has received.
+//!   has stored.
 //! - A deleted key stays deleted, and an expired record is not returned, up to the difference between clocks.
-//! - An acknowledged write survives lost messages and streams, and the graceful shutdown of a connected node.
+//! - An acknowledged write survives lost messages and streams, or the graceful shutdown of a connected node.
 //! - A request limit holds, except for the admissions that nodes cannot have received from each other yet ([`rate_limit`]).
-//! - No request below the limit is refused, whichever nodes restart.
-//! - A sticky session keeps its server while it is used. A planned restart moves nobody, and a crash at most the sessions
-//!   that the node had not sent yet ([`session_sync`]).
+//! - No request is refused while the level of one replication delay ago, with all admissions since, is at most `burst`, whichever
+//!   nodes restart.
+//! - A sticky session keeps its server while it is used. A planned restart of a connected node moves nobody, and a crash at
+//!   most the sessions that the node had not sent yet ([`session_sync`]).
 //!
 //! # Not guaranteed
 //!
 //! - A read can miss the last write for as long as replication takes. A client can repeat it until the record arrives
 //!   (`find`).
-//! - A crash loses the writes that the node had neither sent nor flushed.
+//! - A crash loses the writes that the node had neither sent nor flushed. A node that quits waits for no confirmation: if its
+//!   last frames are lost, their writes survive only in its state file.
+//! - An older record can return after a newer one with a shorter lifetime has expired.
+//! - While stamps are ahead of its clock, a restarted node can take an old level of a limit for the present one.
 //! - There is no order between keys, and of two concurrent writes of a key only one survives.
 //! - Two nodes that see a new session within one replication delay, or during a partition, can both create it. Then the
 //!   newer one wins, and one user moves.
 //! - A client that gets no response asks another node, so a request under a limit can count twice, and a user of a crashed
 //!   node waits for a timeout. No response time is guaranteed.
 //! - A limit is not divided among the clients of a key: one of them can use it up, and the others are refused.
-//! - Nothing is guaranteed for keys beyond a zone's capacity, for records that are larger than a buffer, and between nodes
-//!   with different configurations.
+//! - Nothing is guaranteed for keys beyond a zone's capacity, for records that are larger than a buffer or than half a
+//!   stream's window, and between nodes with different configurations.
 //!
 //! Each mechanism that the real system lacks is an option ([`options`]). With all of them off, this is the documented
 //! behaviour of the real system, except for limits, whose merge is not documented ([`rate_limit`]). The scenarios under

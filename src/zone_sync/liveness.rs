@@ -9,7 +9,7 @@ use super::node::Node;
 use super::peer::{Outgoing, Peer};
 
 impl Node {
-    /// Sends each connected peer a keepalive, three times in each timeout.
+    /// Sends each connected peer a keepalive, three times in each timeout, or in each interval if that is long.
     ///
     /// The reply proves that the peer is alive. Successful writes do not: a window takes a lot of data before it is full,
     /// and the network retransmits unacknowledged data at growing intervals.
@@ -23,7 +23,10 @@ impl Node {
             let Outgoing::Up(peer) = &mut peer.outgoing else {
                 continue;
             };
-            let is_due = now.mono.since(peer.last_keepalive) * 3 >= options.timeout;
+            let idle = now.mono.since(peer.last_keepalive);
+            // With a long interval the next chance may be too late.
+            let is_due =
+                idle * 3 >= options.timeout || idle + options.interval * 2 >= options.timeout;
             if is_due && peer.stream.has_credit(keepalive.size()) {
                 peer.last_keepalive = now.mono;
                 peer.stream.push(keepalive.clone(), &mut self.traffic, out);
@@ -97,7 +100,10 @@ impl Node {
         if !self.config.options.relay {
             return;
         }
-        let takes_over = |id: NodeId| id == from || from < self.me;
+        // Until this report the sender counted as connected, and so went before a node that is not.
+        let is_lost = |id: &NodeId| self.peers.get(id).is_none_or(|it| it.incoming.is_none());
+        let was_before = from < self.me || new.iter().any(is_lost);
+        let takes_over = |id: NodeId| id == from || was_before;
         let needs_scan = |(id, peer): (&NodeId, &Peer)| {
             let mut missing = new.iter().filter(|id| peer.unreachable.contains(*id));
             let is_first = missing.any(|missing| self.is_first_relay(*id, peer, *missing));

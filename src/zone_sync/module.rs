@@ -118,8 +118,9 @@ impl Module {
         if overrides.is_some_and(|overrides| overrides.absent) {
             return None;
         }
+        let longest_ttl = options.keyval.ttl.max(options.keyval.short_ttl);
         let tombstone_ttl = (self == Module::Keyval && options.keyval.tombstones)
-            .then(|| Options::in_micros(options.keyval.ttl + options.keyval.tombstone_margin));
+            .then(|| Options::in_micros(longest_ttl + options.keyval.tombstone_margin));
         Some(SharedZone {
             module: self,
             version: self.version(options, me),

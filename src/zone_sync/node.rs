@@ -391,7 +391,7 @@ impl Node {
         let options = &self.config.options;
         out.arm(Timer::Interval, options.interval);
         self.limiter.remove_empty(&options.limit, now);
-        self.limit_session_sync(now);
+        self.limit_session_sync(now, out);
         self.expired_until = wall_micros(now);
         let expire = |shared: &mut SharedZone| shared.zone.expire(wall_micros(now));
         let expired: usize = self.shared.iter_mut().map(expire).sum();

@@ -19,7 +19,8 @@ pub struct Options {
     /// Buffers for each zone and peer (`zone_sync_buffers`): number of frames before it is the next zone's turn, and with
     /// `refill = false` in each interval. Default 8.
     pub buffers: usize,
-    /// Size of a buffer in bytes. A record that does not fit into one is never sent. Default 4096.
+    /// Size of a buffer in bytes. A record that does not fit into one, or into half a stream's window, is never sent.
+    /// Default 4096.
     pub buffer_size: usize,
     /// Source of the list of nodes: `static`, the configuration; `names`, the name service (`resolve` of
     /// `zone_sync_server`). Default static.

@@ -194,8 +194,18 @@ impl Limiter {
         let growth = growth.saturating_mul(REQUEST).min(self.max_growth(options));
         let late = age - self.lag;
         let followed = level.saturating_add(growth.saturating_sub(leaked(late)));
+        // A restarted counter can reach its old total. Then all its admissions are recent, although the previous record is not.
+        let is_old = |it: &Record| {
+            Span::micros(record.stamp.time.saturating_sub(it.stamp.time)) > self.lag * 2
+        };
+        let is_restarted = usage.total <= usage.recent && previous.is_some_and(is_old);
         let level = match (has_missed, late == Span::ZERO) {
             (true, _) => level.max(recorded),
+            // Only its own admissions: the other counters bring the rest of its level.
+            (false, true) if is_restarted => {
+                let own = usage.total.saturating_mul(REQUEST);
+                followed.max(recorded.min(level.saturating_add(own)))
+            }
             (false, true) => followed,
             (false, false) => followed.max(recorded),
         };

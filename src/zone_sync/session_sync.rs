@@ -2,11 +2,12 @@
 //!
 //! A node starts without sessions. If it created those that it does not know, its new records would be the newest ones, and
 //! would move users in all nodes. So it answers for the sessions that it knows, and declines the others until every listed
-//! peer has sent a whole snapshot. The client then asks the next node. If no node answers for the session, it is new, or
-//! lost, and the client has it created ([`Request::VisitAnyway`]).
+//! peer has sent a whole snapshot, or a time limit has passed. The client then asks the next node. If no node answers for the
+//! session, it is new, or lost, and the client has it created ([`Request::VisitAnyway`]).
 //!
 //! Peers connect to a restarted node at different times. The last one may have passed new sessions to the others after their
-//! snapshots, and lost them in a restart of its own. So after the last snapshot the node asks the other peers for a second one.
+//! snapshots, and lost them in a restart of its own. So after the last snapshot the node asks all peers for a second one. If a peer
+//! stays away, the node asks shortly before the time limit. A session that has not arrived by then can move.
 
 use netsplit::{Incarnation, NodeId, Now, Outbox, SortedSet, Time};
 
@@ -27,6 +28,8 @@ pub struct SessionSync {
     complete: SortedSet<NodeId>,
     /// Whether a second round of snapshots has to follow. At the start of a cluster all peers connect at once.
     pub(super) needs_rescan: bool,
+    /// Whether a round has to precede the time limit.
+    needs_last_rescan: bool,
     /// Time on the monotonic clock after which the missing peers count as dead.
     until: Time,
 }
@@ -39,6 +42,7 @@ impl Node {
         (options.sticky.sync_first && !is_alone).then(|| SessionSync {
             complete: SortedSet::new(),
             needs_rescan: life > Incarnation(0),
+            needs_last_rescan: life > Incarnation(0),
             until: now.mono + options.recovery(),
         })
     }
@@ -68,18 +72,18 @@ impl Node {
             return;
         };
         sync.complete.insert(from);
-        let listed = || {
-            self.peers
-                .iter()
-                .filter_map(|(id, peer)| peer.is_listed.then_some(*id))
-        };
-        if !listed().all(|id| sync.complete.contains(&id)) {
+        let listed = || self.peers.iter().filter(|(_, peer)| peer.is_listed);
+        if !listed().all(|(id, _)| sync.complete.contains(id)) {
             return;
         }
-        let others: Vec<NodeId> = listed().filter(|id| *id != from).collect();
-        if std::mem::take(&mut sync.needs_rescan) && !others.is_empty() {
-            sync.complete.retain(|id| *id == from);
-            self.request_rescans(&others, out);
+        let listed: Vec<NodeId> = listed().map(|(id, _)| *id).collect();
+        // The name service has not named the peers yet.
+        if listed.is_empty() {
+            return;
+        }
+        if std::mem::take(&mut sync.needs_rescan) && listed.len() > 1 {
+            sync.complete = SortedSet::new();
+            self.request_rescans(&listed, out);
         } else {
             self.session_sync = None;
             out.note(Event::SessionsComplete);
@@ -98,7 +102,15 @@ impl Node {
     }
 
     /// Ends the first synchronisation after a time in which every living peer has connected.
-    pub(super) fn limit_session_sync(&mut self, now: Now) {
+    pub(super) fn limit_session_sync(&mut self, now: Now, out: &mut Outbox<ZoneSync>) {
         self.session_sync.take_if(|sync| now.mono >= sync.until);
+        let margin = self.config.options.timeout + self.config.options.interval;
+        if let Some(sync) = &mut self.session_sync
+            && now.mono + margin >= sync.until
+            && std::mem::take(&mut sync.needs_last_rescan)
+        {
+            let peers: Vec<NodeId> = self.peers.keys().copied().collect();
+            self.request_rescans(&peers, out);
+        }
     }
 }

@@ -153,7 +153,7 @@ impl Zone {
     /// Merges a record from another node: stores it if its key has none or an older one (see [`newer`]).
     ///
     /// The record does not enter the log unless it is [relayed](Zone::relay). A pending change of its key leaves the log:
-    /// the other peers receive the newer record from its writer.
+    /// the other peers receive the newer record from its writer, or by relay.
     pub fn merge(&mut self, record: Record, now: u64) -> MergeResult {
         let key = record.key;
         if record.deadline() <= now {

@@ -198,7 +198,8 @@ fn short_tombstone(
     tombstone: &Record,
 ) -> Option<(&'static str, String)> {
     let margin = options.keyval.tombstone_margin;
-    let is_usual = options.ttl_from_stamp && old.ttl <= Options::in_micros(options.keyval.ttl);
+    let longest = options.keyval.ttl.max(options.keyval.short_ttl);
+    let is_usual = options.ttl_from_stamp && old.ttl <= Options::in_micros(longest);
     if !is_usual || tombstone.ttl >= old.ttl + Options::in_micros(margin) {
         return None;
     }

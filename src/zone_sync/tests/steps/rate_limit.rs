@@ -152,6 +152,14 @@ fn smaller_remote_counter_was_restarted() {
 }
 
 #[test]
+fn equal_remote_counter_of_recent_admissions_was_restarted() {
+    let mut node = node_after(&[update(15, 14, 9_900_000)]);
+    node.set_time(Span::secs(30))
+        .deliver_on(from(2), update(15, 14, 40_000_000));
+    assert_eq!(count_admitted(&mut node), 6);
+}
+
+#[test]
 fn expired_remote_counter_was_restarted() {
     let mut node = node_after(&[update(15, 14, 9_900_000)]);
     node.set_time(Span::micros(59_899_999));
@@ -159,7 +167,8 @@ fn expired_remote_counter_was_restarted() {
     node.clone().deliver_on(from(2), restarted.clone());
     let mut before_expiry = node.clone();
     before_expiry.deliver_on(from(2), restarted.clone());
-    assert_eq!(count_admitted(&mut before_expiry), 20);
+    // The recorded level counts, and has leaked since its stamp.
+    assert_eq!(count_admitted(&mut before_expiry), 13);
     node.set_time(Span::micros(59_900_000))
         .deliver_on(from(2), restarted);
     assert_eq!(count_admitted(&mut node), 5);

@@ -75,3 +75,15 @@ fn missing_peers_count_as_dead_after_the_recovery_time() {
         assert_eq!(node.process.session_sync.is_some(), declines, "{time}");
     }
 }
+
+#[test]
+fn started_node_declines_unknown_sessions_while_no_peer_is_listed() {
+    let options = Options {
+        discovery: Discovery::Names,
+        ..Options::default()
+    };
+    let mut node = isolated(3, options);
+    node.open_stream(from(2), WINDOW);
+    node.deliver_on(from(2), snapshot_end(Module::Sticky));
+    node.request(visit(7, 70)).assert_effects(DECLINES);
+}
