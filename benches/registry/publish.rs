@@ -92,6 +92,7 @@ impl DataServer {
             data: [(DATA_SERVER, Incarnation(0))].into(),
         };
         let ack = Message::HeartbeatAck {
+            to: Incarnation(0),
             term: EPOCH.term,
             table: Some(Arc::new(table)),
             server_list: Some(Arc::new(server_list)),
