@@ -12,9 +12,9 @@ use super::super::digest::Sum;
 use super::super::events::Event;
 use super::super::ids::{Epoch, ProcessId, RegisterId, SlotId, Stamp};
 use super::super::message::Message;
-use super::super::slot_state::{SlotReplica, SlotRole};
+use super::super::slot_state::SlotRole;
 use super::super::store::{PutResult, Registration};
-use super::respond::{DiffRequest, SlotContents, diff, differing_services, summaries};
+use super::respond::{SlotContents, summaries};
 
 /// Pending comparison.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -254,67 +254,6 @@ impl Data {
         }
     }
 
-    /// Handles the comparison request of a follower.
-    fn on_follower_request(&self, from: NodeId, message: Message, out: &mut Outbox<SessionData>) {
-        match message {
-            Message::Digests {
-                call,
-                slot,
-                service_sums,
-                ..
-            } => {
-                let response = match self.led_slot(slot) {
-                    Some(replica) => {
-                        let services = differing_services(&replica.store.sums(), &service_sums);
-                        Message::Differing {
-                            call,
-                            process: self.me,
-                            last: self.calls.last_id(),
-                            services: services.into(),
-                            tombstones: Arc::default(),
-                        }
-                    }
-                    None => Message::NotLeader(call),
-                };
-                out.send(from, response);
-            }
-            Message::Summaries {
-                call,
-                slot,
-                services,
-                after,
-                up_to,
-                known,
-                ..
-            } => {
-                let request = DiffRequest {
-                    services: &services,
-                    after,
-                    up_to,
-                    known: &known,
-                };
-                let most = self.config.options.data.reply_batch;
-                let response = match self.led_slot(slot) {
-                    Some(replica) => {
-                        let diff = diff(&replica.store, &request, most);
-                        Message::Publishers {
-                            call,
-                            process: self.me,
-                            last: self.calls.last_id(),
-                            updated: diff.updated.into(),
-                            removed: diff.removed.into(),
-                            tombstones: Arc::default(),
-                            more: diff.more,
-                        }
-                    }
-                    None => Message::NotLeader(call),
-                };
-                out.send(from, response);
-            }
-            _ => {}
-        }
-    }
-
     /// Applies the tombstones of a session server.
     fn apply_tombstones(
         &mut self,
@@ -362,10 +301,6 @@ impl Data {
                 self.compare_slot(slot, process.node, Some(process), out);
             }
         }
-    }
-
-    fn led_slot(&self, slot: SlotId) -> Option<&SlotReplica> {
-        self.slots.get(&slot).filter(|replica| replica.leads())
     }
 
     /// Whether role and leader epoch are the same as at the start of the comparison.
