@@ -27,7 +27,8 @@ pub fn received_items(cluster: &impl Cluster<Raft>) -> u64 {
     receivers.map(|receiver| receiver.items.len() as u64).sum()
 }
 
-/// Backlog that shrinks with the missing entries, and with each item of a snapshot that is going to bring them.
+/// Backlog that shrinks with the missing entries, and with each item of a snapshot that is going to bring them. One entry
+/// outweighs the items, so that the backlog also shrinks when a snapshot is installed.
 pub fn backlog(missing_entries: u64, received_items: u64) -> u64 {
     missing_entries
         .saturating_mul(1 << 24)

@@ -106,6 +106,10 @@ fn leader_sends_snapshot_chunks_to_follower_behind_log() {
          send n2 past flush: install_snapshot term 1, snapshot at 4@1, 1 of 4 items from offset 0, round 2
          send n2 past flush: install_snapshot term 1, snapshot at 4@1, 1 of 4 items from offset 1, round 2",
     );
+    // The follower may have more items than this transfer has sent.
+    leader.clone().deliver(n(2), snapshot_ack(3)).assert_effects(
+        "send n2 past flush: install_snapshot term 1, snapshot at 4@1, 1 of 4 items from offset 3, round 2",
+    );
     leader
         .deliver(n(2), snapshot_ack(1))
         .assert_effects("send n2 past flush: install_snapshot term 1, snapshot at 4@1, 1 of 4 items from offset 2, round 2");
