@@ -52,6 +52,9 @@ pub(super) struct SnapshotTransfer {
     pub(super) snapshot: Arc<Snapshot>,
     /// Number of items that the follower has acknowledged.
     pub(super) acknowledged: usize,
+    /// Whether it is known how many items the follower has. Until then chunks are empty: it may have their items from an
+    /// earlier term, and on a slow link repeating them can take this whole term.
+    knows_offset: bool,
     /// Number of items sent.
     sent: usize,
     /// Chunks in flight: the number of items up to the end of each, and its round.
@@ -146,10 +149,10 @@ impl Progress {
         if transfer.snapshot.last != last {
             return;
         }
-        if received > transfer.acknowledged {
+        if received > transfer.acknowledged || !transfer.knows_offset {
             transfer.since = now;
         }
-        transfer.acknowledged = received;
+        (transfer.acknowledged, transfer.knows_offset) = (received, true);
         // The follower may have items from an earlier transfer of this snapshot.
         transfer.sent = transfer.sent.max(received);
         let inflight = &mut transfer.inflight;
@@ -181,7 +184,7 @@ impl Sender<'_> {
             }
             let Some(prev) = self.log.position(follower.next.before()) else {
                 self.start_snapshot(follower, out);
-                continue;
+                return self.send_snapshot(follower, true, out);
             };
             let has_room = match &follower.state {
                 ReplicationState::Probe { waiting } => !waiting,
@@ -263,6 +266,8 @@ impl Sender<'_> {
         follower.state = ReplicationState::Snapshot(SnapshotTransfer {
             snapshot: Arc::clone(snapshot),
             acknowledged: 0,
+            // A follower that has matched in this term needs a snapshot that no earlier term has sent.
+            knows_offset: follower.matched > Index(0),
             sent: 0,
             inflight: VecDeque::new(),
             since: self.now,
@@ -290,7 +295,9 @@ impl Sender<'_> {
         let mut must_send = even_if_empty;
         let total = transfer.snapshot.items.len();
         loop {
-            let has_room = transfer.inflight.len() < self.options.window && transfer.sent < total;
+            let has_room = transfer.knows_offset
+                && transfer.inflight.len() < self.options.window
+                && transfer.sent < total;
             if !has_room && !must_send {
                 return;
             }

@@ -103,7 +103,10 @@ fn leader_sends_snapshot_chunks_to_follower_behind_log() {
     );
     leader.deliver(n(2), append_rejected(1, 4, at(0, 0), 2)).assert_effects(
         "note sends a snapshot at 4@1 to n2
-         send n2 past flush: install_snapshot term 1, snapshot at 4@1, 1 of 4 items from offset 0, round 2
+         send n2 past flush: install_snapshot term 1, snapshot at 4@1, 0 of 4 items from offset 0, round 2",
+    );
+    leader.deliver(n(2), snapshot_ack(0)).assert_effects(
+        "send n2 past flush: install_snapshot term 1, snapshot at 4@1, 1 of 4 items from offset 0, round 2
          send n2 past flush: install_snapshot term 1, snapshot at 4@1, 1 of 4 items from offset 1, round 2",
     );
     // The follower may have more items than this transfer has sent.
@@ -221,7 +224,7 @@ fn leader_replaces_snapshot_whose_next_entries_are_compacted() {
     let output = leader.fire(Timer::Heartbeat);
     let newest = leader.process.durable.snapshot.as_ref().unwrap().last;
     assert!(newest > at(4, 1));
-    let sent = format!("snapshot at {newest}, 1 of ");
+    let sent = format!("snapshot at {newest}, 0 of ");
     assert!(output.to_string().contains(&sent), "{output}");
 }
 
