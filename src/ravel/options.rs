@@ -10,7 +10,8 @@ pub struct Options {
     /// Number of clusters at first, 0 for as many as the replicas suffice for. Replicas that are left over are spares.
     /// Default 0.
     pub clusters: u32,
-    /// Number of replicas with which a cluster is created, and which it always keeps. Default 3.
+    /// Number of replicas with which a cluster is created, and which it always keeps. If there are fewer, it has all.
+    /// Default 3.
     pub replication_factor: u32,
     /// Number of points that a cluster has on the hash ring. Default 40.
     pub virtual_nodes: u32,

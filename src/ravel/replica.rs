@@ -40,6 +40,8 @@ pub struct Replica {
     questions: usize,
     /// True once it has announced itself as a leader in this incarnation.
     has_announced: bool,
+    /// Clusters whose leadership it still transfers before it stops.
+    transferring: SortedSet<ClusterId>,
 }
 
 /// Returns true if a Raft server considers itself the leader.
@@ -92,6 +94,7 @@ impl Replica {
             migration_commands: Vec::new(),
             questions: me.number() as usize,
             has_announced: false,
+            transferring: SortedSet::new(),
         };
         for (cluster, records) in recovered.clusters {
             replica.start(now, cluster, &records, out);
@@ -273,13 +276,8 @@ impl Replica {
                         self.announce_leader(cluster, out);
                     }
                 }
-                // The operator has asked the replica to stop. It does so once it leads no other cluster either.
-                Effect::Stop(reason) => {
-                    let mut others = self.clusters.iter().filter(|(other, _)| **other != cluster);
-                    if !others.any(|(_, server)| is_leader(server)) {
-                        out.stop(reason);
-                    }
-                }
+                Effect::Stop(reason) if self.transferring.is_empty() => out.stop(reason),
+                Effect::Stop(_) => self.end_transfer(cluster, out),
                 // Raft uses no streams and no name service, and responds to clients by message.
                 Effect::Open(_) | Effect::Push { .. } | Effect::Close(_) => {}
                 Effect::Resolve | Effect::Respond(..) => {}
@@ -386,13 +384,25 @@ impl Replica {
         }
         self.rewrite(out);
         out.flush();
+        self.end_transfer(cluster, out);
+    }
+
+    /// Stops the replica if it has waited only for the transfer in this cluster.
+    fn end_transfer(&mut self, cluster: ClusterId, out: &mut Outbox<Ravel>) {
+        if self.transferring.remove(&cluster) && self.transferring.is_empty() {
+            out.stop("was asked to quit");
+        }
     }
 
     /// Transfers the leadership of the clusters that it leads before it stops.
     fn on_quit(&mut self, now: Now, out: &mut Outbox<Ravel>) {
+        if !self.transferring.is_empty() {
+            return;
+        }
         let led = self.clusters.iter().filter(|(_, server)| is_leader(server));
         let led: Vec<ClusterId> = led.map(|(cluster, _)| *cluster).collect();
-        if led.is_empty() {
+        self.transferring.extend(led.iter().copied());
+        if self.transferring.is_empty() {
             out.stop("was asked to quit");
         }
         for cluster in led {

@@ -245,3 +245,40 @@ fn replica_asks_every_admin_about_every_cluster_without_leader() {
     asked.dedup();
     assert_eq!(asked.len(), 9, "{asked:?}");
 }
+
+#[test]
+fn quitting_replica_stops_when_its_last_transfer_ends() {
+    let mut replica = boot(config(1, 3), n(1));
+    let (cluster, initial_members) = (ClusterId(2), ServerSet::from_iter([n(1), n(2), n(3)]));
+    replica.deliver(
+        a(1),
+        Message::AssignCluster {
+            cluster,
+            initial_members,
+        },
+    );
+    for cluster in [ONE, cluster] {
+        replica.fire(Timer::Raft(cluster, raft::Timer::Election));
+        let (term, granted) = (Term(1), true);
+        for vote in [
+            raft::Message::PreVote { term, granted },
+            raft::Message::Vote { term, granted },
+        ] {
+            replica.deliver(n(2), Message::Raft(cluster, vote));
+            replica.flushed(99);
+        }
+    }
+    let stops = |replica: &mut TestNode<Server>, input| {
+        let output = replica.step(input);
+        output
+            .effects()
+            .iter()
+            .any(|it| matches!(it, Effect::Stop(_)))
+    };
+    let timeout = |cluster| netsplit::Input::Fired(Timer::Raft(cluster, raft::Timer::Transfer));
+    assert!(!stops(&mut replica, netsplit::Input::Quit));
+    assert!(!stops(&mut replica, timeout(ONE)));
+    assert!(stops(&mut replica.clone(), timeout(cluster)));
+    let dissolved = netsplit::Input::Delivered(a(1), Message::ClusterDissolved(cluster));
+    assert!(stops(&mut replica, dissolved));
+}
