@@ -26,7 +26,7 @@ use super::events::Event;
 use super::frame::{EncodedFrame, FrameKind};
 use super::hybrid_clock::wall_micros;
 use super::message::Timer;
-use super::module::SharedZone;
+use super::module::{Module, SharedZone};
 use super::node::Node;
 use super::peer::{AntiEntropyScan, Peer, ScanPhase, ZoneCursor};
 use super::range_digest::MAX_KEY;
@@ -63,7 +63,12 @@ pub(super) fn next_frame(
                 }
                 let (name, total) = (shared.module.zone(), shared.zone.total());
                 out.note(Event::SentSnapshot(peer, name, scan.records_sent, total));
-                cursor.scan = scan.next.take();
+                // The peer would take the end of this scan for that of the one that it has asked for.
+                if let Some(next) = scan.next.take() {
+                    *scan = next;
+                    continue;
+                }
+                cursor.scan = None;
                 return Some(zone_frame(shared, size, FrameKind::SnapshotEnd).finish());
             }
         }
@@ -127,6 +132,11 @@ impl Node {
         out: &mut Outbox<ZoneSync>,
     ) {
         let shared = &self.shared[position];
+        if shared.module == Module::Sticky
+            && let Some(sync) = &mut self.session_sync
+        {
+            sync.awaits_digest.remove(&from);
+        }
         let mut wanted: Vec<(Option<Key>, Key)> = Vec::new();
         for range in frame.ranges() {
             let zone = &shared.zone;

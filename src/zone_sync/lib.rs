@@ -24,12 +24,14 @@
 //!
 //! - No node waits for another.
 //! - Without a fault, a write reaches every node after one interval and one message.
-//! - Nodes that are connected, directly or through others, converge after any loss, crash, restart or clock error.
+//! - Nodes that are connected, directly or through others, converge after any loss, crash, restart or clock error. Some repairs
+//!   need `anti_entropy_interval`, such as the last writes of a node that is no longer listed.
 //! - Of the acknowledged writes of a key the newest wins. The hybrid clock of a node is never behind a stamp that the node
 //!   has stored.
 //! - A deleted key stays deleted, and an expired record is not returned, up to the difference between clocks.
 //! - An acknowledged write survives lost messages and streams, or the graceful shutdown of a connected node.
-//! - A request limit holds, except for the admissions that nodes cannot have received from each other yet ([`rate_limit`]).
+//! - A request limit holds, except for the admissions that nodes cannot have received from each other yet, and those
+//!   that a restarted node made before its snapshot ([`rate_limit`]).
 //! - No request is refused while the level of one replication delay ago, with all admissions since, is at most `burst`, whichever
 //!   nodes restart.
 //! - A sticky session keeps its server while it is used. A planned restart of a connected node moves nobody, and a crash at

@@ -100,7 +100,7 @@ impl Node {
         if !self.config.options.relay {
             return;
         }
-        // Until this report the sender counted as connected, and so went before a node that is not.
+        // The missing node may have been lost here since the last report, with records that the peers lack.
         let is_lost = |id: &NodeId| self.peers.get(id).is_none_or(|it| it.incoming.is_none());
         let was_before = from < self.me || new.iter().any(is_lost);
         let takes_over = |id: NodeId| id == from || was_before;
@@ -120,7 +120,8 @@ impl Node {
     }
 
     /// Returns true if this node is the first of those that can relay the records of a missing node to a peer. Nodes that
-    /// are connected to the missing one go before those that only hold its earlier records.
+    /// are connected to the missing one go before those that only hold its earlier records. A node that does not list
+    /// the missing one never reports it, and only seems connected. So the lowest relay always counts as first too.
     fn is_first_relay(&self, id: NodeId, peer: &Peer, missing: NodeId) -> bool {
         if missing == self.me || peer.unreachable.contains(&self.me) {
             return false;
@@ -129,12 +130,12 @@ impl Node {
             .peers
             .get(&missing)
             .is_some_and(|it| it.incoming.is_some());
-        let rank = (!is_connected, self.me);
         let is_before = |(other, state): (&NodeId, &Peer)| {
             let is_relay = *other != id && *other != missing && state.incoming.is_some();
             is_relay
                 && !peer.unreachable.contains(other)
-                && (state.unreachable.contains(&missing), *other) < rank
+                && *other < self.me
+                && !(is_connected && state.unreachable.contains(&missing))
         };
         !self.peers.iter().any(is_before)
     }

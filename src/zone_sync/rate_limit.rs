@@ -3,8 +3,8 @@
 //! The real system promises that the limit holds on average, and does not publish how it merges the buckets of two nodes.
 //! By its general rule the newer record would replace the older one: admissions at the other node would be forgotten, and a
 //! cluster of N nodes would admit N times the rate (`per_node_counters = false`). Here each node counts its admissions in a
-//! record that only it writes. Counters only grow, so a merge loses nothing, and the growth of another node's counter is
-//! added to the local bucket.
+//! record that only it writes. A counter only grows while its node runs, and the growth of another node's counter is
+//! added to the local bucket. A counter that first arrives in a snapshot only raises the bucket to its own level.
 //!
 //! With N nodes and a replication delay of at most `lag`, any window of length `w` admits at most
 //!
@@ -194,9 +194,10 @@ impl Limiter {
         let growth = growth.saturating_mul(REQUEST).min(self.max_growth(options));
         let late = age - self.lag;
         let followed = level.saturating_add(growth.saturating_sub(leaked(late)));
-        // A restarted counter can reach its old total. Then all its admissions are recent, although the previous record is not.
+        // A restarted counter can reach its old total. Then all its admissions are recent, although earlier ones are not.
         let is_old = |it: &Record| {
-            Span::micros(record.stamp.time.saturating_sub(it.stamp.time)) > self.lag * 2
+            matches!(it.content, Content::Usage(old) if old.total > old.recent)
+                || Span::micros(record.stamp.time.saturating_sub(it.stamp.time)) > self.lag * 2
         };
         let is_restarted = usage.total <= usage.recent && previous.is_some_and(is_old);
         let level = match (has_missed, late == Span::ZERO) {

@@ -8,6 +8,7 @@
 //! Peers connect to a restarted node at different times. The last one may have passed new sessions to the others after their
 //! snapshots, and lost them in a restart of its own. So after the last snapshot the node asks all peers for a second one. If a peer
 //! stays away, the node asks shortly before the time limit. A session that has not arrived by then can move.
+//! Without `digests`, the end of an earlier scan can pass for that of the second snapshot.
 
 use netsplit::{Incarnation, NodeId, Now, Outbox, SortedSet, Time};
 
@@ -26,6 +27,8 @@ use super::request::Request;
 pub struct SessionSync {
     /// Peers that have sent a whole snapshot.
     complete: SortedSet<NodeId>,
+    /// Peers that have sent no digest since they were asked for a second snapshot. Until then an end is that of an earlier scan.
+    pub(super) awaits_digest: SortedSet<NodeId>,
     /// Whether a second round of snapshots has to follow. At the start of a cluster all peers connect at once.
     pub(super) needs_rescan: bool,
     /// Whether a round has to precede the time limit.
@@ -41,6 +44,7 @@ impl Node {
         let is_alone = options.discovery == Discovery::Static && self.config.servers == [self.me];
         (options.sticky.sync_first && !is_alone).then(|| SessionSync {
             complete: SortedSet::new(),
+            awaits_digest: SortedSet::new(),
             needs_rescan: life > Incarnation(0),
             needs_last_rescan: life > Incarnation(0),
             until: now.mono + options.recovery(),
@@ -67,7 +71,7 @@ impl Node {
         let Some(sync) = self
             .session_sync
             .as_mut()
-            .filter(|_| module == Module::Sticky)
+            .filter(|sync| module == Module::Sticky && !sync.awaits_digest.contains(&from))
         else {
             return;
         };
@@ -83,6 +87,9 @@ impl Node {
         }
         if std::mem::take(&mut sync.needs_rescan) && listed.len() > 1 {
             sync.complete = SortedSet::new();
+            if self.config.options.digests {
+                sync.awaits_digest.extend(listed.iter().copied());
+            }
             self.request_rescans(&listed, out);
         } else {
             self.session_sync = None;

@@ -56,7 +56,7 @@ pub enum MergeResult {
     Tied,
     /// The record was expired on arrival.
     Expired,
-    /// The key had no record, and the zone is full: this node now differs from the others, and nothing repairs that.
+    /// The key had no record, and the zone is full: this node differs from the others until a scan finds room.
     NoRoom,
 }
 

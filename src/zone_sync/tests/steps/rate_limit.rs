@@ -377,3 +377,40 @@ fn newest_shared_bucket_replaces_local_admissions() {
     node.deliver_on(from(2), live_of(Module::Limit, &[newer]));
     assert_eq!(count_admitted(&mut node), 20);
 }
+
+#[test]
+fn larger_remote_counter_of_recent_admissions_was_restarted() {
+    let counter = |total: u64, recent: u64, excess: u64, after: u64| {
+        let key = counter_key(Key(1), n(2)).0;
+        let record = Record {
+            content: Content::Usage(Usage {
+                total,
+                excess: excess * 1_000,
+                recent,
+            }),
+            ..usage_record(key, 0, 0, 10_000_000 + after)
+        };
+        live_of(Module::Limit, &[record])
+    };
+    let two_lags = Options::in_micros(Options::default().lag() * 2);
+    let old = two_lags + 1;
+    // The total goes from 10 to 15.
+    for (case, recent_before, after, local, recent, excess, admitted) in [
+        ("previous record is not old", 10, two_lags, 0, 15, 14, 16),
+        ("previous record is old", 10, old, 0, 15, 14, 6),
+        ("not all are recent", 10, old, 0, 14, 14, 16),
+        ("at most its own admissions", 10, old, 0, 15, 19, 6),
+        ("added to local admissions", 10, old, 3, 15, 19, 3),
+        ("at most the recorded level", 10, old, 0, 15, 7, 13),
+        ("at least the growth", 10, old, 0, 15, 0, 16),
+        ("earlier admissions are old", 2, two_lags, 0, 15, 14, 6),
+    ] {
+        let mut node = node_after(&[counter(10, recent_before, 0, 0)]);
+        node.set_time(Span::micros(after));
+        for _ in 0..local {
+            node.request(REQUEST);
+        }
+        node.deliver_on(from(2), counter(15, recent, excess, after));
+        assert_eq!(count_admitted(&mut node), admitted, "{case}");
+    }
+}

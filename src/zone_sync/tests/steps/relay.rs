@@ -272,6 +272,18 @@ fn only_the_first_relay_starts_a_scan() {
 }
 
 #[test]
+fn lowest_relay_scans_although_a_higher_one_reports_nothing() {
+    let mut node = second();
+    node.close_stream(stream((3, 2), 1), CloseReason::Reset);
+    node.deliver_on(stream((1, 2), 1), unreachable(&[3]))
+        .assert_frames(
+            "n2/1 kv: digest, ..end
+             n2/1 sessions: digest, ..end
+             n2/1 limits: digest, ..end",
+        );
+}
+
+#[test]
 fn next_relay_starts_a_scan_if_the_first_loses_the_missing_node() {
     let mut node = second();
     node.deliver_on(stream((3, 2), 1), unreachable(&[4]))

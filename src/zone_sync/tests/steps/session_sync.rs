@@ -87,3 +87,39 @@ fn started_node_declines_unknown_sessions_while_no_peer_is_listed() {
     node.deliver_on(from(2), snapshot_end(Module::Sticky));
     node.request(visit(7, 70)).assert_effects(DECLINES);
 }
+
+#[test]
+fn scan_in_progress_does_not_answer_a_rescan() {
+    let mut node = connected(2);
+    node.fire(Timer::AntiEntropy);
+    let rescan = frame_writer(Module::Sticky, Module::VERSION, FrameKind::Rescan).finish();
+    node.deliver_on(to(2), Message::Frame(rescan))
+        .assert_frames("");
+    for frame in [
+        "n1/1 sessions: digest, ..end",
+        "n1/1 sessions: snapshot end",
+    ] {
+        node.deliver_on(to(2), want(Module::Sticky, &[]))
+            .assert_frames(frame);
+    }
+}
+
+#[test]
+fn end_of_an_earlier_scan_does_not_complete_the_second_round() {
+    let mut node = started_with(Options::default());
+    node.process.session_sync.as_mut().unwrap().needs_rescan = true;
+    for peer in [2, 3, 2, 3] {
+        node.deliver_on(from(peer), snapshot_end(Module::Sticky));
+    }
+    node.request(visit(7, 70)).assert_effects(DECLINES);
+    for peer in [2, 3] {
+        let digest = frame_writer(
+            Module::Sticky,
+            Module::VERSION,
+            FrameKind::Digest { after: None },
+        );
+        node.deliver_on(from(peer), Message::Frame(digest.finish()));
+        node.deliver_on(from(peer), snapshot_end(Module::Sticky));
+    }
+    node.request(visit(7, 70)).assert_effects(CREATES);
+}
