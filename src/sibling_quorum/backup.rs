@@ -27,6 +27,11 @@ impl Replica {
             return;
         }
         let Some(copy) = self.durable.copy else {
+            // The primary that has begun the transfer is replaced.
+            if matches!(&self.role, ReplicaRole::Joining(transfer) if transfer.copy.epoch < epoch) {
+                self.role = ReplicaRole::NonMember;
+                self.request_state_transfer(out);
+            }
             return;
         };
         assert!(

@@ -120,6 +120,12 @@ impl Replica {
         }
         if let ReplicaRole::Primary(state) = &mut self.role {
             let waiting = state.subscribers.entry(read.key).or_default();
+            if waiting
+                .iter()
+                .any(|it| it.client == read.client && it.id > read.id)
+            {
+                return;
+            }
             waiting.retain(|other| other.client != read.client);
             waiting.push(read);
         }

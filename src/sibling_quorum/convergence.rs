@@ -43,6 +43,37 @@ pub(super) fn recorded(
     newest.map(|controller| controller.known.clone())
 }
 
+/// Entries that sound members lack, as their primaries know it, less the parts of state transfers that have arrived. One entry
+/// outweighs the parts.
+pub(super) fn backlog(cluster: &impl Cluster<SiblingQuorum>) -> u64 {
+    let of_replica = |replica: &Replica| {
+        let ReplicaRole::Primary(state) = &replica.role else {
+            return 0;
+        };
+        let of_member = |member: &Progress| {
+            let (entries, parts) = match member.member_state {
+                MemberState::StateTransfer { part, .. } => (0, part),
+                MemberState::Replay { upto, .. } => (upto.0, 0),
+                MemberState::Learner | MemberState::Voter => (member.matched.0, 0),
+            };
+            let missing = replica.durable.log.last().seq.0.saturating_sub(entries);
+            (missing << 24).saturating_sub(parts)
+        };
+        state
+            .progress
+            .iter()
+            .filter(|it| cluster.is_sound(it.id))
+            .map(of_member)
+            .sum()
+    };
+    let of_server = |(_, server): (NodeId, &Server)| match server {
+        Server::Node(node) => node.replicas.iter().map(of_replica).sum(),
+        Server::Controller(_) => 0,
+    };
+    let sound = cluster.up().filter(|(id, _)| cluster.is_sound(*id));
+    sound.map(of_server).sum()
+}
+
 /// Checks that all groups have converged.
 ///
 /// # Errors

@@ -481,6 +481,10 @@ impl Mode for SiblingQuorum {
             + options.request_timeout.max * 10
     }
 
+    fn backlog(cluster: &impl Cluster<SiblingQuorum>) -> u64 {
+        convergence::backlog(cluster)
+    }
+
     fn settled(cluster: &impl Cluster<SiblingQuorum>) -> Result<(), String> {
         convergence::check(cluster)
     }

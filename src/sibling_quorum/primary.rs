@@ -97,7 +97,11 @@ impl Replica {
             } => {
                 self.on_state_transfer_ack((from, incarnation), copy, part, out);
             }
-            Payload::Replayed { copy, upto } => self.on_replayed(from, copy, upto, out),
+            Payload::Replayed {
+                copy,
+                upto,
+                is_missing,
+            } => self.on_replayed(from, copy, upto, is_missing, out),
             Payload::Active { copy, at } => self.on_active(now, from, copy, at, out),
             Payload::LeaseRenewed { epoch, renewal } => {
                 self.on_lease_renewed(now, epoch, renewal, out);

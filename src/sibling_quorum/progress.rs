@@ -26,7 +26,7 @@ pub struct Progress {
     pub copy: CopyId,
     /// True if the resend timer is set.
     pub(super) timer_set: bool,
-    /// True if the node has made progress since the timer was set.
+    /// True if the node has made progress, or repeated its answer to a replay, since the timer was set.
     pub(super) recently_active: bool,
 }
 
@@ -131,13 +131,18 @@ impl Progress {
         current
     }
 
-    /// Returns to the last confirmed position, since later messages may be lost.
-    pub(super) fn rewind(&mut self) {
-        self.next = match self.replication {
+    /// First entry of a resend.
+    pub(super) fn first_unconfirmed(&self) -> Seq {
+        match self.replication {
             // The logs' common position is still unknown: probe at the same position again.
             ReplicationState::Probe { .. } => self.next,
             ReplicationState::Replicate(_) => self.matched.next(),
-        };
+        }
+    }
+
+    /// Returns to the last confirmed position, since later messages may be lost.
+    pub(super) fn rewind(&mut self) {
+        self.next = self.first_unconfirmed();
         self.replication = ReplicationState::Probe { waiting: false };
     }
 }

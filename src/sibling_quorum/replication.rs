@@ -1,5 +1,6 @@
 //! Replication from the primary to its backups: entries, heartbeats, confirmations and resends.
 
+use netsplit::process::Size;
 use netsplit::{NodeId, Now, Outbox};
 
 use super::SiblingQuorum;
@@ -10,6 +11,10 @@ use super::message::{GroupId, Message, Payload, Timer};
 use super::options::Options;
 use super::progress::{MemberState, Progress, ReplicationState};
 use super::replica::{Replica, ReplicaRole};
+
+/// Most bytes of entries that the timer resends. More may still be in transit, and their copies would fill a slow link.
+/// The timer then sends a message without entries, whose response shows a loss. That costs a round trip.
+const RESEND_BYTES: usize = 16 * 1024;
 
 /// Sends entries of the primary's log.
 struct Sender<'a> {
@@ -229,8 +234,14 @@ impl Replica {
         let Options {
             resend_min,
             resend_max,
+            batch,
             ..
         } = self.config.options;
+        let is_small = |first: Seq, next: Seq| {
+            let count = batch.max((next.0 - first.0) as usize);
+            let entries = self.durable.log.slice(first, count).iter();
+            entries.map(Size::size).sum::<usize>() <= RESEND_BYTES
+        };
         let last = self.durable.log.last().seq;
         let ReplicaRole::Primary(state) = &mut self.role else {
             return;
@@ -251,14 +262,15 @@ impl Replica {
             }
             MemberState::Voter | MemberState::Learner => {
                 if one.matched < last || one.is_probing() {
-                    if !one.recently_active {
+                    let is_silent = !one.recently_active;
+                    if is_silent && is_small(one.first_unconfirmed(), one.next) {
                         one.rewind();
                     }
                     if is_lost {
                         let payload = Payload::CheckCopy(one.copy);
                         self.send(node, payload, out);
                     }
-                    self.replicate_to(node, out);
+                    self.replicate(|one| one.id == node, is_silent, None, out);
                     self.arm_resend(node, out);
                 }
             }
@@ -266,7 +278,14 @@ impl Replica {
                 self.start_state_transfer(node, out);
             }
             MemberState::StateTransfer { .. } => self.send_part(node, out),
-            MemberState::Replay { .. } => self.send_replay(node, out),
+            MemberState::Replay { upto, .. } => {
+                let batch = if is_small(upto.next(), upto.next()) {
+                    batch
+                } else {
+                    0
+                };
+                self.send_replay(node, batch, out);
+            }
         }
     }
 }

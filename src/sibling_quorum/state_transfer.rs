@@ -21,7 +21,7 @@ use super::events::Event;
 use super::group_config::CopyId;
 use super::log::{Command, Entries, Log, Position, Seq};
 use super::message::{Payload, Timer};
-use super::progress::MemberState;
+use super::progress::{MemberState, ReplicationState};
 use super::replica::{Replica, ReplicaRole};
 use super::state_machine::{Resources, StateMachine};
 use super::storage::Record;
@@ -30,7 +30,7 @@ use super::storage::Record;
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct StateTransferReceiver {
     /// Id of the copy that is transferred.
-    copy: CopyId,
+    pub(super) copy: CopyId,
     /// Number of the next part.
     next_part: u64,
     /// Resources received so far.
@@ -39,7 +39,7 @@ pub struct StateTransferReceiver {
     pub(super) parts: Vec<(Key, Seq)>,
     /// Log position at which there were no resources behind the last key; none until the last part has arrived.
     pub(super) end_as_of: Option<Seq>,
-    /// True if a part or a replay was received since [`StateTransferReceiver::take_recently_active`].
+    /// True if a part or the next replay was received since [`StateTransferReceiver::take_recently_active`].
     recently_active: bool,
     /// Position up to which updates are replayed; none before the first replay.
     replayed: Option<Seq>,
@@ -74,7 +74,7 @@ impl StateTransferReceiver {
         self.end_as_of.map(|end| parts.fold(end, Seq::min))
     }
 
-    /// Returns whether the transfer has made progress since the previous call.
+    /// Returns whether a part or the next replay was received since the previous call.
     pub(super) fn take_recently_active(&mut self) -> bool {
         std::mem::take(&mut self.recently_active)
     }
@@ -205,11 +205,16 @@ impl Replica {
         let upto = if replays_all { *replay_from } else { accepted };
         receiver.member_state = MemberState::Replay { upto, incarnation };
         out.note(Event::ReplaysLog(from));
-        self.send_replay(from, out);
+        self.send_replay(from, self.config.options.batch, out);
     }
 
-    /// Sends the updates that a joining node has not executed. With the last of them the node may become active.
-    pub(super) fn send_replay(&mut self, node: NodeId, out: &mut Outbox<SiblingQuorum>) {
+    /// Sends up to `batch` updates that a joining node has not executed. With the last of them the node may become active.
+    pub(super) fn send_replay(
+        &mut self,
+        node: NodeId,
+        batch: usize,
+        out: &mut Outbox<SiblingQuorum>,
+    ) {
         let (accepted, needs_replay) = (self.accepted, self.rules().replay_before_active);
         let ReplicaRole::Primary(state) = &mut self.role else {
             return;
@@ -219,11 +224,7 @@ impl Replica {
         let Some((copy, MemberState::Replay { upto, incarnation })) = receiver else {
             return;
         };
-        let limit = self
-            .config
-            .options
-            .batch
-            .min((accepted.0 - upto.0) as usize);
+        let limit = batch.min((accepted.0 - upto.0) as usize);
         let entries = Entries::from(self.durable.log.slice(upto.next(), limit));
         let is_complete = upto.0 + entries.len() as u64 == accepted.0 || !needs_replay;
         let prev = upto;
@@ -251,6 +252,7 @@ impl Replica {
         from: NodeId,
         copy: CopyId,
         upto: Seq,
+        is_missing: bool,
         out: &mut Outbox<SiblingQuorum>,
     ) {
         let accepted = self.accepted;
@@ -266,9 +268,9 @@ impl Replica {
             && upto <= accepted
         {
             let has_advanced = std::mem::replace(known, upto) < upto;
-            receiver.recently_active = true;
-            if has_advanced && upto < accepted {
-                self.send_replay(from, out);
+            receiver.recently_active |= !is_missing;
+            if (has_advanced || is_missing) && upto < accepted {
+                self.send_replay(from, self.config.options.batch, out);
             }
         }
     }
@@ -295,8 +297,9 @@ impl Replica {
             return;
         }
         receiver.member_state = MemberState::Learner;
+        // Messages to its former copy no longer fill the window.
+        receiver.replication = ReplicationState::Probe { waiting: false };
         receiver.confirm(at.seq);
-        receiver.next = at.seq.next();
         self.replicate_to(from, out);
         self.advance(now, out);
     }
@@ -330,6 +333,10 @@ impl Replica {
         if is_replay && self.durable.copy == Some(copy) {
             return self.repeat_active(from, copy, out);
         }
+        let probed = match &payload {
+            Payload::Replay { prev, entries, .. } if entries.is_empty() => Some(*prev),
+            _ => None,
+        };
         match payload {
             Payload::StateTransfer {
                 part,
@@ -354,7 +361,11 @@ impl Replica {
             return;
         }
         let ack = match (transfer.replayed, transfer.next_part.checked_sub(1)) {
-            (Some(upto), _) if is_replay => Payload::Replayed { copy, upto },
+            (Some(upto), _) if is_replay => Payload::Replayed {
+                copy,
+                upto,
+                is_missing: probed == Some(upto),
+            },
             (_, Some(part)) if !is_replay => Payload::StateTransferAck {
                 copy,
                 part,
@@ -369,8 +380,12 @@ impl Replica {
     /// take this node for lost.
     fn repeat_active(&mut self, to: NodeId, copy: CopyId, out: &mut Outbox<SiblingQuorum>) {
         let at = self.durable.log.base();
-        let upto = at.seq;
-        self.send_unflushed(to, Payload::Replayed { copy, upto }, out);
+        let replayed = Payload::Replayed {
+            copy,
+            upto: at.seq,
+            is_missing: false,
+        };
+        self.send_unflushed(to, replayed, out);
         self.send(to, Payload::Active { copy, at }, out);
     }
 

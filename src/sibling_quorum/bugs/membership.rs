@@ -41,7 +41,12 @@ pub(super) fn ignores_new_quorum(server: &mut Server, now: Now, input: In, out: 
 pub(super) fn waits_for_failed_transfer(server: &mut Server, now: Now, input: In, out: &mut Out) {
     let group = match &input {
         Input::Fired(Timer::RequestStateTransfer(group)) => Some(*group),
-        Input::Delivered(_, message) if matches!(message.payload, Payload::CheckCopy(_)) => {
+        Input::Delivered(_, message)
+            if matches!(
+                message.payload,
+                Payload::CheckCopy(_) | Payload::Replicate { .. }
+            ) =>
+        {
             Some(message.group)
         }
         _ => None,

@@ -153,15 +153,24 @@ fn replay_sends_batches_one_after_another() {
         "note replays log to m3
          send m3: g0 replay after 1: c1/1 put k7=v1",
     );
-    let replayed = || {
+    let replayed = |is_missing| {
         let (copy, upto) = (copy(1, 1), Seq(2));
-        Payload::Replayed { copy, upto }
+        Payload::Replayed {
+            copy,
+            upto,
+            is_missing,
+        }
     };
-    primary.receive(m(3), replayed()).assert_effects(
+    primary.receive(m(3), replayed(false)).assert_effects(
         "send m3: g0 replay after 2: c1/2 put k7=v2
          send m3: g0 activate at 3@1",
     );
-    primary.receive(m(3), replayed()).assert_effects("");
+    primary.receive(m(3), replayed(false)).assert_effects("");
+    // A batch that is known to be lost is repeated.
+    primary.receive(m(3), replayed(true)).assert_effects(
+        "send m3: g0 replay after 2: c1/2 put k7=v2
+         send m3: g0 activate at 3@1",
+    );
 }
 
 /// `m1` with the backup `m2`, and `m3`, which has received all parts of a state transfer. One update was accepted since.

@@ -150,6 +150,20 @@ fn subscriber_is_notified_of_the_next_accepted_update() {
 }
 
 #[test]
+fn late_watch_does_not_replace_a_newer_one() {
+    let mut primary = serving(1);
+    for number in [2, 1] {
+        primary.receive(c(2), request_with_token(1, number, Request::Watch(Key(7))));
+    }
+    primary.receive(c(1), request(1, put(7, 70)));
+    primary.flushed(2);
+    primary.receive(m(2), confirmed(1, 2, 1)).assert_effects(
+        "send c1 past flush: g0 response 1: written @2
+         send c2 past flush: g0 response 2: found v70 @2",
+    );
+}
+
+#[test]
 fn subscriber_gets_an_unseen_update_at_once() {
     let mut primary = serving(1);
     primary.receive(c(1), request(1, put(7, 70)));
