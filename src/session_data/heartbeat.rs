@@ -31,10 +31,8 @@ pub struct Heartbeats {
     last_in_turn: usize,
     /// Whether the last heartbeat was answered.
     answered: bool,
-    /// Number of heartbeats since the last response of a leader.
-    unacknowledged: u64,
-    /// Whether no leader has responded to the heartbeats of a whole lease, at any time.
-    has_missed_leader: bool,
+    /// Number of hints followed since the search last moved, or a leader responded.
+    hints: usize,
     /// Whether the server is about to stop, so that the meta leader takes it off the list.
     pub is_stopping: bool,
     /// Highest term seen.
@@ -57,8 +55,7 @@ impl Heartbeats {
             last_in_turn: leader,
             metas,
             answered: true,
-            unacknowledged: 0,
-            has_missed_leader: false,
+            hints: 0,
             is_stopping: false,
             term: 0,
             table: Arc::default(),
@@ -66,19 +63,12 @@ impl Heartbeats {
         }
     }
 
-    /// Whether the first slot table is still expected.
-    pub fn awaits_table(&self) -> bool {
-        self.table.slots.is_empty() && !self.has_missed_leader
-    }
-
     /// Sends a heartbeat and sets the timer of the next one.
     pub fn send(&mut self, migrating: u32, options: &Options, out: &mut Outbox<SessionData>) {
         if !self.answered {
             self.last_in_turn = (self.last_in_turn + 1) % self.metas.len();
-            self.leader = self.last_in_turn;
+            (self.leader, self.hints) = (self.last_in_turn, 0);
         }
-        self.unacknowledged += 1;
-        self.has_missed_leader |= options.meta.heartbeat * self.unacknowledged > options.meta.lease;
         let is_answered = std::mem::take(&mut self.answered);
         out.arm(Timer::Heartbeat, options.meta.heartbeat);
         // A leader of a later term than the table's may not know the table.
@@ -103,7 +93,7 @@ impl Heartbeats {
         server_list: Option<Arc<ServerList>>,
     ) -> Updates {
         self.answered = true;
-        (self.last_in_turn, self.unacknowledged) = (self.leader, 0);
+        (self.last_in_turn, self.hints) = (self.leader, 0);
         if term < self.term {
             return Updates::default();
         }
@@ -122,8 +112,8 @@ impl Heartbeats {
         updates
     }
 
-    /// Handles the response of a meta server that does not lead. If it knows no leader, the next heartbeat goes to the next
-    /// meta server.
+    /// Handles the response of a meta server that does not lead. If it knows no leader, or the hints go in a circle, the next
+    /// heartbeat goes to the next meta server.
     pub fn on_leader(
         &mut self,
         leader: Option<NodeId>,
@@ -131,7 +121,10 @@ impl Heartbeats {
         out: &mut Outbox<SessionData>,
     ) {
         let position = leader.and_then(|leader| self.metas.iter().position(|id| *id == leader));
-        if let Some(position) = position.filter(|position| *position != self.leader) {
+        if let Some(position) = position.filter(|position| *position != self.leader)
+            && self.hints < self.metas.len()
+        {
+            self.hints += 1;
             self.leader = position;
             self.answered = true;
             // Soon, but not at once: if two meta servers take each other for the leader, heartbeats would go back and forth

@@ -92,7 +92,8 @@
 //!   this takes a tenth of the messages of the real design when nothing changes (`reports/session_data.md`).
 //! - A session server that has compared with the leader of a slot ignores earlier leaders: an old one could show data that
 //!   the new one does not have. After a restart it compares with none until it has a table of the meta leader's term.
-//!   If no meta leader responds for a lease, it serves without one, and may then follow a deposed leader.
+//!   So it answers no first read during a warm-up. If no meta leader responds for a lease, or the first one falls silent for
+//!   a lease, it serves without a table, and may then follow a deposed leader.
 #![doc = include_str!("conformance.md")]
 
 pub mod anti_entropy;

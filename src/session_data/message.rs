@@ -330,6 +330,8 @@ pub enum Timer {
     OperationTimeout,
     /// Session or data server: sends a heartbeat.
     Heartbeat,
+    /// A session server stops waiting for its first slot table.
+    TableWait,
     /// Ends a call that was not answered.
     CallTimeout(CallId),
     /// Sends a batch or a notification again.

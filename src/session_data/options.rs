@@ -98,7 +98,8 @@ pub struct Session {
     pub push_timeout: Span,
     /// Number of times that a push is sent again. After that the next scan repeats it. Default 3.
     pub push_retries: u32,
-    /// Capacity of the queue of pushes. Default 10000.
+    /// Capacity of the queue of pushes. If it is below the number of subscriptions, steady changes starve the last subscribers.
+    /// Default 10000.
     pub pushes: usize,
     /// Time without keep-alives after which the accepting side closes a connection. Default 45s; 90s in version 5.
     pub idle: Span,

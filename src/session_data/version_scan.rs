@@ -63,7 +63,7 @@ pub(super) trait VersionScan: SubscriptionServer {
         self.request_versions(&slots, digest_first, out);
         let (subscriptions, calls, _) = self.parts();
         for key in subscriptions.outdated_services(calls) {
-            self.enqueue_pushes(key, out);
+            self.enqueue_pushes(key, None, out);
         }
     }
 

@@ -3,6 +3,7 @@
 pub(super) mod calls;
 mod publish;
 pub mod push;
+mod table_wait;
 
 use std::sync::Arc;
 
@@ -13,6 +14,7 @@ use netsplit::{NodeId, Now, Outbox, SortedMap, StreamId, Time};
 
 pub use self::calls::PendingCall;
 use self::push::{SubscriptionServer, Subscriptions};
+use self::table_wait::TableWait;
 use super::SessionData;
 use super::anti_entropy::respond::{
     DiffRequest, SessionSlot, SlotContents, diff, differing_services,
@@ -34,6 +36,7 @@ pub struct Session {
     pub(super) me: ProcessId,
     pub(super) config: Arc<Config<SessionData>>,
     pub(super) heartbeats: Heartbeats,
+    table_wait: TableWait,
     /// Registrations of the connected clients.
     pub publishers: PublisherStore,
     /// Client connections, each with the monotonic time of its last message.
@@ -86,6 +89,7 @@ impl Session {
             me,
             config: Arc::clone(config),
             heartbeats: Heartbeats::new(me, config),
+            table_wait: TableWait::begin(&config.options, out),
             publishers: PublisherStore::new(options.rules.digest, options.slots),
             clients: SortedMap::new(),
             connections: DataConnections::default(),
@@ -172,6 +176,11 @@ impl Session {
                     self.config.options.rules.fence && self.heartbeats.table.slots.is_empty();
                 let table = table.filter(|table| !is_first || table.epoch.term == term);
                 let updates = self.heartbeats.on_ack(term, table, server_list);
+                if self.heartbeats.table.slots.is_empty() {
+                    self.table_wait.prolong(term, &self.config.options, out);
+                } else {
+                    self.table_wait = TableWait::Ended;
+                }
                 if updates.server_list {
                     let data = &self.heartbeats.server_list.data;
                     self.connections
@@ -344,6 +353,7 @@ impl Session {
         let options = Arc::clone(&self.config);
         let options = &options.options;
         match timer {
+            Timer::TableWait => self.table_wait = TableWait::Ended,
             Timer::Heartbeat => self.heartbeats.send(0, options, out),
             Timer::Sweep => self.sweep(now, out),
             Timer::Scan => self.scan(out),

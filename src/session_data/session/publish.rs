@@ -182,7 +182,7 @@ impl Session {
     /// otherwise serve newer content than the new leader starts with.
     pub(super) fn may_compare(&self, from: NodeId, slot: SlotId) -> bool {
         let leader = self.address(slot).map(|(leader, _)| leader);
-        leader.map_or(!self.heartbeats.awaits_table(), |leader| leader == from)
+        leader.map_or(!self.table_wait.is_active(), |leader| leader == from)
             || !self.config.options.rules.fence
     }
 
@@ -195,7 +195,7 @@ impl Session {
     ) -> bool {
         let fence = self.config.options.rules.fence;
         // Its former incarnation may have compared with a later leader.
-        if fence && self.heartbeats.awaits_table() {
+        if fence && self.table_wait.is_active() {
             return false;
         }
         let compared = self.compared.get(&slot);

@@ -215,7 +215,7 @@ pub(in super::super) trait SubscriptionServer {
         service.subscribers.insert(connection, shown);
         subscriptions.slot_versions.discard(slot);
         if service.datum.is_some() {
-            self.enqueue_pushes(key, out);
+            self.enqueue_pushes(key, Some(connection), out);
             // Scans report the newest version that any subscriber has seen, also at another server. So this server has to fetch it
             // for the others.
             if let Some(shown) = shown {
@@ -317,12 +317,12 @@ pub(in super::super) trait SubscriptionServer {
         if service.version().is_none_or(|known| known < datum.version) {
             service.datum = Some(Arc::clone(&datum));
             subscriptions.last_fetched = Some(datum);
-            self.enqueue_pushes(key, out);
+            self.enqueue_pushes(key, None, out);
         }
     }
 
-    /// Queues a push to each subscriber that lacks the newest version.
-    fn enqueue_pushes(&mut self, key: Key, out: &mut Outbox<SessionData>) {
+    /// Queues a push to each subscriber that lacks the newest version, or `only` to one of them.
+    fn enqueue_pushes(&mut self, key: Key, only: Option<StreamId>, out: &mut Outbox<SessionData>) {
         let (subscriptions, _, options) = self.parts();
         let Subscriptions {
             services,
@@ -339,6 +339,7 @@ pub(in super::super) trait SubscriptionServer {
         for (connection, _) in service
             .subscribers
             .iter()
+            .filter(|(to, _)| only.is_none_or(|it| it == **to))
             .filter(|(_, acknowledged)| is_outdated(acknowledged))
         {
             let push = PendingPush {

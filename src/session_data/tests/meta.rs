@@ -323,3 +323,19 @@ fn slots_of_stopping_data_server_are_given_away_at_once() {
     run_for(&mut server, 1, &[process(first, 1), process(second, 0)]);
     assert!(leader_term(&server).server_list.data.contains_key(&first));
 }
+
+#[test]
+fn search_for_the_leader_leaves_a_circle_of_hints() {
+    let [m2, m3] = [2, 3].map(|number| NodeId::new('m', number));
+    let mut config = super::config(|_| {});
+    config.servers.extend([m2, m3]);
+    let mut session = TestNode::<Server>::boot_among(config, S1, &[]).0;
+    let mut asked = m2;
+    for expected in [M1, m2, M1, m3] {
+        let hint = if asked == M1 { m2 } else { M1 };
+        session.deliver(asked, Message::Leader(Some(hint)));
+        let output = session.fire(Timer::Heartbeat);
+        asked = output.messages().next().expect("a heartbeat").0;
+        assert_eq!(asked, expected);
+    }
+}

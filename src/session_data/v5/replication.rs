@@ -170,12 +170,18 @@ impl V5Data {
         } else if self.reports.not_ready.insert(from) {
             self.report(from, out);
         }
-        if self.pull_newer(from, services, out) {
-            return;
+        if !self.pull_newer(from, services, out) {
+            out.send(from, Message::V5(V5Message::Reported(call)));
         }
-        out.send(from, Message::V5(V5Message::Reported(call)));
-        self.reports.processed.insert(from);
-        self.accept_writes_if_reported(out);
+        // Services of other first owners may change between any two reports, so any copy of them is enough.
+        let is_missing = |(service, version): &(Key, Version)| {
+            let mine = self.store.version(*service);
+            *version > mine && (self.owns(*service) || mine == Version::default())
+        };
+        if !services.iter().any(is_missing) {
+            self.reports.processed.insert(from);
+            self.accept_writes_if_reported(out);
+        }
     }
 
     /// Starts to accept writes once all data servers on the list have reported. Before that, services may be missing.
