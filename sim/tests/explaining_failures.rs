@@ -107,3 +107,58 @@ fn explore_keeps_the_scenario_of_another_bug() {
         assert!(kept.contains(bug), "{kept}");
     }
 }
+
+const REGISTRY: &str = "mode = 'session_data'\nnodes = { session = 2, data = 2, meta = 1 }\nseeds = '0..1'\n\
+                        duration = '30s'\nworkload = { clients = 3, rate = '15/s', mix = { look = 1, publish = 2 } }\n";
+
+#[test]
+fn replay_prints_a_table_of_gauges_for_each_class() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let text = printed(folder.path(), REGISTRY, "replay a.toml");
+    let tables = text.split(" at the end ").skip(1);
+    let first_gauges: Vec<_> = tables
+        .filter_map(|it| it.split_whitespace().next())
+        .collect();
+    assert_eq!(first_gauges[..2], ["clients", "led"], "{text}");
+}
+
+#[test]
+fn run_says_if_the_fault_phase_had_no_service() {
+    let folder = tempfile::tempdir().expect("a folder");
+    for (scenario, is_said) in [(REGISTRY, true), (RAFT, false)] {
+        let text = printed(folder.path(), scenario, "run a.toml");
+        assert_eq!(text.contains("raise `duration`"), is_said, "{text}");
+    }
+}
+
+#[test]
+fn outage_leaves_out_only_the_time_without_running_clients() {
+    let folder = tempfile::tempdir().expect("a folder");
+    for (fault, seconds) in [
+        (
+            "at = '3s', every = '1s', for = '1ms', pause = 'clients'",
+            12,
+        ),
+        ("at = '3s', for = '2s', pause = 'clients'", 10),
+        ("at = '3s', for = '2s', pause = 'c1'", 12),
+        ("at = '13.5s', for = '10s', pause = 'clients'", 11),
+        ("at = '13.5s', for = '10s', crash = 'clients'", 11),
+    ] {
+        let faults =
+            format!("fault = [{{ at = '2s', for = '12s', crash = 'all' }}, {{ {fault} }}]");
+        let scenario = RAFT.replace("'5s'", "'25s'") + &faults;
+        let text = printed(folder.path(), &scenario, "replay a.toml");
+        let expected = format!("no operation succeeded for {seconds}.");
+        assert!(text.contains(&expected), "{fault}: {text}");
+    }
+}
+
+#[test]
+fn registration_of_a_crashed_client_is_missing_from_no_answer() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let scenario = "mode = 'session_data'\nnodes = { session = 1, data = 2, meta = 1 }\nseeds = '0..1'\nduration = '120s'\n\
+                    workload = { clients = 2, rate = '20/s', keys = 1, mix = { look = 1 } }\n\
+                    fault = [{ at = '60s', for = '1s', crash = 'c1' }]\nstep = [{ at = '40s', do = 'publish k0', client = 'c1' }]";
+    let text = printed(folder.path(), scenario, "replay a.toml");
+    assert!(text.contains("lacked a write acknowledged 1."), "{text}");
+}

@@ -178,3 +178,25 @@ fn characters_that_look_like_others_are_named() {
         ]
     );
 }
+
+#[test]
+fn help_fits_the_mode() {
+    let top = "mode = 'sibling_quorum'\nnodes = { managing = 4, controllers = 3 }\nseeds = '0..1'\nduration = '5s'";
+    for (line, end) in [
+        ("options.fence = false", "write it under [options.rules]"),
+        ("options.rules.heartbeat = '1s'", "write it under [options]"),
+        (
+            "fault = [{ at = '1s', for = '1s', crash = 'n1' }]",
+            "m1, l1, c1",
+        ),
+        (
+            "fault = [{ at = '1s', for = '1s', crash = [] }]",
+            "\"primary\"",
+        ),
+    ] {
+        let source = Source::new("bad.toml", format!("{top}\n{line}{REST}"));
+        let problem = modes::read(&modes::SHIPPED, &source).err().expect(line);
+        let help = Diagnostic::help(&problem).expect(line).to_string();
+        assert!(help.ends_with(end), "{line}: {help}");
+    }
+}

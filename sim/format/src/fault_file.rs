@@ -186,7 +186,7 @@ pub struct FaultFile {
 #[derive(Deserialize, JsonSchema)]
 #[serde(
     deny_unknown_fields,
-    expecting = "a table such as { from = \"leader\", to = \"others\" }"
+    expecting = "a table such as { from = \"any\", to = \"others\" }"
 )]
 #[schemars(rename = "Cut")]
 pub struct CutFile {
@@ -221,7 +221,7 @@ pub struct StallFile {
 #[derive(Deserialize, JsonSchema)]
 #[serde(
     deny_unknown_fields,
-    expecting = "a table such as { from = \"leader\", message = \"KIND\" }"
+    expecting = "a table such as { from = \"any\", message = \"KIND\" }"
 )]
 #[schemars(rename = "Links")]
 pub struct LinksFile {
@@ -240,7 +240,7 @@ pub struct LinksFile {
 #[derive(Deserialize, JsonSchema)]
 #[serde(
     deny_unknown_fields,
-    expecting = "a table such as { from = \"leader\", factor = 10 }"
+    expecting = "a table such as { from = \"any\", factor = 10 }"
 )]
 #[schemars(rename = "SlowLink")]
 pub struct SlowLinkFile {
@@ -293,7 +293,7 @@ pub struct NoiseFile {
 #[derive(Deserialize, JsonSchema)]
 #[serde(
     deny_unknown_fields,
-    expecting = "a table such as { on = \"leader\", factor = 10 }"
+    expecting = "a table such as { on = \"any\", factor = 10 }"
 )]
 #[schemars(rename = "Slow")]
 pub struct SlowFile {
@@ -327,7 +327,7 @@ pub struct RollingFile {
 #[derive(Deserialize, JsonSchema)]
 #[serde(
     deny_unknown_fields,
-    expecting = "a table such as { on = \"leader\", after = \"write\" }"
+    expecting = "a table such as { on = \"any\", after = \"write\" }"
 )]
 #[schemars(rename = "CrashAt")]
 pub struct CrashAtFile {

@@ -30,7 +30,10 @@ pub fn read<M: Mode>(table: Option<Table<'_>>) -> Result<M::Options, ScenarioErr
             .check_is_empty(M::NAME)
             .map(|()| M::Options::default());
     }
-    let options = M::Options::deserialize(table.value()).map_err(|error| table.misread(&error))?;
+    let options = M::Options::deserialize(table.value()).map_err(|error| {
+        let known = serde_json::to_value(M::Options::default()).unwrap_or_default();
+        table.misread(&error, &known)
+    })?;
     table.check_keys(&serde_json::to_value(&options).unwrap_or_default())?;
     M::validate(&options).map_err(|(key, help)| table.refused(key, help))?;
     Ok(options)
@@ -78,8 +81,20 @@ impl<'a> Table<'a> {
         Written::new(&self.written, &self.place)
     }
 
-    fn misread(&self, error: &Error) -> ScenarioError {
-        ScenarioError::from_deserialiser(self.source, &error.to_string(), Some(self.place.take()))
+    /// An error of the deserialiser. If a key is in the wrong table of the options, it names the right ones.
+    fn misread(&self, error: &Error, known: &Value) -> ScenarioError {
+        let place = self.place.take();
+        if let Some((written, options)) = self.written.get_ref().as_table().zip(known.as_object())
+            && let Some((name, at, _)) = unknown_key(written, options)
+            && at == place
+            && let tables = tables_with(name, "options", known)
+            && !tables.is_empty()
+        {
+            let message = format!("`{name}` is not a key here");
+            let help = format!("write it under {}", tables.join(" or "));
+            return ScenarioError::new(self.source, Some(place), message).help(help);
+        }
+        ScenarioError::from_deserialiser(self.source, &error.to_string(), Some(place))
     }
 
     /// Refuses any key, for a mode without options.
@@ -126,6 +141,14 @@ impl<'a> Table<'a> {
         let message = format!("invalid value of the option `{option}`");
         ScenarioError::new(self.source, Some(place), message).help(help)
     }
+}
+
+/// Headers of the tables that have a key, among the table at `path` and those below it.
+fn tables_with(key: &str, path: &str, table: &Value) -> Vec<String> {
+    let own = table.get(key).map(|_| format!("[{path}]"));
+    let below = table.as_object().into_iter().flatten();
+    let below = below.flat_map(|(name, it)| tables_with(key, &format!("{path}.{name}"), it));
+    own.into_iter().chain(below).collect()
 }
 
 /// First unknown key in a table or below it: its name, its position, and the known keys there.

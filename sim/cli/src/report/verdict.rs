@@ -257,16 +257,32 @@ pub fn service(scenario: &dyn Runnable, run: &Run) -> Vec<String> {
 /// Largest number of servers in a table of gauges.
 const SHOWN: usize = 10;
 
-/// Gauges of the servers at the end of a run, a row each; at most the first ten servers.
+/// Gauges of one server.
+type ServerGauges = (netsplit::NodeId, Vec<(&'static str, u64)>);
+
+/// Gauges of the servers at the end of a run: a table for each set of gauges.
 pub fn gauges(run: &Run) -> Vec<String> {
-    let Some((_, first)) = run.gauges.first() else {
+    let names = |(_, gauges): &ServerGauges| Vec::from_iter(gauges.iter().map(|(name, _)| *name));
+    let mut tables: Vec<Vec<&ServerGauges>> = Vec::new();
+    for server in &run.gauges {
+        match tables.iter_mut().find(|it| names(it[0]) == names(server)) {
+            Some(table) => table.push(server),
+            None => tables.push(vec![server]),
+        }
+    }
+    tables.iter().flat_map(|it| gauge_table(it)).collect()
+}
+
+/// Table of servers with the same gauges, a row each.
+fn gauge_table(servers: &[&ServerGauges]) -> Vec<String> {
+    let Some((_, first)) = servers.first() else {
         return Vec::new();
     };
     let mut table = Table::new();
     table.load_style(presets::NOTHING);
     let names = first.iter().map(|(name, _)| name.replace(['_', '.'], " "));
     table.set_header(std::iter::once(" at the end".to_owned()).chain(names));
-    for (id, shown) in run.gauges.iter().take(SHOWN) {
+    for (id, shown) in servers.iter().take(SHOWN) {
         let values = shown.iter().map(|(_, value)| value.to_string());
         table.add_row(std::iter::once(format!(" {id}")).chain(values));
     }

@@ -47,6 +47,7 @@ pub mod ttl;
 pub mod unique_ids;
 mod value_sizes;
 pub mod violation_time;
+mod waiting_clients;
 
 use std::fmt;
 use std::ops::Deref;

@@ -6,6 +6,7 @@ use std::ops::Range;
 use netsplit::{Outcome, Span, Time};
 
 use super::fault_log::FaultLog;
+use super::waiting_clients::WaitingClients;
 use crate::history::Header;
 
 /// Shortest time without a success that counts as an outage, however fast operations are.
@@ -16,7 +17,7 @@ const LATENCIES: u64 = 10;
 /// A time without service.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Outage {
-    /// Duration.
+    /// Duration, without the time in which all waiting clients were paused or down.
     pub lasted: Span,
     /// Beginning: the last success, or the first request after it.
     pub from: Time,
@@ -53,7 +54,16 @@ impl Outages {
         let end = Time::ZERO + phase;
         let mut found = Outages::default();
         let mut total = 0;
-        for mut outage in intervals(operations, faults, silences, end, shortest) {
+        let mut clients = faults.has_absent_clients().then(WaitingClients::default);
+        let mut operations = operations.inspect(|operation| {
+            if let Some(clients) = &mut clients {
+                clients.add(operation, faults);
+            }
+        });
+        for mut outage in intervals(&mut operations, faults, silences, end, shortest) {
+            if let Some(clients) = &clients {
+                outage.lasted = clients.waited(outage.from, outage.from + outage.lasted, faults);
+            }
             outage.lasted = Span::millis(outage.lasted.as_nanos() / 1_000_000);
             if outage.lasted < shortest {
                 continue;

@@ -47,7 +47,12 @@ pub fn measure<M: Mode>(
     let kinds = <M::Message as Kinds>::KINDS.iter().copied();
     Measured {
         latencies,
-        seen: staleness::lags(scenario, &outcomes.history, (from, outcomes.ended)),
+        seen: staleness::lags(
+            scenario,
+            &outcomes.history,
+            &outcomes.log,
+            (from, outcomes.ended),
+        ),
         silent: silent.unwrap_or_default(),
         flushes: outcomes.flushes,
         sent: kinds.zip(outcomes.messages).collect(),

@@ -161,6 +161,8 @@ impl Summary {
         {
             if runs.iter().all(|run| run.served == 0) {
                 self.why.push("no operation succeeds in the fault phase of any seed, so only the recovery is tested".into());
+            } else if runs.iter().all(|run| run.outages.share >= 950) {
+                self.why.push("an outage fills the fault phase of every seed; if the system is still starting then, raise `duration`".into());
             }
             let is_idle = |line: &&usize| rest.iter().all(|run| run.idle_faults.contains(line));
             for line in first.idle_faults.iter().filter(is_idle) {

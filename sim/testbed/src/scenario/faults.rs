@@ -309,7 +309,7 @@ impl Validator<'_> {
             self.mode.name
         );
         Err(self.at(names.span(), message).help(
-            "its processes know each other from the start, so the fault would have no effect",
+            "its processes know each other from the start, so the fault would have no effect; zone_sync looks names up with the option discovery = \"names\"",
         ))
     }
 

@@ -29,6 +29,11 @@ impl Validator<'_> {
         self.mode.servers.iter().filter(move |_| several)
     }
 
+    /// A target of this mode, for examples.
+    fn some_role(&self) -> &'static str {
+        self.mode.roles.first().copied().unwrap_or("any")
+    }
+
     pub(super) fn apart(&self, apart: &Spanned<Apart>) -> Result<Fault, ScenarioError> {
         let place = apart.span();
         match apart.get_ref() {
@@ -50,7 +55,7 @@ impl Validator<'_> {
                 Ok(Fault::ShapedPartition(shape))
             }
             Apart::Groups(groups) if groups.len() < 2 => {
-                let help = "write partition = [\"leader\", \"others\"]";
+                let help = format!("write partition = [\"{}\", \"others\"]", self.some_role());
                 Err(self
                     .at(place, "a partition needs two groups or more")
                     .help(help))
@@ -98,9 +103,10 @@ impl Validator<'_> {
     pub(super) fn group(&self, names: &Spanned<Names>) -> Result<Group, ScenarioError> {
         let place = names.span();
         if names.get_ref().0.is_empty() {
-            return Err(self
-                .at(place, "no node is named")
-                .help("name a node or a role, as in \"leader\""));
+            return Err(self.at(place, "no node is named").help(format!(
+                "name a node or a role, as in \"{}\"",
+                self.some_role()
+            )));
         }
         names
             .get_ref()
@@ -127,7 +133,11 @@ impl Validator<'_> {
         if let Some(zone) = self.zones.names.iter().position(|zone| zone == name) {
             return Ok(Target::Zone(zone as u16, name.to_owned()));
         }
-        if name == "any_zone" && !self.zones.names.is_empty() {
+        if name == "any_zone" {
+            if self.zones.names.is_empty() {
+                let help = "write zones = 3 above the first [table]";
+                return Err(self.at(place, "this scenario has no zones").help(help));
+            }
             return Ok(Target::AnyZone(self.zones.names.len() as u16));
         }
         if let Some(node) = self.named(name, &place) {
@@ -136,16 +146,18 @@ impl Validator<'_> {
         let words = WORDS.iter().map(|(word, _)| *word);
         let zones = self.zones.names.iter().map(String::as_str);
         let any_zone = (!self.zones.names.is_empty()).then_some("any_zone");
+        let classes = self.classes().map(|class| class.name);
+        let nodes = self.first_nodes();
         let known = self
             .mode
             .roles
             .iter()
             .copied()
-            .chain(self.classes().map(|class| class.name))
+            .chain(classes.filter(|name| !self.mode.roles.contains(name)))
             .chain(words)
             .chain(zones)
             .chain(any_zone)
-            .chain(["n1", "c1"]);
+            .chain(nodes.iter().map(String::as_str));
         Err(ScenarioError::unknown(
             self.source,
             Some(place),
@@ -155,10 +167,22 @@ impl Validator<'_> {
         ))
     }
 
+    /// Names of the first server of each class, and of the first client.
+    fn first_nodes(&self) -> Vec<String> {
+        let servers = self.servers.iter().copied().filter(|id| id.number() == 1);
+        servers
+            .chain([NodeId::client(1)])
+            .map(|id| id.to_string())
+            .collect()
+    }
+
     /// A node by name.
     pub(super) fn node(&self, name: &str, place: Range<usize>) -> Result<NodeId, ScenarioError> {
-        let unknown =
-            || ScenarioError::unknown(self.source, Some(place.clone()), "node", name, ["n1", "c1"]);
+        let unknown = || {
+            let nodes = self.first_nodes();
+            let known = nodes.iter().map(String::as_str);
+            ScenarioError::unknown(self.source, Some(place.clone()), "node", name, known)
+        };
         self.named(name, &place).unwrap_or_else(|| Err(unknown()))
     }
 

@@ -54,7 +54,7 @@ impl Service {
                 whole,
             ),
             lost,
-            stalest: staleness::oldest(&guarantees, history),
+            stalest: staleness::oldest(&guarantees, history, faults),
         }
     }
 }

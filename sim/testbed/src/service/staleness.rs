@@ -12,6 +12,7 @@ use rustc_hash::FxBuildHasher;
 
 use crate::check::Call;
 use crate::check::append_log::{AppendOutcome, LogHistory};
+use crate::check::fault_log::FaultLog;
 use crate::check::service_registry::{RegistryHistory, RegistryRead};
 use crate::history::History;
 use crate::scenario::Scenario;
@@ -30,12 +31,13 @@ struct KeyHistory {
 pub(crate) fn lags<M: Mode>(
     scenario: &Scenario<M>,
     history: &History<M>,
+    faults: &FaultLog,
     span: (Time, Time),
 ) -> Vec<Span> {
     let mut linearizable = None;
     for guarantee in &M::promises(&scenario.config) {
         // Weaker guarantees of the same mode allow staler reads, so they are measured first.
-        if let Some(keys) = of_weak_reads(guarantee, history, false) {
+        if let Some(keys) = of_weak_reads(guarantee, history, faults, false) {
             return lags_within(keys, span);
         }
         if let Guarantee::Linearizable(view) = guarantee {
@@ -62,13 +64,16 @@ fn lags_within(keys: Vec<KeyHistory>, (from, until): (Time, Time)) -> Vec<Span> 
 fn of_weak_reads<M: Mode>(
     guarantee: &Guarantee<M>,
     history: &History<M>,
+    faults: &FaultLog,
     values_expire: bool,
 ) -> Option<Vec<KeyHistory>> {
     match *guarantee {
         Guarantee::SessionOrder { view, .. } | Guarantee::ReadYourWrites { view, .. } => {
             Some(of_calls(&history.calls(view), values_expire))
         }
-        Guarantee::Registry { view, .. } => Some(of_registry(&history.registry_history(view))),
+        Guarantee::Registry { view, .. } => {
+            Some(of_registry(&history.registry_history(view), faults))
+        }
         Guarantee::Fresh { view, .. } => Some(of_logs(&history.log_history(view))),
         _ => None,
     }
@@ -87,12 +92,13 @@ pub struct StaleAnswer {
 pub(super) fn oldest<M: Mode>(
     guarantees: &[Guarantee<M>],
     history: &History<M>,
+    faults: &FaultLog,
 ) -> Option<StaleAnswer> {
     let expires = |it: &Guarantee<M>| matches!(it, Guarantee::Expires(_));
     let expires = guarantees.iter().any(expires);
     let mut oldest = None;
     for guarantee in guarantees {
-        for key in of_weak_reads(guarantee, history, expires).unwrap_or_default() {
+        for key in of_weak_reads(guarantee, history, faults, expires).unwrap_or_default() {
             oldest = oldest.max(key.oldest_answer());
         }
     }
@@ -155,7 +161,8 @@ fn of_calls(calls: &[Call], values_expire: bool) -> Vec<KeyHistory> {
 }
 
 /// Each client has its own value under each key. A read without it shows the last withdrawal that began before the read ended.
-fn of_registry(history: &RegistryHistory) -> Vec<KeyHistory> {
+/// A crash withdraws all that the client has registered.
+fn of_registry(history: &RegistryHistory, faults: &FaultLog) -> Vec<KeyHistory> {
     // For each publisher also the positions of its withdrawals.
     let mut histories: SortedMap<Key, SortedMap<NodeId, (KeyHistory, Vec<u64>)>> = SortedMap::new();
     let mut orders: HashMap<Value, u64, FxBuildHasher> = HashMap::default();
@@ -188,7 +195,16 @@ fn of_registry(history: &RegistryHistory) -> Vec<KeyHistory> {
                 Some((_, value)) => orders.get(value),
                 None => {
                     let begun = withdrawals.partition_point(|it| *it < read.returned.order);
-                    withdrawals[..begun].last()
+                    let crash = faults
+                        .crashes_in(*client, Time::ZERO, read.returned.at)
+                        .last();
+                    let changes = &history_of_key.changes;
+                    let lost = crash.and_then(|crash| {
+                        changes[..changes.partition_point(|(at, _)| at <= crash)].last()
+                    });
+                    withdrawals[..begun]
+                        .last()
+                        .max(lost.map(|(_, order)| order))
                 }
             };
             history_of_key.add_read(read.invoked.at, order.copied().unwrap_or_default());
@@ -230,6 +246,7 @@ mod tests {
     use netsplit::OpId;
 
     use super::*;
+    use crate::check::fault_log::FaultLog;
     use crate::check::service_registry::RegistryUpdate;
     use crate::history::Moment;
 
@@ -260,7 +277,9 @@ mod tests {
                 returned: second(21),
             }],
         };
-        let oldest = of_registry(&history).pop()?.oldest_answer()?;
+        let oldest = of_registry(&history, &FaultLog::default())
+            .pop()?
+            .oldest_answer()?;
         Some(oldest.age)
     }
 

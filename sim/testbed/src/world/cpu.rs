@@ -107,6 +107,9 @@ impl Environment<'_> {
     /// Pauses a process, or resumes it. On resumption it receives all inputs of the pause at once, in random order.
     pub(super) fn pause(&mut self, nodes: &mut dyn Processes, slot: usize, begin: bool) {
         let machine = &mut self.machines[slot];
+        if machine.id.is_client() {
+            self.log.client_paused(machine.id, begin, self.now);
+        }
         if begin {
             machine.pause_faults += 1;
             if let Some(external) = nodes.external() {
