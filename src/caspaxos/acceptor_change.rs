@@ -61,6 +61,8 @@ pub(super) struct AcceptorRequest {
     expires: Time,
     /// Last sequence number of this server when it arrived. Confirmations up to it may be older than the request.
     after_seq: u64,
+    /// Whether the configuration register has decided it.
+    is_recorded: bool,
 }
 
 /// Step of a coordinator.
@@ -169,6 +171,7 @@ impl Server {
             acceptors,
             expires: now + self.config.options.operation_timeout,
             after_seq,
+            is_recorded: false,
         });
         if self.change.step.is_none() && !self.is_changing() {
             self.begin_step(false, out);
@@ -289,7 +292,7 @@ impl Server {
         if quorum != self.acceptors() {
             let mut requests = self.change.requests.iter();
             match requests.find(|request| request.acceptors == quorum.voters) {
-                Some(request) => self.decide(request.id, Some(quorum), out),
+                Some(request) => self.propose(*request, asked, quorum, out),
                 None => self.begin_step(false, out),
             }
         } else if quorum.is_joint() {
@@ -302,9 +305,35 @@ impl Server {
             });
             out.disarm(Timer::AcceptorChange);
             self.copy_next(out);
+        } else if let Some(request) = self.unrecorded_request(quorum.voters) {
+            self.propose(request, asked, quorum, out);
         } else {
             self.finish(out);
         }
+    }
+
+    /// Proposes the configuration for a request, or asks again if the confirmations of `asked` are older than the request:
+    /// they may hide an epoch that was decided before it.
+    fn propose(
+        &mut self,
+        request: AcceptorRequest,
+        asked: u64,
+        next: Members,
+        out: &mut Outbox<CasPaxos>,
+    ) {
+        if request.after_seq < asked {
+            self.decide(request.id, Some(next), out);
+        } else {
+            self.begin_step(false, out);
+        }
+    }
+
+    /// A request for the present acceptors that still needs an epoch of its own. That epoch fences a change in flight, which
+    /// would otherwise take effect after the response.
+    fn unrecorded_request(&self, present: ServerSet) -> Option<AcceptorRequest> {
+        let mut requests = self.change.requests.iter();
+        let request = requests.find(|it| it.acceptors == present && !it.is_recorded)?;
+        (!self.has_fixed_acceptors()).then_some(*request)
     }
 
     /// Reads the next keys. The read of a key proposes its state again, unless a quorum of the joint configuration, and so a
@@ -370,6 +399,9 @@ impl Server {
 
     /// Adopts the configuration that an answer of the register shows, and goes on with the change that it was for.
     fn on_decided(&mut self, answer: &Answer<Members>, out: &mut Outbox<CasPaxos>) {
+        for request in &mut self.change.requests {
+            request.is_recorded |= request.id == answer.id && answer.made().is_some();
+        }
         let step = self.change.step.take();
         let is_awaited = matches!(&step, Some(ChangeStep::Deciding { id, .. }) if *id == answer.id);
         if !is_awaited {
@@ -392,7 +424,13 @@ impl Server {
                 self.end_request(answer.id, None, out);
             }
             ChangeOutcome::Decided(Decision::Mismatch(..)) => {
-                self.end_request(answer.id, Some(ChangeError::Conflict), out);
+                let voters = self.acceptors().voters;
+                let mut requests = self.change.requests.iter_mut();
+                match requests.find(|it| it.id == answer.id && it.acceptors == voters) {
+                    // The other change has the same result.
+                    Some(request) => request.is_recorded = true,
+                    None => self.end_request(answer.id, Some(ChangeError::Conflict), out),
+                }
                 // The coordinator of the other change goes on with it.
                 if self.is_changing() {
                     return self.watch_change(out);
@@ -429,9 +467,9 @@ impl Server {
     fn finish(&mut self, out: &mut Outbox<CasPaxos>) {
         let voters = self.acceptors().voters;
         let requests = std::mem::take(&mut self.change.requests);
-        let (done, left) = requests.into_iter().partition(|request| {
-            request.acceptors == voters && request.after_seq < self.change.seq
-        });
+        let (done, left) = requests
+            .into_iter()
+            .partition(|request| request.acceptors == voters);
         self.change.requests = left;
         let done: Vec<AcceptorRequest> = done;
         for request in done {

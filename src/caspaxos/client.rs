@@ -21,7 +21,7 @@ pub struct Client {
     life: Incarnation,
     /// Index of the server that receives the next request.
     target: usize,
-    seq: u64,
+    pub(super) seq: u64,
     pending: Option<(OpId, Request)>,
     /// Sequence number of the last request that had a response.
     last_answered: HistoryVariable<u64>,

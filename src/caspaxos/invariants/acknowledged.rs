@@ -23,9 +23,33 @@ pub(super) struct Acknowledged {
     /// For each client and server, the last read that the server has answered with a state that a quorum has on disk. A server
     /// answers a repeated request again, and the client may have taken any of these answers.
     durable_reads: SortedMap<(NodeId, NodeId), (Incarnation, u64)>,
-    /// Last change of the acceptors whose end was checked, by the number of its operator.
-    changes: Vec<Option<(Incarnation, u64)>>,
+    /// Changes of the acceptors, by the number of their operator.
+    changes: Vec<OperatorChanges>,
     operators: RoundRobin,
+}
+
+/// Requests of one operator, as of its last check.
+#[derive(Clone, Copy, Default)]
+struct OperatorChanges {
+    /// Last change whose end was checked.
+    checked: Option<(Incarnation, u64)>,
+    /// Last request.
+    latest: Option<(Incarnation, u64)>,
+    /// An epoch that was settled before that request began.
+    before_latest: Version,
+    /// Newest settled epoch.
+    settled: Version,
+}
+
+impl OperatorChanges {
+    /// An epoch that was settled before the last request, or a later one, began. Earlier epochs cannot be its result.
+    fn settled_before(&self, request: (Incarnation, u64)) -> Version {
+        if Some(request) > self.latest {
+            self.settled
+        } else {
+            self.before_latest
+        }
+    }
 }
 
 impl Acknowledged {
@@ -70,7 +94,7 @@ impl CasPaxosInvariants {
         if self.configurations.have_changed() {
             self.acknowledged
                 .changes
-                .resize(cluster.clients().len(), None);
+                .resize(cluster.clients().len(), OperatorChanges::default());
             for client in self.acknowledged.operators.next(cluster.clients()) {
                 self.finished_change_is_durable(cluster, *client, found);
             }
@@ -168,18 +192,25 @@ impl CasPaxosInvariants {
         id: NodeId,
         found: &mut Vec<InvariantViolation>,
     ) {
-        let change = cluster.client(id).and_then(|client| client.last_change.0);
-        let Some((seq, acceptors)) = change else {
+        let Some(client) = cluster.client(id) else {
+            return;
+        };
+        let changes = &mut self.acknowledged.changes[id.number() as usize - 1];
+        let (before, latest) = (*changes, (cluster.life(id), client.seq));
+        changes.latest = Some(latest);
+        changes.before_latest = before.settled_before(latest);
+        changes.settled = self.configurations.last_settled();
+        let Some((seq, acceptors)) = client.last_change.0 else {
             return;
         };
         let request = (cluster.life(id), seq);
-        let checked = &mut self.acknowledged.changes[id.number() as usize - 1];
-        if checked.replace(request) == Some(request) {
+        if changes.checked.replace(request) == Some(request) {
             return;
         }
+        let from = before.settled_before(request);
         let lost = lost_disks(cluster);
         let holders = |invariants: &CasPaxosInvariants| {
-            let epoch = invariants.configurations.first_with(acceptors)?;
+            let epoch = invariants.configurations.first_with(acceptors, from)?;
             let has_left = |disk: Option<Version>| disk.unwrap_or(Version(0)) >= epoch;
             let holders = invariants.servers_with(|server| {
                 has_left(
@@ -200,7 +231,7 @@ impl CasPaxosInvariants {
         if !self.holds_on_disk(cluster, found, is_held) {
             let holders = holders(self).unwrap_or_default();
             let evidence = format!(
-                "{id} knows that the acceptors are {acceptors}, but only {holders} have left the old ones on disk"
+                "{id} knows that the acceptors are {acceptors}, but no majority of them has that on disk (found: {holders})"
             );
             found.push(InvariantViolation::new(
                 "finished_change_is_durable",

@@ -32,9 +32,15 @@ impl ConfigurationHistory {
         self.0.len() > 1
     }
 
-    /// Epoch in which these acceptors were first the only ones.
-    pub(super) fn first_with(&self, acceptors: ServerSet) -> Option<Version> {
-        let mut all = self.0.iter();
+    /// Newest epoch that is not joint.
+    pub(super) fn last_settled(&self) -> Version {
+        let last = self.0.iter().rev().find(|(_, its)| !its.is_joint());
+        last.map_or(Version(0), |(epoch, _)| *epoch)
+    }
+
+    /// First epoch, `from` or later, in which these acceptors were the only ones.
+    pub(super) fn first_with(&self, acceptors: ServerSet, from: Version) -> Option<Version> {
+        let mut all = self.0.range(from..);
         let first = all.find(|(_, its)| its.voters == acceptors && !its.is_joint());
         first.map(|(epoch, _)| *epoch)
     }

@@ -274,15 +274,15 @@ fn fewer_acceptors_than_at_first_are_refused() {
 }
 
 #[test]
-fn request_is_not_done_by_an_older_confirmation() {
+fn request_for_the_present_acceptors_is_proposed_before_it_is_done() {
     let mut server = server_of_four(1, &[]);
     server.deliver(c(1), admin_request(1, &[1, 2, 3]));
-    server.deliver(c(2), admin_request(1, &[1, 2, 3]));
-    for (seq, done, other) in [(1, c(1), c(2)), (2, c(2), c(1))] {
-        let output = server.deliver(n(2), confirmed(None, seq, &[]));
-        let told: Vec<_> = output.messages().map(|(to, _)| to).collect();
-        assert!(told.contains(&done) && !told.contains(&other), "{output}");
-    }
+    let output = server.deliver(n(2), confirmed(None, 1, &[]));
+    assert!(output.messages().all(|(to, _)| to != c(1)), "{output}");
+    assert!(
+        output.to_string().contains("configuration prepare"),
+        "{output}"
+    );
 }
 
 #[test]

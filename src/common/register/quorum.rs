@@ -24,18 +24,18 @@ impl From<Members> for Acceptors {
 impl<V: Clone + Eq> Register<V> {
     /// Replaces the acceptors. From then on any server may propose, whether it is an acceptor or not.
     ///
-    /// A proposal in progress starts again with a higher ballot, since a ballot is decided by a single set of acceptors. The
-    /// host makes sure of three things: a member takes no message of a member with other acceptors; quorums of successive
+    /// A proposal in progress starts again with a higher ballot, since a ballot is decided by a single configuration. That
+    /// holds for the same acceptors too: this member may have missed others in between.
+    ///
+    /// The host makes sure of three things: a member takes no message of a member with other acceptors; quorums of successive
     /// sets intersect, by a joint set in between; and the new acceptors have each chosen state before the old ones are left.
     #[must_use]
     pub fn set_acceptors(&mut self, acceptors: &Acceptors) -> Vec<Action<V>> {
         let mut actions = Vec::new();
-        if self.acceptors.0 != Some(acceptors.sets) {
-            self.acceptors.0 = Some(acceptors.sets);
-            self.members = Arc::clone(&acceptors.servers);
-            self.propose_again(&mut actions);
-            self.start_next(&mut actions);
-        }
+        self.acceptors.0 = Some(acceptors.sets);
+        self.members = Arc::clone(&acceptors.servers);
+        self.propose_again(&mut actions);
+        self.start_next(&mut actions);
         actions
     }
 
