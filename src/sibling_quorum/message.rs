@@ -136,7 +136,7 @@ pub enum Payload {
         copy: CopyId,
         /// The position.
         upto: Seq,
-        /// True in response to an empty replay at this position: entries that were sent before it have not arrived.
+        /// True in response to an empty replay at this position: no entry that was sent before it has arrived.
         is_missing: bool,
     },
     /// Primary to joining node: the replay is complete. Later entries arrive by `Replicate`.

@@ -51,7 +51,7 @@ pub struct Options {
     /// First delay before entries are resent to a backup that has not confirmed. It doubles each time. A part of a state
     /// transfer that takes longer to cross the link is sent several times. Default 200ms.
     pub resend_min: Span,
-    /// Longest delay before entries are resent. A state transfer starts again if even this delay passes without a response. Its
+    /// Longest delay before entries are resent. A state transfer starts again if even this delay passes without progress. Its
     /// receiver waits up to twice as long for a primary that has failed, unless it hears of a new one. Default 5s.
     pub resend_max: Span,
     /// Maximum number of entries in a message. Default 1024.

@@ -26,7 +26,7 @@ pub struct Progress {
     pub copy: CopyId,
     /// True if the resend timer is set.
     pub(super) timer_set: bool,
-    /// True if the node has made progress, or repeated its answer to a replay, since the timer was set.
+    /// True if the node has made progress, or answered a replay without missing entries, since the timer was set.
     pub(super) recently_active: bool,
 }
 

@@ -268,7 +268,8 @@ impl Replica {
             && upto <= accepted
         {
             let has_advanced = std::mem::replace(known, upto) < upto;
-            receiver.recently_active |= !is_missing;
+            // With nothing to replay, only `Activate` can be missing.
+            receiver.recently_active |= !is_missing || upto == accepted;
             if (has_advanced || is_missing) && upto < accepted {
                 self.send_replay(from, self.config.options.batch, out);
             }
