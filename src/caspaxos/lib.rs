@@ -66,14 +66,16 @@
 //!   The read of that key ends with its newest state at a majority of the new acceptors, and with a promise of theirs that is
 //!   higher than every ballot that a majority of the old acceptors has promised.
 //!
-//! *There is one change at a time*, since the register decides each epoch once: a request that loses the race to other acceptors is
+//! *There is one change at a time*, since the register decides each epoch once: a request that loses to one for other acceptors is
 //! refused, and one at a server that knows of a change waits. The identifier of the request goes into the register, so a retry at
 //! another server does not make the change again. Where the acceptors can change, a request for the present ones takes an epoch too,
 //! and restarts open proposals. A change that is proposed but not decided then loses, or it wins and the request is refused.
 //!
 //! If the coordinator crashes, a server that has seen the joint configuration reads the register after a while and goes on from
-//! there. A request that is not proposed within `operation_timeout` is dropped, as its operator has given it up. Beyond a thousand
-//! keys the time of a change grows with their number, and operators need a longer `retry` and `operation_timeout`.
+//! there. A server drops a request that it has not proposed within `operation_timeout` of its arrival. A retry can arrive just
+//! before its operator gives up, so the change can still follow the request of another operator.
+//!
+//! Beyond a thousand keys the time of a change grows with their number, and operators need a longer `retry` and `operation_timeout`.
 #![doc = include_str!("conformance.md")]
 
 mod acceptor_change;
