@@ -154,6 +154,17 @@ fn outage_leaves_out_only_the_time_without_running_clients() {
 }
 
 #[test]
+fn outage_around_a_pause_is_reported_at_its_end() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let faults = "fault = [{ at = '2s', for = '12s', crash = 'all' }, { at = '3s', for = '6s', pause = 'clients' }]\n\
+                  expect.unavailable = '2s'";
+    let scenario = RAFT.replace("'5s'", "'25s'") + faults;
+    let text = printed(folder.path(), &scenario, "replay a.toml");
+    assert!(text.contains("short_outages at 14."), "{text}");
+    assert!(text.contains("no operation succeeded for 6."), "{text}");
+}
+
+#[test]
 fn registration_of_a_crashed_client_is_missing_from_no_answer() {
     let folder = tempfile::tempdir().expect("a folder");
     let scenario = "mode = 'session_data'\nnodes = { session = 1, data = 2, meta = 1 }\nseeds = '0..1'\nduration = '120s'\n\

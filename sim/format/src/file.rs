@@ -237,7 +237,8 @@ pub struct ExpectFile {
     /// judged. Default true.
     #[schemars(with = "Option<bool>")]
     pub invariants: Option<Spanned<bool>>,
-    /// Longest outage: time in which clients ask, and no operation succeeds. Requests of operators do not count. Default: any.
+    /// Longest outage: time in which clients ask, and no operation succeeds. Operators do not count, nor do clients that are
+    /// paused or down. Default: any.
     #[schemars(with = "Option<Length>")]
     pub unavailable: Option<Span>,
     /// Recovery timeout, if it is to be shorter than the mode's.

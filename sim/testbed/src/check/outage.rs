@@ -21,6 +21,8 @@ pub struct Outage {
     pub lasted: Span,
     /// Beginning: the last success, or the first request after it.
     pub from: Time,
+    /// End.
+    pub until: Time,
 }
 
 /// Outages of a run, without those that began in the recovery phase.
@@ -60,17 +62,24 @@ impl Outages {
                 clients.add(operation, faults);
             }
         });
-        for mut outage in intervals(&mut operations, faults, silences, end, shortest) {
-            if let Some(clients) = &clients {
-                outage.lasted = clients.waited(outage.from, outage.from + outage.lasted, faults);
-            }
-            outage.lasted = Span::millis(outage.lasted.as_nanos() / 1_000_000);
-            if outage.lasted < shortest {
+        for interval in intervals(&mut operations, faults, silences, end, shortest) {
+            let in_millis = |span: Span| Span::millis(span.as_nanos() / 1_000_000);
+            let from = interval.start;
+            let waited = |until: Time| match &clients {
+                Some(clients) => clients.waited(from, until, faults),
+                None => until.since(from),
+            };
+            let lasted = in_millis(waited(interval.end));
+            if lasted < shortest {
                 continue;
             }
-            found.longest = found.longest.max(Some(outage));
-            let until = (outage.from + outage.lasted).min(end);
-            total += until.since(outage.from).as_nanos();
+            let until = from + in_millis(interval.end.since(from));
+            found.longest = found.longest.max(Some(Outage {
+                lasted,
+                from,
+                until,
+            }));
+            total += waited(until.min(end)).as_nanos();
         }
         found.share = total * 1000 / phase.as_nanos().max(1);
         found
@@ -83,7 +92,7 @@ impl Outages {
             "no operation succeeded for {} from {} on, though clients asked (expected: at most {limit})",
             outage.lasted, outage.from
         );
-        Some((outage.from + outage.lasted, evidence))
+        Some((outage.until, evidence))
     }
 }
 
@@ -145,7 +154,7 @@ fn intervals(
     silences: &[Range<Time>],
     end: Time,
     shortest: Span,
-) -> Vec<Outage> {
+) -> Vec<Range<Time>> {
     let (mut open, mut since, mut last, mut found) = (0_u64, None, end, Vec::new());
     // A refused client asks again, so an outage goes on although no operation is open.
     let mut is_refused = false;
@@ -160,8 +169,7 @@ fn intervals(
             && let Some(from) = since
             && let Some(silence) = silences.iter().find(is_between)
         {
-            let lasted = silence.start.max(previous).since(from);
-            found.push(Outage { lasted, from });
+            found.push(from..silence.start.max(previous));
             (since, is_refused) = (None, false);
         }
         previous = at;
@@ -177,18 +185,14 @@ fn intervals(
                 (open, is_refused) = (open - 1, false);
                 let from = since.unwrap_or(at);
                 since = (open > 0).then_some(at);
-                let lasted = at.since(from);
-                if lasted >= shortest {
-                    found.push(Outage { lasted, from });
+                if at.since(from) >= shortest {
+                    found.push(from..at);
                 }
             }
         }
     }
-    found.extend(since.map(|from| Outage {
-        lasted: last.min(faults.run_end()).since(from),
-        from,
-    }));
-    found.retain(|outage| outage.from < end);
+    found.extend(since.map(|from| from..last.min(faults.run_end())));
+    found.retain(|outage| outage.start < end);
     found
 }
 

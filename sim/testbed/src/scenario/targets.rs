@@ -70,7 +70,7 @@ impl Validator<'_> {
                     if side.iter().all(is_taken) {
                         let message =
                             "this side is empty: a node belongs to the first side that names it";
-                        let help = "write partition = [[\"n1\", \"n2\"], \"n3\"]";
+                        let help = "name a node that no earlier side has, or write \"others\"";
                         return Err(self.at(names.span(), message).help(help));
                     }
                     sides.push(side);
