@@ -119,6 +119,9 @@ impl BackupStore {
             Input::Delivered(from, Message::GetBackup) => {
                 out.send(from, Message::Backup(self.newest.clone()));
             }
+            Input::Delivered(from, Message::Marker(marker)) => {
+                out.send(from, Message::MarkerAck(marker));
+            }
             Input::Fired(Timer::Register) => {
                 let actions = self.register.on_alarm();
                 self.carry_out(actions, out);

@@ -18,6 +18,7 @@ use super::log::{AppendResult, Log, Record};
 use super::master::MasterState;
 use super::message::{Message, Timer};
 use super::store::{Entry, State};
+use super::transfers::Transfers;
 use super::worker_ids::WorkerIds;
 
 /// A database.
@@ -42,6 +43,8 @@ pub struct Database {
     pub(super) requests: u64,
     /// Backups that were received for a restore.
     pub(super) backup_search: Option<BackupSearch>,
+    /// Large messages in transit.
+    pub(super) transfers: Transfers,
     /// Position at which missing entries were last asked for.
     gap: Option<LogPosition>,
     /// The state of a master; none at the replica.
@@ -93,6 +96,7 @@ impl Database {
             pending: None,
             requests: 0,
             backup_search: None,
+            transfers: Transfers::default(),
             gap: None,
             master: None,
             last_led: None,
@@ -116,7 +120,10 @@ impl Database {
         });
         match input {
             Input::Delivered(from, message) => self.on_message(now, from, message, out),
-            Input::Fired(Timer::RenewLease) => self.renew_lease(now, out),
+            Input::Fired(Timer::RenewLease) => {
+                self.transfers.repeat_markers(out);
+                self.renew_lease(now, out);
+            }
             Input::Fired(Timer::LeaseRequest) => self.retry_lease_request(out),
             Input::Fired(Timer::RestoreBackup) => self.restore_backup(out),
             Input::Fired(Timer::PullLog) => {
@@ -129,7 +136,7 @@ impl Database {
             }
             Input::Fired(Timer::SendBackup) => {
                 out.arm(Timer::SendBackup, self.config.options.database.backup);
-                self.send_backup(out);
+                self.send_backup(self.backup_stores.clone(), out);
             }
             Input::Failed(error) => {
                 out.note(Event::DiskFailed(error));
@@ -165,6 +172,8 @@ impl Database {
                 version,
                 lease,
             } => self.on_lease_result(now, from, id, made, (version, lease), out),
+            Message::Marker(marker) => out.send(from, Message::MarkerAck(marker)),
+            Message::MarkerAck(marker) => self.on_marker_ack(from, marker, out),
             Message::Backup(backup) => self.on_backup(from, backup),
             message => self.on_master_message(now, from, message, out),
         }
@@ -264,17 +273,6 @@ impl Database {
                 wants_more,
             };
             out.send(self.peer, report);
-        }
-    }
-
-    pub(super) fn send_backup(&self, out: &mut Outbox<StickySession>) {
-        if self.lost_disk {
-            return;
-        }
-        let state = Arc::new(self.log.state.clone());
-        for store in &self.backup_stores {
-            let backup = Message::StoreBackup(self.log.position, Arc::clone(&state));
-            out.send(*store, backup);
         }
     }
 

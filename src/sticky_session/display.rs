@@ -102,6 +102,7 @@ impl Message {
                 write!(f, "{name} {id}: {made}, {lease} {version}")
             }
             Message::BackupStored(position) => write!(f, "{name} {position}"),
+            Message::Marker(marker) | Message::MarkerAck(marker) => write!(f, "{name} {marker}"),
             Message::Backup(Some((position, _))) => write!(f, "{name} at {position}"),
             Message::Backup(None) => write!(f, "{name}: none"),
             _ => f.write_str(name),

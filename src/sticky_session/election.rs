@@ -38,6 +38,8 @@ pub(super) struct PendingChange {
 /// Backups that were received for a restore.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct BackupSearch {
+    /// Epoch of the master that has lost its disk.
+    epoch: u32,
     /// Backup stores that have replied.
     heard: SortedSet<NodeId>,
     newest: Option<(LogPosition, Arc<State>)>,
@@ -176,7 +178,7 @@ impl Database {
         };
         let options = &self.config.options;
         if lease.disk_lost {
-            self.search_backups(out);
+            self.search_backups(lease.epoch, out);
             return false;
         }
         if lease.master == Some(self.me.node) || lease.master.is_none() {
@@ -187,11 +189,14 @@ impl Database {
     }
 
     /// Asks all backup stores for their newest snapshot, and gives them some time to reply.
-    fn search_backups(&mut self, out: &mut Outbox<StickySession>) {
+    fn search_backups(&mut self, epoch: u32, out: &mut Outbox<StickySession>) {
         if self.backup_search.is_some() {
             return;
         }
-        self.backup_search = Some(BackupSearch::default());
+        self.backup_search = Some(BackupSearch {
+            epoch,
+            ..BackupSearch::default()
+        });
         for store in &self.backup_stores {
             out.send(*store, Message::GetBackup);
         }
@@ -199,8 +204,18 @@ impl Database {
         out.arm(Timer::RestoreBackup, answer * 4);
     }
 
+    /// Asks a store again that has acknowledged a marker, but has sent no snapshot before that.
+    pub(super) fn repeat_backup_request(&self, store: NodeId, out: &mut Outbox<StickySession>) {
+        if let Some(search) = &self.backup_search
+            && store != self.peer
+            && !search.heard.contains(&store)
+        {
+            out.send(store, Message::GetBackup);
+        }
+    }
+
     pub(super) fn on_backup(&mut self, store: NodeId, backup: Option<(LogPosition, Arc<State>)>) {
-        let Some(BackupSearch { heard, newest }) = &mut self.backup_search else {
+        let Some(BackupSearch { heard, newest, .. }) = &mut self.backup_search else {
             return;
         };
         heard.insert(store);
@@ -215,19 +230,33 @@ impl Database {
     /// A majority of the backup stores must have replied: then one of them has the last snapshot that a majority stored.
     pub(super) fn restore_backup(&mut self, out: &mut Outbox<StickySession>) {
         let needed = majority(self.backup_stores.len());
-        let search = self.backup_search.take();
-        let Some(BackupSearch { newest, .. }) = search.filter(|it| it.heard.len() >= needed) else {
+        let Some(search) = self.backup_search.take() else {
             return;
         };
-        let Some(observed) = self.lease.as_mut().filter(|it| it.lease.disk_lost) else {
+        let is_lost =
+            |it: &&mut ObservedLease| it.lease.disk_lost && it.lease.epoch == search.epoch;
+        let Some(observed) = self.lease.as_mut().filter(is_lost) else {
             return;
         };
+        if search.heard.len() < needed {
+            // The snapshots may still be in transit.
+            for store in &self.backup_stores {
+                if !search.heard.contains(store) && !self.transfers.is_busy(*store) {
+                    out.send(*store, self.transfers.mark(*store));
+                }
+            }
+            self.backup_search = Some(search);
+            return out.arm(
+                Timer::RestoreBackup,
+                self.config.options.database.answer * 4,
+            );
+        }
         // The next change takes the lease, as if there had been no master, and begins a new timeline.
         observed.lease.master = None;
         observed.lease.disk_lost = false;
         let takes_any = !self.config.options.rules.restore_newest;
         let is_newer = |(position, _): &(LogPosition, _)| *position > self.log.position;
-        if let Some((position, state)) = newest.filter(|it| is_newer(it) || takes_any) {
+        if let Some((position, state)) = search.newest.filter(|it| is_newer(it) || takes_any) {
             out.note(Event::Restores(position));
             self.log.install(position, &state);
             self.log.written = usize::MAX;

@@ -45,6 +45,8 @@
 //! * acknowledged writes of the last moments before a failover, without synchronous commit;
 //! * a session that had no connection for longer than its timeout. Its client is told;
 //! * an equal number of clients at each server;
+//! * reads of a room that takes longer than `client.resend` to cross a link: each retry sends the whole room again;
+//! * a stable master if it reaches only one backup store, and a snapshot takes most of the lease to get there;
 //! * a bound on response times while a fault lasts, or under more load than the machines can bear.
 //!
 //! # Source
@@ -63,7 +65,7 @@
 //! 5. [`store`], the state of the databases, and its [`log`];
 //! 6. [`database`], the replica's part; `election`; [`master`], with `master_requests`, [`replica_status`],
 //!    [`delivery_window`] and [`worker_ids`];
-//! 7. [`master_lease`] and [`backup`];
+//! 7. [`master_lease`], [`backup`] and `transfers`;
 //! 8. [`server`], [`invariants`] with `placements`, [`mode`].
 //!
 //! # Design decisions
@@ -112,6 +114,7 @@ pub mod snowflake;
 pub mod store;
 #[cfg(test)]
 mod tests;
+mod transfers;
 pub mod worker_ids;
 
 pub use mode::StickySession;

@@ -192,7 +192,7 @@ impl Database {
             return;
         };
         master.replica.on_report(incarnation, position, now.mono);
-        if wants_more && position != self.log.position {
+        if wants_more && position != self.log.position && !self.transfers.is_busy(self.peer) {
             let to = incarnation;
             let more = match self.log.after(position) {
                 Some(entries) => Message::LogEntries {
@@ -206,8 +206,12 @@ impl Database {
                     state: Arc::new(self.log.state.clone()),
                 },
             };
+            let marker = self.transfers.marker_for(self.peer, &more);
             // Past the flush, for the same reason as in `append`.
             out.send_past_flush(self.peer, more);
+            if let Some(marker) = marker {
+                out.send_past_flush(self.peer, marker);
+            }
         }
         self.send_replicated(now, out);
     }
@@ -251,10 +255,17 @@ impl Database {
     }
 
     /// Sends a snapshot to the backup stores while replies wait for a second copy of the entries of earlier masters.
-    pub(super) fn back_up_inherited(&self, out: &mut Outbox<StickySession>) {
-        let waits = |master: &MasterState| master.replica.has_only_copy_of_inherited();
-        if self.config.options.database.restore && self.master.as_ref().is_some_and(waits) {
-            self.send_backup(out);
+    pub(super) fn back_up_inherited(&mut self, out: &mut Outbox<StickySession>) {
+        if let Some(master) = &self.master
+            && self.config.options.database.restore
+            && master.replica.has_only_copy_of_inherited()
+        {
+            let mut stores = self.backup_stores.clone();
+            stores.retain(|store| {
+                let lacks_them = master.backups.get(store) < Some(&master.replica.inherited);
+                lacks_them && !self.transfers.is_busy(*store)
+            });
+            self.send_backup(stores, out);
         }
     }
 

@@ -141,6 +141,10 @@ pub enum Message {
     Backup(Option<(LogPosition, Arc<State>)>),
     /// Between backup stores: a message of the register that holds the master's lease.
     LeaseRegister(register::Message<MasterLease>),
+    /// Database to the other one or a backup store: follows a large message, which is not repeated while it may be in transit.
+    Marker(u64),
+    /// To a database: its marker has arrived.
+    MarkerAck(u64),
 }
 
 /// Fields by which a load balancer chooses a server.
@@ -324,6 +328,8 @@ netsplit::kinds! { Message {
     "backup" => Self::Backup(_),
     "lease_register" => Self::LeaseRegister(_),
     "new_timeline" => Self::Downstream(_, Reply::NewTimeline { .. }),
+    "marker" => Self::Marker(_),
+    "marker_ack" => Self::MarkerAck(_),
 } }
 
 /// Timers of all nodes.

@@ -30,6 +30,7 @@ impl Size for Message {
             Message::Miss(..) => 33,
             Message::Fill { posts, .. } => 21 + posts.bytes() as usize,
             Message::Delete(..) => 8,
+            Message::Marker(_) | Message::MarkerAck(_) => 8,
             Message::ReplicaPosition { .. } => 17,
             Message::LogEntries { entries, .. } => 16 + total_size(entries),
             Message::FullState { state, .. } => 16 + state.size(),

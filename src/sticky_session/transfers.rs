@@ -1,0 +1,103 @@
+//! Large messages of a database: snapshots, and backlogs of the log.
+//!
+//! On a slow link such a message is in transit for longer than the timers that repeat it, and its copies would fill the link.
+//! So a small marker follows it. Only the marker is repeated until the receiver acknowledges it: by then the message has
+//! arrived, or it is lost.
+
+use std::sync::Arc;
+
+use netsplit::process::Size;
+use netsplit::{NodeId, Outbox, SortedMap, SortedSet};
+
+use super::StickySession;
+use super::database::Database;
+use super::message::Message;
+
+/// Size up to which a message is repeated without a marker.
+const SMALL_BYTES: usize = 16 * 1024;
+
+/// Transfers of a database.
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
+pub(super) struct Transfers {
+    /// Number of markers so far.
+    markers: u64,
+    /// Marker that each receiver has yet to acknowledge.
+    unacknowledged: SortedMap<NodeId, u64>,
+    /// Backup stores that get a snapshot as soon as their link is free.
+    due_backups: SortedSet<NodeId>,
+}
+
+impl Transfers {
+    /// Returns whether a large message may be in transit between this database and a node.
+    pub(super) fn is_busy(&self, node: NodeId) -> bool {
+        self.unacknowledged.contains_key(&node)
+    }
+
+    /// Returns a new marker for a node, which is busy until it acknowledges that.
+    pub(super) fn mark(&mut self, node: NodeId) -> Message {
+        self.markers += 1;
+        self.unacknowledged.insert(node, self.markers);
+        Message::Marker(self.markers)
+    }
+
+    /// Returns the marker that has to follow a message, if it is large.
+    pub(super) fn marker_for(&mut self, node: NodeId, message: &Message) -> Option<Message> {
+        (message.size() > SMALL_BYTES).then(|| self.mark(node))
+    }
+
+    pub(super) fn repeat_markers(&self, out: &mut Outbox<StickySession>) {
+        for (node, marker) in &self.unacknowledged {
+            out.send(*node, Message::Marker(*marker));
+        }
+    }
+}
+
+impl Database {
+    pub(super) fn on_marker_ack(
+        &mut self,
+        from: NodeId,
+        marker: u64,
+        out: &mut Outbox<StickySession>,
+    ) {
+        if self.transfers.unacknowledged.get(&from) == Some(&marker) {
+            self.transfers.unacknowledged.remove(&from);
+            self.repeat_backup_request(from, out);
+            self.send_backup([], out);
+        }
+    }
+
+    /// Sends a snapshot to these backup stores, and to those that wait for one. Large snapshots leave the link to one store free,
+    /// since the lease is renewed over the same links.
+    pub(super) fn send_backup(
+        &mut self,
+        stores: impl IntoIterator<Item = NodeId>,
+        out: &mut Outbox<StickySession>,
+    ) {
+        if self.lost_disk {
+            return;
+        }
+        let transfers = &mut self.transfers;
+        transfers.due_backups.extend(stores);
+        let all = &self.backup_stores;
+        let mut state = None;
+        // The store of the next lease request comes last.
+        for turn in 1..=all.len() {
+            let store = all[(self.first_store + turn) % all.len()];
+            let free = all.iter().filter(|it| !transfers.is_busy(**it)).count();
+            let is_needed_for_lease = free == 1 && all.len() > 1;
+            if transfers.is_busy(store)
+                || is_needed_for_lease
+                || !transfers.due_backups.remove(&store)
+            {
+                continue;
+            }
+            let state = state.get_or_insert_with(|| Arc::new(self.log.state.clone()));
+            let backup = Message::StoreBackup(self.log.position, Arc::clone(state));
+            let marker = transfers.marker_for(store, &backup);
+            out.send(store, backup);
+            if let Some(marker) = marker {
+                out.send(store, marker);
+            }
+        }
+    }
+}
