@@ -41,6 +41,9 @@
 //! *Not guaranteed:* that a registration is shown at every instant (it may lapse while its session server is unreachable);
 //! that a withdrawn one disappears at once; reads while a slot has no leader, or one that has not compared yet; that a
 //! client keeps its session server, which may fail or be restarted; that clients are spread evenly over session servers.
+//! Nor progress if a link cannot carry the replies to all concurrent fetches within `session.timeout`, or to all comparisons
+//! within `data.timeout`. A late reply is discarded and requested again, so the overload outlasts the restart that caused it
+//! (`weakness/session_data/slow_replies_are_requested_for_ever`).
 //!
 //! *Source:* SOFARegistry's issue 57 ("Improving consistency between SessionServer and DataServer", 2019), and version 6,
 //! which resolved it: a meta leader assigns slots in place of consistent hashing, comparison of slots replaces renewals by

@@ -147,7 +147,7 @@ pub struct NetworkFile {
     /// Bytes that a stream accepts before its receiver has read any. Default 64KiB.
     #[schemars(with = "Option<Size>")]
     pub window: Option<Spanned<String>>,
-    /// Size of a link's queue; a message that does not fit is dropped. Default 4MiB where there is a bandwidth.
+    /// Size of a link's queue; a message that does not fit is dropped, unless the link is idle. Default 4MiB where there is a bandwidth.
     #[schemars(with = "Option<Size>")]
     pub queue: Option<Spanned<String>>,
 }
