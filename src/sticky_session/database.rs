@@ -131,12 +131,13 @@ impl Database {
                     Timer::PullLog,
                     self.config.options.database.replication_interval,
                 );
+                self.transfers.repeat_markers(out);
                 self.gap = None;
                 self.report_position(true, out);
             }
             Input::Fired(Timer::SendBackup) => {
                 out.arm(Timer::SendBackup, self.config.options.database.backup);
-                self.send_backup(self.backup_stores.clone(), out);
+                self.send_periodic_backup(out);
             }
             Input::Failed(error) => {
                 out.note(Event::DiskFailed(error));

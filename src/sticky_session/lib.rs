@@ -46,7 +46,8 @@
 //! * a session that had no connection for longer than its timeout. Its client is told;
 //! * an equal number of clients at each server;
 //! * reads of a room that takes longer than `client.resend` to cross a link: each retry sends the whole room again;
-//! * a stable master if it reaches only one backup store, and a snapshot takes most of the lease to get there;
+//! * a stable master if it reaches only one backup store, and a snapshot takes most of the lease to get there, or if
+//!   snapshots take longer than `database.backup`;
 //! * a bound on response times while a fault lasts, or under more load than the machines can bear.
 //!
 //! # Source

@@ -265,7 +265,7 @@ impl Database {
                 let lacks_them = master.backups.get(store) < Some(&master.replica.inherited);
                 lacks_them && !self.transfers.is_busy(*store)
             });
-            self.send_backup(stores, out);
+            self.send_backup(&stores, out);
         }
     }
 

@@ -7,7 +7,7 @@
 use std::sync::Arc;
 
 use netsplit::process::Size;
-use netsplit::{NodeId, Outbox, SortedMap, SortedSet};
+use netsplit::{NodeId, Outbox, SortedMap};
 
 use super::StickySession;
 use super::database::Database;
@@ -23,14 +23,25 @@ pub(super) struct Transfers {
     markers: u64,
     /// Marker that each receiver has yet to acknowledge.
     unacknowledged: SortedMap<NodeId, u64>,
-    /// Backup stores that get a snapshot as soon as their link is free.
-    due_backups: SortedSet<NodeId>,
+    /// Backup stores that get a snapshot as soon as their link is free, in the order in which they began to wait.
+    due_backups: Vec<NodeId>,
+    /// Number of markers after the last periodic backup.
+    at_last_backup: u64,
+    /// Markers up to this number are older than an interval of backups. Their receivers count as unreachable.
+    stale: u64,
 }
 
 impl Transfers {
     /// Returns whether a large message may be in transit between this database and a node.
     pub(super) fn is_busy(&self, node: NodeId) -> bool {
         self.unacknowledged.contains_key(&node)
+    }
+
+    /// Returns whether one more transfer would leave no link to a backup store for the lease.
+    fn needs_last_link(&self, stores: &[NodeId]) -> bool {
+        let free = stores.iter().filter(|store| !self.is_busy(**store));
+        let is_receiving = |store| self.unacknowledged.get(store) > Some(&self.stale);
+        free.count() == 1 && stores.iter().any(is_receiving)
     }
 
     /// Returns a new marker for a node, which is busy until it acknowledges that.
@@ -62,33 +73,35 @@ impl Database {
         if self.transfers.unacknowledged.get(&from) == Some(&marker) {
             self.transfers.unacknowledged.remove(&from);
             self.repeat_backup_request(from, out);
-            self.send_backup([], out);
+            self.send_backup(&[], out);
         }
+    }
+
+    pub(super) fn send_periodic_backup(&mut self, out: &mut Outbox<StickySession>) {
+        self.transfers.stale = self.transfers.at_last_backup;
+        self.send_backup(&self.backup_stores.clone(), out);
+        self.transfers.at_last_backup = self.transfers.markers;
     }
 
     /// Sends a snapshot to these backup stores, and to those that wait for one. Large snapshots leave the link to one store free,
     /// since the lease is renewed over the same links.
-    pub(super) fn send_backup(
-        &mut self,
-        stores: impl IntoIterator<Item = NodeId>,
-        out: &mut Outbox<StickySession>,
-    ) {
+    pub(super) fn send_backup(&mut self, stores: &[NodeId], out: &mut Outbox<StickySession>) {
         if self.lost_disk {
             return;
         }
         let transfers = &mut self.transfers;
-        transfers.due_backups.extend(stores);
         let all = &self.backup_stores;
-        let mut state = None;
         // The store of the next lease request comes last.
         for turn in 1..=all.len() {
             let store = all[(self.first_store + turn) % all.len()];
-            let free = all.iter().filter(|it| !transfers.is_busy(**it)).count();
-            let is_needed_for_lease = free == 1 && all.len() > 1;
-            if transfers.is_busy(store)
-                || is_needed_for_lease
-                || !transfers.due_backups.remove(&store)
-            {
+            if stores.contains(&store) && !transfers.due_backups.contains(&store) {
+                transfers.due_backups.push(store);
+            }
+        }
+        let mut state = None;
+        for store in std::mem::take(&mut transfers.due_backups) {
+            if transfers.is_busy(store) || transfers.needs_last_link(all) {
+                transfers.due_backups.push(store);
                 continue;
             }
             let state = state.get_or_insert_with(|| Arc::new(self.log.state.clone()));
