@@ -111,7 +111,7 @@ struct RunArgs {
     /// One seed instead of the file's.
     #[arg(long, conflicts_with = "seeds", value_parser = one_seed)]
     seed: Option<u64>,
-    /// A range of seeds instead of the file's, without the last: 0..1000.
+    /// A range of seeds instead of the file's, without the last: 0..1000. A violation that the file expects then fails too.
     #[arg(long, value_parser = scenario_seeds, value_name = "A..B")]
     seeds: Option<Range<u64>>,
     /// Repeat each run in a fresh process, and show the first event that differs, if any.
