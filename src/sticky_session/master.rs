@@ -192,26 +192,8 @@ impl Database {
             return;
         };
         master.replica.on_report(incarnation, position, now.mono);
-        if wants_more && position != self.log.position && !self.transfers.is_busy(self.peer) {
-            let to = incarnation;
-            let more = match self.log.after(position) {
-                Some(entries) => Message::LogEntries {
-                    to,
-                    after: position,
-                    entries,
-                },
-                None => Message::FullState {
-                    to,
-                    position: self.log.position,
-                    state: Arc::new(self.log.state.clone()),
-                },
-            };
-            let marker = self.transfers.marker_for(self.peer, &more);
-            // Past the flush, for the same reason as in `append`.
-            out.send_past_flush(self.peer, more);
-            if let Some(marker) = marker {
-                out.send_past_flush(self.peer, marker);
-            }
+        if wants_more {
+            self.send_backlog(incarnation, position, out);
         }
         self.send_replicated(now, out);
     }

@@ -7,10 +7,11 @@
 use std::sync::Arc;
 
 use netsplit::process::Size;
-use netsplit::{NodeId, Outbox, SortedMap};
+use netsplit::{Incarnation, NodeId, Outbox, SortedMap};
 
 use super::StickySession;
 use super::database::Database;
+use super::ids::LogPosition;
 use super::message::Message;
 
 /// Size up to which a message is repeated without a marker.
@@ -23,6 +24,8 @@ pub(super) struct Transfers {
     markers: u64,
     /// Marker that each receiver has yet to acknowledge.
     unacknowledged: SortedMap<NodeId, u64>,
+    /// Whether the replica has asked for entries while its link was busy. It asks only once for a gap.
+    is_backlog_due: bool,
     /// Backup stores that get a snapshot as soon as their link is free, in the order in which they began to wait.
     due_backups: Vec<NodeId>,
     /// Number of markers after the last periodic backup.
@@ -52,7 +55,7 @@ impl Transfers {
     }
 
     /// Returns the marker that has to follow a message, if it is large.
-    pub(super) fn marker_for(&mut self, node: NodeId, message: &Message) -> Option<Message> {
+    fn marker_for(&mut self, node: NodeId, message: &Message) -> Option<Message> {
         (message.size() > SMALL_BYTES).then(|| self.mark(node))
     }
 
@@ -74,6 +77,42 @@ impl Database {
             self.transfers.unacknowledged.remove(&from);
             self.repeat_backup_request(from, out);
             self.send_backup(&[], out);
+            if from == self.peer
+                && std::mem::take(&mut self.transfers.is_backlog_due)
+                && let Some(master) = &self.master
+            {
+                self.send_backlog(master.replica.incarnation, master.replica.position, out);
+            }
+        }
+    }
+
+    /// Sends the replica what follows its position, as soon as its link is free. Past the flush, for the same reason as in
+    /// `append`.
+    pub(super) fn send_backlog(
+        &mut self,
+        to: Incarnation,
+        after: LogPosition,
+        out: &mut Outbox<StickySession>,
+    ) {
+        if after == self.log.position {
+            return;
+        }
+        if let Some(marker) = self.transfers.unacknowledged.get(&self.peer) {
+            self.transfers.is_backlog_due = true;
+            return out.send_past_flush(self.peer, Message::Marker(*marker));
+        }
+        let backlog = match self.log.after(after) {
+            Some(entries) => Message::LogEntries { to, after, entries },
+            None => Message::FullState {
+                to,
+                position: self.log.position,
+                state: Arc::new(self.log.state.clone()),
+            },
+        };
+        let marker = self.transfers.marker_for(self.peer, &backlog);
+        out.send_past_flush(self.peer, backlog);
+        if let Some(marker) = marker {
+            out.send_past_flush(self.peer, marker);
         }
     }
 
