@@ -136,7 +136,7 @@ pub enum Payload {
         copy: CopyId,
         /// The position.
         upto: Seq,
-        /// True in response to an empty replay at this position: no entry that was sent before it has arrived.
+        /// True in response to an empty replay at this position: if later entries were sent, they have not arrived.
         is_missing: bool,
     },
     /// Primary to joining node: the replay is complete. Later entries arrive by `Replicate`.

@@ -2,7 +2,7 @@
 //!
 //! On a slow link such a message is in transit for longer than the timers that repeat it, and its copies would fill the link.
 //! So a small marker follows it. Only the marker is repeated until the receiver acknowledges it: by then the message has
-//! arrived, or it is lost.
+//! arrived, or it is lost. A marker that overtakes its message can cause a needless copy.
 
 use std::sync::Arc;
 

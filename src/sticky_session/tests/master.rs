@@ -188,6 +188,40 @@ fn master_acknowledges_a_write_after_the_replica_has_it() {
 }
 
 #[test]
+fn master_answers_a_pull_during_a_transfer_once_its_marker_is_acknowledged() {
+    let mut master = with_client(|_| {});
+    let large = Value {
+        name: 7,
+        bytes: 20_000,
+    };
+    let ops = [ClientOp::Post(ROOM, large)].into();
+    let (known, after) = (0, 0);
+    let submit = ClientMessage::Submit { known, after, ops };
+    master.deliver(S1, forward(connection(C1, 1), submit));
+    let pull = Message::ReplicaPosition {
+        incarnation: Incarnation(0),
+        position: position(2),
+        wants_more: true,
+    };
+    let transfer = |marker: u64| {
+        format!(
+            "send d2 past flush: log_entries after 1:2: 1:3 c1 after 0: k1+v7
+             send d2 past flush: marker {marker}"
+        )
+    };
+    master
+        .deliver(D2, pull.clone())
+        .assert_effects(&transfer(1));
+    master
+        .deliver(D2, pull)
+        .assert_effects("send d2 past flush: marker 1");
+    master
+        .deliver(D2, Message::MarkerAck(1))
+        .assert_effects(&transfer(2));
+    master.deliver(D2, Message::MarkerAck(2)).assert_effects("");
+}
+
+#[test]
 fn master_stops_replying_when_its_lease_has_run_out() {
     let mut master = with_client(|_| {});
     let (op, query) = (OpId(1), Query::Read(ROOM));
