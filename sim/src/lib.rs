@@ -107,7 +107,26 @@
 //! | `no_panic` | a panic in a process or an invariant; a message to a node that does not exist; a second `respond` to one operation |
 //! | `no_livelock` | a timer that is armed again with a delay of zero |
 //! | `no_message_storm` | such a timer that also sends; messages that each cause several more |
-//! | `recovers` | a lost message that is never sent again; a [`calm_budget`](netsplit::Mode::calm_budget) that is too short |
+//! | `recovers` | a lost message that is never sent again; retries that fill a slow link; a [`calm_budget`](netsplit::Mode::calm_budget) that is too short |
+//!
+//! # Limited bandwidth
+//!
+//! Sweeps use slow links and disks only if the mode declares [`BANDWIDTH_LIMITS`](netsplit::Mode::BANDWIDTH_LIMITS). Every ninth
+//! scenario then has them, and `sweep MODE --shard 9/9` runs only these. The fault `slow_link` is different: it multiplies latency.
+//!
+//! ```
+//! use netsplit::generator::BandwidthLimit;
+//!
+//! const BANDWIDTH_LIMITS: &[BandwidthLimit] = &[BandwidthLimit {
+//!     network: "10Mbit/s",
+//!     short_queue: Some("64KiB"),
+//!     disk: "2MiB/s",
+//!     value: "1KiB",
+//!     options: &[],
+//! }];
+//! ```
+//!
+//! The [`Size`](netsplit::process::Size) of messages and records must count the bytes of their values, which the default does not.
 //!
 //! # From a bug to a regression test
 //!
@@ -118,7 +137,7 @@
 //! cargo run --release -- sweep register --bug backup_skips_flush
 //! ```
 //!
-//! The scenario of such a seed is shrunk to a minimal one, with a description at the top:
+//! The scenario of such a seed is shrunk to a minimal one, with a description at the top. Its seed may differ:
 //!
 //! ```text
 //! cargo run --release -- sweep register --bug backup_skips_flush --print-scenario SEED > found.toml

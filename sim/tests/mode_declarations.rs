@@ -4,7 +4,7 @@ use std::fmt;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 
-use netsplit::generator::Theme;
+use netsplit::generator::{BandwidthLimit, Theme};
 use netsplit::{
     Cluster, Config, Damage, GeneratorConfig, Guarantee, Incarnation, Input, Mode, Never,
     NodeClass, NodeId, Now, OpKind, Operation, Outbox, Process, Protocol, Size, Span,
@@ -185,6 +185,23 @@ fn wrong_constant_is_named() {
         let error = error.unwrap_err();
         assert!(error.contains(expected), "{error}");
     }
+}
+
+#[test]
+fn invalid_bandwidth_limit_is_reported() {
+    let generated = generated!(
+        ANY,
+        [Write],
+        const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = &[BandwidthLimit {
+            network: "1Mb",
+            short_queue: None,
+            disk: "1MiB/s",
+            value: "16B",
+            options: &[],
+        }];
+    );
+    let error = generated.unwrap_err();
+    assert!(error.contains("1Mb"), "{error}");
 }
 
 #[test]

@@ -67,6 +67,17 @@ fn generated_scenario_is_a_file_with_same_digest() {
 }
 
 #[test]
+fn last_of_nine_shards_has_limited_bandwidth() {
+    for mode in modes::SHIPPED {
+        let limited = (0..27).filter(|seed| {
+            let text = mode.draw(*seed, None).expect("it is drawn").text;
+            text.contains("bandwidth = ")
+        });
+        assert_eq!(limited.collect::<Vec<_>>(), [8, 17, 26], "{}", mode.name());
+    }
+}
+
+#[test]
 fn sweep_in_shards_finds_the_same() {
     let whole = sweep_results(&CasPaxos, 0..40, Shard::WHOLE, 2);
     assert_eq!(whole.len(), 40);

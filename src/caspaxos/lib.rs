@@ -32,7 +32,7 @@
 //! acceptors change as in its section 2.3, which copies each key by an identity transition, with the joint quorums of Raft's
 //! paper (section 6) in between: so any number of acceptors can change at once.
 //!
-//! In reading order: [`request`], [`message`], [`events`], [`configuration`], [`storage`], [`server`], `acceptor_change`,
+//! In reading order: [`request`], [`message`], [`events`], [`configuration`], [`storage`], [`server`], `overdue`, `acceptor_change`,
 //! `configuration_sync`, [`client`], [`options`], [`invariants`], `bugs`, [`mode`].
 //!
 //! # Changes of the acceptors
@@ -89,6 +89,7 @@ pub mod invariants;
 pub mod message;
 pub mod mode;
 pub mod options;
+mod overdue;
 pub mod request;
 pub mod server;
 pub mod storage;

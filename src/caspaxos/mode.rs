@@ -1,7 +1,7 @@
 //! CASPaxos as a mode: operations, guarantees, fault model, convergence.
 
 use netsplit::bench_profile::LowerBound;
-use netsplit::generator::Theme;
+use netsplit::generator::{BandwidthLimit, Theme};
 use netsplit::injected_bug::InjectedBug;
 use netsplit::kv::{self, Key, Value};
 use netsplit::process::{Config, Protocol};
@@ -148,6 +148,22 @@ impl Mode for CasPaxos {
         ],
         ..GeneratorConfig::DEFAULT
     };
+    const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = &[
+        BandwidthLimit {
+            network: "1Mbit/s",
+            short_queue: Some("64KiB"),
+            disk: "256KiB/s",
+            value: "200B",
+            options: &[],
+        },
+        BandwidthLimit {
+            network: "30Mbit/s",
+            short_queue: Some("64KiB"),
+            disk: "10MiB/s",
+            value: "8KiB",
+            options: &[],
+        },
+    ];
     const THEMES: &'static [Theme] = THEMES;
     const BENCH: BenchProfile = BenchProfile {
         writes: "put = 1",
@@ -206,11 +222,10 @@ impl Mode for CasPaxos {
     }
 
     fn promises(config: &Config<CasPaxos>) -> Vec<Guarantee<CasPaxos>> {
-        // While proposers compete, the longer of two waits decides: that of a client for a response, or that of a preempted proposer.
         // Each other server may win before.
         let options = &config.options;
         let rounds = config.servers.len().max(5) as u64;
-        let within = options.retry.max.max(options.backoff.max * 8) * rounds;
+        let within = options.contended_round() * rounds;
         vec![
             Guarantee::Linearizable(request::view),
             Guarantee::Durable(request::view),

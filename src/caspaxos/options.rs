@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 pub struct Options {
     /// Time for a majority to reply to a proposer, before it sends the request again. It has to be longer than a link takes for the
     /// values of an eighth of the keys (8 to 128), which a change of the acceptors reads at once. After many preemptions the upper end
-    /// grows, up to 8 times. Default 100ms..200ms.
+    /// grows, up to 8 times. It also grows while many keys time out. Default 100ms..200ms.
     pub patience: SpanRange,
     /// Wait of a preempted proposer before its next attempt; the upper end doubles with each attempt, up to 16 times.
     /// Default 5ms..50ms.
@@ -47,6 +47,11 @@ impl Options {
             patience: self.patience,
             backoff: self.backoff,
         }
+    }
+
+    /// Length of a round while proposers compete: the wait of a client for a response, or that of a preempted proposer.
+    pub(super) fn contended_round(&self) -> Span {
+        self.retry.max.max(self.backoff.max * 8)
     }
 
     /// Checks the options.

@@ -19,6 +19,7 @@ use super::configuration::{initial_acceptors, initial_members};
 use super::events::Event;
 use super::message::{KeyRegister, Message, Timer};
 use super::mode::CasPaxos;
+use super::overdue::OverdueKeys;
 use super::storage::{Content, Record, recover};
 
 /// A server.
@@ -42,6 +43,7 @@ pub struct Server {
     pub(super) compact_at: FlushId,
     /// Last flush that is done.
     pub(super) flushed: FlushId,
+    overdue: OverdueKeys,
 }
 
 /// An answer of a proposer, for the invariants.
@@ -101,6 +103,7 @@ impl Process for Server {
             change: OptionalState::default(),
             compact_at: FlushId(u64::MAX),
             flushed: *out.last_flush(),
+            overdue: OverdueKeys::default(),
         };
         if disk.last() == Some(&Err(Damage::Torn)) {
             out.note(Event::TornTail);
@@ -142,7 +145,9 @@ impl Process for Server {
                 }
             }
             Input::Fired(Timer::Register(key)) => {
-                let actions = self.register(key).on_alarm();
+                let mut actions = self.register(key).on_alarm();
+                self.overdue
+                    .on_timeout(key, &self.config.options, &mut actions);
                 self.carry_out(key, actions, out);
             }
             Input::Fired(Timer::ConfigurationRegister) => {
@@ -297,6 +302,7 @@ impl Server {
         self.hold_behind_configuration(&mut actions);
         let configuration = &self.change.configuration;
         for answer in carry_out(actions, &KeyRegister { key, configuration }, out) {
+            self.overdue.on_answer(key);
             let ballot = answer.ballot;
             let chosen = ChosenBallot { key, ballot };
             self.answered = (self.answered.0 + 1, Some(chosen));

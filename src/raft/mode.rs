@@ -1,7 +1,7 @@
 //! Raft as a system under test: operations, guarantees, fault model, and what the generator and the benchmarks need.
 
 use netsplit::bench_profile::{ClusterSize, LowerBound};
-use netsplit::generator::Theme;
+use netsplit::generator::{BandwidthLimit, Theme};
 use netsplit::injected_bug::InjectedBug;
 use netsplit::kv::{self, Key, Value};
 use netsplit::process::{Config, Protocol};
@@ -120,6 +120,22 @@ impl Mode for Raft {
         ],
         ..GeneratorConfig::DEFAULT
     };
+    const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = &[
+        BandwidthLimit {
+            network: "1Mbit/s",
+            short_queue: Some("64KiB"),
+            disk: "1MiB/s",
+            value: "200B",
+            options: &["batch_bytes = 2048"],
+        },
+        BandwidthLimit {
+            network: "10Mbit/s",
+            short_queue: Some("64KiB"),
+            disk: "20MiB/s",
+            value: "8KiB",
+            options: &["batch_bytes = 16384"],
+        },
+    ];
     const THEMES: &'static [Theme] = THEMES;
     const BENCH: BenchProfile = BenchProfile {
         sizes: &[

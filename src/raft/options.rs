@@ -21,7 +21,8 @@ pub struct Options {
     /// Maximum number of entries in one append. Default 1024.
     pub batch: usize,
     /// Maximum number of bytes of entries in one append; a larger entry travels alone. A snapshot chunk ends with the item
-    /// that reaches this size. A message that takes longer than `election` to cross a link causes an election. Default 1 MiB.
+    /// that reaches this size. A message that takes longer than `election` to cross a link causes an election, and does so again and again if the quorum
+    /// needs its receiver. Default 1 MiB.
     pub batch_bytes: usize,
     /// Maximum number of appends in flight to one follower. Entries that arrive meanwhile travel together. Default 4.
     pub window: usize,

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use netsplit::kv;
 use netsplit::process::{Config, Damage, Input, Role};
-use netsplit::{Incarnation, NodeId, Now, Outbox, SortedMap, Span, SpanRange, Time};
+use netsplit::{Incarnation, NodeId, Now, Outbox, SortedMap, SortedSet, Span, SpanRange, Time};
 use netsplit_common::history_variable::HistoryVariable;
 use netsplit_common::register::{
     Action, Answer, Change, ChangeId, Register, Timeouts, Version, carry_out, is_compaction_due,
@@ -59,6 +59,8 @@ pub struct Admin {
     queued_requests: VecDeque<PendingRequest>,
     /// Stages of migrations that are not recorded in the directory yet.
     progress: SortedMap<Epoch, ShardState>,
+    /// Migrations whose data it has requested in this `reconcile_interval`.
+    requested: SortedSet<Epoch>,
     /// Version of the last directory that had no migration and needed none.
     settled: HistoryVariable<Option<Version>>,
 }
@@ -117,6 +119,7 @@ impl Admin {
             operator: None,
             queued_requests: VecDeque::new(),
             progress: SortedMap::new(),
+            requested: SortedSet::new(),
             settled: HistoryVariable(None),
         };
         out.arm(Timer::Reconcile, config.options.reconcile_interval);
@@ -313,6 +316,7 @@ impl Admin {
 
     fn on_reconcile_timer(&mut self, now: Now, out: &mut Outbox<Ravel>) {
         out.arm(Timer::Reconcile, self.config.options.reconcile_interval);
+        self.requested.clear();
         for admin in admins(&self.config).iter().filter(|id| **id != self.me) {
             out.send(*admin, Message::DirectoryUpdated(self.version));
         }
@@ -330,9 +334,16 @@ impl Admin {
     }
 
     /// Sends the commands that bring the clusters in line with the directory.
-    fn reconcile(&self, out: &mut Outbox<Ravel>) {
+    fn reconcile(&mut self, out: &mut Outbox<Ravel>) {
         for migration in self.directory.active_migrations() {
-            self.advance_migration(migration, out);
+            // Each step of any migration leads here. Sending the data of all others each time would congest a slow link.
+            let has_leader = |cluster| self.leaders.contains_key(&cluster);
+            let moves_data = !migration.served
+                && migration.from.is_some_and(has_leader)
+                && has_leader(migration.to);
+            if !moves_data || self.requested.insert(migration.epoch) {
+                self.advance_migration(migration, out);
+            }
         }
         for (cluster, spec) in &self.directory.clusters {
             self.reconcile_members(*cluster, spec, out);
@@ -506,7 +517,8 @@ impl Admin {
             None => {}
         }
         self.apply_queued_requests(now, out);
-        if acts {
+        // Stages that were reported during the change would otherwise wait for the next interval.
+        if acts || !self.progress.is_empty() {
             self.record_progress(now, out);
         }
     }

@@ -1,7 +1,7 @@
 //! Ravel as a mode: operations, guarantees, fault model, convergence.
 
 use netsplit::bench_profile::{ClusterSize, LowerBound};
-use netsplit::generator::Theme;
+use netsplit::generator::{BandwidthLimit, Theme};
 use netsplit::injected_bug::InjectedBug;
 use netsplit::kv::{self, Key, Value};
 use netsplit::process::{Config, Protocol};
@@ -254,6 +254,27 @@ impl Mode for Ravel {
         ],
         ..GeneratorConfig::DEFAULT
     };
+    const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = &[
+        BandwidthLimit {
+            network: "1Mbit/s",
+            short_queue: Some("64KiB"),
+            disk: "1MiB/s",
+            value: "200B",
+            options: &[
+                "batch_bytes = 2048",
+                "max_concurrent_moves = 16",
+                "takeover_delay = \"2s\"",
+            ],
+        },
+        BandwidthLimit {
+            network: "10Mbit/s",
+            // The data of a migration is one message.
+            short_queue: Some("512KiB"),
+            disk: "20MiB/s",
+            value: "8KiB",
+            options: &["batch_bytes = 16384"],
+        },
+    ];
     const THEMES: &'static [Theme] = THEMES;
     const BENCH: BenchProfile = BenchProfile {
         sizes: &[

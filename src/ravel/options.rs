@@ -18,14 +18,16 @@ pub struct Options {
     /// Upper limit for the shards of a cluster, in percent of the average. Default 120.
     pub max_load_percent: u32,
     /// Number of shards that migrate between two clusters at once. They are not served meanwhile. Default 16; the source
-    /// migrates one key at a time.
+    /// migrates one key at a time. Smaller steps make a larger directory, which admins send whole: with 2, they can preempt each other
+    /// without end at 1 Mbit/s.
     pub max_concurrent_moves: u32,
     /// Interval in which a leader announces itself to the admins. Default 500ms. In the source it does so once.
     pub leader_announce_interval: Span,
     /// Interval in which an admin compares the clusters with the directory. Default 500ms. Each time it sends the data of
     /// unfinished migrations again, so links congest if that takes longer.
     pub reconcile_interval: Span,
-    /// Time without progress after which the next admin takes the reconciliation over. Default 2s.
+    /// Time without progress after which the next admin takes the reconciliation over. Default 2s. If a step of a migration takes
+    /// longer, admins preempt each other, and operators wait for seconds.
     pub takeover_delay: Span,
     /// Whether a leader confirms its leadership with a majority before it answers a read. Default true.
     pub confirmed_reads: bool,
@@ -45,7 +47,8 @@ pub struct Options {
     /// Heartbeat interval of a leader. Default 50ms.
     pub heartbeat: Span,
     /// Maximum size of the entries in one append, or of a snapshot's part in one message, in bytes. Default 1 MiB. A message
-    /// that takes longer than `election` to cross a link causes an election.
+    /// that takes longer than `election` to cross a link causes an election, and does so again and again if the quorum
+    /// needs its receiver.
     pub batch_bytes: usize,
     /// Number of applied entries from one snapshot to the next. Default 8192.
     pub snapshot_interval: u64,

@@ -211,7 +211,14 @@ impl Data {
             Timer::Notify => self.notify(out),
             Timer::Retry(call) => self.retry_notification(call, out),
             Timer::CallTimeout(call) => {
-                if let Some((from, pending)) = self.calls.expire(call) {
+                let options = &self.config.options;
+                // An older reply could undo a withdrawal whose tombstone has expired.
+                let longest = Some(options.data.tombstones);
+                let is_extended = options.rules.wait_for_slow_replies
+                    && self
+                        .calls
+                        .extend(now.mono, call, options.data.timeout, longest, out);
+                if !is_extended && let Some((from, pending)) = self.calls.expire(call) {
                     self.comparison_failed(from, &pending);
                 }
             }

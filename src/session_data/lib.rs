@@ -41,9 +41,12 @@
 //! *Not guaranteed:* that a registration is shown at every instant (it may lapse while its session server is unreachable);
 //! that a withdrawn one disappears at once; reads while a slot has no leader, or one that has not compared yet; that a
 //! client keeps its session server, which may fail or be restarted; that clients are spread evenly over session servers.
-//! Nor progress if a link cannot carry the replies to all concurrent fetches within `session.timeout`, or to all comparisons
-//! within `data.timeout`. A late reply is discarded and requested again, so the overload outlasts the restart that caused it
-//! (`weakness/session_data/slow_replies_are_requested_for_ever`).
+//! Nor progress if a single message occupies its link for more than three timeouts of its call, or the reply to a comparison
+//! takes longer than `data.tombstones`. In version 5, or without
+//! `rules.wait_for_slow_replies`, a link must carry all concurrent fetches, pushes or comparisons within one timeout: a late
+//! reply is discarded and requested again, so the overload outlasts its cause
+//! (`weakness/session_data/slow_replies_are_requested_for_ever`). A client's link must carry its requests within `client.invoke`.
+//! The bounds on lag assume replies within their timeouts.
 //!
 //! *Source:* SOFARegistry's issue 57 ("Improving consistency between SessionServer and DataServer", 2019), and version 6,
 //! which resolved it: a meta leader assigns slots in place of consistent hashing, comparison of slots replaces renewals by
@@ -54,7 +57,7 @@
 //!
 //! # Weaknesses of the real design
 //!
-//! Each weakness that can be switched on is a scenario under `scenarios/weakness/session_data/`, named by its number: W6.1
+//! Each weakness that can be switched on is a scenario under `scenarios/weakness/session_data/`, most named by a number: W6.1
 //! to W6.7 and W6.10 by switching a rule off, those of version 5 (W5.1 to W5.3, W5.5) by `generation = "ring"`. Plain
 //! checksums (W5.4) collide where one checksum covers several clients: in version 6, with `rules.digest = "plain"`.
 //!
@@ -63,7 +66,7 @@
 //! - A slot whose leader died cannot be read until another server has compared (W6.8), and dead clients are shown until
 //!   their lease expires (W6.9). Both are the price of not removing live registrations; `within_i13_*` and `within_i14_*`
 //!   measure how long they last.
-//! - Tombstones must outlast the delay of a batch. Only the batches of one session process are ordered: that of a client's former
+//! - Tombstones must outlast `data.timeout` and the delay of a batch. Only the batches of one session process are ordered: that of a client's former
 //!   session server can undo a withdrawal whose tombstone has expired (`batch_of_a_former_session_outlives_the_tombstones`).
 //! - Nothing is on disk. If a client, its session server and the slot's leader all crash, an older value can come back from a late
 //!   batch, or from the client's half-open connection at another session server (`all_holders_of_the_newer_value_crash`). An

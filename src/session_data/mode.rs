@@ -1,7 +1,7 @@
 //! `SessionData` as a system under test: workload, guarantees, fault model and benchmarks.
 
 use netsplit::bench_profile::ClusterSize;
-use netsplit::generator::Theme;
+use netsplit::generator::{BandwidthLimit, Theme};
 use netsplit::injected_bug::InjectedBug;
 use netsplit::process::{Config, Protocol};
 use netsplit::real_bug::RealBug;
@@ -169,6 +169,23 @@ impl Mode for SessionData {
     const BUGS: &'static [InjectedBug<Server>] = bugs::ALL;
     const REAL_BUGS: &'static [RealBug] = bugs::real::ALL;
     const GENERATOR: GeneratorConfig = generator::GENERATOR;
+    /// Only version 6 waits for slow replies.
+    const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = &[
+        BandwidthLimit {
+            network: "1Mbit/s",
+            short_queue: Some("64KiB"),
+            disk: "256KiB/s",
+            value: "1KiB",
+            options: &["generation = \"slots\"", "client.invoke = \"3s\""],
+        },
+        BandwidthLimit {
+            network: "10Mbit/s",
+            short_queue: Some("64KiB"),
+            disk: "2MiB/s",
+            value: "8KiB",
+            options: &["generation = \"slots\""],
+        },
+    ];
     const THEMES: &'static [Theme] = generator::THEMES;
     const BENCH: BenchProfile = BenchProfile {
         sizes: &[

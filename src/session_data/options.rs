@@ -216,6 +216,9 @@ pub struct Rules {
     pub digest_first: bool,
     /// A session server removes registrations of which newer ones exist at another session server (W6.10). Default true.
     pub forget_outdated: bool,
+    /// Fetches, pushes and comparisons of version 6 outlast their timeouts while late replies to earlier calls arrive. Without:
+    /// their retries can keep a slow link overloaded for ever. A comparison is not extended beyond `data.tombstones`. Default true.
+    pub wait_for_slow_replies: bool,
     /// Digest of registrations: "strong" or "plain". Default "strong".
     pub digest: Digest,
 }
@@ -330,6 +333,7 @@ impl Default for Rules {
             serve_without_last_session: false,
             digest_first: true,
             forget_outdated: true,
+            wait_for_slow_replies: true,
             digest: Digest::Strong,
         }
     }

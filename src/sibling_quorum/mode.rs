@@ -1,7 +1,7 @@
 //! Sibling quorum as a system under test: workload, guarantees, fault model and benchmark.
 
 use netsplit::bench_profile::{ClusterSize, LowerBound};
-use netsplit::generator::Theme;
+use netsplit::generator::{BandwidthLimit, Theme};
 use netsplit::injected_bug::InjectedBug;
 use netsplit::kv::{Key, Value};
 use netsplit::process::{Config, Protocol};
@@ -334,6 +334,22 @@ impl Mode for SiblingQuorum {
         ],
         ..GeneratorConfig::DEFAULT
     };
+    const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = &[
+        BandwidthLimit {
+            network: "1Mbit/s",
+            short_queue: Some("64KiB"),
+            disk: "256KiB/s",
+            value: "1KiB",
+            options: &[],
+        },
+        BandwidthLimit {
+            network: "10Mbit/s",
+            short_queue: Some("64KiB"),
+            disk: "2MiB/s",
+            value: "8KiB",
+            options: &[],
+        },
+    ];
     const THEMES: &'static [Theme] = THEMES;
     const BENCH: BenchProfile = BenchProfile {
         sizes: &[

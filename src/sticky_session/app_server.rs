@@ -168,6 +168,7 @@ impl AppServer {
                 };
                 out.send(from, list);
             }
+            Message::Marker(marker) => out.send(from, Message::MarkerAck(marker)),
             Message::Hit(query, timeline, posts) => {
                 let result = Reply::QueryResult(query.op, timeline, ResponseBody::Room(posts));
                 self.reply(query.connection, result, out);

@@ -174,7 +174,7 @@ impl Database {
                 lease,
             } => self.on_lease_result(now, from, id, made, (version, lease), out),
             Message::Marker(marker) => out.send(from, Message::MarkerAck(marker)),
-            Message::MarkerAck(marker) => self.on_marker_ack(from, marker, out),
+            Message::MarkerAck(marker) => self.on_marker_ack(now.mono, from, marker, out),
             Message::Backup(backup) => self.on_backup(from, backup),
             message => self.on_master_message(now, from, message, out),
         }

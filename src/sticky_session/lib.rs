@@ -45,7 +45,10 @@
 //! * acknowledged writes of the last moments before a failover, without synchronous commit;
 //! * a session that had no connection for longer than its timeout. Its client is told;
 //! * an equal number of clients at each server;
-//! * reads of a room that takes longer than `client.resend` to cross a link: each retry sends the whole room again;
+//! * reads of a room that cannot cross two links within `client.give_up`, behind the rooms for other clients of its server,
+//!   or that delays heartbeats beyond their timeout: a room is one message. With `cache.on_write = "set"` each retry of a post
+//!   sends its room too. If a round trip takes longer than `client.resend`, a server gets one large room for each round trip;
+//! * a stable master if a backup store takes most of the lease to write a snapshot: renewals wait for the same disk;
 //! * a stable master if it reaches only one backup store, and a snapshot takes most of the lease to get there, or if
 //!   snapshots take longer than `database.backup`;
 //! * a bound on response times while a fault lasts, or under more load than the machines can bear.
@@ -66,7 +69,7 @@
 //! 5. [`store`], the state of the databases, and its [`log`];
 //! 6. [`database`], the replica's part; `election`; [`master`], with `master_requests`, [`replica_status`],
 //!    [`delivery_window`] and [`worker_ids`];
-//! 7. [`master_lease`], [`backup`] and `transfers`;
+//! 7. [`master_lease`], [`backup`], `transfers` and `large_replies`;
 //! 8. [`server`], [`invariants`] with `placements`, [`mode`].
 //!
 //! # Design decisions
@@ -98,6 +101,7 @@ pub mod events;
 mod guarantees;
 pub mod ids;
 pub mod invariants;
+mod large_replies;
 pub mod log;
 pub mod master;
 pub mod master_lease;

@@ -16,6 +16,7 @@ use super::database::Database;
 use super::delivery_window::DeliveryWindow;
 use super::events::Event;
 use super::ids::{ConnectionId, LogPosition, ProcessId, SERVER, SessionId};
+use super::large_replies::{LargeReplies, ReplyId};
 use super::log::Record;
 use super::message::{Message, Reply, ResponseMeta};
 use super::replica_status::ReplicaStatus;
@@ -35,6 +36,8 @@ pub struct MasterState {
     pub replica: ReplicaStatus,
     /// Messages that wait for the replica, each with the position that it depends on.
     waiting: VecDeque<(LogPosition, NodeId, Message)>,
+    /// Large replies, by server.
+    pub(super) large_replies: SortedMap<NodeId, LargeReplies>,
     /// Last incarnation of each server, and when it was heard last.
     pub(super) servers: SortedMap<NodeId, (Incarnation, Time)>,
     /// Sessions without a connection, each with the time since when.
@@ -86,6 +89,7 @@ impl MasterState {
             ids_until,
             replica: ReplicaStatus::default(),
             waiting: VecDeque::new(),
+            large_replies: SortedMap::new(),
             servers: servers
                 .map(|server| (server, (Incarnation(0), now)))
                 .collect(),
@@ -177,7 +181,13 @@ impl Database {
             replica.may_reply(*position, now.mono, &options.database)
         };
         while let Some((_, to, message)) = master.waiting.pop_front_if(may_reply) {
-            out.send(to, message);
+            if let Some(id) = ReplyId::of(&message) {
+                let replies = master.large_replies.entry(to).or_default();
+                replies.push(id, message);
+                replies.send(now.mono, to, &mut self.transfers, out);
+            } else {
+                out.send(to, message);
+            }
         }
     }
 

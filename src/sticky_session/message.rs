@@ -141,7 +141,7 @@ pub enum Message {
     Backup(Option<(LogPosition, Arc<State>)>),
     /// Between backup stores: a message of the register that holds the master's lease.
     LeaseRegister(register::Message<MasterLease>),
-    /// Database to the other one or a backup store: follows a large message, which is not repeated while it may be in transit.
+    /// Database to the other one, a backup store or a server: follows a large message, which is not repeated while it may be in transit.
     Marker(u64),
     /// To a database: its marker has arrived.
     MarkerAck(u64),

@@ -1,7 +1,7 @@
 //! The system as the simulator runs it: nodes, operations, guarantees, fault model, and limits of generated scenarios.
 
 use netsplit::bench_profile::{ClusterSize, LowerBound};
-use netsplit::generator::Theme;
+use netsplit::generator::{BandwidthLimit, Theme};
 use netsplit::injected_bug::InjectedBug;
 use netsplit::process::{Config, Protocol};
 use netsplit::real_bug::RealBug;
@@ -417,6 +417,23 @@ impl Mode for StickySession {
         ],
         ..GeneratorConfig::DEFAULT
     };
+    /// A room or a snapshot is one message of any size, so values are small, queues long, and clients patient.
+    const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = &[
+        BandwidthLimit {
+            network: "1Mbit/s",
+            short_queue: None,
+            disk: "256KiB/s",
+            value: "16B",
+            options: &["client.give_up = \"30s\""],
+        },
+        BandwidthLimit {
+            network: "50Mbit/s",
+            short_queue: None,
+            disk: "2MiB/s",
+            value: "1KiB",
+            options: &["client.give_up = \"30s\""],
+        },
+    ];
     const THEMES: &'static [Theme] = THEMES;
     const BENCH: BenchProfile = BenchProfile {
         sizes: &[

@@ -1,4 +1,4 @@
-//! Large messages of a database: snapshots, and backlogs of the log.
+//! Large messages of a database: snapshots, backlogs of the log, and the rooms of `large_replies`.
 //!
 //! On a slow link such a message is in transit for longer than the timers that repeat it, and its copies would fill the link.
 //! So a small marker follows it. Only the marker is repeated until the receiver acknowledges it: by then the message has
@@ -7,21 +7,21 @@
 use std::sync::Arc;
 
 use netsplit::process::Size;
-use netsplit::{Incarnation, NodeId, Outbox, SortedMap};
+use netsplit::{Incarnation, NodeId, Outbox, SortedMap, Time};
 
 use super::StickySession;
 use super::database::Database;
-use super::ids::LogPosition;
+use super::ids::{LogPosition, SERVER};
 use super::message::Message;
 
 /// Size up to which a message is repeated without a marker.
-const SMALL_BYTES: usize = 16 * 1024;
+pub(super) const SMALL_BYTES: usize = 16 * 1024;
 
 /// Transfers of a database.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Transfers {
     /// Number of markers so far.
-    markers: u64,
+    pub(super) markers: u64,
     /// Marker that each receiver has yet to acknowledge.
     unacknowledged: SortedMap<NodeId, u64>,
     /// Whether the replica has asked for entries while its link was busy. It asks only once for a gap.
@@ -69,12 +69,27 @@ impl Transfers {
 impl Database {
     pub(super) fn on_marker_ack(
         &mut self,
+        now: Time,
         from: NodeId,
         marker: u64,
         out: &mut Outbox<StickySession>,
     ) {
-        if self.transfers.unacknowledged.get(&from) == Some(&marker) {
+        let is_idle = self.transfers.unacknowledged.get(&from) == Some(&marker);
+        if is_idle {
             self.transfers.unacknowledged.remove(&from);
+        }
+        if let Some(master) = &mut self.master
+            && let Some(replies) = master.large_replies.get_mut(&from)
+            // A higher one is from before a restart.
+            && marker <= self.transfers.markers
+        {
+            replies.on_marker_ack(marker);
+            if is_idle {
+                replies.on_link_idle(now, self.config.options.client.resend);
+                replies.send(now, from, &mut self.transfers, out);
+            }
+        }
+        if is_idle && from.letter() != SERVER {
             self.repeat_backup_request(from, out);
             self.send_backup(&[], out);
             if from == self.peer

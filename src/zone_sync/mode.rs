@@ -1,6 +1,6 @@
 //! Zone synchronisation as a system under test: operations, guarantees, fault model, generated scenarios and benchmarks.
 
-use netsplit::generator::Theme;
+use netsplit::generator::{BandwidthLimit, Theme};
 use netsplit::injected_bug::InjectedBug;
 use netsplit::process::{Config, Protocol};
 use netsplit::real_bug::RealBug;
@@ -260,6 +260,22 @@ impl Mode for ZoneSync {
         ],
         ..GeneratorConfig::DEFAULT
     };
+    const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = &[
+        BandwidthLimit {
+            network: "256kbit/s",
+            short_queue: Some("64KiB"),
+            disk: "256KiB/s",
+            value: "100B",
+            options: &["timeout = \"5s\"", "connect_timeout = \"5s\""],
+        },
+        BandwidthLimit {
+            network: "1Mbit/s",
+            short_queue: Some("64KiB"),
+            disk: "256KiB/s",
+            value: "100B",
+            options: &[],
+        },
+    ];
     const THEMES: &'static [Theme] = THEMES;
     const BENCH: BenchProfile = BenchProfile {
         writes: "put = 1",

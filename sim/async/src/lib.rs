@@ -141,6 +141,7 @@
 //! ```
 //!
 //! A sweep leaves the option off, unless [`Service::GENERATOR`] has `options: &[&["responds_early = true"]]`.
+//! It uses slow links only if the service declares [`Service::BANDWIDTH_LIMITS`].
 //!
 //! # A replicated service with `hyper`
 //!

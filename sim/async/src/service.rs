@@ -5,6 +5,7 @@ use std::hash::{Hash, Hasher};
 use std::marker::PhantomData;
 use std::ops::RangeInclusive;
 
+use netsplit::generator::BandwidthLimit;
 use netsplit::{
     Cluster, Config, GeneratorConfig, Guarantee, Incarnation, InjectedBug, InvariantViolation,
     Mode, Never, NodeClass, NodeId, Protocol, Role, Span, kv,
@@ -40,6 +41,8 @@ pub trait Service: Sized + 'static {
     const RECOVERY: Span = Span::secs(30);
     /// Limits of generated scenarios.
     const GENERATOR: GeneratorConfig = GeneratorConfig::DEFAULT;
+    /// Slow links and disks, as in [`Mode::BANDWIDTH_LIMITS`].
+    const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = &[];
     /// All roles that [`Service::role`] reports. Faults can target them.
     const ROLES: &'static [&'static str] = &[];
     /// Names of the invariants that [`Service::after_step`] checks.
@@ -121,6 +124,8 @@ pub trait KeyValue: Sized + 'static {
     /// Faults that it does not survive, and that generated scenarios leave out: [`CRASHES`](netsplit::generator::CRASHES) if it keeps
     /// nothing on disk.
     const EXCLUDED_FAULTS: &'static [&'static str] = &[];
+    /// Slow links and disks, as in [`Mode::BANDWIDTH_LIMITS`].
+    const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = &[];
 
     /// The `main` of a server.
     fn server(node: Node) -> impl Future<Output = ()> + 'static;
@@ -139,6 +144,7 @@ impl<K: KeyValue> Service for K {
     const ABOUT: &'static str = K::ABOUT;
     const SERVERS: RangeInclusive<u32> = K::SERVERS;
     const EXCLUDED_FAULTS: &'static [&'static str] = K::EXCLUDED_FAULTS;
+    const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = K::BANDWIDTH_LIMITS;
     const OPERATIONS: &'static [netsplit::Operation<Async<K>>] = &kv::operations();
 
     type Request = kv::Request;
@@ -259,6 +265,7 @@ impl<S: Service> Mode for Async<S> {
     const HOLDS_EFFECTS: bool = false;
     const EXCLUDED_FAULTS: &'static [&'static str] = S::EXCLUDED_FAULTS;
     const GENERATOR: GeneratorConfig = S::GENERATOR;
+    const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = S::BANDWIDTH_LIMITS;
     const BUGS: &'static [InjectedBug<AsyncProcess<S>>] = &[InjectedBug::new(
         "skip_sync",
         "`sync_data` and `sync_all` return before anything is on disk",

@@ -77,6 +77,24 @@ pub struct Theme {
     pub after: &'static [&'static str],
 }
 
+/// Slow links and disks with which a protocol keeps its guarantees, for [`Mode::BANDWIDTH_LIMITS`](crate::Mode::BANDWIDTH_LIMITS).
+///
+/// They show what latency does not: heartbeats that wait behind a transfer, and retries that fill a link with copies.
+#[derive(Clone, Copy, Debug)]
+pub struct BandwidthLimit {
+    /// Bandwidth of each link, such as `10Mbit/s`.
+    pub network: &'static str,
+    /// Queue of each link in three of ten scenarios, such as `64KiB`. It drops the end of a burst, and a larger message
+    /// whenever the link is busy.
+    pub short_queue: Option<&'static str>,
+    /// Bandwidth of each disk in half of the scenarios, such as `1MiB/s`.
+    pub disk: &'static str,
+    /// Size of values, in place of [`GeneratorConfig::values`].
+    pub value: &'static str,
+    /// Lines of `[options]` that such links need. Each takes the place of a generated line with the same key.
+    pub options: &'static [&'static str],
+}
+
 impl Theme {
     /// A theme in which everything is random.
     pub const DEFAULT: Theme = Theme {

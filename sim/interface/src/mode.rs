@@ -7,7 +7,7 @@
 use std::ops::RangeInclusive;
 
 use crate::bench_profile::ClusterSize;
-use crate::generator::Theme;
+use crate::generator::{BandwidthLimit, Theme};
 use crate::injected_bug::InjectedBug;
 use crate::invariant::{Cluster, Invariants};
 use crate::kv;
@@ -65,6 +65,8 @@ pub trait Mode: Protocol {
     const GENERATOR: GeneratorConfig = Self::SWARM;
     /// Themes of generated scenarios, of which every second one has one.
     const THEMES: &'static [Theme] = &[];
+    /// Slow links and disks, for every ninth generated scenario: `sweep --shard 9/9` runs only these.
+    const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = &[];
     /// Benchmark profile. The default is for one class of servers.
     const BENCH: BenchProfile = Self::LOAD;
 

@@ -40,6 +40,8 @@ pub enum Purpose {
     Scenario(u32),
     /// Theme of a generated scenario, by attempt.
     Theme(u32),
+    /// Bandwidth of a generated scenario.
+    Bandwidth,
     /// Random numbers that a process draws itself, by host; the ordinal is its incarnation.
     Process(u32),
 }
@@ -82,6 +84,7 @@ impl Key {
             Purpose::Uptime(host) => (11, host, 0),
             Purpose::Theme(attempt) => (12, attempt, 0),
             Purpose::Process(host) => (13, host, 0),
+            Purpose::Bandwidth => (14, 0, 0),
         };
         let place = u64::from(a) << 32 | u64::from(b);
         Key(scramble(scramble(seed ^ scramble(tag)) ^ scramble(!place)))

@@ -357,7 +357,11 @@ impl Session {
             Timer::Heartbeat => self.heartbeats.send(0, options, out),
             Timer::Sweep => self.sweep(now, out),
             Timer::Scan => self.scan(out),
-            Timer::CallTimeout(call) => self.on_timeout(call, out),
+            Timer::CallTimeout(call) => {
+                if !self.extend_call(now, call, out) {
+                    self.on_timeout(call, out);
+                }
+            }
             Timer::Retry(call) => self.retry_batch(call, out),
             Timer::Fetch(service) => self.fetch(service, out),
             Timer::Push => self.push_all(out),
@@ -421,6 +425,17 @@ impl Session {
             out.close(stream);
             self.client_off(now, stream, out);
         }
+    }
+
+    /// Extends a fetch or push over a slow link. A batch would hold up later changes, and scans are periodic.
+    fn extend_call(&mut self, now: Now, call: CallId, out: &mut Outbox<SessionData>) -> bool {
+        let options = &self.config.options;
+        let timeout = match self.calls.get(call) {
+            Some(PendingCall::Fetch(_)) => options.session.timeout,
+            Some(PendingCall::Push(..)) => options.session.push_timeout,
+            _ => return false,
+        };
+        options.rules.wait_for_slow_replies && self.calls.extend(now.mono, call, timeout, None, out)
     }
 
     /// Handles a call that was not answered in time. Changes that waited for a batch are sent, while the batch waits for its retry.

@@ -304,6 +304,23 @@ fn comparison_response_is_split_into_batches() {
 }
 
 #[test]
+fn push_is_extended_only_after_a_recent_late_ack() {
+    let mut server = connected(|_| {});
+    let subscribed = send_request(&mut server, ClientRequest::Subscribe(SERVICE, None));
+    let fetch = call(&to(&subscribed, D1)[0]);
+    server.deliver(D1, Message::Fetched(fetch, Ok(datum(1))));
+    let first = call(&to(&server.fire(Timer::Push), C1)[0]);
+    server.fire(Timer::CallTimeout(first));
+    let second = call(&to(&server.fire(Timer::Push), C1)[0]);
+    server.deliver(C1, Message::PushAck(first));
+    server.fire(Timer::CallTimeout(second));
+    assert!(session(&server).calls.get(second).is_some());
+    server.advance(netsplit::Span::secs(8));
+    server.fire(Timer::CallTimeout(second));
+    assert!(session(&server).calls.get(second).is_none());
+}
+
+#[test]
 fn push_is_repeated_until_acknowledged() {
     let mut server = connected(|_| {});
     let request = to(

@@ -50,12 +50,12 @@ fn master(change: impl FnOnce(&mut Options)) -> TestNode<Server> {
     master
 }
 
-fn forward(connection: ConnectionId, message: ClientMessage) -> Message {
+pub(super) fn forward(connection: ConnectionId, message: ClientMessage) -> Message {
     Message::Forward(Incarnation(0), connection, message)
 }
 
 /// A master with a client that is connected to the first server.
-fn with_client(change: impl FnOnce(&mut Options)) -> TestNode<Server> {
+pub(super) fn with_client(change: impl FnOnce(&mut Options)) -> TestNode<Server> {
     let mut master = master(change);
     master
         .deliver(S1, forward(connection(C1, 1), HELLO))

@@ -36,7 +36,8 @@ pub(super) struct SweepArgs {
     /// Stop after so many minutes, such as 0.5.
     #[arg(long, value_parser = minutes)]
     minutes: Option<Duration>,
-    /// Run only one part of the seeds, so that machines can share a sweep: 2/7 is the second of seven.
+    /// Run only one part of the seeds, so that machines can share a sweep: 2/7 is the second of seven. 9/9 has the scenarios with
+    /// slow links, if the mode declares any.
     #[arg(long, value_name = "I/N", default_value = "1/1")]
     shard: Shard,
     /// Number of threads. Default: all cores.

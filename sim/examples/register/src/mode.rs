@@ -50,8 +50,23 @@ netsplit::kinds! { Message {
     "append_ok" => Self::AppendOk(_),
 } }
 
-impl Size for Message {}
-impl Size for Entry {}
+// Bytes on links and disks. An empty `impl` is enough while their bandwidth is unlimited.
+impl Size for Message {
+    fn size(&self) -> usize {
+        8 + match self {
+            Message::Request(_, request) => request.size(),
+            Message::Response(_, response) => response.size(),
+            Message::Append(_, entry) => entry.size(),
+            Message::AppendOk(_) => 0,
+        }
+    }
+}
+
+impl Size for Entry {
+    fn size(&self) -> usize {
+        16 + self.request.size()
+    }
+}
 
 impl Mode for Register {
     const NAME: &'static str = "register";

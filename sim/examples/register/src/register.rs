@@ -46,7 +46,7 @@ pub(crate) enum Message {
 pub(crate) struct Entry {
     client: NodeId,
     op: OpId,
-    request: Request,
+    pub(crate) request: Request,
 }
 
 /// Timers.

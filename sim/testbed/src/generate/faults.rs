@@ -172,11 +172,11 @@ impl FaultGenerator<'_> {
         match kind {
             "partition" => self.partition(),
             "partition_one_way" | "reset_streams" => {
-                let (one, other) = self.two_sides();
+                let (one, other) = self.two_sides(kind);
                 format!("{{ from = {one}, to = {other} }}")
             }
             "stall_streams" => {
-                let (one, other) = self.two_sides();
+                let (one, other) = self.two_sides(kind);
                 let direction =
                     self.rng
                         .one(&["", ", direction = \"to\"", ", direction = \"from\""]);
@@ -249,9 +249,12 @@ impl FaultGenerator<'_> {
         quoted(self.rng.one(&all))
     }
 
-    /// A group and the others, in either order.
-    fn two_sides(&mut self) -> (String, String) {
-        let (one, others) = (self.target(), "\"others\"".to_owned());
+    /// A group and the other servers, in either order. Streams also lead to clients, and those of a single server only there.
+    fn two_sides(&mut self, kind: &str) -> (String, String) {
+        let has_clients =
+            kind != "partition_one_way" && (self.scenario.servers.len() == 1 || self.rng.often(25));
+        let others = quoted(if has_clients { "clients" } else { "others" });
+        let one = self.target();
         if self.rng.often(50) {
             (one, others)
         } else {

@@ -5,9 +5,11 @@
 //! `theme`: some choices are fixed, and faults start right after the protocol events that matter.
 //!
 //! One scenario in sixteen has no faults. There the slightest delay shows, for which a fault is an excuse elsewhere.
+//! One in nine has limited `bandwidth`, if the mode declares limits.
 //!
 //! The result is the text of a scenario file. It can be printed, kept, shrunk and run again with the same digest.
 
+mod bandwidth;
 mod combined;
 mod fault_kinds;
 mod faults;
@@ -19,6 +21,7 @@ use std::fmt::Write as _;
 use netsplit::{Mode, NodeClass, OpKind, Span};
 use netsplit_format::source::{key, quoted};
 
+use self::bandwidth::Limited;
 use self::rng::Rng;
 use self::theme::Themed;
 use crate::scenario::{ModeInfo, ScenarioError, Source};
@@ -69,7 +72,9 @@ fn candidate(
     let mut themed = Themed::choose(mode, seed, attempt);
     let narrowed = themed.as_ref().and_then(|themed| themed.narrow(mode));
     let mode = narrowed.as_ref().unwrap_or(mode);
-    let (nodes, system) = (nodes(mode, &mut rng), system(mode, &mut rng, &mut themed));
+    let limited = Limited::choose(mode, seed);
+    let nodes = nodes(mode, &mut rng);
+    let system = system(mode, &mut rng, &mut themed, limited.as_ref());
     let title = themed.as_ref().map_or(String::new(), Themed::title);
     let file = |faults: &str| {
         let mut text = format!(
@@ -95,7 +100,12 @@ fn candidate(
 }
 
 /// Everything but faults.
-fn system(mode: &ModeInfo, rng: &mut Rng, themed: &mut Option<Themed>) -> String {
+fn system(
+    mode: &ModeInfo,
+    rng: &mut Rng,
+    themed: &mut Option<Themed>,
+    limited: Option<&Limited>,
+) -> String {
     let mut text = String::new();
     let mut line = |line: String| {
         let _ = writeln!(text, "{line}");
@@ -113,6 +123,9 @@ fn system(mode: &ModeInfo, rng: &mut Rng, themed: &mut Option<Themed>) -> String
     }
     let latency = rng.one(mode.generator.latencies);
     line(format!("\n[network]\nlatency = {latency}"));
+    if let Some(limited) = limited {
+        line(limited.network.join("\n"));
+    }
     for (key, most) in [("loss", 20), ("duplicate", 50), ("reorder", 50)] {
         if rng.often(20) && !mode.excluded_faults.contains(&key) {
             line(format!("{key} = 0.{:03}", rng.between(1, most)));
@@ -122,6 +135,9 @@ fn system(mode: &ModeInfo, rng: &mut Rng, themed: &mut Option<Themed>) -> String
         "\n[disk]\nflush = \"{}\"",
         rng.one(&["100us..300us", "500us..1500us", "2ms..10ms"])
     ));
+    if let Some(disk) = limited.and_then(|it| it.disk.clone()) {
+        line(disk);
+    }
     let offset = rng.span(Span::millis(1), Span::secs(20));
     line(format!(
         "\n[clock]\noffset = \"{offset}\"\ndrift = \"{}ppm\"",
@@ -137,11 +153,25 @@ fn system(mode: &ModeInfo, rng: &mut Rng, themed: &mut Option<Themed>) -> String
     if let Some(themed) = themed {
         themed.set_options(&mut options);
     }
+    for option in limited
+        .iter()
+        .flat_map(|it| it.limit.options)
+        .flat_map(|it| it.lines())
+    {
+        set_option(&mut options, option);
+    }
     if !options.is_empty() {
         line(format!("\n[options]\n{}", options.join("\n")));
     }
-    line(workload(mode, rng, themed.as_ref()));
+    line(workload(mode, rng, themed.as_ref(), limited));
     text
+}
+
+/// Adds a line to `[options]`, in place of those with the same key.
+fn set_option(lines: &mut Vec<&'static str>, line: &'static str) {
+    let key = |line: &'static str| line.split(['=', ' ']).next();
+    lines.retain(|other| key(other) != key(line));
+    lines.push(line);
 }
 
 /// Number of servers, or of each class.
@@ -163,7 +193,12 @@ fn nodes(mode: &ModeInfo, rng: &mut Rng) -> String {
     }
 }
 
-fn workload(mode: &ModeInfo, rng: &mut Rng, themed: Option<&Themed>) -> String {
+fn workload(
+    mode: &ModeInfo,
+    rng: &mut Rng,
+    themed: Option<&Themed>,
+    limited: Option<&Limited>,
+) -> String {
     let clients = rng.between(2, 8);
     let (slow, fast) = (*mode.generator.rate.start(), *mode.generator.rate.end());
     let rate = rng.between(slow, fast);
@@ -200,6 +235,7 @@ fn workload(mode: &ModeInfo, rng: &mut Rng, themed: Option<&Themed>) -> String {
         .map(|(name, weight)| format!("{} = {weight}", key(name)));
     let mix: Vec<String> = mix.collect();
     let value = rng.one(mode.generator.values);
+    let value = limited.map_or(value, |it| it.limit.value);
     format!(
         "\n[workload]\nclients = {clients}\nrate = \"{rate}/s\"\nkeys = {keys}\nmix = {{ {} }}\nvalue = \"{value}\"\n",
         mix.join(", ")

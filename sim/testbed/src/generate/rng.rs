@@ -18,6 +18,11 @@ impl Rng {
         Rng(Key::new(seed, Purpose::Theme(attempt)).stream())
     }
 
+    /// Source for the bandwidth of a scenario.
+    pub(super) fn of_bandwidth(seed: u64) -> Rng {
+        Rng(Key::new(seed, Purpose::Bandwidth).stream())
+    }
+
     /// Uniform in `0..n`.
     pub(super) fn below(&mut self, n: usize) -> usize {
         self.0.next_draw().below(n as u64) as usize

@@ -5,7 +5,7 @@
 
 use netsplit::generator::Theme;
 
-use super::Rng;
+use super::{Rng, set_option};
 use crate::scenario::ModeInfo;
 
 /// Percentage of scenarios with a theme.
@@ -52,11 +52,9 @@ impl Themed {
 
     /// Replaces lines of `[options]` by those of the theme with the same key.
     pub(super) fn set_options(&mut self, lines: &mut Vec<&'static str>) {
-        let key = |line: &str| line.split(['=', ' ']).next().map(str::to_owned);
         for line in self.theme.options.iter().flat_map(|lines| lines.lines()) {
             if self.rng.often(OPTIONS) {
-                lines.retain(|other| key(other) != key(line));
-                lines.push(line);
+                set_option(lines, line);
             }
         }
     }

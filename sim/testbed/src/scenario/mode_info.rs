@@ -1,6 +1,6 @@
 //! Modes without their types, so that the code that reads, validates and generates scenarios is compiled once for all modes.
 
-use netsplit::generator::Theme;
+use netsplit::generator::{BandwidthLimit, Theme};
 use netsplit::{
     Action, AnswerTimeout, Config, FaultModel, GeneratorConfig, Guarantee, Invariants, Kinds, Mode,
     NodeClass, NodeId, OpKind, RealBug, Span,
@@ -43,6 +43,7 @@ pub(crate) struct ModeInfo {
     pub(crate) excluded_faults: Vec<&'static str>,
     pub(crate) generator: &'static GeneratorConfig,
     pub(crate) themes: &'static [Theme],
+    pub(crate) bandwidth_limits: &'static [BandwidthLimit],
     /// Default options.
     pub(crate) options: fn() -> Value,
     pub(crate) option_docs: &'static str,
@@ -149,6 +150,7 @@ impl ModeInfo {
             excluded_faults: M::EXCLUDED_FAULTS.to_vec(),
             generator: &M::GENERATOR,
             themes: M::THEMES,
+            bandwidth_limits: M::BANDWIDTH_LIMITS,
             options: || serde_json::to_value(M::Options::default()).unwrap_or_default(),
             option_docs: M::OPTION_DOCS,
             message_docs: M::MESSAGE_DOCS,

@@ -1,0 +1,46 @@
+//! Slow links and disks of generated scenarios.
+//!
+//! The choice has a random source of its own, so the limits of a mode have no effect on its unlimited scenarios.
+
+use netsplit::generator::BandwidthLimit;
+use netsplit_format::source::quoted;
+
+use super::Rng;
+use crate::scenario::ModeInfo;
+
+/// Every so many seeds one has limited bandwidth. It is odd, so that some of them have no faults.
+const PERIOD: u64 = 9;
+/// Percentage of these whose links have a short queue.
+const SHORT_QUEUES: usize = 30;
+
+/// Limited bandwidth of one scenario.
+pub(super) struct Limited {
+    pub(super) limit: BandwidthLimit,
+    /// Lines of `[network]`.
+    pub(super) network: Vec<String>,
+    /// Line of `[disk]`.
+    pub(super) disk: Option<String>,
+}
+
+impl Limited {
+    /// Limits of a seed, if it has any. They are the same in each attempt, so an invalid one is reported instead of skipped.
+    pub(super) fn choose(mode: &ModeInfo, seed: u64) -> Option<Limited> {
+        let mut rng = Rng::of_bandwidth(seed);
+        if mode.bandwidth_limits.is_empty() || seed % PERIOD != PERIOD - 1 {
+            return None;
+        }
+        let limit = rng.one(mode.bandwidth_limits);
+        let line = |bandwidth| format!("bandwidth = {}", quoted(bandwidth));
+        let mut network = vec![line(limit.network)];
+        if rng.often(SHORT_QUEUES)
+            && let Some(queue) = limit.short_queue
+        {
+            network.push(format!("queue = {}", quoted(queue)));
+        }
+        Some(Limited {
+            limit,
+            network,
+            disk: rng.often(50).then(|| line(limit.disk)),
+        })
+    }
+}
