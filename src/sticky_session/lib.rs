@@ -70,7 +70,7 @@
 //! 6. [`database`], the replica's part; `election`; [`master`], with `master_requests`, [`replica_status`],
 //!    [`delivery_window`] and [`worker_ids`];
 //! 7. [`master_lease`], [`backup`], `transfers` and `large_replies`;
-//! 8. [`server`], [`invariants`] with `placements`, [`mode`].
+//! 8. [`server`], [`invariants`] with `placements`, `generator`, [`mode`].
 //!
 //! # Design decisions
 //!
@@ -98,6 +98,7 @@ pub mod delivery_window;
 mod display;
 mod election;
 pub mod events;
+mod generator;
 mod guarantees;
 pub mod ids;
 pub mod invariants;
