@@ -283,6 +283,26 @@ fn shrinker_does_not_multiply_repeated_faults() {
 }
 
 #[test]
+fn injected_bug_is_expected_although_time_is_up() {
+    let shrinker = Shrinker {
+        modes: &modes::SHIPPED,
+        threads: 1,
+        events: 1_000_000,
+        enough: &|| true,
+    };
+    let failure = (0..100).find_map(|seed| {
+        let source = CasPaxos
+            .draw(seed, Some("reads_locally"))
+            .expect("it is drawn");
+        shrinker.first(&source, seed).expect("it can be read")
+    });
+    let kept = shrinker
+        .shrink(failure.expect("the bug is found"), |_| {})
+        .source();
+    assert!(kept.text.contains("\nviolated = "), "{}", kept.text);
+}
+
+#[test]
 fn shrinker_ignores_passing_scenario() {
     let shrinker = Shrinker {
         modes: &modes::SHIPPED,

@@ -223,7 +223,12 @@ impl Shrinker<'_> {
         // With an injected bug the file expects the violation, and can be kept as it is.
         if best.document.at(&["bug"]).is_some() {
             let expecting = steps::expecting(&best.document, &best.run);
-            best = self
+            // Also if time is up already.
+            let untimed = Shrinker {
+                enough: &|| false,
+                ..*self
+            };
+            best = untimed
                 .first_with_same_failure(&best, &[expecting], events)
                 .unwrap_or(best);
         }
