@@ -111,7 +111,8 @@ pub enum Guarantee<P: Protocol> {
         recovery: Span,
     },
     /// Service registry: a lookup shows the values that clients have registered under the key: none that was not registered,
-    /// none older than before, the newest after `lag`, and none of a dead client after `gone`.
+    /// none older than before, the newest after `lag`, and none of a dead client after `gone`. While no fault is active, a value
+    /// that has vanished does not come back.
     Registry {
         /// View of an operation.
         view: RegistryView<P>,

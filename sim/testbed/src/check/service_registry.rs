@@ -4,7 +4,7 @@
 //! A client has at most one registration under each key, and replaces or withdraws it. It retries its last update for
 //! as long as it lives, whatever the operation returned. So a read may return an update from its invocation on. It must
 //! return an update only if that was acknowledged and the client has begun no later one. Values are unique, so each
-//! identifies the update that published it. Four rules follow:
+//! identifies the update that published it. Five rules follow:
 //!
 //! 1. *No phantom values.* Every value returned for a client was published by that client, under that key, by an update
 //!    invoked before the read returned. No client is listed twice in one incarnation.
@@ -16,12 +16,14 @@
 //!    returns its value, or nothing of that incarnation if it withdrew.
 //! 4. *Crashed clients are removed.* A read that is invoked `gone` after a client crashed, or later, returns nothing
 //!    that the crashed incarnation published.
+//! 5. *No resurrection.* A value that a watcher has read, and then found absent, does not reappear in its next read.
 //!
 //! A client that restarts is a new publisher, and for a while a read may return values of both incarnations.
 //!
-//! The first rule holds under any fault, and the second under any but the partitions named. The other two are checked
-//! if there was no fault for `recovery` and then for `lag`, or `gone`, before the read was invoked, and until it
-//! returned. Faults of any server count, since a registry may store and relay an update at any of them. Faults of the
+//! The first rule holds under any fault, and the second under any but the partitions named. The others are checked
+//! if there was no fault for `recovery` and then for `lag`, or `gone` in rule 4, before the read was invoked, and until it
+//! returned; in rule 5 that spans the last two reads.
+//! Faults of any server count, since a registry may store and relay an update at any of them. Faults of the
 //! publisher count, whose registration expires if it sends no heartbeats, and those of the watcher, which may return
 //! what it knew before. Faults of other clients do not. A restart of either client after an earlier crash counts as a
 //! fault, since its connections are new, and so does the start of the run. A crashed client has no registration to
@@ -32,7 +34,7 @@ use std::sync::Arc;
 
 use hashbrown::HashMap;
 use netsplit::kv::{Key, Value};
-use netsplit::{NodeId, OpId, SortedMap, SortedSet, Span};
+use netsplit::{NodeId, OpId, SortedMap, SortedSet, Span, Time};
 use rustc_hash::FxBuildHasher;
 
 use super::CheckResult;
@@ -123,6 +125,7 @@ pub fn check(history: &RegistryHistory, faults: &FaultLog, bounds: Bounds) -> Ch
         checker.non_monotonic_reads(),
         checker.stale_reads(),
         checker.crashed_publishers(),
+        checker.resurrections(),
     ])
 }
 
@@ -192,8 +195,8 @@ impl<'a> RegistryChecker<'a> {
         violations
     }
 
-    /// Rule 2: the values that a watcher reads of one publisher under one key never get older.
-    fn non_monotonic_reads(&self) -> Vec<String> {
+    /// The reads of each watcher under each key, in the order of their return.
+    fn watchers(&self) -> impl Iterator<Item = Vec<&'a RegistryRead>> {
         let mut watchers: SortedMap<(Key, NodeId, usize), Vec<&RegistryRead>> = SortedMap::new();
         for read in self.reads.values().flatten().copied() {
             let (from, until) = (read.invoked.at, read.returned.at);
@@ -202,7 +205,12 @@ impl<'a> RegistryChecker<'a> {
                 watcher.or_default().push(read);
             }
         }
-        let reads = watchers.into_values();
+        watchers.into_values()
+    }
+
+    /// Rule 2: the values that a watcher reads of one publisher under one key never get older.
+    fn non_monotonic_reads(&self) -> Vec<String> {
+        let reads = self.watchers();
         reads.flat_map(|reads| self.check_watcher(reads)).collect()
     }
 
@@ -294,9 +302,7 @@ impl<'a> RegistryChecker<'a> {
         }
         let (publisher, watcher) = (latest.client, read.client);
         let (since, until) = (earlier(read.invoked.at, self.bounds.lag), read.returned.at);
-        let is_excused = !self.fault_free.contains(since, until)
-            || self.fault_free.client_disturbed(publisher, since, until)
-            || self.fault_free.client_disturbed(watcher, since, until)
+        let is_excused = self.is_disturbed([publisher, watcher], since, until)
             || self.faults.has_crashed(publisher, latest.invoked.at, until);
         let age = read.invoked.at.since(acknowledged.at);
         let found = describe(found);
@@ -339,6 +345,55 @@ impl<'a> RegistryChecker<'a> {
                 "{update} and crashed at {crashed}, but {age} later {read} and still found the value"
             )
         })
+    }
+
+    /// Rule 5: a value that has vanished does not reappear.
+    fn resurrections(&self) -> Vec<String> {
+        let mut violations = Vec::new();
+        for reads in self.watchers() {
+            let mut first_reads: HashMap<OpId, &RegistryRead, FxBuildHasher> = HashMap::default();
+            let mut last = None;
+            for read in reads {
+                let before: Option<&RegistryRead> = last.replace(read);
+                if before.is_some_and(|before| before.found == read.found) {
+                    continue;
+                }
+                let listed = before.iter().flat_map(|before| before.found.iter());
+                let listed: SortedSet<NodeId> = listed.map(|(client, _)| *client).collect();
+                for update in self.updates_found(read) {
+                    let first = *first_reads.entry(update.op).or_insert(read);
+                    if let Some(absent) = before.filter(|_| !listed.contains(&update.client)) {
+                        violations.extend(self.check_resurrection(update, [first, absent, read]));
+                    }
+                }
+            }
+        }
+        violations
+    }
+
+    /// Checks three reads of a watcher, of which the first and the last found an update.
+    fn check_resurrection(
+        &self,
+        update: &RegistryUpdate,
+        [first, absent, again]: [&RegistryRead; 3],
+    ) -> Option<String> {
+        let is_in_order = first.returned.order < absent.invoked.order
+            && absent.returned.order < again.invoked.order;
+        let (publisher, since) = (update.client, earlier(absent.invoked.at, self.bounds.lag));
+        let is_excused = || self.is_disturbed([publisher, again.client], since, again.returned.at);
+        (is_in_order && !is_excused()).then(|| {
+            format!(
+                "a value of {publisher} came back without a fault: {first} and found {0}, {absent} and found nothing of \
+                 {publisher}, then {again} and found {0}",
+                describe(update.value)
+            )
+        })
+    }
+
+    /// Returns true if a server or one of two clients had a fault.
+    fn is_disturbed(&self, clients: [NodeId; 2], since: Time, until: Time) -> bool {
+        let is_disturbed = |client| self.fault_free.client_disturbed(client, since, until);
+        !self.fault_free.contains(since, until) || clients.into_iter().any(is_disturbed)
     }
 
     /// The updates whose values a read returned, without phantom values.

@@ -1,6 +1,7 @@
 //! Valid and invalid histories, on both sides of each bound.
 
 mod properties;
+mod resurrection;
 
 use netsplit::kv::{Request, Response, Revision};
 use netsplit::{Guarantee, Outcome, RegistryCall, Time};

@@ -212,6 +212,32 @@ fn returns_crashed_publisher(
     })
 }
 
+fn is_resurrected(history: &RegistryHistory, faults: &FaultLog, read: &RegistryRead) -> bool {
+    let watcher = |read: &RegistryRead| {
+        let incarnation = faults.incarnation(read.client, read.invoked.at, read.returned.at);
+        Some((read.key, read.client, incarnation?))
+    };
+    let ended_before = |order| {
+        let reads = history.reads.iter();
+        let reads = reads.filter(|it| watcher(it).is_some() && watcher(it) == watcher(read));
+        reads.filter(move |it| it.returned.order < order)
+    };
+    let Some(absent) = ended_before(read.returned.order).max_by_key(|it| it.returned.order) else {
+        return false;
+    };
+    let (since, until) = (earlier(absent.invoked.at, SMALL.lag), read.returned.at);
+    let has_restarted =
+        |client| faults.has_restarted(client, earlier(since, SMALL.recovery), until);
+    updates_found(history, read).into_iter().any(|update| {
+        ended_before(absent.invoked.order).any(|it| updates_found(history, it).contains(&update))
+            && absent.returned.order < read.invoked.order
+            && absent.found.iter().all(|it| it.0 != update.client)
+            && !is_excused(faults, since, until, (update.client, read.client))
+            && !has_restarted(update.client)
+            && !has_restarted(read.client)
+    })
+}
+
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(4_000))]
 
@@ -229,6 +255,7 @@ proptest! {
             some(&|read| !has_no_phantoms(&history, &faults, read))
         );
         prop_assert_eq!(!registry.non_monotonic_reads().is_empty(), some(&|read| is_non_monotonic(&history, &faults, read)));
+        prop_assert_eq!(!registry.resurrections().is_empty(), some(&|read| is_resurrected(&history, &faults, read)));
         prop_assert_eq!(!registry.stale_reads().is_empty(), some(&|read| is_stale(&history, &faults, read)));
         prop_assert_eq!(!registry.crashed_publishers().is_empty(), some(&|read| returns_crashed_publisher(&history, &faults, read)));
     }
