@@ -205,6 +205,45 @@ fn invalid_bandwidth_limit_is_reported() {
 }
 
 #[test]
+fn choices_that_the_mode_always_refuses_are_named() {
+    idle!(
+        ANY,
+        [Write],
+        const GENERATOR: GeneratorConfig = GeneratorConfig {
+            nodes: &["3", "6"],
+            options: &[&["", "batch = 1"]],
+            ..GeneratorConfig::DEFAULT
+        };,
+        const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = &[BandwidthLimit {
+            network: "1Mb",
+            short_queue: None,
+            disk: "1MiB/s",
+            value: "17B",
+            options: &[],
+        }];
+    );
+    let refused = Idle.refused_choices();
+    let named = refused
+        .iter()
+        .filter_map(|it| it.split_once(" is never tested: "));
+    assert_eq!(
+        named.map(|(choice, _)| choice).collect::<Vec<_>>(),
+        [
+            "`nodes = 6` from `GENERATOR`",
+            "`batch = 1` from `GENERATOR`",
+            "`bandwidth = \"1Mb\"` from `BANDWIDTH_LIMITS`"
+        ]
+    );
+}
+
+#[test]
+fn shipped_modes_accept_each_of_their_choices() {
+    for mode in netsplit_sim::modes::SHIPPED {
+        assert_eq!(mode.refused_choices(), [""; 0], "{}", mode.name());
+    }
+}
+
+#[test]
 fn mode_without_options_refuses_only_a_key_in_their_table() {
     let empty = generated!(
         ANY,

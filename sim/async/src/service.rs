@@ -126,6 +126,8 @@ pub trait KeyValue: Sized + 'static {
     const EXCLUDED_FAULTS: &'static [&'static str] = &[];
     /// Slow links and disks, as in [`Mode::BANDWIDTH_LIMITS`].
     const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = &[];
+    /// Limits of generated scenarios. `netsplit-madsim` replaces the latencies by uniform ones.
+    const GENERATOR: GeneratorConfig = GeneratorConfig::DEFAULT;
 
     /// The `main` of a server.
     fn server(node: Node) -> impl Future<Output = ()> + 'static;
@@ -145,6 +147,7 @@ impl<K: KeyValue> Service for K {
     const SERVERS: RangeInclusive<u32> = K::SERVERS;
     const EXCLUDED_FAULTS: &'static [&'static str] = K::EXCLUDED_FAULTS;
     const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = K::BANDWIDTH_LIMITS;
+    const GENERATOR: GeneratorConfig = K::GENERATOR;
     const OPERATIONS: &'static [netsplit::Operation<Async<K>>] = &kv::operations();
 
     type Request = kv::Request;

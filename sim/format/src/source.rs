@@ -76,14 +76,21 @@ impl ScenarioError {
 
     /// The error in one line: the number of its line, the message, and the correction.
     pub fn in_one_line(&self) -> String {
-        let Parts { message, place, .. } = &*self.0;
-        let text = self.0.source.inner();
-        let line = place
-            .as_ref()
-            .map_or(1, |place| 1 + text[..place.start].matches('\n').count());
-        let help = self.0.help.as_ref();
-        let help = help.map_or_else(String::new, |help| format!("; {help}"));
-        format!("line {line}: {message}{help}")
+        format!("line {}: {}", self.line(), self.without_place())
+    }
+
+    /// The message and the correction.
+    pub fn without_place(&self) -> String {
+        match &self.0.help {
+            Some(help) => format!("{}; {help}", self.0.message),
+            None => self.0.message.clone(),
+        }
+    }
+
+    /// Number of the line, from 1; the first line if the error has no position.
+    pub fn line(&self) -> usize {
+        let start = self.place().map_or(0, |place| place.start);
+        1 + self.0.source.inner()[..start].matches('\n').count()
     }
 
     /// The position in the file.

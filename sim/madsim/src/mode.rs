@@ -67,6 +67,10 @@ impl<S: Service> AnyMode for Madsim<S> {
         S::ABOUT
     }
 
+    fn refused_choices(&self) -> Vec<String> {
+        Self::mode().refused_choices()
+    }
+
     fn events(&self) -> &'static [&'static str] {
         Self::mode().events()
     }

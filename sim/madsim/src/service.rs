@@ -97,6 +97,10 @@ impl<K: KeyValue> Service for K {
     const ABOUT: &'static str = K::ABOUT;
     const SERVERS: RangeInclusive<u32> = K::SERVERS;
     const EXCLUDED_FAULTS: &'static [&'static str] = K::EXCLUDED_FAULTS;
+    const GENERATOR: GeneratorConfig = GeneratorConfig {
+        latencies: GENERATOR.latencies,
+        ..K::GENERATOR
+    };
     const OPERATIONS: &'static [netsplit::Operation<Guest<K>>] = &kv::operations();
 
     type Request = kv::Request;

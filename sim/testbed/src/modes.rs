@@ -47,6 +47,10 @@ pub trait AnyMode: Sync {
     ) -> Result<Box<dyn Runnable>, ScenarioError> {
         self.read(&self.draw(seed, bug)?)
     }
+    /// A sentence for each value in the constants of the generator that the mode always refuses, so that no sweep tests it.
+    fn refused_choices(&self) -> Vec<String> {
+        Vec::new()
+    }
     /// Kinds of events.
     fn events(&self) -> &'static [&'static str];
     /// Coverage goals: names, and their numbers of steps.
@@ -100,6 +104,10 @@ impl<M: Mode> AnyMode for M {
         generate::first_accepted(&ModeInfo::of::<M>(), seed, bug, &|source| {
             self.read(&source)
         })
+    }
+
+    fn refused_choices(&self) -> Vec<String> {
+        generate::refused_choices(&ModeInfo::of::<M>())
     }
 
     fn events(&self) -> &'static [&'static str] {
@@ -181,6 +189,7 @@ fn describe(mode: &ModeInfo) -> Vec<(&'static str, Vec<String>)> {
             "options",
             option_docs::lines("options", &of_mode(mode)["Options"]),
         ),
+        ("slow links in sweeps", generate::describe_limits(mode)),
         ("injected bugs", injected_bugs(mode)),
     ]
 }

@@ -1,6 +1,6 @@
 //! Random values (*draws*), each a function of seed, purpose and ordinal.
 //!
-//! Draws do not share a stream, so removing one message or fault changes no draw of another purpose, and turning loss on
+//! Draws do not share a stream, so removing one message changes no draw of another purpose, and turning loss on
 //! changes no latency. The generator is SplitMix64 (Steele, Lea and Flood, 2014) in counter mode: each draw is the first
 //! output for a state of its own.
 

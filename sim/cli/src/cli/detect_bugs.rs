@@ -63,6 +63,7 @@ impl Testbed<'_> {
             if mode.bugs().is_empty() {
                 eprintln!("{} has no injected bugs (`Mode::BUGS`)", mode.name());
             }
+            super::sweep::warn_of_refused_choices(*mode);
             let mut detections = Vec::new();
             let is_wanted = |name: &&str| bug.is_none_or(|bug| bug == *name);
             for bug in mode.bugs().into_iter().filter(is_wanted) {

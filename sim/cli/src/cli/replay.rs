@@ -117,6 +117,7 @@ impl Testbed<'_> {
                     ));
                 }
                 write(out, &page)?;
+                eprintln!("the page is in {}", out.display());
                 run
             }
             (None, None) => scenario.run_traced(seed, args.host),

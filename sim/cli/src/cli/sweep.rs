@@ -110,6 +110,13 @@ fn warn_of_empty_part(seeds: &Range<u64>, shard: Shard) {
     }
 }
 
+/// Names the values that a mode declares for generated scenarios and refuses.
+pub(super) fn warn_of_refused_choices(mode: &dyn AnyMode) {
+    for refused in mode.refused_choices() {
+        eprintln!("warning: {refused}");
+    }
+}
+
 /// Worst verdict of each seed in a resumed file.
 type ResumedSeeds = HashMap<u64, Verdict, FxBuildHasher>;
 
@@ -241,6 +248,7 @@ impl Testbed<'_> {
         let endless = args.minutes.map(|_| 0..u64::MAX);
         let seeds = args.seeds.clone().or(endless).unwrap_or(SEEDS);
         warn_of_empty_part(&seeds, args.shard);
+        warn_of_refused_choices(mode);
         if let Some(folder) = &args.artifacts {
             super::try_folder(folder)?;
         }

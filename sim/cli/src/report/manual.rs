@@ -221,6 +221,10 @@ pub fn page(mode: &dyn AnyMode) -> String {
                         ["fault", "limit"],
                         parts.map(|(fault, limit)| [fault.into(), limit.into()]),
                     ),
+                    "slow links in sweeps" => rows(
+                        ["bandwidth", "used with"],
+                        parts.map(|(bandwidth, rest)| [bandwidth.into(), rest.into()]),
+                    ),
                     _ => {
                         let cells = parts.map(|(name, about)| [code(&[name]), about.into()]);
                         rows(["name", "meaning"], cells)

@@ -44,3 +44,16 @@ impl Limited {
         })
     }
 }
+
+/// The limits of a mode, for `netsplit list`.
+pub(crate) fn describe_limits(mode: &ModeInfo) -> Vec<String> {
+    let describe = |limit: &BandwidthLimit| {
+        let mut parts = vec![format!("disks of {}", limit.disk)];
+        parts.extend(limit.short_queue.map(|queue| format!("queues of {queue}")));
+        parts.push(format!("values of {}", limit.value));
+        let options = limit.options.iter().flat_map(|lines| lines.lines());
+        parts.extend(options.map(|line| format!("`{line}`")));
+        format!("{}: {}", limit.network, parts.join(", "))
+    };
+    mode.bandwidth_limits.iter().map(describe).collect()
+}

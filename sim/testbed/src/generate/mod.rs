@@ -13,6 +13,7 @@ mod bandwidth;
 mod combined;
 mod fault_kinds;
 mod faults;
+mod refused;
 mod rng;
 mod theme;
 
@@ -22,6 +23,8 @@ use netsplit::{Mode, NodeClass, OpKind, Span};
 use netsplit_format::source::{key, quoted};
 
 use self::bandwidth::Limited;
+pub(crate) use self::bandwidth::describe_limits;
+pub(crate) use self::refused::refused_choices;
 use self::rng::Rng;
 use self::theme::Themed;
 use crate::scenario::{ModeInfo, ScenarioError, Source};
@@ -51,12 +54,17 @@ pub(crate) fn first_accepted<T>(
     bug: Option<&str>,
     read: &dyn Fn(Source) -> Result<T, ScenarioError>,
 ) -> Result<T, ScenarioError> {
-    mode.check_declaration()?;
-    mode.check_generator()?;
-    fault_kinds::check_names(mode)?;
+    check_constants(mode)?;
     let attempt = |attempt| read(candidate(mode, seed, bug, attempt)?);
     let accepted = (0..ATTEMPTS - 1).find_map(|number| attempt(number).ok());
-    accepted.map_or_else(|| attempt(ATTEMPTS - 1), Ok)
+    let last = accepted.map_or_else(|| attempt(ATTEMPTS - 1), Ok);
+    last.map_err(|error| error.within("scenario generated from the constants of the mode"))
+}
+
+fn check_constants(mode: &ModeInfo) -> Result<(), ScenarioError> {
+    mode.check_declaration()?;
+    mode.check_generator()?;
+    fault_kinds::check_names(mode)
 }
 
 /// Scenario of one attempt. The mode may still refuse its faults.
@@ -66,17 +74,40 @@ fn candidate(
     bug: Option<&str>,
     attempt: u32,
 ) -> Result<Source, ScenarioError> {
-    let mut rng = Rng::new(seed, attempt);
-    let duration = rng.span(mode.generator.storm.min, mode.generator.storm.max);
-    let path = format!("{}-{seed}.toml", mode.name);
-    let mut themed = Themed::choose(mode, seed, attempt);
-    let narrowed = themed.as_ref().and_then(|themed| themed.narrow(mode));
-    let mode = narrowed.as_ref().unwrap_or(mode);
-    let limited = Limited::choose(mode, seed);
-    let nodes = nodes(mode, &mut rng);
-    let system = system(mode, &mut rng, &mut themed, limited.as_ref());
-    let title = themed.as_ref().map_or(String::new(), Themed::title);
-    let file = |faults: &str| {
+    let mut draft = Draft::new(mode, seed, bug, attempt);
+    let mut source = draft.without_faults;
+    if seed % FAULT_FREE == FAULT_FREE - 1 {
+        return Ok(source);
+    }
+    // The fault model and the targets depend on the configuration.
+    let setup = (mode.read)(&source)?;
+    let mode = draft.narrowed.as_ref().unwrap_or(mode);
+    source.text += &match &mut draft.themed {
+        Some(themed) => faults::generate_themed(themed, mode, &setup),
+        None => faults::generate(&mut draft.rng, mode, &setup),
+    };
+    Ok(source)
+}
+
+/// Scenario whose faults are not chosen yet.
+struct Draft {
+    without_faults: Source,
+    rng: Rng,
+    themed: Option<Themed>,
+    /// The mode without the faults that the theme excludes.
+    narrowed: Option<ModeInfo>,
+}
+
+impl Draft {
+    fn new(mode: &ModeInfo, seed: u64, bug: Option<&str>, attempt: u32) -> Draft {
+        let mut rng = Rng::new(seed, attempt);
+        let duration = rng.span(mode.generator.storm.min, mode.generator.storm.max);
+        let mut themed = Themed::choose(mode, seed, attempt);
+        let narrowed = themed.as_ref().and_then(|themed| themed.narrow(mode));
+        let mode = narrowed.as_ref().unwrap_or(mode);
+        let limited = Limited::choose(mode, seed);
+        let nodes = nodes(mode, &mut rng);
+        let title = themed.as_ref().map_or(String::new(), Themed::title);
         let mut text = format!(
             "# Generated from seed {seed}{title}.\nmode = {}\nnodes = {nodes}\nseeds = \"{seed}..{}\"\nduration = \"{duration}\"\n",
             quoted(mode.name),
@@ -85,18 +116,14 @@ fn candidate(
         if let Some(bug) = bug {
             let _ = writeln!(text, "bug = {}", quoted(bug));
         }
-        Source::new(path.clone(), format!("{text}{system}{faults}"))
-    };
-    if seed % FAULT_FREE == FAULT_FREE - 1 {
-        return Ok(file(""));
+        text += &system(mode, &mut rng, &mut themed, limited.as_ref());
+        Draft {
+            without_faults: Source::new(format!("{}-{seed}.toml", mode.name), text),
+            rng,
+            themed,
+            narrowed,
+        }
     }
-    // The fault model and the targets depend on the configuration.
-    let without_faults = (mode.read)(&file(""))?;
-    let faults = match &mut themed {
-        Some(themed) => faults::generate_themed(themed, mode, &without_faults),
-        None => faults::generate(&mut rng, mode, &without_faults),
-    };
-    Ok(file(&faults))
 }
 
 /// Everything but faults.
