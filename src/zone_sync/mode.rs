@@ -146,6 +146,7 @@ impl Mode for ZoneSync {
     const ABOUT: &'static str = "NGINX Plus zone synchronisation of key-value pairs, sticky sessions and request limits, hardened: eventually consistent, the last write wins";
     const SERVERS: &'static [NodeClass] = &[NodeClass::alike(1..=1000)];
     const STREAMS: bool = true;
+    const CLIENT_STREAMS: bool = false;
     const READS_SYSTEM_CLOCK: bool = false;
     const OPERATIONS: &'static [Operation<ZoneSync>] = &[
         Operation {

@@ -44,6 +44,8 @@ pub trait Mode: Protocol {
     const QUEUES: &'static [&'static str] = &[];
     /// Whether its processes open streams ([`crate::Outbox::open`]). If not, no stream fault is accepted.
     const STREAMS: bool = false;
+    /// Whether clients open streams too. If not, generated faults hit only streams between servers.
+    const CLIENT_STREAMS: bool = Self::STREAMS;
     /// Whether its processes compare the ids of [`crate::Input::Flushed`], so that late reports of earlier flushes do no harm.
     /// If not, no generated scenario has them.
     const COMPARES_FLUSHES: bool = false;

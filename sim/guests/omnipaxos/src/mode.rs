@@ -45,6 +45,7 @@ impl Mode for OmniPaxos {
     const OPERATIONS: &'static [Operation<OmniPaxos>] = &kv::operations();
     const ROLES: &'static [&'static str] = &["leader", "follower"];
     const STREAMS: bool = true;
+    const CLIENT_STREAMS: bool = false;
     const BUGS: &'static [InjectedBug<Server>] = bugs::ALL;
     const OPTION_DOCS: &'static str = include_str!("options.rs");
     const GENERATOR: GeneratorConfig = GeneratorConfig {

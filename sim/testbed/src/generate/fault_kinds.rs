@@ -81,7 +81,9 @@ pub(super) fn is_possible(mode: &ModeInfo, scenario: &Setup, kind: &str) -> bool
         "slow_cpu" => scenario.cpu.counts(),
         "dns_remove" | "dns_fault" => scenario.contract.uses_dns,
         "drop_queue" => !mode.queues.is_empty(),
-        "reset_streams" | "stall_streams" => mode.streams,
+        "reset_streams" | "stall_streams" => {
+            mode.streams && (mode.client_streams || scenario.servers.len() > 1)
+        }
         "partition" | "partition_one_way" | "swizzle" => scenario.servers.len() > 1,
         "flaky_link" => !PACKET_FAULTS.iter().all(|key| is_excluded(mode, key)),
         _ => true,

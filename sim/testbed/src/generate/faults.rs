@@ -249,13 +249,14 @@ impl FaultGenerator<'_> {
         quoted(self.rng.one(&all))
     }
 
-    /// A group and the other servers, in either order. Streams also lead to clients, and those of a single server only there.
+    /// A group and the other servers, in either order. For streams also the clients, which open theirs, and a group.
     fn two_sides(&mut self, kind: &str) -> (String, String) {
-        let has_clients =
-            kind != "partition_one_way" && (self.scenario.servers.len() == 1 || self.rng.often(25));
+        let has_clients = kind != "partition_one_way"
+            && (self.scenario.servers.len() == 1 || self.rng.often(25))
+            && self.mode.client_streams;
         let others = quoted(if has_clients { "clients" } else { "others" });
         let one = self.target();
-        if self.rng.often(50) {
+        if self.rng.often(50) && !has_clients {
             (one, others)
         } else {
             (others, one)

@@ -26,6 +26,8 @@ pub(crate) struct ModeInfo {
     pub(crate) queues: &'static [&'static str],
     /// Whether its processes open streams.
     pub(crate) streams: bool,
+    /// Whether its clients do.
+    pub(crate) client_streams: bool,
     /// Whether late reports of flushes do no harm.
     pub(crate) compares_flushes: bool,
     /// Kinds of messages.
@@ -137,6 +139,7 @@ impl ModeInfo {
             roles: M::ROLES,
             queues: M::QUEUES,
             streams: M::STREAMS,
+            client_streams: M::CLIENT_STREAMS,
             compares_flushes: M::COMPARES_FLUSHES,
             messages: <M::Message as Kinds>::KINDS,
             events: <M::Note as Kinds>::KINDS,
