@@ -1,7 +1,10 @@
 //! An admin: forwards client requests to the cluster that serves the key, and brings the clusters in line with the directory.
 //!
 //! Every admin has the directory and can do all of the work. To avoid duplicates, an admin with a higher number acts only after
-//! no migration has advanced for some time.
+//! no migration has advanced for some time. Until then it learns the directory from the others, since a read of the register
+//! would preempt the next step.
+
+mod reconcile;
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -16,12 +19,11 @@ use netsplit_common::register::{
 use raft::log::Term;
 use raft::membership::Members;
 use raft::shard_ownership::{Epoch, ShardState};
-use raft::snapshot::SnapshotItem;
 
 use super::Ravel;
-use super::directory::{ClusterSpec, Directory, Migration};
+use super::directory::{ClusterSpec, Directory};
 use super::events::Event;
-use super::message::{Message, MigrationCommand, Timer};
+use super::message::{Message, Timer};
 use super::placement::ClusterId;
 use super::request::{OperatorRequest, Response};
 use super::roles::{admins, replicas};
@@ -45,8 +47,12 @@ pub struct Admin {
     pub directory: Directory,
     /// Version of that directory.
     pub version: Version,
+    /// Admins to which it has sent that directory.
+    sent_to: SortedSet<NodeId>,
     /// Time at which it learned of the last change of the migrations.
     changed_at: Time,
+    /// Version that it had accepted at the start of this `reconcile_interval`.
+    accepted_before: Version,
     /// Known leader of each cluster.
     pub(super) leaders: SortedMap<ClusterId, Leader>,
     /// Sequence number of its last change of the register.
@@ -112,7 +118,9 @@ impl Admin {
             register,
             directory,
             version: Version(0),
+            sent_to: SortedSet::new(),
             changed_at: now.mono,
+            accepted_before: Version(0),
             leaders: SortedMap::new(),
             last_change: 0,
             is_changing: false,
@@ -161,8 +169,19 @@ impl Admin {
                 let actions = self.register.on_message(from, message);
                 self.carry_out(now, actions, out);
             }
-            Message::DirectoryUpdated(version) if version > self.version => {
+            Message::DirectoryUpdated(version) if version < self.version => {
+                self.send_directory(from, out);
+            }
+            // Only a read repairs a member of the register that has missed a change.
+            Message::DirectoryUpdated(version) | Message::DirectoryChosen(version, _)
+                if version > self.version.max(self.register.accepted().version) =>
+            {
                 self.read_directory(now, out);
+            }
+            Message::DirectoryChosen(version, directory)
+                if version > self.version && !self.is_changing =>
+            {
+                self.learn(now, version, &directory);
             }
             Message::ClientRequest { life, seq, request } => {
                 self.forward(from, (life, seq), request, out);
@@ -179,6 +198,15 @@ impl Admin {
             Message::Migrated { command, items } => self.on_migrated(now, command, &items, out),
             // A directory that it knows already; or messages for replicas and clients.
             _ => {}
+        }
+    }
+
+    /// Sends its directory to an admin that is behind. Each version is sent once, since copies would fill a slow link; after a loss
+    /// that admin reads the register.
+    fn send_directory(&mut self, to: NodeId, out: &mut Outbox<Ravel>) {
+        if self.sent_to.insert(to) {
+            let directory = Arc::new(self.directory.clone());
+            out.send(to, Message::DirectoryChosen(self.version, directory));
         }
     }
 
@@ -320,7 +348,10 @@ impl Admin {
         for admin in admins(&self.config).iter().filter(|id| **id != self.me) {
             out.send(*admin, Message::DirectoryUpdated(self.version));
         }
-        if self.register.accepted().version > self.version || self.may_act(now) {
+        // A read preempts the acting admin, so the others have one interval to answer the announcement.
+        let is_behind = self.accepted_before > self.version;
+        self.accepted_before = self.register.accepted().version;
+        if is_behind || self.may_act(now) {
             self.read_directory(now, out);
         }
     }
@@ -331,110 +362,6 @@ impl Admin {
         let before = admins(&self.config).iter().filter(|id| **id < self.me);
         let delay = self.config.options.takeover_delay * before.count() as u64;
         now.mono.since(self.changed_at) >= delay
-    }
-
-    /// Sends the commands that bring the clusters in line with the directory.
-    fn reconcile(&mut self, out: &mut Outbox<Ravel>) {
-        for migration in self.directory.active_migrations() {
-            // Each step of any migration leads here. Sending the data of all others each time would congest a slow link.
-            let has_leader = |cluster| self.leaders.contains_key(&cluster);
-            let moves_data = !migration.served
-                && migration.from.is_some_and(has_leader)
-                && has_leader(migration.to);
-            if !moves_data || self.requested.insert(migration.epoch) {
-                self.advance_migration(migration, out);
-            }
-        }
-        for (cluster, spec) in &self.directory.clusters {
-            self.reconcile_members(*cluster, spec, out);
-        }
-    }
-
-    /// Asks a cluster for the next stage of a migration.
-    fn advance_migration(&self, migration: &Migration, out: &mut Outbox<Ravel>) {
-        let (cluster, stage) = match migration.from {
-            None => (migration.to, ShardState::Serving),
-            Some(from) if migration.served => (from, ShardState::Dropped),
-            // Frozen shards are not served, and a new cluster may never form.
-            Some(_) if !self.leaders.contains_key(&migration.to) => return,
-            Some(from) => (from, ShardState::Frozen),
-        };
-        self.send_migrate(migration, cluster, stage, &Arc::default(), out);
-    }
-
-    fn send_migrate(
-        &self,
-        migration: &Migration,
-        cluster: ClusterId,
-        stage: ShardState,
-        items: &Arc<[SnapshotItem]>,
-        out: &mut Outbox<Ravel>,
-    ) {
-        let Migration { epoch, shards, .. } = *migration;
-        if let Some(leader) = self.leaders.get(&cluster) {
-            let command = MigrationCommand {
-                cluster,
-                epoch,
-                stage,
-                shards,
-            };
-            let items = Arc::clone(items);
-            out.send(leader.id, Message::Migrate { command, items });
-        }
-    }
-
-    /// Asks a cluster to change its members to those of the directory. A cluster without a leader may be a new one: its members
-    /// are told to join.
-    fn reconcile_members(&self, cluster: ClusterId, spec: &ClusterSpec, out: &mut Outbox<Ravel>) {
-        let Some(leader) = self.leaders.get(&cluster) else {
-            for id in spec.members.iter() {
-                assign(id, cluster, spec, out);
-            }
-            return;
-        };
-        if leader.members != Members::of(spec.members.iter()) {
-            let request = raft::request::AdminRequest::ChangeVoters(spec.members);
-            let (life, seq) = (self.life, self.last_change);
-            let request = raft::Message::AdminRequest { life, seq, request };
-            out.send(leader.id, Message::Raft(cluster, request));
-        }
-    }
-
-    /// Handles the report that a cluster has brought a migration to a stage.
-    fn on_migrated(
-        &mut self,
-        now: Now,
-        command: MigrationCommand,
-        items: &Arc<[SnapshotItem]>,
-        out: &mut Outbox<Ravel>,
-    ) {
-        let mut migrations = self.directory.migrations.iter();
-        let Some(migration) = migrations.find(|migration| migration.epoch == command.epoch) else {
-            return;
-        };
-        if command.stage == ShardState::Frozen {
-            // The target cluster imports the data of the source cluster.
-            if !migration.served {
-                self.send_migrate(migration, migration.to, ShardState::Serving, items, out);
-            }
-            return;
-        }
-        let stage = self.progress.entry(command.epoch).or_insert(command.stage);
-        *stage = command.stage.max(*stage);
-        self.record_progress(now, out);
-    }
-
-    /// Records the progress of migrations in the directory, and plans the next ones.
-    fn record_progress(&mut self, now: Now, out: &mut Outbox<Ravel>) {
-        if !self.is_changing && self.settled.0 != Some(self.version) {
-            let options = &self.config.options;
-            let next = self.directory.advance(&self.progress, options);
-            if next != self.directory {
-                self.update_directory(now, next, None, out);
-            } else if next.migrations.is_empty() {
-                self.settled.0 = Some(self.version);
-            }
-        }
     }
 
     fn read_directory(&mut self, now: Now, out: &mut Outbox<Ravel>) {
@@ -484,26 +411,10 @@ impl Admin {
         let made = answer.made();
         let held = &answer.held;
         let is_newer = held.version > self.version;
-        // Requests of operators do not show that another admin reaches the clusters.
-        let has_advanced = is_newer && held.value.migrations != self.directory.migrations;
+        let has_advanced = is_newer && self.learn(now, held.version, &held.value);
         let acts = !has_advanced && self.may_act(now);
-        if has_advanced {
-            self.changed_at = now.mono;
-        }
-        if is_newer {
-            (self.version, self.directory) = (held.version, held.value.clone());
-            let Directory {
-                migrations,
-                clusters,
-                ..
-            } = &self.directory;
-            let is_open = |epoch: &Epoch| migrations.iter().any(|one| one.epoch == *epoch);
-            self.progress.retain(|epoch, _| is_open(epoch));
-            self.leaders
-                .retain(|cluster, _| clusters.contains_key(cluster));
-            if made.is_some() {
-                out.note(Event::ChangesDirectory(Box::new(self.directory.clone())));
-            }
+        if is_newer && made.is_some() {
+            out.note(Event::ChangesDirectory(Box::new(self.directory.clone())));
         }
         if acts || is_newer && made.is_some() {
             // The answer confirms that this is the newest directory. Without it, an admin that is cut off from the others would
@@ -521,6 +432,22 @@ impl Admin {
         if acts || !self.progress.is_empty() {
             self.record_progress(now, out);
         }
+    }
+
+    /// Adopts a newer chosen directory, and returns whether migrations have advanced.
+    fn learn(&mut self, now: Now, version: Version, chosen: &Directory) -> bool {
+        // Requests of operators do not show that another admin reaches the clusters.
+        let has_advanced = chosen.migrations != self.directory.migrations;
+        if has_advanced {
+            self.changed_at = now.mono;
+        }
+        (self.version, self.directory) = (version, chosen.clone());
+        self.sent_to.clear();
+        let is_open = |epoch: &Epoch| chosen.migrations.iter().any(|one| one.epoch == *epoch);
+        self.progress.retain(|epoch, _| is_open(epoch));
+        self.leaders
+            .retain(|cluster, _| chosen.clusters.contains_key(cluster));
+        has_advanced
     }
 
     pub(super) fn role(&self) -> Role {

@@ -117,8 +117,10 @@ pub enum Message {
     },
     /// Admin to admin: message of the directory's register.
     Directory(register::Message<Directory>),
-    /// Admin to admin: version of the newest directory that the sender knows.
+    /// Admin to admin: version of the newest directory that the sender knows. An admin with a newer one answers with it.
     DirectoryUpdated(Version),
+    /// Chosen directory, for an admin that has announced an older version. Its kind is that of the announcement.
+    DirectoryChosen(Version, Arc<Directory>),
 }
 
 /// A timer of an admin, a replica or a client.
@@ -176,7 +178,7 @@ impl Kinds for Message {
             Message::Migrate { .. } => 9,
             Message::Migrated { .. } => 10,
             Message::Directory(_) => 11,
-            Message::DirectoryUpdated(_) => 12,
+            Message::DirectoryUpdated(_) | Message::DirectoryChosen(..) => 12,
         };
         RAFT.len() + own
     }
@@ -213,6 +215,7 @@ impl Size for Message {
             }
             Message::Directory(message) => message.size(),
             Message::DirectoryUpdated(_) => 8,
+            Message::DirectoryChosen(_, directory) => 8 + directory.size(),
         }
     }
 }
@@ -253,6 +256,9 @@ impl fmt::Display for Message {
             Message::Migrated { command, items } => write!(f, "{command}: done{}", count(items)),
             Message::Directory(message) => write!(f, "directory {message}"),
             Message::DirectoryUpdated(version) => write!(f, "directory updated {version}"),
+            Message::DirectoryChosen(version, directory) => {
+                write!(f, "directory updated {version}: {directory}")
+            }
         }
     }
 }

@@ -27,7 +27,8 @@ pub struct Options {
     /// unfinished migrations again, so links congest if that takes longer.
     pub reconcile_interval: Span,
     /// Time without progress after which the next admin takes the reconciliation over. Default 2s. If a step of a migration takes
-    /// longer, admins preempt each other, and operators wait for seconds.
+    /// longer, admins preempt each other, and operators wait for seconds. It counts from when that admin learns of the last step, up to
+    /// two `reconcile_interval` later.
     pub takeover_delay: Span,
     /// Whether a leader confirms its leadership with a majority before it answers a read. Default true.
     pub confirmed_reads: bool,
@@ -54,7 +55,8 @@ pub struct Options {
     pub snapshot_interval: u64,
     /// Number of entries that stay in the log before a snapshot, for slow followers. Default 1024.
     pub catch_up_entries: u64,
-    /// Time for a response to a client, before it sends the request to the next admin. Default 200ms..400ms.
+    /// Time for a response to a client, before it sends the request to the next admin. Default 200ms..400ms. If a change of the
+    /// directory takes longer, several admins propose one request of an operator, and preempt each other for seconds.
     pub retry: SpanRange,
     /// Delay of a client before it repeats a request that cannot be served yet. Default 10ms..30ms.
     pub pause: SpanRange,

@@ -74,6 +74,31 @@ fn admin_reads_directory_before_it_acts_if_it_has_accepted_newer_one() {
     assert!(starts_change(&admins[0].fire(Timer::Reconcile)));
 }
 
+/// Two admins, of which the second has accepted a change of the first, and its announcement of the version before.
+fn standby_that_is_behind() -> (Admins, Message) {
+    let mut admins = admins();
+    let output = admins[0].deliver(NodeId::client(1), create());
+    exchange(&mut admins, 0, &output);
+    assert!(!starts_change(&admins[1].fire(Timer::Reconcile)));
+    (admins, Message::DirectoryUpdated(Version(0)))
+}
+
+#[test]
+fn standby_admin_learns_directory_without_a_read() {
+    let ([mut acting, mut standby], announcement) = standby_that_is_behind();
+    let chosen = acting.deliver(a(2), announcement.clone()).answer();
+    assert_eq!(acting.deliver(a(2), announcement).messages().count(), 0);
+    assert!(!starts_change(&standby.deliver(a(1), chosen)));
+    assert!(matches!(&standby.process, Server::Admin(admin) if admin.version == Version(1)));
+    assert!(!starts_change(&standby.fire(Timer::Reconcile)));
+}
+
+#[test]
+fn standby_admin_reads_directory_if_no_admin_answers() {
+    let ([_, mut standby], _) = standby_that_is_behind();
+    assert!(starts_change(&standby.fire(Timer::Reconcile)));
+}
+
 #[test]
 fn repeated_operator_request_is_applied_once() {
     let mut admins = admins();

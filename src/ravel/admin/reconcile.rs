@@ -1,0 +1,120 @@
+//! Reconciliation: commands by which an admin brings the clusters in line with the directory, and their results.
+
+use std::sync::Arc;
+
+use netsplit::{Now, Outbox};
+use raft::membership::Members;
+use raft::shard_ownership::ShardState;
+use raft::snapshot::SnapshotItem;
+
+use super::{Admin, assign};
+use crate::Ravel;
+use crate::directory::{ClusterSpec, Migration};
+use crate::message::{Message, MigrationCommand};
+use crate::placement::ClusterId;
+
+impl Admin {
+    /// Sends the commands that bring the clusters in line with the directory.
+    pub(super) fn reconcile(&mut self, out: &mut Outbox<Ravel>) {
+        for migration in self.directory.active_migrations() {
+            // Each step of any migration leads here. Sending the data of all others each time would congest a slow link.
+            let has_leader = |cluster| self.leaders.contains_key(&cluster);
+            let moves_data = !migration.served
+                && migration.from.is_some_and(has_leader)
+                && has_leader(migration.to);
+            if !moves_data || self.requested.insert(migration.epoch) {
+                self.advance_migration(migration, out);
+            }
+        }
+        for (cluster, spec) in &self.directory.clusters {
+            self.reconcile_members(*cluster, spec, out);
+        }
+    }
+
+    /// Asks a cluster for the next stage of a migration.
+    fn advance_migration(&self, migration: &Migration, out: &mut Outbox<Ravel>) {
+        let (cluster, stage) = match migration.from {
+            None => (migration.to, ShardState::Serving),
+            Some(from) if migration.served => (from, ShardState::Dropped),
+            // Frozen shards are not served, and a new cluster may never form.
+            Some(_) if !self.leaders.contains_key(&migration.to) => return,
+            Some(from) => (from, ShardState::Frozen),
+        };
+        self.send_migrate(migration, cluster, stage, &Arc::default(), out);
+    }
+
+    fn send_migrate(
+        &self,
+        migration: &Migration,
+        cluster: ClusterId,
+        stage: ShardState,
+        items: &Arc<[SnapshotItem]>,
+        out: &mut Outbox<Ravel>,
+    ) {
+        let Migration { epoch, shards, .. } = *migration;
+        if let Some(leader) = self.leaders.get(&cluster) {
+            let command = MigrationCommand {
+                cluster,
+                epoch,
+                stage,
+                shards,
+            };
+            let items = Arc::clone(items);
+            out.send(leader.id, Message::Migrate { command, items });
+        }
+    }
+
+    /// Asks a cluster to change its members to those of the directory. A cluster without a leader may be a new one: its members
+    /// are told to join.
+    fn reconcile_members(&self, cluster: ClusterId, spec: &ClusterSpec, out: &mut Outbox<Ravel>) {
+        let Some(leader) = self.leaders.get(&cluster) else {
+            for id in spec.members.iter() {
+                assign(id, cluster, spec, out);
+            }
+            return;
+        };
+        if leader.members != Members::of(spec.members.iter()) {
+            let request = raft::request::AdminRequest::ChangeVoters(spec.members);
+            let (life, seq) = (self.life, self.last_change);
+            let request = raft::Message::AdminRequest { life, seq, request };
+            out.send(leader.id, Message::Raft(cluster, request));
+        }
+    }
+
+    /// Handles the report that a cluster has brought a migration to a stage.
+    pub(super) fn on_migrated(
+        &mut self,
+        now: Now,
+        command: MigrationCommand,
+        items: &Arc<[SnapshotItem]>,
+        out: &mut Outbox<Ravel>,
+    ) {
+        let mut migrations = self.directory.migrations.iter();
+        let Some(migration) = migrations.find(|migration| migration.epoch == command.epoch) else {
+            return;
+        };
+        if command.stage == ShardState::Frozen {
+            // The target cluster imports the data of the source cluster.
+            if !migration.served {
+                self.send_migrate(migration, migration.to, ShardState::Serving, items, out);
+            }
+            return;
+        }
+        let stage = self.progress.entry(command.epoch).or_insert(command.stage);
+        *stage = command.stage.max(*stage);
+        self.record_progress(now, out);
+    }
+
+    /// Records the progress of migrations in the directory, and plans the next ones.
+    pub(super) fn record_progress(&mut self, now: Now, out: &mut Outbox<Ravel>) {
+        if !self.is_changing && self.settled.0 != Some(self.version) {
+            let options = &self.config.options;
+            let next = self.directory.advance(&self.progress, options);
+            if next != self.directory {
+                self.update_directory(now, next, None, out);
+            } else if next.migrations.is_empty() {
+                self.settled.0 = Some(self.version);
+            }
+        }
+    }
+}
