@@ -206,14 +206,14 @@ fn invalid_bandwidth_limit_is_reported() {
 
 #[test]
 fn choices_that_the_mode_always_refuses_are_named() {
-    idle!(
+    idle! {
         ANY,
         [Write],
         const GENERATOR: GeneratorConfig = GeneratorConfig {
             nodes: &["3", "6"],
             options: &[&["", "batch = 1"]],
             ..GeneratorConfig::DEFAULT
-        };,
+        };
         const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = &[BandwidthLimit {
             network: "1Mb",
             short_queue: None,
@@ -221,7 +221,7 @@ fn choices_that_the_mode_always_refuses_are_named() {
             value: "17B",
             options: &[],
         }];
-    );
+    }
     let refused = Idle.refused_choices();
     let named = refused
         .iter()

@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use netsplit::caspaxos::CasPaxos;
 use netsplit::session_data::SessionData;
+use netsplit::zone_sync::ZoneSync;
 use netsplit::{Kinds, Mode};
 use netsplit_sim::explore::shrink::Shrinker;
 use netsplit_sim::explore::sweep::{SeedResult, Shard, sweep};
@@ -170,6 +171,26 @@ fn generated_scenarios_of_version_5_have_the_rules_against_older_states() {
         assert!(text.contains("rules.repeat_newest_only = true"), "{text}");
         assert!(text.contains("rules.keep_newest_seen = true"), "{text}");
     }
+}
+
+#[test]
+fn generated_faults_of_streams_name_clients_only_if_they_open_them() {
+    let has = |mode: &dyn AnyMode, side: &str| {
+        let mut drawn = (0..200).map(|seed| mode.draw(seed, None).expect("it is drawn").text);
+        drawn.any(|text| text.contains(&format!("{side} = \"clients\"")))
+    };
+    assert!(has(&SessionData, "from") && !has(&SessionData, "to"));
+    assert!(!has(&ZoneSync, "from") && !has(&ZoneSync, "to"));
+}
+
+#[test]
+fn only_a_scenario_with_a_quiet_end_checks_all_bounds_of_the_registry() {
+    let unchecked = |seed| {
+        let scenario = SessionData.read_generated(seed, None).expect("it is drawn");
+        scenario.run(seed, Backend::Default).unchecked_bounds
+    };
+    assert_eq!(unchecked(29)[0].0, "service_registry");
+    assert_eq!(unchecked(30), []);
 }
 
 /// Finds an injected bug, and shrinks the failure.

@@ -24,7 +24,8 @@
 //! *Not guaranteed:* progress without a majority; short waits when many clients change one key at once; cheap reads;
 //! transactions over several keys; bounded memory. A deleted key keeps its register, and each key keeps a record of every
 //! client that changed it. Competing proposers can preempt each other without end unless the longest backoff, 16 times the
-//! upper end of `backoff`, lasts several round trips and flushes.
+//! upper end of `backoff`, lasts several round trips and flushes. The bounds of `available` and `recovers` assume at most eight
+//! clients at one key; in the recovery phase all clients are active at once, whatever the `rate`.
 //!
 //! *Invariants:* see [`invariants`].
 //!

@@ -151,6 +151,8 @@ pub(super) const THEMES: &[Theme] = &[
     },
     Theme {
         name: "changes are lost from queues",
+        // `small_push_queue_starves_subscribers`
+        keeps_bounds: false,
         options: &[
             SHORT_TERMS,
             SMALL_BATCHES,
@@ -171,6 +173,8 @@ pub(super) const THEMES: &[Theme] = &[
     // A late duplicate would arrive after all faults are over, and undo a withdrawal (W5.1).
     Theme {
         name: "version 5 loses writes",
+        // `busy_connection_is_never_renewed`
+        keeps_bounds: false,
         options: &[RING, SHORT_RENEWALS, SHORT_TERMS],
         operations: &[("look", 10), ("publish", 20), ("withdraw", 20)],
         faults: &[
@@ -194,6 +198,8 @@ pub(super) const THEMES: &[Theme] = &[
     },
     Theme {
         name: "owners of version 5 change",
+        // `busy_connection_is_never_renewed`
+        keeps_bounds: false,
         options: &[RING, SHORT_RENEWALS, SHORT_TERMS],
         operations: &[("look", 10), ("publish", 20), ("withdraw", 20)],
         faults: &[

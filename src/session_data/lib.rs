@@ -46,7 +46,8 @@
 //! `rules.wait_for_slow_replies`, a link must carry all concurrent fetches, pushes or comparisons within one timeout: a late
 //! reply is discarded and requested again, so the overload outlasts its cause
 //! (`weakness/session_data/slow_replies_are_requested_for_ever`). A client's link must carry its requests within `client.invoke`.
-//! The bounds on lag assume replies within their timeouts.
+//! The bounds on lag assume replies within their timeouts, links that drop nothing, and at most `session.pushes` pushes in a
+//! `session.push_delay` (`weakness/session_data/small_push_queue_starves_subscribers`).
 //!
 //! *Source:* SOFARegistry's issue 57 ("Improving consistency between SessionServer and DataServer", 2019), and version 6,
 //! which resolved it: a meta leader assigns slots in place of consistent hashing, comparison of slots replaces renewals by

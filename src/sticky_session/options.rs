@@ -132,7 +132,8 @@ pub enum OnWrite {
 pub struct Ids {
     /// Wall-clock time of millisecond 0 of the ids. Default 0s.
     pub epoch: Span,
-    /// Number of worker ids: so many servers can make ids at once. From 1 to 1024. Default 1024.
+    /// Number of worker ids: so many servers can make ids at once. The clients of any further server get no ids and cannot
+    /// post. From 1 to 1024. Default 1024.
     pub worker_ids: u16,
     /// How long a worker id is leased to a server. Default 30s.
     pub worker_id_lease: Span,

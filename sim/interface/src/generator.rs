@@ -75,6 +75,9 @@ pub struct Theme {
     pub excluded_faults: &'static [&'static str],
     /// Events behind which faults strike: those that change durable state, membership or leadership.
     pub after: &'static [&'static str],
+    /// Whether the bounds in time of the guarantees hold under lasting load with these options. If not, the workload never goes on
+    /// long after the faults.
+    pub keeps_bounds: bool,
 }
 
 /// Slow links and disks with which a protocol keeps its guarantees, for [`Mode::BANDWIDTH_LIMITS`](crate::Mode::BANDWIDTH_LIMITS).
@@ -104,6 +107,7 @@ impl Theme {
         faults: &[],
         excluded_faults: &[],
         after: &[],
+        keeps_bounds: true,
     };
 }
 

@@ -13,6 +13,7 @@ use netsplit::{Guarantee, Kinds, Mode, NodeId, OpKind, Span, Time, Violation};
 
 pub use self::measure::{Measured, measure};
 pub use self::summary::{Summary, per_mille, percentile, served_per_second};
+use crate::check::fault_free::unchecked_bounds;
 use crate::check::fault_log::FaultLog;
 use crate::check::outage::Outages;
 use crate::check::{self, Call, CheckResult, CheckerHistories, violation_time};
@@ -58,6 +59,8 @@ pub struct Run {
     pub missed: usize,
     /// Lines of the `[[fault]]`s that affected nothing: no message, disk access or lookup that they apply to occurred.
     pub idle_faults: Vec<usize>,
+    /// Guarantees with a bound that was not checked, and the time without faults that it needs.
+    pub unchecked_bounds: Vec<(&'static str, Span)>,
     /// Operations that clients began in the fault phase.
     pub begun: usize,
     /// Operations that succeeded in the fault phase.
@@ -387,8 +390,6 @@ fn check_run<M: Mode>(
         false => Service::default(),
     };
     let phase_end = Time::ZERO + scenario.length;
-    let messages = result.messages.iter().map(|sent| sent.messages).sum();
-    let sent_bytes = result.messages.iter().map(|sent| sent.bytes).sum();
     Run {
         seed,
         digest,
@@ -397,6 +398,7 @@ fn check_run<M: Mode>(
         unknown,
         missed,
         idle_faults: result.idle_faults,
+        unchecked_bounds: unchecked_bounds(&M::promises(&scenario.config), &log),
         begun: begun_before(history.headers(), phase_end),
         served: served_before(history.headers(), phase_end),
         ok,
@@ -406,8 +408,8 @@ fn check_run<M: Mode>(
         outages,
         service,
         converged,
-        messages,
-        sent_bytes,
+        messages: result.messages.iter().map(|sent| sent.messages).sum(),
+        sent_bytes: result.messages.iter().map(|sent| sent.bytes).sum(),
         events: result.events,
         notes: result.notes_under_faults,
         goals: result.goals,

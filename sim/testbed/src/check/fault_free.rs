@@ -3,7 +3,7 @@
 //! A fault excuses a violation for as long as it lasts, and for `recovery` after that. Every query is about a span, and
 //! also counts the faults within `recovery` before it.
 
-use netsplit::{NodeId, Span, Time};
+use netsplit::{Guarantee, NodeId, Protocol, Span, Time};
 
 use super::fault_log::{FaultLog, Scope};
 
@@ -48,6 +48,58 @@ impl<'a> FaultFree<'a> {
     pub(super) fn client_disturbed(&self, client: NodeId, since: Time, until: Time) -> bool {
         self.client_had_fault(client, since, until) || self.client_restarted(client, since, until)
     }
+}
+
+/// Time without a fault of any server after which all rules of a guarantee are checked.
+pub(crate) fn time_needed<P: Protocol>(guarantee: &Guarantee<P>) -> Span {
+    match *guarantee {
+        Guarantee::Registry {
+            lag,
+            gone,
+            recovery,
+            ..
+        }
+        | Guarantee::Presence {
+            lag,
+            gone,
+            recovery,
+            ..
+        } => recovery + lag.max(gone),
+        Guarantee::Fresh {
+            cached,
+            told,
+            recovery,
+            ..
+        } => recovery + cached + told,
+        Guarantee::BoundedLoss {
+            window, recovery, ..
+        } => recovery + window,
+        Guarantee::Available {
+            within, recovery, ..
+        } => recovery + within,
+        Guarantee::Prompt { recovery, .. } | Guarantee::Limited { recovery, .. } => recovery,
+        // The others hold under faults, or between the servers that have none.
+        _ => Span::ZERO,
+    }
+}
+
+/// Guarantees with a rule for which a run was never long enough without faults, and the time that each needs.
+pub(crate) fn unchecked_bounds<P: Protocol>(
+    guarantees: &[Guarantee<P>],
+    faults: &FaultLog,
+) -> Vec<(&'static str, Span)> {
+    let spans = faults.fault_free_spans(Span::ZERO).into_iter();
+    let longest = spans.map(|(from, until)| until.since(from)).max();
+    let mut unchecked = Vec::new();
+    for guarantee in guarantees {
+        let (name, needed) = (guarantee.name(), time_needed(guarantee));
+        if needed > longest.unwrap_or(Span::ZERO)
+            && unchecked.iter().all(|(other, _)| *other != name)
+        {
+            unchecked.push((name, needed));
+        }
+    }
+    unchecked
 }
 
 /// An instant minus a span, or the start of the run.

@@ -23,7 +23,7 @@ mod clock_skew;
 pub mod durable;
 pub mod exactly_once;
 pub mod external;
-mod fault_free;
+pub(crate) mod fault_free;
 pub mod fault_log;
 mod kv_calls;
 pub mod last_write_wins;

@@ -19,6 +19,8 @@ struct FaultGenerator<'a> {
     scenario: &'a Setup,
     /// Event that the present fault waits for.
     after: Option<&'static str>,
+    /// Whether faults may repeat.
+    repeats: bool,
 }
 
 /// Percentage of a theme's faults that wait for an event, and of these the percentage that target its node.
@@ -38,12 +40,7 @@ pub(super) fn generate(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> Stri
         rng.between(0, 6) as usize
     };
     let kinds = rng.some(possible, count);
-    let mut generator = FaultGenerator {
-        rng,
-        mode,
-        scenario,
-        after: None,
-    };
+    let mut generator = FaultGenerator::new(rng, mode, scenario);
     let mut faults = generator.faults(kinds, &[]);
     if !is_alone && generator.rng.often(50) {
         faults.extend(generator.server_delays());
@@ -54,24 +51,8 @@ pub(super) fn generate(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> Stri
 /// Faults of a theme, for a scenario that has none yet.
 pub(super) fn generate_themed(themed: &mut Themed, mode: &ModeInfo, scenario: &Setup) -> String {
     let Themed { theme, rng } = themed;
-    let possible = KINDS
-        .into_iter()
-        .filter(|kind| is_possible(mode, scenario, kind));
-    let (of_theme, others): (Vec<_>, Vec<_>) =
-        possible.partition(|kind| theme.faults.contains(&key_of(kind)));
-    let possible = if of_theme.is_empty() {
-        others
-    } else {
-        of_theme
-    };
-    let count = rng.between(1, 4) as usize;
-    let kinds = rng.some(possible, count);
-    let mut generator = FaultGenerator {
-        rng,
-        mode,
-        scenario,
-        after: None,
-    };
+    let kinds = some_kinds(rng, mode, scenario, theme.faults);
+    let mut generator = FaultGenerator::new(rng, mode, scenario);
     let events = match theme.after {
         [] => mode.events,
         events => events,
@@ -80,7 +61,45 @@ pub(super) fn generate_themed(themed: &mut Themed, mode: &ModeInfo, scenario: &S
     faults + &combined::generate(rng, mode, scenario)
 }
 
-impl FaultGenerator<'_> {
+/// Faults that neither repeat nor wait for an event, so that all end soon after the duration of `scenario`.
+pub(super) fn generate_once(
+    rng: &mut Rng,
+    mode: &ModeInfo,
+    scenario: &Setup,
+    keys: &[&str],
+) -> String {
+    let kinds = some_kinds(rng, mode, scenario, keys);
+    let mut generator = FaultGenerator::new(rng, mode, scenario);
+    generator.repeats = false;
+    generator.faults(kinds, &[]).concat()
+}
+
+/// One to four possible kinds of faults: those with these keys, or any if none of them is possible.
+fn some_kinds(
+    rng: &mut Rng,
+    mode: &ModeInfo,
+    scenario: &Setup,
+    keys: &[&str],
+) -> Vec<&'static str> {
+    let possible = KINDS
+        .into_iter()
+        .filter(|kind| is_possible(mode, scenario, kind));
+    let (named, others): (Vec<_>, Vec<_>) = possible.partition(|kind| keys.contains(&key_of(kind)));
+    let count = rng.between(1, 4) as usize;
+    rng.some(if named.is_empty() { others } else { named }, count)
+}
+
+impl<'a> FaultGenerator<'a> {
+    fn new(rng: &'a mut Rng, mode: &'a ModeInfo, scenario: &'a Setup) -> FaultGenerator<'a> {
+        FaultGenerator {
+            rng,
+            mode,
+            scenario,
+            after: None,
+            repeats: true,
+        }
+    }
+
     /// One or two `[[fault]]`s of each kind. If there are events, most faults wait for one.
     fn faults(&mut self, kinds: Vec<&'static str>, events: &[&'static str]) -> Vec<String> {
         let mut faults = Vec::new();
@@ -99,7 +118,7 @@ impl FaultGenerator<'_> {
         let duration = self.scenario.length;
         let effect = self.effect(kind);
         let mut lines = vec!["\n[[fault]]".to_owned()];
-        let again = self.rng.often(60);
+        let again = self.repeats && self.rng.often(60);
         // A repeated fault starts early.
         let upto = if again {
             duration / 4

@@ -5,7 +5,7 @@
 //! `theme`: some choices are fixed, and faults start right after the protocol events that matter.
 //!
 //! One scenario in sixteen has no faults. There the slightest delay shows, for which a fault is an excuse elsewhere.
-//! One in nine has limited `bandwidth`, if the mode declares limits.
+//! One in nine has limited `bandwidth`, if the mode declares limits. Up to one in 31 of the others has a `quiet_end`.
 //!
 //! The result is the text of a scenario file. It can be printed, kept, shrunk and run again with the same digest.
 
@@ -13,6 +13,7 @@ mod bandwidth;
 mod combined;
 mod fault_kinds;
 mod faults;
+mod quiet_end;
 mod refused;
 mod rng;
 mod theme;
@@ -74,15 +75,24 @@ fn candidate(
     bug: Option<&str>,
     attempt: u32,
 ) -> Result<Source, ScenarioError> {
-    let mut draft = Draft::new(mode, seed, bug, attempt);
+    let mut draft = Draft::new(mode, seed, bug, attempt, None);
+    // The fault model and the targets depend on the configuration.
+    let setup = (mode.read)(&draft.without_faults)?;
+    let keeps_bounds = draft.themed.as_ref().is_none_or(|it| it.theme.keeps_bounds);
+    let quiet_end = quiet_end::choose(mode, seed, &setup).filter(|_| keeps_bounds);
+    if quiet_end.is_some() {
+        draft = Draft::new(mode, seed, bug, attempt, quiet_end);
+    }
     let mut source = draft.without_faults;
     if seed % FAULT_FREE == FAULT_FREE - 1 {
         return Ok(source);
     }
-    // The fault model and the targets depend on the configuration.
-    let setup = (mode.read)(&source)?;
     let mode = draft.narrowed.as_ref().unwrap_or(mode);
     source.text += &match &mut draft.themed {
+        themed if quiet_end.is_some() => {
+            let keys = themed.as_ref().map(|themed| themed.theme.faults);
+            faults::generate_once(&mut draft.rng, mode, &setup, keys.unwrap_or_default())
+        }
         Some(themed) => faults::generate_themed(themed, mode, &setup),
         None => faults::generate(&mut draft.rng, mode, &setup),
     };
@@ -99,9 +109,16 @@ struct Draft {
 }
 
 impl Draft {
-    fn new(mode: &ModeInfo, seed: u64, bug: Option<&str>, attempt: u32) -> Draft {
+    fn new(
+        mode: &ModeInfo,
+        seed: u64,
+        bug: Option<&str>,
+        attempt: u32,
+        quiet_end: Option<Span>,
+    ) -> Draft {
         let mut rng = Rng::new(seed, attempt);
         let duration = rng.span(mode.generator.storm.min, mode.generator.storm.max);
+        let duration = duration + quiet_end.unwrap_or(Span::ZERO);
         let mut themed = Themed::choose(mode, seed, attempt);
         let narrowed = themed.as_ref().and_then(|themed| themed.narrow(mode));
         let mode = narrowed.as_ref().unwrap_or(mode);
@@ -116,7 +133,13 @@ impl Draft {
         if let Some(bug) = bug {
             let _ = writeln!(text, "bug = {}", quoted(bug));
         }
-        text += &system(mode, &mut rng, &mut themed, limited.as_ref());
+        text += &system(
+            mode,
+            &mut rng,
+            &mut themed,
+            limited.as_ref(),
+            quiet_end.is_none(),
+        );
         Draft {
             without_faults: Source::new(format!("{}-{seed}.toml", mode.name), text),
             rng,
@@ -132,6 +155,7 @@ fn system(
     rng: &mut Rng,
     themed: &mut Option<Themed>,
     limited: Option<&Limited>,
+    has_packet_faults: bool,
 ) -> String {
     let mut text = String::new();
     let mut line = |line: String| {
@@ -155,7 +179,11 @@ fn system(
     }
     for (key, most) in [("loss", 20), ("duplicate", 50), ("reorder", 50)] {
         if rng.often(20) && !mode.excluded_faults.contains(&key) {
-            line(format!("{key} = 0.{:03}", rng.between(1, most)));
+            // Drawn in any case, so that the later choices stay the same.
+            let share = rng.between(1, most);
+            if has_packet_faults {
+                line(format!("{key} = 0.{share:03}"));
+            }
         }
     }
     line(format!(

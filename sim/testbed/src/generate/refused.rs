@@ -28,7 +28,7 @@ pub(crate) fn refused_choices(mode: &ModeInfo) -> Vec<String> {
     }
     let mut unaccepted = declared(mode);
     for seed in 0..TRIALS {
-        let source = Draft::new(mode, seed, None, 0).without_faults;
+        let source = Draft::new(mode, seed, None, 0, None).without_faults;
         let occurs = |choice: &Choice| source.text.lines().any(|line| line == choice.line);
         if unaccepted.is_empty() {
             break;

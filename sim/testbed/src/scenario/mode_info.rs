@@ -12,6 +12,7 @@ use crate::world::WORLD_GUARANTEES;
 
 /// Number of servers of each class in descriptions of a mode, if it can have as many.
 pub(crate) const USUAL_SERVERS: u32 = 3;
+use crate::check::fault_free::time_needed;
 
 /// Constants of a [`Mode`], and its answers to what depends on options.
 #[derive(Clone)]
@@ -93,6 +94,8 @@ pub struct Contract {
     pub needed_disks: Vec<NodeId>,
     /// Names of its guarantees.
     pub guarantees: Vec<&'static str>,
+    /// Time without faults after which all bounds of its guarantees are checked.
+    pub fault_free_time: Span,
     /// Recovery timeout.
     pub recovery_timeout: Span,
     /// Whether its processes use the name service.
@@ -106,7 +109,8 @@ impl Contract {
     pub fn of<M: Mode>(config: &Config<M>) -> Contract {
         // A mode can give one guarantee to clients and another time to operators.
         let mut guarantees = Vec::new();
-        for name in M::promises(config).iter().map(Guarantee::name) {
+        let promises = M::promises(config);
+        for name in promises.iter().map(Guarantee::name) {
             if !guarantees.contains(&name) {
                 guarantees.push(name);
             }
@@ -115,6 +119,7 @@ impl Contract {
             fault_model: M::fault_model(config),
             needed_disks: M::needed_disks(config),
             guarantees,
+            fault_free_time: promises.iter().map(time_needed).fold(Span::ZERO, Span::max),
             recovery_timeout: M::calm_budget(config),
             uses_dns: M::uses_dns(config),
             answer_timeouts: M::answer_timeouts(config),

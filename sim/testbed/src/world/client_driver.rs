@@ -29,6 +29,8 @@ pub(super) struct ClientDriver {
     has_yielded: Vec<bool>,
     /// Time at which each client has invoked its last operation of the recovery, or before which it may not repeat it.
     attempted: Vec<Time>,
+    /// Time at which an operation last succeeded in the recovery phase.
+    last_success: Time,
     /// Time at which the recovery counts as failed.
     pub(super) deadline: Time,
     /// What replicas still had to catch up on when the recovery had taken its time before; none at first.
@@ -56,6 +58,7 @@ impl ClientDriver {
             overdue: vec![false; count],
             has_yielded: vec![false; count],
             attempted: vec![Time::ZERO; count],
+            last_success: Time::ZERO,
             deadline: Time::NEVER,
             backlog: None,
             caught_up_late: false,
@@ -127,6 +130,9 @@ impl Environment<'_> {
             clients
                 .workload
                 .end_recovery_op(client, generated, succeeded);
+            if succeeded {
+                clients.last_success = self.now;
+            }
             // The time to read every key grows with the number of keys, so progress extends the deadline.
             if succeeded && clients.workload.is_in_final_reads() {
                 clients.deadline = self.now + self.setup.recovery_timeout();
@@ -187,8 +193,11 @@ impl Environment<'_> {
             }
             Err(missing) if self.has_timed_out(nodes) => {
                 let evidence = format!(
-                    "not recovered {since} after the fault phase: {missing}{}",
-                    self.blockers()
+                    "not recovered {since} after the fault phase: {missing}{}{}",
+                    self.blockers(),
+                    self.late_progress()
+                        .filter(|_| !is_done)
+                        .unwrap_or_default()
                 );
                 let cause = if is_done { "convergence" } else { "operations" };
                 self.violate("recovers", cause, evidence);
@@ -231,6 +240,14 @@ impl Environment<'_> {
         self.clients.deadline = self.now + self.setup.recovery_timeout();
         nodes.schedule(self.clients.deadline, EnvEvent::RecoveryDeadline);
         false
+    }
+
+    /// Tells a slow recovery from one that is stuck.
+    fn late_progress(&self) -> Option<String> {
+        let (at, clients) = (self.clients.last_success, self.clients.open.len());
+        (clients > 1 && at >= self.last_quarter()).then(|| {
+            format!("; operations still succeeded at {at}, and the recovery runs all {clients} clients at once, whatever the `rate`")
+        })
     }
 
     /// Lists clients that still wait for a response, the longest wait first, and nodes that failed to boot.
