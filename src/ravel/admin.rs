@@ -29,11 +29,14 @@ use super::request::{OperatorRequest, Response};
 use super::roles::{admins, replicas};
 use super::storage::{self, DirectoryRegister, Record};
 
-/// Timeouts of the directory's register.
-const REGISTER_TIMEOUTS: Timeouts = Timeouts {
-    patience: SpanRange::new(Span::millis(100), Span::millis(200)),
-    backoff: SpanRange::new(Span::millis(5), Span::millis(50)),
-};
+/// Timeouts of the directory's register. The backoff has to outlast the round of another admin, so it grows with the election timeout,
+/// which is chosen for the same network.
+fn register_timeouts(election: SpanRange) -> Timeouts {
+    Timeouts {
+        patience: SpanRange::new(Span::millis(100), Span::millis(200)),
+        backoff: SpanRange::new(Span::millis(5), Span::millis(50).max(election.max / 6)),
+    }
+}
 
 /// An admin.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -103,7 +106,8 @@ impl Admin {
         storage::check_disk(disk, out);
         let directory = Directory::initial(replicas(config), &config.options);
         let initial = directory.clone();
-        let mut register = Register::new(me, admins(config), life, initial, REGISTER_TIMEOUTS);
+        let timeouts = register_timeouts(config.options.election);
+        let mut register = Register::new(me, admins(config), life, initial, timeouts);
         for record in disk.iter().flatten() {
             if let Record::Directory(record) = record
                 && config.options.keeps_directory
