@@ -75,32 +75,35 @@ fn candidate(
     bug: Option<&str>,
     attempt: u32,
 ) -> Result<Source, ScenarioError> {
-    let mut draft = Draft::new(mode, seed, bug, attempt, None);
+    let mut outline = Outline::new(mode, seed, bug, attempt, None);
     // The fault model and the targets depend on the configuration.
-    let setup = (mode.read)(&draft.without_faults)?;
-    let keeps_bounds = draft.themed.as_ref().is_none_or(|it| it.theme.keeps_bounds);
+    let setup = (mode.read)(&outline.without_faults)?;
+    let keeps_bounds = outline
+        .themed
+        .as_ref()
+        .is_none_or(|it| it.theme.keeps_bounds);
     let quiet_end = quiet_end::choose(mode, seed, &setup).filter(|_| keeps_bounds);
     if quiet_end.is_some() {
-        draft = Draft::new(mode, seed, bug, attempt, quiet_end);
+        outline = Outline::new(mode, seed, bug, attempt, quiet_end);
     }
-    let mut source = draft.without_faults;
+    let mut source = outline.without_faults;
     if seed % FAULT_FREE == FAULT_FREE - 1 {
         return Ok(source);
     }
-    let mode = draft.narrowed.as_ref().unwrap_or(mode);
-    source.text += &match &mut draft.themed {
+    let mode = outline.narrowed.as_ref().unwrap_or(mode);
+    source.text += &match &mut outline.themed {
         themed if quiet_end.is_some() => {
             let keys = themed.as_ref().map(|themed| themed.theme.faults);
-            faults::generate_once(&mut draft.rng, mode, &setup, keys.unwrap_or_default())
+            faults::generate_once(&mut outline.rng, mode, &setup, keys.unwrap_or_default())
         }
         Some(themed) => faults::generate_themed(themed, mode, &setup),
-        None => faults::generate(&mut draft.rng, mode, &setup),
+        None => faults::generate(&mut outline.rng, mode, &setup),
     };
     Ok(source)
 }
 
 /// Scenario whose faults are not chosen yet.
-struct Draft {
+struct Outline {
     without_faults: Source,
     rng: Rng,
     themed: Option<Themed>,
@@ -108,14 +111,14 @@ struct Draft {
     narrowed: Option<ModeInfo>,
 }
 
-impl Draft {
+impl Outline {
     fn new(
         mode: &ModeInfo,
         seed: u64,
         bug: Option<&str>,
         attempt: u32,
         quiet_end: Option<Span>,
-    ) -> Draft {
+    ) -> Outline {
         let mut rng = Rng::new(seed, attempt);
         let duration = rng.span(mode.generator.storm.min, mode.generator.storm.max);
         let duration = duration + quiet_end.unwrap_or(Span::ZERO);
@@ -140,7 +143,7 @@ impl Draft {
             limited.as_ref(),
             quiet_end.is_none(),
         );
-        Draft {
+        Outline {
             without_faults: Source::new(format!("{}-{seed}.toml", mode.name), text),
             rng,
             themed,

@@ -5,7 +5,7 @@
 
 use netsplit_format::source::quoted;
 
-use super::Draft;
+use super::Outline;
 use crate::scenario::{ModeInfo, ScenarioError};
 
 /// Number of scenarios in which a choice has to be accepted once. One of a bandwidth limit is in about one of fifty.
@@ -28,7 +28,7 @@ pub(crate) fn refused_choices(mode: &ModeInfo) -> Vec<String> {
     }
     let mut unaccepted = declared(mode);
     for seed in 0..TRIALS {
-        let source = Draft::new(mode, seed, None, 0, None).without_faults;
+        let source = Outline::new(mode, seed, None, 0, None).without_faults;
         let occurs = |choice: &Choice| source.text.lines().any(|line| line == choice.line);
         if unaccepted.is_empty() {
             break;
