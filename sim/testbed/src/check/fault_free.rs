@@ -78,7 +78,7 @@ pub(crate) fn time_needed<P: Protocol>(guarantee: &Guarantee<P>) -> Span {
             within, recovery, ..
         } => recovery + within,
         Guarantee::Prompt { recovery, .. } | Guarantee::Limited { recovery, .. } => recovery,
-        // The others hold under faults, or between the servers that have none.
+        // The others hold under faults, or excuse only some faults or servers. A run can be too short for those too.
         _ => Span::ZERO,
     }
 }

@@ -268,7 +268,7 @@ impl<'a> FaultGenerator<'a> {
         quoted(self.rng.one(&all))
     }
 
-    /// A group and the other servers, in either order. For streams also the clients, which open theirs, and a group.
+    /// A group and the other servers, in either order. A fault of streams can also lead from the clients to a group.
     fn two_sides(&mut self, kind: &str) -> (String, String) {
         let has_clients = kind != "partition_one_way"
             && (self.scenario.servers.len() == 1 || self.rng.often(25))

@@ -8,11 +8,11 @@ use netsplit::{
 use serde_json::Value;
 
 use super::{Scenario, ScenarioError, Setup, Source};
+use crate::check::fault_free::time_needed;
 use crate::world::WORLD_GUARANTEES;
 
 /// Number of servers of each class in descriptions of a mode, if it can have as many.
 pub(crate) const USUAL_SERVERS: u32 = 3;
-use crate::check::fault_free::time_needed;
 
 /// Constants of a [`Mode`], and its answers to what depends on options.
 #[derive(Clone)]
@@ -94,7 +94,7 @@ pub struct Contract {
     pub needed_disks: Vec<NodeId>,
     /// Names of its guarantees.
     pub guarantees: Vec<&'static str>,
-    /// Time without faults after which all bounds of its guarantees are checked.
+    /// Time without faults that checkers need which wait until no server has a fault.
     pub fault_free_time: Span,
     /// Recovery timeout.
     pub recovery_timeout: Span,
