@@ -2,7 +2,8 @@
 //!
 //! Every admin has the directory and can do all of the work. To avoid duplicates, an admin with a higher number acts only after
 //! no migration has advanced for some time. Until then it learns the directory from the others, since a read of the register
-//! would preempt the next step.
+//! would preempt the next step. No admin reads it without a reason: a read takes one round and a write two, so periodic reads can starve
+//! all writes.
 
 mod reconcile;
 
@@ -355,9 +356,15 @@ impl Admin {
         // A read preempts the acting admin, so the others have one interval to answer the announcement.
         let is_behind = self.accepted_before > self.version;
         self.accepted_before = self.register.accepted().version;
-        if is_behind || self.may_act(now) {
+        if is_behind || self.may_act(now) && (self.needs_repair() || self.has_work()) {
             self.read_directory(now, out);
         }
+    }
+
+    /// Returns true if its member of the register, by which it forwards requests, does not hold the directory that it knows.
+    fn needs_repair(&self) -> bool {
+        let accepted = self.register.accepted();
+        accepted.version != self.version || accepted.value != self.directory
     }
 
     /// Returns true if no migration has advanced for long enough that this admin should act in place of those with lower

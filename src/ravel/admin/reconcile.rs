@@ -9,11 +9,22 @@ use raft::snapshot::SnapshotItem;
 
 use super::{Admin, assign};
 use crate::Ravel;
-use crate::directory::{ClusterSpec, Migration};
+use crate::directory::{ClusterSpec, Directory, Migration};
 use crate::message::{Message, MigrationCommand};
 use crate::placement::ClusterId;
 
 impl Admin {
+    /// Returns true unless the clusters are known to be in line with the directory, and the directory with the placement.
+    pub(super) fn has_work(&mut self) -> bool {
+        let is_in_line = |(cluster, spec): (&ClusterId, &ClusterSpec)| {
+            let leader = self.leaders.get(cluster);
+            leader.is_some_and(|leader| leader.members == Members::of(spec.members.iter()))
+        };
+        !self.directory.migrations.is_empty()
+            || !self.directory.clusters.iter().all(is_in_line)
+            || self.next_directory().is_some()
+    }
+
     /// Sends the commands that bring the clusters in line with the directory.
     pub(super) fn reconcile(&mut self, out: &mut Outbox<Ravel>) {
         for migration in self.directory.active_migrations() {
@@ -107,14 +118,25 @@ impl Admin {
 
     /// Records the progress of migrations in the directory, and plans the next ones.
     pub(super) fn record_progress(&mut self, now: Now, out: &mut Outbox<Ravel>) {
-        if !self.is_changing && self.settled.0 != Some(self.version) {
-            let options = &self.config.options;
-            let next = self.directory.advance(&self.progress, options);
-            if next != self.directory {
-                self.update_directory(now, next, None, out);
-            } else if next.migrations.is_empty() {
-                self.settled.0 = Some(self.version);
-            }
+        if !self.is_changing
+            && let Some(next) = self.next_directory()
+        {
+            self.update_directory(now, next, None, out);
         }
+    }
+
+    /// The directory with the progress of migrations and the next ones, if it differs.
+    fn next_directory(&mut self) -> Option<Directory> {
+        if self.settled.0 == Some(self.version) {
+            return None;
+        }
+        let next = self.directory.advance(&self.progress, &self.config.options);
+        if next != self.directory {
+            return Some(next);
+        }
+        if next.migrations.is_empty() {
+            self.settled.0 = Some(self.version);
+        }
+        None
     }
 }
