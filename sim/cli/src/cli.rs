@@ -353,6 +353,7 @@ impl Testbed<'_> {
             print(&format!("\n{interruption}\n"));
         }
         print(&verdict::losses(&rows));
+        print(&verdict::unchecked_bounds(&rows));
         print(&verdict::failures(&rows, &self.program, backend));
         for divergence in &divergences {
             let (place, seed) = divergence.job;

@@ -278,9 +278,11 @@ fn summary(scenario: &dyn Runnable, run: &Run) -> String {
     );
     lines.extend(run.unknown.iter().map(|why| format!("  UNKNOWN {why}")));
     if run.verdict() == Verdict::Holds {
-        lines.extend(run.unchecked_bounds.iter().map(|(name, needed)| {
-            format!("  a bound of `{name}` was not checked: it needs {needed} without faults or packet loss")
-        }));
+        lines.extend(
+            run.unchecked_bounds
+                .iter()
+                .map(|(name, needed)| format!("  {}", verdict::unchecked_bound(name, *needed))),
+        );
         lines.push("  no violation".into());
     }
     lines.push(format!(

@@ -8,7 +8,7 @@ use netsplit_testbed::run::{Runnable, Summary, Verdict, percentile};
 use netsplit_testbed::world::runtime::Backend;
 
 use super::counted;
-use super::verdict::{command, identity, replay, title};
+use super::verdict::{command, identity, replay, title, unchecked_bounds};
 
 /// A scenario as a JUnit test case.
 struct Case {
@@ -216,6 +216,13 @@ pub fn summary(rows: &[(&dyn Runnable, Summary)], program: &str, backend: Backen
             let command = command(program, source, seed, backend);
             let identity = identity(source);
             let _ = writeln!(text, "\n```sh\n{command}    # {identity}\n```");
+        }
+    }
+    let unchecked = unchecked_bounds(rows);
+    if !unchecked.is_empty() {
+        text.push_str("\n### Unchecked bounds\n\n");
+        for line in unchecked.trim().lines() {
+            let _ = writeln!(text, "    {line}");
         }
     }
     text

@@ -1,5 +1,6 @@
 //! The table of results, and each failure with the command that replays it.
 
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::hash::Hasher;
 use std::sync::LazyLock;
@@ -168,6 +169,43 @@ pub fn losses(rows: &[(&dyn Runnable, Summary)]) -> String {
         }
     }
     text
+}
+
+/// Guarantees with a bound that no seed of a passing scenario checked: a line for each, with the first such scenario.
+pub fn unchecked_bounds(rows: &[(&dyn Runnable, Summary)]) -> String {
+    let mut by_guarantee: BTreeMap<&str, Vec<(&Source, Span)>> = BTreeMap::new();
+    for (scenario, summary) in rows {
+        for (name, needed) in &summary.unchecked_bounds {
+            by_guarantee
+                .entry(name)
+                .or_default()
+                .push((scenario.source(), *needed));
+        }
+    }
+    let mut text = String::new();
+    for (name, scenarios) in by_guarantee {
+        let (first, needed) = scenarios[0];
+        let others = match scenarios.len() as u64 - 1 {
+            0 => String::new(),
+            others => format!(" (also unchecked in {})", counted(others, "other scenario")),
+        };
+        let _ = writeln!(
+            text,
+            "{}: {}{others}",
+            title(first),
+            unchecked_bound(name, needed)
+        );
+    }
+    if text.is_empty() {
+        text
+    } else {
+        format!("\n{text}")
+    }
+}
+
+/// Says what a guarantee needs to be checked in full.
+pub(crate) fn unchecked_bound(name: &str, needed: Span) -> String {
+    format!("a bound of `{name}` was not checked: it needs {needed} without faults or packet loss")
 }
 
 /// Everything that is not as expected, with the command that replays it.

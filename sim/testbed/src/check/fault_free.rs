@@ -77,8 +77,23 @@ pub(crate) fn time_needed<P: Protocol>(guarantee: &Guarantee<P>) -> Span {
         Guarantee::Available {
             within, recovery, ..
         } => recovery + within,
+        Guarantee::ReadYourWrites {
+            direct: lag,
+            recovery,
+            ..
+        } => recovery + lag,
+        Guarantee::SessionAffinity {
+            lag,
+            startup,
+            recovery,
+            ..
+        } => startup.max(recovery) + lag,
+        Guarantee::NoNeedlessRefusals {
+            startup, recovery, ..
+        } => startup.max(recovery),
+        Guarantee::NewestWins { settles, .. } => settles,
         Guarantee::Prompt { recovery, .. } | Guarantee::Limited { recovery, .. } => recovery,
-        // The others hold under faults, or excuse only some faults or servers. A run can be too short for those too.
+        // The others hold under faults.
         _ => Span::ZERO,
     }
 }
@@ -95,11 +110,62 @@ pub(crate) fn unchecked_bounds<P: Protocol>(
         let (name, needed) = (guarantee.name(), time_needed(guarantee));
         if needed > longest.unwrap_or(Span::ZERO)
             && unchecked.iter().all(|(other, _)| *other != name)
+            && !is_checked_despite_faults(guarantee, faults)
         {
             unchecked.push((name, needed));
         }
     }
     unchecked
+}
+
+/// Returns true if a guarantee that only some faults excuse had enough time without those. Crashes can still excuse each
+/// single write or session.
+fn is_checked_despite_faults<P: Protocol>(guarantee: &Guarantee<P>, faults: &FaultLog) -> bool {
+    match *guarantee {
+        Guarantee::ReadYourWrites { .. } | Guarantee::NewestWins { .. } => {
+            faults.servers().len() == 1 || has_connected_pair(faults, time_needed(guarantee))
+        }
+        Guarantee::SessionAffinity {
+            lag,
+            startup,
+            recovery,
+            ..
+        } => has_undisturbed_span(faults, startup, recovery, lag),
+        Guarantee::NoNeedlessRefusals {
+            startup, recovery, ..
+        } => has_undisturbed_span(faults, startup, recovery, Span::ZERO),
+        _ => false,
+    }
+}
+
+/// Returns true if two servers were directly connected for a time without a break.
+fn has_connected_pair(faults: &FaultLog, length: Span) -> bool {
+    let is_connected = |pair| {
+        faults
+            .first_connected(pair, length, Time::ZERO, faults.run_end())
+            .is_some()
+    };
+    let servers = faults.servers();
+    // Paired with itself, a server shows its own faults and those of all. That spares a large cluster most pairs.
+    let mut healthy = servers.iter().filter(|one| is_connected((**one, **one)));
+    healthy.any(|one| {
+        servers
+            .iter()
+            .any(|other| one < other && is_connected((*one, *other)))
+    })
+}
+
+/// Returns true if some span after `startup` had no fault but crashes, nor had the `recovery` before it.
+fn has_undisturbed_span(faults: &FaultLog, startup: Span, recovery: Span, length: Span) -> bool {
+    let started = Time::ZERO + startup;
+    let ends = faults
+        .disturbance_ends()
+        .filter(|end| *end < faults.run_end());
+    let recovered = ends.map(|end| started.max(end + recovery + Span::nanos(1)));
+    recovered.chain([started]).any(|from| {
+        from + length < faults.run_end()
+            && !faults.was_disturbed(earlier(from, recovery), from + length)
+    })
 }
 
 /// An instant minus a span, or the start of the run.

@@ -60,6 +60,16 @@ pub struct Summary {
     pub lost: Option<(u64, LostAppends)>,
     /// Seed with the oldest stale answer, if the runs measured it.
     pub stalest: Option<(u64, StaleAnswer)>,
+    /// Guarantees with a bound that no run checked, and the time without faults that each needs. Empty unless all runs passed.
+    pub unchecked_bounds: Vec<(&'static str, Span)>,
+}
+
+fn bounds_that_no_run_checked(runs: &[Run]) -> Vec<(&'static str, Span)> {
+    let of_first = runs.iter().take(1).flat_map(|run| &run.unchecked_bounds);
+    let passed_without =
+        |run: &Run, bound| run.verdict() == Verdict::Holds && run.unchecked_bounds.contains(bound);
+    let unchecked = of_first.filter(|bound| runs.iter().all(|run| passed_without(run, *bound)));
+    unchecked.copied().collect()
 }
 
 impl Summary {
@@ -89,6 +99,7 @@ impl Summary {
             first_convicted: None,
             lost: None,
             stalest: None,
+            unchecked_bounds: bounds_that_no_run_checked(runs),
         };
         if runs.is_empty() {
             summary.verdict = Verdict::Unknown;
