@@ -43,6 +43,91 @@ fn summary(source: &Source) -> Summary {
     Summary::of(&*scenario, &runs, true)
 }
 
+/// Guarantees with a bound that no seed checks.
+fn unchecked(mode: &str, rest: &str) -> Vec<&'static str> {
+    let bounds = summary(&scenario(mode, 3, rest)).unchecked_bounds;
+    bounds.into_iter().map(|(name, _)| name).collect()
+}
+
+#[test]
+fn bound_is_unchecked_only_under_faults_that_excuse_it() {
+    let under = |fault: &str| {
+        let options =
+            "options = { timeout = \"2s\", connect_timeout = \"1s\", interval = \"200ms\" }";
+        let times = "at = \"0s\"\nfor = \"20s\"";
+        unchecked(
+            "zone_sync",
+            &format!("{options}\n[[fault]]\n{times}\n{fault}"),
+        )
+    };
+    let of_pairs = ["last_write_wins", "read_your_writes"];
+    let despite_crashes = ["no_needless_refusals", "session_affinity"];
+    for (fault, expected) in [
+        ("crash = \"n1\"", [false, false]),
+        ("pause = \"n1\"", [false, true]),
+        ("crash = \"majority\"", [true, false]),
+    ] {
+        let names = under(fault);
+        assert!(names.contains(&"prompt"), "{fault}: {names:?}");
+        for (group, expected) in [of_pairs, despite_crashes].into_iter().zip(expected) {
+            assert_eq!(
+                group.map(|name| names.contains(&name)),
+                [expected; 2],
+                "{fault}: {names:?}"
+            );
+        }
+    }
+}
+
+#[test]
+fn run_and_replay_name_unchecked_bounds() {
+    let folder = tempfile::tempdir().expect("a folder for the scenarios");
+    let write = |name: &str, loss: &str| {
+        let path = folder.path().join(name);
+        let text = scenario("raft", 3, &format!("network.loss = {loss}")).text;
+        std::fs::write(&path, text).expect("the scenario is written");
+        path.display().to_string()
+    };
+    let (lossy, other, clean) = (
+        write("a.toml", "0.01"),
+        write("b.toml", "0.02"),
+        write("c.toml", "0.0"),
+    );
+    let line_of = |args: &[&str]| {
+        let output = crate::command_line::netsplit(args);
+        assert!(output.status.success(), "{output:?}");
+        let text = String::from_utf8_lossy(&output.stdout);
+        let line = text
+            .lines()
+            .find(|line| line.contains("a bound of `available` was not checked"));
+        line.map(str::to_owned)
+    };
+    assert_eq!(line_of(&["run", &clean]), None);
+    assert!(line_of(&["replay", &lossy, "--seed", "0"]).is_some());
+    let page = folder.path().join("summary.md").display().to_string();
+    let line =
+        line_of(&["run", &lossy, &other, &clean, "--summary", &page]).expect("the bound is named");
+    assert!(std::fs::read_to_string(page).is_ok_and(|page| page.contains(&line)));
+    assert!(
+        line.ends_with("(also unchecked in 1 other scenario)"),
+        "{line}"
+    );
+}
+
+#[test]
+fn slow_recovery_is_told_from_a_stuck_one() {
+    let evidence = |limit: &str| {
+        let rest =
+            format!("network.latency = \"10ms..11ms\"\nexpect.recovers_within = \"{limit}\"");
+        let (_, found) = summary(&scenario("raft", 3, &rest))
+            .first_failing
+            .expect("the limit is too short");
+        found.concat()
+    };
+    assert!(evidence("100ms").contains("operations still succeeded"));
+    assert!(!evidence("1ms").contains("operations still succeeded"));
+}
+
 #[test]
 fn fault_that_outlasts_fault_phase_gives_warning() {
     let fault = |lasts: &str| format!("at = \"5s\"\nfor = \"{lasts}\"\npartition = \"halves\"");
@@ -110,6 +195,42 @@ fn timeout_shorter_than_round_trip_gives_warning() {
     let expected = "expect = { violated = \"recovers\" }";
     assert_eq!(error("raft", 3, "300ms", expected), None);
     assert!(error("caspaxos", 3, "300ms", "").is_some());
+}
+
+#[test]
+fn register_timeout_shorter_than_round_trip_gives_warning() {
+    for name in [
+        "sibling_quorum/distant_controllers",
+        "sticky_session/distant_backup_stores",
+        "session_data/distant_meta_servers",
+    ] {
+        let path = format!(
+            "{}/../scenarios/regressions/{name}.toml",
+            env!("CARGO_MANIFEST_DIR")
+        );
+        let text = std::fs::read_to_string(&path).expect("the scenario is there");
+        let by_default: String = text
+            .split_inclusive('\n')
+            .filter(|line| !line.contains("register_timeout ="))
+            .collect();
+        assert_eq!(warnings(&Source::new(name, text)), None);
+        let warning = warnings(&Source::new(name, by_default)).expect("the default is too short");
+        assert!(
+            warning.contains("register_timeout` under [options]"),
+            "{warning}"
+        );
+    }
+}
+
+#[test]
+fn round_trip_counts_among_voters_only() {
+    let network = "zones = 3\nnetwork = { latency = \"120ms\", between = { z1-z1 = \"1ms\" } }";
+    let text = scenario("ravel", 3, network)
+        .text
+        .replace("nodes = 3", "nodes = { admin = 3, replica = 9 }");
+    let warning =
+        warnings(&Source::new("mine.toml", text)).expect("each admin has only replicas near by");
+    assert!(warning.contains("raise `register_timeout`"), "{warning}");
 }
 
 #[test]

@@ -295,6 +295,7 @@ impl Mode for CasPaxos {
             option: Some("retry"),
             round_trip: config.options.retry.max,
             answers: majority(initial_acceptors(config).len()) - 1,
+            among: config.servers.to_vec(),
         }]
     }
 

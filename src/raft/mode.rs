@@ -265,6 +265,7 @@ impl Mode for Raft {
             option: Some("election"),
             round_trip: config.options.losing_round_trip(),
             answers: majority(voters) - 1,
+            among: config.servers.to_vec(),
         }]
     }
 

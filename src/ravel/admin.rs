@@ -12,7 +12,7 @@ use std::sync::Arc;
 
 use netsplit::kv;
 use netsplit::process::{Config, Damage, Input, Role};
-use netsplit::{Incarnation, NodeId, Now, Outbox, SortedMap, SortedSet, Span, SpanRange, Time};
+use netsplit::{Incarnation, NodeId, Now, Outbox, SortedMap, SortedSet, Span, Time};
 use netsplit_common::history_variable::HistoryVariable;
 use netsplit_common::register::{
     Action, Answer, Change, ChangeId, Register, Timeouts, Version, carry_out, is_compaction_due,
@@ -25,6 +25,7 @@ use super::Ravel;
 use super::directory::{ClusterSpec, Directory};
 use super::events::Event;
 use super::message::{Message, Timer};
+use super::options::Options;
 use super::placement::ClusterId;
 use super::request::{OperatorRequest, Response};
 use super::roles::{admins, replicas};
@@ -32,11 +33,9 @@ use super::storage::{self, DirectoryRegister, Record};
 
 /// Timeouts of the directory's register. The backoff has to outlast the round of another admin, so it grows with the election timeout,
 /// which is chosen for the same network.
-fn register_timeouts(election: SpanRange) -> Timeouts {
-    Timeouts {
-        patience: SpanRange::new(Span::millis(100), Span::millis(200)),
-        backoff: SpanRange::new(Span::millis(5), Span::millis(50).max(election.max / 6)),
-    }
+fn register_timeouts(options: &Options) -> Timeouts {
+    let backoff = Span::millis(50).max(options.election.max / 6);
+    Timeouts::within(options.register_timeout, backoff)
 }
 
 /// An admin.
@@ -107,7 +106,7 @@ impl Admin {
         storage::check_disk(disk, out);
         let directory = Directory::initial(replicas(config), &config.options);
         let initial = directory.clone();
-        let timeouts = register_timeouts(config.options.election);
+        let timeouts = register_timeouts(&config.options);
         let mut register = Register::new(me, admins(config), life, initial, timeouts);
         for record in disk.iter().flatten() {
             if let Record::Directory(record) = record

@@ -377,14 +377,22 @@ impl Mode for Ravel {
         up_admins >= majority(admins(config).len()) && down_replicas <= minority_of_cluster(config)
     }
 
-    /// As in [`Raft`], for the replicas of a cluster.
+    /// As in [`Raft`], for the replicas of a cluster; and for the admins.
     fn answer_timeouts(config: &Config<Ravel>) -> Vec<AnswerTimeout> {
-        let (options, replicas) = (&config.options, config.servers.len());
-        vec![AnswerTimeout {
-            option: Some("election"),
-            round_trip: options.raft(replicas).losing_round_trip(),
-            answers: majority(options.cluster_size(replicas)) - 1,
-        }]
+        let (options, servers) = (&config.options, replicas(config).len());
+        vec![
+            AnswerTimeout {
+                option: Some("election"),
+                round_trip: options.raft(servers).losing_round_trip(),
+                answers: majority(options.cluster_size(servers)) - 1,
+                among: replicas(config).to_vec(),
+            },
+            AnswerTimeout::of_majority(
+                "register_timeout",
+                options.register_timeout,
+                admins(config).iter().copied(),
+            ),
+        ]
     }
 
     /// Time for a cluster to recover, for admins to learn its leader, and for all migrations. Each stage of a migration may

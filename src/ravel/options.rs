@@ -1,6 +1,7 @@
 //! Options of the protocol, and switches for its mechanisms.
 
 use netsplit::{Span, SpanRange};
+use netsplit_common::register::Timeouts;
 use serde::{Deserialize, Serialize};
 
 /// Options that a scenario can set under `[options]`.
@@ -30,6 +31,10 @@ pub struct Options {
     /// longer, admins preempt each other, and operators wait for seconds. It counts from when that admin learns of the last step, up to
     /// two `reconcile_interval` later.
     pub takeover_delay: Span,
+    /// Timeout of an admin for the votes of the others; below two round trips they can preempt each other. Default 200ms.
+    /// A longer one also lengthens their backoff.
+    /// A round carries the directory to each admin, which takes long on a slow link.
+    pub register_timeout: Span,
     /// Whether a leader confirms its leadership with a majority before it answers a read. Default true.
     pub confirmed_reads: bool,
     /// Whether a cluster logs that it stops serving a shard before it hands the shard over. Default true.
@@ -76,6 +81,7 @@ impl Default for Options {
             leader_announce_interval: Span::millis(500),
             reconcile_interval: Span::millis(500),
             takeover_delay: Span::secs(2),
+            register_timeout: Timeouts::LOCAL,
             confirmed_reads: true,
             freeze_before_handoff: true,
             sessions: true,
@@ -148,6 +154,7 @@ impl Options {
         let intervals = [
             ("leader_announce_interval", self.leader_announce_interval),
             ("reconcile_interval", self.reconcile_interval),
+            ("register_timeout", self.register_timeout),
         ];
         if let Some((key, _)) = intervals.iter().find(|(_, span)| *span == Span::ZERO) {
             return Err((key, "it must be longer than 0s: 500ms is usual".into()));

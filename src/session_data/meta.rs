@@ -19,11 +19,8 @@ use super::message::{Heartbeat, Message, RegisterHost, Timer};
 use super::slot_assignment::assign_slots;
 use super::slot_table::{ServerList, SlotTable};
 
-/// Timeouts of the lock's register. The source uses a database and names no figures.
-const REGISTER_TIMEOUTS: Timeouts = Timeouts {
-    patience: SpanRange::new(Span::millis(100), Span::millis(200)),
-    backoff: SpanRange::new(Span::millis(5), Span::millis(50)),
-};
+/// Longest first backoff of the lock's register, with the default timeout. The source uses a database and names no figures.
+const REGISTER_BACKOFF: Span = Span::millis(50);
 
 /// Meta server.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -132,7 +129,7 @@ impl Meta {
                 &metas,
                 me.incarnation,
                 Lock::default(),
-                REGISTER_TIMEOUTS,
+                Timeouts::within(config.options.meta.register_timeout, REGISTER_BACKOFF),
             ),
             last_read: None,
             accepted: (Lock::default(), Time::ZERO),

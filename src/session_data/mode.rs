@@ -264,11 +264,20 @@ impl Mode for SessionData {
 
     /// The meta servers elect their leader in rounds.
     fn answer_timeouts(config: &Config<SessionData>) -> Vec<AnswerTimeout> {
-        vec![AnswerTimeout {
-            option: Some("meta.elect"),
-            round_trip: config.options.meta.elect,
-            answers: 1,
-        }]
+        let voters = config.servers.iter().filter(|id| id.letter() == META);
+        vec![
+            AnswerTimeout {
+                option: Some("meta.elect"),
+                round_trip: config.options.meta.elect,
+                answers: 1,
+                among: config.servers.to_vec(),
+            },
+            AnswerTimeout::of_majority(
+                "meta.register_timeout",
+                config.options.meta.register_timeout,
+                voters.copied(),
+            ),
+        ]
     }
 
     /// Time to reconnect, elect leaders and serve all slots, expire dead clients, repair losses by comparison, and run one

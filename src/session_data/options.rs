@@ -1,5 +1,6 @@
 //! Constants of the real system, with defaults and units, and a switch for each mechanism.
 
+use netsplit_common::register::Timeouts;
 use serde::{Deserialize, Serialize};
 
 use super::digest::Digest;
@@ -57,6 +58,9 @@ pub struct Meta {
     pub elect: Span,
     /// Time after which others may take over a lock that was not renewed. Default 20s.
     pub lock_ttl: Span,
+    /// Timeout of a meta server for the votes of the others; below two round trips they can preempt each other. Default 200ms.
+    /// A longer one also lengthens their backoff.
+    pub register_timeout: Span,
     /// Time for which a leader relies on its lock, from the request on. The others do not read the lock for as long.
     /// Default 10s.
     pub leader_lease: Span,
@@ -247,6 +251,7 @@ impl Default for Meta {
             rebalance_interval: Span::secs(1),
             elect: Span::secs(1),
             lock_ttl: Span::secs(20),
+            register_timeout: Timeouts::LOCAL,
             leader_lease: Span::secs(10),
             warm_up: Span::secs(30),
             moves: 6,
@@ -432,6 +437,7 @@ impl Options {
             ("meta.heartbeat", meta.heartbeat),
             ("meta.rebalance_interval", meta.rebalance_interval),
             ("meta.elect", meta.elect),
+            ("meta.register_timeout", meta.register_timeout),
             ("session.backoff", session.backoff),
             ("session.timeout", session.timeout),
             ("client.give_up", client.give_up),

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use netsplit::process::{Config, Damage, Input, Role};
 use netsplit::recovery::{RecoveryError, readable};
-use netsplit::{Incarnation, NodeId, Now, Outbox, SortedMap, Span, SpanRange, Time};
+use netsplit::{Incarnation, NodeId, Now, Outbox, SortedMap, Span, Time};
 use netsplit_common::history_variable::HistoryVariable;
 use netsplit_common::register::{Change, Register, Timeouts, Version, is_compaction_due};
 
@@ -60,14 +60,8 @@ pub struct GroupController {
     pub(super) handed_over: Epoch,
 }
 
-/// Timeouts of the register. They are short, since its members are in one location.
-const REGISTER_TIMEOUTS: Timeouts = Timeouts {
-    patience: SpanRange::new(Span::millis(100), Span::millis(200)),
-    backoff: SpanRange::new(Span::millis(5), Span::millis(20)),
-};
-
-/// Round trip from which on controllers preempt each other so often that a primary loses its lease.
-pub(super) const LIVELOCK_ROUND_TRIP: Span = Span::millis(340);
+/// Longest first backoff of the register, with the default timeout. It is short, since its members are in one location.
+const REGISTER_BACKOFF: Span = Span::millis(20);
 
 pub(super) fn format(me: NodeId) -> Vec<Record> {
     vec![Record::Identity(me)]
@@ -174,7 +168,7 @@ impl GroupController {
             &members,
             incarnation,
             initial.clone(),
-            REGISTER_TIMEOUTS,
+            Timeouts::within(config.options.register_timeout, REGISTER_BACKOFF),
         );
         for record in disk.iter().flatten() {
             if let Record::Register(of, record) = record

@@ -14,7 +14,6 @@ use netsplit::{
 
 use super::bugs;
 use super::client::Client;
-use super::controller::LIVELOCK_ROUND_TRIP;
 use super::convergence;
 use super::events::Event;
 use super::group_config::{
@@ -473,14 +472,13 @@ impl Mode for SiblingQuorum {
         groups.all(has_quorum) && locations.all(has_majority)
     }
 
-    /// The controllers of a location decide together, with timeouts that no option sets.
+    /// The controllers of a location decide together.
     fn answer_timeouts(config: &Config<SiblingQuorum>) -> Vec<AnswerTimeout> {
-        let count = controllers(config, Location(0)).count();
-        vec![AnswerTimeout {
-            option: None,
-            round_trip: LIVELOCK_ROUND_TRIP,
-            answers: usize::from(count > 1),
-        }]
+        let timeout = config.options.register_timeout;
+        let voters = (0..location_count(config)).map(|at| controllers(config, Location(at)));
+        voters
+            .map(|voters| AnswerTimeout::of_majority("register_timeout", timeout, voters))
+            .collect()
     }
 
     /// Time for two failovers (the second if the first controller or new primary fails), resends, a client that tries all

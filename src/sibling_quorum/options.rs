@@ -5,6 +5,7 @@
 
 use netsplit::kv::Value;
 use netsplit::{Span, SpanRange};
+use netsplit_common::register::Timeouts;
 use serde::{Deserialize, Serialize};
 
 /// Options of a scenario, under `[options]`.
@@ -41,6 +42,9 @@ pub struct Options {
     pub lease: Span,
     /// Clock tolerance: time that controllers wait in addition to the lease. Default 500ms.
     pub lease_margin: Span,
+    /// Timeout of a controller for the votes of the others; below two round trips they can preempt each other. Default 200ms.
+    /// A longer one also lengthens their backoff.
+    pub register_timeout: Span,
     /// Silence of the primary after which a controller starts a failover. Default 10s.
     pub failure_timeout: Span,
     /// The same if a client has reported that the primary does not respond. Default 2.5s.
@@ -155,6 +159,7 @@ impl Default for Options {
             heartbeat: Span::secs(1),
             lease: Span::secs(5),
             lease_margin: Span::millis(500),
+            register_timeout: Timeouts::LOCAL,
             failure_timeout: Span::secs(10),
             reported_failure_timeout: Span::millis(2_500),
             takeover: SpanRange::new(Span::secs(2), Span::secs(4)),
@@ -248,6 +253,7 @@ impl Options {
     fn check_times(&self) -> Result<(), (&'static str, String)> {
         let nonzero = [
             ("heartbeat", self.heartbeat, "1s"),
+            ("register_timeout", self.register_timeout, "200ms"),
             ("resend_min", self.resend_min, "200ms"),
             ("request_timeout", self.request_timeout.min, "2s..2500ms"),
             ("redirect", self.redirect.min, "1ms..5ms"),

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use netsplit::process::{Config, Damage, Input};
 use netsplit::recovery::{RecoveryError, readable};
-use netsplit::{NodeId, Outbox, Span, SpanRange};
+use netsplit::{NodeId, Outbox, Span};
 use netsplit_common::register::{
     self, Action, ChangeOutcome, Decision, Register, Timeouts, carry_out,
 };
@@ -17,11 +17,8 @@ use super::master_lease::MasterLease;
 use super::message::{Message, Timer};
 use super::store::State;
 
-/// Timeouts of the register.
-const REGISTER_TIMEOUTS: Timeouts = Timeouts {
-    patience: SpanRange::new(Span::millis(100), Span::millis(200)),
-    backoff: SpanRange::new(Span::millis(5), Span::millis(50)),
-};
+/// Longest first backoff of the register, with the default timeout.
+const REGISTER_BACKOFF: Span = Span::millis(50);
 
 /// A backup store.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -65,7 +62,7 @@ impl BackupStore {
             &stores,
             me.incarnation,
             MasterLease::FIRST,
-            REGISTER_TIMEOUTS,
+            Timeouts::within(config.options.database.register_timeout, REGISTER_BACKOFF),
         );
         let mut newest = None;
         // A member that has lost its promises could break them, so it must not take part again.

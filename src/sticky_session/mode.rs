@@ -293,11 +293,20 @@ impl Mode for StickySession {
 
     /// A database renews its lease only if the backup stores answer in time.
     fn answer_timeouts(config: &Config<StickySession>) -> Vec<AnswerTimeout> {
-        vec![AnswerTimeout {
-            option: Some("database.answer"),
-            round_trip: config.options.database.answer,
-            answers: 1,
-        }]
+        let voters = config.servers.iter().filter(|id| id.letter() == BACKUP);
+        vec![
+            AnswerTimeout {
+                option: Some("database.answer"),
+                round_trip: config.options.database.answer,
+                answers: 1,
+                among: config.servers.to_vec(),
+            },
+            AnswerTimeout::of_majority(
+                "database.register_timeout",
+                config.options.database.register_timeout,
+                voters.copied(),
+            ),
+        ]
     }
 
     /// Time until all clients are connected and served again, and dead clients are no longer listed.

@@ -1,6 +1,7 @@
 //! Options of the system, and timeouts that follow from them.
 
 use netsplit::{Now, Span, Time};
+use netsplit_common::register::Timeouts;
 use serde::{Deserialize, Serialize};
 
 use super::snowflake::WORKER_IDS;
@@ -89,6 +90,9 @@ pub struct Database {
     pub leader_lease: Span,
     /// How long the replica waits for a renewal before it takes the lease over. Default 10s.
     pub lock_ttl: Span,
+    /// Timeout of a backup store for the votes of the others; below two round trips they can preempt each other. Default 200ms.
+    /// A longer one also lengthens their backoff.
+    pub register_timeout: Span,
     /// How long a backup store has to answer, which takes three round trips, before the next one is asked too. Default 300ms.
     pub answer: Span,
     /// Interval at which each database sends a snapshot to the backup stores. Default 60s.
@@ -225,6 +229,7 @@ impl Default for Database {
             elect: Span::secs(1),
             leader_lease: Span::secs(5),
             lock_ttl: Span::secs(10),
+            register_timeout: Timeouts::LOCAL,
             answer: Span::millis(300),
             backup: Span::secs(60),
             restore: false,
@@ -409,6 +414,7 @@ impl Options {
             ("database.max_lag", database.max_lag),
             ("database.replica_timeout", database.replica_timeout),
             ("database.elect", database.elect),
+            ("database.register_timeout", database.register_timeout),
             ("database.answer", database.answer),
             ("database.backup", database.backup),
             ("cache.ttl", cache.ttl),

@@ -249,14 +249,33 @@ impl NodeClass {
 }
 
 /// Timeout within which other servers have to answer.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub struct AnswerTimeout {
     /// Option that sets it, with a dot behind each table that it stands in; `None` if it is fixed.
     pub option: Option<&'static str>,
-    /// Round trip from which on the system makes no progress.
+    /// Round trip from which on the system may make no progress.
     pub round_trip: Span,
     /// Number of other servers that have to answer in that time.
     pub answers: usize,
+    /// Servers that ask and answer.
+    pub among: Vec<NodeId>,
+}
+
+impl AnswerTimeout {
+    /// Timeout within which one of these voters needs a majority of them.
+    pub fn of_majority(
+        option: &'static str,
+        round_trip: Span,
+        voters: impl IntoIterator<Item = NodeId>,
+    ) -> AnswerTimeout {
+        let among: Vec<NodeId> = voters.into_iter().collect();
+        AnswerTimeout {
+            option: Some(option),
+            round_trip,
+            answers: crate::recovery::majority(among.len()) - 1,
+            among,
+        }
+    }
 }
 
 /// Faults that a mode survives. Every mode survives any number of the faults that are not listed here.

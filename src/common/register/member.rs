@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use netsplit::process::Protocol;
 use netsplit::recovery::majority;
-use netsplit::{Incarnation, NodeId, Outbox, SpanRange};
+use netsplit::{Incarnation, NodeId, Outbox, Span, SpanRange};
 
 use super::acceptor::{Acceptor, AcceptorReply, Record};
 use super::ballot::{Ballot, ChangeId};
@@ -22,6 +22,21 @@ pub struct Timeouts {
     /// Wait after a higher ballot preempted a proposal, before the next attempt. The upper end doubles with each attempt of
     /// a change, up to 16 times.
     pub backoff: SpanRange,
+}
+
+impl Timeouts {
+    /// Timeout for replies that suits members in one location.
+    pub const LOCAL: Span = Span::millis(200);
+
+    /// Timeouts whose `patience` ends at `timeout`. The first backoff ends at `local_backoff`, and later for distant members,
+    /// whose rounds it has to outlast.
+    pub fn within(timeout: Span, local_backoff: Span) -> Timeouts {
+        let distance = timeout.max(Timeouts::LOCAL) - Timeouts::LOCAL;
+        Timeouts {
+            patience: SpanRange::new(timeout / 2, timeout),
+            backoff: SpanRange::new(Span::millis(5), local_backoff + distance / 2),
+        }
+    }
 }
 
 /// An action that a register asks of its host. As in an [`Outbox`], actions are carried out in order.

@@ -74,6 +74,34 @@ fn admin_reads_directory_before_it_acts_if_it_has_accepted_newer_one() {
     assert!(starts_change(&admins[0].fire(Timer::Reconcile)));
 }
 
+#[test]
+fn admin_without_work_does_not_read_directory() {
+    let mut admins = admins();
+    admins[0].deliver(n(1), leader_announce(1));
+    let Server::Admin(admin) = &admins[0].process else {
+        panic!("a1 is an admin");
+    };
+    for migration in admin.directory.migrations.clone() {
+        let command = MigrationCommand {
+            cluster: migration.to,
+            epoch: migration.epoch,
+            stage: ShardState::Serving,
+            shards: migration.shards,
+        };
+        let items = Arc::default();
+        let output = admins[0].deliver(n(1), Message::Migrated { command, items });
+        exchange(&mut admins, 0, &output);
+    }
+    assert!(!starts_change(&admins[0].fire(Timer::Reconcile)));
+    let other_members = Message::LeaderAnnounce {
+        cluster: ONE,
+        term: Term(2),
+        members: Members::of([n(1), n(2)]),
+    };
+    admins[0].deliver(n(1), other_members);
+    assert!(starts_change(&admins[0].fire(Timer::Reconcile)));
+}
+
 /// Two admins, of which the second has accepted a change of the first, and its announcement of the version before.
 fn standby_that_is_behind() -> (Admins, Message) {
     let mut admins = admins();

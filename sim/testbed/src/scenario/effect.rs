@@ -96,7 +96,7 @@ impl Validator<'_> {
         timeouts: &[AnswerTimeout],
     ) {
         for timeout in timeouts {
-            let Some(fastest) = self.fastest_answers(network, timeout.answers) else {
+            let Some(fastest) = self.fastest_answers(network, timeout) else {
                 continue;
             };
             if fastest < timeout.round_trip {
@@ -104,7 +104,7 @@ impl Validator<'_> {
             }
             let (name, round_trip) = (self.mode.name, timeout.round_trip);
             let message = format!(
-                "a round trip between servers takes {fastest} or more, and {name} makes little or no progress from {round_trip} on"
+                "a round trip between servers takes {fastest} or more, and {name} may make little or no progress from {round_trip} on"
             );
             let remedy = match timeout.option {
                 Some(option) => format!("raise `{option}` under [options], or lower the latency"),
@@ -118,10 +118,11 @@ impl Validator<'_> {
         }
     }
 
-    /// Shortest time in which any server can have this number of answers; `None` if it needs none.
-    fn fastest_answers(&self, network: &NetworkSetup, answers: usize) -> Option<Span> {
+    /// Shortest time in which any server can have the answers that it needs; `None` if it needs none.
+    fn fastest_answers(&self, network: &NetworkSetup, timeout: &AnswerTimeout) -> Option<Span> {
+        let AnswerTimeout { answers, among, .. } = timeout;
         let to_all = |one: &NodeId| {
-            let others = self.servers.iter().filter(|other| *other != one);
+            let others = among.iter().filter(|other| *other != one);
             let zone = self.zones.of(*one);
             let round_trip =
                 |other: &NodeId| network.between_zones(zone, self.zones.of(*other)).min() * 2;
@@ -129,7 +130,7 @@ impl Validator<'_> {
             all.sort_unstable();
             all.get(answers.checked_sub(1)?).copied()
         };
-        self.servers.iter().filter_map(to_all).min()
+        among.iter().filter_map(to_all).min()
     }
 
     /// Warns of links between clients, which send each other nothing.
