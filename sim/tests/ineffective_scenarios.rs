@@ -124,7 +124,7 @@ fn slow_recovery_is_told_from_a_stuck_one() {
             .expect("the limit is too short");
         found.concat()
     };
-    assert!(evidence("100ms").contains("operations still succeeded"));
+    assert!(evidence("70ms").contains("operations still succeeded"));
     assert!(!evidence("1ms").contains("operations still succeeded"));
 }
 
