@@ -84,7 +84,7 @@
 //! of the controllers, the registration, the retries and the recovery that the text describes.
 //!
 //! In reading order: [`quorum`], [`log`], [`request`], [`state_machine`], [`group_config`], [`message`], [`events`],
-//! [`storage`], [`server`]; managing nodes: [`node`], [`replica`], [`backup`], [`state_transfer`], `compaction`; the primary:
+//! [`storage`], [`server`]; managing nodes: [`node`], [`replica`], [`backup`], [`state_transfer`], `transfer_probe`, `compaction`; the primary:
 //! [`primary`], `client_requests`, [`membership`], [`progress`], `replication`; controllers: [`controller`], [`failover`],
 //! `config_register`, `admin_requests`; clients: [`client`], [`routing`]; then [`options`], [`invariants`] with `quorum_invariants`,
 //! `primary_invariants`, `membership_invariants`, `controller_invariants`, `expected_resources` and `disk_model`,
@@ -144,6 +144,7 @@ pub mod state_transfer;
 pub mod storage;
 #[cfg(test)]
 mod tests;
+mod transfer_probe;
 
 pub use client::Client;
 pub use events::Event;

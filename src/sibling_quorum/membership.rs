@@ -69,6 +69,8 @@ impl Replica {
                 let payload = Payload::CheckCopy(one.copy);
                 return self.send(node, payload, out);
             }
+            // The node may be waiting for a large message. A probe will tell.
+            Some(one) if one.in_transit_since.is_some() => return,
             Some(_) => {}
             // The node was removed after it had asked for a copy. Only an operator adds it again.
             None if anew => return,

@@ -136,8 +136,24 @@ pub enum Payload {
         copy: CopyId,
         /// The position.
         upto: Seq,
-        /// True in response to an empty replay at this position: if later entries were sent, they have not arrived.
-        is_missing: bool,
+    },
+    /// Primary to joining node, in place of a resend of a large part or replay. It arrives behind that message.
+    TransferProbe {
+        /// Id of the copy.
+        copy: CopyId,
+        /// Number of the large message.
+        number: u64,
+        /// Its place in the transfer.
+        step: TransferStep,
+    },
+    /// Response to that.
+    TransferProbed {
+        /// Id of the copy.
+        copy: CopyId,
+        /// Number of the large message.
+        number: u64,
+        /// What has become of it.
+        result: ProbeResult,
     },
     /// Primary to joining node: the replay is complete. Later entries arrive by `Replicate`.
     Activate {
@@ -231,6 +247,26 @@ pub enum Payload {
     Register(register::Message<GroupConfig>),
 }
 
+/// Place of a message in a state transfer.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub enum TransferStep {
+    /// The part with this number.
+    Part(u64),
+    /// The replay after this position.
+    Replay(Seq),
+}
+
+/// What a joining node knows of a large message.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub enum ProbeResult {
+    /// It has arrived. Its acknowledgement follows again.
+    Received,
+    /// Only this message is missing.
+    Missing,
+    /// The node has nothing that this message could follow.
+    CannotContinue,
+}
+
 netsplit::kinds! { Payload {
     "request" => Self::Request { .. },
     "response" => Self::Response { .. },
@@ -242,8 +278,8 @@ netsplit::kinds! { Payload {
     "confirmed" => Self::Confirmed { .. },
     "missing_entries" => Self::MissingEntries { .. },
     "stale_epoch" => Self::StaleEpoch(_),
-    "state_transfer" => Self::StateTransfer { .. },
-    "state_transfer_ack" => Self::StateTransferAck { .. },
+    "state_transfer" => Self::StateTransfer { .. } | Self::TransferProbe { .. },
+    "state_transfer_ack" => Self::StateTransferAck { .. } | Self::TransferProbed { .. },
     "replay" => Self::Replay { .. },
     "replayed" => Self::Replayed { .. },
     "activate" => Self::Activate { .. },
@@ -293,6 +329,8 @@ impl Size for Message {
             Payload::StateTransfer { resources, .. } => 33 + size_of_resources(resources),
             Payload::StateTransferAck { .. } => 28,
             Payload::Replayed { .. } => 24,
+            Payload::TransferProbe { .. } => 33,
+            Payload::TransferProbed { .. } => 25,
             Payload::Replay { entries, .. } => 24 + entries.size(),
             Payload::Activate { .. } => 36,
             Payload::Active { .. } => 32,
@@ -363,6 +401,8 @@ impl fmt::Display for Payload {
                 ..
             } => write!(f, " {part}: {} resources as of {upto}", resources.len()),
             Payload::StateTransferAck { part, .. } => write!(f, " {part}"),
+            Payload::TransferProbe { .. } => f.write_str(" probe"),
+            Payload::TransferProbed { result, .. } => write!(f, " probe: {result:?}"),
             Payload::Replay { prev, entries, .. } => write!(f, " after {prev}: {entries}"),
             Payload::Replayed { upto, .. } => write!(f, " up to {upto}"),
             Payload::Activate { at, .. } | Payload::Active { at, .. } => write!(f, " at {at}"),

@@ -52,11 +52,12 @@ pub struct Options {
     /// Time that a controller leaves to another one to finish its failover, and interval of the requests for a copy.
     /// Default 2s..4s.
     pub takeover: SpanRange,
-    /// First delay before entries are resent to a backup that has not confirmed. It doubles each time. A part of a state
-    /// transfer that takes longer to cross the link is sent several times. Default 200ms.
+    /// First delay before entries are resent to a backup that has not confirmed. It doubles each time. More than 16 KiB
+    /// are resent only after a probe has shown their loss. Default 200ms.
     pub resend_min: Span,
-    /// Longest delay before entries are resent. A state transfer starts again if even this delay passes without progress. Its
-    /// receiver waits up to twice as long for a primary that has failed, unless it hears of a new one. Default 5s.
+    /// Longest delay before entries are resent. A state transfer starts again if even this delay passes without progress, and no
+    /// large part is in transit. Its receiver waits up to twice as long for a primary that has failed, unless it hears of a new one.
+    /// Default 5s.
     pub resend_max: Span,
     /// Maximum number of entries in a message. Default 1024.
     pub batch: usize,

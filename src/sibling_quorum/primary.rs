@@ -97,11 +97,12 @@ impl Replica {
             } => {
                 self.on_state_transfer_ack((from, incarnation), copy, part, out);
             }
-            Payload::Replayed {
+            Payload::Replayed { copy, upto } => self.on_replayed(from, copy, upto, out),
+            Payload::TransferProbed {
                 copy,
-                upto,
-                is_missing,
-            } => self.on_replayed(from, copy, upto, is_missing, out),
+                number,
+                result,
+            } => self.on_transfer_probed(from, (copy, number), result, out),
             Payload::Active { copy, at } => self.on_active(now, from, copy, at, out),
             Payload::LeaseRenewed { epoch, renewal } => {
                 self.on_lease_renewed(now, epoch, renewal, out);

@@ -8,6 +8,10 @@ use netsplit::{Incarnation, NodeId, Span};
 use super::group_config::CopyId;
 use super::log::Seq;
 
+/// Most bytes that the timer resends. More may still be in transit, and their copies would fill a slow link.
+/// The timer then sends a small message, whose response shows a loss. That costs a round trip.
+pub(super) const RESEND_BYTES: usize = 16 * 1024;
+
 /// Replication progress of one backup or joining node.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Progress {
@@ -26,8 +30,12 @@ pub struct Progress {
     pub copy: CopyId,
     /// True if the resend timer is set.
     pub(super) timer_set: bool,
-    /// True if the node has made progress, or answered a replay without missing entries, since the timer was set.
+    /// True if the node has made progress, or answered a replay, since the timer was set.
     pub(super) recently_active: bool,
+    /// Number of large parts and replays that were sent to it.
+    pub(super) large_messages: u64,
+    /// Accepted position at which the last of them was sent, while it may be in transit. Meanwhile the node's silence means nothing.
+    pub(super) in_transit_since: Option<Seq>,
 }
 
 /// State of a backup or joining node. A node that joins passes through them from the last to the first.
@@ -84,7 +92,15 @@ impl Progress {
             copy: CopyId::default(),
             timer_set: false,
             recently_active: false,
+            large_messages: 0,
+            in_transit_since: None,
         }
+    }
+
+    /// Records the size of a part or replay that is sent.
+    pub(super) fn record_sent(&mut self, bytes: usize, accepted: Seq) {
+        self.in_transit_since = (bytes > RESEND_BYTES).then_some(accepted);
+        self.large_messages += u64::from(self.in_transit_since.is_some());
     }
 
     /// True if the node receives new entries of the log.

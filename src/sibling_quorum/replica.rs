@@ -125,7 +125,10 @@ impl Replica {
             Payload::Promote(group_config) => self.on_promote(now, from, *group_config, out),
             Payload::Config(group_config) => self.on_config(now, &group_config, out),
             Payload::StaleEpoch(epoch) => self.step_down_before(now, epoch, out),
-            Payload::StateTransfer { .. } | Payload::Replay { .. } | Payload::Activate { .. } => {
+            Payload::StateTransfer { .. }
+            | Payload::Replay { .. }
+            | Payload::Activate { .. }
+            | Payload::TransferProbe { .. } => {
                 self.on_state_transfer(now, from, payload, out);
             }
             // After a wipe, a deposed primary may have given it another copy.
@@ -152,17 +155,16 @@ impl Replica {
         if self.durable.copy.is_some() {
             return;
         }
-        if let ReplicaRole::Joining(transfer) = &mut self.role
-            && !transfer.take_recently_active()
-        {
-            // The primary that had begun the transfer has failed.
-            self.role = ReplicaRole::NonMember;
-        }
+        // A silent primary may have failed. The parts are kept all the same, since the next one may only be large.
+        let is_receiving = match &mut self.role {
+            ReplicaRole::Joining(transfer) => transfer.take_recently_active(),
+            _ => false,
+        };
         let (timer, options) = (
             Timer::RequestStateTransfer(self.group),
             &self.config.options,
         );
-        if matches!(self.role, ReplicaRole::NonMember) {
+        if !is_receiving {
             out.arm(timer, options.takeover);
             self.send_to_controllers(|| Payload::RequestStateTransfer, out);
         } else {

@@ -9,12 +9,8 @@ use super::group_config::CopyId;
 use super::log::{Entries, Epoch, Log, Position, Seq};
 use super::message::{GroupId, Message, Payload, Timer};
 use super::options::Options;
-use super::progress::{MemberState, Progress, ReplicationState};
+use super::progress::{MemberState, Progress, RESEND_BYTES, ReplicationState};
 use super::replica::{Replica, ReplicaRole};
-
-/// Most bytes of entries that the timer resends. More may still be in transit, and their copies would fill a slow link.
-/// The timer then sends a message without entries, whose response shows a loss. That costs a round trip.
-const RESEND_BYTES: usize = 16 * 1024;
 
 /// Sends entries of the primary's log.
 struct Sender<'a> {
@@ -228,8 +224,8 @@ impl Replica {
         }
     }
 
-    /// Resends what a node has not confirmed, without end, with a delay that doubles. A joining node that never responds gets a
-    /// new state transfer, since it may have restarted or lost its disk. The controllers report that only of recorded backups.
+    /// Resends what a node has not confirmed, without end, with a delay that doubles. A state transfer starts again if a small message
+    /// of it gets no response, since the node may have restarted or lost its disk. The controllers report that only of recorded backups.
     pub(super) fn on_resend(&mut self, node: NodeId, out: &mut Outbox<SiblingQuorum>) {
         let Options {
             resend_min,
@@ -246,7 +242,6 @@ impl Replica {
         let ReplicaRole::Primary(state) = &mut self.role else {
             return;
         };
-        let is_recorded = state.backups.contains(&node);
         let Some(one) = state.progress_of(node) else {
             return;
         };
@@ -257,9 +252,6 @@ impl Replica {
             false => (one.resend_after * 2).min(resend_max),
         };
         match one.member_state {
-            MemberState::Learner if is_lost && !is_recorded => {
-                self.start_state_transfer(node, out);
-            }
             MemberState::Voter | MemberState::Learner => {
                 if one.matched < last || one.is_probing() {
                     let is_silent = !one.recently_active;
@@ -274,18 +266,12 @@ impl Replica {
                     self.arm_resend(node, out);
                 }
             }
+            _ if one.in_transit_since.is_some() => self.send_transfer_probe(node, out),
             MemberState::StateTransfer { .. } | MemberState::Replay { .. } if is_lost => {
                 self.start_state_transfer(node, out);
             }
             MemberState::StateTransfer { .. } => self.send_part(node, out),
-            MemberState::Replay { upto, .. } => {
-                let batch = if is_small(upto.next(), upto.next()) {
-                    batch
-                } else {
-                    0
-                };
-                self.send_replay(node, batch, out);
-            }
+            MemberState::Replay { .. } => self.send_replay(node, out),
         }
     }
 }

@@ -14,16 +14,18 @@
 //! ```
 
 use netsplit::kv::Key;
+use netsplit::process::Size;
 use netsplit::{Incarnation, NodeId, Now, Outbox};
 
 use super::SiblingQuorum;
 use super::events::Event;
 use super::group_config::CopyId;
 use super::log::{Command, Entries, Log, Position, Seq};
-use super::message::{Payload, Timer};
+use super::message::{Payload, ProbeResult, Timer, TransferStep};
+use super::options::Rules;
 use super::progress::{MemberState, ReplicationState};
 use super::replica::{Replica, ReplicaRole};
-use super::state_machine::{Resources, StateMachine};
+use super::state_machine::{Resources, StateMachine, size_of_resources};
 use super::storage::Record;
 
 /// Progress of a state transfer at the joining node. It is in memory only: after a restart the transfer begins again.
@@ -39,7 +41,7 @@ pub struct StateTransferReceiver {
     pub(super) parts: Vec<(Key, Seq)>,
     /// Log position at which there were no resources behind the last key; none until the last part has arrived.
     pub(super) end_as_of: Option<Seq>,
-    /// True if a part or the next replay was received since [`StateTransferReceiver::take_recently_active`].
+    /// True if a part, a probe or the next replay was received since [`StateTransferReceiver::take_recently_active`].
     recently_active: bool,
     /// Position up to which updates are replayed; none before the first replay.
     replayed: Option<Seq>,
@@ -74,7 +76,26 @@ impl StateTransferReceiver {
         self.end_as_of.map(|end| parts.fold(end, Seq::min))
     }
 
-    /// Returns whether a part or the next replay was received since the previous call.
+    fn expects_replay(&self, prev: Seq, rules: &Rules) -> bool {
+        match self.replayed {
+            Some(upto) => upto == prev,
+            None => (self.complete_as_of())
+                .is_some_and(|as_of| prev <= as_of || !rules.record_before_copy),
+        }
+    }
+
+    pub(super) fn probe(&mut self, step: TransferStep, rules: &Rules) -> ProbeResult {
+        self.recently_active = true;
+        match step {
+            TransferStep::Part(part) if part < self.next_part => ProbeResult::Received,
+            TransferStep::Part(part) if part == self.next_part => ProbeResult::Missing,
+            TransferStep::Replay(prev) if Some(prev) < self.replayed => ProbeResult::Received,
+            TransferStep::Replay(prev) if self.expects_replay(prev, rules) => ProbeResult::Missing,
+            _ => ProbeResult::CannotContinue,
+        }
+    }
+
+    /// Returns whether a part, a probe or the next replay was received since the previous call.
     pub(super) fn take_recently_active(&mut self) -> bool {
         std::mem::take(&mut self.recently_active)
     }
@@ -147,10 +168,12 @@ impl Replica {
             // The end of a part is fixed when it is first sent. A resent part may have newer values, but the same range of
             // keys.
             let end = *sent.get_or_insert_with(|| self.machine.end_of_part(*after, limit));
+            let (part, resources) = (*part, self.machine.resources(*after, end));
+            receiver.record_sent(size_of_resources(&resources), upto);
             let payload = Payload::StateTransfer {
                 copy,
-                part: *part,
-                resources: self.machine.resources(*after, end),
+                part,
+                resources,
                 upto,
                 last: end.is_none(),
             };
@@ -205,28 +228,30 @@ impl Replica {
         let upto = if replays_all { *replay_from } else { accepted };
         receiver.member_state = MemberState::Replay { upto, incarnation };
         out.note(Event::ReplaysLog(from));
-        self.send_replay(from, self.config.options.batch, out);
+        self.send_replay(from, out);
     }
 
-    /// Sends up to `batch` updates that a joining node has not executed. With the last of them the node may become active.
-    pub(super) fn send_replay(
-        &mut self,
-        node: NodeId,
-        batch: usize,
-        out: &mut Outbox<SiblingQuorum>,
-    ) {
+    /// Sends a batch of updates that a joining node has not executed. With the last of them the node may become active.
+    pub(super) fn send_replay(&mut self, node: NodeId, out: &mut Outbox<SiblingQuorum>) {
         let (accepted, needs_replay) = (self.accepted, self.rules().replay_before_active);
         let ReplicaRole::Primary(state) = &mut self.role else {
             return;
         };
-        let receiver = state.progress_of(node);
-        let receiver = receiver.map(|one| (one.copy, one.member_state));
-        let Some((copy, MemberState::Replay { upto, incarnation })) = receiver else {
+        let Some(receiver) = state.progress_of(node) else {
             return;
         };
-        let limit = batch.min((accepted.0 - upto.0) as usize);
+        let copy = receiver.copy;
+        let MemberState::Replay { upto, incarnation } = receiver.member_state else {
+            return;
+        };
+        let limit = self
+            .config
+            .options
+            .batch
+            .min((accepted.0 - upto.0) as usize);
         let entries = Entries::from(self.durable.log.slice(upto.next(), limit));
         let is_complete = upto.0 + entries.len() as u64 == accepted.0 || !needs_replay;
+        receiver.record_sent(entries.size(), accepted);
         let prev = upto;
         let payload = Payload::Replay {
             copy,
@@ -252,7 +277,6 @@ impl Replica {
         from: NodeId,
         copy: CopyId,
         upto: Seq,
-        is_missing: bool,
         out: &mut Outbox<SiblingQuorum>,
     ) {
         let accepted = self.accepted;
@@ -268,10 +292,10 @@ impl Replica {
             && upto <= accepted
         {
             let has_advanced = std::mem::replace(known, upto) < upto;
-            // With nothing to replay, only `Activate` can be missing.
-            receiver.recently_active |= !is_missing || upto == accepted;
-            if (has_advanced || is_missing) && upto < accepted {
-                self.send_replay(from, self.config.options.batch, out);
+            receiver.recently_active = true;
+            receiver.in_transit_since.take_if(|_| has_advanced);
+            if has_advanced && upto < accepted {
+                self.send_replay(from, out);
             }
         }
     }
@@ -298,6 +322,7 @@ impl Replica {
             return;
         }
         receiver.member_state = MemberState::Learner;
+        receiver.in_transit_since = None;
         // Messages to its former copy no longer fill the window.
         receiver.replication = ReplicationState::Probe { waiting: false };
         receiver.confirm(at.seq);
@@ -318,6 +343,7 @@ impl Replica {
     ) {
         let (Payload::StateTransfer { copy, .. }
         | Payload::Replay { copy, .. }
+        | Payload::TransferProbe { copy, .. }
         | Payload::Activate { copy, .. }) = payload
         else {
             return;
@@ -330,14 +356,16 @@ impl Replica {
             self.enter_epoch(now, epoch, Some(from), out);
             self.flush(out);
         }
-        let is_replay = matches!(payload, Payload::Replay { .. });
+        let mut is_replay = matches!(payload, Payload::Replay { .. });
+        if let Payload::TransferProbe { number, step, .. } = payload {
+            if self.on_transfer_probe(from, (copy, number), step, out) != ProbeResult::Received {
+                return;
+            }
+            is_replay = matches!(step, TransferStep::Replay(_));
+        }
         if is_replay && self.durable.copy == Some(copy) {
             return self.repeat_active(from, copy, out);
         }
-        let probed = match &payload {
-            Payload::Replay { prev, entries, .. } if entries.is_empty() => Some(*prev),
-            _ => None,
-        };
         match payload {
             Payload::StateTransfer {
                 part,
@@ -362,11 +390,7 @@ impl Replica {
             return;
         }
         let ack = match (transfer.replayed, transfer.next_part.checked_sub(1)) {
-            (Some(upto), _) if is_replay => Payload::Replayed {
-                copy,
-                upto,
-                is_missing: probed == Some(upto),
-            },
+            (Some(upto), _) if is_replay => Payload::Replayed { copy, upto },
             (_, Some(part)) if !is_replay => Payload::StateTransferAck {
                 copy,
                 part,
@@ -381,11 +405,7 @@ impl Replica {
     /// take this node for lost.
     fn repeat_active(&mut self, to: NodeId, copy: CopyId, out: &mut Outbox<SiblingQuorum>) {
         let at = self.durable.log.base();
-        let replayed = Payload::Replayed {
-            copy,
-            upto: at.seq,
-            is_missing: false,
-        };
+        let replayed = Payload::Replayed { copy, upto: at.seq };
         self.send_unflushed(to, replayed, out);
         self.send(to, Payload::Active { copy, at }, out);
     }
@@ -421,12 +441,7 @@ impl Replica {
         let ReplicaRole::Joining(transfer) = &mut self.role else {
             return;
         };
-        let follows = match transfer.replayed {
-            Some(upto) => upto == prev,
-            None => (transfer.complete_as_of())
-                .is_some_and(|as_of| prev <= as_of || !rules.record_before_copy),
-        };
-        if transfer.copy != copy || !follows {
+        if transfer.copy != copy || !transfer.expects_replay(prev, &rules) {
             return;
         }
         let mut seq = prev;

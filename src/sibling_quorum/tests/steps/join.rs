@@ -304,5 +304,5 @@ fn stalled_joining_node_requests_another_state_transfer() {
         "arm RequestStateTransfer(GroupId(0)) within 2s..4s
          send l1 past flush: g0 request_state_transfer",
     );
-    assert_eq!(node.role(), "non-member");
+    assert_eq!(node.role(), "joining", "the next message may only be large");
 }

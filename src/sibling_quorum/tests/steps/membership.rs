@@ -153,24 +153,15 @@ fn replay_sends_batches_one_after_another() {
         "note replays log to m3
          send m3: g0 replay after 1: c1/1 put k7=v1",
     );
-    let replayed = |is_missing| {
+    let replayed = || {
         let (copy, upto) = (copy(1, 1), Seq(2));
-        Payload::Replayed {
-            copy,
-            upto,
-            is_missing,
-        }
+        Payload::Replayed { copy, upto }
     };
-    primary.receive(m(3), replayed(false)).assert_effects(
+    primary.receive(m(3), replayed()).assert_effects(
         "send m3: g0 replay after 2: c1/2 put k7=v2
          send m3: g0 activate at 3@1",
     );
-    primary.receive(m(3), replayed(false)).assert_effects("");
-    // A batch that is known to be lost is repeated.
-    primary.receive(m(3), replayed(true)).assert_effects(
-        "send m3: g0 replay after 2: c1/2 put k7=v2
-         send m3: g0 activate at 3@1",
-    );
+    primary.receive(m(3), replayed()).assert_effects("");
 }
 
 /// `m1` with the backup `m2`, and `m3`, which has received all parts of a state transfer. One update was accepted since.
@@ -496,7 +487,7 @@ fn state_transfer_without_response_is_resent_and_then_restarted() {
 }
 
 #[test]
-fn active_node_without_response_gets_a_new_state_transfer() {
+fn silent_active_node_gets_a_new_state_transfer_only_if_its_copy_is_lost() {
     let short = Options {
         resend_max: Span::millis(400),
         ..options(1)
@@ -506,13 +497,22 @@ fn active_node_without_response_gets_a_new_state_transfer() {
     primary.receive(m(3), acknowledge(1, 0));
     primary.receive(m(3), active(1, at(1, 1)));
     log_update(&mut primary, 1);
-    let mut transfers = || {
-        let output = primary.fire(Timer::Resend(GROUP, m(3)));
-        let is_transfer = |effect: &Effect<SiblingQuorum>| matches!(effect, Effect::Note(events::Event::StateTransfer(node)) if *node == m(3));
-        output.effects().iter().any(is_transfer)
+    let is_transfer = |effect: &Effect<SiblingQuorum>| {
+        matches!(effect, Effect::Note(events::Event::StateTransfer(_)))
     };
-    assert!(!transfers(), "it may just be slow");
-    assert!((0..3).any(|_| transfers()));
+    let is_check = |effect: &Effect<SiblingQuorum>| matches!(effect, Effect::Send { message, .. } if message.payload == Payload::CheckCopy(copy(1, 1)));
+    let mut has_checked = false;
+    for _ in 0..4 {
+        let output = primary.fire(Timer::Resend(GROUP, m(3)));
+        assert!(
+            !output.effects().iter().any(is_transfer),
+            "it may just be slow"
+        );
+        has_checked |= output.effects().iter().any(is_check);
+    }
+    assert!(has_checked);
+    let output = primary.receive(m(3), Payload::NoCopy(copy(1, 1)));
+    assert!(output.effects().iter().any(is_transfer));
 }
 
 #[test]
