@@ -21,10 +21,11 @@ use raft::log::Term;
 use raft::membership::Members;
 use raft::shard_ownership::{Epoch, ShardState};
 
+use self::reconcile::Transfer;
 use super::Ravel;
 use super::directory::{ClusterSpec, Directory};
 use super::events::Event;
-use super::message::{Message, Timer};
+use super::message::{Message, Timer, TransferId};
 use super::options::Options;
 use super::placement::ClusterId;
 use super::request::{OperatorRequest, Response};
@@ -70,6 +71,9 @@ pub struct Admin {
     progress: SortedMap<Epoch, ShardState>,
     /// Migrations whose data it has requested in this `reconcile_interval`.
     requested: SortedSet<Epoch>,
+    /// Migrations whose data may be in transit.
+    transfers: SortedMap<Epoch, Transfer>,
+    last_transfer: TransferId,
     /// Version of the last directory that had no migration and needed none.
     settled: HistoryVariable<Option<Version>>,
 }
@@ -132,6 +136,8 @@ impl Admin {
             queued_requests: VecDeque::new(),
             progress: SortedMap::new(),
             requested: SortedSet::new(),
+            transfers: SortedMap::new(),
+            last_transfer: TransferId(0),
             settled: HistoryVariable(None),
         };
         out.arm(Timer::Reconcile, config.options.reconcile_interval);
@@ -200,6 +206,7 @@ impl Admin {
             } => self.on_leader_announce(from, cluster, term, members, out),
             Message::FindCluster(cluster) => self.on_find_cluster(from, cluster, out),
             Message::Migrated { command, items } => self.on_migrated(now, command, &items, out),
+            Message::MigrationProbed(id) => self.transfers.retain(|_, transfer| transfer.id != id),
             // A directory that it knows already; or messages for replicas and clients.
             _ => {}
         }
@@ -455,6 +462,7 @@ impl Admin {
         self.sent_to.clear();
         let is_open = |epoch: &Epoch| chosen.migrations.iter().any(|one| one.epoch == *epoch);
         self.progress.retain(|epoch, _| is_open(epoch));
+        self.transfers.retain(|epoch, _| is_open(epoch));
         self.leaders
             .retain(|cluster, _| chosen.clusters.contains_key(cluster));
         has_advanced

@@ -29,7 +29,8 @@
 //! *Not guaranteed:* transactions over several keys; service for the keys of a cluster without a majority, which do not
 //! migrate, and for shards on their way to such a cluster, whose migrations later ones wait for; that a refused request stays
 //! without effect, since a late copy can be applied; that an admin which is cut off refuses a request for a reason that
-//! still holds; bounded memory. The deduplication record of a client is kept for ever: its key may have migrated, and the log of
+//! still holds; `available` for shards whose data needs longer than that bound to migrate, since they are frozen meanwhile;
+//! bounded memory. The deduplication record of a client is kept for ever: its key may have migrated, and the log of
 //! the new cluster does not show how old the record is.
 //!
 //! *Invariants:* see [`invariants`].

@@ -29,6 +29,16 @@ pub struct MigrationCommand {
     pub shards: ShardSet,
 }
 
+/// Number of an admin's attempt to fetch or deliver the data of a migration.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub struct TransferId(pub u64);
+
+/// Returns true for data whose copies would fill a slow link. It is sent again only after a probe, which costs one `reconcile_interval`.
+pub(super) fn is_large(items: &[SnapshotItem]) -> bool {
+    const RESEND_BYTES: usize = 16 * 1024;
+    items.iter().map(Size::size).sum::<usize>() > RESEND_BYTES
+}
+
 /// A message between admins, replicas and clients.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Message {
@@ -107,6 +117,8 @@ pub enum Message {
         command: MigrationCommand,
         /// Data of the shards, if the cluster is to import them.
         items: Arc<[SnapshotItem]>,
+        /// Set if the command is repeated while its data may be in transit. It then carries none, and asks for no large data.
+        probe: Option<TransferId>,
     },
     /// Leader of a cluster to admin: the migration has reached the stage.
     Migrated {
@@ -115,6 +127,9 @@ pub enum Message {
         /// Data of the shards, if the cluster has frozen them.
         items: Arc<[SnapshotItem]>,
     },
+    /// Leader of a cluster to admin: response to a probe that needs large data. That has arrived by now, or is lost. Its kind is
+    /// that of `Migrated`.
+    MigrationProbed(TransferId),
     /// Admin to admin: message of the directory's register.
     Directory(register::Message<Directory>),
     /// Admin to admin: version of the newest directory that the sender knows. An admin with a newer one answers with it.
@@ -176,7 +191,7 @@ impl Kinds for Message {
             Message::AssignCluster { .. } => 7,
             Message::ClusterDissolved(_) => 8,
             Message::Migrate { .. } => 9,
-            Message::Migrated { .. } => 10,
+            Message::Migrated { .. } | Message::MigrationProbed(_) => 10,
             Message::Directory(_) => 11,
             Message::DirectoryUpdated(_) | Message::DirectoryChosen(..) => 12,
         };
@@ -210,11 +225,11 @@ impl Size for Message {
             Message::LeaderAnnounce { .. } => 44,
             Message::FindCluster(_) | Message::ClusterDissolved(_) => 4,
             Message::AssignCluster { .. } => 12,
-            Message::Migrate { command, items } | Message::Migrated { command, items } => {
+            Message::Migrate { command, items, .. } | Message::Migrated { command, items } => {
                 command.size() + items.iter().map(Size::size).sum::<usize>()
             }
             Message::Directory(message) => message.size(),
-            Message::DirectoryUpdated(_) => 8,
+            Message::DirectoryUpdated(_) | Message::MigrationProbed(_) => 8,
             Message::DirectoryChosen(_, directory) => 8 + directory.size(),
         }
     }
@@ -252,7 +267,13 @@ impl fmt::Display for Message {
                 initial_members,
             } => write!(f, "assign to {cluster}, initial members {initial_members}"),
             Message::ClusterDissolved(cluster) => write!(f, "{cluster}: dissolved"),
-            Message::Migrate { command, items } => write!(f, "{command}{}", count(items)),
+            Message::Migrate {
+                command,
+                probe: Some(TransferId(id)),
+                ..
+            } => write!(f, "{command}, probe {id}"),
+            Message::MigrationProbed(TransferId(id)) => write!(f, "probe {id}: no data in transit"),
+            Message::Migrate { command, items, .. } => write!(f, "{command}{}", count(items)),
             Message::Migrated { command, items } => write!(f, "{command}: done{}", count(items)),
             Message::Directory(message) => write!(f, "directory {message}"),
             Message::DirectoryUpdated(version) => write!(f, "directory updated {version}"),

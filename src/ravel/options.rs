@@ -24,8 +24,8 @@ pub struct Options {
     pub max_concurrent_moves: u32,
     /// Interval in which a leader announces itself to the admins. Default 500ms. In the source it does so once.
     pub leader_announce_interval: Span,
-    /// Interval in which an admin compares the clusters with the directory. Default 500ms. Each time it sends the data of
-    /// unfinished migrations again, so links congest if that takes longer.
+    /// Interval in which an admin compares the clusters with the directory. Default 500ms. Each time it repeats the commands of
+    /// unfinished migrations; data of more than 16 KiB only after a probe.
     pub reconcile_interval: Span,
     /// Time without progress after which the next admin takes the reconciliation over. Default 2s. If a step of a migration takes
     /// longer, admins preempt each other, and operators wait for seconds. It counts from when that admin learns of the last step, up to
@@ -58,7 +58,8 @@ pub struct Options {
     pub batch_bytes: usize,
     /// Number of applied entries from one snapshot to the next. Default 8192.
     pub snapshot_interval: u64,
-    /// Number of entries that stay in the log before a snapshot, for slow followers. Default 1024.
+    /// Number of entries that stay in the log before a snapshot, for slow followers; more for one that catches up from an earlier
+    /// snapshot. Default 1024.
     pub catch_up_entries: u64,
     /// Time for a response to a client, before it sends the request to the next admin. Default 200ms..400ms. If a change of the
     /// directory takes longer, several admins propose one request of an operator, and preempt each other for seconds.
@@ -152,12 +153,16 @@ impl Options {
             ));
         }
         let intervals = [
-            ("leader_announce_interval", self.leader_announce_interval),
-            ("reconcile_interval", self.reconcile_interval),
-            ("register_timeout", self.register_timeout),
+            (
+                "leader_announce_interval",
+                self.leader_announce_interval,
+                "500ms",
+            ),
+            ("reconcile_interval", self.reconcile_interval, "500ms"),
+            ("register_timeout", self.register_timeout, "200ms"),
         ];
-        if let Some((key, _)) = intervals.iter().find(|(_, span)| *span == Span::ZERO) {
-            return Err((key, "it must be longer than 0s: 500ms is usual".into()));
+        if let Some((key, _, usual)) = intervals.iter().find(|(_, span, _)| *span == Span::ZERO) {
+            return Err((key, format!("it must be longer than 0s: {usual} is usual")));
         }
         if self.pause.min == Span::ZERO {
             return Err((

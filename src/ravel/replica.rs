@@ -163,7 +163,15 @@ impl Replica {
                 seq,
                 request,
             } => self.on_forward(now, cluster, (client, life, seq), request, out),
-            Message::Migrate { command, items } => {
+            Message::Migrate {
+                command,
+                probe: Some(id),
+                ..
+            } if self.needs_large_data(command) => {
+                // Past the flush, like the data that it follows.
+                out.send_past_flush(from, Message::MigrationProbed(id));
+            }
+            Message::Migrate { command, items, .. } => {
                 self.on_migrate(now, from, command, &items, out);
             }
             Message::AssignCluster {

@@ -3,17 +3,41 @@
 use std::sync::Arc;
 
 use netsplit::{NodeId, Now, Outbox};
-use raft::shard_ownership::{MigrationStep, ShardState};
+use raft::shard_ownership::{MigrationStep, ShardSet, ShardState};
 use raft::snapshot::SnapshotItem;
 
 use super::Ravel;
 use super::events::Event;
-use super::message::Message;
 pub use super::message::MigrationCommand;
+use super::message::{Message, is_large};
 use super::placement::ClusterId;
 use super::replica::{Replica, is_leader};
 
 impl Replica {
+    /// Returns true if this leader can answer a repeated command only by sending large data, or after receiving it.
+    pub(super) fn needs_large_data(&self, command: MigrationCommand) -> bool {
+        let server = self.clusters.get(&command.cluster);
+        let Some(server) = server.filter(|server| is_leader(server)) else {
+            return false;
+        };
+        let MigrationCommand {
+            epoch,
+            stage,
+            shards,
+            ..
+        } = command;
+        let has_reached = server
+            .state_machine
+            .shards()
+            .has_reached(epoch, stage, &shards);
+        if stage == ShardState::Frozen {
+            let would_send = has_reached || !self.config.options.freeze_before_handoff;
+            return would_send && is_large(&data_of(server, &shards));
+        }
+        let mut pending = self.migration_commands.iter();
+        !has_reached && !pending.any(|(known, _)| *known == command)
+    }
+
     /// Handles a command. A replica that does not lead the cluster ignores it, since the admin sends it again.
     pub(super) fn on_migrate(
         &mut self,
@@ -92,8 +116,8 @@ impl Replica {
                 return true;
             }
             let command = *command;
-            let items: Arc<[SnapshotItem]> = if *stage == ShardState::Frozen {
-                machine.pairs_of(shards).chain(machine.sessions()).collect()
+            let items = if *stage == ShardState::Frozen {
+                data_of(server, shards)
             } else {
                 Arc::default()
             };
@@ -103,4 +127,10 @@ impl Replica {
             false
         });
     }
+}
+
+/// Data that migrates with these shards.
+fn data_of(server: &raft::Server, shards: &ShardSet) -> Arc<[SnapshotItem]> {
+    let machine = &server.state_machine;
+    machine.pairs_of(shards).chain(machine.sessions()).collect()
 }

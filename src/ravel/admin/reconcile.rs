@@ -2,16 +2,24 @@
 
 use std::sync::Arc;
 
-use netsplit::{Now, Outbox};
+use netsplit::{NodeId, Now, Outbox};
 use raft::membership::Members;
-use raft::shard_ownership::ShardState;
+use raft::shard_ownership::{Epoch, ShardState};
 use raft::snapshot::SnapshotItem;
 
 use super::{Admin, assign};
 use crate::Ravel;
 use crate::directory::{ClusterSpec, Directory, Migration};
-use crate::message::{Message, MigrationCommand};
+use crate::message::{Message, MigrationCommand, TransferId, is_large};
 use crate::placement::ClusterId;
+
+/// Data of a migration on its way from or to a leader. Until that leader answers a probe or is replaced, the data is not requested again.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub(super) struct Transfer {
+    pub(super) id: TransferId,
+    leader: NodeId,
+    command: MigrationCommand,
+}
 
 impl Admin {
     /// Returns true unless the clusters are known to be in line with the directory, and the directory with the placement.
@@ -27,7 +35,8 @@ impl Admin {
 
     /// Sends the commands that bring the clusters in line with the directory.
     pub(super) fn reconcile(&mut self, out: &mut Outbox<Ravel>) {
-        for migration in self.directory.active_migrations() {
+        let active: Vec<Migration> = self.directory.active_migrations().copied().collect();
+        for migration in &active {
             // Each step of any migration leads here. Sending the data of all others each time would congest a slow link.
             let has_leader = |cluster| self.leaders.contains_key(&cluster);
             let moves_data = !migration.served
@@ -43,7 +52,7 @@ impl Admin {
     }
 
     /// Asks a cluster for the next stage of a migration.
-    fn advance_migration(&self, migration: &Migration, out: &mut Outbox<Ravel>) {
+    fn advance_migration(&mut self, migration: &Migration, out: &mut Outbox<Ravel>) {
         let (cluster, stage) = match migration.from {
             None => (migration.to, ShardState::Serving),
             Some(from) if migration.served => (from, ShardState::Dropped),
@@ -51,11 +60,35 @@ impl Admin {
             Some(_) if !self.leaders.contains_key(&migration.to) => return,
             Some(from) => (from, ShardState::Frozen),
         };
-        self.send_migrate(migration, cluster, stage, &Arc::default(), out);
+        match self.transfer_of(migration.epoch) {
+            Some(Transfer {
+                id,
+                leader,
+                command,
+            }) if stage == ShardState::Frozen => {
+                let (items, probe) = (Arc::default(), Some(id));
+                out.send(
+                    leader,
+                    Message::Migrate {
+                        command,
+                        items,
+                        probe,
+                    },
+                );
+            }
+            _ => self.send_migrate(migration, cluster, stage, &Arc::default(), out),
+        }
+    }
+
+    /// Transfer of a migration, unless its cluster has another leader by now.
+    fn transfer_of(&self, epoch: Epoch) -> Option<Transfer> {
+        let transfer = *self.transfers.get(&epoch)?;
+        let leader = self.leaders.get(&transfer.command.cluster)?;
+        (leader.id == transfer.leader).then_some(transfer)
     }
 
     fn send_migrate(
-        &self,
+        &mut self,
         migration: &Migration,
         cluster: ClusterId,
         stage: ShardState,
@@ -70,8 +103,30 @@ impl Admin {
                 stage,
                 shards,
             };
-            let items = Arc::clone(items);
-            out.send(leader.id, Message::Migrate { command, items });
+            // The size of the data is unknown until it arrives.
+            if stage == ShardState::Frozen || is_large(items) {
+                self.last_transfer.0 += 1;
+                let (id, leader) = (self.last_transfer, leader.id);
+                self.transfers.insert(
+                    epoch,
+                    Transfer {
+                        id,
+                        leader,
+                        command,
+                    },
+                );
+            } else {
+                self.transfers.remove(&epoch);
+            }
+            let (items, probe) = (Arc::clone(items), None);
+            out.send(
+                leader.id,
+                Message::Migrate {
+                    command,
+                    items,
+                    probe,
+                },
+            );
         }
     }
 
@@ -106,8 +161,11 @@ impl Admin {
         };
         if command.stage == ShardState::Frozen {
             // The target cluster imports the data of the source cluster.
-            if !migration.served {
-                self.send_migrate(migration, migration.to, ShardState::Serving, items, out);
+            let transfer = self.transfer_of(command.epoch);
+            let is_forwarded = transfer.is_some_and(|one| one.command.cluster == migration.to);
+            if !migration.served && !is_forwarded {
+                let migration = *migration;
+                self.send_migrate(&migration, migration.to, ShardState::Serving, items, out);
             }
             return;
         }

@@ -237,7 +237,14 @@ fn drops_shard_early(server: &mut Server, now: Now, input: In, out: &mut Out) {
             ..command
         };
         let items = Arc::default();
-        out.send(leader, Message::Migrate { command, items });
+        out.send(
+            leader,
+            Message::Migrate {
+                command,
+                items,
+                probe: None,
+            },
+        );
     }
 }
 

@@ -99,7 +99,11 @@ fn migrate(epoch: u32, stage: ShardState) -> Message {
         shards: ShardSet::from_iter([Shard::of(Key(7))]),
     };
     let items = Arc::default();
-    Message::Migrate { command, items }
+    Message::Migrate {
+        command,
+        items,
+        probe: None,
+    }
 }
 
 #[test]
