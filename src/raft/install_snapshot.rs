@@ -8,7 +8,7 @@ use super::Raft;
 use super::events::Event;
 use super::log::{Index, Log, Position, Term};
 use super::message::Message;
-use super::server::Server;
+use super::server::{Role, Server};
 use super::snapshot::{Snapshot, SnapshotChunk, SnapshotReceiver};
 
 impl Server {
@@ -27,10 +27,19 @@ impl Server {
         let members = log.members_at(self.commit);
         out.note(Event::TakesSnapshot(last));
         let snapshot = Snapshot::of(&self.state_machine, last, members);
+        let mut upto = Index(self.commit.0.saturating_sub(options.catch_up_entries));
+        if let Role::Leader(leader) = &mut self.role {
+            // For a follower that is further behind, the new snapshot is shorter than the log.
+            let least =
+                Index(upto.0.saturating_sub(snapshot.items.len() as u64)).max(log.base().index);
+            let needed = leader
+                .followers
+                .iter_mut()
+                .filter_map(|one| one.holds_back(upto));
+            upto = needed.filter(|index| *index >= least).min().unwrap_or(upto);
+        }
         self.durable.snapshot = Some(Arc::new(snapshot));
-        log.compact(Index(
-            self.commit.0.saturating_sub(options.catch_up_entries),
-        ));
+        log.compact(upto);
         self.rewrite_disk(out);
     }
 

@@ -257,16 +257,12 @@ impl Mode for Raft {
     /// A candidate needs the votes of a majority before its election timeout expires. With round trips that are longer than
     /// four fifths of the timeouts, hardly any election has a winner.
     fn answer_timeouts(config: &Config<Raft>) -> Vec<AnswerTimeout> {
-        let voters = match config.options.initial_voters as usize {
-            0 => config.servers.len(),
-            some => some.min(config.servers.len()),
-        };
-        vec![AnswerTimeout {
-            option: Some("election"),
-            round_trip: config.options.losing_round_trip(),
-            answers: majority(voters) - 1,
-            among: config.servers.to_vec(),
-        }]
+        let voters = initial_voters(config).iter().copied();
+        vec![AnswerTimeout::of_majority(
+            "election",
+            config.options.losing_round_trip(),
+            voters,
+        )]
     }
 
     /// Ten elections with a split vote, ten requests to the wrong server, and one client timeout.

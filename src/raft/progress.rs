@@ -33,6 +33,8 @@ pub(super) struct Progress {
     /// The first round that it takes part in. A response to an earlier one is from before it was added, when it may have had
     /// another disk.
     pub(super) first_round: u64,
+    /// Whether it has installed a snapshot, and has been behind at each compaction since.
+    pub(super) is_catching_up: bool,
 }
 
 /// How a follower is sent entries. etcd's raft has the same three states.
@@ -88,7 +90,20 @@ impl Progress {
             recently_active: false,
             heard_at: HistoryVariable(None),
             first_round: 0,
+            is_catching_up: false,
         }
+    }
+
+    /// Index at which a compaction has to stop, before `upto`, or this follower would need one snapshot after another.
+    pub(super) fn holds_back(&mut self, upto: Index) -> Option<Index> {
+        self.is_catching_up &= self.matched < upto;
+        let needed = match &self.state {
+            ReplicationState::Snapshot(transfer) => {
+                (transfer.acknowledged > 0).then_some(transfer.snapshot.last.index)
+            }
+            _ => self.is_catching_up.then_some(self.matched),
+        };
+        needed.filter(|needed| *needed < upto)
     }
 
     /// Records that the follower's log matches up to `matched`. From now on appends are sent without waiting.
@@ -97,6 +112,7 @@ impl Progress {
         match &mut self.state {
             ReplicationState::Snapshot(transfer) if matched < transfer.snapshot.last.index => {}
             ReplicationState::Probe { .. } | ReplicationState::Snapshot(_) => {
+                self.is_catching_up |= matches!(self.state, ReplicationState::Snapshot(_));
                 self.next = self.matched.next();
                 self.state = ReplicationState::Replicate(VecDeque::new());
             }

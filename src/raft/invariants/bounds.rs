@@ -41,11 +41,12 @@ fn excess_of_log(server: &Server) -> Option<String> {
             options.snapshot_interval
         ));
     }
-    let is_compacted = base.0 + options.catch_up_entries >= covered.0;
+    // A leader, or a former one, may have kept entries for the receiver of an earlier snapshot.
+    let most = options.catch_up_entries + snapshot.map_or(0, |one| one.items.len() as u64);
+    let is_compacted = base.0 + most >= covered.0;
     (!is_compacted).then(|| {
         format!(
-            "has a snapshot at {covered}, but its log begins after {base} (expected: at most {} entries before a snapshot)",
-            options.catch_up_entries
+            "has a snapshot at {covered}, but its log begins after {base} (expected: at most {most} entries before a snapshot)"
         )
     })
 }
