@@ -291,12 +291,12 @@ impl Mode for CasPaxos {
 
     /// A client that has no response asks another server, whose proposal preempts the one that is in progress.
     fn answer_timeouts(config: &Config<CasPaxos>) -> Vec<AnswerTimeout> {
-        vec![AnswerTimeout {
-            option: Some("retry"),
-            round_trip: config.options.retry.max,
-            answers: majority(initial_acceptors(config).len()) - 1,
-            among: config.servers.to_vec(),
-        }]
+        let acceptors = initial_acceptors(config).iter().copied();
+        vec![AnswerTimeout::of_majority(
+            "retry",
+            config.options.retry.max,
+            acceptors,
+        )]
     }
 
     /// One operation until its timeout, ten requests without response, ten rounds without a quorum, and two proposers with the

@@ -11,7 +11,8 @@ use serde::{Deserialize, Serialize};
 pub struct Options {
     /// Time for a majority to reply to a proposer, before it sends the request again. It has to be longer than a link takes for the
     /// values of an eighth of the keys (8 to 128), which a change of the acceptors reads at once. After many preemptions the upper end
-    /// grows, up to 8 times. It also grows while many keys time out. Default 100ms..200ms.
+    /// grows, up to 8 times. It also grows while many keys or large values time out, by default up to 1.6s; service can resume so much
+    /// later after an outage. Default 100ms..200ms.
     pub patience: SpanRange,
     /// Wait of a preempted proposer before its next attempt; the upper end doubles with each attempt, up to 16 times.
     /// Default 5ms..50ms.

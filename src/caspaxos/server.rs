@@ -145,9 +145,10 @@ impl Process for Server {
                 }
             }
             Input::Fired(Timer::Register(key)) => {
-                let mut actions = self.register(key).on_alarm();
-                self.overdue
-                    .on_timeout(key, &self.config.options, &mut actions);
+                let Some(register) = self.registers.get_mut(key) else {
+                    return;
+                };
+                let actions = self.overdue.on_timeout(key, register, &self.config.options);
                 self.carry_out(key, actions, out);
             }
             Input::Fired(Timer::ConfigurationRegister) => {
@@ -285,6 +286,7 @@ impl Server {
 
     fn on_request(&mut self, id: ChangeId, request: Request, out: &mut Outbox<CasPaxos>) {
         let key = request.key();
+        self.overdue.on_request(id);
         let register = self.register(key);
         // A client waits for one response at a time.
         register.withdraw_before(id);

@@ -155,6 +155,18 @@ impl<V: Clone + Eq> Register<V> {
         self.proposer.queue.retain(stays);
     }
 
+    /// Like [`Register::on_alarm`], but first gives up the changes that nobody waits for. They get no answer. As after a crash,
+    /// another proposal can still complete the one in progress.
+    #[must_use]
+    pub fn on_alarm_without(&mut self, is_abandoned: impl Fn(ChangeId) -> bool) -> Vec<Action<V>> {
+        let mut actions = Vec::new();
+        if !self.abandon(is_abandoned, &mut actions) {
+            self.on_timeout(&mut actions);
+        }
+        self.start_next(&mut actions);
+        actions
+    }
+
     /// Handles a message, which may be late, duplicated or reordered. Messages of nodes that are not members are ignored, unless
     /// the host has set the acceptors.
     #[must_use]
@@ -183,10 +195,7 @@ impl<V: Clone + Eq> Register<V> {
     /// Handles the expiry of the timer.
     #[must_use]
     pub fn on_alarm(&mut self) -> Vec<Action<V>> {
-        let mut actions = Vec::new();
-        self.on_timeout(&mut actions);
-        self.start_next(&mut actions);
-        actions
+        self.on_alarm_without(|_| false)
     }
 
     /// State that this member accepted last. It may not be chosen, and a newer one may be: only an [`Answer`] is certain.

@@ -429,6 +429,26 @@ impl<V: Clone + Eq> Register<V> {
         self.arm(self.patience(attempts), actions);
     }
 
+    /// Drops abandoned changes, and returns whether the proposal was one. Its successor meets the same competitors, so it
+    /// inherits the backoff.
+    pub(crate) fn abandon(
+        &mut self,
+        is_abandoned: impl Fn(ChangeId) -> bool,
+        actions: &mut Vec<Action<V>>,
+    ) -> bool {
+        let Proposer {
+            queue, proposal, ..
+        } = &mut self.proposer;
+        queue.retain(|pending| !is_abandoned(pending.id));
+        let Some(abandoned) = proposal.take_if(|it| is_abandoned(it.pending.id)) else {
+            return false;
+        };
+        if let Some(next) = queue.pop_front() {
+            self.propose(next, abandoned.attempts + 1, actions);
+        }
+        true
+    }
+
     fn broadcast(&self, message: &Message<V>, pass: bool, actions: &mut Vec<Action<V>>) {
         let others = self.members.iter().filter(|id| **id != self.me);
         actions.extend(others.map(|to| Action::Send {
