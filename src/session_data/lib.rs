@@ -43,7 +43,7 @@
 //! client keeps its session server, which may fail or be restarted; that clients are spread evenly over session servers.
 //! Nor progress if a single message occupies its link for more than three timeouts of its call, or the reply to a comparison
 //! takes longer than `data.tombstones`. In version 5, or without
-//! `rules.wait_for_slow_replies`, a link must carry all concurrent fetches, pushes or comparisons within one timeout: a late
+//! `rules.wait_for_slow_replies`, a link must carry all concurrent batches, fetches, pushes or comparisons within one timeout: a late
 //! reply is discarded and requested again, so the overload outlasts its cause
 //! (`weakness/session_data/slow_replies_are_requested_for_ever`). A client's link must carry its requests within `client.invoke`.
 //! The bounds on lag assume replies within their timeouts, links that drop nothing, and at most `session.pushes` pushes in a

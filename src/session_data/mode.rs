@@ -273,6 +273,11 @@ impl Mode for SessionData {
                 among: config.servers.to_vec(),
             },
             AnswerTimeout::of_majority(
+                "meta.elect",
+                config.options.meta.elect,
+                voters.clone().copied(),
+            ),
+            AnswerTimeout::of_majority(
                 "meta.register_timeout",
                 config.options.meta.register_timeout,
                 voters.copied(),

@@ -220,8 +220,9 @@ pub struct Rules {
     pub digest_first: bool,
     /// A session server removes registrations of which newer ones exist at another session server (W6.10). Default true.
     pub forget_outdated: bool,
-    /// Fetches, pushes and comparisons of version 6 outlast their timeouts while late replies to earlier calls arrive. Without:
-    /// their retries can keep a slow link overloaded for ever. A comparison is not extended beyond `data.tombstones`. Default true.
+    /// Batches, fetches, pushes and comparisons of version 6 outlast their timeouts while late replies to earlier calls arrive. Without:
+    /// their retries can keep a slow link overloaded for ever. A comparison is not extended beyond `data.tombstones`, nor a try of a
+    /// batch beyond `data.tombstones / (session.retries + 2)`. Default true.
     pub wait_for_slow_replies: bool,
     /// Digest of registrations: "strong" or "plain". Default "strong".
     pub digest: Digest,

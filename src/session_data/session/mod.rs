@@ -427,15 +427,24 @@ impl Session {
         }
     }
 
-    /// Extends a fetch or push over a slow link. A batch would hold up later changes, and scans are periodic.
+    /// Extends a fetch, push or batch over a slow link. Scans are periodic.
     fn extend_call(&mut self, now: Now, call: CallId, out: &mut Outbox<SessionData>) -> bool {
         let options = &self.config.options;
-        let timeout = match self.calls.get(call) {
-            Some(PendingCall::Fetch(_)) => options.session.timeout,
-            Some(PendingCall::Push(..)) => options.session.push_timeout,
+        let (timeout, longest) = match self.calls.get(call) {
+            Some(PendingCall::Fetch(_)) => (options.session.timeout, None),
+            Some(PendingCall::Push(..)) => (options.session.push_timeout, None),
+            // Its last retry must not outlive the tombstones.
+            Some(PendingCall::Batch(..)) => {
+                let tries = u64::from(options.session.retries) + 1;
+                (
+                    options.session.timeout,
+                    Some(options.data.tombstones / (tries + 1)),
+                )
+            }
             _ => return false,
         };
-        options.rules.wait_for_slow_replies && self.calls.extend(now.mono, call, timeout, None, out)
+        options.rules.wait_for_slow_replies
+            && self.calls.extend(now.mono, call, timeout, longest, out)
     }
 
     /// Handles a call that was not answered in time. Changes that waited for a batch are sent, while the batch waits for its retry.
