@@ -48,6 +48,8 @@
 //! * reads of a room that cannot cross two links within `client.give_up`, behind the rooms for other clients of its server,
 //!   or that delays heartbeats beyond their timeout: a room is one message. With `cache.on_write = "set"` each retry of a post
 //!   sends its room too. If a round trip takes longer than `client.resend`, a server gets one large room for each round trip;
+//! * recovery while the pending posts of all clients take much longer than `client.resend` to cross one link: each resend carries
+//!   the whole post, so the overload outlasts its cause (`weakness/sticky_session/resent_posts_fill_the_link`);
 //! * a stable master if a backup store takes most of the lease to write a snapshot: renewals wait for the same disk;
 //! * a stable master if it reaches only one backup store, and a snapshot takes most of the lease to get there, or if
 //!   snapshots take longer than `database.backup`;

@@ -16,6 +16,9 @@ use super::store::{Entry, State};
 /// Number of entries that are kept for a replica that is behind. One that is further behind is sent the whole state.
 const KEPT_ENTRIES: usize = 4_096;
 
+/// Most entries that are kept while a backlog is in transit.
+const PINNED_ENTRIES: usize = 16 * KEPT_ENTRIES;
+
 /// A record on the disk of a database or backup store. Other nodes write nothing.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Record {
@@ -42,6 +45,8 @@ pub struct Log {
     recent: VecDeque<Entry>,
     /// Number of entries on disk behind the last snapshot.
     pub written: usize,
+    /// End of the last large backlog. Later entries are kept until the replica asks for them, or it would need the whole state again and again.
+    pub(super) pinned: Option<LogPosition>,
 }
 
 /// Whether entries from another database can be appended.
@@ -71,9 +76,10 @@ impl Log {
         self.keep_last(KEPT_ENTRIES);
     }
 
-    /// Drops all entries but the last ones. A replica that lacks more is sent the whole state.
+    /// Drops all entries but the last and the pinned ones. A replica that lacks more is sent the whole state.
     pub fn keep_last(&mut self, count: usize) {
         while self.recent.len() > count
+            && (self.pinned != Some(self.base) || self.recent.len() > PINNED_ENTRIES)
             && let Some(first) = self.recent.pop_front()
         {
             self.base = first.position;
@@ -94,6 +100,7 @@ impl Log {
             base: position,
             recent: VecDeque::new(),
             written: 0,
+            pinned: None,
         };
     }
 

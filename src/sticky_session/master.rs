@@ -119,7 +119,7 @@ impl Database {
 
     /// Appends a change to the log, and notifies clients of it.
     ///
-    /// With synchronous commit the entry goes to the replica at once, past the flush. If this database loses the entry before
+    /// With synchronous commit the entry goes to a replica in sync at once, past the flush. If this database loses the entry before
     /// the flush, no client was told of it, and the log of the next master replaces it.
     pub(super) fn append(&mut self, now: Now, change: Change, out: &mut Outbox<StickySession>) {
         let options = &self.config.options.database;
@@ -137,9 +137,14 @@ impl Database {
         };
         master.replica.on_append(entry.position, now.mono);
         if options.synchronous_commit && master.replica.is_alive(now.mono, options) {
-            let entries = [entry.clone()].into();
-            let to = master.replica.incarnation;
-            out.send_past_flush(self.peer, Message::LogEntries { to, after, entries });
+            if master.replica.sync_from.is_none() && self.transfers.is_busy(self.peer) {
+                // The replica is catching up, and the next backlog would send the entry a second time.
+                self.transfers.is_backlog_due = true;
+            } else {
+                let entries = [entry.clone()].into();
+                let to = master.replica.incarnation;
+                out.send_past_flush(self.peer, Message::LogEntries { to, after, entries });
+            }
         }
         let mut notified = Vec::new();
         out.write(Record::Entry(entry.clone()));

@@ -291,7 +291,7 @@ impl Mode for StickySession {
             && of(core, BACKUP) >= majority(of(&config.servers, BACKUP))
     }
 
-    /// A database renews its lease only if the backup stores answer in time.
+    /// A database renews its lease only if the backup stores answer in time, each after a round among them.
     fn answer_timeouts(config: &Config<StickySession>) -> Vec<AnswerTimeout> {
         let voters = config.servers.iter().filter(|id| id.letter() == BACKUP);
         vec![
@@ -301,6 +301,11 @@ impl Mode for StickySession {
                 answers: 1,
                 among: config.servers.to_vec(),
             },
+            AnswerTimeout::of_majority(
+                "database.answer",
+                config.options.database.answer,
+                voters.clone().copied(),
+            ),
             AnswerTimeout::of_majority(
                 "database.register_timeout",
                 config.options.database.register_timeout,

@@ -24,8 +24,8 @@ pub(super) struct Transfers {
     pub(super) markers: u64,
     /// Marker that each receiver has yet to acknowledge.
     unacknowledged: SortedMap<NodeId, u64>,
-    /// Whether the replica has asked for entries while its link was busy. It asks only once for a gap.
-    is_backlog_due: bool,
+    /// Whether entries were asked for or held back while the link to the replica was busy. It asks only once for a gap.
+    pub(super) is_backlog_due: bool,
     /// Backup stores that get a snapshot as soon as their link is free, in the order in which they began to wait.
     due_backups: Vec<NodeId>,
     /// Number of markers after the last periodic backup.
@@ -95,6 +95,8 @@ impl Database {
             if from == self.peer
                 && std::mem::take(&mut self.transfers.is_backlog_due)
                 && let Some(master) = &self.master
+// Otherwise its report may only be late. Its next request will tell.
+&& Some(master.replica.position) >= self.log.pinned
             {
                 self.send_backlog(master.replica.incarnation, master.replica.position, out);
             }
@@ -109,6 +111,9 @@ impl Database {
         after: LogPosition,
         out: &mut Outbox<StickySession>,
     ) {
+        self.log
+            .pinned
+            .take_if(|_| !self.transfers.is_busy(self.peer));
         if after == self.log.position {
             return;
         }
@@ -127,6 +132,7 @@ impl Database {
         let marker = self.transfers.marker_for(self.peer, &backlog);
         out.send_past_flush(self.peer, backlog);
         if let Some(marker) = marker {
+            self.log.pinned = Some(self.log.position);
             out.send_past_flush(self.peer, marker);
         }
     }

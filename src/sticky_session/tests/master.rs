@@ -188,7 +188,7 @@ fn master_acknowledges_a_write_after_the_replica_has_it() {
 }
 
 #[test]
-fn master_answers_a_pull_during_a_transfer_once_its_marker_is_acknowledged() {
+fn master_repeats_a_backlog_only_for_a_pull_behind_its_marker() {
     let mut master = with_client(|_| {});
     let large = Value {
         name: 7,
@@ -213,11 +213,10 @@ fn master_answers_a_pull_during_a_transfer_once_its_marker_is_acknowledged() {
         .deliver(D2, pull.clone())
         .assert_effects(&transfer(1));
     master
-        .deliver(D2, pull)
+        .deliver(D2, pull.clone())
         .assert_effects("send d2 past flush: marker 1");
-    master
-        .deliver(D2, Message::MarkerAck(1))
-        .assert_effects(&transfer(2));
+    master.deliver(D2, Message::MarkerAck(1)).assert_effects("");
+    master.deliver(D2, pull).assert_effects(&transfer(2));
     master.deliver(D2, Message::MarkerAck(2)).assert_effects("");
 }
 
