@@ -1,6 +1,8 @@
 //! Scenarios that test less than they say are reported as what they are.
 #![cfg(feature = "modes")]
 
+use netsplit::Span;
+use netsplit_sim::check::unchecked::Requirement;
 use netsplit_sim::modes;
 use netsplit_sim::run::{Runnable, Summary, Verdict};
 use netsplit_sim::scenario::{ScenarioError, Source};
@@ -77,6 +79,26 @@ fn bound_is_unchecked_only_under_faults_that_excuse_it() {
             );
         }
     }
+}
+
+#[test]
+fn unchecked_bound_has_its_reason() {
+    let bounds = |rest| summary(&scenario("raft", 3, rest)).unchecked_bounds;
+    assert_eq!(bounds(""), []);
+    assert_eq!(
+        bounds("network.bandwidth = \"1Gbit/s\""),
+        [("prompt", Requirement::NoQueues)]
+    );
+    let slow_clients = "[[fault]]\nat = \"0s\"\nfor = \"20s\"\nslow_link = { from = \"clients\", to = \"all\", factor = 2 }";
+    assert_eq!(
+        bounds(slow_clients),
+        [
+            ("available", Requirement::Operation),
+            ("prompt", Requirement::Sample)
+        ]
+    );
+    let time = Requirement::FaultFree(Span::secs(3));
+    assert_eq!(bounds("network.duplicate = 0.001")[1], ("prompt", time));
 }
 
 #[test]
@@ -231,6 +253,14 @@ fn round_trip_counts_among_voters_only() {
     let warning =
         warnings(&Source::new("mine.toml", text)).expect("each admin has only replicas near by");
     assert!(warning.contains("raise `register_timeout`"), "{warning}");
+}
+
+#[test]
+fn spare_servers_do_not_hide_distant_voters() {
+    let rest = "options.initial_voters = 2\nzones = { a = [\"n1\", \"n3\"], b = \"n2\" }\n\
+                network.between.a-a = \"1ms\"\nnetwork.between.a-b = \"400ms\"";
+    let warning = warnings(&scenario("raft", 3, rest)).expect("n3 has no vote");
+    assert!(warning.contains("line 9"), "{warning}");
 }
 
 #[test]

@@ -126,7 +126,8 @@ pub struct NetworkFile {
     /// itself is `east-east`. Other pairs have `latency` and `client_latency`.
     #[schemars(with = "Option<BTreeMap<String, Latency>>")]
     pub between: Option<BTreeMap<Spanned<String>, Spanned<LatencyFile>>>,
-    /// Probability that a message is lost. Default 0, as for the next four.
+    /// Probability that a message is lost. Default 0, as for the next four. Any of the five counts as a fault, so bounds in time
+    /// are not checked.
     #[schemars(with = "Option<Probability>")]
     pub loss: Option<Spanned<f64>>,
     /// Probability that a message arrives twice.

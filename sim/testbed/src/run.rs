@@ -13,9 +13,9 @@ use netsplit::{Guarantee, Kinds, Mode, NodeId, OpKind, Span, Time, Violation};
 
 pub use self::measure::{Measured, measure};
 pub use self::summary::{Summary, per_mille, percentile, served_per_second};
-use crate::check::fault_free::unchecked_bounds;
 use crate::check::fault_log::FaultLog;
 use crate::check::outage::Outages;
+use crate::check::unchecked::{Requirement, unchecked_bounds};
 use crate::check::{self, Call, CheckResult, CheckerHistories, violation_time};
 use crate::history::{Headers, History, outcomes_of};
 use crate::plural::counted;
@@ -59,8 +59,8 @@ pub struct Run {
     pub missed: usize,
     /// Lines of the `[[fault]]`s that affected nothing: no message, disk access or lookup that they apply to occurred.
     pub idle_faults: Vec<usize>,
-    /// Guarantees with a bound that was not checked, and the time without faults that it needs.
-    pub unchecked_bounds: Vec<(&'static str, Span)>,
+    /// Guarantees with a bound that was not checked, and what it needs.
+    pub unchecked_bounds: Vec<(&'static str, Requirement)>,
     /// Operations that clients began in the fault phase.
     pub begun: usize,
     /// Operations that succeeded in the fault phase.
@@ -363,10 +363,12 @@ fn check_run<M: Mode>(
     let interval = Span::nanos(result.ended.as_nanos() / result.delivered.max(1));
     log.set_usual_delays(scenario.usual_delays(interval));
     let missed = unknown.len();
-    let complete = converged.is_some();
-    let checked = (&history, &log, complete);
-    let panic =
-        panics::of(&mut || check_guarantees(scenario, checked, &mut violations, &mut unknown));
+    let checked = (&history, &log, converged.is_some());
+    let mut unchecked = Vec::new();
+    let panic = panics::of(&mut || {
+        check_guarantees(scenario, checked, &mut violations, &mut unknown);
+        unchecked = unchecked_bounds(&M::promises(&scenario.config), &history, &log);
+    });
     // Views and sequential models are code of the mode, and the service is measured through the same views.
     let measures_service = measures_service && panic.is_none();
     violations.extend(panic.map(|panic| Violation {
@@ -398,7 +400,7 @@ fn check_run<M: Mode>(
         unknown,
         missed,
         idle_faults: result.idle_faults,
-        unchecked_bounds: unchecked_bounds(&M::promises(&scenario.config), &log),
+        unchecked_bounds: unchecked,
         begun: begun_before(history.headers(), phase_end),
         served: served_before(history.headers(), phase_end),
         ok,

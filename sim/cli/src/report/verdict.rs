@@ -8,6 +8,7 @@ use std::sync::LazyLock;
 use comfy_table::{CellAlignment, Table, presets};
 use netsplit::Span;
 use netsplit_format::source::shell_word;
+use netsplit_testbed::check::unchecked::Requirement;
 use netsplit_testbed::run::{Run, Runnable, Summary, Verdict, percentile, served_per_second};
 use netsplit_testbed::scenario::Source;
 use netsplit_testbed::world::runtime::Backend;
@@ -173,7 +174,7 @@ pub fn losses(rows: &[(&dyn Runnable, Summary)]) -> String {
 
 /// Guarantees with a bound that no seed of a passing scenario checked: a line for each, with the first such scenario.
 pub fn unchecked_bounds(rows: &[(&dyn Runnable, Summary)]) -> String {
-    let mut by_guarantee: BTreeMap<&str, Vec<(&Source, Span)>> = BTreeMap::new();
+    let mut by_guarantee: BTreeMap<&str, Vec<(&Source, Requirement)>> = BTreeMap::new();
     for (scenario, summary) in rows {
         for (name, needed) in &summary.unchecked_bounds {
             by_guarantee
@@ -204,8 +205,8 @@ pub fn unchecked_bounds(rows: &[(&dyn Runnable, Summary)]) -> String {
 }
 
 /// Says what a guarantee needs to be checked in full.
-pub(crate) fn unchecked_bound(name: &str, needed: Span) -> String {
-    format!("a bound of `{name}` was not checked: it needs {needed} without faults or packet loss")
+pub(crate) fn unchecked_bound(name: &str, needed: Requirement) -> String {
+    format!("a bound of `{name}` was not checked: it needs {needed}")
 }
 
 /// Everything that is not as expected, with the command that replays it.

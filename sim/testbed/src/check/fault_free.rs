@@ -98,24 +98,12 @@ pub(crate) fn time_needed<P: Protocol>(guarantee: &Guarantee<P>) -> Span {
     }
 }
 
-/// Guarantees with a rule for which a run was never long enough without faults, and the time that each needs.
-pub(crate) fn unchecked_bounds<P: Protocol>(
-    guarantees: &[Guarantee<P>],
-    faults: &FaultLog,
-) -> Vec<(&'static str, Span)> {
+/// Returns true if a run was never long enough without faults for some rule of a guarantee.
+pub(super) fn lacks_time<P: Protocol>(guarantee: &Guarantee<P>, faults: &FaultLog) -> bool {
     let spans = faults.fault_free_spans(Span::ZERO).into_iter();
     let longest = spans.map(|(from, until)| until.since(from)).max();
-    let mut unchecked = Vec::new();
-    for guarantee in guarantees {
-        let (name, needed) = (guarantee.name(), time_needed(guarantee));
-        if needed > longest.unwrap_or(Span::ZERO)
-            && unchecked.iter().all(|(other, _)| *other != name)
-            && !is_checked_despite_faults(guarantee, faults)
-        {
-            unchecked.push((name, needed));
-        }
-    }
-    unchecked
+    time_needed(guarantee) > longest.unwrap_or(Span::ZERO)
+        && !is_checked_despite_faults(guarantee, faults)
 }
 
 /// Returns true if a guarantee that only some faults excuse had enough time without those. Crashes can still excuse each

@@ -44,6 +44,7 @@ mod test_util;
 #[cfg(test)]
 mod tests;
 pub mod ttl;
+pub mod unchecked;
 pub mod unique_ids;
 mod value_sizes;
 pub mod violation_time;

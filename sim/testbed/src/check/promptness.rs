@@ -12,16 +12,16 @@ use super::fault_free::FaultFree;
 use super::fault_log::FaultLog;
 
 /// Number of operations from which on their median means something.
-const FEWEST: usize = 30;
+pub(super) const FEWEST: usize = 30;
 
-/// Checks the operations that began and ended while no server had a fault, and no request of an operator was in progress or had just ended.
-pub fn check(
+/// Latencies of the operations that began and ended while no server had a fault, and no request of an operator was in progress or had just ended.
+pub(super) fn latencies(
     requests: &[ServedRequest],
     by_operators: &[ServedRequest],
     faults: &FaultLog,
     within: Span,
     recovery: Span,
-) -> CheckResult {
+) -> Vec<Span> {
     let fault_free = FaultFree::new(faults, recovery);
     let operators = OperatorsAtWork::new(by_operators, within, faults);
     let latency = |request: &ServedRequest| {
@@ -31,7 +31,18 @@ pub fn check(
             && !operators.overlap(from, until);
         counts.then(|| until.since(from))
     };
-    let mut latencies: Vec<Span> = requests.iter().filter_map(latency).collect();
+    requests.iter().filter_map(latency).collect()
+}
+
+/// Checks the operations that neither a fault nor an operator has disturbed.
+pub fn check(
+    requests: &[ServedRequest],
+    by_operators: &[ServedRequest],
+    faults: &FaultLog,
+    within: Span,
+    recovery: Span,
+) -> CheckResult {
+    let mut latencies = latencies(requests, by_operators, faults, within, recovery);
     let count = latencies.len();
     if count < FEWEST {
         return CheckResult::Holds;

@@ -7,6 +7,7 @@ use netsplit::{Span, Time, Violation};
 use super::{Run, Runnable, Verdict};
 use crate::check::bounded_loss::LostAppends;
 use crate::check::outage::Outages;
+use crate::check::unchecked::Requirement;
 use crate::scenario::ScenarioError;
 use crate::service::StaleAnswer;
 
@@ -60,15 +61,17 @@ pub struct Summary {
     pub lost: Option<(u64, LostAppends)>,
     /// Seed with the oldest stale answer, if the runs measured it.
     pub stalest: Option<(u64, StaleAnswer)>,
-    /// Guarantees with a bound that no run checked, and the time without faults that each needs. Empty unless all runs passed.
-    pub unchecked_bounds: Vec<(&'static str, Span)>,
+    /// Guarantees with a bound that no run checked, and what each needs. Empty unless all runs passed.
+    pub unchecked_bounds: Vec<(&'static str, Requirement)>,
 }
 
-fn bounds_that_no_run_checked(runs: &[Run]) -> Vec<(&'static str, Span)> {
+fn bounds_that_no_run_checked(runs: &[Run]) -> Vec<(&'static str, Requirement)> {
     let of_first = runs.iter().take(1).flat_map(|run| &run.unchecked_bounds);
-    let passed_without =
-        |run: &Run, bound| run.verdict() == Verdict::Holds && run.unchecked_bounds.contains(bound);
-    let unchecked = of_first.filter(|bound| runs.iter().all(|run| passed_without(run, *bound)));
+    let passed_without = |run: &Run, name| {
+        run.verdict() == Verdict::Holds
+            && run.unchecked_bounds.iter().any(|(other, _)| *other == name)
+    };
+    let unchecked = of_first.filter(|(name, _)| runs.iter().all(|run| passed_without(run, *name)));
     unchecked.copied().collect()
 }
 

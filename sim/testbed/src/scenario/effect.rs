@@ -5,6 +5,7 @@ use std::ops::Range;
 
 use netsplit::{AnswerTimeout, NodeId, Span, SpanRange};
 use netsplit_format::fault_file::FaultFile;
+use netsplit_format::file::NetworkFile;
 use toml::Spanned;
 
 use super::validator::Validator;
@@ -91,7 +92,7 @@ impl Validator<'_> {
     /// would look like one of the protocol.
     pub(super) fn check_round_trips(
         &self,
-        latency: Option<Range<usize>>,
+        file: &NetworkFile,
         network: &NetworkSetup,
         timeouts: &[AnswerTimeout],
     ) {
@@ -113,7 +114,15 @@ impl Validator<'_> {
             let help = format!(
                 "{remedy}; or name under [expect] what it violates: violated = \"recovers\""
             );
-            self.warn(self.at(latency.unwrap_or_default(), message).help(help));
+            let entries = file.between.iter().flat_map(|between| between.values());
+            let slow = entries
+                .zip(&network.between)
+                .find(|(_, (.., latency))| latency.min() * 2 >= round_trip);
+            let cause = slow.map(|(entry, _)| entry).or(file.latency.as_ref());
+            self.warn(
+                self.at(cause.map(Spanned::span).unwrap_or_default(), message)
+                    .help(help),
+            );
             return;
         }
     }

@@ -136,8 +136,7 @@ impl<'a> Validator<'a> {
         self.check_stale_answers(&faults, &stale_answers);
         let network = self.network(&file.network, &machine)?;
         if file.expect.violated.is_none() {
-            let place = file.network.latency.as_ref().map(Spanned::span);
-            self.check_round_trips(place, &network, &contract.answer_timeouts);
+            self.check_round_trips(&file.network, &network, &contract.answer_timeouts);
         }
         self.check_recovery_limit(
             file.expect.recovers_within.as_ref(),

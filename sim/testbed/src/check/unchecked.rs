@@ -1,0 +1,103 @@
+//! Bounds in time that a run did not check, and why.
+
+use std::fmt;
+
+use netsplit::{Guarantee, Protocol, Span};
+
+use super::availability::ServedRequest;
+use super::fault_free::{FaultFree, lacks_time, time_needed};
+use super::fault_log::FaultLog;
+use super::promptness::{self, FEWEST};
+use crate::history::History;
+
+/// What a run lacked to check a bound. The greater of two has to be provided first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Requirement {
+    /// An operation that no fault disturbs, not even one of its client.
+    Operation,
+    /// Enough such operations for a median, while no operator is at work.
+    Sample,
+    /// So much time without a fault of a server.
+    FaultFree(Span),
+    /// Links and processors in front of which nothing queues.
+    NoQueues,
+}
+
+impl fmt::Display for Requirement {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Operation => f.write_str("an operation long enough after the start and after faults, also those of its client"),
+            Self::Sample => write!(f, "{FEWEST} operations undisturbed by the start, by operators and by faults, also those of clients"),
+            Self::FaultFree(span) => write!(f, "{span} without faults, and no loss, duplication, reordering or corruption under [network]"),
+            Self::NoQueues => f.write_str("unlimited bandwidth and no processing costs"),
+        }
+    }
+}
+
+/// Guarantees with a bound that a run did not check. Of several with one name, the greatest requirement is given.
+pub(crate) fn unchecked_bounds<P: Protocol>(
+    guarantees: &[Guarantee<P>],
+    history: &History<P>,
+    faults: &FaultLog,
+) -> Vec<(&'static str, Requirement)> {
+    let mut unchecked: Vec<(&str, Requirement)> = Vec::new();
+    for guarantee in guarantees {
+        let Some(needed) = requirement(guarantee, history, faults) else {
+            continue;
+        };
+        match unchecked
+            .iter_mut()
+            .find(|(name, _)| *name == guarantee.name())
+        {
+            Some((_, known)) => *known = needed.max(*known),
+            None => unchecked.push((guarantee.name(), needed)),
+        }
+    }
+    unchecked
+}
+
+/// Operations that the workload never asks for are not missed.
+fn requirement<P: Protocol>(
+    guarantee: &Guarantee<P>,
+    history: &History<P>,
+    faults: &FaultLog,
+) -> Option<Requirement> {
+    let time =
+        lacks_time(guarantee, faults).then(|| Requirement::FaultFree(time_needed(guarantee)));
+    match *guarantee {
+        Guarantee::Available {
+            view,
+            within,
+            recovery,
+            ..
+        } => {
+            let requests = history.served_requests(|request| view(request, None).is_some());
+            let fault_free = FaultFree::new(faults, recovery);
+            let is_checked = |request: &ServedRequest| {
+                let (from, due) = (request.invoked_at, request.invoked_at + within);
+                fault_free.contains(from, due)
+                    && !fault_free.client_disturbed(request.client, from, due)
+            };
+            let is_missed = !requests.is_empty() && !requests.iter().any(is_checked);
+            is_missed.then(|| time.unwrap_or(Requirement::Operation))
+        }
+        Guarantee::Prompt {
+            view,
+            messages,
+            flushes,
+            is_operator_request,
+            recovery,
+        } => {
+            let Some(delays) = faults.usual_delays() else {
+                return Some(Requirement::NoQueues);
+            };
+            let within = delays.message * messages + delays.flush * flushes;
+            let requests = history.served_requests(|request| view(request, None).is_some());
+            let by_operators = history.served_requests(is_operator_request);
+            let sample = promptness::latencies(&requests, &by_operators, faults, within, recovery);
+            let is_missed = !requests.is_empty() && sample.len() < FEWEST;
+            is_missed.then(|| time.unwrap_or(Requirement::Sample))
+        }
+        _ => time,
+    }
+}
