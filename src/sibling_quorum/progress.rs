@@ -30,7 +30,7 @@ pub struct Progress {
     pub copy: CopyId,
     /// True if the resend timer is set.
     pub(super) timer_set: bool,
-    /// True if the node has made progress, or answered a replay, since the timer was set.
+    /// True if the node has made progress, or answered a replay or a probe, since the timer was set.
     pub(super) recently_active: bool,
     /// Number of large parts and replays that were sent to it.
     pub(super) large_messages: u64,

@@ -92,11 +92,11 @@ impl Database {
         if is_idle && from.letter() != SERVER {
             self.repeat_backup_request(from, out);
             self.send_backup(&[], out);
+            // If the replica seems to lack the last backlog, its report may only be late. Its next request will tell.
             if from == self.peer
                 && std::mem::take(&mut self.transfers.is_backlog_due)
                 && let Some(master) = &self.master
-// Otherwise its report may only be late. Its next request will tell.
-&& Some(master.replica.position) >= self.log.pinned
+                && Some(master.replica.position) >= self.log.pinned
             {
                 self.send_backlog(master.replica.incarnation, master.replica.position, out);
             }

@@ -427,7 +427,7 @@ impl Session {
         }
     }
 
-    /// Extends a fetch, push or batch over a slow link. Scans are periodic.
+    /// Extends a fetch, push or batch over a slow link. Such a batch holds up later changes of its slot. Scans are periodic.
     fn extend_call(&mut self, now: Now, call: CallId, out: &mut Outbox<SessionData>) -> bool {
         let options = &self.config.options;
         let (timeout, longest) = match self.calls.get(call) {
