@@ -240,24 +240,28 @@ impl Database {
         self.report_position(false, out);
     }
 
-    /// Flushes written entries. After [`super::options::Database::compact`] entries a snapshot replaces them.
+    /// Flushes written entries, or a snapshot in their place: see [`super::options::Database::compact`].
     pub(super) fn persist(&mut self, out: &mut Outbox<StickySession>) {
-        let kept = self.config.options.database.compact;
-        let is_due = self.log.written >= kept;
-        if is_due {
-            out.note(Event::CompactsLog(self.log.position));
-            self.log.keep_last(kept);
-        }
-        if is_due || self.lost_disk {
+        let entries = self.config.options.database.compact;
+        if self.log.is_compaction_due(entries) {
+            self.compact(out);
+        } else if self.lost_disk {
             self.write_snapshot(out);
         } else {
             out.flush();
         }
     }
 
+    /// Replaces the entries on disk by a snapshot, and drops the older ones in memory.
+    pub(super) fn compact(&mut self, out: &mut Outbox<StickySession>) {
+        out.note(Event::CompactsLog(self.log.position));
+        self.log.keep_last(self.config.options.database.compact);
+        self.write_snapshot(out);
+    }
+
     fn write_snapshot(&mut self, out: &mut Outbox<StickySession>) {
         self.lost_disk = false;
-        self.log.written = 0;
+        self.log.on_snapshot_written();
         let state = Arc::new(self.log.state.clone());
         out.rewrite(vec![
             Record::Identity(self.me.node),

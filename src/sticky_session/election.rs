@@ -259,8 +259,7 @@ impl Database {
         if let Some((position, state)) = search.newest.filter(|it| is_newer(it) || takes_any) {
             out.note(Event::Restores(position));
             self.log.install(position, &state);
-            self.log.written = usize::MAX;
-            self.persist(out);
+            self.compact(out);
         }
     }
 
@@ -377,6 +376,7 @@ impl Database {
         if let Some(master) = self.master.take() {
             out.note(Event::StepsDown(master.epoch));
             self.last_led = Some((master.epoch, master.worker_ids));
+            self.log.pinned = None;
         }
     }
 }

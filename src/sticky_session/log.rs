@@ -19,6 +19,9 @@ const KEPT_ENTRIES: usize = 4_096;
 /// Most entries that are kept while a backlog is in transit.
 const PINNED_ENTRIES: usize = 16 * KEPT_ENTRIES;
 
+/// Bytes of posts up to which a snapshot is cheap, so that it replaces the entries on disk however little that frees.
+pub(super) const CHEAP_SNAPSHOT_BYTES: usize = 16 << 20;
+
 /// A record on the disk of a database or backup store. Other nodes write nothing.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Record {
@@ -45,7 +48,12 @@ pub struct Log {
     recent: VecDeque<Entry>,
     /// Number of entries on disk behind the last snapshot.
     pub written: usize,
-    /// End of the last large backlog. Later entries are kept until the replica asks for them, or it would need the whole state again and again.
+    /// Bytes of these entries without their posts, which a snapshot would free.
+    garbage_bytes: usize,
+    /// Bytes of all posts, which a snapshot would write again.
+    post_bytes: usize,
+    /// End of the last large backlog. Later entries are kept until the replica asks for them, or it would need the whole state
+    /// again and again.
     pub(super) pinned: Option<LogPosition>,
 }
 
@@ -71,9 +79,25 @@ impl Log {
         );
         self.state.apply(&entry, notified);
         self.position = entry.position;
-        self.recent.push_back(entry);
         self.written += 1;
+        let post_bytes = entry.post_bytes();
+        self.post_bytes += post_bytes;
+        self.garbage_bytes += entry.size() - post_bytes;
+        self.recent.push_back(entry);
         self.keep_last(KEPT_ENTRIES);
+    }
+
+    /// Returns whether a snapshot should replace the entries on disk, if it takes at least so many of them.
+    ///
+    /// Posts are never deleted. Snapshots at a fixed interval would write all of them again and again, and stall the disk for
+    /// longer each time. So a large snapshot must free as much as it writes.
+    pub(super) fn is_compaction_due(&self, entries: usize) -> bool {
+        self.written >= entries && self.post_bytes <= self.garbage_bytes.max(CHEAP_SNAPSHOT_BYTES)
+    }
+
+    /// Records that a snapshot has replaced the entries on disk.
+    pub(super) fn on_snapshot_written(&mut self) {
+        (self.written, self.garbage_bytes) = (0, 0);
     }
 
     /// Drops all entries but the last and the pinned ones. A replica that lacks more is sent the whole state.
@@ -100,6 +124,8 @@ impl Log {
             base: position,
             recent: VecDeque::new(),
             written: 0,
+            garbage_bytes: 0,
+            post_bytes: state.post_bytes(),
             pinned: None,
         };
     }

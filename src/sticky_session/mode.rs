@@ -243,7 +243,8 @@ impl Mode for StickySession {
             flushes: 1,
             at_the_door: 4,
         },
-        warm_up: 5,
+        // With the largest values the replica is in sync only then.
+        warm_up: 10,
         ..BenchProfile::DEFAULT
     };
 

@@ -101,7 +101,8 @@ pub struct Database {
     /// complete. Otherwise the system waits for an operator. With it, a scenario may wipe or corrupt the disk of one server. A
     /// backup store that loses its disk stays down, so the system recovers from that only with 3 or more stores. Default false.
     pub restore: bool,
-    /// Number of entries on disk after which a snapshot replaces them. Default 5000.
+    /// Number of entries on disk after which a snapshot replaces them. With more than 16 MiB of posts, the snapshot also waits
+    /// until it halves the data on disk. Default 5000.
     pub compact: usize,
 }
 

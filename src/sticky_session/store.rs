@@ -86,6 +86,20 @@ pub struct Entry {
     pub change: Change,
 }
 
+impl Entry {
+    /// Bytes of the posts in it.
+    pub(super) fn post_bytes(&self) -> usize {
+        let Change::Execute { ops, .. } = &self.change else {
+            return 0;
+        };
+        let bytes = |op: &ClientOp| match op {
+            ClientOp::Post(_, post) => post.bytes as usize,
+            ClientOp::Join(_) => 0,
+        };
+        ops.iter().map(bytes).sum()
+    }
+}
+
 /// The last session of a client.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Session {
@@ -179,6 +193,12 @@ impl State {
     pub fn posts(&self, room: Key) -> ValueList {
         let room = self.rooms.get(&room);
         room.map(|room| room.posts.clone()).unwrap_or_default()
+    }
+
+    /// Bytes of the posts of all rooms.
+    pub(super) fn post_bytes(&self) -> usize {
+        let rooms = self.rooms.values();
+        rooms.map(|room| room.posts.bytes() as usize).sum()
     }
 
     /// Applies an entry. Adds the clients that get notifications to `notified`.

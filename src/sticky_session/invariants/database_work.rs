@@ -5,6 +5,7 @@ use netsplit::{Cluster, InvariantViolation, NodeId, SortedMap, Time};
 use super::super::StickySession;
 use super::super::database::Database;
 use super::super::ids::ProcessId;
+use super::super::log::CHEAP_SNAPSHOT_BYTES;
 use super::super::message::Timer;
 use super::names::NOTHING_OVERDUE;
 
@@ -74,7 +75,10 @@ impl DatabaseTimers {
 /// Entries that a database may have on disk beyond those that a snapshot replaces: it gets many at once when it is behind.
 const AT_ONCE: usize = 1_000;
 
-/// A snapshot replaces the entries on disk again and again.
+/// Least bytes of an entry that a snapshot frees: its position.
+const FREED_BYTES: usize = 12;
+
+/// A snapshot replaces the entries on disk again and again: a large one at the latest when it frees as much as it writes.
 pub(super) fn check_disk_size(
     cluster: &impl Cluster<StickySession>,
     me: NodeId,
@@ -82,7 +86,11 @@ pub(super) fn check_disk_size(
     found: &mut Vec<InvariantViolation>,
 ) {
     let records = cluster.disk(me).records.len();
-    let most = database.config.options.database.compact;
+    let mut most = database.config.options.database.compact;
+    let post_bytes = database.log.state.post_bytes();
+    if post_bytes > CHEAP_SNAPSHOT_BYTES {
+        most = most.max(post_bytes / FREED_BYTES);
+    }
     if records > most.saturating_add(AT_ONCE) {
         let evidence =
             format!("{me} has {records} records on disk, but a snapshot replaces {most} entries");

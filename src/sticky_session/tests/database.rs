@@ -2,7 +2,7 @@ use netsplit::{Damage, Now, Outbox, Process};
 
 use super::master::{LEASE_OF_D1, lease_result};
 use super::*;
-use crate::log::Record;
+use crate::log::{CHEAP_SNAPSHOT_BYTES, Record};
 use crate::master_lease::MasterLease;
 use crate::store::State;
 
@@ -100,6 +100,46 @@ fn replica_without_its_disk_takes_entries_only_from_the_present_master_and_for_i
          flush
          send d1: replica_position 1:1",
     );
+}
+
+#[test]
+fn large_snapshot_waits_until_it_halves_the_disk() {
+    let execute = |bytes: usize| Change::Execute {
+        client: C1,
+        after: 0,
+        ops: [ClientOp::Post(
+            ROOM,
+            Value {
+                name: 7,
+                bytes: bytes as u32,
+            },
+        )]
+        .into(),
+    };
+    let closed = |count| Change::Disconnect(vec![connection(C1, 9); count].into());
+    let compacts = |changes: Vec<Change>| {
+        let mut replica = boot(D2, |options| options.database.compact = 1);
+        let entries: Vec<_> = (1..)
+            .zip(changes)
+            .map(|(index, it)| entry(index, it))
+            .collect();
+        let output = replica.deliver(D1, log_entries(0, &entries));
+        output.to_string().contains("note compacts log")
+    };
+    assert!(compacts(vec![connect(1), execute(CHEAP_SNAPSHOT_BYTES)]));
+    assert!(!compacts(vec![
+        connect(1),
+        execute(CHEAP_SNAPSHOT_BYTES + 1)
+    ]));
+    // The entries have 97 bytes beside the post, and 20 for each closed connection.
+    let count = CHEAP_SNAPSHOT_BYTES / 20 + 1;
+    let garbage = 97 + 20 * count;
+    assert!(compacts(vec![connect(1), execute(garbage), closed(count)]));
+    assert!(!compacts(vec![
+        connect(1),
+        execute(garbage + 1),
+        closed(count)
+    ]));
 }
 
 #[test]

@@ -221,6 +221,27 @@ fn master_repeats_a_backlog_only_for_a_pull_behind_its_marker() {
 }
 
 #[test]
+fn deposed_master_drops_the_entries_that_it_kept_for_its_replica() {
+    let mut master = with_client(|_| {});
+    let kept = |node: &mut TestNode<Server>, pinned| {
+        let Server::Database(database) = &mut node.process else {
+            panic!("d1 is a database");
+        };
+        database.log.pinned = database.log.pinned.or(pinned);
+        database.log.keep_last(0);
+        database.log.after(position(1)).is_some()
+    };
+    assert!(kept(&mut master, Some(position(1))));
+    let lease = MasterLease {
+        epoch: 2,
+        master: Some(D2),
+        ..LEASE_OF_D1
+    };
+    lease_result(&mut master, 9, lease);
+    assert!(!kept(&mut master, None));
+}
+
+#[test]
 fn master_stops_replying_when_its_lease_has_run_out() {
     let mut master = with_client(|_| {});
     let (op, query) = (OpId(1), Query::Read(ROOM));
