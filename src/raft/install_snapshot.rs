@@ -35,7 +35,7 @@ impl Server {
             let needed = leader
                 .followers
                 .iter_mut()
-                .filter_map(|one| one.holds_back(upto));
+                .filter_map(|one| one.update_compaction_limit(upto));
             upto = needed.filter(|index| *index >= least).min().unwrap_or(upto);
         }
         self.durable.snapshot = Some(Arc::new(snapshot));

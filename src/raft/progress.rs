@@ -95,7 +95,7 @@ impl Progress {
     }
 
     /// Index at which a compaction has to stop, before `upto`, or this follower would need one snapshot after another.
-    pub(super) fn holds_back(&mut self, upto: Index) -> Option<Index> {
+    pub(super) fn update_compaction_limit(&mut self, upto: Index) -> Option<Index> {
         self.is_catching_up &= self.matched < upto;
         let needed = match &self.state {
             ReplicationState::Snapshot(transfer) => {

@@ -10,9 +10,14 @@ use super::super::server::Server;
 use super::super::snapshot::{Snapshot, SnapshotItem};
 use super::report;
 
-/// Checks a server whose log or snapshot has changed.
-pub(super) fn check_log_bounds(node: NodeId, server: &Server, found: &mut Vec<InvariantViolation>) {
-    if let Some(excess) = excess_of_log(server) {
+/// Checks a server whose log or snapshot has changed, and whose last snapshot as a leader ended at `led_until`.
+pub(super) fn check_log_bounds(
+    node: NodeId,
+    server: &Server,
+    led_until: Index,
+    found: &mut Vec<InvariantViolation>,
+) {
+    if let Some(excess) = excess_of_log(server, led_until) {
         report(found, "memory_is_bounded", format!("{node} {excess}"));
     }
 }
@@ -30,7 +35,7 @@ pub(super) fn check_leader_bounds(
 }
 
 /// A snapshot that is overdue, or compacted too little of the log.
-fn excess_of_log(server: &Server) -> Option<String> {
+fn excess_of_log(server: &Server, led_until: Index) -> Option<String> {
     let options = &server.config.options;
     let snapshot = server.durable.snapshot.as_ref();
     let covered = snapshot.map_or(Index(0), |snapshot| snapshot.last.index);
@@ -41,8 +46,9 @@ fn excess_of_log(server: &Server) -> Option<String> {
             options.snapshot_interval
         ));
     }
-    // A leader, or a former one, may have kept entries for the receiver of an earlier snapshot.
-    let most = options.catch_up_entries + snapshot.map_or(0, |one| one.items.len() as u64);
+    // A leader may keep entries for the receiver of an earlier snapshot. They stay until its next snapshot, whatever its role.
+    let of_leader = snapshot.filter(|_| covered <= led_until);
+    let most = options.catch_up_entries + of_leader.map_or(0, |one| one.items.len() as u64);
     let is_compacted = base.0 + most >= covered.0;
     (!is_compacted).then(|| {
         format!(

@@ -74,6 +74,8 @@ pub(super) struct ServerHistory {
     awaits_removal: bool,
     /// The last entry that its snapshot covers.
     snapshot: Index,
+    /// The same for the last snapshot that it had as a leader, in any incarnation.
+    snapshot_as_leader: Index,
     disk: DiskHistory,
     pub(super) leader: LeaderHistory,
     catch_up: CatchUpHistory,
@@ -240,7 +242,10 @@ impl ServerInvariants {
         let snapshot = server.durable.snapshot.as_ref();
         let covered = snapshot.map_or(Index(0), |snapshot| snapshot.last.index);
         if (server.commit, covered) != (history.commit, history.snapshot) {
-            check_log_bounds(node, server, found);
+            if was_leader || history.is_leader {
+                history.snapshot_as_leader = history.snapshot_as_leader.max(covered);
+            }
+            check_log_bounds(node, server, history.snapshot_as_leader, found);
         }
         if server.commit != history.commit {
             history.commit = server.commit;
