@@ -8,7 +8,7 @@ use netsplit::{Span, Time};
 /// preempt each other, and would take no renewal for the one that it waits for.
 const RENEWAL_TIMEOUT: Span = Span::millis(200);
 
-/// Longest wait for a renewal, unless half of the lease is longer.
+/// Longest wait for a renewal, unless half of the lease or the usual delay is longer.
 const SLOW_RENEWAL_TIMEOUT: Span = Span::millis(800);
 
 /// Number of requests without a grant whose times are kept.
@@ -47,9 +47,13 @@ impl Lease {
 
     /// Wait for a renewal: twice the usual delay, since a controller's first renewal takes five round trips, and later ones three.
     /// A single long delay does not count. It may be that of a paused controller, and the next ones may be down.
+    ///
+    /// Half of the lease is left for another controller, unless grants take longer. Each request would then go to another
+    /// controller and be its first, and no grant would ever be the awaited one.
     fn timeout(&self, duration: Span) -> Span {
         let usual = self.delays.into_iter().flatten().min().unwrap_or_default();
-        (usual * 2).clamp(RENEWAL_TIMEOUT, SLOW_RENEWAL_TIMEOUT.max(duration / 2))
+        let longest = (usual + usual / 4).clamp(duration / 2, duration);
+        (usual * 2).clamp(RENEWAL_TIMEOUT, SLOW_RENEWAL_TIMEOUT.max(longest))
     }
 
     /// Number of the renewal to request now; none while the last one is awaited. After a timeout, the next controller is asked.
@@ -111,7 +115,15 @@ mod tests {
     #[test]
     fn wait_follows_the_shorter_of_two_delays() {
         let (mut lease, mut now) = (Lease::default(), 0);
-        for (delay, timeout) in [(5, 200), (900, 200), (2000, 1800), (2000, 2500), (5, 200)] {
+        let usual = [(5, 200), (900, 200), (2000, 1800), (2000, 2500)];
+        let slow = [
+            (3200, 2500),
+            (3200, 4000),
+            (9000, 4000),
+            (9000, 5000),
+            (5, 200),
+        ];
+        for (delay, timeout) in usual.into_iter().chain(slow) {
             let renewal = lease.next_renewal(ms(now), DURATION).unwrap();
             now += delay;
             lease.on_granted(renewal, ms(now), DURATION);

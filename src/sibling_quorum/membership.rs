@@ -69,7 +69,7 @@ impl Replica {
                 let payload = Payload::CheckCopy(one.copy);
                 return self.send(node, payload, out);
             }
-            // The node may be waiting for a large message. A probe will tell.
+            // The node may be waiting for a large message. The response to the next probe shows whether the message is lost.
             Some(one) if one.in_transit_since.is_some() => return,
             Some(_) => {}
             // The node was removed after it had asked for a copy. Only an operator adds it again.

@@ -146,7 +146,7 @@ pub enum Payload {
         /// Its place in the transfer.
         step: TransferStep,
     },
-    /// Response to that.
+    /// Joining node to primary: response to [`Payload::TransferProbe`].
     TransferProbed {
         /// Id of the copy.
         copy: CopyId,

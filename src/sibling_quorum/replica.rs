@@ -136,7 +136,12 @@ impl Replica {
                 self.send(from, Payload::NoCopy(copy), out);
             }
             Payload::Removed(epoch) => {
-                if epoch >= self.durable.promised && matches!(self.role, ReplicaRole::Backup(_)) {
+                let can_leave = match self.role {
+                    ReplicaRole::Backup(_) => true,
+                    ReplicaRole::Joining(_) => self.durable.copy.is_none(),
+                    _ => false,
+                };
+                if epoch >= self.durable.promised && can_leave {
                     self.role = ReplicaRole::NonMember;
                 }
             }

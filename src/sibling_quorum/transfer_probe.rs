@@ -6,6 +6,7 @@ use netsplit::{NodeId, Outbox};
 
 use super::SiblingQuorum;
 use super::group_config::CopyId;
+use super::log::Seq;
 use super::message::{Payload, ProbeResult, Timer, TransferStep};
 use super::progress::{MemberState, Progress};
 use super::replica::{Replica, ReplicaRole};
@@ -77,24 +78,28 @@ impl Replica {
         let Some((since, step)) = receiver.in_transit_since.zip(awaited_step(receiver)) else {
             return;
         };
+        let was_absent = receiver.resend_after == self.config.options.resend_max;
         receiver.recently_active = true;
         out.arm(
             Timer::Resend(self.group, from),
             self.config.options.resend_min,
         );
-        // After a long absence of the node, a new copy is smaller than the updates to replay.
-        let missed = self
-            .durable
-            .log
-            .slice(since.next(), (self.accepted.0 - since.0) as usize);
-        let missed: usize = missed.iter().map(Size::size).sum();
-        let is_outdated = missed > size_of_resources(&self.machine.resources(None, None));
         match (result, step) {
-            _ if is_outdated => self.start_state_transfer(from, out),
+            // Under load, the updates during one lost message can exceed a small state too. That must not discard the parts.
+            _ if was_absent && self.is_copy_smaller_than_updates(since) => {
+                self.start_state_transfer(from, out)
+            }
             (ProbeResult::CannotContinue, _) => self.start_state_transfer(from, out),
             (ProbeResult::Missing, TransferStep::Part(_)) => self.send_part(from, out),
             (ProbeResult::Missing, TransferStep::Replay(_)) => self.send_replay(from, out),
             (ProbeResult::Received, _) => {}
         }
+    }
+
+    /// Returns whether a new copy has fewer bytes than the accepted updates after `since`.
+    fn is_copy_smaller_than_updates(&self, since: Seq) -> bool {
+        let count = (self.accepted.0 - since.0) as usize;
+        let updates = self.durable.log.slice(since.next(), count).iter();
+        size_of_resources(&self.machine.resources(None, None)) < updates.map(Size::size).sum()
     }
 }

@@ -306,3 +306,12 @@ fn stalled_joining_node_requests_another_state_transfer() {
     );
     assert_eq!(node.role(), "joining", "the next message may only be large");
 }
+
+#[test]
+fn removed_joining_node_is_a_non_member() {
+    let mut node = with_all_parts();
+    node.receive(m(1), Payload::Removed(Epoch(1)));
+    assert_eq!(node.role(), "joining", "that was an older primary");
+    node.receive(m(1), Payload::Removed(Epoch(2)));
+    assert_eq!(node.role(), "non-member");
+}
