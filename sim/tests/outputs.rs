@@ -107,6 +107,53 @@ fn file_on_standard_output_is_not_mixed_with_text() {
     assert!(xml.starts_with(b"<?xml") && xml.ends_with(b"</testsuites>\n"));
 }
 
+#[test]
+fn reports_have_the_warnings_of_a_passing_scenario() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let folder = folder.path();
+    let long_fault = "fault = [{ at = '4s', for = '9s', crash = 'n1' }]";
+    let text = FAILS.replace("bug = \"reads_locally\"", long_fault);
+    fs::write(folder.join("a.toml"), text).expect("it is written");
+    let output = netsplit(
+        folder,
+        &["run", "a.toml", "--junit", "j.xml", "--summary", "s.md"],
+    );
+    assert_eq!(output.status.code(), Some(0), "{output:?}");
+    for (name, start) in [
+        ("j.xml", "<system-out>"),
+        ("s.md", "### Warnings\n\n    a: "),
+    ] {
+        let text = fs::read_to_string(folder.join(name)).expect("it was written");
+        let warning = format!("{start}line 6: a fault that starts at 4s cannot last 9s");
+        assert!(text.contains(&warning), "{text}");
+    }
+}
+
+#[test]
+fn invalid_input_replaces_the_reports_of_an_earlier_run() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let folder = folder.path();
+    let write = |name: &str, text: &str| fs::write(folder.join(name), text).expect("it is written");
+    write("a.toml", &FAILS.replace("nodes", "nodse"));
+    write("b.toml", &FAILS.replace("\"5s\"", "5"));
+    for (paths, causes) in [
+        ("a.toml b.toml", &["a.toml:3", "b.toml:5"][..]),
+        ("c.toml", &["c.toml: no scenario there"]),
+    ] {
+        let command = format!("run {paths} --junit j.xml --summary s.md");
+        let reports = ["j.xml", "s.md"];
+        reports.iter().for_each(|name| write(name, "all pass"));
+        let output = netsplit(folder, &command.split(' ').collect::<Vec<_>>());
+        assert_eq!(output.status.code(), Some(3), "{output:?}");
+        let [xml, summary] =
+            reports.map(|name| fs::read_to_string(folder.join(name)).expect("it is there"));
+        assert_eq!(xml.matches("<error ").count(), causes.len(), "{xml}");
+        for text in [&xml, &summary, &*String::from_utf8_lossy(&output.stderr)] {
+            assert!(causes.iter().all(|cause| text.contains(cause)), "{text}");
+        }
+    }
+}
+
 #[cfg(unix)]
 #[test]
 fn interrupted_run_says_so_in_its_reports_and_keeps_the_old_page() {
@@ -203,6 +250,15 @@ fn report_does_not_overwrite_an_input() {
         "sweep raft --json a.toml",
         FAILS.as_bytes(),
         "a.toml holds a scenario",
+    );
+}
+
+#[test]
+fn report_of_an_error_does_not_overwrite_the_invalid_scenario() {
+    assert_refused(
+        "run a.toml --junit a.toml",
+        b"mod = 'raft'",
+        "a.toml holds TOML",
     );
 }
 

@@ -12,6 +12,7 @@ mod files;
 mod interrupt;
 mod merge;
 mod replay;
+mod run;
 mod shrink;
 mod stdout;
 mod summary;
@@ -20,34 +21,21 @@ mod watchdog;
 
 use std::ffi::OsString;
 use std::io::{self, IsTerminal};
-use std::ops::{ControlFlow, Range};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::thread;
 
-use clap::{Args, Parser, Subcommand};
+use clap::{Parser, Subcommand};
 use indicatif::{ProgressBar, ProgressStyle};
 use miette::Report;
 use netsplit_format::source::nearest;
-use netsplit_testbed::modes::{self, AnyMode};
-use netsplit_testbed::run::{Run, Runnable, Summary, Verdict};
+use netsplit_testbed::modes::AnyMode;
 use netsplit_testbed::scenario::{Source, scenario_seeds};
-use netsplit_testbed::world::runtime::Backend;
 
-use self::exit_code::{INVALID, SUCCESS, code};
+use self::exit_code::{INVALID, SUCCESS};
 use self::files::{create, file, try_folder, try_reports, try_target, write, wrong};
 use self::stdout::print;
-use crate::explore;
-use crate::report::{counted, diagnostic, editor_schema, list, manual, schema, verdict};
-
-/// Budget of events for all shipped scenarios: a minute and a half on two slow cores at 250,000 events a second each.
-const BUDGET: u64 = 40_000_000;
-
-/// Folder of the scenarios, if none are embedded.
-const FOLDER: &str = "scenarios";
-
-/// Number of scenarios up to which `run` also tells what clients lost.
-const FEW: usize = 3;
+use crate::report::{diagnostic, editor_schema, list, manual, schema, verdict};
 
 /// A deterministic simulation testbed for replication protocols.
 ///
@@ -63,7 +51,7 @@ struct Cli {
 #[derive(Subcommand)]
 enum Command {
     /// Run scenario files, or all scenarios in a folder.
-    Run(RunArgs),
+    Run(run::RunArgs),
     /// Repeat one run, and show it.
     Replay(replay::ReplayArgs),
     /// Run generated scenarios, one for each seed, with faults that the mode survives.
@@ -101,30 +89,6 @@ enum Command {
         #[expect(clippy::option_option, reason = "a flag whose value can be omitted")]
         readme: Option<Option<String>>,
     },
-}
-
-#[derive(Args)]
-struct RunArgs {
-    /// Scenario files, or folders of them; `-` for standard input.
-    #[arg(required = true)]
-    paths: Vec<PathBuf>,
-    /// One seed instead of the file's.
-    #[arg(long, conflicts_with = "seeds", value_parser = one_seed)]
-    seed: Option<u64>,
-    /// A range of seeds instead of the file's, without the last: 0..1000. A violation that the file expects then fails too.
-    #[arg(long, value_parser = scenario_seeds, value_name = "A..B")]
-    seeds: Option<Range<u64>>,
-    /// Repeat each run in a fresh process, and show the first event that differs, if any.
-    #[arg(long, alias = "twice")]
-    check_determinism: bool,
-    /// Number of threads. Default: all cores.
-    #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
-    jobs: Option<u16>,
-    #[command(flatten)]
-    ci: ci::CiArgs,
-    /// Runtime of the nodes. A protocol should pass on each.
-    #[arg(long, default_value = "world")]
-    host: Backend,
 }
 
 /// Context of a command.
@@ -201,80 +165,6 @@ pub fn run(
 }
 
 impl Testbed<'_> {
-    /// Runs every shipped scenario, on as many of its seeds as [`BUDGET`] allows.
-    fn run_shipped(&self) -> Result<u8, Report> {
-        let scenarios = if self.shipped.is_empty() {
-            self.read(&self.sources(&[PathBuf::from(FOLDER)])?)?
-        } else {
-            self.read(self.shipped)?
-        };
-        let bar = progress(scenarios.iter().map(|one| one.seeds().count() as u64).sum());
-        let runs = explore::budget::within(&scenarios, BUDGET, threads(None), || bar.inc(1));
-        bar.finish_and_clear();
-        let mut cut = 0;
-        let mut rows: Vec<(&dyn Runnable, Summary)> = Vec::new();
-        for (scenario, runs) in scenarios.iter().zip(runs) {
-            let is_cut = runs.len() < scenario.seeds().count();
-            cut += usize::from(is_cut);
-            // An expected violation has been looked for until it was found.
-            let whole = !is_cut || !scenario.violated().is_empty();
-            rows.push((&**scenario, Summary::of(&**scenario, &runs, whole)));
-        }
-        self.tell(&rows, Backend::Default);
-        if cut > 0 {
-            print(&format!(
-                "\n{} ran on the first seeds only; `{} run PATH` runs all\n",
-                counted(cut as u64, "scenario"),
-                self.program
-            ));
-        }
-        Ok(code(rows.iter().map(|(_, summary)| summary.verdict).max()))
-    }
-
-    fn tell(&self, rows: &[(&dyn Runnable, Summary)], backend: Backend) {
-        let table = verdict::table(rows);
-        let failures = verdict::failures(rows, &self.program, backend);
-        print(&format!("{table}\n{failures}"));
-    }
-
-    fn run_paths(&self, args: &RunArgs) -> Result<u8, Report> {
-        let mut scenarios = self.read(&self.sources(&args.paths)?)?;
-        let mut refused = Vec::new();
-        scenarios.retain(|scenario| {
-            let refusal = scenario.refuses(args.host);
-            let title = || verdict::title(scenario.source());
-            refused.extend(
-                refusal
-                    .iter()
-                    .map(|why| format!("{} is skipped: {why}", title())),
-            );
-            refusal.is_none()
-        });
-        if scenarios.is_empty() {
-            return Err(miette::miette!("{}", refused.join("\n")));
-        }
-        let code = self.play(&scenarios, args)?;
-        if !refused.is_empty() {
-            print(&format!("\n{}\n", refused.join("\n")));
-        }
-        Ok(code)
-    }
-
-    /// Reads scenarios; all errors are reported.
-    fn read(&self, sources: &[Source]) -> Result<Vec<Box<dyn Runnable>>, Report> {
-        let (good, mut bad): (Vec<_>, Vec<_>) = sources
-            .iter()
-            .map(|source| modes::read(self.modes, source))
-            .partition(Result::is_ok);
-        if let Some(Err(last)) = bad.pop() {
-            bad.into_iter()
-                .filter_map(Result::err)
-                .for_each(|problem| diagnostic::print(&problem));
-            return Err(last.into());
-        }
-        Ok(good.into_iter().flatten().collect())
-    }
-
     /// Scenario files at these paths: on disk, on standard input, or embedded.
     fn sources(&self, paths: &[PathBuf]) -> Result<Vec<Source>, Report> {
         let mut sources = Vec::new();
@@ -314,121 +204,6 @@ impl Testbed<'_> {
             Some(near) => format!("did you mean `{folder}{near}`?"),
             None => "name a .toml file or a folder of them".to_owned(),
         }
-    }
-
-    /// Runs scenarios on the requested seeds or their own, and prints the table.
-    fn play(&self, scenarios: &[Box<dyn Runnable>], args: &RunArgs) -> Result<u8, Report> {
-        let one = args.seed.map(|seed| seed..seed.saturating_add(1));
-        let seeds = one.or_else(|| args.seeds.clone());
-        let (twice, backend) = (args.check_determinism, args.host);
-        let of = |scenario: &dyn Runnable| seeds.clone().unwrap_or_else(|| scenario.seeds());
-        let jobs: Vec<explore::Job> = (0..)
-            .zip(scenarios)
-            .flat_map(|(place, scenario)| of(&**scenario).map(move |seed| (place, seed)))
-            .collect();
-        let threads = threads(args.jobs);
-        args.ci.try_targets()?;
-        let (mut rows, runs) = self.rows(scenarios, &jobs, seeds.is_none(), backend, threads);
-        let (made, all) = (runs.len(), jobs.len());
-        let is_whole = made == all;
-        let mut interruption = (!is_whole).then(|| match all {
-            1 => "interrupted: the run was not made".to_owned(),
-            _ => format!("interrupted: {made} of {all} runs were made"),
-        });
-        let mut divergences = Vec::new();
-        if twice && is_whole {
-            let bar = progress(jobs.len() as u64);
-            for found in
-                determinism::check(scenarios, &jobs, &runs, backend, threads, || bar.inc(1))
-            {
-                match found {
-                    Ok(divergence) => divergences.push(divergence),
-                    Err(error) => {
-                        interruption = Some(format!("a run could not be repeated: {error}"))
-                    }
-                }
-            }
-        }
-        if let Some(interruption) = &interruption {
-            print(&format!("\n{interruption}\n"));
-        }
-        print(&verdict::losses(&rows));
-        print(&verdict::unchecked_bounds(&rows));
-        print(&verdict::failures(&rows, &self.program, backend));
-        for divergence in &divergences {
-            let (place, seed) = divergence.job;
-            let (scenario, summary) = &mut rows[place];
-            let why = format!(
-                "seed {seed}: NOT DETERMINISTIC, - here, + in a fresh process\n{}",
-                divergence.story
-            );
-            print(&format!("\n{}, {why}\n", verdict::title(scenario.source())));
-            summary.verdict = Verdict::Violated;
-            summary.why.push(why);
-        }
-        self.write_reports(&args.ci, &rows, backend, interruption.as_deref())?;
-        if twice && interruption.is_none() && divergences.is_empty() {
-            let which = match all {
-                1 => "the run".to_owned(),
-                _ => format!("each of {all} runs"),
-            };
-            print(&format!(
-                "\n{which} gave the same digest in a fresh process\n"
-            ));
-        }
-        let worst = rows.iter().map(|(_, summary)| summary.verdict).max();
-        // What was not run is not known.
-        let missing = interruption.map(|_| Verdict::Unknown);
-        Ok(code(worst.max(missing)))
-    }
-
-    /// Makes all runs, and prints the row of each scenario as soon as its runs are done. An interrupted scenario has those that
-    /// were.
-    fn rows<'a>(
-        &self,
-        scenarios: &'a [Box<dyn Runnable>],
-        jobs: &[explore::Job],
-        whole: bool,
-        backend: Backend,
-        threads: usize,
-    ) -> (Vec<(&'a dyn Runnable, Summary)>, Vec<Run>) {
-        let terminal = console::Term::stdout().size_checked();
-        let form = verdict::Rows::of(
-            scenarios.iter().map(|scenario| &**scenario),
-            terminal.map(|(_, columns)| columns.into()),
-        );
-        let bar = progress(jobs.len() as u64);
-        bar.suspend(|| print(&(form.head() + "\n")));
-        let (mut rows, mut runs, mut first) = (Vec::new(), Vec::new(), 0);
-        let mut finish = |runs: &[Run], from: usize, whole| {
-            let scenario = &*scenarios[jobs[from].0];
-            let summary = Summary::of(scenario, runs, whole);
-            bar.suspend(|| print(&(form.row(scenario, &summary) + "\n")));
-            rows.push((scenario, summary));
-        };
-        let _ = interrupt::asked();
-        let run = |scenario: &dyn Runnable, seed| match scenarios.len() <= FEW {
-            true => scenario.run_and_measure_service(seed, backend),
-            false => scenario.run(seed, backend),
-        };
-        explore::each_by(run, scenarios, jobs, threads, |run| {
-            bar.inc(1);
-            runs.push(run);
-            let (last, next) = (jobs[runs.len() - 1], jobs.get(runs.len()));
-            if next.is_none_or(|next| next.0 != last.0) {
-                finish(&runs[first..], first, whole);
-                first = runs.len();
-            }
-            match interrupt::asked() {
-                true => ControlFlow::Break(()),
-                false => ControlFlow::Continue(()),
-            }
-        });
-        if runs.len() > first {
-            finish(&runs[first..], first, false);
-        }
-        bar.finish_and_clear();
-        (rows, runs)
     }
 
     /// One scenario: a file, or standard input.

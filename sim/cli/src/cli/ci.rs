@@ -4,9 +4,11 @@ use std::path::PathBuf;
 
 use clap::Args;
 use miette::Report;
+use netsplit_format::diagnostic;
 use netsplit_testbed::run::{Runnable, Summary, Verdict};
 use netsplit_testbed::world::runtime::Backend;
 
+use super::files::refuse_toml;
 use super::{Testbed, write};
 use crate::report::{ci, results};
 
@@ -36,6 +38,25 @@ impl CiArgs {
 }
 
 impl Testbed<'_> {
+    /// Writes errors in the input into the requested reports, so that a CI does not show those of an earlier run.
+    pub(super) fn write_errors(&self, args: &CiArgs, errors: &[Report]) -> Result<(), Report> {
+        let mut targets = args.junit.iter().chain(&args.summary);
+        super::try_reports(targets.clone())?;
+        targets.try_for_each(|path| refuse_toml(path))?;
+        let plain = |error: &Report| diagnostic::plain(error.as_ref());
+        let errors: Vec<String> = errors.iter().map(plain).collect();
+        if let Some(path) = &args.junit {
+            write(
+                path,
+                &ci::junit_of_errors(&errors, &self.program).map_err(no_xml)?,
+            )?;
+        }
+        if let Some(path) = &args.summary {
+            write(path, &ci::summary_of_errors(&errors))?;
+        }
+        Ok(())
+    }
+
     /// Writes the requested files. After an `interruption` they name it, and the pages of modes stay as they were.
     pub(super) fn write_reports(
         &self,
@@ -45,8 +66,8 @@ impl Testbed<'_> {
         interruption: Option<&str>,
     ) -> Result<(), Report> {
         if let Some(path) = &args.junit {
-            let xml = ci::junit_so_far(rows, &self.program, backend, interruption)
-                .map_err(|error| miette::miette!("the verdicts are no XML: {error}"))?;
+            let xml =
+                ci::junit_so_far(rows, &self.program, backend, interruption).map_err(no_xml)?;
             write(path, &xml)?;
         }
         if let Some(path) = &args.summary {
@@ -78,4 +99,8 @@ impl Testbed<'_> {
         }
         self.keep_runs(folder, &failures)
     }
+}
+
+fn no_xml(error: std::fmt::Error) -> Report {
+    miette::miette!("the verdicts are no XML: {error}")
 }

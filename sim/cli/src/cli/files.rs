@@ -157,6 +157,14 @@ pub(super) fn refuse_scenario(path: &Path) -> Result<(), Report> {
     }
 }
 
+/// Refuses any TOML file as a target. An invalid scenario may lack the line by which [`refuse_scenario`] knows one.
+pub(super) fn refuse_toml(path: &Path) -> Result<(), Report> {
+    match is_stored(path) && is_toml(path) {
+        true => Err(would_overwrite(path, "TOML")),
+        false => Ok(()),
+    }
+}
+
 /// Refuses the results of a sweep as the target of another kind of output.
 pub(super) fn refuse_results(path: &Path) -> Result<(), Report> {
     match is_stored(path) && result_lines::has_results(path) {

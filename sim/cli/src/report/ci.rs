@@ -18,6 +18,21 @@ struct Case {
     properties: Vec<(&'static str, String)>,
     /// Element `failure` or `error` with its text, unless the case passed.
     fault: Option<(&'static str, String)>,
+    /// Warnings of a scenario that passed.
+    warnings: Vec<String>,
+}
+
+impl Case {
+    /// A case for an error that kept scenarios from running.
+    fn error(name: &str, text: &str) -> Case {
+        Case {
+            name: name.to_owned(),
+            seconds: 0.0,
+            properties: Vec::new(),
+            fault: Some(("error", text.to_owned())),
+            warnings: Vec::new(),
+        }
+    }
 }
 
 /// JUnit XML: a suite for each folder, a case for each scenario.
@@ -41,13 +56,7 @@ pub(crate) fn junit_so_far(
 ) -> Result<String, fmt::Error> {
     let mut suites: BTreeMap<String, Vec<Case>> = BTreeMap::new();
     if let Some(text) = interruption {
-        let case = Case {
-            name: "interrupted".to_owned(),
-            seconds: 0.0,
-            properties: Vec::new(),
-            fault: Some(("error", text.to_owned())),
-        };
-        suites.insert(program.to_owned(), vec![case]);
+        suites.insert(program.to_owned(), vec![Case::error("interrupted", text)]);
     }
     for (scenario, summary) in rows {
         let title = title(scenario.source());
@@ -62,9 +71,17 @@ pub(crate) fn junit_so_far(
             seconds: summary.took.as_secs_f64(),
             properties: properties(summary),
             fault: element.map(|element| (element, why(*scenario, summary, program, backend))),
+            warnings: warnings(summary).to_vec(),
         });
     }
     write_suites(program, &suites)
+}
+
+/// JUnit XML of a command that ran nothing: a case for each error in its input.
+pub(crate) fn junit_of_errors(errors: &[String], program: &str) -> Result<String, fmt::Error> {
+    let cases = (1..).zip(errors);
+    let cases = cases.map(|(number, text)| Case::error(&format!("invalid input {number}"), text));
+    write_suites(program, &[(program.to_owned(), cases.collect())].into())
 }
 
 /// Writes the few elements that are needed, so that no XML library has to be built.
@@ -84,6 +101,7 @@ fn write_suites(name: &str, suites: &BTreeMap<String, Vec<Case>>) -> Result<Stri
                 seconds,
                 properties,
                 fault,
+                warnings,
             } = case;
             let name = escaped(name);
             // Viewers know a test by its class and name: folders can have files of the same name.
@@ -106,6 +124,10 @@ fn write_suites(name: &str, suites: &BTreeMap<String, Vec<Case>>) -> Result<Stri
                     xml,
                     r#"            <{element} message="{message}">{text}</{element}>"#
                 )?;
+            }
+            if !warnings.is_empty() {
+                let text = escaped(&warnings.join("\n"));
+                writeln!(xml, "            <system-out>{text}</system-out>")?;
             }
             writeln!(xml, "        </testcase>")?;
         }
@@ -170,6 +192,14 @@ fn escaped(text: &str) -> String {
     escaped
 }
 
+/// Warnings that a passing scenario tests less than it says. Those of other scenarios stand with their failures.
+fn warnings(summary: &Summary) -> &[String] {
+    match summary.verdict {
+        Verdict::Holds => &summary.why,
+        Verdict::Unknown | Verdict::Violated => &[],
+    }
+}
+
 /// Unexpected results, with the command that replays them.
 fn why(scenario: &dyn Runnable, summary: &Summary, program: &str, backend: Backend) -> String {
     let mut lines = summary.why.clone();
@@ -218,12 +248,29 @@ pub fn summary(rows: &[(&dyn Runnable, Summary)], program: &str, backend: Backen
             let _ = writeln!(text, "\n```sh\n{command}    # {identity}\n```");
         }
     }
+    let mut heading = "\n### Warnings\n\n";
+    for (scenario, summary) in rows {
+        for warning in warnings(summary) {
+            let (heading, title) = (std::mem::take(&mut heading), title(scenario.source()));
+            let _ = writeln!(text, "{heading}    {title}: {warning}");
+        }
+    }
     let unchecked = unchecked_bounds(rows);
     if !unchecked.is_empty() {
         text.push_str("\n### Unchecked bounds\n\n");
         for line in unchecked.trim().lines() {
             let _ = writeln!(text, "    {line}");
         }
+    }
+    text
+}
+
+/// Summary in Markdown of a command that ran nothing, with the errors in its input.
+pub(crate) fn summary_of_errors(errors: &[String]) -> String {
+    let mut text = "## netsplit\n\nNo scenario was run: the input is invalid.\n".to_owned();
+    for error in errors {
+        text.push('\n');
+        text.extend(error.lines().map(|line| format!("    {line}\n")));
     }
     text
 }
@@ -241,6 +288,7 @@ mod tests {
             seconds: 0.25,
             properties: vec![("operations_ok", "7".into())],
             fault,
+            warnings: Vec::new(),
         };
         let text = "n1 read \"a\u{1b}[0m\" < 'b' & \u{ffff}c\nreplay: now".to_owned();
         let cases = vec![

@@ -1,0 +1,268 @@
+//! `netsplit run`, and the run of all shipped scenarios without a command.
+
+use std::ops::{ControlFlow, Range};
+use std::path::PathBuf;
+
+use clap::Args;
+use miette::Report;
+use netsplit_testbed::modes;
+use netsplit_testbed::run::{Run, Runnable, Summary, Verdict};
+use netsplit_testbed::scenario::{Source, scenario_seeds};
+use netsplit_testbed::world::runtime::Backend;
+
+use super::exit_code::{INVALID, code};
+use super::{Testbed, ci, determinism, interrupt, one_seed, print, progress, threads};
+use crate::explore;
+use crate::report::{counted, diagnostic, verdict};
+
+/// Budget of events for all shipped scenarios: a minute and a half on two slow cores at 250,000 events a second each.
+const BUDGET: u64 = 40_000_000;
+
+/// Folder of the scenarios, if none are embedded.
+const FOLDER: &str = "scenarios";
+
+/// Number of scenarios up to which `run` also tells what clients lost.
+const FEW: usize = 3;
+
+#[derive(Args)]
+pub(super) struct RunArgs {
+    /// Scenario files, or folders of them; `-` for standard input.
+    #[arg(required = true)]
+    paths: Vec<PathBuf>,
+    /// One seed instead of the file's.
+    #[arg(long, conflicts_with = "seeds", value_parser = one_seed)]
+    seed: Option<u64>,
+    /// A range of seeds instead of the file's, without the last: 0..1000. A violation that the file expects then fails too.
+    #[arg(long, value_parser = scenario_seeds, value_name = "A..B")]
+    seeds: Option<Range<u64>>,
+    /// Repeat each run in a fresh process, and show the first event that differs, if any.
+    #[arg(long, alias = "twice")]
+    check_determinism: bool,
+    /// Number of threads. Default: all cores.
+    #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
+    jobs: Option<u16>,
+    #[command(flatten)]
+    ci: ci::CiArgs,
+    /// Runtime of the nodes. A protocol should pass on each.
+    #[arg(long, default_value = "world")]
+    host: Backend,
+}
+
+impl Testbed<'_> {
+    /// Runs every shipped scenario, on as many of its seeds as [`BUDGET`] allows.
+    pub(super) fn run_shipped(&self) -> Result<u8, Report> {
+        let scenarios = if self.shipped.is_empty() {
+            self.read(&self.sources(&[PathBuf::from(FOLDER)])?)
+        } else {
+            self.read(self.shipped)
+        };
+        let Ok(scenarios) = scenarios.inspect_err(|errors| print_errors(errors)) else {
+            return Ok(INVALID);
+        };
+        let bar = progress(scenarios.iter().map(|one| one.seeds().count() as u64).sum());
+        let runs = explore::budget::within(&scenarios, BUDGET, threads(None), || bar.inc(1));
+        bar.finish_and_clear();
+        let mut cut = 0;
+        let mut rows: Vec<(&dyn Runnable, Summary)> = Vec::new();
+        for (scenario, runs) in scenarios.iter().zip(runs) {
+            let is_cut = runs.len() < scenario.seeds().count();
+            cut += usize::from(is_cut);
+            // An expected violation has been looked for until it was found.
+            let whole = !is_cut || !scenario.violated().is_empty();
+            rows.push((&**scenario, Summary::of(&**scenario, &runs, whole)));
+        }
+        self.tell(&rows, Backend::Default);
+        if cut > 0 {
+            print(&format!(
+                "\n{} ran on the first seeds only; `{} run PATH` runs all\n",
+                counted(cut as u64, "scenario"),
+                self.program
+            ));
+        }
+        Ok(code(rows.iter().map(|(_, summary)| summary.verdict).max()))
+    }
+
+    fn tell(&self, rows: &[(&dyn Runnable, Summary)], backend: Backend) {
+        let table = verdict::table(rows);
+        let failures = verdict::failures(rows, &self.program, backend);
+        print(&format!("{table}\n{failures}"));
+    }
+
+    /// Runs the scenarios at the given paths, or none if one is invalid.
+    pub(super) fn run_paths(&self, args: &RunArgs) -> Result<u8, Report> {
+        let mut refused = Vec::new();
+        let scenarios = match self.runnable(args, &mut refused) {
+            Ok(scenarios) => scenarios,
+            Err(errors) => {
+                print_errors(&errors);
+                return self.write_errors(&args.ci, &errors).map(|()| INVALID);
+            }
+        };
+        let code = self.run_scenarios(&scenarios, args)?;
+        if !refused.is_empty() {
+            print(&format!("\n{}\n", refused.join("\n")));
+        }
+        Ok(code)
+    }
+
+    /// Reads the scenarios that the runtime accepts, and adds a line to `refused` for each other one.
+    fn runnable(
+        &self,
+        args: &RunArgs,
+        refused: &mut Vec<String>,
+    ) -> Result<Vec<Box<dyn Runnable>>, Vec<Report>> {
+        let sources = self.sources(&args.paths).map_err(|error| vec![error])?;
+        let mut scenarios = self.read(&sources)?;
+        scenarios.retain(|scenario| {
+            let Some(why) = scenario.refuses(args.host) else {
+                return true;
+            };
+            refused.push(format!(
+                "{} is skipped: {why}",
+                verdict::title(scenario.source())
+            ));
+            false
+        });
+        if scenarios.is_empty() {
+            return Err(vec![miette::miette!("{}", refused.join("\n"))]);
+        }
+        Ok(scenarios)
+    }
+
+    /// Reads scenarios, or returns the error of each invalid one.
+    fn read(&self, sources: &[Source]) -> Result<Vec<Box<dyn Runnable>>, Vec<Report>> {
+        let (mut scenarios, mut errors) = (Vec::new(), Vec::new());
+        for source in sources {
+            match modes::read(self.modes, source) {
+                Ok(scenario) => scenarios.push(scenario),
+                Err(error) => errors.push(error.into()),
+            }
+        }
+        if errors.is_empty() {
+            Ok(scenarios)
+        } else {
+            Err(errors)
+        }
+    }
+
+    /// Runs scenarios on the requested seeds or their own, and prints the table.
+    fn run_scenarios(&self, scenarios: &[Box<dyn Runnable>], args: &RunArgs) -> Result<u8, Report> {
+        let one = args.seed.map(|seed| seed..seed.saturating_add(1));
+        let seeds = one.or_else(|| args.seeds.clone());
+        let (twice, backend) = (args.check_determinism, args.host);
+        let of = |scenario: &dyn Runnable| seeds.clone().unwrap_or_else(|| scenario.seeds());
+        let jobs: Vec<explore::Job> = (0..)
+            .zip(scenarios)
+            .flat_map(|(place, scenario)| of(&**scenario).map(move |seed| (place, seed)))
+            .collect();
+        let threads = threads(args.jobs);
+        args.ci.try_targets()?;
+        let (mut rows, runs) = self.rows(scenarios, &jobs, seeds.is_none(), backend, threads);
+        let (made, all) = (runs.len(), jobs.len());
+        let is_whole = made == all;
+        let mut interruption = (!is_whole).then(|| match all {
+            1 => "interrupted: the run was not made".to_owned(),
+            _ => format!("interrupted: {made} of {all} runs were made"),
+        });
+        let mut divergences = Vec::new();
+        if twice && is_whole {
+            let bar = progress(jobs.len() as u64);
+            for found in
+                determinism::check(scenarios, &jobs, &runs, backend, threads, || bar.inc(1))
+            {
+                match found {
+                    Ok(divergence) => divergences.push(divergence),
+                    Err(error) => {
+                        interruption = Some(format!("a run could not be repeated: {error}"))
+                    }
+                }
+            }
+        }
+        if let Some(interruption) = &interruption {
+            print(&format!("\n{interruption}\n"));
+        }
+        print(&verdict::losses(&rows));
+        print(&verdict::unchecked_bounds(&rows));
+        print(&verdict::failures(&rows, &self.program, backend));
+        for divergence in &divergences {
+            let (place, seed) = divergence.job;
+            let (scenario, summary) = &mut rows[place];
+            let why = format!(
+                "seed {seed}: NOT DETERMINISTIC, - here, + in a fresh process\n{}",
+                divergence.story
+            );
+            print(&format!("\n{}, {why}\n", verdict::title(scenario.source())));
+            summary.verdict = Verdict::Violated;
+            summary.why.push(why);
+        }
+        self.write_reports(&args.ci, &rows, backend, interruption.as_deref())?;
+        if twice && interruption.is_none() && divergences.is_empty() {
+            let which = match all {
+                1 => "the run".to_owned(),
+                _ => format!("each of {all} runs"),
+            };
+            print(&format!(
+                "\n{which} gave the same digest in a fresh process\n"
+            ));
+        }
+        let worst = rows.iter().map(|(_, summary)| summary.verdict).max();
+        // What was not run is not known.
+        let missing = interruption.map(|_| Verdict::Unknown);
+        Ok(code(worst.max(missing)))
+    }
+
+    /// Makes all runs, and prints the row of each scenario as soon as its runs are done. An interrupted scenario has those that
+    /// were.
+    fn rows<'a>(
+        &self,
+        scenarios: &'a [Box<dyn Runnable>],
+        jobs: &[explore::Job],
+        whole: bool,
+        backend: Backend,
+        threads: usize,
+    ) -> (Vec<(&'a dyn Runnable, Summary)>, Vec<Run>) {
+        let terminal = console::Term::stdout().size_checked();
+        let form = verdict::Rows::of(
+            scenarios.iter().map(|scenario| &**scenario),
+            terminal.map(|(_, columns)| columns.into()),
+        );
+        let bar = progress(jobs.len() as u64);
+        bar.suspend(|| print(&(form.head() + "\n")));
+        let (mut rows, mut runs, mut first) = (Vec::new(), Vec::new(), 0);
+        let mut finish = |runs: &[Run], from: usize, whole| {
+            let scenario = &*scenarios[jobs[from].0];
+            let summary = Summary::of(scenario, runs, whole);
+            bar.suspend(|| print(&(form.row(scenario, &summary) + "\n")));
+            rows.push((scenario, summary));
+        };
+        let _ = interrupt::asked();
+        let run = |scenario: &dyn Runnable, seed| match scenarios.len() <= FEW {
+            true => scenario.run_and_measure_service(seed, backend),
+            false => scenario.run(seed, backend),
+        };
+        explore::each_by(run, scenarios, jobs, threads, |run| {
+            bar.inc(1);
+            runs.push(run);
+            let (last, next) = (jobs[runs.len() - 1], jobs.get(runs.len()));
+            if next.is_none_or(|next| next.0 != last.0) {
+                finish(&runs[first..], first, whole);
+                first = runs.len();
+            }
+            match interrupt::asked() {
+                true => ControlFlow::Break(()),
+                false => ControlFlow::Continue(()),
+            }
+        });
+        if runs.len() > first {
+            finish(&runs[first..], first, false);
+        }
+        bar.finish_and_clear();
+        (rows, runs)
+    }
+}
+
+fn print_errors(errors: &[Report]) {
+    for error in errors {
+        diagnostic::print(error.as_ref());
+    }
+}
