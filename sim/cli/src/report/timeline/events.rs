@@ -13,6 +13,7 @@ use tracing_subscriber::layer::Context;
 
 use super::super::trace::{self, NODE_STATE};
 use super::outline::Outline;
+use super::rows::{Mark, Message, NodeState, Operation};
 
 /// All events of a run, each kind in order. Times are in microseconds, nodes are indices.
 #[derive(Default, Serialize)]
@@ -69,61 +70,6 @@ impl Serialize for Texts {
         serializer.collect_seq(self.all.iter().map(|text| &**text))
     }
 }
-
-/// A message. It is written as a row of numbers, a third of the size of named fields; `model.js` has the names.
-pub(super) struct Message {
-    pub(super) sent: u64,
-    pub(super) from: usize,
-    to: usize,
-    arrives: Option<u64>,
-    kind: usize,
-    pub(super) says: usize,
-    pub(super) lost: Option<usize>,
-}
-
-impl Serialize for Message {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let took = self.arrives.map(|arrives| arrives - self.sent);
-        let head = (self.sent, self.from, self.to, took, self.kind, self.says);
-        match self.lost {
-            None => head.serialize(serializer),
-            Some(lost) => {
-                let (sent, from, to, took, kind, says) = head;
-                (sent, from, to, took, kind, says, lost).serialize(serializer)
-            }
-        }
-    }
-}
-
-/// Any other event: time, node if it has one, part of the node, text.
-#[derive(Serialize)]
-pub(super) struct Mark(
-    pub(super) u64,
-    pub(super) Option<usize>,
-    pub(super) &'static str,
-    pub(super) usize,
-);
-
-/// State of a node from an instant on: up, paused, role, rank.
-#[derive(Serialize)]
-pub(super) struct NodeState(
-    pub(super) u64,
-    pub(super) usize,
-    pub(super) bool,
-    pub(super) bool,
-    pub(super) Option<String>,
-    pub(super) Option<u64>,
-);
-
-/// An operation: number, client, start, request, and its end with the outcome.
-#[derive(Serialize)]
-pub(super) struct Operation(
-    pub(super) u64,
-    pub(super) usize,
-    pub(super) u64,
-    pub(super) String,
-    pub(super) Option<(u64, String)>,
-);
 
 /// Records the events of `work` on this thread.
 pub(super) fn record<R>(nodes: &[String], work: impl FnOnce() -> R) -> (R, Recording) {

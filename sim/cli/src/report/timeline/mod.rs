@@ -6,6 +6,7 @@
 mod difference;
 mod events;
 mod outline;
+mod rows;
 mod size;
 
 use netsplit::{Time, Violation};

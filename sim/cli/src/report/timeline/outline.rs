@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-use super::events::{Message, Operation};
+use super::rows::{Message, Operation};
 
 /// Largest number of cells, which is steps times nodes.
 const CELLS: usize = 100_000;

@@ -7,8 +7,9 @@ use netsplit::Time;
 use netsplit_testbed::run::Run;
 
 use super::super::TimeRange;
-use super::events::{Mark, NodeState, Recording};
+use super::events::Recording;
 use super::outline::{Grid, Outline};
+use super::rows::{Mark, NodeState};
 
 /// Largest size of the events of a page in bytes, so that a browser opens it at once.
 const MOST: usize = 10_000_000;
