@@ -81,8 +81,7 @@ pub fn check(
         !is_answered_by(due)
             && was_awaited
             && due <= faults.run_end()
-            && fault_free.contains(from, due)
-            && !fault_free.client_disturbed(request.client, from, due)
+            && fault_free.is_undisturbed(request.client, from, due)
             && !faults.has_crashed(request.client, from, due)
     };
     let evidence = |request: &ServedRequest| {

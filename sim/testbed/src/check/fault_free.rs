@@ -48,6 +48,11 @@ impl<'a> FaultFree<'a> {
     pub(super) fn client_disturbed(&self, client: NodeId, since: Time, until: Time) -> bool {
         self.client_had_fault(client, since, until) || self.client_restarted(client, since, until)
     }
+
+    /// Returns true if a fault disturbed neither the servers nor this client.
+    pub(super) fn is_undisturbed(&self, client: NodeId, since: Time, until: Time) -> bool {
+        self.contains(since, until) && !self.client_disturbed(client, since, until)
+    }
 }
 
 /// Time without a fault of any server after which all rules of a guarantee are checked.

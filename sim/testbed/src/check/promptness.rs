@@ -26,8 +26,7 @@ pub(super) fn latencies(
     let operators = OperatorsAtWork::new(by_operators, within, faults);
     let latency = |request: &ServedRequest| {
         let (from, until) = (request.invoked_at, request.answered_at?);
-        let counts = fault_free.contains(from, until)
-            && !fault_free.client_disturbed(request.client, from, until)
+        let counts = fault_free.is_undisturbed(request.client, from, until)
             && !operators.overlap(from, until);
         counts.then(|| until.since(from))
     };

@@ -75,8 +75,7 @@ fn requirement<P: Protocol>(
             let fault_free = FaultFree::new(faults, recovery);
             let is_checked = |request: &ServedRequest| {
                 let (from, due) = (request.invoked_at, request.invoked_at + within);
-                fault_free.contains(from, due)
-                    && !fault_free.client_disturbed(request.client, from, due)
+                fault_free.is_undisturbed(request.client, from, due)
             };
             let is_missed = !requests.is_empty() && !requests.iter().any(is_checked);
             is_missed.then(|| time.unwrap_or(Requirement::Operation))
