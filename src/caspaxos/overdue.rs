@@ -40,8 +40,8 @@ impl OverdueKeys {
         register: &mut Register<Content>,
         options: &Options,
     ) -> Vec<Action<Content>> {
-        let mut actions =
-            register.on_alarm_without(|id| self.newest.get(&id.by) > Some(&(id.life, id.seq)));
+        let mut actions = register
+            .on_alarm_dropping_abandoned(|id| self.newest.get(&id.by) > Some(&(id.life, id.seq)));
         if register.is_idle() {
             self.on_answer(key);
             return actions;

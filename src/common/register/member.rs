@@ -155,10 +155,13 @@ impl<V: Clone + Eq> Register<V> {
         self.proposer.queue.retain(stays);
     }
 
-    /// Like [`Register::on_alarm`], but first gives up the changes that nobody waits for. They get no answer. As after a crash,
+    /// Like [`Register::on_alarm`], but first gives up the changes whose authors no longer wait. They get no answer. As after a crash,
     /// another proposal can still complete the one in progress.
     #[must_use]
-    pub fn on_alarm_without(&mut self, is_abandoned: impl Fn(ChangeId) -> bool) -> Vec<Action<V>> {
+    pub fn on_alarm_dropping_abandoned(
+        &mut self,
+        is_abandoned: impl Fn(ChangeId) -> bool,
+    ) -> Vec<Action<V>> {
         let mut actions = Vec::new();
         if !self.abandon(is_abandoned, &mut actions) {
             self.on_timeout(&mut actions);
@@ -195,7 +198,7 @@ impl<V: Clone + Eq> Register<V> {
     /// Handles the expiry of the timer.
     #[must_use]
     pub fn on_alarm(&mut self) -> Vec<Action<V>> {
-        self.on_alarm_without(|_| false)
+        self.on_alarm_dropping_abandoned(|_| false)
     }
 
     /// State that this member accepted last. It may not be chosen, and a newer one may be: only an [`Answer`] is certain.

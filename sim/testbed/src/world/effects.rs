@@ -167,7 +167,7 @@ impl<M: Mode> Nodes<'_, M> {
                 count_note(&mut env.stats, (kind, env.now, machine.id), M::Note::KINDS);
                 let goals = M::GENERATOR.goals;
                 env.stats.goals.add(M::Note::KINDS[kind], goals);
-                env.stats.meeting.add(env.now, kind);
+                env.stats.event_pairs.add(env.now, kind);
                 debug!(target: "note", at = %env.now, node = %machine.id, "{note}");
                 env.add_to_digest(digest_tag::PROTOCOL_EVENT, slot as u32, kind as u32);
                 if env.schedule.has_triggers() {

@@ -15,7 +15,7 @@ use super::any_message::AnyMessage;
 use super::client_driver::ClientDriver;
 use super::clog::Clogs;
 use super::dns::{DnsResponse, NameService};
-use super::event_pairs::MeetingEvents;
+use super::event_pairs::EventPairCounter;
 use super::fault_schedule::FaultSchedule;
 use super::goals::GoalProgress;
 use super::machine::Machine;
@@ -153,7 +153,7 @@ pub(super) struct RunStats {
     /// Protocol events before the first fault, by kind.
     pub(super) notes_before_faults: Vec<u64>,
     pub(super) goals: GoalProgress,
-    pub(super) meeting: MeetingEvents,
+    pub(super) event_pairs: EventPairCounter,
 }
 
 impl RunStats {
@@ -225,7 +225,7 @@ impl<'a> Environment<'a> {
                 first_notes: Vec::new(),
                 notes_before_faults: vec![0; kinds.1],
                 goals: GoalProgress::default(),
-                meeting: MeetingEvents::new(kinds.1),
+                event_pairs: EventPairCounter::new(kinds.1),
             },
             violations: Vec::new(),
             cause: String::new(),

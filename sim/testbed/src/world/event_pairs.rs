@@ -34,7 +34,7 @@ impl EventPairs {
 }
 
 /// Events of a run that can still meet others.
-pub(super) struct MeetingEvents {
+pub(super) struct EventPairCounter {
     pairs: EventPairs,
     /// Time and kind, by time.
     recent: VecDeque<(Time, usize)>,
@@ -44,10 +44,10 @@ pub(super) struct MeetingEvents {
     kinds: u128,
 }
 
-impl MeetingEvents {
-    pub(super) fn new(kinds: usize) -> MeetingEvents {
+impl EventPairCounter {
+    pub(super) fn new(kinds: usize) -> EventPairCounter {
         let kinds = kinds.min(MOST_KINDS);
-        MeetingEvents {
+        EventPairCounter {
             pairs: EventPairs(vec![0; kinds]),
             recent: VecDeque::new(),
             last: vec![Time::NEVER; kinds],
@@ -87,7 +87,7 @@ mod tests {
 
     #[test]
     fn events_meet_those_of_the_last_moments() {
-        let mut events = MeetingEvents::new(3);
+        let mut events = EventPairCounter::new(3);
         for (millis, kind) in [(0, 0), (200, 1), (310, 2), (700, 1), (701, 1)] {
             events.add(Time::ZERO + Span::millis(millis), kind);
         }

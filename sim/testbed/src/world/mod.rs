@@ -395,7 +395,7 @@ impl<'a, M: Mode> World<'a, M> {
             notes,
             first_notes: env.stats.first_notes,
             goals,
-            event_pairs: env.stats.meeting.finish(),
+            event_pairs: env.stats.event_pairs.finish(),
             gauges,
             faults: env.schedule.records,
             ended: env.now,
