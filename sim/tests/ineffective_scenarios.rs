@@ -411,3 +411,75 @@ fn convergence_beyond_the_limit_is_unknown_if_final_reads_overlap_it() {
     assert_eq!(late.verdict(), Verdict::Unknown, "{:?}", late.violations);
     assert!(late.unknown[0].contains("the final reads"));
 }
+
+/// Warnings for a scenario of `zone_sync` with three nodes, and values of this size.
+fn zone_sync_warnings(value: &str, rest: &str) -> String {
+    let text = scenario("zone_sync", 3, rest).text;
+    let text = text.replace("clients = 3", &format!("clients = 3, value = '{value}'"));
+    warnings(&Source::new("mine.toml", text)).unwrap_or_default()
+}
+
+#[test]
+fn option_that_does_not_fit_is_named_from_the_first_bad_value_on() {
+    for (line, good, bad, warning) in [
+        (
+            "options.keyval.overrides = { on = ['n#'], absent = true }",
+            "3",
+            "4",
+            "n4 is no server",
+        ),
+        (
+            "options.buffer_size = #",
+            "1068",
+            "1067",
+            "raise it to 1068",
+        ),
+        (
+            "network.window = '#B'",
+            "2136",
+            "2135",
+            "`window` under [network]",
+        ),
+        (
+            "network.client_latency = '#ms'",
+            "199",
+            "200",
+            "`request_timeout`",
+        ),
+        ("clock.offset = '#s'", "30", "31", "can be 62s apart"),
+        (
+            "clock.offset = '25s'\nfault = [{ at = '1s', for = '#s', freeze_clock = 'n1' }]",
+            "10",
+            "11",
+            "can be 61s apart",
+        ),
+    ] {
+        let with = |value| zone_sync_warnings("1KiB", &line.replace('#', value));
+        assert_eq!(with(good), "", "{line}");
+        assert!(with(bad).contains(warning), "{line}: {}", with(bad));
+    }
+    let frozen_client =
+        "clock.offset = '25s'\nfault = [{ at = '1s', for = '15s', freeze_clock = 'c1' }]";
+    assert_eq!(zone_sync_warnings("1KiB", frozen_client), "");
+    assert_eq!(
+        zone_sync_warnings("4KiB", "expect.violated = 'recovers'"),
+        ""
+    );
+}
+
+#[test]
+fn operator_request_without_a_target_gets_a_warning() {
+    let with = |rest: &str| {
+        let text = scenario("sibling_quorum", 4, rest).text;
+        let text = text.replace("nodes = 4", "nodes = { managing = 4, controllers = 3 }");
+        warnings(&Source::new("mine.toml", text)).unwrap_or_default()
+    };
+    let step = "step = [{ at = '5s', do = 'remove' }]";
+    assert_eq!(with(""), "");
+    assert_eq!(with(&format!("{step}\noptions.admin_targets = [1, 4]")), "");
+    assert!(with(step).contains("every `remove` is refused"));
+    assert_eq!(
+        with("options.admin_targets = [5]"),
+        "line 6: the option `admin_targets` does not fit this scenario; there is no m5: write numbers from 1 to 4"
+    );
+}

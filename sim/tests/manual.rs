@@ -207,6 +207,7 @@ fn invalid_scenarios_fail_schema_and_reader() {
         ("\"halves\"", "\"half\""),
         ("\"halves\"", "[\"leader\"]"),
         ("heartbeat = \"50ms\"", "heartbeat = 50"),
+        ("heartbeat = \"50ms\"", "heartbeat = \"40ms..50ms\""),
         ("heartbeat = \"50ms\"", "hartbeat = \"50ms\""),
         ("batch = 8", "batch = \"8\""),
         ("\"raft\"", "\"rafd\""),

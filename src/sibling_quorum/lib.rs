@@ -145,6 +145,7 @@ pub mod storage;
 #[cfg(test)]
 mod tests;
 mod transfer_probe;
+mod warnings;
 
 pub use client::Client;
 pub use events::Event;

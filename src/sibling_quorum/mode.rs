@@ -8,8 +8,8 @@ use netsplit::process::{Config, Protocol};
 use netsplit::real_bug::RealBug;
 use netsplit::recovery::majority;
 use netsplit::{
-    AnswerTimeout, BenchProfile, Cluster, FaultModel, GeneratorConfig, Guarantee, Invariants, Mode,
-    NodeClass, NodeId, Operation, Span, SpanRange,
+    AnswerTimeout, BenchProfile, Cluster, Conditions, FaultModel, GeneratorConfig, Guarantee,
+    Invariants, Mode, NodeClass, NodeId, Operation, Span, SpanRange,
 };
 
 use super::bugs;
@@ -26,6 +26,7 @@ use super::quorum::MAX_BACKUPS;
 use super::request::{self, Request, Response};
 use super::server::Server;
 use super::storage::Record;
+use super::warnings;
 
 /// Names of release 0.1.0, each with the present name.
 const FORMER_NAMES: &[(&str, &str)] = &[
@@ -472,13 +473,15 @@ impl Mode for SiblingQuorum {
         groups.all(has_quorum) && locations.all(has_majority)
     }
 
-    /// The controllers of a location decide together.
     fn answer_timeouts(config: &Config<SiblingQuorum>) -> Vec<AnswerTimeout> {
-        let timeout = config.options.register_timeout;
-        let voters = (0..location_count(config)).map(|at| controllers(config, Location(at)));
-        voters
-            .map(|voters| AnswerTimeout::of_majority("register_timeout", timeout, voters))
-            .collect()
+        warnings::answer_timeouts(config)
+    }
+
+    fn option_warnings(
+        config: &Config<SiblingQuorum>,
+        conditions: &Conditions,
+    ) -> Vec<(&'static str, String)> {
+        warnings::of_options(config, conditions)
     }
 
     /// Time for two failovers (the second if the first controller or new primary fails), resends, a client that tries all

@@ -126,6 +126,7 @@ pub mod shutdown;
 pub mod storage;
 #[cfg(test)]
 mod tests;
+mod warnings;
 pub mod zone;
 
 pub use change_log::Origin;

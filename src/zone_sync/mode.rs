@@ -5,8 +5,8 @@ use netsplit::injected_bug::InjectedBug;
 use netsplit::process::{Config, Protocol};
 use netsplit::real_bug::RealBug;
 use netsplit::{
-    BenchProfile, Cluster, FaultModel, GeneratorConfig, Guarantee, Invariants, Mode, NodeClass,
-    NodeId, OpKind, Operation, Span, SpanRange, View,
+    BenchProfile, Cluster, Conditions, FaultModel, GeneratorConfig, Guarantee, Invariants, Mode,
+    NodeClass, NodeId, OpKind, Operation, Span, SpanRange, View,
 };
 
 use super::bugs;
@@ -20,6 +20,7 @@ use super::node::Node;
 use super::options::{Discovery, Options};
 use super::request::{self, Request, Response};
 use super::storage::SavedChange;
+use super::warnings;
 
 /// Themes of generated scenarios.
 const THEMES: &[Theme] = &[
@@ -436,6 +437,13 @@ impl Mode for ZoneSync {
             clocks_apart: Some(config.options.keyval.tombstone_margin),
             queue_missed: config.options.anti_entropy_interval * peers,
         }
+    }
+
+    fn option_warnings(
+        config: &Config<ZoneSync>,
+        conditions: &Conditions,
+    ) -> Vec<(&'static str, String)> {
+        warnings::of_options(config, conditions)
     }
 
     /// Any single node serves requests.

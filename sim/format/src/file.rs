@@ -186,7 +186,7 @@ pub struct CpuFile {
 pub struct ClockFile {
     /// Largest offset of each wall clock, in either direction. Default 0s.
     #[schemars(with = "Option<Length>")]
-    pub offset: Option<Span>,
+    pub offset: Option<Spanned<Span>>,
     /// Largest drift of each monotonic clock, in either direction. Default 0ppm.
     #[schemars(with = "Option<Drift>")]
     pub drift: Option<Spanned<String>>,
@@ -224,7 +224,7 @@ fn ten_keys() -> Spanned<u32> {
 #[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "Expect")]
 pub struct ExpectFile {
-    /// Guarantees and invariants that must be violated, each for at least one seed, and no others.
+    /// Guarantees and invariants that must be violated, each for at least one seed. Others may be violated only as their consequences.
     #[schemars(with = "Option<Promises>")]
     pub violated: Option<Spanned<Names>>,
     /// Events that must occur after the first fault or step, each for at least one seed. If one does not, the scenario does not test

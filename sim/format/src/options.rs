@@ -18,8 +18,8 @@ use super::{ScenarioError, Source};
 ///
 /// # Errors
 /// If an option is unknown, or the mode refuses its value.
-pub fn read<M: Mode>(table: Option<Table<'_>>) -> Result<M::Options, ScenarioError> {
-    let Some(mut table) = table else {
+pub fn read<M: Mode>(table: Option<&mut Table<'_>>) -> Result<M::Options, ScenarioError> {
+    let Some(table) = table else {
         return Ok(M::Options::default());
     };
     table.use_todays_names(M::FORMER_OPTIONS);
@@ -37,6 +37,14 @@ pub fn read<M: Mode>(table: Option<Table<'_>>) -> Result<M::Options, ScenarioErr
     table.check_keys(&serde_json::to_value(&options).unwrap_or_default())?;
     M::validate(&options).map_err(|(key, help)| table.refused(key, help))?;
     Ok(options)
+}
+
+/// Returns whether the type of a mode's options accepts these lines of TOML. The mode does not validate them.
+pub fn is_well_typed<M: Mode>(lines: &str) -> bool {
+    DeTable::parse(lines).is_ok_and(|table| {
+        let table = Spanned::new(table.span(), DeValue::Table(table.into_inner()));
+        M::Options::deserialize(Written::new(&table, &Cell::default())).is_ok()
+    })
 }
 
 /// The table as written.
@@ -126,20 +134,23 @@ impl<'a> Table<'a> {
         ))
     }
 
-    /// An error of the mode for an option, named with a dot behind each table that it stands in. If the file leaves the
-    /// option out, its default conflicts with another one, and the whole table is marked.
+    /// An error of the mode for an option. If the file leaves the option out, its default conflicts with another one.
     fn refused(&self, option: &str, help: String) -> ScenarioError {
+        let message = format!("invalid value of the option `{option}`");
+        ScenarioError::new(self.source, Some(self.place_of(option)), message).help(help)
+    }
+
+    /// Position of an option, named with a dot behind each table that it stands in; that of the whole table if it is left out.
+    pub fn place_of(&self, option: &str) -> Range<usize> {
         let (tables, last) = option.rsplit_once('.').unwrap_or(("", option));
         let mut tables = tables.split('.').filter(|name| !name.is_empty());
         let table = tables.try_fold(self.written.get_ref(), |table, name| {
             Some(table.get(name)?.get_ref())
         });
         let entry = table.and_then(|table| table.as_table()?.get_key_value(last));
-        let place = entry.map_or(self.written.span(), |(key, value)| {
+        entry.map_or(self.written.span(), |(key, value)| {
             key.span().start..value.span().end
-        });
-        let message = format!("invalid value of the option `{option}`");
-        ScenarioError::new(self.source, Some(place), message).help(help)
+        })
     }
 }
 

@@ -6,7 +6,7 @@ use schemars::transform::RecursiveTransform;
 use serde_json::{Value, json};
 
 use super::file::File;
-pub use super::values::RANGE;
+pub use super::values::{LENGTH, RANGE};
 
 /// Schema without a mode.
 pub fn common() -> Value {

@@ -76,7 +76,10 @@ impl ScenarioError {
 
     /// The error in one line: the number of its line, the message, and the correction.
     pub fn in_one_line(&self) -> String {
-        format!("line {}: {}", self.line(), self.without_place())
+        match self.place() {
+            Some(_) => format!("line {}: {}", self.line(), self.without_place()),
+            None => self.without_place(),
+        }
     }
 
     /// The message and the correction.

@@ -14,6 +14,9 @@ macro_rules! length {
     };
 }
 
+/// Pattern of one length of time.
+pub const LENGTH: &str = concat!("^", length!(), "$");
+
 /// Pattern of a length of time, or a range of them.
 pub const RANGE: &str = concat!("^", length!(), r"(\.\.", length!(), ")?$");
 
@@ -39,7 +42,7 @@ forms! {
     Length "Length" |_| text(
         "LENGTH",
         "a length of time with its unit (ns, us, ms, s, m, h): `\"150ms\"`, `\"1.5s\"`",
-        concat!("^", length!(), "$"),
+        LENGTH,
     );
     Lengths "Range" |_| text(
         "RANGE",

@@ -373,4 +373,58 @@ impl<P: Protocol> Guarantee<P> {
             Guarantee::Prompt { .. } => "prompt",
         }
     }
+
+    /// Description in one line, for `netsplit list` and the page of a mode.
+    pub fn about(&self) -> &'static str {
+        match self {
+            Guarantee::Linearizable(_) => "each key is a linearizable register",
+            Guarantee::Sequential(_) => "each object is linearizable with respect to its model",
+            Guarantee::Durable(_) => "acknowledged writes are there at the end",
+            Guarantee::Genuine(_) => {
+                "every value that is read was written to that key, by an operation that began before the read ended"
+            }
+            Guarantee::Monotonic(_) => {
+                "at one server, between two restarts, a key never goes back to an older revision"
+            }
+            Guarantee::NewestWins { .. } => {
+                "of the acknowledged writes of a key, the newest is the final value at every server"
+            }
+            Guarantee::ReadYourWrites { .. } => {
+                "while no fault is active, a read at any server sees the writes that were acknowledged a bounded time before it"
+            }
+            Guarantee::SessionOrder { .. } => {
+                "a client reads only accepted values, and nothing older than it has read before"
+            }
+            Guarantee::Expires(_) => "an expired value is not read any more",
+            Guarantee::Limited { .. } => {
+                "admitted operations stay within the rate, plus those that servers can admit before they hear of each other"
+            }
+            Guarantee::NoNeedlessRefusals { .. } => {
+                "a rate limiter admits every operation whose key is below the limit"
+            }
+            Guarantee::SessionAffinity { .. } => "a session that is in use keeps its server",
+            Guarantee::Registry { .. } => {
+                "a lookup shows only registered values, and after a bounded time the newest ones and none of dead clients"
+            }
+            Guarantee::ExactlyOnce(_) => {
+                "each appended value is in the log at most once and in the order of its client, and all readers see the same log"
+            }
+            Guarantee::BoundedLoss { .. } => {
+                "acknowledged values stay in the log, except recent ones in a failover, whose clients are told"
+            }
+            Guarantee::Fresh { .. } => {
+                "caches and the copies of clients lag behind the log for a bounded time"
+            }
+            Guarantee::Presence { .. } => {
+                "the list of connected clients has each of them once, and after a bounded time no dead one"
+            }
+            Guarantee::UniqueIds(_) => "no id is issued twice, and those of one generator grow",
+            Guarantee::Available { .. } => {
+                "while no fault is active, every operation is answered within a bound"
+            }
+            Guarantee::Prompt { .. } => {
+                "while no fault is active, half of the operations take no longer than their messages and flushes need"
+            }
+        }
+    }
 }

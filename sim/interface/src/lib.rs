@@ -32,8 +32,8 @@ pub use injected_bug::{Bug, InjectedBug};
 pub use invariant::{Cluster, DiskView, InvariantViolation, Invariants, Violation};
 pub use lossy_queue::{LossyQueue, Queue};
 pub use mode::{
-    Action, AnswerTimeout, FaultModel, GeneratedId, Guarantee, IdView, LimitCall, LimitView,
-    LogCall, LogOp, LogView, Mode, NodeClass, OpArgs, OpKind, Operation, PresenceCall,
+    Action, AnswerTimeout, Conditions, FaultModel, GeneratedId, Guarantee, IdView, LimitCall,
+    LimitView, LogCall, LogOp, LogView, Mode, NodeClass, OpArgs, OpKind, Operation, PresenceCall,
     PresenceView, ReadFrom, RegistryCall, RegistryView, View,
 };
 pub use outbox::{Effect, Outbox};

@@ -161,6 +161,15 @@ pub trait Mode: Protocol {
         Vec::new()
     }
 
+    /// Options that do not fit the rest of a scenario, such as one that names a server which does not exist: each key, with the
+    /// cause and what would be right. The scenario runs with a warning, unless it expects a violation. Default none.
+    fn option_warnings(
+        _config: &Config<Self>,
+        _conditions: &Conditions,
+    ) -> Vec<(&'static str, String)> {
+        Vec::new()
+    }
+
     /// Whether these servers can make progress while all others stay down for good, given the present state. Default: all
     /// servers are needed.
     fn can_make_progress(
@@ -246,6 +255,20 @@ impl NodeClass {
         let letter = self.letter;
         (1..=number).map(move |number| NodeId::new(letter, number))
     }
+}
+
+/// Workload and network of a scenario, for [`Mode::option_warnings`].
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[non_exhaustive]
+pub struct Conditions {
+    /// Names of the operations that the workload, its phases or the steps ask for.
+    pub operations: Vec<&'static str>,
+    /// Size of a value in bytes.
+    pub value_bytes: u32,
+    /// Shortest round trip between a client and a server.
+    pub client_round_trip: Span,
+    /// Window of a stream in bytes.
+    pub stream_window: u32,
 }
 
 /// Timeout within which other servers have to answer.

@@ -224,7 +224,7 @@ impl FromStr for Span {
             let (number, behind) = (rest[..split].trim(), &rest[split..]);
             let end = behind.find(|c: char| !c.is_alphabetic());
             let (unit, next) = behind.split_at(end.unwrap_or(behind.len()));
-            if unit.is_empty() && !number.is_empty() {
+            if unit.is_empty() && scaled(number, 1).is_some() {
                 return Err(BadSpan(format!(
                     "`{text}` has no unit: write `{text}ms` or `{text}s`"
                 )));
@@ -451,6 +451,16 @@ mod tests {
         ] {
             assert_eq!(text.parse(), Ok(Span(nanos)), "{text}");
         }
+    }
+
+    #[test]
+    fn unit_is_suggested_only_for_a_number() {
+        let suggests = |text: &str| {
+            text.parse::<Span>()
+                .is_err_and(|error| error.0.contains("has no unit"))
+        };
+        assert!(suggests("5") && suggests("1.5"));
+        assert!(!suggests("00:00:10") && !suggests("2020-01-01"));
     }
 
     #[test]

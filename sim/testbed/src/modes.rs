@@ -180,7 +180,10 @@ fn describe(mode: &ModeInfo) -> Vec<(&'static str, Vec<String>)> {
         ),
         ("queues", words(mode.queues)),
         ("events", kind_docs::describe(mode.events, mode.event_docs)),
-        ("guarantees", checkers(&contract.guarantees)),
+        (
+            "guarantees",
+            contract.guarantees.into_iter().map(explained).collect(),
+        ),
         (
             "invariants",
             kind_docs::describe_by_table(mode.invariants, mode.invariant_docs),
@@ -210,13 +213,6 @@ fn injected_bugs(mode: &ModeInfo) -> Vec<String> {
 /// Default configuration of a mode.
 pub fn usual<M: Mode>() -> Config<M> {
     default_config(USUAL_SERVERS)
-}
-
-/// Checkers of a mode's guarantees, each once.
-fn checkers(promises: &[&'static str]) -> Vec<String> {
-    let is_first = |(place, name): &(usize, &&str)| !promises[..*place].contains(name);
-    let names = promises.iter().enumerate().filter(is_first);
-    names.map(|(_, name)| (*name).to_owned()).collect()
 }
 
 /// Faults that a mode survives with its default options.

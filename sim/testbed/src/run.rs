@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use netsplit::{Guarantee, Kinds, Mode, NodeId, OpKind, Span, Time, Violation};
 
 pub use self::measure::{Measured, measure};
-pub use self::summary::{Summary, per_mille, percentile, served_per_second};
+pub use self::summary::{CONSEQUENCES, Summary, per_mille, percentile, served_per_second};
 use crate::check::fault_log::FaultLog;
 use crate::check::outage::Outages;
 use crate::check::unchecked::{Requirement, unchecked_bounds};

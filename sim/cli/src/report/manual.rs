@@ -6,6 +6,7 @@ use std::fmt::Write as _;
 
 use netsplit_format::option_docs;
 use netsplit_testbed::modes::AnyMode;
+use netsplit_testbed::run::CONSEQUENCES;
 use netsplit_testbed::scenario::Machine;
 use netsplit_testbed::scenario::schema_docs::{Fault, Key, SchemaDocs};
 use netsplit_testbed::world::WORLD_GUARANTEES;
@@ -27,6 +28,7 @@ pub fn render(modes: &[&dyn AnyMode]) -> String {
         ("{{step}}", table(&form, &form.keys(form.named("Step")))),
         ("{{load}}", table(&form, &form.keys(form.named("Load")))),
         ("{{world}}", code(&WORLD_GUARANTEES)),
+        ("{{consequences}}", code(&CONSEQUENCES)),
         ("{{modes}}", table_of_modes(modes)),
     ];
     let text = PROSE.to_owned();

@@ -12,7 +12,7 @@ use crate::scenario::ScenarioError;
 use crate::service::StaleAnswer;
 
 /// Guarantees that are usually violated together with another one. A scenario that expects a violation need not name them.
-const CONSEQUENCES: [&str; 5] = [
+pub const CONSEQUENCES: [&str; 5] = [
     "available",
     "clients_stay_at_live_servers",
     "no_needless_refusals",

@@ -3,13 +3,16 @@
 
 use std::ops::Range;
 
-use netsplit::{AnswerTimeout, NodeId, Span, SpanRange};
+use netsplit::{AnswerTimeout, Conditions, NodeId, Span, SpanRange};
 use netsplit_format::fault_file::FaultFile;
 use netsplit_format::file::NetworkFile;
+use netsplit_format::options;
 use toml::Spanned;
 
-use super::validator::Validator;
-use crate::world::fault::{DnsFault, Fault, FaultSpec};
+use super::mode_info::ModeInfo;
+use super::validator::{FaultLimits, Validator};
+use super::{ScenarioError, Setup};
+use crate::world::fault::{ClockFault, DnsFault, Fault, FaultSpec};
 use crate::world::network::NetworkSetup;
 use crate::world::target::{Group, Target};
 
@@ -24,11 +27,86 @@ pub fn cut_to_phase(lasts: SpanRange, at: SpanRange, length: Span) -> SpanRange 
     }
 }
 
+/// Workload and network of a scenario, as its mode sees them.
+pub(super) fn conditions(setup: &Setup, mode: &ModeInfo) -> Conditions {
+    let workload = &setup.workload;
+    let is_used = |index: usize| {
+        let of_phases = workload.phases.iter().flat_map(|phase| &phase.mix);
+        let is_step = |fault: &FaultSpec| matches!(&fault.kind, Fault::Step { action, .. } if action.operation.0 == index);
+        of_phases.chain([&workload.mix]).any(|mix| mix[index] > 0)
+            || setup.faults.iter().any(is_step)
+    };
+    let used = (0..mode.operations.len()).filter(|index| is_used(*index));
+    let mut conditions = Conditions::default();
+    conditions.operations = used.map(|index| mode.operations[index].name).collect();
+    conditions.value_bytes = workload.value_bytes;
+    // Clients can be in zones too.
+    let between = setup
+        .network
+        .between
+        .iter()
+        .map(|(.., latency)| latency.min());
+    conditions.client_round_trip = between.fold(setup.network.client_latency.min(), Span::min) * 2;
+    conditions.stream_window = setup.network.window;
+    conditions
+}
+
+/// Adds the warnings of a mode for its options, unless the scenario expects a violation.
+pub(super) fn warn_of_options(
+    setup: &mut Setup,
+    table: Option<&options::Table<'_>>,
+    warnings: Vec<(&str, String)>,
+) {
+    if !setup.expect.violated.is_empty() {
+        return;
+    }
+    for (option, help) in warnings {
+        let place = table.map(|table| table.place_of(option));
+        let message = format!("the option `{option}` does not fit this scenario");
+        let warning = ScenarioError::new(&setup.source, place, message);
+        setup.warnings.push(warning.help(help));
+    }
+}
+
 impl Validator<'_> {
+    /// Warns of wall clocks that get further apart than the mode survives.
+    pub(super) fn check_clocks_apart(&self, place: Range<usize>, apart: Span) {
+        if let Some(most) = self
+            .within
+            .fault_model
+            .clocks_apart
+            .filter(|most| apart > *most)
+        {
+            let message = format!(
+                "wall clocks can be {apart} apart, and {} survives up to {most}",
+                self.mode.name
+            );
+            let help = "a violation is then no bug: stay within that, or name it under [expect]: violated = \"...\"";
+            self.warn(self.at(place, message).help(help));
+        }
+    }
+
+    /// Warns of a server's clock that stands still for too long, unless the offsets alone get that warning.
+    fn check_freeze(&self, place: Range<usize>, on: &Group, lasts: Span) {
+        let FaultLimits {
+            apart, fault_model, ..
+        } = self.within;
+        if fault_model.clocks_apart >= Some(apart) && !has_only_clients(on) {
+            self.check_clocks_apart(place, apart + lasts);
+        }
+    }
+
     /// Warns of a duration that even a fault with the earliest start cannot reach.
     pub(super) fn check_duration(&self, at: SpanRange, lasts: &Spanned<SpanRange>, fault: &Fault) {
         let (place, lasts) = (lasts.span(), *lasts.get_ref());
         let length = self.within.length;
+        if let Fault::Clock {
+            on,
+            fault: ClockFault::Freeze,
+        } = fault
+        {
+            self.check_freeze(place.clone(), on, lasts.max.min(length - at.min));
+        }
         let fits = cut_to_phase(lasts, at, length);
         if fits != lasts {
             let message = format!(
@@ -148,12 +226,7 @@ impl Validator<'_> {
         place: Range<usize>,
         sides: impl IntoIterator<Item = &'t Group>,
     ) {
-        let is_client = |target: &Target| match target {
-            Target::Clients => true,
-            Target::Node(node) => node.is_client(),
-            _ => false,
-        };
-        if sides.into_iter().all(|side| side.iter().all(is_client)) {
+        if sides.into_iter().all(has_only_clients) {
             let message = "clients have no links to each other, so the fault has no effect";
             self.warn(self.at(place, message).help("name a server on one side"));
         }
@@ -197,6 +270,14 @@ impl Validator<'_> {
             ));
         }
     }
+}
+
+fn has_only_clients(group: &Group) -> bool {
+    group.iter().all(|target| match target {
+        Target::Clients => true,
+        Target::Node(node) => node.is_client(),
+        _ => false,
+    })
 }
 
 /// Whether a fault can change the list of servers while the name service is stale.

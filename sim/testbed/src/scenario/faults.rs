@@ -172,8 +172,12 @@ impl Validator<'_> {
             if let Some(most) = promised.filter(|most| apart > *most) {
                 let what = format!("wall clocks with a difference of {apart}");
                 let problem = self.beyond_fault_model(step.by.span(), &what);
+                let offsets = match self.within.apart {
+                    Span::ZERO => String::new(),
+                    apart => format!(", and `offset` under [clock] takes {apart} of that"),
+                };
                 return Err(problem.help(format!(
-                    "up to {most}, their offsets included; or name under [expect] what it violates: violated = \"...\""
+                    "up to {most}{offsets}; or name under [expect] what it violates: violated = \"...\""
                 )));
             }
             let skew = ClockFault::Step(by);

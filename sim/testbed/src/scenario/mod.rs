@@ -95,7 +95,7 @@ pub struct Setup {
 /// Result that a scenario expects over its seeds.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Expect {
-    /// Guarantees and invariants that must be violated, each at least once, and no others. Empty: all hold.
+    /// Guarantees and invariants that must be violated, each at least once. Empty: all hold.
     pub violated: Vec<&'static str>,
     /// Kinds of events, by index, that must occur at least once.
     pub sometimes: Vec<usize>,
@@ -116,12 +116,14 @@ impl<M: Mode> Scenario<M> {
     /// The first error, with its position in the file and what would be right.
     pub fn read(source: &Source) -> Result<Scenario<M>, ScenarioError> {
         let mode = ModeInfo::of::<M>();
-        let (checks, file, options) = Validator::begin(source, &mode)?;
+        let (checks, file, mut options) = Validator::begin(source, &mode)?;
         let config = Config {
             servers: checks.servers.clone(),
-            options: options::read::<M>(options)?,
+            options: options::read::<M>(options.as_mut())?,
         };
-        let (setup, bug) = checks.finish(file, Contract::of(&config))?;
+        let (mut setup, bug) = checks.finish(file, Contract::of(&config))?;
+        let warnings = M::option_warnings(&config, &effect::conditions(&setup, &mode));
+        effect::warn_of_options(&mut setup, options.as_ref(), warnings);
         Ok(Scenario {
             setup,
             config: Arc::new(config),

@@ -2,8 +2,8 @@
 
 use netsplit::generator::{BandwidthLimit, Theme};
 use netsplit::{
-    Action, AnswerTimeout, Config, FaultModel, GeneratorConfig, Guarantee, Invariants, Kinds, Mode,
-    NodeClass, NodeId, OpKind, RealBug, Span,
+    Action, AnswerTimeout, Config, FaultModel, GeneratorConfig, Invariants, Kinds, Mode, NodeClass,
+    NodeId, OpKind, RealBug, Span,
 };
 use serde_json::Value;
 
@@ -49,6 +49,8 @@ pub(crate) struct ModeInfo {
     pub(crate) bandwidth_limits: &'static [BandwidthLimit],
     /// Default options.
     pub(crate) options: fn() -> Value,
+    /// Whether the type of the options accepts lines of TOML.
+    pub(crate) is_well_typed: fn(&str) -> bool,
     pub(crate) option_docs: &'static str,
     pub(crate) message_docs: &'static [&'static str],
     pub(crate) event_docs: &'static [&'static str],
@@ -92,8 +94,8 @@ pub struct Contract {
     pub fault_model: FaultModel,
     /// Servers that must keep their disks.
     pub needed_disks: Vec<NodeId>,
-    /// Names of its guarantees.
-    pub guarantees: Vec<&'static str>,
+    /// Names and descriptions of its guarantees.
+    pub guarantees: Vec<(&'static str, &'static str)>,
     /// Time without faults that checkers need which wait until no server has a fault.
     pub fault_free_time: Span,
     /// Recovery timeout.
@@ -110,9 +112,9 @@ impl Contract {
         // A mode can give one guarantee to clients and another time to operators.
         let mut guarantees = Vec::new();
         let promises = M::promises(config);
-        for name in promises.iter().map(Guarantee::name) {
-            if !guarantees.contains(&name) {
-                guarantees.push(name);
+        for described in promises.iter().map(|one| (one.name(), one.about())) {
+            if !guarantees.contains(&described) {
+                guarantees.push(described);
             }
         }
         Contract {
@@ -160,6 +162,7 @@ impl ModeInfo {
             themes: M::THEMES,
             bandwidth_limits: M::BANDWIDTH_LIMITS,
             options: || serde_json::to_value(M::Options::default()).unwrap_or_default(),
+            is_well_typed: netsplit_format::options::is_well_typed::<M>,
             option_docs: M::OPTION_DOCS,
             message_docs: M::MESSAGE_DOCS,
             event_docs: M::EVENT_DOCS,
@@ -170,7 +173,8 @@ impl ModeInfo {
 
     /// Names of everything that can be violated: guarantees, invariants, and the world's own guarantees.
     pub(crate) fn violable(&self, contract: &Contract) -> Vec<&'static str> {
-        [&contract.guarantees, self.invariants, &WORLD_GUARANTEES].concat()
+        let guarantees: Vec<&str> = contract.guarantees.iter().map(|(name, _)| *name).collect();
+        [&guarantees, self.invariants, &WORLD_GUARANTEES].concat()
     }
 }
 

@@ -333,8 +333,14 @@ impl Validator<'_> {
                 )));
             }
         }
+        if let Some(offset) = &file.offset {
+            self.check_clocks_apart(offset.span(), self.within.apart);
+        }
         Ok(ClockSetup {
-            offset: file.offset.unwrap_or_default(),
+            offset: file
+                .offset
+                .as_ref()
+                .map_or(Span::ZERO, |offset| *offset.get_ref()),
             drift_ppm,
         })
     }

@@ -2,7 +2,8 @@
 
 use netsplit::{NodeClass, SpanRange};
 use netsplit_format::option_docs;
-use netsplit_format::schema::RANGE;
+use netsplit_format::schema::{LENGTH, RANGE};
+use netsplit_format::source::key;
 use serde_json::{Map, Value, json};
 
 use super::mode_info::{ModeInfo, USUAL_SERVERS};
@@ -21,7 +22,7 @@ pub(crate) fn of_mode(mode: &ModeInfo) -> Map<String, Value> {
     });
     let mix: Map<String, Value> = mix.collect();
     let contract = (mode.contract)(USUAL_SERVERS);
-    let mut options = option(&(mode.options)());
+    let mut options = option(mode, &[], &(mode.options)());
     option_docs::describe(&mut options, mode.option_docs);
     let words = [
         ("Nodes", numbers(mode.servers)),
@@ -61,23 +62,27 @@ fn numbers(classes: &[NodeClass]) -> Value {
     }
 }
 
-/// Schema of an option, derived from its default.
-fn option(default: &Value) -> Value {
+/// Schema of the option at a path of keys, derived from its default.
+fn option(mode: &ModeInfo, path: &[&str], default: &Value) -> Value {
     let mut schema = match default {
         Value::Null => return json!({}),
         Value::Bool(_) => json!({ "type": "boolean" }),
         Value::Number(number) if number.is_f64() => json!({ "type": "number" }),
         Value::Number(_) => json!({ "type": "integer" }),
-        // A range of one length is written as a length.
         Value::String(text) if text.parse::<SpanRange>().is_ok() => {
-            json!({ "type": "string", "pattern": RANGE })
+            // A range of one length is written as a length, so the default does not show the type.
+            let name: Vec<_> = path.iter().map(|name| key(name)).collect();
+            let accepts = |value| (mode.is_well_typed)(&format!("{} = '{value}'", name.join(".")));
+            let is_length = accepts("1s") && !accepts("1s..2s");
+            json!({ "type": "string", "pattern": if is_length { LENGTH } else { RANGE } })
         }
         Value::String(_) => json!({ "type": "string" }),
         Value::Array(_) => json!({ "type": "array" }),
         Value::Object(table) => {
-            let keys = table
-                .iter()
-                .map(|(key, default)| (key.clone(), option(default)));
+            let keys = table.iter().map(|(name, default)| {
+                let path = [path, &[name.as_str()]].concat();
+                (name.clone(), option(mode, &path, default))
+            });
             let keys: Map<String, Value> = keys.collect();
             return json!({ "type": "object", "properties": keys, "additionalProperties": false });
         }

@@ -80,7 +80,10 @@ impl Validator<'_> {
             } else if key.is_none() {
                 return refuse(
                     format!("`{word}` is no key, and servers cannot be named for `{name}`"),
-                    format!("write \"{name}\" or \"{name} k0\""),
+                    format!(
+                        "write \"{name}\" or \"{name} k0\": {}",
+                        self.mode.operations[operation].about
+                    ),
                 );
             } else if action.key.is_some() {
                 return refuse(

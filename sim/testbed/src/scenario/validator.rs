@@ -127,7 +127,11 @@ impl<'a> Validator<'a> {
             },
             length,
             uses_dns: contract.uses_dns,
-            apart: file.clock.offset.unwrap_or_default() * 2,
+            apart: file
+                .clock
+                .offset
+                .as_ref()
+                .map_or(Span::ZERO, |offset| *offset.get_ref() * 2),
         };
         let stale_answers = Validator::stale_answers(&file.fault);
         let faults = file.fault.into_iter().map(|fault| self.fault(fault));

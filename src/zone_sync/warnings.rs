@@ -1,0 +1,80 @@
+//! Options that do not fit the cluster, the network or the workload of a scenario.
+
+use netsplit::kv::Value;
+use netsplit::{Conditions, Config};
+
+use super::ZoneSync;
+use super::frame::{FrameKind, Header};
+use super::module::Module;
+use super::options::{MIN_BUFFER_SIZE, Options};
+use super::record::{Content, Record};
+
+/// Key of an option, with the cause and what would be right.
+type Warning = (&'static str, String);
+
+pub(super) fn of_options(config: &Config<ZoneSync>, conditions: &Conditions) -> Vec<Warning> {
+    let options = &config.options;
+    let overrides = [
+        ("keyval.overrides.on", &options.keyval.overrides),
+        ("sticky.overrides.on", &options.sticky.overrides),
+        ("limit.overrides.on", &options.limit.overrides),
+    ];
+    let unknown = overrides.into_iter().filter_map(|(option, overrides)| {
+        let node = overrides
+            .on
+            .iter()
+            .find(|node| !config.servers.contains(node))?;
+        let last = config.servers.len();
+        Some((
+            option,
+            format!("{node} is no server: write names from n1 to n{last}"),
+        ))
+    });
+    let others = [
+        large_records(options, conditions),
+        early_resends(options, conditions),
+    ];
+    unknown.chain(others.into_iter().flatten()).collect()
+}
+
+/// Warns of values that fit into no frame.
+fn large_records(options: &Options, conditions: &Conditions) -> Option<Warning> {
+    let header_size = |operation: &&str| {
+        let module = match *operation {
+            "put" | "brief" => Module::Keyval,
+            "visit" => Module::Sticky,
+            _ => return None,
+        };
+        let zone = module.zone();
+        Some(
+            Header {
+                zone,
+                ..Header::without_zone(FrameKind::Live)
+            }
+            .size(),
+        )
+    };
+    let header = conditions.operations.iter().filter_map(header_size).max()?;
+    let bytes = conditions.value_bytes;
+    let needed = header + Record::FIXED + Content::Value(Value { name: 0, bytes }).payload_size();
+    let by_window = (conditions.stream_window as usize / 2).max(MIN_BUFFER_SIZE);
+    let remedy = match (needed > options.buffer_size, needed > by_window) {
+        (false, false) => return None,
+        (true, false) => format!("raise it to {needed}"),
+        (_, true) => {
+            format!("it must be {needed} or more, and `window` under [network] twice that")
+        }
+    };
+    let help =
+        format!("a value of {bytes} bytes fits into no frame, and is never replicated: {remedy}");
+    Some(("buffer_size", help))
+}
+
+/// Warns of a timeout that ends before any response can arrive.
+fn early_resends(options: &Options, conditions: &Conditions) -> Option<Warning> {
+    let round_trip = conditions.client_round_trip;
+    let help = format!(
+        "a round trip of a client takes {round_trip} or more, so every request is resent, and no delete or visit has a known outcome: raise it"
+    );
+    (round_trip >= options.request_timeout.max).then_some(("request_timeout", help))
+}
