@@ -48,8 +48,8 @@ impl Lease {
     /// Wait for a renewal: twice the usual delay, since a controller's first renewal takes five round trips, and later ones three.
     /// A single long delay does not count. It may be that of a paused controller, and the next ones may be down.
     ///
-    /// Half of the lease is left for another controller, unless grants take longer. Each request would then go to another
-    /// controller and be its first, and no grant would ever be the awaited one.
+    /// Half of the lease is left for another controller, unless grants usually take longer. With a shorter wait each request
+    /// would go to another controller and be its first, and no grant would ever be the awaited one.
     fn timeout(&self, duration: Span) -> Span {
         let usual = self.delays.into_iter().flatten().min().unwrap_or_default();
         let longest = (usual + usual / 4).clamp(duration / 2, duration);

@@ -152,6 +152,25 @@ impl Invariants<Raft> for ServerInvariants {
 }
 
 impl ServerHistory {
+    /// Checks the length of the log after a commit, or behind a new snapshot that ends at `covered`.
+    #[inline]
+    fn check_compaction(
+        &mut self,
+        node: NodeId,
+        server: &Server,
+        covered: Index,
+        was_leader: bool,
+        found: &mut Vec<InvariantViolation>,
+    ) {
+        if (server.commit, covered) == (self.commit, self.snapshot) {
+            return;
+        }
+        if was_leader || self.is_leader {
+            self.snapshot_as_leader = self.snapshot_as_leader.max(covered);
+        }
+        check_log_bounds(node, server, self.snapshot_as_leader, found);
+    }
+
     /// Checks the return of a server that has lost its disk, when it takes part again and when it is a voter again.
     #[inline]
     fn check_return(
@@ -241,12 +260,7 @@ impl ServerInvariants {
         }
         let snapshot = server.durable.snapshot.as_ref();
         let covered = snapshot.map_or(Index(0), |snapshot| snapshot.last.index);
-        if (server.commit, covered) != (history.commit, history.snapshot) {
-            if was_leader || history.is_leader {
-                history.snapshot_as_leader = history.snapshot_as_leader.max(covered);
-            }
-            check_log_bounds(node, server, history.snapshot_as_leader, found);
-        }
+        history.check_compaction(node, server, covered, was_leader, found);
         if server.commit != history.commit {
             history.commit = server.commit;
             applied.check_commit(group, node, server, found);

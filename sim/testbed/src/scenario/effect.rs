@@ -32,7 +32,10 @@ pub(super) fn conditions(setup: &Setup, mode: &ModeInfo) -> Conditions {
     let workload = &setup.workload;
     let is_used = |index: usize| {
         let of_phases = workload.phases.iter().flat_map(|phase| &phase.mix);
-        let is_step = |fault: &FaultSpec| matches!(&fault.kind, Fault::Step { action, .. } if action.operation.0 == index);
+        let is_step = |fault: &FaultSpec| match &fault.kind {
+            Fault::Step { action, .. } => action.operation.0 == index,
+            _ => false,
+        };
         of_phases.chain([&workload.mix]).any(|mix| mix[index] > 0)
             || setup.faults.iter().any(is_step)
     };
