@@ -127,8 +127,8 @@ pub enum Message {
         /// Data of the shards, if the cluster has frozen them.
         items: Arc<[SnapshotItem]>,
     },
-    /// Leader of a cluster to admin: response to a probe that needs large data. The data sent before the probe has arrived, or is lost. Its kind is
-    /// that of `Migrated`.
+    /// Leader of a cluster to admin: response to a probe that needs large data.
+    /// The data sent before the probe has arrived, or is lost. Its kind is that of `Migrated`.
     MigrationProbed(TransferId),
     /// Admin to admin: message of the directory's register.
     Directory(register::Message<Directory>),

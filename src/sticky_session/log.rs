@@ -87,7 +87,7 @@ impl Log {
         self.keep_last(KEPT_ENTRIES);
     }
 
-    /// Returns whether a snapshot should replace the entries on disk, if it takes at least so many of them.
+    /// Returns whether a snapshot should replace the entries on disk, of which there must be at least `entries`.
     ///
     /// Posts are never deleted. Snapshots at a fixed interval would write all of them again and again, and stall the disk for
     /// longer each time. So a large snapshot must free as much as it writes.

@@ -243,7 +243,7 @@ impl Mode for StickySession {
             flushes: 1,
             at_the_door: 4,
         },
-        // With the largest values the replica is in sync only then.
+        // With values of 64 KiB the replica needs almost 8 s to get in sync.
         warm_up: 10,
         ..BenchProfile::DEFAULT
     };

@@ -92,7 +92,7 @@ impl Database {
         if is_idle && from.letter() != SERVER {
             self.repeat_backup_request(from, out);
             self.send_backup(&[], out);
-            // If the replica seems to lack the last backlog, its report may only be late. It is resent only at the next request.
+            // If the replica seems to lack the last backlog, its report may only be late. So a resend waits for its next request.
             if from == self.peer
                 && std::mem::take(&mut self.transfers.is_backlog_due)
                 && let Some(master) = &self.master

@@ -74,7 +74,7 @@ pub(super) struct ServerHistory {
     awaits_removal: bool,
     /// The last entry that its snapshot covers.
     snapshot: Index,
-    /// The same for the last snapshot that it had as a leader, in any incarnation.
+    /// The last entry that any snapshot covered while it was the leader, in any incarnation.
     snapshot_as_leader: Index,
     disk: DiskHistory,
     pub(super) leader: LeaderHistory,
