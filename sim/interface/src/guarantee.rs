@@ -15,13 +15,15 @@ pub enum Guarantee<P: Protocol> {
     /// Each key is a linearizable register.
     Linearizable(View<P>),
     /// Each object is linearizable: a queue, a lock, or any other data type that a model describes.
+    #[doc(alias = "sequential_model")]
     Sequential(SequentialChecker<P>),
     /// Acknowledged writes are there at the end.
     ///
     /// The first read operation of the mode reads every key at the end, so the view must translate it. The guarantee is not for
     /// values that expire.
     Durable(View<P>),
-    /// Every value that is read was written to that key by an operation that began before the read ended.
+    /// No phantom reads: every value that is read was written to that key by an operation that began before the read ended.
+    #[doc(alias = "no_phantom_reads")]
     Genuine(View<P>),
     /// At one server, in one incarnation, reads and acknowledgements of a key never go back to an older revision.
     ///
@@ -31,6 +33,7 @@ pub enum Guarantee<P: Protocol> {
     ///
     /// The checker needs revisions and [`kv::KvCall::server`], and compares revisions only. The first read operation of the mode
     /// reads every key at the end, so the view must translate it.
+    #[doc(alias = "last_write_wins")]
     NewestWins {
         /// View of an operation.
         view: View<P>,
@@ -54,6 +57,7 @@ pub enum Guarantee<P: Protocol> {
     /// Session guarantees: within a session nothing older is read than before, every value read was accepted, linearizable
     /// operations are never older than earlier reads, and a revision has one value. A session is one incarnation of a
     /// client. Every response names the revision of its key.
+    #[doc(alias = "session_guarantees")]
     SessionOrder {
         /// View of any operation, stale reads included.
         view: View<P>,
@@ -63,9 +67,11 @@ pub enum Guarantee<P: Protocol> {
     /// Time to live: an expired value is not read any more.
     ///
     /// Only writes whose view sets [`kv::KvCall::life`] are checked. A compare-and-swap that returns the value renews it.
+    #[doc(alias = "ttl")]
     Expires(View<P>),
     /// Rate limit: operations admitted for a key stay within the rate, plus what servers can admit before they hear of each
     /// other.
+    #[doc(alias = "rate_limit")]
     Limited {
         /// View of an operation.
         view: LimitView<P>,
@@ -113,6 +119,7 @@ pub enum Guarantee<P: Protocol> {
     /// Service registry: a lookup shows the values that clients have registered under the key: none that was not registered,
     /// none older than before, the newest after `lag`, and none of a dead client after `gone`. While no fault is active, a value
     /// that has vanished does not come back.
+    #[doc(alias = "service_registry")]
     Registry {
         /// View of an operation.
         view: RegistryView<P>,
@@ -143,6 +150,7 @@ pub enum Guarantee<P: Protocol> {
         recovery: Span,
     },
     /// Bounded staleness of a log's copies.
+    #[doc(alias = "bounded_staleness")]
     Fresh {
         /// View of an operation.
         view: LogView<P>,

@@ -18,6 +18,7 @@ pub enum Effect<P: Protocol> {
         /// Message.
         message: P::Message,
         /// Whether it leaves without waiting for flushes, since it depends on nothing in the cache.
+        #[doc(alias = "past_flush")]
         pass: bool,
     },
     /// Outward: opens a stream; [`crate::Input::Opened`] or [`crate::Input::Closed`] follows, if anything comes back.
@@ -29,6 +30,7 @@ pub enum Effect<P: Protocol> {
         /// Message; at most as many bytes as there is credit.
         message: P::Message,
         /// Whether it leaves without waiting for flushes, since it depends on nothing in the cache.
+        #[doc(alias = "past_flush")]
         pass: bool,
     },
     /// Outward: closes a stream. Messages pushed before still arrive; this end receives nothing more from this step on.

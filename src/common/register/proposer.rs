@@ -415,7 +415,7 @@ impl<V: Clone + Eq> Register<V> {
             }
         };
         // `prepare` may pass a flush, as it did the first time. `accept` may not: the own promise may not be on disk yet.
-        let pass = matches!(proposal.phase, Phase::Preparing { .. });
+        let past_flush = matches!(proposal.phase, Phase::Preparing { .. });
         self.proposer.proposal = Some(proposal);
         actions.push(Action::Note(ProposerEvent::Resends(ballot)));
         let silent = |id: &&NodeId| !replied.contains(id);
@@ -423,7 +423,7 @@ impl<V: Clone + Eq> Register<V> {
             actions.push(Action::Send {
                 to: *to,
                 message: message.clone(),
-                pass,
+                pass: past_flush,
             });
         }
         self.arm(self.patience(attempts), actions);
@@ -449,12 +449,12 @@ impl<V: Clone + Eq> Register<V> {
         true
     }
 
-    fn broadcast(&self, message: &Message<V>, pass: bool, actions: &mut Vec<Action<V>>) {
+    fn broadcast(&self, message: &Message<V>, past_flush: bool, actions: &mut Vec<Action<V>>) {
         let others = self.members.iter().filter(|id| **id != self.me);
         actions.extend(others.map(|to| Action::Send {
             to: *to,
             message: message.clone(),
-            pass,
+            pass: past_flush,
         }));
     }
 

@@ -68,8 +68,8 @@ impl Testbed<'_> {
             let is_cut = runs.len() < scenario.seeds().count();
             cut += usize::from(is_cut);
             // An expected violation has been looked for until it was found.
-            let whole = !is_cut || !scenario.violated().is_empty();
-            rows.push((&**scenario, Summary::of(&**scenario, &runs, whole)));
+            let is_complete = !is_cut || !scenario.violated().is_empty();
+            rows.push((&**scenario, Summary::of(&**scenario, &runs, is_complete)));
         }
         self.tell(&rows, Backend::Default);
         if cut > 0 {
@@ -217,7 +217,7 @@ impl Testbed<'_> {
         &self,
         scenarios: &'a [Box<dyn Runnable>],
         jobs: &[explore::Job],
-        whole: bool,
+        is_complete: bool,
         backend: Backend,
         threads: usize,
     ) -> (Vec<(&'a dyn Runnable, Summary)>, Vec<Run>) {
@@ -229,9 +229,9 @@ impl Testbed<'_> {
         let bar = progress(jobs.len() as u64);
         bar.suspend(|| print(&(form.head() + "\n")));
         let (mut rows, mut runs, mut first) = (Vec::new(), Vec::new(), 0);
-        let mut finish = |runs: &[Run], from: usize, whole| {
+        let mut finish = |runs: &[Run], from: usize, is_complete| {
             let scenario = &*scenarios[jobs[from].0];
-            let summary = Summary::of(scenario, runs, whole);
+            let summary = Summary::of(scenario, runs, is_complete);
             bar.suspend(|| print(&(form.row(scenario, &summary) + "\n")));
             rows.push((scenario, summary));
         };
@@ -245,7 +245,7 @@ impl Testbed<'_> {
             runs.push(run);
             let (last, next) = (jobs[runs.len() - 1], jobs.get(runs.len()));
             if next.is_none_or(|next| next.0 != last.0) {
-                finish(&runs[first..], first, whole);
+                finish(&runs[first..], first, is_complete);
                 first = runs.len();
             }
             match interrupt::asked() {

@@ -26,6 +26,7 @@ pub struct Summary {
     /// Worst verdict, compared with what the scenario expects.
     pub verdict: Verdict,
     /// Whether the file expects violations and all of them occurred, over its own seeds.
+    #[doc(alias = "expected_failure")]
     pub convicted: bool,
     /// Expectations that were not met, and parts of the scenario that test less than they say.
     pub why: Vec<String>,
@@ -56,6 +57,7 @@ pub struct Summary {
     /// Real time that all runs took.
     pub took: Duration,
     /// First seed with an expected violation.
+    #[doc(alias = "first_expected_failure")]
     pub first_convicted: Option<u64>,
     /// Seed whose failovers took the most acknowledged writes, if the runs measured it.
     pub lost: Option<(u64, LostAppends)>,
@@ -76,11 +78,11 @@ fn bounds_that_no_run_checked(runs: &[Run]) -> Vec<(&'static str, Requirement)> 
 }
 
 impl Summary {
-    /// Sums up runs. `whole` says that they are all seeds of the file: then expectations over all seeds are checked too.
-    pub fn of(scenario: &dyn Runnable, runs: &[Run], whole: bool) -> Summary {
+    /// Sums up runs. If they are complete, with all seeds of the file, the expectations over all seeds are checked too.
+    pub fn of(scenario: &dyn Runnable, runs: &[Run], is_complete: bool) -> Summary {
         let mut summary = Summary {
             verdict: Verdict::Holds,
-            convicted: whole && !scenario.violated().is_empty(),
+            convicted: is_complete && !scenario.violated().is_empty(),
             why: scenario
                 .warnings()
                 .iter()
@@ -124,7 +126,8 @@ impl Summary {
             let is_expected = |name| {
                 expected.contains(&name) || !expected.is_empty() && CONSEQUENCES.contains(&name)
             };
-            let unexpected = |violation: &&Violation| !(whole && is_expected(violation.broken));
+            let unexpected =
+                |violation: &&Violation| !(is_complete && is_expected(violation.broken));
             let broken: Vec<String> = run
                 .violations
                 .iter()
@@ -137,7 +140,7 @@ impl Summary {
                 summary.fail(Verdict::Unknown, run.seed, run.unknown.clone());
             }
         }
-        if whole {
+        if is_complete {
             summary.expect(scenario, runs);
         }
         summary.latencies.sort_unstable();

@@ -69,6 +69,7 @@ pub struct Setup {
     /// Seeds.
     pub seeds: Range<u64>,
     /// Duration of the fault phase.
+    #[doc(alias = "duration")]
     pub length: Span,
     /// Placement of nodes.
     pub zones: Zones,
@@ -85,6 +86,7 @@ pub struct Setup {
     /// Faults.
     pub faults: Vec<FaultSpec>,
     /// Parts that heal after the fault phase.
+    #[doc(alias = "heal")]
     pub calm: RecoveryScope,
     /// Expected result.
     pub expect: Expect,

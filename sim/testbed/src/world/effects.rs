@@ -184,9 +184,15 @@ impl<M: Mode> Nodes<'_, M> {
 
     /// Executes an outward effect, or holds it until the flushes requested before it are done.
     #[inline]
-    fn emit(&mut self, env: &mut Environment, slot: usize, effect: OutwardEffect<M>, pass: bool) {
+    fn emit(
+        &mut self,
+        env: &mut Environment,
+        slot: usize,
+        effect: OutwardEffect<M>,
+        past_flush: bool,
+    ) {
         let node = &mut self.all[slot];
-        if pass || !node.holds_effects() {
+        if past_flush || !node.holds_effects() {
             return self.emit_now(env, slot, effect);
         }
         let machine = &mut env.machines[slot];
