@@ -31,7 +31,19 @@ pub(super) fn unmet<P: Protocol>(
         Guarantee::Available { view, .. } | Guarantee::Prompt { view, .. } => {
             missing_requests(histories.history, view)
         }
-        _ => None,
+        Guarantee::Linearizable(_)
+        | Guarantee::Sequential(_)
+        | Guarantee::Durable(_)
+        | Guarantee::Genuine(_)
+        | Guarantee::Expires(_)
+        | Guarantee::Limited { .. }
+        | Guarantee::NoNeedlessRefusals { .. }
+        | Guarantee::Registry { .. }
+        | Guarantee::ExactlyOnce(_)
+        | Guarantee::BoundedLoss { .. }
+        | Guarantee::Fresh { .. }
+        | Guarantee::Presence { .. }
+        | Guarantee::UniqueIds(_) => None,
     }
 }
 

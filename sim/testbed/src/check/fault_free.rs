@@ -99,7 +99,15 @@ pub(crate) fn time_needed<P: Protocol>(guarantee: &Guarantee<P>) -> Span {
         Guarantee::NewestWins { settles, .. } => settles,
         Guarantee::Prompt { recovery, .. } | Guarantee::Limited { recovery, .. } => recovery,
         // The others hold under faults.
-        _ => Span::ZERO,
+        Guarantee::Linearizable(_)
+        | Guarantee::Sequential(_)
+        | Guarantee::Durable(_)
+        | Guarantee::Genuine(_)
+        | Guarantee::Monotonic(_)
+        | Guarantee::SessionOrder { .. }
+        | Guarantee::Expires(_)
+        | Guarantee::ExactlyOnce(_)
+        | Guarantee::UniqueIds(_) => Span::ZERO,
     }
 }
 

@@ -24,7 +24,16 @@ pub(super) fn first_changed<P: Protocol>(
         | Guarantee::Expires(view) => in_calls(histories.calls(view)),
         Guarantee::Registry { view, .. } => in_registry(&histories.history.registry_history(view)),
         Guarantee::ExactlyOnce(view) => in_logs(&histories.history.log_history(view)),
-        _ => None,
+        Guarantee::Sequential(_)
+        | Guarantee::Limited { .. }
+        | Guarantee::NoNeedlessRefusals { .. }
+        | Guarantee::SessionAffinity { .. }
+        | Guarantee::BoundedLoss { .. }
+        | Guarantee::Fresh { .. }
+        | Guarantee::Presence { .. }
+        | Guarantee::UniqueIds(_)
+        | Guarantee::Available { .. }
+        | Guarantee::Prompt { .. } => None,
     }
 }
 

@@ -75,7 +75,22 @@ fn of_weak_reads<M: Mode>(
             Some(of_registry(&history.registry_history(view), faults))
         }
         Guarantee::Fresh { view, .. } => Some(of_logs(&history.log_history(view))),
-        _ => None,
+        Guarantee::Linearizable(_)
+        | Guarantee::Sequential(_)
+        | Guarantee::Durable(_)
+        | Guarantee::Genuine(_)
+        | Guarantee::Monotonic(_)
+        | Guarantee::NewestWins { .. }
+        | Guarantee::Expires(_)
+        | Guarantee::Limited { .. }
+        | Guarantee::NoNeedlessRefusals { .. }
+        | Guarantee::SessionAffinity { .. }
+        | Guarantee::ExactlyOnce(_)
+        | Guarantee::BoundedLoss { .. }
+        | Guarantee::Presence { .. }
+        | Guarantee::UniqueIds(_)
+        | Guarantee::Available { .. }
+        | Guarantee::Prompt { .. } => None,
     }
 }
 
