@@ -103,12 +103,14 @@ impl Validator<'_> {
     pub(super) fn check_duration(&self, at: SpanRange, lasts: &Spanned<SpanRange>, fault: &Fault) {
         let (place, lasts) = (lasts.span(), *lasts.get_ref());
         let length = self.within.length;
-        if let Fault::Clock {
-            on,
-            fault: ClockFault::Freeze,
-        } = fault
-        {
-            self.check_freeze(place.clone(), on, lasts.max.min(length - at.min));
+        if let Fault::Clock { on, fault } = fault {
+            match fault {
+                ClockFault::Freeze => {
+                    self.check_freeze(place.clone(), on, lasts.max.min(length - at.min))
+                }
+                // The error of a step does not depend on its duration: `faults` compares it with the fault model.
+                ClockFault::Step(_) => {}
+            }
         }
         let fits = cut_to_phase(lasts, at, length);
         if fits != lasts {

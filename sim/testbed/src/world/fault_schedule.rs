@@ -460,7 +460,7 @@ impl Environment<'_> {
         }
         if on {
             let count = self.affected_events(fault, part);
-            self.schedule.faults[fault].parts[part].before = count;
+            self.schedule.faults[fault].parts[part].before = count.unwrap_or(0);
         } else {
             self.observe_effect(fault, part);
         }
@@ -490,53 +490,6 @@ impl Environment<'_> {
             self.schedule.faults[fault].affected = true;
             self.schedule.faults[fault].parts[part].on = false;
         }
-    }
-
-    /// Number of events so far that a part of a fault can affect.
-    fn affected_events(&self, fault: usize, part: usize) -> u64 {
-        let ScheduledFault { kind, parts, .. } = &self.schedule.faults[fault];
-        let targets = parts[part]
-            .groups
-            .first()
-            .map_or(&[][..], |group| &group[..]);
-        match kind {
-            Fault::Disk { .. } => {
-                let accesses = targets
-                    .iter()
-                    .map(|slot| self.machines[*slot].disk_accesses);
-                accesses.sum()
-            }
-            Fault::Dns { .. } => self.dns.lookups(targets),
-            Fault::DnsRemove(_) => {
-                let all: Vec<usize> = (0..self.ids.len()).collect();
-                self.dns.lookups(&all)
-            }
-            _ => 0,
-        }
-    }
-
-    /// Records which active faults have affected anything, when the fault phase ends or a violation cuts it short.
-    pub(super) fn observe_active_faults(&mut self) {
-        for fault in 0..self.schedule.faults.len() {
-            for part in 0..self.schedule.faults[fault].parts.len() {
-                if self.schedule.faults[fault].parts[part].on {
-                    self.observe_effect(fault, part);
-                }
-            }
-        }
-    }
-
-    /// Records whether an active part of a fault has affected anything.
-    fn observe_effect(&mut self, fault: usize, part: usize) {
-        let this = &self.schedule.faults[fault];
-        let affected = match &this.kind {
-            Fault::Links { .. } => self.network.has_applied((fault, part)),
-            Fault::Disk { .. } | Fault::Dns { .. } | Fault::DnsRemove(_) => {
-                self.affected_events(fault, part) > this.parts[part].before
-            }
-            _ => true,
-        };
-        self.schedule.faults[fault].affected |= affected;
     }
 }
 

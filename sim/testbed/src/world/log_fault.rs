@@ -12,28 +12,20 @@ impl Environment<'_> {
     pub(super) fn log_part(&mut self, fault: &Fault, groups: &[Vec<usize>], begin: bool) {
         // A clock that was stepped stays wrong, but only the step itself disturbs a protocol. The logged clock error
         // covers the rest.
-        let at_once = fault.is_instant()
-            || matches!(
-                fault,
-                Fault::Clock {
-                    fault: ClockFault::Step(_),
-                    ..
-                }
-            );
+        let at_once = match fault {
+            Fault::Clock { fault, .. } => match fault {
+                ClockFault::Step(_) => true,
+                ClockFault::Freeze => false,
+            },
+            _ => fault.is_instant(),
+        };
         let duration = match fault {
             Fault::DropQueue { .. } => self.setup.contract.fault_model.queue_missed,
             _ => Span::ZERO,
         };
-        let is_cut = matches!(
-            fault,
-            Fault::Partition(_)
-                | Fault::ShapedPartition(_)
-                | Fault::OneWayPartition { .. }
-                | Fault::Swizzle(_)
-        );
         let scopes = self.scopes(fault, groups);
         let among_servers = |scope: &Scope| matches!(scope, Scope::Link(..));
-        if is_cut && scopes.iter().any(among_servers) {
+        if fault.cuts_links() && scopes.iter().any(among_servers) {
             match begin {
                 true => self.log.partitioned(self.now),
                 false => self.log.healed(self.now),

@@ -131,6 +131,21 @@ pub enum Fault {
     },
 }
 
+/// Category of a fault, which decides how it ends and how it is logged.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+enum Category {
+    /// Links are cut: the fault log counts a partition.
+    Cut,
+    /// Messages on links are disturbed in another way.
+    Link,
+    /// Nodes go down.
+    Down(CrashKind),
+    /// Nodes are disturbed while they stay up.
+    Node,
+    /// The fault has no duration.
+    Instant,
+}
+
 /// Way in which a node goes down.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum CrashKind {
@@ -256,12 +271,34 @@ impl Fault {
         }
     }
 
+    fn category(&self) -> Category {
+        match self {
+            Fault::Partition(_)
+            | Fault::ShapedPartition(_)
+            | Fault::OneWayPartition { .. }
+            | Fault::Swizzle(_) => Category::Cut,
+            Fault::Links { .. } | Fault::StallStreams { .. } => Category::Link,
+            Fault::Crash { how, .. } => Category::Down(*how),
+            Fault::RollingRestart { graceful: true, .. } => Category::Down(CrashKind::Stop),
+            Fault::RollingRestart {
+                graceful: false, ..
+            }
+            | Fault::CrashAt { .. } => Category::Down(CrashKind::Crash),
+            Fault::Pause(_)
+            | Fault::SlowCpu { .. }
+            | Fault::Disk { .. }
+            | Fault::Clock { .. }
+            | Fault::DnsRemove(_)
+            | Fault::Dns { .. } => Category::Node,
+            Fault::DropQueue { .. } | Fault::ResetStreams { .. } | Fault::Step { .. } => {
+                Category::Instant
+            }
+        }
+    }
+
     /// Whether the fault has no duration.
     pub fn is_instant(&self) -> bool {
-        matches!(
-            self,
-            Fault::DropQueue { .. } | Fault::ResetStreams { .. } | Fault::Step { .. }
-        )
+        self.category() == Category::Instant
     }
 
     /// Whether the fault can be switched off and on while it lasts.
@@ -277,7 +314,14 @@ impl Fault {
             | Fault::Clock { .. }
             | Fault::DnsRemove(_)
             | Fault::Dns { .. } => true,
-            Fault::Disk { fault, .. } => matches!(fault, DiskFault::Slow(_) | DiskFault::Stalled),
+            Fault::Disk { fault, .. } => match fault {
+                DiskFault::Slow(_) | DiskFault::Stalled => true,
+                DiskFault::FailingWrites
+                | DiskFault::Full
+                | DiskFault::FailedFsync
+                | DiskFault::LyingFsync
+                | DiskFault::ReorderedFlushes => false,
+            },
             Fault::Swizzle(_)
             | Fault::ResetStreams { .. }
             | Fault::Crash { .. }
@@ -357,27 +401,19 @@ impl Fault {
 
     /// Whether the fault affects links and not nodes.
     pub fn affects_links(&self) -> bool {
-        matches!(
-            self,
-            Fault::Partition(_)
-                | Fault::ShapedPartition(_)
-                | Fault::OneWayPartition { .. }
-                | Fault::Links { .. }
-                | Fault::StallStreams { .. }
-                | Fault::Swizzle(_)
-        )
+        matches!(self.category(), Category::Cut | Category::Link)
+    }
+
+    /// Whether the fault log counts the fault as a partition.
+    pub(super) fn cuts_links(&self) -> bool {
+        self.category() == Category::Cut
     }
 
     /// Way in which nodes go down in this fault, if they do.
     pub fn down(&self) -> Option<CrashKind> {
-        match self {
-            Fault::Crash { how, .. } => Some(*how),
-            Fault::RollingRestart { graceful: true, .. } => Some(CrashKind::Stop),
-            Fault::RollingRestart {
-                graceful: false, ..
-            }
-            | Fault::CrashAt { .. } => Some(CrashKind::Crash),
-            _ => None,
+        match self.category() {
+            Category::Down(how) => Some(how),
+            Category::Cut | Category::Link | Category::Node | Category::Instant => None,
         }
     }
 }

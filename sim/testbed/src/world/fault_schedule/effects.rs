@@ -3,6 +3,7 @@
 use netsplit::Time;
 
 use super::{FaultSchedule, ScheduledFault};
+use crate::world::environment::Environment;
 use crate::world::fault::{Fault, FaultSpec};
 
 /// Reason why a fault cannot begin.
@@ -12,6 +13,68 @@ pub(super) enum Obstacle {
     NoTarget,
     /// The nodes lack what the fault affects, or the fault model protects them.
     UnfitTarget,
+}
+
+impl Environment<'_> {
+    /// Number of events so far that a part of a fault can affect; none if its effect is not counted in events.
+    pub(super) fn affected_events(&self, fault: usize, part: usize) -> Option<u64> {
+        let ScheduledFault { kind, parts, .. } = &self.schedule.faults[fault];
+        let targets = parts[part]
+            .groups
+            .first()
+            .map_or(&[][..], |group| &group[..]);
+        match kind {
+            Fault::Disk { .. } => {
+                let accesses = targets
+                    .iter()
+                    .map(|slot| self.machines[*slot].disk_accesses);
+                Some(accesses.sum())
+            }
+            Fault::Dns { .. } => Some(self.dns.lookups(targets)),
+            Fault::DnsRemove(_) => {
+                let all: Vec<usize> = (0..self.ids.len()).collect();
+                Some(self.dns.lookups(&all))
+            }
+            Fault::Partition(_)
+            | Fault::ShapedPartition(_)
+            | Fault::OneWayPartition { .. }
+            | Fault::Links { .. }
+            | Fault::ResetStreams { .. }
+            | Fault::StallStreams { .. }
+            | Fault::Swizzle(_)
+            | Fault::Crash { .. }
+            | Fault::RollingRestart { .. }
+            | Fault::CrashAt { .. }
+            | Fault::Pause(_)
+            | Fault::SlowCpu { .. }
+            | Fault::Clock { .. }
+            | Fault::DropQueue { .. }
+            | Fault::Step { .. } => None,
+        }
+    }
+
+    /// Records which active faults have affected anything, when the fault phase ends or a violation cuts it short.
+    pub(in crate::world) fn observe_active_faults(&mut self) {
+        for fault in 0..self.schedule.faults.len() {
+            for part in 0..self.schedule.faults[fault].parts.len() {
+                if self.schedule.faults[fault].parts[part].on {
+                    self.observe_effect(fault, part);
+                }
+            }
+        }
+    }
+
+    /// Records whether an active part of a fault has affected anything.
+    pub(super) fn observe_effect(&mut self, fault: usize, part: usize) {
+        let this = &self.schedule.faults[fault];
+        let affected = match &this.kind {
+            Fault::Links { .. } => self.network.has_applied((fault, part)),
+            _ => self
+                .affected_events(fault, part)
+                .is_none_or(|count| count > this.parts[part].before),
+        };
+        self.schedule.faults[fault].affected |= affected;
+    }
 }
 
 impl FaultSchedule {
