@@ -370,6 +370,33 @@ fn every_guarantee_of_the_simulation_is_violated_by_some_scenario() {
     }
 }
 
+#[test]
+fn every_mode_is_in_the_lists_that_are_not_generated() {
+    let mut missing = Vec::new();
+    for mode in modes::SHIPPED.map(|mode| mode.name()) {
+        let (scale, row) = (
+            format!("benches/scale/{mode}.toml"),
+            format!("| `{mode}` |"),
+        );
+        let package = format!("netsplit-{}", mode.replace('_', "-"));
+        // The README has two tables of modes.
+        for (file, text, times) in [
+            ("README.md", &*row, 2),
+            ("src/lib.rs", &format!("[`{mode}`]"), 1),
+            ("sim/cli/src/report/throughput/shipped_modes.md", mode, 1),
+            (".github/workflows/netsplit.yml", mode, 1),
+            ("sim/fuzz/Cargo.lock", &package, 1),
+            (&scale, mode, 1),
+        ] {
+            let content = fs::read_to_string(root().join(file)).unwrap_or_default();
+            if content.matches(text).count() < times {
+                missing.push(format!("{file} lacks {text}"));
+            }
+        }
+    }
+    assert_eq!(missing, [""; 0]);
+}
+
 /// Text between backticks.
 fn quoted(text: &str) -> impl Iterator<Item = &str> {
     text.split('`').skip(1).step_by(2)
@@ -391,6 +418,7 @@ fn names_in_conformance_tables_exist() {
     for mode in modes::SHIPPED {
         let folder = root().join("src").join(mode.name());
         let table = read(folder.join("conformance.md"));
+        assert!(!table.is_empty(), "{} has no conformance.md", mode.name());
         let rows = table.lines().filter(|line| line.starts_with("| "));
         for row in rows.filter(|row| !row.starts_with("| it says |")) {
             let cells: Vec<&str> = row.trim_matches('|').split(" | ").collect();

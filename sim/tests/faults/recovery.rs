@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use netsplit_sim::scenario::schema_docs::SchemaDocs;
+
 use super::trace::{Trace, servers, simulate};
 
 /// Every fault with a duration, such that no server can work around it.
@@ -46,6 +48,20 @@ const CLOCKS: [&str; 2] = [
 
 /// A fault phase of 300ms and a recovery phase of 100ms. Messages cost almost no processor time.
 const SHORT: &str = "duration = '300ms'\noptions = { answers = '100ms' }\ncpu.message = '1ns'";
+
+#[test]
+fn lists_have_every_fault_with_a_duration() {
+    let docs = SchemaDocs::common();
+    let faults = docs.faults().into_iter().filter(|fault| !fault.is_instant);
+    let is_listed = |key: &str| {
+        let mut listed = ALL.iter().chain(&CLOCKS);
+        listed.any(|effect| effect.starts_with(&format!("{key} = ")))
+    };
+    let keys = faults.map(|fault| fault.key.name);
+    let missing: Vec<&str> = keys.filter(|key| !is_listed(key)).collect();
+    // `streams/recovery.rs` tests it, with a mode that opens streams.
+    assert_eq!(missing, ["stall_streams"]);
+}
 
 #[test]
 fn recovery_phase_ends_every_fault() {
