@@ -9,11 +9,10 @@ use netsplit::raft::request::{AdminError, AdminRequest};
 use netsplit::raft::{self, Event};
 use netsplit::{Incarnation, NodeId, Outbox, Time};
 
-use crate::membership::conf_change;
+use crate::membership::{conf_change, raft_id};
 use crate::message::Message;
 use crate::mode::RaftCrate;
 use crate::server::Server;
-use crate::store::raft_id;
 
 /// Request of an operator: client, its incarnation, and sequence number.
 pub(crate) type AdminRequestId = (NodeId, Incarnation, u64);

@@ -1,4 +1,4 @@
-//! Conversion of memberships between the crate and this project.
+//! Conversion of server ids and memberships between the crate and this project.
 //!
 //! The crate applies a change when its entry is applied, this project's own Raft when the entry is appended. Each change is
 //! therefore computed by both, and the results are compared.
@@ -9,7 +9,15 @@ use ::raft::eraftpb::{
 use netsplit::NodeId;
 use netsplit::raft::membership::{ConfChange, Members, ServerSet};
 
-use crate::store::{node_id, raft_id};
+/// Converts an id of the crate, where 0 means none.
+pub(crate) fn node_id(id: u64) -> Option<NodeId> {
+    (id > 0).then(|| NodeId::server(id as u32))
+}
+
+/// Converts a server's name to an id of the crate.
+pub(crate) fn raft_id(server: NodeId) -> u64 {
+    u64::from(server.number())
+}
 
 /// The change to propose to the crate to get from one membership to another. The crate leaves a joint configuration by
 /// itself.

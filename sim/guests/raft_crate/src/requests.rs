@@ -7,10 +7,11 @@ use netsplit::raft::state_machine::{Applied, ApplyResult, may_have_expired};
 use netsplit::raft::{self, Event};
 use netsplit::{Incarnation, NodeId, Outbox};
 
+use crate::membership::node_id;
 use crate::message::Message;
 use crate::mode::RaftCrate;
 use crate::server::Server;
-use crate::store::{encode_request, node_id};
+use crate::store::encode_request;
 
 impl Server {
     pub(crate) fn on_client(

@@ -5,7 +5,6 @@
 
 use std::sync::Arc;
 
-use netsplit::NodeId;
 use netsplit::kv::Request;
 use netsplit::raft::log::{Command, Entries, Entry, Index, Log, Position, Session, Term};
 use netsplit::raft::membership::Members;
@@ -16,21 +15,11 @@ use raft::eraftpb::{self, ConfChangeV2, EntryType};
 use raft::util::entry_approximate_size;
 use raft::{Error, GetEntriesContext, RaftState, Storage, StorageError};
 
-use crate::membership::{apply_change, conf_change, to_conf_state};
+use crate::membership::{apply_change, conf_change, raft_id, to_conf_state};
 
 /// Persistent state, including writes that are not flushed yet.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(crate) struct Store(pub(crate) PersistentState);
-
-/// Converts an id of the crate, where 0 means none.
-pub(crate) fn node_id(id: u64) -> Option<NodeId> {
-    (id > 0).then(|| NodeId::server(id as u32))
-}
-
-/// Converts a server's name to an id of the crate.
-pub(crate) fn raft_id(server: NodeId) -> u64 {
-    u64::from(server.number())
-}
 
 /// Encodes a client's request as the data of a proposal.
 pub(crate) fn encode_request(
