@@ -47,7 +47,7 @@ use netsplit::{InvariantViolation, Mode};
 pub use model::{Action, Model};
 pub use state::State;
 
-use model::ModelState;
+use state::ModelState;
 
 /// Names of release 0.1.0.
 #[doc(hidden)]

@@ -4,13 +4,13 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use netsplit::small_world::{Bounds, Next, Often, Question, SmallWorld};
-use netsplit::{
-    Config, FlushId, Incarnation, InjectedBug, Input, Kinds, Mode, NodeId, Process, Protocol,
-};
+use netsplit::{Config, FlushId, Incarnation, InjectedBug, Input, Kinds, Mode, NodeId, Process};
 use smallvec::SmallVec;
 
 use super::interner::Interner;
-use super::state::{Node, Packet, State, Status, UsedBudget, View};
+use super::state::{
+    Interners, ModelEvent, ModelMessage, ModelState, Node, Packet, State, Status, UsedBudget, View,
+};
 use super::transition::Transition;
 
 /// Possible action, by indices into the state in which it happens.
@@ -54,22 +54,6 @@ pub enum Action {
         /// Number of unflushed writes that survive.
         kept_writes: u16,
     },
-}
-
-/// State of a model.
-pub(super) type ModelState<W> = State<<W as SmallWorld>::Mode, <W as SmallWorld>::Memory>;
-
-/// Events of a model's processes.
-pub(super) type ModelEvent<W> = <<W as SmallWorld>::Mode as Protocol>::Note;
-
-/// Messages of a model's processes.
-pub(super) type ModelMessage<W> = <<W as SmallWorld>::Mode as Protocol>::Message;
-
-/// Interners for the parts of states.
-pub(super) struct Interners<W: SmallWorld> {
-    pub(super) nodes: Interner<Node<W::Mode>>,
-    pub(super) memories: Interner<W::Memory>,
-    pub(super) messages: Interner<ModelMessage<W>>,
 }
 
 /// Model, with the events that have occurred so far.

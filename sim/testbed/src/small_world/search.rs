@@ -15,7 +15,8 @@ use hashbrown::hash_table::Entry;
 use netsplit::small_world::SmallWorld;
 
 use super::interner::{SHARDS, digest, shard};
-use super::model::{Model, ModelState};
+use super::model::Model;
+use super::state::ModelState;
 use super::{SearchLimits, SearchResult, Trace};
 
 /// Number of states that a thread takes at a time: large enough that threads seldom contend, small enough that they

@@ -3,19 +3,36 @@
 use std::collections::VecDeque;
 use std::hash::Hash;
 
-use netsplit::small_world::Record;
+use netsplit::small_world::{Record, SmallWorld};
 use netsplit::{
     Cluster, Config, Damage, DiskView, FlushId, Incarnation, InvariantViolation, Mode, NodeId,
+    Protocol,
 };
 use smallvec::SmallVec;
 
-use super::interner::{Interned, digest};
+use super::interner::{Interned, Interner, digest};
 use crate::sort::SortByNumber;
 
 /// Mode whose servers can be copied and compared, and messages compared.
 pub trait ModelMode: Mode<Server: Clone + Eq, Message: Eq + Hash> {}
 
 impl<M: Mode<Server: Clone + Eq, Message: Eq + Hash>> ModelMode for M {}
+
+/// [`State`] with the types of one model.
+pub(super) type ModelState<W> = State<<W as SmallWorld>::Mode, <W as SmallWorld>::Memory>;
+
+/// Events of a model's processes.
+pub(super) type ModelEvent<W> = <<W as SmallWorld>::Mode as Protocol>::Note;
+
+/// Messages of a model's processes.
+pub(super) type ModelMessage<W> = <<W as SmallWorld>::Mode as Protocol>::Message;
+
+/// Interners for the parts of states.
+pub(super) struct Interners<W: SmallWorld> {
+    pub(super) nodes: Interner<Node<W::Mode>>,
+    pub(super) memories: Interner<W::Memory>,
+    pub(super) messages: Interner<ModelMessage<W>>,
+}
 
 /// State of a model.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

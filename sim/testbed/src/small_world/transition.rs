@@ -9,8 +9,9 @@ use netsplit::{
     Invariants, Mode, NodeId, Now, Outbox, Process, SmallWorld, StreamIds,
 };
 
-use super::model::{Interners, ModelEvent, ModelMessage};
-use super::state::{CachedWrite, Link, Node, State, Status, View};
+use super::state::{
+    CachedWrite, Interners, Link, ModelEvent, ModelMessage, Node, State, Status, View,
+};
 use crate::world::panics;
 
 /// Constant time: states contain none.
