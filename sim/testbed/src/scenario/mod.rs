@@ -23,17 +23,15 @@ pub use netsplit_format::{document, schema_docs};
 pub use self::effect::cut_to_phase;
 pub use self::mode_info::Contract;
 pub(crate) use self::mode_info::{ModeInfo, USUAL_SERVERS, default_config, default_servers};
-pub use self::resources::Machine;
+pub use self::resources::{CpuSetup, Machine};
 use self::validator::Validator;
 pub use self::validator::{scenario_seeds, seed_range};
 use crate::check::fault_log::UsualDelays;
 use crate::workload::WorkloadConfig;
 use crate::world::clock::ClockSetup;
-use crate::world::cpu::CpuSetup;
 use crate::world::disk::DiskSetup;
 use crate::world::fault::FaultSpec;
 use crate::world::network::NetworkSetup;
-use crate::world::recovery::RecoveryScope;
 use crate::world::target::Zones;
 
 /// Names of release 0.1.0.
@@ -92,6 +90,18 @@ pub struct Setup {
     pub expect: Expect,
     /// Parts of the file that test less than they say.
     pub warnings: Vec<ScenarioError>,
+}
+
+/// Part of a system that recovers after the fault phase.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum RecoveryScope {
+    /// All nodes.
+    #[default]
+    All,
+    /// All clients and a random set of servers that can make progress, the core. All other servers stay broken.
+    Core,
+    /// As [`RecoveryScope::Core`], but another server may still send and receive nothing, or receive and send nothing.
+    CoreOneWay,
 }
 
 /// Result that a scenario expects over its seeds.

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::{Scenario, ScenarioError, Setup, Source};
 use crate::check::fault_free::time_needed;
-use crate::world::WORLD_GUARANTEES;
+use crate::world::guarantees::WORLD_GUARANTEES;
 
 /// Number of servers of each class in descriptions of a mode, if it can have as many.
 pub(crate) const USUAL_SERVERS: u32 = 3;

@@ -1,4 +1,4 @@
-//! Validation of links, disks, processors and clocks, with the defaults of machine classes.
+//! Validation of links, disks, processors and clocks, with the costs of processors and the defaults of machine classes.
 
 use std::ops::{Range, RangeInclusive};
 
@@ -12,12 +12,34 @@ use super::ScenarioError;
 use super::validator::Validator;
 use crate::plural::counted;
 use crate::world::clock::ClockSetup;
-use crate::world::cpu::CpuSetup;
 use crate::world::disk::DiskSetup;
 use crate::world::latency::Latency;
 use crate::world::network::{LinkCapacity, NetworkSetup, PacketFaults};
 use crate::world::random::Chance;
 use crate::world::target::Zones;
+
+/// Processor time of messages, as set by a scenario.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct CpuSetup {
+    /// Time for each message that is sent or received.
+    pub message: Span,
+    /// Additional time for each 1024 bytes.
+    pub kib: Span,
+}
+
+impl CpuSetup {
+    /// Whether messages take any processor time.
+    #[inline]
+    pub fn counts(&self) -> bool {
+        *self != CpuSetup::default()
+    }
+
+    /// Processor time of a message with `bytes` bytes.
+    #[inline]
+    pub fn takes(&self, bytes: usize) -> Span {
+        self.message + self.kib * bytes as u64 / 1024
+    }
+}
 
 /// Costs of a class of machines.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -11,9 +11,8 @@ use netsplit_format::options;
 use toml::Spanned;
 
 use super::mode_info::{Contract, ModeInfo};
-use super::{Expect, ScenarioError, Setup, Source};
+use super::{Expect, RecoveryScope, ScenarioError, Setup, Source};
 use crate::world::fault::FaultSpec;
-use crate::world::recovery::RecoveryScope;
 use crate::world::target::Zones;
 
 /// Fault model that allows every fault.

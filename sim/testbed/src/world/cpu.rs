@@ -4,33 +4,11 @@
 //! meanwhile, timers included, are queued in order. A message leaves when its work is done. All of this is off unless a
 //! scenario names a machine or a cost.
 
-use netsplit::{Span, Time};
+use netsplit::Time;
 
 use super::environment::{EnvEvent, Environment, Processes};
 use super::random::Key;
-
-/// Processor time of messages, as set by a scenario.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct CpuSetup {
-    /// Time for each message that is sent or received.
-    pub message: Span,
-    /// Additional time for each 1024 bytes.
-    pub kib: Span,
-}
-
-impl CpuSetup {
-    /// Whether messages take any processor time.
-    #[inline]
-    pub fn counts(&self) -> bool {
-        *self != CpuSetup::default()
-    }
-
-    /// Processor time of a message with `bytes` bytes.
-    #[inline]
-    pub fn takes(&self, bytes: usize) -> Span {
-        self.message + self.kib * bytes as u64 / 1024
-    }
-}
+pub use crate::scenario::CpuSetup;
 
 /// Properties of an input that arrived during a pause, as far as its order depends on them.
 #[derive(Clone, Copy)]

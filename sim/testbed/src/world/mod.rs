@@ -32,6 +32,7 @@ pub mod event_queue;
 pub mod fault;
 mod fault_schedule;
 mod goals;
+pub(crate) mod guarantees;
 pub mod latency;
 mod lifecycle;
 mod log_fault;
@@ -57,6 +58,7 @@ use netsplit::{Incarnation, Kinds, Mode, NodeId, Outbox, Protocol, Span, Time, V
 use self::any_message::Boxes;
 use self::environment::{EnvEvent, Environment, Processes};
 pub use self::fault_schedule::{FaultPart, FaultRecord};
+pub use self::guarantees::{FORBIDDEN_EVENT, SHORT_OUTAGES, WORLD_GUARANTEES};
 use self::node::Node;
 use self::nodes::Nodes;
 pub use self::nodes::Observer;
@@ -91,22 +93,6 @@ const MAX_QUEUED_PER_HOST: usize = 1000;
 /// It counts pairs and not streams. A mesh of a thousand servers opens a million streams in a second and stays within the
 /// limit, while a process that opens streams without end exceeds it.
 const MAX_QUEUED_PER_PEER: usize = 8;
-
-/// Guarantees of the simulation itself, which hold for every protocol.
-pub const WORLD_GUARANTEES: [&str; 6] = [
-    "no_panic",
-    "no_livelock",
-    "no_message_storm",
-    "recovers",
-    FORBIDDEN_EVENT,
-    SHORT_OUTAGES,
-];
-
-/// Guarantee that is violated if an event occurs that the scenario excludes.
-pub const FORBIDDEN_EVENT: &str = "forbidden_event";
-
-/// Guarantee that is violated if an outage is longer than the scenario allows.
-pub const SHORT_OUTAGES: &str = "short_outages";
 
 /// Simulation event. The variants are the most frequent events and those that depend on the protocol.
 enum Event<P: Protocol> {

@@ -9,18 +9,7 @@ use super::FaultRecord;
 use super::environment::{EnvEvent, Environment, Processes};
 use super::fault::CrashKind;
 use super::random::{Draw, Key, Purpose};
-
-/// Part of a system that recovers after the fault phase.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub enum RecoveryScope {
-    /// All nodes.
-    #[default]
-    All,
-    /// All clients and a random set of servers that can make progress, the core. All other servers stay broken.
-    Core,
-    /// As [`RecoveryScope::Core`], but another server may still send and receive nothing, or receive and send nothing.
-    CoreOneWay,
-}
+pub use crate::scenario::RecoveryScope;
 
 /// The name of release 0.1.0.
 #[doc(hidden)]

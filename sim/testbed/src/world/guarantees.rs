@@ -1,0 +1,17 @@
+//! Names of the guarantees that every run has, whatever its mode.
+
+/// Guarantees of the simulation itself, which hold for every protocol.
+pub const WORLD_GUARANTEES: [&str; 6] = [
+    "no_panic",
+    "no_livelock",
+    "no_message_storm",
+    "recovers",
+    FORBIDDEN_EVENT,
+    SHORT_OUTAGES,
+];
+
+/// Guarantee that is violated if an event occurs that the scenario excludes.
+pub const FORBIDDEN_EVENT: &str = "forbidden_event";
+
+/// Guarantee that is violated if an outage is longer than the scenario allows.
+pub const SHORT_OUTAGES: &str = "short_outages";
