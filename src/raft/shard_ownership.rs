@@ -20,7 +20,7 @@ use netsplit::SortedMap;
 use netsplit::hash::mix;
 use netsplit::kv::Key;
 
-use super::snapshot::SnapshotItem;
+use super::state_machine::SnapshotItem;
 
 /// Number of shards (the partitions of Ravel's consistent hashing).
 pub const SHARDS: u16 = 271;

@@ -4,24 +4,12 @@ use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
-use netsplit::kv::{Key, Revision, Value};
 use netsplit::process::Size;
 
-use super::log::{Position, Session};
+use super::log::Position;
 use super::membership::Members;
-use super::shard_ownership::{Shard, ShardRecord};
-use super::state_machine::{SessionEntry, StateMachine};
-
-/// One item of the state machine.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum SnapshotItem {
-    /// A key, its value and the revision of its last write.
-    Pair(Key, Option<Value>, Revision),
-    /// The last request of a session.
-    Session(Session, SessionEntry),
-    /// The state of a shard in this group.
-    Shard(Shard, ShardRecord),
-}
+pub use super::state_machine::SnapshotItem;
+use super::state_machine::StateMachine;
 
 /// State machine after the entry `last`.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -173,16 +161,6 @@ impl Hasher for Fnv {
 
     fn finish(&self) -> u64 {
         self.0
-    }
-}
-
-impl Size for SnapshotItem {
-    fn size(&self) -> usize {
-        match self {
-            SnapshotItem::Pair(_, value, _) => 13 + value.map_or(0, |value| value.bytes as usize),
-            SnapshotItem::Session(_, last) => 24 + last.response.size(),
-            SnapshotItem::Shard(..) => 8,
-        }
     }
 }
 

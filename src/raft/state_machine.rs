@@ -2,11 +2,13 @@
 
 use netsplit::SortedMap;
 use netsplit::kv::{Key, Request, Response, Revision, Value};
+use netsplit::process::Size;
 use netsplit_common::key_map::KeyMap;
 
 use super::log::{Command, Entry, Index, Session};
-use super::shard_ownership::{Epoch, MigrationStep, Shard, ShardOwnership, ShardSet, ShardState};
-use super::snapshot::SnapshotItem;
+use super::shard_ownership::{
+    Epoch, MigrationStep, Shard, ShardOwnership, ShardRecord, ShardSet, ShardState,
+};
 
 /// Key-value store with the last response of every session.
 ///
@@ -32,6 +34,17 @@ pub struct SessionEntry {
     pub index: Index,
     /// Its response.
     pub response: Response,
+}
+
+/// One item of the state machine.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub enum SnapshotItem {
+    /// A key, its value and the revision of its last write.
+    Pair(Key, Option<Value>, Revision),
+    /// The last request of a session.
+    Session(Session, SessionEntry),
+    /// The state of a shard in this group.
+    Shard(Shard, ShardRecord),
 }
 
 /// Request of a client, with its result.
@@ -254,6 +267,16 @@ fn execute(pairs: &mut Pairs, revision: Revision, request: &Request) -> Response
 /// before its first attempt, `index` the index of its present entry.
 pub fn may_have_expired(after: Index, index: Index, session_ttl: u64) -> bool {
     index.0 > after.0.saturating_add(session_ttl)
+}
+
+impl Size for SnapshotItem {
+    fn size(&self) -> usize {
+        match self {
+            SnapshotItem::Pair(_, value, _) => 13 + value.map_or(0, |value| value.bytes as usize),
+            SnapshotItem::Session(_, last) => 24 + last.response.size(),
+            SnapshotItem::Shard(..) => 8,
+        }
+    }
 }
 
 impl<'a> FromIterator<&'a SnapshotItem> for StateMachine {
