@@ -13,6 +13,7 @@ use super::events::Event;
 use super::log::{Command, Position};
 use super::membership::{MAX_VOTERS, Members, ServerSet};
 use super::message::Message;
+use super::options::least_voters;
 use super::request::{AdminError, AdminRequest};
 use super::server::{Role, Server};
 
@@ -73,7 +74,7 @@ impl Server {
         requester: Requester,
         out: &mut Outbox<Raft>,
     ) {
-        let least = super::mode::least_voters(&self.config);
+        let least = least_voters(&self.config);
         if !(least..=MAX_VOTERS).contains(&voters.len()) {
             out.note(Event::RefusesVoters(voters.len(), least));
             return respond(

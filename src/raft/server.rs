@@ -15,6 +15,7 @@ use super::leader_transfer::TransferTarget;
 use super::log::{Command, Index, Position, Session, Term};
 use super::membership::Members;
 use super::message::{Message, Timer};
+use super::options::initial_voters;
 use super::read_index::ForwardedReads;
 use super::rejoin::{Rejoin, new_state};
 use super::request::RejoinStage;
@@ -74,7 +75,7 @@ impl Process for Server {
     type Protocol = Raft;
 
     fn format(config: &Config<Raft>, me: NodeId) -> Vec<Record> {
-        let members = Members::of(super::mode::initial_voters(config).iter().copied());
+        let members = Members::of(initial_voters(config).iter().copied());
         vec![
             Record::Identity(me),
             Record::Base(Default::default(), members),
