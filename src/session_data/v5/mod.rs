@@ -77,4 +77,5 @@ pub mod session;
 pub mod store;
 #[cfg(test)]
 mod tests;
+mod time_bounds;
 pub mod write_path;
