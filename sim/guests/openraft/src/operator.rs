@@ -7,7 +7,7 @@ use netsplit_async::time::{Duration, sleep};
 use netsplit_async::{random, spawn};
 
 use crate::options::Options;
-use crate::types::Raft;
+use crate::state_machine::Raft;
 
 /// Starts what the options ask for. Servers are numbered from 1.
 pub(crate) fn start(raft: &Raft, servers: u64, options: &Options) {

@@ -11,8 +11,8 @@ use openraft::async_runtime::WatchReceiver;
 
 use crate::log::Log;
 use crate::mode::OpenRaft;
-use crate::state_machine::StateMachine;
-use crate::types::{LogId, Raft, Types};
+use crate::state_machine::{Raft, StateMachine};
+use crate::types::{LogId, Types};
 
 pub(crate) struct Replica {
     metrics: WatchReceiverOf<Types, RaftMetrics<Types>>,

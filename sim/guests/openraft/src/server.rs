@@ -16,9 +16,9 @@ use crate::network::Network;
 use crate::operator;
 use crate::options::Options;
 use crate::replica::Replica;
-use crate::state_machine::StateMachine;
+use crate::state_machine::{Raft, StateMachine};
 use crate::store::Command;
-use crate::types::{Raft, Snapshot};
+use crate::types::Snapshot;
 
 /// Serves until storage fails: a restart reads what is on disk.
 pub(crate) async fn serve(node: Node<Options>) -> io::Result<()> {

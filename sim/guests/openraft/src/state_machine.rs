@@ -19,6 +19,9 @@ use crate::types::{Entry, LogId, Snapshot, SnapshotMeta, StoredMembership, Types
 const PATH: &str = "snapshot";
 const NEW_PATH: &str = "snapshot.new";
 
+/// Handle of an openraft node with this state machine.
+pub(crate) type Raft = openraft::Raft<Types, StateMachine>;
+
 /// Content of a snapshot's file.
 #[derive(Clone, Serialize, Deserialize)]
 struct Saved {

@@ -3,7 +3,6 @@
 use openraft::alias::{EntryOf, LogIdOf, SnapshotMetaOf, StoredMembershipOf, VoteOf};
 
 use crate::runtime::Simulated;
-use crate::state_machine::StateMachine;
 use crate::store::{Command, Reply, Store};
 
 openraft::declare_raft_types!(
@@ -18,7 +17,6 @@ openraft::declare_raft_types!(
 
 pub(crate) type Entry = EntryOf<Types>;
 pub(crate) type LogId = LogIdOf<Types>;
-pub(crate) type Raft = openraft::Raft<Types, StateMachine>;
 pub(crate) type SnapshotMeta = SnapshotMetaOf<Types>;
 pub(crate) type StoredMembership = StoredMembershipOf<Types>;
 pub(crate) type Vote = VoteOf<Types>;
