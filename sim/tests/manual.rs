@@ -436,6 +436,25 @@ fn every_key_has_a_description() {
 }
 
 #[test]
+fn every_option_has_a_description() {
+    for mode in modes::SHIPPED {
+        let schema = printed(&["schema", mode.name()]);
+        let schema: Value = serde_json::from_str(&schema).expect("it is JSON");
+        let (mut options, mut bare) = (0, Vec::new());
+        each_table(&schema["properties"]["options"], &mut |table| {
+            let keys = table.get("properties").and_then(Value::as_object);
+            for (key, option) in keys.into_iter().flatten() {
+                options += 1;
+                if option.get("properties").is_none() && option.get("description").is_none() {
+                    bare.push(key.clone());
+                }
+            }
+        });
+        assert!(options > 0 && bare.is_empty(), "{}: {bare:?}", mode.name());
+    }
+}
+
+#[test]
 fn schema_comment_is_not_part_of_story() {
     let scenario = complete(modes::SHIPPED[0], "");
     for top in [

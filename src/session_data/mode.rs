@@ -84,7 +84,8 @@ impl Mode for SessionData {
     const QUEUES: &'static [&'static str] = &["writes", "retries", "pushes", "changes", "events"];
     /// Release 0.1.0 had the first 11 invariants.
     const CONSEQUENCES: &'static [&'static str] = SessionDataInvariants::NAMES.split_at(11).1;
-    const OPTION_DOCS: &'static str = include_str!("options.rs");
+    const OPTION_DOCS: &'static str =
+        concat!(include_str!("options.rs"), include_str!("v5/options.rs"));
     const MESSAGE_DOCS: &'static [&'static str] =
         &[include_str!("message.rs"), include_str!("v5/message.rs")];
     const EVENT_DOCS: &'static [&'static str] = &[include_str!("events.rs")];
