@@ -113,6 +113,7 @@ pub(crate) fn current() -> Option<Rc<Context>> {
 pub(crate) fn try_system<R>(call: impl FnOnce(&mut System) -> R) -> Option<R> {
     CURRENT.with_borrow(|context| {
         let context = context.as_ref()?;
+        context.executor.count_call();
         Some(call(&mut context.system.borrow_mut()))
     })
 }

@@ -3,7 +3,7 @@
 //! The next task depends on the set of ready tasks, and not on the order in which they were woken. Some primitives wake
 //! in an order of their own: `tokio::sync::watch` spreads its receivers over eight lists at random.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::panic::Location;
 use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -15,7 +15,12 @@ use crate::slots::Slots;
 /// Largest number of polls in one step. A task that waits for the time to pass, and never lets it, takes more.
 const MAX_POLLS_AT_ONE_TIME: u32 = 1_000_000;
 
+/// Largest number of calls of the system in one poll. Nothing makes a task yield, so a loop whose futures are all ready never ends.
+const MAX_CALLS_IN_ONE_POLL: u32 = 10_000_000;
+
 pub(crate) type TaskId = u64;
+/// Place at which a task was spawned; none for the main task.
+type SpawnedAt = Option<&'static Location<'static>>;
 type TaskFuture = Pin<Box<dyn Future<Output = ()>>>;
 
 /// Order in which ready tasks run.
@@ -124,7 +129,7 @@ struct Task {
     idle: Option<(TaskFuture, Waker)>,
     state: Arc<TaskWaker>,
     is_aborted: bool,
-    spawned_at: &'static Location<'static>,
+    spawned_at: SpawnedAt,
 }
 
 /// Tasks of a process.
@@ -134,6 +139,10 @@ pub(crate) struct Executor {
     /// Ready tasks of [`Executor::run`], empty between two runs.
     ready: RefCell<Vec<TaskId>>,
     order: TaskOrder,
+    /// Place at which the task that was polled last was spawned.
+    polled: Cell<SpawnedAt>,
+    /// Number of calls of the system since that poll began.
+    calls: Cell<u32>,
 }
 
 impl Executor {
@@ -143,14 +152,40 @@ impl Executor {
             woken: Arc::default(),
             ready: RefCell::default(),
             order,
+            polled: Cell::new(None),
+            calls: Cell::new(0),
         }
     }
 
-    pub(crate) fn spawn(
-        &self,
-        future: TaskFuture,
-        spawned_at: &'static Location<'static>,
-    ) -> TaskId {
+    /// Counts a call of the system.
+    ///
+    /// # Panics
+    /// If a poll reaches the limit. Later calls come from destructors, and must not panic again.
+    #[inline]
+    pub(crate) fn count_call(&self) {
+        self.calls.set(self.calls.get().wrapping_add(1));
+        if self.calls.get() == MAX_CALLS_IN_ONE_POLL {
+            self.report_busy_loop();
+        }
+    }
+
+    #[cold]
+    fn report_busy_loop(&self) {
+        let origin = self.origin_of_last_task();
+        panic!(
+            "a task used sockets, files, time or random numbers {MAX_CALLS_IN_ONE_POLL} times without waiting, \
+             as in a loop on a closed channel or stream; it {origin}"
+        );
+    }
+
+    fn origin_of_last_task(&self) -> String {
+        match self.polled.get() {
+            Some(place) => format!("was spawned at {place}"),
+            None => "is the main task".into(),
+        }
+    }
+
+    pub(crate) fn spawn(&self, future: TaskFuture, spawned_at: SpawnedAt) -> TaskId {
         let id = self.tasks.borrow().next_id();
         let state = Arc::new(TaskWaker {
             id,
@@ -197,7 +232,7 @@ impl Executor {
     /// # Panics
     /// If a task panics, or if tasks are still ready after a million polls.
     pub(crate) fn run(&self, mut draw_below: impl FnMut(usize) -> usize) {
-        let (mut ready, mut last) = (self.ready.borrow_mut(), 0);
+        let mut ready = self.ready.borrow_mut();
         for _ in 0..MAX_POLLS_AT_ONE_TIME {
             if ready.is_empty() && self.woken.is_empty() {
                 return;
@@ -211,14 +246,12 @@ impl Executor {
             let Some(next) = next else {
                 return;
             };
-            last = next;
             self.poll(next);
         }
-        let tasks = self.tasks.borrow();
-        let spawned_at = tasks.get(last).map_or_else(String::new, |task| {
-            format!("; the last one was spawned at {}", task.spawned_at)
-        });
-        panic!("tasks were polled {MAX_POLLS_AT_ONE_TIME} times without time passing{spawned_at}");
+        let origin = self.origin_of_last_task();
+        panic!(
+            "tasks were polled {MAX_POLLS_AT_ONE_TIME} times without time passing; the last one {origin}"
+        );
     }
 
     /// Takes the next one of several ready tasks.
@@ -252,6 +285,8 @@ impl Executor {
             let Some(idle) = task.idle.take() else {
                 return;
             };
+            self.polled.set(task.spawned_at);
+            self.calls.set(0);
             (idle, task.is_aborted)
         };
         let mut cx = Context::from_waker(&waker);

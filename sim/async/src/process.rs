@@ -3,7 +3,6 @@
 use std::cell::RefCell;
 use std::fmt;
 use std::hash::{Hash, Hasher};
-use std::panic::Location;
 use std::rc::Rc;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -30,7 +29,7 @@ const TIMER_RESOLUTION: Span = Span::millis(1);
 pub enum Wakeup {
     /// The next deadline of a sleeping future.
     Sleep,
-    /// The disk has accepted the writes of the last step.
+    /// The disk has accepted the writes of the last step, if there were any.
     Written,
 }
 
@@ -98,6 +97,11 @@ impl<S: Service> Process for AsyncProcess<S> {
         }
         drop(entered);
         process.run(out);
+        // The world does not restart a process that stops while it boots, so the stop gets a step of its own.
+        if let Some(Effect::Stop(_)) = out.effects().last() {
+            out.effects_mut().pop();
+            out.arm(Wakeup::Written, Span::ZERO);
+        }
         process
     }
 
@@ -124,7 +128,7 @@ impl<S: Service> AsyncProcess<S> {
                 context.system.borrow_mut().has_returned = true;
             }
         });
-        self.context.executor.spawn(task, Location::caller());
+        self.context.executor.spawn(task, None);
     }
 
     /// Hands an input to the futures that wait for it; returns whether they may run in this step.

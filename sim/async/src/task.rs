@@ -12,6 +12,11 @@
 //! | relying on a ready socket, channel or lock not to yield | there is no budget of cooperative scheduling |
 //! | blocking the runtime, or a race with [`spawn_blocking`] | a function runs as a whole, and takes no time |
 //! | [`spawn_local`] outside of a `LocalSet`, [`block_in_place`] on a runtime of one thread | both work everywhere, where tokio panics |
+//!
+//! A loop whose futures are all ready, such as one on a closed channel, lets other tasks run with tokio, and never does here. So it is
+//! a violation if a task uses sockets, files, time or random numbers ten million times without waiting. A [`select!`](crate::select) without
+//! `biased` and a new seeded map each draw a random number. An endless loop that uses none of these is only named by the command line,
+//! after a minute.
 
 mod join_set;
 
@@ -101,7 +106,7 @@ where
         *output.lock().unwrap_or_else(PoisonError::into_inner) = Some(value);
         drop(ended);
     });
-    let id = context.executor.spawn(task, Location::caller());
+    let id = context.executor.spawn(task, Some(Location::caller()));
     JoinHandle { id, state, result }
 }
 

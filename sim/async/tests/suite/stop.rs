@@ -1,4 +1,4 @@
-//! The operator's request to stop.
+//! Processes that end: at the operator's request, or by themselves.
 
 use netsplit_async::time::{Duration, sleep};
 use netsplit_async::{Node, fs, signal};
@@ -36,4 +36,10 @@ fn process_that_does_not_listen_is_stopped() {
         }
     });
     assert_eq!(ended, 4);
+}
+
+#[test]
+fn server_that_returns_before_it_waits_is_restarted() {
+    let ended = simulate!(1, 1, "", async |node: Node| node.restarts < 2);
+    assert_eq!(ended, 3);
 }

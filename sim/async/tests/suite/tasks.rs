@@ -148,6 +148,17 @@ fn branches_of_select_are_polled_in_an_order_from_the_seed() {
 }
 
 #[test]
+#[should_panic(expected = "a closed channel or stream; it is the main task")]
+fn loop_on_a_closed_channel_is_reported() {
+    simulate!(1, 1, "", async |_: Node| {
+        let (_, mut closed) = tokio::sync::mpsc::channel::<()>(1);
+        loop {
+            netsplit_async::select! { _ = closed.recv() => {}, () = std::future::pending() => break }
+        }
+    });
+}
+
+#[test]
 #[should_panic(expected = "without time passing; the last one was spawned at sim/async/tests")]
 fn task_that_never_waits_is_reported_with_its_place() {
     simulate!(1, 1, "", async |_: Node| {

@@ -21,10 +21,13 @@ impl Watchdog {
     /// Takes the look of one second. Returns a line for each run that has just become a long one.
     fn look(&mut self, runs: Vec<Weak<RunName>>, is_interrupted: bool) -> Vec<String> {
         let before = std::mem::take(&mut self.0);
-        let limit = if is_interrupted {
-            LONG_AFTER_SIGNAL
+        let (limit, hint) = if is_interrupted {
+            (
+                LONG_AFTER_SIGNAL,
+                ". A second signal ends the program at once",
+            )
         } else {
-            LONG
+            (LONG, "")
         };
         let mut lines = Vec::new();
         for run in runs {
@@ -35,7 +38,7 @@ impl Watchdog {
             {
                 lines.push(format!(
                     "{}, seed {}, is still running after {seconds} s. If a process is in an endless loop, \
-                     `replay --trace` of this run stops at the input that began it",
+                     `replay --trace` of this run stops at the input that began it{hint}",
                     run.path, run.seed
                 ));
             }
