@@ -23,7 +23,9 @@ pub fn check(calls: &[Call]) -> CheckResult {
         };
         let key = call.request.key();
         let why = match writes.get(&value) {
-            None => format!("no operation wrote {value}"),
+            None => format!(
+                "no operation wrote {value}, except perhaps one that was reported as failed"
+            ),
             Some((other, _)) if *other != key => format!("{value} was written to {other}"),
             Some((_, invoked)) if *invoked > call.returned => {
                 format!("the write of {value} was invoked later")

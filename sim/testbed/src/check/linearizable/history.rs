@@ -421,8 +421,8 @@ impl KeyHistory {
                 )
             }),
             None => self.violation(calls, &[read], |ops| match value {
-                Some(_) => format!("{} although no operation wrote that value", ops[0]),
-                None => format!("{} although no operation deleted the key", ops[0]),
+                Some(_) => format!("{} although no operation wrote that value, except perhaps one that was reported as failed", ops[0]),
+                None => format!("{} although no operation deleted the key, except perhaps one that was reported as failed", ops[0]),
             }),
         }
     }

@@ -70,7 +70,7 @@ fn value_without_a_write_must_not_be_read() {
     let evidence = assert_violated(&[(0, 1, put(1), written(1)), (2, 3, get(), found(7, 7))]);
     assert_eq!(
         evidence,
-        "c2 get k3 -> found v7 @7 (#1) although no operation wrote that value"
+        "c2 get k3 -> found v7 @7 (#1) although no operation wrote that value, except perhaps one that was reported as failed"
     );
 }
 
