@@ -85,12 +85,8 @@ fn figures(case: &Case<'_>) -> Result<Figures, ScenarioError> {
         Metric::Lost { from, seeds } => {
             let runs = (0..seeds).map(|seed| scenario.measure(seed, from));
             let (mut silent, mut waited): (Vec<Span>, Vec<Span>) = runs
-                .map(|run| {
-                    (
-                        run.silent,
-                        run.latencies.last().copied().unwrap_or_default(),
-                    )
-                })
+                // If no write ends, writes have waited for the whole outage.
+                .map(|run| (run.silent, *run.latencies.last().unwrap_or(&run.silent)))
                 .unzip();
             note("unavailable", &mut silent, &FEW);
             note("max latency", &mut waited, &FEW);

@@ -212,6 +212,9 @@ fn varied(modes: &[&dyn AnyMode], results: &Results, axis: Parameter) -> String 
             None => tables.push((head, row)),
         }
     }
+    if tables.is_empty() {
+        return String::new();
+    }
     let mut text = format!("\n## {title}\n\n{about}\n");
     for (head, rows) in tables {
         let columns = "---:|".repeat(head.len() - 1);
