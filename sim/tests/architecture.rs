@@ -19,13 +19,16 @@ const MAX_LINES: usize = 500;
 const INTERFACE: &str = "sim/interface/src";
 
 /// Folders with the project's own code, without tests of the whole.
-const SOURCES: [&str; 9] = [
+const SOURCES: [&str; 12] = [
     "src",
     INTERFACE,
     "sim/format/src",
     "sim/testbed/src",
     "sim/cli/src",
+    "sim/src",
     "sim/async",
+    "sim/madsim",
+    "sim/examples/register/src",
     "sim/benchmarks",
     "sim/guests",
     "benches",
@@ -320,7 +323,7 @@ fn values_in_scenarios(folders: &[&str], mode: &str, key: &str) -> BTreeSet<Stri
 }
 
 /// Injected bugs that no scenario uses, and guarantees and invariants that no scenario violates.
-fn untested<M: Mode>(_: &M) -> Vec<&'static str> {
+fn untested<M: Mode>(_: &M) -> Vec<String> {
     let injected = values_in_scenarios(&["must_fail", "incidents"], M::NAME, "bug");
     let violated = values_in_scenarios(&["must_fail", "weakness"], M::NAME, "violated");
     let config = modes::usual::<M>();
@@ -335,7 +338,8 @@ fn untested<M: Mode>(_: &M) -> Vec<&'static str> {
             .filter(|name| !violated.contains(*name)),
     );
     untested.dedup();
-    untested
+    let with_mode = |name| format!("{}: {name}", M::NAME);
+    untested.into_iter().map(with_mode).collect()
 }
 
 #[test]

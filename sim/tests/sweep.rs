@@ -74,7 +74,12 @@ fn last_of_nine_shards_has_limited_bandwidth() {
             let text = mode.draw(*seed, None).expect("it is drawn").text;
             text.contains("bandwidth = ")
         });
-        assert_eq!(limited.collect::<Vec<_>>(), [8, 17, 26], "{}", mode.name());
+        assert_eq!(
+            limited.collect::<Vec<_>>(),
+            [8, 17, 26],
+            "`BANDWIDTH_LIMITS` of {}",
+            mode.name()
+        );
     }
 }
 
