@@ -1,13 +1,13 @@
-//! A mode whose clients fail every operation at once until a time, and whose view panics at a delete.
+//! A mode whose clients fail every operation at once until a time, and whose view panics at a delete. Its processes may also stop.
 
 use std::sync::Arc;
 
 use netsplit::kv::{self, Request, Response, Revision};
 use netsplit::{
-    Cluster, Config, Damage, Guarantee, Incarnation, Input, Mode, Never, NodeClass, NodeId, Now,
-    Operation, Outbox, Outcome, Process, Protocol, Span,
+    Cluster, Config, Damage, FaultModel, Guarantee, Incarnation, Input, Mode, Never, NodeClass,
+    NodeId, Now, Operation, Outbox, Outcome, Process, Protocol, Span,
 };
-use netsplit_sim::run::Run;
+use netsplit_sim::run::{Run, Runnable, Summary};
 use netsplit_sim::world::runtime::Backend;
 use netsplit_sim::{AnyMode, Source};
 use serde::{Deserialize, Serialize};
@@ -16,8 +16,13 @@ use serde::{Deserialize, Serialize};
 struct Breaker;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
 struct Options {
     fails_for: Span,
+    /// Whether a client stops in place of failing an operation. It fails none after its restart.
+    client_stops: bool,
+    /// Whether the server stops while it boots again.
+    server_stops: bool,
 }
 
 impl Protocol for Breaker {
@@ -33,6 +38,7 @@ impl Protocol for Breaker {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct Node {
     fails: bool,
+    stops: bool,
 }
 
 impl Process for Node {
@@ -40,18 +46,26 @@ impl Process for Node {
 
     fn boot(
         config: &Arc<Config<Breaker>>,
-        _: NodeId,
-        _: Incarnation,
+        me: NodeId,
+        incarnation: Incarnation,
         _: Now,
         _: &[Result<Never, Damage>],
         out: &mut Outbox<Breaker>,
     ) -> Node {
-        out.arm((), config.options.fails_for);
-        Node { fails: true }
+        let (options, is_restart) = (&config.options, incarnation.0 > 0);
+        out.arm((), options.fails_for);
+        if options.server_stops && is_restart && !me.is_client() {
+            out.stop("its lock file exists");
+        }
+        Node {
+            fails: !is_restart,
+            stops: options.client_stops,
+        }
     }
 
     fn step(&mut self, _: Now, input: Input<Breaker>, out: &mut Outbox<Breaker>) {
         match input {
+            Input::Requested(..) if self.fails && self.stops => out.stop("an operation failed"),
             Input::Requested(op, _) if self.fails => out.respond(op, Outcome::Failed),
             Input::Requested(op, _) => {
                 out.respond(op, Outcome::Ok(Response::Found(None, Revision(0))));
@@ -78,6 +92,13 @@ impl Mode for Breaker {
         })]
     }
 
+    fn fault_model(_: &Config<Breaker>) -> FaultModel {
+        FaultModel {
+            lost_servers: 1,
+            ..FaultModel::default()
+        }
+    }
+
     fn calm_budget(_: &Config<Breaker>) -> Span {
         Span::secs(2)
     }
@@ -93,10 +114,20 @@ fn run(fails_for: &str, operation: &str) -> Run {
         "mode = 'breaker'\nnodes = 1\nseeds = '0..1'\nduration = '1s'\noptions = {{ fails_for = '{fails_for}' }}\n\
          workload = {{ clients = 3, rate = '50/s', mix = {{ {operation} = 1 }} }}"
     );
-    let scenario = Breaker
-        .read(&Source::new("breaker.toml", text))
-        .expect("it is valid");
-    scenario.run_and_measure_service(0, Backend::Default)
+    read(text).run_and_measure_service(0, Backend::Default)
+}
+
+fn read(text: String) -> Box<dyn Runnable> {
+    let scenario = Breaker.read(&Source::new("breaker.toml", text));
+    scenario.expect("it is valid")
+}
+
+/// Scenario with further keys and one fault.
+fn with_fault(keys: &str, fault: &str) -> Box<dyn Runnable> {
+    read(format!(
+        "mode = 'breaker'\nnodes = 1\nseeds = '0..1'\nduration = '1s'\n{keys}\n\
+         workload = {{ clients = 1, rate = '50/s', mix = {{ get = 1 }} }}\nfault = [{{ {fault} }}]"
+    ))
 }
 
 fn violated(run: &Run) -> Vec<&str> {
@@ -109,6 +140,54 @@ fn client_that_fails_at_once_has_the_whole_recovery_timeout() {
     assert_eq!(violated(&recovered), [""; 0]);
     assert!(recovered.converged >= Some(Span::millis(1999)));
     assert_eq!(violated(&run("3001ms", "get")), ["recovers"]);
+}
+
+#[test]
+fn failed_recovery_says_that_all_operations_failed() {
+    let evidence = &run("3001ms", "get").violations[0].evidence;
+    assert!(
+        evidence.contains("no operation has succeeded, and 6000 failed"),
+        "{evidence}"
+    );
+}
+
+#[test]
+fn client_that_restarts_in_the_recovery_goes_on_at_once() {
+    // The pause keeps the first operation for the recovery.
+    let options = "options = { fails_for = '5s', client_stops = true }";
+    let run = with_fault(options, "at = '0s', for = '1s', pause = 'c1'").run(0, Backend::Default);
+    assert_eq!(violated(&run), [""; 0]);
+    assert_eq!(run.converged, Some(Span::millis(100)));
+}
+
+#[test]
+fn server_that_stays_down_with_an_intact_disk_is_named() {
+    let notes = |options, fault| {
+        let scenario = with_fault(
+            options,
+            &format!("at = '100ms', for = '100ms', {fault} = 'n1'"),
+        );
+        Summary::of(&*scenario, &[scenario.run(0, Backend::Default)], true).why
+    };
+    let named = "seed 0: n1 is down at the end, though no fault wiped or corrupted its disk; it stopped at 0.200000s: its lock file exists";
+    assert_eq!(notes("options.server_stops = false", "crash"), [""; 0]);
+    assert_eq!(notes("options.server_stops = true", "crash"), [named]);
+    assert_eq!(notes("options.server_stops = true", "wipe"), [""; 0]);
+    let in_core = notes("options.server_stops = true\nheal = 'core'", "crash");
+    assert_eq!(in_core, [named]);
+}
+
+#[test]
+fn failed_recovery_names_the_reason_of_a_stop() {
+    let scenario = with_fault(
+        "options = { fails_for = '5s', server_stops = true }",
+        "at = '100ms', for = '100ms', crash = 'n1'",
+    );
+    let evidence = &scenario.run(0, Backend::Default).violations[0].evidence;
+    assert!(
+        evidence.contains("; n1 stopped while it booted (its lock file exists)"),
+        "{evidence}"
+    );
 }
 
 #[test]

@@ -1,5 +1,5 @@
 //! `netsplit run --check-determinism` finds processes that use ambient randomness or the iteration order of a hash map.
-//! This program has its own command line with two such modes, and with modes whose mistakes end a run.
+//! This program has its own command line with three such modes, and with modes whose mistakes end a run.
 
 use std::fmt;
 use std::process::{Command, ExitCode, Output};
@@ -24,6 +24,8 @@ const UNKNOWN_RECEIVER: usize = 3;
 const ZERO_DELAY: usize = 4;
 /// Ambient randomness in a mode that never recovers, so that every run fails.
 const FAILING_RANDOMNESS: usize = 5;
+/// Beats to all servers in the order of a hash map, which changes no arrival.
+const SEND_ORDER: usize = 6;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct Node<const LEAK: usize>(Vec<NodeId>);
@@ -52,9 +54,9 @@ impl<const LEAK: usize> Protocol for Leaky<LEAK> {
 }
 
 #[expect(clippy::disallowed_types, reason = "this is the leak")]
-fn first_of_a_map(nodes: &[NodeId]) -> NodeId {
+fn in_map_order(nodes: &[NodeId]) -> Vec<NodeId> {
     let map: std::collections::HashMap<NodeId, ()> = nodes.iter().map(|node| (*node, ())).collect();
-    map.keys().copied().next().unwrap_or(nodes[0])
+    map.into_keys().collect()
 }
 
 #[expect(clippy::disallowed_types, reason = "this is the leak")]
@@ -84,6 +86,11 @@ impl<const LEAK: usize> Process for Node<LEAK> {
         match input {
             Input::Fired(()) if LEAK == UNKNOWN_RECEIVER => out.send(NodeId::server(6), Beat),
             Input::Fired(()) if LEAK == ZERO_DELAY => out.arm((), Span::ZERO),
+            Input::Fired(()) if LEAK == SEND_ORDER => {
+                for peer in in_map_order(&self.0) {
+                    out.send(peer, Beat);
+                }
+            }
             Input::Fired(()) => {
                 let wait = if LEAK == RANDOMNESS || LEAK == FAILING_RANDOMNESS {
                     ambient_randomness() % 10_000_000
@@ -91,7 +98,7 @@ impl<const LEAK: usize> Process for Node<LEAK> {
                     5_000_000
                 };
                 let peer = if LEAK == MAP_ORDER {
-                    first_of_a_map(&self.0)
+                    in_map_order(&self.0)[0]
                 } else {
                     self.0[0]
                 };
@@ -112,6 +119,7 @@ impl<const LEAK: usize> Mode for Leaky<LEAK> {
         "unknown_receiver",
         "zero_delay",
         "fails_with_randomness",
+        "leaks_send_order",
     ][LEAK];
     const ABOUT: &'static str = "beats with nondeterministic times or receivers";
     const SERVERS: &'static [NodeClass] = &[NodeClass::alike(1..=9)];
@@ -142,13 +150,14 @@ impl<const LEAK: usize> Mode for Leaky<LEAK> {
     }
 }
 
-const MODES: [&dyn AnyMode; 6] = [
+const MODES: [&dyn AnyMode; 7] = [
     &Leaky::<NOTHING>,
     &Leaky::<RANDOMNESS>,
     &Leaky::<MAP_ORDER>,
     &Leaky::<UNKNOWN_RECEIVER>,
     &Leaky::<ZERO_DELAY>,
     &Leaky::<FAILING_RANDOMNESS>,
+    &Leaky::<SEND_ORDER>,
 ];
 
 /// Set for a program whose fresh processes end without a result.
@@ -194,6 +203,9 @@ fn main() -> ExitCode {
         }),
         Trial::test("hash_map_order_is_found_with_first_differing_event", || {
             expect("leaks_map_order", 1, "  - ")
+        }),
+        Trial::test("order_of_sends_in_one_step_is_found", || {
+            expect("leaks_send_order", 1, "NOT DETERMINISTIC")
         }),
         Trial::test("unknown_receiver_is_named_with_the_message", || {
             expect_violation("unknown_receiver", "sends `beat` to n6, but there is no n6")

@@ -119,7 +119,7 @@ pub struct InjectedBug<P: Process> {
     pub name: &'static str,
     /// Description in a sentence.
     pub about: &'static str,
-    /// Makes the bug for one server.
+    /// Makes the bug for one server, once in a run. Its state survives restarts, unless [`Bug::boot`] resets it.
     pub plant: fn() -> Box<dyn Bug<P>>,
 }
 

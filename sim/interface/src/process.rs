@@ -286,7 +286,8 @@ pub trait Process: Hash + Debug + Sized {
     ///
     /// `disk` holds what survived, oldest first; `life` counts the restarts. The effects in `out` are carried out like those
     /// of a step. A process that stops in a step is restarted by its supervisor; if it was [asked to stop](Input::Quit),
-    /// when the operator wants it back. One that stops while it boots stays down.
+    /// when the operator wants it back. One that stops while it boots stays down, and need not recover; `run`,
+    /// `replay` and `sweep` warn of such a server unless a fault has wiped or corrupted its disk.
     fn boot(
         config: &Arc<Config<Self::Protocol>>,
         me: NodeId,

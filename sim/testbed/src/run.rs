@@ -24,7 +24,9 @@ use crate::service::Service;
 use crate::world::event_pairs::EventPairs;
 use crate::world::panics;
 use crate::world::runtime::{self, Backend, Runtime};
-use crate::world::{FORBIDDEN_EVENT, FaultRecord, Gauges, RunResult, SHORT_OUTAGES, World};
+use crate::world::{
+    FORBIDDEN_EVENT, FaultRecord, Gauges, RunResult, SHORT_OUTAGES, StoppedServer, World,
+};
 
 /// Names of release 0.1.0.
 #[doc(hidden)]
@@ -59,6 +61,8 @@ pub struct Run {
     pub missed: usize,
     /// Lines of the `[[fault]]`s that affected nothing: no message, disk access or lookup that they apply to occurred.
     pub idle_faults: Vec<usize>,
+    /// Servers without which the system has recovered, since they stopped by themselves.
+    pub stopped_servers: Vec<StoppedServer>,
     /// Guarantees with a bound that was not checked, and what it needs.
     pub unchecked_bounds: Vec<(&'static str, Requirement)>,
     /// Operations that clients began in the fault phase.
@@ -387,10 +391,7 @@ fn check_run<M: Mode>(
     if ok == 0 && violations.is_empty() {
         unknown.push("no operation completed, so nothing was checked".into());
     }
-    let service = match measures_service {
-        true => Service::of(scenario, &history, &log, outages),
-        false => Service::default(),
-    };
+    let service = measures_service.then(|| Service::of(scenario, &history, &log, outages));
     let phase_end = Time::ZERO + scenario.length;
     Run {
         seed,
@@ -400,6 +401,7 @@ fn check_run<M: Mode>(
         unknown,
         missed,
         idle_faults: result.idle_faults,
+        stopped_servers: result.stopped_servers,
         unchecked_bounds: unchecked,
         begun: begun_before(history.headers(), phase_end),
         served: served_before(history.headers(), phase_end),
@@ -408,7 +410,7 @@ fn check_run<M: Mode>(
         open,
         latencies,
         outages,
-        service,
+        service: service.unwrap_or_default(),
         converged,
         messages: result.messages.iter().map(|sent| sent.messages).sum(),
         sent_bytes: result.messages.iter().map(|sent| sent.bytes).sum(),

@@ -259,6 +259,11 @@ fn summary(scenario: &dyn Runnable, run: &Run) -> String {
             "  the [[fault]] in line {line} affected nothing: no message, disk access or lookup that it applies to occurred"
         )
     }));
+    lines.extend(
+        run.stopped_servers
+            .iter()
+            .map(|server| format!("  {server}")),
+    );
     let warnings = scenario.warnings().iter();
     lines.extend(warnings.map(|warning| format!("  {}", warning.in_one_line())));
     lines.extend(missed_rate(scenario, run));

@@ -25,6 +25,8 @@ pub(super) struct SweepSummary {
     broken: SortedMap<String, Vec<u64>>,
     /// Seeds by reason of an unknown verdict.
     reasons: SortedMap<String, Vec<u64>>,
+    /// Seeds by a finding that changes no verdict.
+    warnings: SortedMap<String, Vec<u64>>,
     /// For each coverage goal: number of runs that reached it, and the furthest step of the others.
     goals: Vec<(u64, usize)>,
     /// Pairs of events that happened close together in any run.
@@ -37,6 +39,13 @@ impl SweepSummary {
     pub(super) fn add(&mut self, swept: &SeedResult, goals: &[(&str, usize)]) {
         self.runs += 1;
         self.missed += u64::from(swept.missed);
+        if swept.server_stopped {
+            let warning = "a server is down at the end, though its disk is intact";
+            self.warnings
+                .entry(warning.into())
+                .or_default()
+                .push(swept.seed);
+        }
         self.event_pairs.merge(&swept.event_pairs);
         self.goals.resize(goals.len(), (0, 0));
         for ((reached, furthest), (come, (_, steps))) in
@@ -122,7 +131,11 @@ impl SweepSummary {
                 format!("  covered in {reached}: {name}")
             });
         }
-        for (what, group) in [("violated", &self.broken), ("unknown", &self.reasons)] {
+        for (what, group) in [
+            ("violated", &self.broken),
+            ("unknown", &self.reasons),
+            ("warning", &self.warnings),
+        ] {
             for (name, seeds) in group {
                 let mut first = seeds.clone();
                 first.sort_unstable();
@@ -187,6 +200,21 @@ mod tests {
         1 scenario: 0 pass, 1 fail, 0 unknown; in 0 a fault never struck
           never covered: an election (at most 0 of 1 event in order)
           violated in 1: durable: seed 3
+        ");
+    }
+
+    #[test]
+    fn stopped_server_is_a_warning() {
+        let mut summary = SweepSummary::default();
+        let result = SeedResult {
+            server_stopped: true,
+            ..SeedResult::new("raft", 4, Verdict::Holds, 0)
+        };
+        summary.add(&result, &[]);
+        assert_eq!(summary.code(), SUCCESS);
+        insta::assert_snapshot!(summary.words(&[]), @r"
+        1 scenario: 1 pass, 0 fail, 0 unknown; in 0 a fault never struck
+          warning in 1: a server is down at the end, though its disk is intact: seed 4
         ");
     }
 

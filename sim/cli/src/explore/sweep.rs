@@ -66,6 +66,9 @@ pub struct SeedResult {
     /// Whether a fault had no matching target.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub missed: bool,
+    /// Whether a server had stopped by itself and was down at the end, though no fault wiped or corrupted its disk.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub server_stopped: bool,
     /// The longest time in which clients asked and no operation succeeded, in milliseconds.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub outage_ms: u64,
@@ -97,6 +100,7 @@ impl SeedResult {
             violated: Vec::new(),
             unknown: Vec::new(),
             missed: false,
+            server_stopped: false,
             outage_ms: 0,
             goals: Vec::new(),
             event_pairs: EventPairs::default(),
@@ -126,6 +130,7 @@ impl SeedResult {
                 .collect(),
             unknown,
             missed: run.missed > 0,
+            server_stopped: !run.stopped_servers.is_empty(),
             outage_ms: run
                 .outages
                 .longest

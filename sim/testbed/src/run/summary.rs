@@ -77,17 +77,23 @@ fn bounds_that_no_run_checked(runs: &[Run]) -> Vec<(&'static str, Requirement)> 
     unchecked.copied().collect()
 }
 
+/// Warnings of a scenario file, and the first server that is down at the end with an intact disk.
+fn warnings(scenario: &dyn Runnable, runs: &[Run]) -> Vec<String> {
+    let stopped = runs.iter().find_map(|run| {
+        let server = run.stopped_servers.first()?;
+        Some(format!("seed {}: {server}", run.seed))
+    });
+    let of_file = scenario.warnings().iter().map(ScenarioError::in_one_line);
+    of_file.chain(stopped).collect()
+}
+
 impl Summary {
     /// Sums up runs. If they are complete, with all seeds of the file, the expectations over all seeds are checked too.
     pub fn of(scenario: &dyn Runnable, runs: &[Run], is_complete: bool) -> Summary {
         let mut summary = Summary {
             verdict: Verdict::Holds,
             convicted: is_complete && !scenario.violated().is_empty(),
-            why: scenario
-                .warnings()
-                .iter()
-                .map(ScenarioError::in_one_line)
-                .collect(),
+            why: warnings(scenario, runs),
             seeds: runs.len(),
             digest: runs.first().map_or(0, |run| run.digest),
             ok: 0,

@@ -31,6 +31,8 @@ pub(super) struct ClientDriver {
     attempted: Vec<Time>,
     /// Time at which an operation last succeeded in the recovery phase.
     last_success: Time,
+    /// Number of operations that have ended without success in the recovery phase.
+    failures: u64,
     /// Time at which the recovery counts as failed.
     pub(super) deadline: Time,
     /// What replicas still had to catch up on when the recovery had taken its time before; none at first.
@@ -59,6 +61,7 @@ impl ClientDriver {
             has_yielded: vec![false; count],
             attempted: vec![Time::ZERO; count],
             last_success: Time::ZERO,
+            failures: 0,
             deadline: Time::NEVER,
             backlog: None,
             caught_up_late: false,
@@ -132,6 +135,8 @@ impl Environment<'_> {
                 .end_recovery_op(client, generated, succeeded);
             if succeeded {
                 clients.last_success = self.now;
+            } else {
+                clients.failures += 1;
             }
             // The time to read every key grows with the number of keys, so progress extends the deadline.
             if succeeded && clients.workload.is_in_final_reads() {
@@ -195,9 +200,7 @@ impl Environment<'_> {
                 let evidence = format!(
                     "not recovered {since} after the fault phase: {missing}{}{}",
                     self.blockers(),
-                    self.late_progress()
-                        .filter(|_| !is_done)
-                        .unwrap_or_default()
+                    self.progress().filter(|_| !is_done).unwrap_or_default()
                 );
                 let cause = if is_done { "convergence" } else { "operations" };
                 self.violate("recovers", cause, evidence);
@@ -242,15 +245,22 @@ impl Environment<'_> {
         false
     }
 
-    /// Tells a slow recovery from one that is stuck.
-    fn late_progress(&self) -> Option<String> {
+    /// Tells a recovery that is slow, or whose operations all fail, from one that is stuck.
+    fn progress(&self) -> Option<String> {
         let (at, clients) = (self.clients.last_success, self.clients.open.len());
+        let failures = self.clients.failures;
+        if at == Time::ZERO && failures > 0 {
+            return Some(format!(
+                "; since the fault phase no operation has succeeded, and {failures} failed or ended with an unknown outcome"
+            ));
+        }
         (clients > 1 && at >= self.last_quarter()).then(|| {
             format!("; operations still succeeded at {at}, and the recovery runs all {clients} clients at once, whatever the `rate`")
         })
     }
 
-    /// Lists clients that still wait for a response, the longest wait first, and nodes that failed to boot.
+    /// Lists clients that still wait for a response, the longest wait first, and nodes that failed to boot or have stopped
+    /// in the last quarter of the time.
     fn blockers(&self) -> String {
         let clients = self.ids[self.servers..].iter().zip(&self.clients.open);
         let mut waits: Vec<_> = (clients.zip(&self.clients.attempted))
@@ -261,8 +271,13 @@ impl Environment<'_> {
             Time::ZERO => format!("; {id} has no response to {op} of the fault phase"),
             _ => format!("; {id} has no response to {op}, invoked at {at}"),
         });
-        let lost = self.machines.iter().filter(|machine| machine.boot_failed);
-        let lost = lost.map(|machine| format!("; {} stopped while it booted", machine.id));
-        waits.take(3).chain(lost).collect()
+        let stopped = self.machines.iter().filter_map(|machine| {
+            let (id, (at, reason)) = (machine.id, machine.last_stop.as_ref()?);
+            if machine.boot_failed {
+                return Some(format!("; {id} stopped while it booted ({reason})"));
+            }
+            (*at >= self.last_quarter()).then(|| format!("; {id} stopped at {at} ({reason})"))
+        });
+        waits.take(3).chain(stopped).collect()
     }
 }

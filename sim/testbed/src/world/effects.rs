@@ -3,6 +3,7 @@
 //! Disk effects enter the cache at once. Outward effects wait for every flush that the node requested before them.
 
 use std::fmt::Display;
+use std::hash::{Hash, Hasher};
 
 use netsplit::{
     DiskError, Effect, FlushId, Input, Invariants, Kinds, Mode, NodeId, Size, StreamId, Time,
@@ -245,6 +246,7 @@ impl<M: Mode> Nodes<'_, M> {
             let Some(receiver) = env.node_index.find(to) else {
                 no_such_receiver(env.ids[slot], M::Message::KINDS[kind], to)
             };
+            env.stats.receivers.write_u32(receiver as u32);
             self.put_on_link(env, sent_at, (slot, receiver), (kind, bytes), message);
         }
     }
@@ -254,6 +256,7 @@ impl<M: Mode> Nodes<'_, M> {
         let message = AnyMessage::new(message, &mut self.boxes);
         let (kind, bytes) = (message.kind as usize, message.bytes as usize);
         if let Some(sent_at) = self.begin_send(env, slot, kind, bytes) {
+            stream.hash(&mut env.stats.receivers);
             env.push(self, slot, stream, sent_at, message);
         }
     }

@@ -142,6 +142,8 @@ pub(super) trait Processes {
 /// Statistics of a run: counters, reached goals and the digest.
 pub(super) struct RunStats {
     pub(super) digest: FxHasher,
+    /// Hash of the receivers of all messages, in the order of sending, for the digest. Arrivals show this order only if sends take time.
+    pub(super) receivers: FxHasher,
     /// Traffic by kind of message.
     pub(super) messages: Vec<Traffic>,
     pub(super) flushes: u64,
@@ -218,6 +220,7 @@ impl<'a> Environment<'a> {
             log: FaultLog::new(ids[..servers].to_vec()),
             stats: RunStats {
                 digest: FxHasher::default(),
+                receivers: FxHasher::default(),
                 messages: vec![Traffic::default(); kinds.0],
                 flushes: 0,
                 delivered: 0,

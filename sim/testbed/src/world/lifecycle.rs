@@ -1,6 +1,8 @@
 //! Life cycle of a process: boot, stop, crash and restart.
 
-use netsplit::{Now, SortedSet, Span};
+use std::fmt;
+
+use netsplit::{NodeId, Now, SortedSet, Span, Time};
 use tracing::{debug, info, trace};
 
 use super::digest_tag;
@@ -12,6 +14,27 @@ const MAX_UPTIME: Span = Span::secs(3600);
 
 /// Time after which a supervisor restarts a process that stopped by itself: systemd's `RestartSec`.
 const RESTART_DELAY: Span = Span::millis(100);
+
+/// Server that stopped by itself and is missing after the recovery, though no fault has wiped or corrupted its disk.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct StoppedServer {
+    /// The server.
+    pub node: NodeId,
+    /// Time of its last stop.
+    pub at: Time,
+    /// Reason that its process gave.
+    pub reason: String,
+}
+
+impl fmt::Display for StoppedServer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let StoppedServer { node, at, reason } = self;
+        write!(
+            f,
+            "{node} is down at the end, though no fault wiped or corrupted its disk; it stopped at {at}: {reason}"
+        )
+    }
+}
 
 impl Environment<'_> {
     /// Prepares a machine for the boot of its process; returns the time that its clocks show.
@@ -54,6 +77,7 @@ impl Environment<'_> {
         let machine = &mut self.machines[slot];
         info!(target: "world", at = %self.now, node = %machine.id, "stops: {reason}");
         machine.boot_failed |= booting;
+        machine.last_stop = Some((self.now, reason.to_owned()));
         // A server that a fault holds down and that is still up was asked to stop.
         if machine.down_faults > 0 && !machine.id.is_client() {
             self.log.stopped_gracefully(machine.id, self.now);
@@ -61,6 +85,24 @@ impl Environment<'_> {
         let host = slot as u32;
         nodes.schedule(self.now + RESTART_DELAY, EnvEvent::Restart { host });
         self.crash(nodes, slot, false);
+    }
+
+    /// Servers that are down after the recovery by their own stop, and whose disks no fault has wiped or corrupted.
+    pub(super) fn stopped_servers(&self) -> Vec<StoppedServer> {
+        if self.clients.converged.is_none() {
+            return Vec::new();
+        }
+        let servers = self.machines[..self.servers].iter();
+        servers
+            // A server that failed to boot is never in the core, so it counts as broken.
+            .filter(|machine| machine.boot_failed || !machine.up && !machine.broken)
+            .filter(|machine| !machine.disk_ever_damaged)
+            .filter_map(|machine| {
+                let (at, reason) = machine.last_stop.clone()?;
+                let node = machine.id;
+                Some(StoppedServer { node, at, reason })
+            })
+            .collect()
     }
 
     /// Crashes a process. With `power_loss`, its machine loses power, so that its peers are not told.
@@ -81,7 +123,7 @@ impl Environment<'_> {
         let unflushed = nodes.crash(slot, draw);
         debug!(target: "world", at = %self.now, node = %machine.id, crashed = true, "goes down, {unflushed} writes not flushed");
         machine.cpu.next_input_at = None;
-        machine.cpu.busy_until = netsplit::Time::ZERO;
+        machine.cpu.busy_until = Time::ZERO;
         machine.closing.clear();
         machine.reported_flush = None;
         machine.incarnation.0 += 1;
@@ -111,6 +153,10 @@ impl Environment<'_> {
             let incarnation = machine.incarnation.0;
             self.add_to_digest(digest_tag::RESTART, slot as u32, incarnation);
             nodes.boot(self, slot);
+            // The recovery passes over a client while it is down.
+            if slot >= self.servers && self.clients.workload.is_recovering() {
+                nodes.schedule(self.now, EnvEvent::CheckRecovery);
+            }
         }
     }
 

@@ -34,6 +34,8 @@ pub(super) struct Machine {
     pub(super) reported_flush: Option<FlushId>,
     /// Whether the process stopped during a boot: it is never restarted.
     pub(super) boot_failed: bool,
+    /// Time and reason of the last stop that the process has asked for.
+    pub(super) last_stop: Option<(Time, String)>,
     /// Whether a fault erased or corrupted the disk since the last start.
     pub(super) disk_damaged: bool,
     /// Whether a fault ever erased or corrupted the disk.
@@ -74,6 +76,7 @@ impl Machine {
             last_flush: FlushId(0),
             reported_flush: None,
             boot_failed: false,
+            last_stop: None,
             disk_damaged: false,
             disk_ever_damaged: false,
             broken: false,

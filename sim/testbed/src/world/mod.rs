@@ -59,6 +59,7 @@ use self::any_message::Boxes;
 use self::environment::{EnvEvent, Environment, Processes};
 pub use self::fault_schedule::{FaultPart, FaultRecord};
 pub use self::guarantees::{FORBIDDEN_EVENT, SHORT_OUTAGES, WORLD_GUARANTEES};
+pub use self::lifecycle::StoppedServer;
 use self::node::Node;
 use self::nodes::Nodes;
 pub use self::nodes::Observer;
@@ -142,6 +143,8 @@ pub struct RunResult<M: Mode> {
     pub unknown: Vec<String>,
     /// Lines of the `[[fault]]`s that affected nothing: no message, disk access or lookup that they apply to occurred.
     pub idle_faults: Vec<usize>,
+    /// Servers without which the system has recovered, since they stopped by themselves.
+    pub stopped_servers: Vec<StoppedServer>,
     /// Operations of clients, and their outcomes.
     pub history: History<M>,
     /// Fault log for the checkers.
@@ -344,7 +347,9 @@ impl<'a, M: Mode> World<'a, M> {
             .trim_rolling_restarts(&env.setup.faults, env.now);
         env.log_clocks();
         env.log.run_ended(env.now);
+        let stopped_servers = env.stopped_servers();
         let mut digest = env.stats.digest;
+        digest.write_u64(env.stats.receivers.finish());
         for node in &nodes.all {
             node.process.hash(&mut digest);
         }
@@ -368,6 +373,7 @@ impl<'a, M: Mode> World<'a, M> {
             cause: env.cause,
             unknown: without_effect,
             idle_faults: env.schedule.idle(),
+            stopped_servers,
             history: nodes.history,
             log: env.log,
             converged: env.clients.converged,

@@ -30,10 +30,11 @@ impl Environment<'_> {
                 info!(target: "world", at = %self.now, recovery = true, "the fault phase is over")
             }
             RecoveryScope::Core | RecoveryScope::CoreOneWay => {
-                let text = format!(
-                    "the fault phase is over for {}, and the other servers stay broken",
-                    names.join(" ")
-                );
+                let others = match names.len() < self.servers {
+                    true => "and the other servers stay broken",
+                    false => "since all servers are needed",
+                };
+                let text = format!("the fault phase is over for {}, {others}", names.join(" "));
                 info!(target: "world", at = %self.now, recovery = true, "{text}");
                 self.schedule.records.push(FaultRecord {
                     at: self.now,
