@@ -170,7 +170,12 @@ impl Shrinker<'_> {
         let one = self.with_one_fault(first);
         let other = one.unwrap_or_else(|| self.fewest_faults(first));
         let other = self.reduce(other, &SEEDS[..1], &mut self.events.clone(), |_| {});
-        let size = |failure: &Failure| (failure.faults_before(), failure.run.events);
+        // Fewer faults before the violation only promise a smaller result, which takes further steps.
+        let is_over = (self.enough)();
+        let size = |failure: &Failure| match is_over {
+            true => (failure.faults().max(FEW_FAULTS), failure.run.events),
+            false => (failure.faults_before(), failure.run.events),
+        };
         let start = std::cmp::min_by_key(quick, other, size);
         on_progress(&start);
         self.shrink(start, on_progress)
