@@ -115,12 +115,10 @@
 //! | `tokio::fs` | panics: it is not simulated | `madsim::fs`, which cannot rename or remove a file |
 //! | `std::thread::spawn` | panics | `tokio::spawn` |
 //! | `static` state | all nodes share it, and a restart does not clear it | state of the service |
-//! | a loop without `await` | the run never ends | |
+//! | a loop that never waits: without `await`, or on `yield_now`, a closed channel or an ended stream | the run never ends, and the trace does not name the node | leave the loop at `None`, or at a read of 0 bytes |
 //!
-//! A `TcpStream` sends nothing before `flush`. A panic of any task ends the run as a violation of `no_panic`.
-//!
-//! In the recovery phase a failed operation is followed by the next at once, until one succeeds. So a client should wait a little before
-//! it reports a failure that took it no time, or such a run takes long.
+//! A `TcpStream` sends nothing before `flush`. A panic of any task ends the run as a violation of `no_panic`, which has the
+//! place of the panic. madsim also prints a line `context: ...` for it.
 
 #[cfg(not(madsim))]
 compile_error!("madsim simulates nothing without its flag: set RUSTFLAGS=\"--cfg madsim\"");

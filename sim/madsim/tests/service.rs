@@ -190,6 +190,32 @@ fn panic_of_a_task_is_a_violation_of_its_node() {
     assert!(violation.evidence.starts_with(expected), "{violation}");
 }
 
+/// A service whose client fails each operation without waiting.
+struct FailsAtOnce;
+
+impl KeyValue for FailsAtOnce {
+    const NAME: &'static str = "fails";
+
+    async fn server(_: Node) {
+        std::future::pending().await
+    }
+
+    async fn client(_: Node, mut operations: Operations<Self>) {
+        while let Some(operation) = operations.next().await {
+            operation.failed();
+        }
+    }
+}
+
+#[test]
+fn operation_that_fails_at_once_is_repeated_after_a_millisecond() {
+    let source = scenario("fails", "expect.recovers_within = '1s'");
+    let run = read(&Madsim::new(FailsAtOnce), &source).run(0, Backend::Madsim);
+    assert_eq!(run.violations[0].broken, "recovers");
+    // Four clients in a second of recovery, and the 500 operations of the fault phase.
+    assert!((4000..5000).contains(&run.failed), "{}", run.failed);
+}
+
 #[test]
 fn bench_is_refused_with_exit_code_3() {
     let mode = Madsim::new(Store);

@@ -18,6 +18,9 @@ const CHECKS_PER_RECOVERY: u64 = 100;
 /// knows no leader. Without it no time would pass, and the client could never learn of one.
 const RETRY_DELAY: Span = Span::millis(1);
 
+/// Time within which an operation counts as having failed at once on an external simulator. madsim advances its clock at each poll.
+const EXTERNAL_INSTANT: Span = Span::micros(100);
+
 /// State of all clients, by client number from 0.
 pub(super) struct ClientDriver {
     pub(super) workload: Workload,
@@ -142,7 +145,8 @@ impl Environment<'_> {
             if succeeded && clients.workload.is_in_final_reads() {
                 clients.deadline = self.now + self.setup.recovery_timeout();
             }
-            if !succeeded && clients.attempted[client] == self.now {
+            let instant = nodes.external().map_or(Span::ZERO, |_| EXTERNAL_INSTANT);
+            if !succeeded && self.now <= clients.attempted[client] + instant {
                 clients.attempted[client] = self.now + RETRY_DELAY;
             }
             let at = clients.attempted[client].max(self.now);
