@@ -38,7 +38,7 @@ impl Watchdog {
             {
                 lines.push(format!(
                     "{}, seed {}, is still running after {seconds} s. If a process is in an endless loop, \
-                     `replay --trace` of this run stops at the input that began it, except in a service for madsim{hint}",
+                     `replay --trace` of this run stops at the input that began it, unless an external simulator runs it{hint}",
                     run.path, run.seed
                 ));
             }
