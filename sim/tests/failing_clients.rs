@@ -144,9 +144,10 @@ fn client_that_fails_at_once_has_the_whole_recovery_timeout() {
 
 #[test]
 fn failed_recovery_says_that_all_operations_failed() {
+    // Three clients, at each millisecond from 0 to 2000.
     let evidence = &run("3001ms", "get").violations[0].evidence;
     assert!(
-        evidence.contains("no operation has succeeded, and 6000 failed"),
+        evidence.contains("no operation has succeeded, and 6003 failed"),
         "{evidence}"
     );
 }
