@@ -96,5 +96,10 @@ pub(super) fn unknown_operation_at(
 ) -> ScenarioError {
     let what = format!("known operation of the model `{model}`");
     let known = model.operations();
-    ScenarioError::unknown(source, Some(at), &what, f, known.iter().copied())
+    let error = ScenarioError::unknown(source, Some(at), &what, f, known.iter().copied());
+    let mut models = Model::value_variants().iter();
+    match models.find(|other| other.has(f)) {
+        Some(other) => error.label(format!("an operation of `--model {other}`")),
+        None => error,
+    }
 }

@@ -139,7 +139,7 @@ fn operation_of_another_model_is_rejected() {
      --> history.edn:3:32
       |
     3 | {:process 1, :type :invoke, :f :cas, :value nil}
-      |                                ^^^^ not a known operation of the model `register`
+      |                                ^^^^ an operation of `--model cas-register`
       |
     help: known: read, write
     ");
