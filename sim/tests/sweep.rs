@@ -2,7 +2,7 @@
 #![cfg(feature = "modes")]
 
 use std::ops::{ControlFlow, Range};
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use netsplit::caspaxos::CasPaxos;
 use netsplit::session_data::SessionData;
@@ -243,20 +243,21 @@ fn shrunk_failure_is_valid_and_deterministic() {
 }
 
 /// Under some seeds each of several partitions has its part in the stale read; under others the first one is enough.
+const REPEATED_PARTITIONS: &str = "
+    mode = 'raft'
+    nodes = 3
+    seeds = '0..8'
+    duration = '16s'
+    bug = 'serves_stale_read'
+    workload = { clients = 4, rate = '100/s', mix = { put = 1, get = 1 } }
+    fault = [{ at = '1s', every = '2s', for = '1s', partition = ['leader', 'others'] }]
+";
+
 #[test]
 fn shrinker_goes_on_from_another_seed_with_fewer_faults() {
     /// Number of seeds that a single step tries. Only the search for another seed gets further.
     const SEEDS_OF_A_STEP: u64 = 30;
-    let text = "
-        mode = 'raft'
-        nodes = 3
-        seeds = '0..8'
-        duration = '16s'
-        bug = 'serves_stale_read'
-        workload = { clients = 4, rate = '100/s', mix = { put = 1, get = 1 } }
-        fault = [{ at = '1s', every = '2s', for = '1s', partition = ['leader', 'others'] }]
-    ";
-    let source = Source::new("sticks.toml", text);
+    let source = Source::new("sticks.toml", REPEATED_PARTITIONS);
     let goes_on = |seed: u64| {
         // Shrinking stops at the first other seed or at one fault, since the later passes are slow.
         let is_decided = AtomicBool::new(false);
@@ -280,6 +281,34 @@ fn shrinker_goes_on_from_another_seed_with_fewer_faults() {
         (0..400).any(goes_on),
         "no failure went on from a distant seed with one fault"
     );
+}
+
+/// Time is up before the search for another seed, whose start is the failure as it was.
+#[test]
+fn shrinker_keeps_its_smallest_result_when_time_is_up() {
+    /// Time is counted in the questions for it.
+    const QUESTIONS: usize = 15;
+    let source = Source::new("repeated.toml", REPEATED_PARTITIONS);
+    let mut has_shrunk = false;
+    for seed in 0..60 {
+        let asked = AtomicUsize::new(0);
+        let shrinker = Shrinker {
+            modes: &modes::SHIPPED,
+            threads: 1,
+            events: 300_000,
+            enough: &|| asked.fetch_add(1, Ordering::Relaxed) >= QUESTIONS,
+        };
+        let Some(first) = shrinker.first(&source, seed).expect("it can be read") else {
+            continue;
+        };
+        let mut smallest = first.run.events;
+        let result = shrinker.shrink_with_other_seeds(&first, |failure| {
+            smallest = smallest.min(failure.run.events);
+        });
+        assert_eq!(result.run.events, smallest, "seed {seed}");
+        has_shrunk |= smallest < first.run.events;
+    }
+    assert!(has_shrunk);
 }
 
 /// Whenever the budget ends, the many partitions of the run have not replaced the one that is written.
