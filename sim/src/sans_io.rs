@@ -54,6 +54,7 @@
 //! | The crate draws random numbers. | `run --check-determinism` fails | set the value from outside after each step, as `raft_crate/src/tick.rs` does with the election timeout |
 //! | An atomic write becomes several records, and a crash falls between them. | a log that ends before its commit index | one record for each atomic write |
 //! | A client repeats a request, and the log contains it twice. | `linearizable` is violated | entries have the client and its [`OpId`](netsplit::OpId); the state machine executes each once |
+//! | Reads can be stale, as with CRDTs, and the final ones come before the replicas agree. | `durable` is violated | [`Mode::final_reads_delay`](netsplit::Mode::final_reads_delay) |
 //! | A server has lost its disk, and votes again. | two leaders, lost entries | [`Process::format`](netsplit::Process::format) writes an identity, and [`recovery::readable`](netsplit::recovery::readable) refuses a disk without it |
 //! | The crate must not get ticks or messages now: `raft` while a snapshot is flushed. | `no_panic` is violated | hold them back |
 //! | The crate sends a large message again before the first copy has arrived. | `recovers` is violated | a timeout above the time that the message takes, and smaller values in [`Mode::GENERATOR`](netsplit::Mode::GENERATOR) |
@@ -64,4 +65,5 @@
 //! 2. `run --check-determinism`, before any failure is studied.
 //! 3. `sweep MODE --seeds 0..2000`, and `shrink` for each failure. Most of the first ones are the adapter's: compare the trace with
 //!    what the crate's documentation asks of its application.
-//! 4. An [injected bug](netsplit::InjectedBug) for each duty of the adapter. If no sweep finds it, the scenarios lack a fault.
+//! 4. An [injected bug](netsplit::InjectedBug) for each duty of the adapter. If no sweep finds it, the scenarios lack a fault, or no
+//!    guarantee or invariant covers that duty.

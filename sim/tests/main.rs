@@ -6,6 +6,7 @@ mod budget;
 mod command_line;
 mod determinism;
 mod events_and_steps;
+mod eventual_consistency;
 mod expectations;
 mod explaining_failures;
 mod external_histories;

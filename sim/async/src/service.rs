@@ -39,6 +39,8 @@ pub trait Service: Sized + 'static {
     const TASK_ORDER: TaskOrder = TaskOrder::Random;
     /// Recovery timeout: how long after the last fault new operations succeed.
     const RECOVERY: Span = Span::secs(30);
+    /// Time from convergence ([`Service::settled`]) to the final reads, if reads can be stale: see [`Mode::final_reads_delay`].
+    const FINAL_READS_DELAY: Option<Span> = None;
     /// Limits of generated scenarios.
     const GENERATOR: GeneratorConfig = GeneratorConfig::DEFAULT;
     /// Slow links and disks, as in [`Mode::BANDWIDTH_LIMITS`].
@@ -296,6 +298,10 @@ impl<S: Service> Mode for Async<S> {
 
     fn calm_budget(_: &Config<Self>) -> Span {
         S::RECOVERY
+    }
+
+    fn final_reads_delay(_: &Config<Self>) -> Option<Span> {
+        S::FINAL_READS_DELAY
     }
 
     fn settled(cluster: &impl Cluster<Self>) -> Result<(), String> {

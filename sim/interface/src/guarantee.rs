@@ -9,7 +9,8 @@ use crate::{NodeId, Span, kv};
 /// A guarantee to clients, with the view that its checker needs.
 ///
 /// The view translates a request and its response, if there is one, into the checker's terms. The spans are bounds of the
-/// mode: how soon it does what it guarantees while no fault is active.
+/// mode: how soon it does what it guarantees while no fault is active. The module of each checker, in `netsplit_sim::check`, has its
+/// exact rules, and the faults that excuse a violation.
 #[derive(Clone, Copy)]
 pub enum Guarantee<P: Protocol> {
     /// Each key is a linearizable register.
@@ -20,7 +21,8 @@ pub enum Guarantee<P: Protocol> {
     /// Acknowledged writes are there at the end.
     ///
     /// The first read operation of the mode reads every key at the end, so the view must translate it. The guarantee is not for
-    /// values that expire.
+    /// values that expire. If reads can be stale, as in an eventually consistent store, it needs
+    /// [`Mode::final_reads_delay`](crate::Mode::final_reads_delay).
     Durable(View<P>),
     /// No phantom reads: every value that is read was written to that key by an operation that began before the read ended.
     #[doc(alias = "no_phantom_reads")]
@@ -33,6 +35,9 @@ pub enum Guarantee<P: Protocol> {
     ///
     /// The checker needs revisions and [`kv::KvCall::server`], and compares revisions only. The first read operation of the mode
     /// reads every key at the end, so the view must translate it.
+    ///
+    /// It does not check durability: a write may be lost if the servers that had it crash. A store that keeps its writes on disk
+    /// adds [`Guarantee::Durable`]. Any other must send them to the connected servers when it is asked to stop.
     #[doc(alias = "last_write_wins")]
     NewestWins {
         /// View of an operation.
@@ -41,7 +46,8 @@ pub enum Guarantee<P: Protocol> {
         /// snapshots included.
         settles: Span,
     },
-    /// A read at any server sees the writes that were acknowledged a bounded time before it, while no fault is active.
+    /// A read at any server sees the writes that were acknowledged a bounded time before it, while no fault is active. The server
+    /// that acknowledged a write must return it at once.
     ///
     /// The checker needs revisions and [`kv::KvCall::server`], and compares revisions only.
     ReadYourWrites {
@@ -105,7 +111,8 @@ pub enum Guarantee<P: Protocol> {
     /// Session affinity: a session that is in use keeps its value, which names its server. Of the sessions that a restarted
     /// server held, only those are created anew that it alone knew.
     ///
-    /// The checker needs [`kv::KvCall::server`], and assumes that sessions end only by expiry.
+    /// The checker needs [`kv::KvCall::server`], and assumes that sessions end only by expiry, and that a server which is asked to
+    /// stop first sends its sessions to the others.
     SessionAffinity {
         /// View of an operation: a use is a put-if-absent, with a time to live.
         view: View<P>,
@@ -395,7 +402,7 @@ impl<P: Protocol> Guarantee<P> {
                 "at one server, between two restarts, a key never goes back to an older revision"
             }
             Guarantee::NewestWins { .. } => {
-                "of the acknowledged writes of a key, the newest is the final value at every server"
+                "of the acknowledged writes of a key, the newest is the final value at every server, unless crashes lose it"
             }
             Guarantee::ReadYourWrites { .. } => {
                 "while no fault is active, a read at any server sees the writes that were acknowledged a bounded time before it"

@@ -222,6 +222,12 @@ pub trait Mode: Protocol {
         0
     }
 
+    /// Time from convergence ([`Mode::settled`]) to the final reads of every key, for a system whose reads can be stale. Zero will do if
+    /// `settled` compares the replicas; they must then converge without these reads. Default: the final reads do not wait for convergence.
+    fn final_reads_delay(_config: &Config<Self>) -> Option<Span> {
+        None
+    }
+
     /// Whether the replicas have converged, as far as they must recover ([`Cluster::is_sound`]).
     ///
     /// # Errors

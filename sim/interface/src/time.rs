@@ -10,7 +10,7 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// An instant: nanoseconds since the start of the run, on whichever clock it was read from.
+/// An instant: nanoseconds since the origin of the clock that it was read from. Simulated time begins at the start of the run.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct Time(u64);
 
@@ -25,7 +25,7 @@ pub struct Span(u64);
 /// `mono` only drifts; `wall` can also have an offset, jump and run backwards. Timers run on `mono`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Now {
-    /// Wall clock of this node.
+    /// Wall clock of this node. Without an offset it starts at 10⁹ seconds, so its nanoseconds need 60 bits.
     pub wall: Time,
     /// Monotonic clock: never goes back within one incarnation.
     pub mono: Time,

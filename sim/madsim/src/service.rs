@@ -34,6 +34,8 @@ pub trait Service: Sized + 'static {
     /// Recovery timeout: how long after the last fault new operations succeed. madsim tries a broken link again after up to ten
     /// seconds.
     const RECOVERY: Span = Span::secs(60);
+    /// Time in which the replicas converge after the last write, if reads can be stale. The final reads of every key wait that long.
+    const FINAL_READS_DELAY: Option<Span> = None;
     /// Limits of generated scenarios. Latencies have to be uniform.
     const GENERATOR: GeneratorConfig = GENERATOR;
 
@@ -217,6 +219,10 @@ impl<S: Service> Mode for Guest<S> {
 
     fn calm_budget(_: &Config<Self>) -> Span {
         S::RECOVERY
+    }
+
+    fn final_reads_delay(_: &Config<Self>) -> Option<Span> {
+        S::FINAL_READS_DELAY
     }
 
     fn settled(_: &impl Cluster<Self>) -> Result<(), String> {

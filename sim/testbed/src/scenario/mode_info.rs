@@ -100,6 +100,8 @@ pub struct Contract {
     pub fault_free_time: Span,
     /// Recovery timeout.
     pub recovery_timeout: Span,
+    /// Time from convergence to the final reads, if they wait for it.
+    pub final_reads_delay: Option<Span>,
     /// Whether its processes use the name service.
     pub uses_dns: bool,
     /// Timeouts within which servers have to answer each other.
@@ -123,6 +125,7 @@ impl Contract {
             guarantees,
             fault_free_time: promises.iter().map(time_needed).fold(Span::ZERO, Span::max),
             recovery_timeout: M::calm_budget(config),
+            final_reads_delay: M::final_reads_delay(config),
             uses_dns: M::uses_dns(config),
             answer_timeouts: M::answer_timeouts(config),
         }

@@ -264,6 +264,16 @@ impl Workload {
         self.recovery.as_ref().is_some_and(is_final)
     }
 
+    /// Returns true if the final reads are all that is left, and have not begun.
+    pub fn is_before_final_reads(&self) -> bool {
+        let is_before = |recovery: &RecoveryOps| {
+            recovery.pending_count + recovery.open == 0
+                && !recovery.rounds.is_empty()
+                && recovery.rounds.len() == recovery.final_rounds
+        };
+        self.recovery.as_ref().is_some_and(is_before)
+    }
+
     /// Returns true in the recovery phase.
     pub fn is_recovering(&self) -> bool {
         self.recovery.is_some()

@@ -2,7 +2,7 @@
 //!
 //! In the recovery every client first reads, then writes, and then every key is read. Reads come first because a read
 //! must not need another client's write to make progress. Every client must finish its own operations: otherwise a client
-//! that is locked out for ever would go unnoticed.
+//! that is locked out for ever would go unnoticed. Where reads can be stale, the final ones wait until the replicas agree.
 
 use netsplit::{OpId, Span, Time};
 
@@ -47,6 +47,8 @@ pub(super) struct ClientDriver {
     /// Time from the end of the fault phase until every client was served and the replicas agreed, if that was before the
     /// final reads ended.
     agreed: Option<Span>,
+    /// Earliest time of the final reads, if they wait for convergence and it has been reached.
+    final_reads_from: Option<Time>,
     /// Earliest time of the next check for `agreed`.
     next_check: Time,
     /// Time of the next check whether the replicas agree, once all operations have ended. Many may end at one instant, and a check
@@ -70,6 +72,7 @@ impl ClientDriver {
             caught_up_late: false,
             converged: None,
             agreed: None,
+            final_reads_from: None,
             next_check: Time::ZERO,
             recheck: Time::ZERO,
         }
@@ -164,7 +167,7 @@ impl Environment<'_> {
         let was_in_final_reads = self.clients.workload.is_in_final_reads();
         for client in 0..self.clients.open.len() {
             // This runs for every operation that ends, and there may be as many as clients.
-            if !self.clients.workload.has_recovery_op() {
+            if !self.clients.workload.has_recovery_op() || self.holds_final_reads() {
                 break;
             }
             if self.clients.open[client].is_none()
@@ -179,7 +182,11 @@ impl Environment<'_> {
         if !was_in_final_reads && self.clients.workload.is_in_final_reads() {
             self.clients.deadline = self.now + self.setup.recovery_timeout();
         }
-        let missing = self.clients.workload.unfinished();
+        let is_held = self.holds_final_reads();
+        if is_held && self.clients.final_reads_from.is_some() {
+            return;
+        }
+        let missing = self.clients.workload.unfinished().filter(|_| !is_held);
         let is_done = missing.is_none();
         if is_done && self.now < self.clients.recheck.min(self.clients.deadline) {
             return;
@@ -195,6 +202,10 @@ impl Environment<'_> {
             self.clients.agreed = nodes.check_convergence(self).is_ok().then_some(since);
         }
         match missing.map_or_else(|| nodes.check_convergence(self), Err) {
+            Ok(()) if is_held => {
+                self.clients.agreed = Some(since);
+                self.schedule_final_reads(nodes);
+            }
             Ok(()) => {
                 nodes.check_recovered(self);
                 self.clients.converged = self.clients.agreed.or(Some(since));
@@ -216,6 +227,23 @@ impl Environment<'_> {
             }
             Err(_) => self.sample_backlog(nodes),
         }
+    }
+
+    /// Whether the final reads are next, and wait for convergence or for the delay after it.
+    fn holds_final_reads(&self) -> bool {
+        let from = self.clients.final_reads_from;
+        self.setup.contract.final_reads_delay.is_some()
+            && self.clients.workload.is_before_final_reads()
+            && from.is_none_or(|from| self.now < from)
+    }
+
+    /// Lets the final reads begin after their delay, which is no part of the recovery.
+    fn schedule_final_reads(&mut self, nodes: &mut dyn Processes) {
+        let from = self.now + self.setup.contract.final_reads_delay.unwrap_or_default();
+        self.clients.final_reads_from = Some(from);
+        self.clients.deadline = from + self.setup.recovery_timeout();
+        nodes.schedule(from, EnvEvent::CheckRecovery);
+        nodes.schedule(self.clients.deadline, EnvEvent::RecoveryDeadline);
     }
 
     /// Beginning of the last quarter of the time for the recovery.
