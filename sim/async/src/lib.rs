@@ -72,7 +72,8 @@
 //! **3. Write the adapter**: which future a server runs, and how a client turns operations into requests. [`KeyValue`] is for
 //! key-value stores, [`Service`] for all others: it has operations, responses, guarantees and options of its own. An operation
 //! that cannot have reached a server, as after a refused connection, has failed; after a timeout its outcome is unknown.
-//! A store without revisions returns `Revision(0)` in every response.
+//! A store without revisions returns `Revision(0)` in every response. One whose reads can be stale is a `Service` with a
+//! [`FINAL_READS_DELAY`](Service::FINAL_READS_DELAY).
 //!
 //! ```
 //! # mod rt { pub(crate) use netsplit_async::{fs, net, select, spawn}; }

@@ -23,6 +23,9 @@ pub enum Guarantee<P: Protocol> {
     /// The first read operation of the mode reads every key at the end, so the view must translate it. The guarantee is not for
     /// values that expire. If reads can be stale, as in an eventually consistent store, it needs
     /// [`Mode::final_reads_delay`](crate::Mode::final_reads_delay).
+    ///
+    /// A write is lost if only servers have it that stay faulty for good. So a store that acknowledges a single copy needs all
+    /// servers in [`Mode::can_make_progress`](crate::Mode::can_make_progress), which is the default.
     Durable(View<P>),
     /// No phantom reads: every value that is read was written to that key by an operation that began before the read ended.
     #[doc(alias = "no_phantom_reads")]

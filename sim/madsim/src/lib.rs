@@ -49,7 +49,7 @@
 //!
 //! **2. Write the adapter**: which `main` a server has, and how a client turns operations into requests. [`KeyValue`] is for key-value
 //! stores, [`Service`] for all others: it has operations, responses, guarantees and options of its own. The name of a node is its
-//! address.
+//! address. A store whose reads can be stale is a `Service` with a [`FINAL_READS_DELAY`](Service::FINAL_READS_DELAY).
 //!
 //! ```ignore
 #![doc = include_str!("../examples/store/adapter.rs")]

@@ -7,7 +7,9 @@ mod service;
 
 use std::time::Duration;
 
-use netsplit_madsim::{KeyValue, Madsim, Node, Operations};
+use netsplit::kv::{self, Request, Response, Revision};
+use netsplit::{Guarantee, Operation, Span};
+use netsplit_madsim::{Guest, KeyValue, Madsim, Node, Operations, Service};
 use netsplit_sim::report::trace::{self, TraceFilter};
 use netsplit_sim::run::{Run, Runnable, Verdict};
 use netsplit_sim::world::runtime::Backend;
@@ -214,6 +216,53 @@ fn operation_that_fails_at_once_is_repeated_after_a_millisecond() {
     assert_eq!(run.violations[0].broken, "recovers");
     // Four clients in a second of recovery, and the 500 operations of the fault phase.
     assert!((4000..5000).contains(&run.failed), "{}", run.failed);
+}
+
+/// A store inside its one client, which shows a value only a second after its write.
+struct Lagging<const DELAY_MILLIS: u64>;
+
+impl<const DELAY_MILLIS: u64> Service for Lagging<DELAY_MILLIS> {
+    const NAME: &'static str = "lagging";
+    const ABOUT: &'static str = "";
+    const OPERATIONS: &'static [Operation<Guest<Self>>] = &kv::operations();
+    const FINAL_READS_DELAY: Option<Span> = Some(Span::millis(DELAY_MILLIS));
+
+    type Request = Request;
+    type Response = Response;
+    type Options = ();
+
+    async fn server(_: Node) {
+        std::future::pending().await
+    }
+
+    async fn client(_: Node, mut operations: Operations<Self>) {
+        let lag = || madsim::time::sleep(Duration::from_secs(1));
+        let (mut newest, mut hidden) = (None, lag());
+        while let Some(operation) = operations.next().await {
+            if let Request::Put(_, value) = operation.request {
+                (newest, hidden) = (Some(value), lag());
+                operation.ok(Response::Written(Revision(0)));
+            } else {
+                let shown = newest.filter(|_| hidden.is_elapsed());
+                operation.ok(Response::Found(shown, Revision(0)));
+            }
+        }
+    }
+
+    fn guarantees((): &()) -> Vec<Guarantee<Guest<Self>>> {
+        vec![Guarantee::Durable(kv::view)]
+    }
+}
+
+#[test]
+fn final_reads_wait_for_their_delay() {
+    let text = "mode = 'lagging'\nnodes = 1\nseeds = '0..1'\nduration = '1s'\n\
+                workload = { clients = 1, keys = 1, rate = '10/s', mix = { put = 1 } }";
+    let source = Source::new("lagging.toml", text);
+    let run = |mode: &dyn AnyMode| read(mode, &source).run(0, Backend::Madsim);
+    let early = run(&Madsim::new(Lagging::<900>));
+    assert_eq!(early.violations[0].broken, "durable");
+    assert_eq!(run(&Madsim::new(Lagging::<1100>)).verdict(), Verdict::Holds);
 }
 
 #[test]
