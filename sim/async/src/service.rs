@@ -98,7 +98,8 @@ pub trait Service: Sized + 'static {
     }
 
     /// Whether the servers have converged, as far as they must recover ([`Cluster::is_sound`]), when all operations of the
-    /// recovery phase are done. Like invariants, it reads exposed state. Default: any state will do.
+    /// recovery phase are done; with a [`Service::FINAL_READS_DELAY`], also before the final reads. Like invariants, it reads exposed
+    /// state. Default: any state will do.
     ///
     /// # Errors
     /// Names the missing part.
