@@ -89,6 +89,15 @@
 //! }
 //! ```
 //!
+//! # Several classes of servers, and streams
+//!
+//! [`Mode::SERVERS`](netsplit::Mode::SERVERS) names the classes, such as gateways and shards. `Mode::Server` is then an enum, and
+//! [`GeneratorConfig::nodes`](netsplit::GeneratorConfig::nodes) lists the cluster sizes of sweeps.
+//!
+//! Messages are datagrams. For ordered connections with flow control, as by TCP, set [`Mode::STREAMS`](netsplit::Mode::STREAMS), and use
+//! [`Outbox::open`](netsplit::Outbox::open) and [`Outbox::push`](netsplit::Outbox::push). If clients open none, turn
+//! [`Mode::CLIENT_STREAMS`](netsplit::Mode::CLIENT_STREAMS) off, or some generated faults hit nothing.
+//!
 //! # Determinism
 //!
 //! A seed repeats its run only if each process depends on its inputs alone. Use `BTreeMap` and `BTreeSet`: the order of a

@@ -226,6 +226,16 @@ fn final_reads_are_stale_unless_they_wait_for_convergence() {
 }
 
 #[test]
+fn evidence_names_the_delay_only_if_the_mode_has_none() {
+    let names_delay = |keys| {
+        let evidence = &runs(keys)[0].violations[0].evidence;
+        evidence.contains("set `final_reads_delay`")
+    };
+    assert!(names_delay(""));
+    assert!(!names_delay("options.delay = '0s'\nbug = 'skips_writes'"));
+}
+
+#[test]
 fn delay_stands_in_for_a_state_that_is_hidden() {
     let delayed = |delay| {
         violated(&format!(

@@ -102,6 +102,51 @@ fn unchecked_bound_has_its_reason() {
 }
 
 #[test]
+fn removal_of_a_client_is_unchecked_if_it_restarts_too_soon() {
+    let needed = |fault: &str| {
+        let text = format!(
+            "mode = 'sticky_session'\nseeds = '0..1'\nduration = '400s'\n\
+             nodes = {{ balancer = 1, server = 2, database = 2, cache = 1, backup = 1 }}\n\
+             workload = {{ clients = 3, rate = '1/s', mix = {{ who = 1 }} }}\n{fault}"
+        );
+        let bounds = summary(&Source::new("mine.toml", text)).unchecked_bounds;
+        let presence = bounds.into_iter().find(|(name, _)| *name == "presence");
+        presence.map(|(_, needed)| needed)
+    };
+    assert_eq!(needed(""), None);
+    assert_eq!(
+        needed("fault = [{ at = '9s', for = '391s', crash = 'c1' }]"),
+        None
+    );
+    let short = needed("fault = [{ at = '300s', for = '1s', crash = 'c1' }]");
+    assert!(
+        matches!(short, Some(Requirement::DeadClient(_))),
+        "{short:?}"
+    );
+}
+
+#[test]
+fn run_and_sweep_name_guarantees_that_judged_no_operation() {
+    let folder = tempfile::tempdir().expect("a folder for the scenario");
+    let path = folder.path().join("mine.toml");
+    let names_one = |args: &[&str]| {
+        let output = crate::command_line::netsplit(args);
+        assert!(output.status.success(), "{output:?}");
+        String::from_utf8_lossy(&output.stdout).contains("judged no operation")
+    };
+    for (mode, expected) in [("zone_sync", true), ("raft", false)] {
+        std::fs::write(&path, scenario(mode, 3, "").text).expect("the scenario is written");
+        assert_eq!(names_one(&["run", &path.display().to_string()]), expected);
+    }
+    let names_one_alone = |seed: u64| {
+        let seeds = format!("{seed}..{}", seed + 1);
+        names_one(&["sweep", "zone_sync", "--seeds", &seeds])
+    };
+    assert!((0..16).any(names_one_alone));
+    assert!(!names_one(&["sweep", "zone_sync", "--seeds", "0..16"]));
+}
+
+#[test]
 fn run_and_replay_name_unchecked_bounds() {
     let folder = tempfile::tempdir().expect("a folder for the scenarios");
     let write = |name: &str, loss: &str| {

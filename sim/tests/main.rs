@@ -37,3 +37,4 @@ mod timeline;
 mod trace_util;
 mod traces;
 mod tracing_is_passive;
+mod views;

@@ -198,6 +198,18 @@ fn only_a_scenario_with_a_quiet_end_checks_all_bounds_of_the_registry() {
     assert_eq!(unchecked(30), []);
 }
 
+#[test]
+fn quiet_end_keeps_a_client_down_only_if_the_mode_removes_dead_clients() {
+    let has_dead_client = |mode: &dyn AnyMode| {
+        let scenario = mode.read_generated(30, None).expect("it is drawn");
+        let end = netsplit::Time::ZERO + scenario.fault_phase();
+        let faults = scenario.run(30, Backend::Default).faults;
+        let mut parts = faults.iter().flat_map(|fault| &fault.parts);
+        parts.any(|part| part.until == end && part.groups[0][0].is_client())
+    };
+    assert!(has_dead_client(&SessionData) && !has_dead_client(&ZoneSync));
+}
+
 /// Finds an injected bug, and shrinks the failure.
 fn shrink_bug(bug: &str, threads: usize) -> Source {
     let shrinker = Shrinker {

@@ -32,7 +32,8 @@ pub const LOST_MESSAGES: &[&str] = &[
 /// of its own.
 #[derive(Clone, Debug)]
 pub struct GeneratorConfig {
-    /// Cluster sizes, as behind `nodes =`. If none is named: 3 to 7 servers, as far as the mode allows them.
+    /// Cluster sizes, as behind `nodes =`, such as `"5"` or `"{ gateway = 1, shard = 2 }"`. If none is named: 3 to 7 servers of each
+    /// class, as far as the mode allows them.
     pub nodes: &'static [&'static str],
     /// Lines of `[options]`: one of each row is chosen. An empty line keeps the default.
     pub options: &'static [&'static [&'static str]],
@@ -112,7 +113,7 @@ impl Theme {
 }
 
 impl GeneratorConfig {
-    /// Servers of one class with default options; a fault phase of at most 30 seconds.
+    /// Default sizes and options; a fault phase of at most 30 seconds.
     pub const DEFAULT: GeneratorConfig = GeneratorConfig {
         nodes: &[],
         options: &[],

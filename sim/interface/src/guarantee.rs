@@ -20,7 +20,7 @@ pub enum Guarantee<P: Protocol> {
     Sequential(SequentialChecker<P>),
     /// Acknowledged writes are there at the end.
     ///
-    /// The first read operation of the mode reads every key at the end, so the view must translate it. The guarantee is not for
+    /// The first read operation that the view translates reads every key at the end. The guarantee is not for
     /// values that expire. If reads can be stale, as in an eventually consistent store, it needs
     /// [`Mode::final_reads_delay`](crate::Mode::final_reads_delay).
     ///
@@ -36,8 +36,8 @@ pub enum Guarantee<P: Protocol> {
     Monotonic(View<P>),
     /// Last write wins: of the acknowledged writes of a key the newest is the final value at every server.
     ///
-    /// The checker needs revisions and [`kv::KvCall::server`], and compares revisions only. The first read operation of the mode
-    /// reads every key at the end, so the view must translate it.
+    /// The checker needs revisions and [`kv::KvCall::server`], and compares revisions only. The first read operation that the view
+    /// translates reads every key at the end.
     ///
     /// It does not check durability: a write may be lost if the servers that had it crash. A store that keeps its writes on disk
     /// adds [`Guarantee::Durable`]. Any other must send them to the connected servers when it is asked to stop.
@@ -80,6 +80,8 @@ pub enum Guarantee<P: Protocol> {
     Expires(View<P>),
     /// Rate limit: operations admitted for a key stay within the rate, plus what servers can admit before they hear of each
     /// other.
+    ///
+    /// Every server counts as one that admits a `burst` of its own, whatever its class. So the bound is loose if only some of them limit.
     #[doc(alias = "rate_limit")]
     Limited {
         /// View of an operation.
@@ -129,6 +131,9 @@ pub enum Guarantee<P: Protocol> {
     /// Service registry: a lookup shows the values that clients have registered under the key: none that was not registered,
     /// none older than before, the newest after `lag`, and none of a dead client after `gone`. While no fault is active, a value
     /// that has vanished does not come back.
+    ///
+    /// The final reads follow the last registrations at once, so they need not show them. To have them checked, set
+    /// [`Mode::final_reads_delay`](crate::Mode::final_reads_delay) to more than `recovery + lag`.
     #[doc(alias = "service_registry")]
     Registry {
         /// View of an operation.
@@ -140,17 +145,17 @@ pub enum Guarantee<P: Protocol> {
         /// Time without faults, so that connections are made again. The start of the run counts as a fault.
         recovery: Span,
     },
-    /// Each appended value is in the log exactly once, in the order of its client; all readers see the same log, and none
+    /// Each appended value is in the log at most once, in the order of its client; all readers see the same log, and none
     /// sees less of it than before.
     ///
-    /// The checker finds a value that is in the log more than once; [`Guarantee::BoundedLoss`] finds a missing one. An append of
+    /// Together with [`Guarantee::BoundedLoss`], which finds a missing value, that makes exactly once. An append of
     /// unknown outcome must keep the order of its client too: it may not take effect after a later append of that incarnation.
     ExactlyOnce(LogView<P>),
     /// Acknowledged values stay in the log. Only a failover that starts a new era loses values: young ones, and their
     /// clients are told.
     ///
     /// The checker looks for the presence of values in reads of [`ReadFrom::Source`]; [`Guarantee::ExactlyOnce`] finds duplicates and
-    /// a wrong order.
+    /// a wrong order. A log that may lose nothing has a `window` of zero, and names no era.
     BoundedLoss {
         /// View of an operation.
         view: LogView<P>,
@@ -235,6 +240,8 @@ pub struct LimitCall {
 }
 
 /// View of an operation for the checker of registries; `None` if it does not concern it.
+///
+/// It must translate a request without a response too: an update of unknown outcome may have taken effect.
 pub type RegistryView<P> =
     fn(&<P as Protocol>::Request, Option<&<P as Protocol>::Response>) -> Option<RegistryCall>;
 
@@ -266,6 +273,8 @@ pub enum RegistryCall {
 }
 
 /// View of an operation for checkers of logs; `None` if it does not concern them.
+///
+/// It must translate a request without a response too: an append of unknown outcome may have taken effect.
 pub type LogView<P> =
     fn(&<P as Protocol>::Request, Option<&<P as Protocol>::Response>) -> Option<LogCall>;
 

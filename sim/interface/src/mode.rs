@@ -33,8 +33,9 @@ pub trait Mode: Protocol {
     const SERVERS: &'static [NodeClass];
     /// Operations that a workload can mix.
     ///
-    /// The first of kind [`OpKind::Read`] reads every key at the end of a run, so the views of [`Guarantee::Durable`] and
-    /// [`Guarantee::NewestWins`] must translate it.
+    /// The first of kind [`OpKind::Read`] reads every key at the end of a run. So does, for [`Guarantee::Durable`],
+    /// [`Guarantee::NewestWins`] and [`Guarantee::BoundedLoss`], the first one that the view translates without a response; for a log
+    /// it must read the source.
     const OPERATIONS: &'static [Operation<Self>];
     /// Operations for which a scenario can name the servers, as in `do = "lead n2"`.
     const ACTIONS: &'static [Action<Self>] = &[];

@@ -371,11 +371,11 @@ pub enum Input<P: Protocol> {
     Requested(OpId, P::Request),
     /// All that was written before this flush is durable. It may come late, behind the report of a later flush.
     Flushed(FlushId),
-    /// A stream is open.
+    /// A stream is open. Both ends get this input; the one that accepts has no other notice.
     Opened {
         /// Stream; its id names both ends.
         stream: StreamId,
-        /// Bytes that can be pushed before credit comes back.
+        /// Bytes that can be pushed before credit comes back, by the [`Size`] of the messages.
         credit: u32,
     },
     /// Next message of a stream.

@@ -16,6 +16,7 @@ pub use self::summary::{CONSEQUENCES, Summary, per_mille, percentile, served_per
 use crate::check::fault_log::FaultLog;
 use crate::check::outage::Outages;
 use crate::check::unchecked::{Requirement, unchecked_bounds};
+use crate::check::usage::GuaranteeUsage;
 use crate::check::{self, Call, CheckResult, CheckerHistories, violation_time};
 use crate::history::{Headers, History, outcomes_of};
 use crate::plural::counted;
@@ -65,6 +66,8 @@ pub struct Run {
     pub stopped_servers: Vec<StoppedServer>,
     /// Guarantees with a bound that was not checked, and what it needs.
     pub unchecked_bounds: Vec<(&'static str, Requirement)>,
+    /// Guarantees that have judged operations, and those that have not; none after a violation, which can end a run early.
+    pub usage: Option<GuaranteeUsage>,
     /// Operations that clients began in the fault phase.
     pub begun: usize,
     /// Operations that succeeded in the fault phase.
@@ -317,34 +320,41 @@ fn forbidden_events(
     found.collect()
 }
 
+/// Last line of the evidence against durability, where the last read may only have been stale.
+const STALE_READ_HINT: &str =
+    "the final reads did not wait for the replicas: if reads can be stale, set `final_reads_delay`";
+
 /// Checks the guarantees of a mode against a history, its faults, and whether the run reached its end.
 fn check_guarantees<M: Mode>(
     scenario: &Scenario<M>,
     (history, log, complete): (&History<M>, &FaultLog, bool),
     violations: &mut Vec<Violation>,
     unknown: &mut Vec<String>,
-) {
+) -> GuaranteeUsage {
     let mut histories = CheckerHistories::new(history);
     let guarantees = M::promises(&scenario.config);
-    let is_idle = |guarantee| !histories.has_operations_for(guarantee);
-    if !guarantees.is_empty() && violations.is_empty() && guarantees.iter().all(is_idle) {
+    let usage = GuaranteeUsage::of(&guarantees, &mut histories);
+    if !guarantees.is_empty() && violations.is_empty() && !usage.is_any_used() {
         unknown.push(
             "no guarantee was checked: no operation that a checker can judge completed".into(),
         );
     }
+    let is_linearizable = |guarantee: &_| matches!(guarantee, Guarantee::Linearizable(_));
+    let may_read_stale =
+        scenario.contract.final_reads_delay.is_none() && !guarantees.iter().any(is_linearizable);
     for guarantee in guarantees {
         match check::check(&guarantee, &mut histories, log, complete) {
             CheckResult::Holds => {}
-            CheckResult::Violated(evidence) => {
-                violations.push(Violation {
-                    broken: guarantee.name(),
-                    at: violation_time::find(&guarantee, history, log),
-                    evidence,
-                });
+            CheckResult::Violated(mut evidence) => {
+                if may_read_stale && matches!(guarantee, Guarantee::Durable(_)) {
+                    evidence = evidence.and(STALE_READ_HINT.to_owned());
+                }
+                violations.push(violation_time::locate(&guarantee, history, log, evidence));
             }
             CheckResult::Unknown(why) => unknown.push(format!("{}: {why}", guarantee.name())),
         }
     }
+    usage
 }
 
 /// Checks the guarantees of a finished run, and measures its service if that is asked for.
@@ -368,9 +378,9 @@ fn check_run<M: Mode>(
     log.set_usual_delays(scenario.usual_delays(interval));
     let missed = unknown.len();
     let checked = (&history, &log, converged.is_some());
-    let mut unchecked = Vec::new();
+    let (mut unchecked, mut usage) = (Vec::new(), GuaranteeUsage::default());
     let panic = panics::of(&mut || {
-        check_guarantees(scenario, checked, &mut violations, &mut unknown);
+        usage = check_guarantees(scenario, checked, &mut violations, &mut unknown);
         unchecked = unchecked_bounds(&M::promises(&scenario.config), &history, &log);
     });
     // Views and sequential models are code of the mode, and the service is measured through the same views.
@@ -396,6 +406,7 @@ fn check_run<M: Mode>(
     Run {
         seed,
         digest,
+        usage: violations.is_empty().then_some(usage),
         violations,
         cause,
         unknown,

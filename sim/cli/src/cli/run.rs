@@ -182,7 +182,7 @@ impl Testbed<'_> {
             print(&format!("\n{interruption}\n"));
         }
         print(&verdict::losses(&rows));
-        print(&verdict::unchecked_bounds(&rows));
+        print(&verdict::unchecked_guarantees(&rows));
         print(&verdict::failures(&rows, &self.program, backend));
         for divergence in &divergences {
             let (place, seed) = divergence.job;

@@ -1,6 +1,7 @@
 //! Summary of a sweep.
 
 use netsplit::SortedMap;
+use netsplit_testbed::check::usage::GuaranteeUsage;
 use netsplit_testbed::run::Verdict;
 use netsplit_testbed::world::event_pairs::EventPairs;
 
@@ -31,6 +32,8 @@ pub(super) struct SweepSummary {
     goals: Vec<(u64, usize)>,
     /// Pairs of events that happened close together in any run.
     pub(super) event_pairs: EventPairs,
+    /// Guarantees that have judged operations. Stored results do not say.
+    usage: GuaranteeUsage,
     /// Results that are shown.
     pub(super) shown: Vec<SeedResult>,
 }
@@ -47,6 +50,7 @@ impl SweepSummary {
                 .push(swept.seed);
         }
         self.event_pairs.merge(&swept.event_pairs);
+        self.usage.merge(&swept.usage);
         self.goals.resize(goals.len(), (0, 0));
         for ((reached, furthest), (come, (_, steps))) in
             self.goals.iter_mut().zip(swept.goals.iter().zip(goals))
@@ -131,6 +135,7 @@ impl SweepSummary {
                 format!("  covered in {reached}: {name}")
             });
         }
+        lines.extend(self.usage.unused().map(|unused| format!("  {unused}")));
         for (what, group) in [
             ("violated", &self.broken),
             ("unknown", &self.reasons),

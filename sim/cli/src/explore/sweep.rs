@@ -2,6 +2,7 @@
 
 use std::ops::{ControlFlow, Range};
 
+use netsplit_testbed::check::usage::GuaranteeUsage;
 use netsplit_testbed::modes::AnyMode;
 use netsplit_testbed::run::{Run, Verdict};
 use netsplit_testbed::scenario::ScenarioError;
@@ -78,6 +79,9 @@ pub struct SeedResult {
     /// Pairs of events that happened close together.
     #[serde(skip)]
     pub event_pairs: EventPairs,
+    /// Guarantees that have judged operations, and those that have not.
+    #[serde(skip)]
+    pub usage: GuaranteeUsage,
     /// Digest of the run, in hexadecimal.
     pub digest: String,
     /// Simulated events.
@@ -104,6 +108,7 @@ impl SeedResult {
             outage_ms: 0,
             goals: Vec::new(),
             event_pairs: EventPairs::default(),
+            usage: GuaranteeUsage::default(),
             digest: String::new(),
             events,
         }
@@ -137,6 +142,7 @@ impl SeedResult {
                 .map_or(0, |longest| longest.lasted.as_nanos() / 1_000_000),
             goals: run.goals,
             event_pairs: run.event_pairs,
+            usage: run.usage.unwrap_or_default(),
             digest: format!("{:016x}", run.digest),
             ..SeedResult::new(mode, run.seed, verdict, run.events)
         }

@@ -8,7 +8,7 @@ use netsplit_testbed::run::{Runnable, Summary, Verdict, percentile};
 use netsplit_testbed::world::runtime::Backend;
 
 use super::counted;
-use super::verdict::{command, identity, replay, title, unchecked_bounds};
+use super::verdict::{command, identity, replay, title, unchecked_guarantees};
 
 /// A scenario as a JUnit test case.
 struct Case {
@@ -255,9 +255,9 @@ pub fn summary(rows: &[(&dyn Runnable, Summary)], program: &str, backend: Backen
             let _ = writeln!(text, "{heading}    {title}: {warning}");
         }
     }
-    let unchecked = unchecked_bounds(rows);
+    let unchecked = unchecked_guarantees(rows);
     if !unchecked.is_empty() {
-        text.push_str("\n### Unchecked bounds\n\n");
+        text.push_str("\n### Not checked\n\n");
         for line in unchecked.trim().lines() {
             let _ = writeln!(text, "    {line}");
         }

@@ -9,6 +9,7 @@ use comfy_table::{CellAlignment, Table, presets};
 use netsplit::Span;
 use netsplit_format::source::shell_word;
 use netsplit_testbed::check::unchecked::Requirement;
+use netsplit_testbed::check::usage::GuaranteeUsage;
 use netsplit_testbed::run::{Run, Runnable, Summary, Verdict, percentile, served_per_second};
 use netsplit_testbed::scenario::Source;
 use netsplit_testbed::world::runtime::Backend;
@@ -172,8 +173,9 @@ pub fn losses(rows: &[(&dyn Runnable, Summary)]) -> String {
     text
 }
 
-/// Guarantees with a bound that no seed of a passing scenario checked: a line for each, with the first such scenario.
-pub fn unchecked_bounds(rows: &[(&dyn Runnable, Summary)]) -> String {
+/// Guarantees with a bound that no seed of a passing scenario checked: a line for each, with the first such scenario. Then those that
+/// judged no operation in any scenario of their mode.
+pub fn unchecked_guarantees(rows: &[(&dyn Runnable, Summary)]) -> String {
     let mut by_guarantee: BTreeMap<&str, Vec<(&Source, Requirement)>> = BTreeMap::new();
     for (scenario, summary) in rows {
         for (name, needed) in &summary.unchecked_bounds {
@@ -196,6 +198,16 @@ pub fn unchecked_bounds(rows: &[(&dyn Runnable, Summary)]) -> String {
             title(first),
             unchecked_bound(name, needed)
         );
+    }
+    let mut by_mode: BTreeMap<&str, GuaranteeUsage> = BTreeMap::new();
+    for (scenario, summary) in rows {
+        by_mode
+            .entry(scenario.mode())
+            .or_default()
+            .merge(&summary.usage);
+    }
+    for (mode, usage) in by_mode {
+        text.extend(usage.unused().map(|unused| format!("{mode}: {unused}\n")));
     }
     if text.is_empty() {
         text

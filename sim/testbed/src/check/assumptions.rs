@@ -3,7 +3,7 @@
 //! Each function returns the reason why a history cannot be checked, and stops at the first call that meets its assumption.
 
 use netsplit::kv::Revision;
-use netsplit::{Guarantee, Protocol, View};
+use netsplit::{Guarantee, LogOp, Protocol, RegistryCall, View};
 
 use super::{Call, CheckerHistories};
 use crate::history::History;
@@ -45,6 +45,38 @@ pub(super) fn unmet<P: Protocol>(
         | Guarantee::Presence { .. }
         | Guarantee::UniqueIds(_) => None,
     }
+}
+
+/// A sentence about a view that translates writes only with their response, if a write has none. The checker then takes its value
+/// for one that no operation wrote.
+pub(super) fn ignored_writes<P: Protocol>(
+    guarantee: &Guarantee<P>,
+    history: &History<P>,
+) -> Option<String> {
+    let is_write = |request, response| match *guarantee {
+        Guarantee::Linearizable(view)
+        | Guarantee::Durable(view)
+        | Guarantee::Genuine(view)
+        | Guarantee::NewestWins { view, .. }
+        | Guarantee::SessionOrder { view, .. } => {
+            view(request, response).is_some_and(|call| !call.request.is_read())
+        }
+        Guarantee::Registry { view, .. } => {
+            view(request, response).is_some_and(|call| !matches!(call, RegistryCall::Sees { .. }))
+        }
+        Guarantee::ExactlyOnce(view) => {
+            view(request, response).is_some_and(|call| matches!(call.deed, LogOp::Appends(_)))
+        }
+        _ => false,
+    };
+    let operations = history.operations();
+    let needs_responses = operations
+        .iter()
+        .any(|it| is_write(&it.request, it.response()))
+        && !operations.iter().any(|it| is_write(&it.request, None));
+    (needs_responses && operations.iter().any(|it| it.response().is_none())).then(|| {
+        "the view may be the cause: it translates no write without a response, though such a write can take effect".into()
+    })
 }
 
 fn missing_servers(calls: &[Call]) -> Option<&'static str> {

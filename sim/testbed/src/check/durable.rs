@@ -69,7 +69,7 @@ pub fn check(calls: &[Call]) -> CheckResult {
     } else {
         "writes are"
     };
-    CheckResult::Violated(format!(
+    CheckResult::violated(format!(
         "{number} acknowledged {writes} lost at the end: {write}, but the last read was {read}"
     ))
 }

@@ -331,25 +331,34 @@ impl FaultLog {
 
     /// Returns true if any client was paused or down.
     pub(crate) fn has_absent_clients(&self) -> bool {
-        !self.client_pauses.is_empty() || self.crashes.keys().any(|id| id.is_client())
+        !self.client_pauses.is_empty() || self.crashed_clients().next().is_some()
     }
 
-    /// Periods in which a client was paused or down, in the order of their start. They can overlap.
-    pub(crate) fn absences(&self, client: NodeId) -> Vec<(Time, Time)> {
+    /// Clients that crashed.
+    pub(super) fn crashed_clients(&self) -> impl Iterator<Item = NodeId> {
+        self.crashes.keys().copied().filter(|id| id.is_client())
+    }
+
+    /// Periods in which a client was down, in order.
+    pub(super) fn downtimes(&self, client: NodeId) -> impl Iterator<Item = (Time, Time)> {
         let restarts = self
             .client_restarts
             .get(&client)
             .map_or(&[][..], Vec::as_slice);
-        let down = self.crashes(client).iter().map(|crash| {
+        self.crashes(client).iter().map(|crash| {
             let restart = restarts.get(restarts.partition_point(|at| at < crash));
             (*crash, restart.copied().unwrap_or(Time::NEVER))
-        });
+        })
+    }
+
+    /// Periods in which a client was paused or down, in the order of their start. They can overlap.
+    pub(crate) fn absences(&self, client: NodeId) -> Vec<(Time, Time)> {
         let pauses = self
             .client_pauses
             .get(&client)
             .into_iter()
             .flat_map(|it| &it.times);
-        let mut all: Vec<_> = down.chain(pauses.copied()).collect();
+        let mut all: Vec<_> = self.downtimes(client).chain(pauses.copied()).collect();
         all.sort_unstable();
         all
     }

@@ -21,10 +21,12 @@ pub mod bounded_staleness;
 mod checker_histories;
 mod clock_skew;
 pub mod durable;
+mod evidence;
 pub mod exactly_once;
 pub mod external;
 pub(crate) mod fault_free;
 pub mod fault_log;
+pub(crate) mod final_reads;
 mod kv_calls;
 pub mod last_write_wins;
 pub mod linearizable;
@@ -46,6 +48,7 @@ mod tests;
 pub mod ttl;
 pub mod unchecked;
 pub mod unique_ids;
+pub mod usage;
 mod value_sizes;
 pub mod violation_time;
 mod waiting_clients;
@@ -54,9 +57,10 @@ use std::fmt;
 use std::ops::Deref;
 
 use netsplit::kv::KvCall;
-use netsplit::{Guarantee, NodeId, OpId, Protocol, RecordedCall, SequentialResult, Time};
+use netsplit::{Guarantee, NodeId, OpId, Protocol, SequentialResult, Time};
 
 pub use self::checker_histories::CheckerHistories;
+pub use self::evidence::Evidence;
 use self::fault_log::FaultLog;
 use self::rate_limit::RateLimit;
 
@@ -108,35 +112,28 @@ impl fmt::Display for Call {
 pub enum CheckResult {
     /// The history satisfies the guarantee.
     Holds,
-    /// The history violates the guarantee; with the evidence, in a sentence or a few lines.
-    Violated(String),
+    /// The history violates the guarantee.
+    Violated(Evidence),
     /// The checker could not decide; with the reason.
     Unknown(String),
 }
 
 impl CheckResult {
+    /// The result for one violation.
+    fn violated(evidence: String) -> CheckResult {
+        CheckResult::Violated(evidence.into())
+    }
+
     /// The result of one rule: its first violation in full, and the number of the others.
     fn from_violations(violations: Vec<String>) -> CheckResult {
-        let more = violations.len().saturating_sub(1);
-        match violations.into_iter().next() {
-            None => CheckResult::Holds,
-            Some(only) if more == 0 => CheckResult::Violated(only),
-            Some(first) => CheckResult::Violated(format!("{first}; and {more} more like this")),
-        }
+        CheckResult::from_rules([violations])
     }
 
     /// The result of several rules, each with its violations: one line for each rule that is violated.
     fn from_rules(rules: impl IntoIterator<Item = Vec<String>>) -> CheckResult {
-        let evidence = |violations| match CheckResult::from_violations(violations) {
-            CheckResult::Violated(evidence) => Some(evidence),
-            CheckResult::Holds | CheckResult::Unknown(_) => None,
-        };
-        let evidence: Vec<String> = rules.into_iter().filter_map(evidence).collect();
-        if evidence.is_empty() {
-            CheckResult::Holds
-        } else {
-            CheckResult::Violated(evidence.join("\n"))
-        }
+        let violated = rules.into_iter().filter_map(Evidence::of_rule);
+        let evidence = violated.reduce(Evidence::and);
+        evidence.map_or(CheckResult::Holds, CheckResult::Violated)
     }
 }
 
@@ -154,13 +151,15 @@ pub fn check<P: Protocol>(
     if let Some(reason) = assumptions::unmet(guarantee, histories) {
         return CheckResult::Unknown(reason.into());
     }
-    let mut result = run_checker(guarantee, histories, faults, complete);
-    if let CheckResult::Violated(evidence) = &mut result
-        && let Some(changed) = value_sizes::first_changed(guarantee, histories)
-    {
-        evidence.extend(["\n", &changed]);
-    }
-    result
+    let result = run_checker(guarantee, histories, faults, complete);
+    let CheckResult::Violated(evidence) = result else {
+        return result;
+    };
+    let causes = [
+        value_sizes::first_changed(guarantee, histories),
+        assumptions::ignored_writes(guarantee, histories.history),
+    ];
+    CheckResult::Violated(causes.into_iter().flatten().fold(evidence, Evidence::and))
 }
 
 #[expect(clippy::too_many_lines, reason = "an arm for each guarantee")]
@@ -175,7 +174,7 @@ fn run_checker<P: Protocol>(
         Guarantee::Sequential(checker) => {
             match checker.check(&histories.history.recorded_calls(), BUDGET) {
                 SequentialResult::Holds => CheckResult::Holds,
-                SequentialResult::Violated(evidence) => CheckResult::Violated(evidence),
+                SequentialResult::Violated(evidence) => CheckResult::violated(evidence),
                 SequentialResult::Unknown => CheckResult::Unknown(
                     "there are too many orders to try: use more keys or fewer clients, or implement `SequentialModel::position`".into(),
                 ),
@@ -337,47 +336,6 @@ fn run_checker<P: Protocol>(
             let requests = history.served_requests(|request| view(request, None).is_some());
             let by_operators = history.served_requests(is_operator_request);
             promptness::check(&requests, &by_operators, faults, within, recovery)
-        }
-    }
-}
-
-impl<P: Protocol> CheckerHistories<'_, P> {
-    /// Returns true if the history has a completed operation that this guarantee is about.
-    pub fn has_operations_for(&mut self, guarantee: &Guarantee<P>) -> bool {
-        let is_answered = |call: &Call| call.response.is_some();
-        match *guarantee {
-            Guarantee::Linearizable(view)
-            | Guarantee::Durable(view)
-            | Guarantee::Genuine(view)
-            | Guarantee::Monotonic(view)
-            | Guarantee::NewestWins { view, .. }
-            | Guarantee::ReadYourWrites { view, .. }
-            | Guarantee::SessionOrder { view, .. }
-            | Guarantee::SessionAffinity { view, .. }
-            | Guarantee::Expires(view) => self.calls(view).iter().any(is_answered),
-            Guarantee::Limited { view, .. } | Guarantee::NoNeedlessRefusals { view, .. } => {
-                !self.history.admitted_requests(view).is_empty()
-            }
-            Guarantee::Registry { view, .. } => {
-                !self.history.registry_history(view).reads.is_empty()
-            }
-            Guarantee::ExactlyOnce(view)
-            | Guarantee::BoundedLoss { view, .. }
-            | Guarantee::Fresh { view, .. } => !self.history.log_history(view).reads.is_empty(),
-            Guarantee::Presence { view, .. } => {
-                let responses = self.history.presence_responses(view);
-                responses.iter().any(|response| response.listed.is_some())
-            }
-            Guarantee::UniqueIds(view) => !self.history.issued_ids(view).is_empty(),
-            Guarantee::Sequential(checker) => {
-                let calls = self.history.recorded_calls();
-                let is_answered = |call: &RecordedCall<'_, P>| {
-                    call.response.is_some() && checker.concerns(call.request)
-                };
-                calls.iter().any(is_answered)
-            }
-            // It looks for operations without a response, so completed ones are no sign that it was tested.
-            Guarantee::Available { .. } | Guarantee::Prompt { .. } => false,
         }
     }
 }

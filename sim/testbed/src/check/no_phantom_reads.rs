@@ -32,7 +32,7 @@ pub fn check(calls: &[Call]) -> CheckResult {
             }
             Some(_) => continue,
         };
-        return CheckResult::Violated(format!("{call}, but {why}"));
+        return CheckResult::violated(format!("{call}, but {why}"));
     }
     CheckResult::Holds
 }

@@ -50,7 +50,7 @@ pub fn check(
     if *median <= within {
         return CheckResult::Holds;
     }
-    CheckResult::Violated(format!(
+    CheckResult::violated(format!(
         "of {count} operations without a fault, half took {median} or more (expected: within {within}, which their messages and flushes need)"
     ))
 }

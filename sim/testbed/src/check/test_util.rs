@@ -196,7 +196,7 @@ pub(super) fn random_faults(faults: &[(usize, u64, u64)], crashes: &[(u32, u64, 
 pub(super) fn evidence(result: CheckResult) -> Option<String> {
     match result {
         CheckResult::Holds => None,
-        CheckResult::Violated(evidence) => Some(evidence),
+        CheckResult::Violated(evidence) => Some(evidence.to_string()),
         CheckResult::Unknown(why) => panic!("{why}"),
     }
 }

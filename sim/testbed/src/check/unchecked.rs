@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use netsplit::{Guarantee, Protocol, Span};
+use netsplit::{Guarantee, Protocol, Span, Time};
 
 use super::availability::ServedRequest;
 use super::fault_free::{FaultFree, lacks_time, time_needed};
@@ -17,6 +17,8 @@ pub enum Requirement {
     Operation,
     /// Enough such operations for a median, while no operator is at work.
     Sample,
+    /// A crashed client that stays down so long, at a time without faults of servers.
+    DeadClient(Span),
     /// So much time without a fault of a server.
     FaultFree(Span),
     /// Links and processors in front of which nothing queues.
@@ -28,6 +30,7 @@ impl fmt::Display for Requirement {
         match self {
             Self::Operation => f.write_str("an operation long enough after the start and after faults, also those of its client"),
             Self::Sample => write!(f, "{FEWEST} operations undisturbed by the start, by operators and by faults, also those of clients"),
+            Self::DeadClient(span) => write!(f, "a crashed client that stays down for {span}, long enough after the start and after faults"),
             Self::FaultFree(span) => write!(f, "{span} without faults, and no loss, duplication, reordering or corruption under [network]"),
             Self::NoQueues => f.write_str("unlimited bandwidth and no processing costs"),
         }
@@ -97,6 +100,21 @@ fn requirement<P: Protocol>(
             let is_missed = !requests.is_empty() && sample.len() < FEWEST;
             is_missed.then(|| time.unwrap_or(Requirement::Sample))
         }
+        Guarantee::Presence { gone, recovery, .. } => time.or_else(|| {
+            are_crashes_too_short(faults, gone, recovery).then_some(Requirement::DeadClient(gone))
+        }),
         _ => time,
     }
+}
+
+/// Whether clients crashed, and none was down for `gone` in a time without faults of servers.
+fn are_crashes_too_short(faults: &FaultLog, gone: Span, recovery: Span) -> bool {
+    let spans = faults.fault_free_spans(recovery);
+    let is_long_enough = |(crash, restart): (Time, Time)| {
+        let mut spans = spans.iter();
+        spans.any(|(from, until)| crash.max(*from) + gone < restart.min(*until))
+    };
+    let clients = faults.crashed_clients();
+    let mut downtimes = clients.flat_map(|it| faults.downtimes(it)).peekable();
+    downtimes.peek().is_some() && !downtimes.any(is_long_enough)
 }

@@ -1,20 +1,43 @@
 //! Time of a violation: the first instant at which a history shows it.
 
-use netsplit::{Guarantee, Protocol, Time};
+use netsplit::{Guarantee, Protocol, Time, Violation};
 
 use super::fault_log::FaultLog;
-use super::{CheckResult, CheckerHistories, check};
+use super::{CheckResult, CheckerHistories, Evidence, check};
 use crate::history::History;
 
-/// The time at which a history first violates a guarantee that it violates as a whole.
+/// The violation of a guarantee, given the evidence from the whole history.
 ///
-/// Most guarantees are safety properties: a history that violates one still does when it goes on. So a binary search over its
-/// prefixes finds the shortest one. A guarantee about the state after the recovery is violated at the end of the run.
-pub fn find<P: Protocol>(
+/// Of many violations a checker shows only some. The result has the time of the earliest one, so its evidence includes that one.
+pub fn locate<P: Protocol>(
     guarantee: &Guarantee<P>,
     history: &History<P>,
     faults: &FaultLog,
-) -> Time {
+    evidence: Evidence,
+) -> Violation {
+    let (at, earliest) = find(guarantee, history, faults);
+    // That checker shows the earliest operation anyway, and describes it differently while it is open.
+    let is_in_order = matches!(guarantee, Guarantee::Available { .. });
+    let evidence = match earliest {
+        Some(earliest) if !is_in_order => evidence.including(&earliest),
+        _ => evidence.to_string(),
+    };
+    Violation {
+        broken: guarantee.name(),
+        at,
+        evidence,
+    }
+}
+
+/// The time at which a history first violates a guarantee that it violates as a whole, and the evidence until then.
+///
+/// Most guarantees are safety properties: a history that violates one still does when it goes on. So a binary search over its
+/// prefixes finds the shortest one. A guarantee about the state after the recovery is violated at the end of the run.
+fn find<P: Protocol>(
+    guarantee: &Guarantee<P>,
+    history: &History<P>,
+    faults: &FaultLog,
+) -> (Time, Option<Evidence>) {
     search(&history.moments(), faults, &|length, faults| {
         let prefix = history.prefix(length);
         check(
@@ -31,26 +54,25 @@ fn search(
     times: &[Time],
     faults: &FaultLog,
     check: &dyn Fn(usize, &FaultLog) -> CheckResult,
-) -> Time {
-    let is_violated = |length: usize| {
+) -> (Time, Option<Evidence>) {
+    let check_prefix = |length: usize| {
         let mut faults = faults.clone();
         faults.run_ended(times[length - 1]);
-        matches!(check(length, &faults), CheckResult::Violated(_))
+        check(length, &faults)
     };
     // The prefix of length `passing` has no violation, that of length `violated` has one, or is the whole history.
     let (mut passing, mut violated) = (0, times.len() + 1);
+    let mut first = None;
     while violated - passing > 1 {
         let middle = passing.midpoint(violated);
-        if is_violated(middle) {
-            violated = middle;
+        if let CheckResult::Violated(evidence) = check_prefix(middle) {
+            (violated, first) = (middle, Some(evidence));
         } else {
             passing = middle;
         }
     }
-    times
-        .get(violated - 1)
-        .copied()
-        .unwrap_or_else(|| faults.run_end())
+    let at = times.get(violated - 1).copied();
+    (at.unwrap_or_else(|| faults.run_end()), first)
 }
 
 #[cfg(test)]
@@ -92,7 +114,7 @@ mod tests {
             ([true, true, false], 4_100),
             ([true, true, true], 10_000),
         ] {
-            assert_eq!(find(linearizable, &history(reads), &faults), ms(at));
+            assert_eq!(find(linearizable, &history(reads), &faults).0, ms(at));
         }
     }
 }

@@ -91,13 +91,14 @@ fn candidate(
         return Ok(source);
     }
     let mode = outline.narrowed.as_ref().unwrap_or(mode);
-    source.text += &match &mut outline.themed {
-        themed if quiet_end.is_some() => {
+    source.text += &match (&mut outline.themed, quiet_end) {
+        (themed, Some(quiet_end)) => {
             let keys = themed.as_ref().map(|themed| themed.theme.faults);
             faults::generate_once(&mut outline.rng, mode, &setup, keys.unwrap_or_default())
+                + &quiet_end::dead_client(mode, &setup, quiet_end)
         }
-        Some(themed) => faults::generate_themed(themed, mode, &setup),
-        None => faults::generate(&mut outline.rng, mode, &setup),
+        (Some(themed), None) => faults::generate_themed(themed, mode, &setup),
+        (None, None) => faults::generate(&mut outline.rng, mode, &setup),
     };
     Ok(source)
 }

@@ -1,11 +1,13 @@
 //! Generated scenarios whose workload goes on long after their faults.
 //!
 //! Checkers of bounds in time wait until the system has surely recovered, which can take longer than a whole fault phase. The
-//! recovery phase is no substitute, since it ends as soon as the replicas agree.
+//! recovery phase is no substitute, since it ends as soon as the replicas agree. The removal of a crashed client is such a bound, so in
+//! a mode that guarantees it one client stays down.
 
-use netsplit::Span;
+use netsplit::{Span, SpanRange};
 
 use super::bandwidth::Limited;
+use super::fault_kinds::is_excluded;
 use crate::scenario::{ModeInfo, Setup};
 
 /// Every so many seeds one has a quiet end. It is a prime, so that shards get equal shares of these long runs.
@@ -21,4 +23,15 @@ pub(super) fn choose(mode: &ModeInfo, seed: u64, setup: &Setup) -> Option<Span> 
     let is_chosen = seed % PERIOD == PERIOD - 1 && Limited::choose(mode, seed).is_none();
     // Faults can outlast the usual duration by a quarter, and the checkers need operations.
     (is_chosen && needed > Span::ZERO).then(|| needed + setup.length / 2)
+}
+
+/// A `[[fault]]` that crashes the last client for the rest of the fault phase, if the mode removes dead clients and two others remain.
+pub(super) fn dead_client(mode: &ModeInfo, setup: &Setup, quiet_end: Span) -> String {
+    let clients = setup.workload.clients;
+    if !setup.contract.removes_dead_clients || clients < 3 || is_excluded(mode, "crash") {
+        return String::new();
+    }
+    let at = SpanRange::new(setup.length / 2, setup.length);
+    let rest = setup.length - at.min + quiet_end;
+    format!("\n[[fault]]\nat = \"{at}\"\nfor = \"{rest}\"\ncrash = \"c{clients}\"\n")
 }

@@ -8,6 +8,7 @@ use super::{Run, Runnable, Verdict};
 use crate::check::bounded_loss::LostAppends;
 use crate::check::outage::Outages;
 use crate::check::unchecked::Requirement;
+use crate::check::usage::GuaranteeUsage;
 use crate::scenario::ScenarioError;
 use crate::service::StaleAnswer;
 
@@ -65,6 +66,8 @@ pub struct Summary {
     pub stalest: Option<(u64, StaleAnswer)>,
     /// Guarantees with a bound that no run checked, and what each needs. Empty unless all runs passed.
     pub unchecked_bounds: Vec<(&'static str, Requirement)>,
+    /// Guarantees that have judged operations in the runs without a violation, and those that have not.
+    pub usage: GuaranteeUsage,
 }
 
 fn bounds_that_no_run_checked(runs: &[Run]) -> Vec<(&'static str, Requirement)> {
@@ -111,6 +114,7 @@ impl Summary {
             lost: None,
             stalest: None,
             unchecked_bounds: bounds_that_no_run_checked(runs),
+            usage: runs.iter().filter_map(|run| run.usage.as_ref()).sum(),
         };
         if runs.is_empty() {
             summary.verdict = Verdict::Unknown;

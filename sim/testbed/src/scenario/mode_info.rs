@@ -2,14 +2,16 @@
 
 use netsplit::generator::{BandwidthLimit, Theme};
 use netsplit::{
-    Action, AnswerTimeout, Config, FaultModel, GeneratorConfig, Invariants, Kinds, Mode, NodeClass,
-    NodeId, OpKind, RealBug, Span,
+    Action, AnswerTimeout, Config, FaultModel, GeneratorConfig, Guarantee, Invariants, Kinds, Mode,
+    NodeClass, NodeId, OpKind, RealBug, Span,
 };
 use serde_json::Value;
 
 use super::{Scenario, ScenarioError, Setup, Source};
 use crate::check::fault_free::time_needed;
+use crate::check::final_reads;
 use crate::world::guarantees::WORLD_GUARANTEES;
+use crate::world::panics;
 
 /// Number of servers of each class in descriptions of a mode, if it can have as many.
 pub(crate) const USUAL_SERVERS: u32 = 3;
@@ -100,6 +102,10 @@ pub struct Contract {
     pub fault_free_time: Span,
     /// Recovery timeout.
     pub recovery_timeout: Span,
+    /// Whether a guarantee has a bound for the removal of crashed clients.
+    pub removes_dead_clients: bool,
+    /// Indexes of the operations that read every key at the end.
+    pub final_reads: Vec<usize>,
     /// Time from convergence to the final reads, if they wait for it.
     pub final_reads_delay: Option<Span>,
     /// Whether its processes use the name service.
@@ -119,12 +125,23 @@ impl Contract {
                 guarantees.push(described);
             }
         }
+        let removes_clients = |guarantee: &_| {
+            matches!(
+                guarantee,
+                Guarantee::Registry { .. } | Guarantee::Presence { .. }
+            )
+        };
+        // A run that comes to a request or a view that panics reports it.
+        let mut final_reads = final_reads::choose(config, &[]);
+        panics::of(&mut || final_reads = final_reads::choose(config, &promises));
         Contract {
             fault_model: M::fault_model(config),
             needed_disks: M::needed_disks(config),
             guarantees,
             fault_free_time: promises.iter().map(time_needed).fold(Span::ZERO, Span::max),
             recovery_timeout: M::calm_budget(config),
+            removes_dead_clients: promises.iter().any(removes_clients),
+            final_reads,
             final_reads_delay: M::final_reads_delay(config),
             uses_dns: M::uses_dns(config),
             answer_timeouts: M::answer_timeouts(config),

@@ -90,7 +90,7 @@ impl Validator<'_> {
         let message = format!("{} sends datagrams, and opens no streams", self.mode.name);
         Err(self
             .at(names.span(), message)
-            .help("to lose messages, write drop = { from = .., to = .. }"))
+            .help("to lose messages, write drop = { from = .., to = .. }; a mode with streams sets `Mode::STREAMS`"))
     }
 
     fn links(

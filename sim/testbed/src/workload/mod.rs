@@ -215,8 +215,9 @@ impl Workload {
         self.known[key.0 as usize] = value;
     }
 
-    /// Ends the fault phase, and generates the operations of the recovery phase.
-    pub fn begin_recovery(&mut self) {
+    /// Ends the fault phase, and generates the operations of the recovery phase. The operations with the indexes `final_reads`
+    /// read every key at its end.
+    pub fn begin_recovery(&mut self, final_reads: &[usize]) {
         self.recovery = Some(RecoveryOps {
             pending: vec![VecDeque::new(); self.clients.len()],
             pending_count: 0,
@@ -240,14 +241,13 @@ impl Workload {
         let reads = reads.iter().map(|operation| (operation, 0));
         let others = reads.clone().skip(1).map(|(operation, _)| (operation, 1));
         let writes = writes.iter().map(|operation| (operation, 0));
-        for (operation, shift) in reads.clone().chain(others).chain(writes) {
+        for (operation, shift) in reads.chain(others).chain(writes) {
             let key = |client| Key((client + shift) % keys);
             let round = (0..clients).map(|client| self.generate(*operation, key(client)));
             rounds.push_back(round.collect());
         }
         let first_rounds = rounds.len();
-        let first = reads.take(1).map(|(operation, _)| operation);
-        for operation in first.chain(&read_writes) {
+        for operation in final_reads.iter().chain(&read_writes) {
             let round = (0..keys).map(|key| self.generate(*operation, Key(key)));
             rounds.push_back(round.collect());
         }
@@ -404,7 +404,7 @@ mod tests {
     fn recovery_offers_an_operation_whenever_it_has_one_and_ends() {
         let mut workload = Workload::new(1, &config());
         assert!(!workload.has_recovery_op(), "the fault phase has not ended");
-        workload.begin_recovery();
+        workload.begin_recovery(&[0]);
         let mut open = VecDeque::new();
         for turn in 0..200 {
             if turn % 3 > 0 {
@@ -426,7 +426,7 @@ mod tests {
     #[test]
     fn recovery_does_not_end_while_a_client_is_locked_out() {
         let mut workload = Workload::new(1, &config());
-        workload.begin_recovery();
+        workload.begin_recovery(&[0]);
         for _ in 0..200 {
             for client in [0, 2] {
                 while let Some(op) = workload.next_recovery_op(client) {

@@ -52,7 +52,8 @@ impl Environment<'_> {
         self.break_others(nodes, &recovering);
         self.heal(nodes, &recovering);
         self.log_recovery(&recovering);
-        self.clients.workload.begin_recovery();
+        let final_reads = &self.setup.contract.final_reads;
+        self.clients.workload.begin_recovery(final_reads);
         // Operations that are open now do not count for the recovery.
         self.clients.deadline = self.now + self.setup.recovery_timeout();
         nodes.schedule(self.now, EnvEvent::CheckRecovery);

@@ -85,7 +85,7 @@ impl Register {
 
     /// Checks operations on this register, which held `start` before them; none for a value that no operation observed.
     pub(super) fn check(&self, ops: &[RegisterOp], start: Option<u32>, budget: u64) -> CheckResult {
-        let violated = CheckResult::Violated("no order of the operations explains them".into());
+        let violated = CheckResult::violated("no order of the operations explains them".into());
         let in_order = || match order::find(ops, &self.values, start, budget) {
             Some(true) => Some(CheckResult::Holds),
             Some(false) => Some(violated.clone()),

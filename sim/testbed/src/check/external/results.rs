@@ -81,7 +81,7 @@ pub(super) fn registers(
         evidence +=
             &format!("\n{violated} of {all} keys are not linearizable; this is the first.\n");
     }
-    Ok(CheckResult::Violated(evidence))
+    Ok(CheckResult::violated(evidence))
 }
 
 /// The hint that registers held a value before the history, if that would explain the first violation.
@@ -195,7 +195,7 @@ fn from_anomalies(
     }
     match shown.is_empty() {
         true => CheckResult::Holds,
-        false => CheckResult::Violated(shown.join("\n")),
+        false => CheckResult::violated(shown.join("\n")),
     }
 }
 

@@ -22,7 +22,7 @@
 //! inside none. Otherwise the first read that returned it gives `f`.
 
 use super::Calls;
-use super::history::{Evidence, KeyHistory, KeyResult, Version};
+use super::history::{KeyEvidence, KeyHistory, KeyResult, Version};
 use crate::check::Call;
 use crate::sort::SortByNumber;
 
@@ -69,7 +69,7 @@ pub(super) fn check(history: &KeyHistory, calls: Calls<'_>) -> KeyResult {
 }
 
 /// The evidence for two versions that were in place at once.
-fn overlap(history: &KeyHistory, calls: Calls<'_>, one: &Version, two: &Version) -> Evidence {
+fn overlap(history: &KeyHistory, calls: Calls<'_>, one: &Version, two: &Version) -> KeyEvidence {
     if one.is_initial() {
         return history.violation(calls, &[one.last, two.first], |ops| {
             format!(
@@ -107,7 +107,7 @@ fn stale(ops: &[&Call], is_named: bool) -> String {
 }
 
 /// The evidence for a version that was in place while another one was.
-fn inside(history: &KeyHistory, calls: Calls<'_>, outer: &Version, inner: &Version) -> Evidence {
+fn inside(history: &KeyHistory, calls: Calls<'_>, outer: &Version, inner: &Version) -> KeyEvidence {
     let (late, early) = (inner.first, inner.last);
     if outer.is_initial() {
         return history.violation(calls, &[outer.last, late], |ops| {

@@ -9,10 +9,10 @@ use super::Calls;
 use crate::check::Call;
 
 /// A proof that the operations on a key are not linearizable, as text.
-pub(super) type Evidence = String;
+pub(super) type KeyEvidence = String;
 
 /// Whether the operations on a key are linearizable.
-pub(super) type KeyResult = Result<(), Evidence>;
+pub(super) type KeyResult = Result<(), KeyEvidence>;
 
 /// Effect of an operation on the register that a key is.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -179,7 +179,7 @@ impl KeyHistory {
     }
 
     /// Reads the calls, and returns whether responses name revisions.
-    fn read_calls(&mut self, calls: Calls<'_>, indices: &[u32]) -> Result<bool, Evidence> {
+    fn read_calls(&mut self, calls: Calls<'_>, indices: &[u32]) -> Result<bool, KeyEvidence> {
         self.ops.reserve(indices.len());
         let mut has_revisions = true;
         let mut writes = 0;
@@ -390,7 +390,7 @@ impl KeyHistory {
         Ok(())
     }
 
-    fn wrong_value(&self, calls: Calls<'_>, read: u32, seen: u32, other: u32) -> Evidence {
+    fn wrong_value(&self, calls: Calls<'_>, read: u32, seen: u32, other: u32) -> KeyEvidence {
         if self.versions[seen as usize].is_initial() {
             return self.violation(calls, &[read], |ops| {
                 format!(
@@ -407,7 +407,7 @@ impl KeyHistory {
     }
 
     /// The evidence for a read of a value that no operation wrote, or that was written at another revision.
-    fn phantom(&self, calls: Calls<'_>, read: u32) -> Evidence {
+    fn phantom(&self, calls: Calls<'_>, read: u32) -> KeyEvidence {
         let Op { value, .. } = self.ops[read as usize];
         let elsewhere = self
             .ops
@@ -433,7 +433,7 @@ impl KeyHistory {
         calls: Calls<'_>,
         ops: &[u32],
         describe: impl FnOnce(&[&Call]) -> String,
-    ) -> Evidence {
+    ) -> KeyEvidence {
         let calls = ops.iter().map(|&op| calls.get(self.ops[op as usize].call));
         let calls: Vec<Call> = calls.collect();
         describe(&calls.iter().collect::<Vec<_>>())

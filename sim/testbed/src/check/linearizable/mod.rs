@@ -58,8 +58,8 @@ use hashbrown::HashMap;
 use netsplit::kv::Key;
 use rustc_hash::FxBuildHasher;
 
-use super::{Call, CheckResult};
-use history::{Evidence, KeyHistory};
+use super::{Call, CheckResult, Evidence};
+use history::{KeyEvidence, KeyHistory};
 
 /// The number of violations that the evidence shows in full.
 const MAX_SHOWN: usize = 3;
@@ -123,8 +123,8 @@ pub(super) fn check_calls(calls: Calls<'_>, budget: u64) -> CheckResult {
             None => undecided.push(key),
         }
     }
-    if !violations.is_empty() {
-        violated(&violations)
+    if let Some(evidence) = combine(violations) {
+        CheckResult::Violated(evidence)
     } else if let Some(first) = undecided.first() {
         CheckResult::Unknown(format!(
             "the search budget ran out on {first}; undecided keys: {}",
@@ -136,15 +136,13 @@ pub(super) fn check_calls(calls: Calls<'_>, budget: u64) -> CheckResult {
 }
 
 /// Combines the violations of several keys.
-fn violated(violations: &[Evidence]) -> CheckResult {
-    let mut evidence = violations[..violations.len().min(MAX_SHOWN)].join("\n");
-    if violations.len() > MAX_SHOWN {
-        evidence += &format!(
-            "\nand violations on {} more keys",
-            violations.len() - MAX_SHOWN
-        );
-    }
-    CheckResult::Violated(evidence)
+fn combine(violations: Vec<KeyEvidence>) -> Option<Evidence> {
+    let mut violations = violations.into_iter().map(Evidence::from);
+    let shown = violations.by_ref().take(MAX_SHOWN).reduce(Evidence::and)?;
+    Some(match violations.len() {
+        0 => shown,
+        more => shown.abridged(&format!("\nand violations on {more} more keys")),
+    })
 }
 
 /// The calls by key: indices into the history, grouped in one array.

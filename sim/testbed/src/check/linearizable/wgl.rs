@@ -32,7 +32,7 @@ use smallvec::SmallVec;
 
 use super::Calls;
 use super::events::{END, Events};
-use super::history::{Evidence, KeyHistory, KeyResult, Kind, NONE};
+use super::history::{KeyEvidence, KeyHistory, KeyResult, Kind, NONE};
 use super::memo::{Memo, StepSet};
 
 /// The version of a state that an acknowledged write created and no read observed.
@@ -415,7 +415,7 @@ impl Search {
     }
 
     /// The evidence: the longest partial order, and the operations that cannot follow.
-    fn violation(&self, history: &KeyHistory, calls: Calls<'_>) -> Evidence {
+    fn violation(&self, history: &KeyHistory, calls: Calls<'_>) -> KeyEvidence {
         let Some(stuck) = &self.stuck else {
             unreachable!("a search that found no order got stuck somewhere")
         };

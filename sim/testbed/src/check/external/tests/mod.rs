@@ -29,7 +29,7 @@ fn assert_holds(model: Model, text: &str) {
 #[track_caller]
 fn assert_violated(model: Model, text: &str) -> String {
     match found(model, text) {
-        CheckResult::Violated(evidence) => evidence,
+        CheckResult::Violated(evidence) => evidence.to_string(),
         result => panic!("{result:?}"),
     }
 }

@@ -114,7 +114,7 @@ fn assert_violated(calls: &[(u64, u64, Request, Option<Response>)]) -> String {
     assert_eq!(by_wgl(&calls), Some(false));
     assert!(!brute_force::is_linearizable(&calls));
     match check(&calls, BUDGET) {
-        CheckResult::Violated(evidence) => evidence,
+        CheckResult::Violated(evidence) => evidence.to_string(),
         result => panic!("{result:?}"),
     }
 }

@@ -1,0 +1,96 @@
+//! Evidence of a violated guarantee.
+
+use std::fmt;
+use std::ops::Deref;
+
+/// Text that shows one or more violations of a guarantee, in a sentence or a few lines.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Evidence {
+    text: String,
+    /// Bytes of the violation with which the text begins.
+    first_bytes: usize,
+    /// Whether the text only counts some of the violations.
+    is_abridged: bool,
+}
+
+impl Evidence {
+    /// Evidence against one rule: its first violation in full, and the number of the others.
+    pub(super) fn of_rule(violations: Vec<String>) -> Option<Evidence> {
+        let mut violations = violations.into_iter();
+        let first = Evidence::from(violations.next()?);
+        Some(match violations.len() {
+            0 => first,
+            more => first.abridged(&format!("; and {more} more like this")),
+        })
+    }
+
+    /// Appends a remark that stands for violations which are left out.
+    pub(super) fn abridged(mut self, remark: &str) -> Evidence {
+        self.text.push_str(remark);
+        self.is_abridged = true;
+        self
+    }
+
+    /// Appends more evidence, on a line of its own.
+    pub(crate) fn and(mut self, more: impl Into<Evidence>) -> Evidence {
+        let more = more.into();
+        self.text.extend(["\n", &more.text]);
+        self.is_abridged |= more.is_abridged;
+        self
+    }
+
+    /// The text, preceded by the first violation of `earliest` if that one is left out.
+    pub(super) fn including(self, earliest: &Evidence) -> String {
+        let earliest = &earliest.text[..earliest.first_bytes];
+        if self.is_abridged && !self.text.contains(earliest) {
+            format!("{earliest}\nin the whole run: {self}")
+        } else {
+            self.text
+        }
+    }
+}
+
+impl From<String> for Evidence {
+    fn from(text: String) -> Evidence {
+        Evidence {
+            first_bytes: text.len(),
+            is_abridged: false,
+            text,
+        }
+    }
+}
+
+impl Deref for Evidence {
+    type Target = str;
+
+    fn deref(&self) -> &str {
+        &self.text
+    }
+}
+
+impl fmt::Display for Evidence {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.text)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn rule(violations: &[&str]) -> Evidence {
+        Evidence::of_rule(violations.iter().map(ToString::to_string).collect()).unwrap()
+    }
+
+    #[test]
+    fn earliest_violation_is_added_only_if_it_is_left_out() {
+        let whole = || rule(&["#1"]).and(rule(&["#2", "#3", "#4"]));
+        let text = "#1\n#2; and 2 more like this";
+        assert_eq!(whole().including(&rule(&["#2", "#3"])), text);
+        assert_eq!(
+            whole().including(&rule(&["#3", "#4"])),
+            format!("#3\nin the whole run: {text}")
+        );
+        assert_eq!(rule(&["#1"]).including(&rule(&["#1, still open"])), "#1");
+    }
+}

@@ -1,0 +1,118 @@
+//! Guarantees that have judged no operation. Their checkers pass, so a view that translates nothing would go unnoticed.
+
+use std::iter::Sum;
+
+use netsplit::{Guarantee, LogOp, Protocol, RegistryCall, SortedMap};
+
+use super::CheckerHistories;
+use crate::plural::counted;
+
+/// For each guarantee, the number of runs without an operation for it; `None` once a run has one.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct GuaranteeUsage(SortedMap<&'static str, Option<u64>>);
+
+impl GuaranteeUsage {
+    /// Usage in one run. Guarantees of availability are left out: they look for operations without a response.
+    pub(crate) fn of<P: Protocol>(
+        guarantees: &[Guarantee<P>],
+        histories: &mut CheckerHistories<'_, P>,
+    ) -> GuaranteeUsage {
+        let mut usage = GuaranteeUsage::default();
+        for guarantee in guarantees {
+            if histories.has_operations_for(guarantee) {
+                usage.0.insert(guarantee.name(), None);
+            } else if !matches!(
+                guarantee,
+                Guarantee::Available { .. } | Guarantee::Prompt { .. }
+            ) {
+                usage.0.entry(guarantee.name()).or_insert(Some(1));
+            }
+        }
+        usage
+    }
+
+    /// Whether any guarantee has judged an operation.
+    pub(crate) fn is_any_used(&self) -> bool {
+        self.0.values().any(Option::is_none)
+    }
+
+    /// Adds other runs of the same mode.
+    pub fn merge(&mut self, other: &GuaranteeUsage) {
+        for (name, more) in &other.0 {
+            let runs = self.0.entry(*name).or_insert(Some(0));
+            *runs = runs.zip(*more).map(|(runs, more)| runs + more);
+        }
+    }
+
+    /// Sentences about the guarantees that have judged no operation in any run. Those with the same number of runs share one.
+    pub fn unused(&self) -> impl Iterator<Item = String> {
+        let mut by_runs: SortedMap<u64, Vec<&str>> = SortedMap::new();
+        for (name, runs) in &self.0 {
+            if let Some(runs) = runs {
+                by_runs.entry(*runs).or_default().push(name);
+            }
+        }
+        by_runs.into_iter().map(|(runs, names)| {
+            format!(
+                "`{}` judged no operation in {}: the workload has none that fits, or the view translates none",
+                names.join("`, `"),
+                counted(runs, "passing run")
+            )
+        })
+    }
+}
+
+impl<'a> Sum<&'a GuaranteeUsage> for GuaranteeUsage {
+    fn sum<I: Iterator<Item = &'a GuaranteeUsage>>(runs: I) -> GuaranteeUsage {
+        let mut sum = GuaranteeUsage::default();
+        runs.for_each(|usage| sum.merge(usage));
+        sum
+    }
+}
+
+impl<P: Protocol> CheckerHistories<'_, P> {
+    /// Returns true if the history has a completed operation that this guarantee is about.
+    pub fn has_operations_for(&mut self, guarantee: &Guarantee<P>) -> bool {
+        let operations = self.history.operations().iter();
+        let mut answered = operations.filter_map(|it| Some((&it.request, Some(it.response()?))));
+        match *guarantee {
+            Guarantee::Linearizable(view)
+            | Guarantee::Durable(view)
+            | Guarantee::Genuine(view)
+            | Guarantee::Monotonic(view)
+            | Guarantee::NewestWins { view, .. }
+            | Guarantee::ReadYourWrites { view, .. }
+            | Guarantee::SessionOrder { view, .. }
+            | Guarantee::SessionAffinity { view, .. }
+            | Guarantee::Expires(view) => self.calls(view).iter().any(|it| it.response.is_some()),
+            Guarantee::Limited { view, .. } | Guarantee::NoNeedlessRefusals { view, .. } => {
+                let mut calls = answered.filter_map(|(request, response)| view(request, response));
+                calls.any(|call| call.admitted)
+            }
+            Guarantee::Registry { view, .. } => {
+                let mut calls = answered.filter_map(|(request, response)| view(request, response));
+                calls.any(|call| matches!(call, RegistryCall::Sees { shown: Some(_), .. }))
+            }
+            Guarantee::ExactlyOnce(view)
+            | Guarantee::BoundedLoss { view, .. }
+            | Guarantee::Fresh { view, .. } => {
+                let mut calls = answered.filter_map(|(request, response)| view(request, response));
+                calls.any(|call| match call.deed {
+                    LogOp::Reads { values, .. } => values.is_some(),
+                    LogOp::Looks { shown, .. } => shown.is_some(),
+                    LogOp::Appends(_) => false,
+                })
+            }
+            Guarantee::Presence { view, .. } => {
+                let mut calls = answered.filter_map(|(request, response)| view(request, response));
+                calls.any(|call| call.shown.is_some())
+            }
+            Guarantee::UniqueIds(view) => {
+                answered.any(|(request, response)| view(request, response).is_some())
+            }
+            Guarantee::Sequential(checker) => answered.any(|(it, _)| checker.concerns(it)),
+            // It looks for operations without a response, so completed ones are no sign that it was tested.
+            Guarantee::Available { .. } | Guarantee::Prompt { .. } => false,
+        }
+    }
+}
