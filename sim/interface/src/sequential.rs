@@ -84,6 +84,7 @@ pub trait SequentialModel<P: Protocol> {
 
     /// Place of an operation in the order that the system claims, if its response tells, such as its index in a log. Operations
     /// must take effect in this order; those with the same place, in the order of their invocations. Default: none.
+    /// So give no place to a read that reports the revision of a write: it may have been invoked before that write.
     ///
     /// Without places the checker tries all orders. They are too many if the state remembers the order for long, as a queue does in
     /// which dozens of values wait: the verdict is then unknown.
@@ -214,7 +215,9 @@ fn check_object<P: Protocol, M: SequentialModel<P>>(
     while missing > 0 {
         let Some(call) = events.invocation_at(at) else {
             if deepest.as_ref().is_none_or(|(fewest, _)| missing < *fewest) {
-                let last = path.last().map(|(call, _)| calls[*call]);
+                // The last response shows a state; operations of unknown outcome behind it were only tried.
+                let mut taken = path.iter().map(|(call, _)| calls[*call]);
+                let last = taken.rfind(|call| call.response.is_some());
                 let mut open: Vec<_> = events.open().map(|call| calls[call]).collect();
                 // Those with a response have to come next, so they are the evidence.
                 open.sort_by_key(|call| call.response.is_none());

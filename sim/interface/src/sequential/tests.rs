@@ -143,6 +143,17 @@ fn equal_operations_of_unknown_outcome_do_not_exhaust_the_budget() {
 }
 
 #[test]
+fn evidence_names_the_last_response_instead_of_a_later_operation_without_one() {
+    let mut lost = put(2, 3, u64::MAX);
+    lost.response = None;
+    let violated = check(&[put(1, 1, 2), lost, get(None, 4, 5)]);
+    assert!(
+        matches!(&violated, SequentialResult::Violated(why) if why.contains("after c1 put k1=v1 -> written")),
+        "{violated:?}"
+    );
+}
+
+#[test]
 fn search_ends_with_its_budget() {
     let ops = [put(1, 1, 2), get(Some(1), 3, 4)];
     let checker = SequentialChecker::of::<Fifo>();

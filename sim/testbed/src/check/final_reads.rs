@@ -25,11 +25,30 @@ pub(crate) fn choose<M: Mode>(config: &Config<M>, guarantees: &[Guarantee<M>]) -
     chosen
 }
 
+/// Whether a guarantee is about the final state. Each such one has an arm in [`can_judge`].
 fn needs_final_reads<M: Mode>(guarantee: &Guarantee<M>) -> bool {
-    matches!(
-        guarantee,
-        Guarantee::Durable(_) | Guarantee::NewestWins { .. } | Guarantee::BoundedLoss { .. }
-    )
+    match guarantee {
+        Guarantee::Durable(_) | Guarantee::NewestWins { .. } | Guarantee::BoundedLoss { .. } => {
+            true
+        }
+        Guarantee::Linearizable(_)
+        | Guarantee::Sequential(_)
+        | Guarantee::Genuine(_)
+        | Guarantee::Monotonic(_)
+        | Guarantee::ReadYourWrites { .. }
+        | Guarantee::SessionOrder { .. }
+        | Guarantee::SessionAffinity { .. }
+        | Guarantee::Expires(_)
+        | Guarantee::Limited { .. }
+        | Guarantee::NoNeedlessRefusals { .. }
+        | Guarantee::Registry { .. }
+        | Guarantee::ExactlyOnce(_)
+        | Guarantee::Fresh { .. }
+        | Guarantee::Presence { .. }
+        | Guarantee::UniqueIds(_)
+        | Guarantee::Available { .. }
+        | Guarantee::Prompt { .. } => false,
+    }
 }
 
 /// Whether the response to a read would show a lost write.
