@@ -301,6 +301,10 @@ impl<S: Service> Mode for Async<S> {
         S::RECOVERY
     }
 
+    fn needs_disk_space(record: &Self::Record) -> bool {
+        record.needs_space()
+    }
+
     fn final_reads_delay(_: &Config<Self>) -> Option<Span> {
         S::FINAL_READS_DELAY
     }

@@ -156,6 +156,12 @@ pub trait Mode: Protocol {
         Vec::new()
     }
 
+    /// Whether the write of a record fails on a full disk. One that stands for the removal of a file does not, for example. A
+    /// [rewrite](crate::Outbox::rewrite) always fails there. Default true.
+    fn needs_disk_space(_record: &Self::Record) -> bool {
+        true
+    }
+
     /// Timeouts within which other servers have to answer, or the system makes no progress even without faults. A scenario
     /// whose round trips are longer gets a warning. Default none.
     fn answer_timeouts(_config: &Config<Self>) -> Vec<AnswerTimeout> {

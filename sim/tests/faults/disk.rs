@@ -111,6 +111,7 @@ fn failed_write_is_reported_and_aborts_step() {
         );
         assert_eq!(trace.all("n1", "told: "), [(110_000, error)]);
         assert_eq!(trace.when("n1", "stops: the disk failed"), [110_000]);
+        assert_eq!(trace.when("n1", "cannot write 11: "), [110_000]);
         // Effects before the write take place.
         assert_eq!(
             trace.received("n2", "n1", "beat", 105_000..170_000),
@@ -122,6 +123,18 @@ fn failed_write_is_reported_and_aborts_step() {
         let before: Vec<String> = (0..=10).map(|record| record.to_string()).collect();
         assert_eq!(trace.recovered("n1"), [(210_000, before)]);
         assert_eq!(receipts(&trace, 165_000..225_000), [(221_500, 11)]);
+    }
+}
+
+#[test]
+fn fault_has_an_effect_if_a_running_flush_ends_under_it() {
+    for kind in ["failed_fsync", "lying_fsync", "reorder_flushes"] {
+        // A flush runs from 110ms to 110.5ms.
+        for (lasts, idle) in [("300us", 1), ("500us", 0)] {
+            let fault = format!("at = '110100us', for = '{lasts}', {kind} = 'n1'");
+            let run = simulate(0, "", &[&fault]).run;
+            assert_eq!(run.idle_faults.len(), idle, "{fault}");
+        }
     }
 }
 

@@ -228,7 +228,7 @@ impl Disk {
                 Undo::Names(vec![(path.clone(), removed)])
             }
             Record::Cached { change, .. } => self.apply(change),
-            Record::WriteBack { .. } => Undo::Nothing,
+            Record::WriteBack { .. } | Record::Reserve => Undo::Nothing,
         }
     }
 
@@ -339,7 +339,12 @@ impl Disk {
     fn take_changes(&mut self) -> WriteBatch<'_> {
         self.batch += 1;
         self.logged += self.records.iter().map(Size::size).sum::<usize>();
-        let replaces_all = self.logged > self.compacts_at;
+        let needs_space = self.records.iter().any(Record::needs_space);
+        if needs_space && !self.records[0].needs_space() {
+            self.records.insert(0, Record::Reserve);
+        }
+        // A compaction needs space too, so it waits for a step that a full disk rejects anyway.
+        let replaces_all = needs_space && self.logged > self.compacts_at;
         if replaces_all {
             self.records = self.snapshot();
             self.logged = self.records.iter().map(Size::size).sum();
@@ -423,7 +428,7 @@ impl Disk {
                 .synced
                 .max(self.failed_syncs.last().copied().unwrap_or(0));
         } else {
-            // The first write has failed, since a disk that rejects one rejects all; the world drops what is behind it.
+            // The first write has failed, since a disk that rejects any of a batch rejects the first; the world drops what is behind it.
             let batch = self.batch - 1;
             self.flushes.retain(|(_, flushed)| *flushed != batch);
             self.failed.push((batch, error));

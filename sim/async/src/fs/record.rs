@@ -66,6 +66,19 @@ pub enum Record {
         /// Their number.
         dirty: DirtyId,
     },
+    /// Space is reserved for the following records of a step, so that a full disk rejects all of them or none.
+    Reserve,
+}
+
+impl Record {
+    /// Whether a full disk rejects it. Names and lengths of files need no data blocks.
+    pub(crate) fn needs_space(&self) -> bool {
+        match self {
+            Record::Write { .. } | Record::Reserve => true,
+            Record::Cached { change, .. } => change.needs_space(),
+            _ => false,
+        }
+    }
 }
 
 impl Size for Record {
@@ -74,7 +87,7 @@ impl Size for Record {
         match self {
             Record::Write { data, .. } => 16 + data.len(),
             Record::Cached { change, .. } => change.size(),
-            Record::WriteBack { .. } => 0,
+            Record::WriteBack { .. } | Record::Reserve => 0,
             _ => 16,
         }
     }
@@ -92,6 +105,7 @@ impl fmt::Display for Record {
             Record::Remove { path } => write!(f, "remove {}", path.display()),
             Record::Cached { change, .. } => write!(f, "{change}, to the page cache"),
             Record::WriteBack { file, .. } => write!(f, "#{file} from the page cache"),
+            Record::Reserve => f.write_str("a reservation of space"),
         }
     }
 }

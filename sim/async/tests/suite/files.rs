@@ -158,13 +158,55 @@ fn write_to_a_full_disk_fails_with_the_next_flush_and_changes_nothing() {
         );
         let error = fs::write("other", "x").await.unwrap_err();
         assert_eq!(error.kind(), ErrorKind::StorageFull);
-        assert!(!fs::try_exists("other").await.unwrap());
+        assert_eq!(fs::read("other").await.unwrap(), b"");
         assert_eq!(fs::read_to_string("log").await.unwrap(), "before");
         sleep(Duration::from_secs(1)).await;
         file.write_all(b"!").await.unwrap();
         file.sync_all().await.unwrap();
     });
     assert_eq!(ended, 4);
+}
+
+const FULL_THEN_CRASH: &str = "fault = [{ at = '1s', for = '1s', disk_full = 'n1' }, { at = '3s', for = '1ms', crash = 'n1' }]";
+
+#[test]
+fn full_disk_lets_an_empty_file_replace_a_good_one() {
+    let ended = simulate!(1, 8, FULL_THEN_CRASH, async |_: Node| {
+        if let Ok(state) = fs::read("state").await {
+            assert_eq!(state, b"");
+            assert!(!fs::try_exists("old").await.unwrap());
+            return;
+        }
+        fs::write("state", "good").await.unwrap();
+        fs::write("old", "x").await.unwrap();
+        File::open("state").await.unwrap().sync_all().await.unwrap();
+        sleep(Duration::from_millis(1200)).await;
+        fs::remove_file("old").await.unwrap();
+        let mut file = File::create("new").await.unwrap();
+        file.write_all(b"lost").await.unwrap();
+        file.sync_all().await.unwrap();
+        fs::rename("new", "state").await.unwrap();
+        file.sync_all().await.unwrap();
+        std::future::pending::<()>().await;
+    });
+    assert_eq!(ended, 8);
+}
+
+#[test]
+fn rename_that_fails_with_a_write_of_its_step_never_reaches_the_disk() {
+    let ended = simulate!(1, 8, FULL_THEN_CRASH, async |_: Node| {
+        assert!(!fs::try_exists("renamed").await.unwrap());
+        if fs::try_exists("log").await.unwrap() {
+            return;
+        }
+        let mut file = File::create("log").await.unwrap();
+        sleep(Duration::from_millis(1200)).await;
+        let (renamed, _) = tokio::join!(fs::rename("log", "renamed"), file.write_all(b"x"));
+        assert_eq!(renamed.unwrap_err().kind(), ErrorKind::StorageFull);
+        file.sync_all().await.unwrap();
+        std::future::pending::<()>().await;
+    });
+    assert_eq!(ended, 8);
 }
 
 #[test]
@@ -401,13 +443,13 @@ fn renamed_directory_has_its_files_after_a_crash() {
 
 #[test]
 fn failed_rename_of_a_directory_changes_nothing() {
-    let full = "[[fault]]\nat = '1s'\nfor = '2s'\ndisk_full = 'all'";
-    let ended = simulate!(1, 1, full, async |_: Node| {
+    let failing = "[[fault]]\nat = '1s'\nfor = '2s'\nfail_writes = 'all'";
+    let ended = simulate!(1, 1, failing, async |_: Node| {
         fs::create_dir_all("new/empty").await.unwrap();
         fs::write("new/a", "one").await.unwrap();
         sleep(Duration::from_secs(2)).await;
         let error = fs::rename("new", "snapshot").await.unwrap_err();
-        assert_eq!(error.kind(), ErrorKind::StorageFull);
+        assert_eq!(error.kind(), ErrorKind::Other);
         assert_eq!(fs::read("new/a").await.unwrap(), b"one");
         assert!(fs::try_exists("new/empty").await.unwrap());
         assert!(!fs::try_exists("snapshot").await.unwrap());

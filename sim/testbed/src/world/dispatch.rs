@@ -111,6 +111,7 @@ impl<M: Mode> Nodes<'_, M> {
             return;
         }
         let node = &mut self.all[slot];
+        machine.disk_accesses += u64::from(machine.disk_faults.affect_flush_end());
         if machine.disk_faults.failing_flushes > 0 {
             let done = node.disk.done();
             let flush_id = node.disk.fail(machine.disk_draws.draw(flush));

@@ -26,7 +26,7 @@ pub(super) struct Machine {
     pub(super) disk_draws: Key,
     /// Ordinal of the last flush or crash, which keys the draws for it.
     pub(super) disk_ordinal: u64,
-    /// Number of writes and flushes that the process has begun.
+    /// Number of writes and flushes that the process has begun, and of flushes whose end a fault has affected.
     pub(super) disk_accesses: u64,
     /// Last flush id that the process has used.
     pub(super) last_flush: FlushId,
@@ -132,12 +132,18 @@ pub(super) struct ActiveDiskFaults {
 impl ActiveDiskFaults {
     /// Error that a write would return now.
     #[inline]
-    pub(super) fn write_error(&self) -> Option<DiskError> {
+    pub(super) fn write_error(&self, needs_space: bool) -> Option<DiskError> {
         match (self.failing_writes, self.full) {
             (0, 0) => None,
-            (0, _) => Some(DiskError::Full),
+            (0, _) => needs_space.then_some(DiskError::Full),
             _ => Some(DiskError::Write),
         }
+    }
+
+    /// Whether a fault acts on a flush that ends now, even if it began before the fault.
+    #[inline]
+    pub(super) fn affect_flush_end(&self) -> bool {
+        self.failing_flushes > 0 || self.lying_flushes > 0 || self.reordered_flushes > 0
     }
 }
 
