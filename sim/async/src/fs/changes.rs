@@ -16,6 +16,10 @@ pub(super) async fn written(batch: Batch) -> io::Result<()> {
 
 /// Makes a change, and waits until the disk has accepted it.
 async fn change(record: impl FnOnce(&mut System) -> io::Result<Record>) -> io::Result<()> {
+    // A write returns early. Its error belongs to its handle, and must not fail this change.
+    if let Some(batch) = system(|system| system.disk.batch_that_needs_space()) {
+        let _ = written(batch).await;
+    }
     let batch = system(|system| {
         let record = record(system)?;
         io::Result::Ok(system.disk.change(record))

@@ -329,6 +329,12 @@ impl Disk {
         Poll::Pending
     }
 
+    /// The present batch, if a full disk would reject it.
+    pub(crate) fn batch_that_needs_space(&self) -> Option<Batch> {
+        let needs_space = self.records.iter().any(Record::needs_space);
+        needs_space.then_some(self.batch)
+    }
+
     /// Hands over the changes of this step, if there are any.
     #[inline]
     pub(crate) fn take_batch(&mut self) -> Option<WriteBatch<'_>> {
@@ -339,12 +345,12 @@ impl Disk {
     fn take_changes(&mut self) -> WriteBatch<'_> {
         self.batch += 1;
         self.logged += self.records.iter().map(Size::size).sum::<usize>();
-        let needs_space = self.records.iter().any(Record::needs_space);
+        let needs_space = self.batch_that_needs_space().is_some();
         if needs_space && !self.records[0].needs_space() {
             self.records.insert(0, Record::Reserve);
         }
-        // A compaction needs space too, so it waits for a step that a full disk rejects anyway.
-        let replaces_all = needs_space && self.logged > self.compacts_at;
+        // A compaction needs space too, so it prefers a step that a full disk rejects anyway.
+        let replaces_all = self.logged > self.compacts_at * if needs_space { 1 } else { 2 };
         if replaces_all {
             self.records = self.snapshot();
             self.logged = self.records.iter().map(Size::size).sum();

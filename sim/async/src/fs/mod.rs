@@ -6,8 +6,8 @@
 //!
 //! A full or failing disk gives errors where tokio's files give them: a write returns early, and its error comes with the next
 //! write or `flush` of that handle. A sync does not report it. So a durable write is `write_all`, `flush`, `sync_data`.
-//! Under `disk_full` only writes of data fail: files can still be created, cut, synced, renamed and removed, unless another task writes in
-//! the same step. Under `fail_writes` every change fails.
+//! Under `disk_full` writes of data fail, and other changes of the same step with them. Otherwise files can still be created, cut, synced,
+//! renamed and removed. Under `fail_writes` every change fails.
 //! If a fault makes a record on disk unreadable, all files of that time fail to be read.
 //!
 //! # Limits

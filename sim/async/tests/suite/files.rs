@@ -184,7 +184,6 @@ fn full_disk_lets_an_empty_file_replace_a_good_one() {
         fs::remove_file("old").await.unwrap();
         let mut file = File::create("new").await.unwrap();
         file.write_all(b"lost").await.unwrap();
-        file.sync_all().await.unwrap();
         fs::rename("new", "state").await.unwrap();
         file.sync_all().await.unwrap();
         std::future::pending::<()>().await;

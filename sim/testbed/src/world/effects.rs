@@ -142,24 +142,13 @@ impl<M: Mode> Nodes<'_, M> {
                 env.resolve(self, slot);
             }
             Effect::Write(record) => {
-                machine.disk_accesses += 1;
-                if let Some(error) = machine
-                    .disk_faults
-                    .write_error(M::needs_disk_space(&record))
-                {
-                    env.trace_failed_write(slot, &record, error);
-                    return Err(error);
-                }
+                machine.begin_write(env.now, &record, M::needs_disk_space(&record))?;
                 trace!(target: "world", at = %env.now, node = %machine.id, part = "disk", wrote = true, "writes {record}");
                 node.disk.write(record);
                 self.after_write(env, slot);
             }
             Effect::Rewrite(records) => {
-                machine.disk_accesses += 1;
-                if let Some(error) = machine.disk_faults.write_error(true) {
-                    env.trace_failed_write(slot, &"records in place of all", error);
-                    return Err(error);
-                }
+                machine.begin_write(env.now, &"records in place of all", true)?;
                 trace!(target: "world", at = %env.now, node = %machine.id, part = "disk", wrote = true, "writes {} records in place of all", records.len());
                 node.disk.rewrite(records);
                 self.after_write(env, slot);
@@ -400,11 +389,6 @@ fn counter<'a, C>(counts: &'a mut [C], kind: usize, known: &[&str]) -> &'a mut C
 }
 
 impl Environment<'_> {
-    #[cold]
-    fn trace_failed_write(&self, slot: usize, records: &dyn Display, error: DiskError) {
-        debug!(target: "world", at = %self.now, node = %self.ids[slot], part = "disk", "cannot write {records}: {error}");
-    }
-
     /// Traces the delivery or loss of a message when it is sent.
     #[cold]
     fn trace_delivery(

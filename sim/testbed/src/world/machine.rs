@@ -1,6 +1,9 @@
 //! Machine of a process, as far as it depends on no protocol: clock, processor, and active faults.
 
+use std::fmt::Display;
+
 use netsplit::{DiskError, FlushId, Incarnation, NodeId, StreamId, StreamIds, Time};
+use tracing::debug;
 
 use super::clock::{Clock, ClockSetup};
 use super::fault::CrashPoint;
@@ -91,6 +94,30 @@ impl Machine {
         }
     }
 
+    /// Counts a write.
+    ///
+    /// # Errors
+    /// If the disk rejects it.
+    #[inline]
+    pub(super) fn begin_write(
+        &mut self,
+        now: Time,
+        records: &dyn Display,
+        needs_space: bool,
+    ) -> Result<(), DiskError> {
+        self.disk_accesses += 1;
+        let Some(error) = self.disk_faults.write_error(needs_space) else {
+            return Ok(());
+        };
+        self.trace_failed_write(now, records, error);
+        Err(error)
+    }
+
+    #[cold]
+    fn trace_failed_write(&self, now: Time, records: &dyn Display, error: DiskError) {
+        debug!(target: "world", at = %now, node = %self.id, part = "disk", "cannot write {records}: {error}");
+    }
+
     /// Whether a fault has set a crash point.
     #[inline]
     pub(super) fn has_crash_trigger(&self) -> bool {
@@ -132,7 +159,7 @@ pub(super) struct ActiveDiskFaults {
 impl ActiveDiskFaults {
     /// Error that a write would return now.
     #[inline]
-    pub(super) fn write_error(&self, needs_space: bool) -> Option<DiskError> {
+    fn write_error(&self, needs_space: bool) -> Option<DiskError> {
         match (self.failing_writes, self.full) {
             (0, 0) => None,
             (0, _) => needs_space.then_some(DiskError::Full),
