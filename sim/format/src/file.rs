@@ -231,7 +231,7 @@ pub struct ExpectFile {
     /// what it should, and its result is unknown. With `--seed` or `--seeds` this is not checked.
     #[schemars(with = "Option<Notes>")]
     pub sometimes: Option<Spanned<Names>>,
-    /// Events that must not occur for any seed.
+    /// Events that must not occur for any seed, from the start of the run: the first election counts too.
     #[schemars(with = "Option<Notes>")]
     pub never: Option<Spanned<Names>>,
     /// Whether invariants of the servers' state are checked. With `false` a run goes on to what clients see, and only guarantees are

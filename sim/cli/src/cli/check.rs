@@ -45,7 +45,7 @@ pub(super) fn write(path: &Path, calls: Option<Vec<Call>>) -> Result<(), Report>
     let calls = calls.ok_or_else(|| {
         miette::miette!(
             help = "`netsplit list MODE` names the guarantees of a mode",
-            "this mode does not guarantee linearizability, so --history has nothing to write"
+            "--history writes operations on a key-value store, and needs a mode with the guarantee `linearizable`"
         )
     })?;
     files::write(path, &json_lines::write(&calls))
