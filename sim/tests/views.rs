@@ -25,6 +25,8 @@ enum View {
     Complete,
     Blind,
     NeedsResponse,
+    ReadsNeedResponse,
+    ReadsCaches,
     Panics,
 }
 
@@ -159,6 +161,17 @@ impl Mode for Logs {
             View::Complete => log_call,
             View::Blind => |_, _| None,
             View::NeedsResponse => |request, response| log_call(request, Some(response?)),
+            View::ReadsNeedResponse => |request, response| match request {
+                Request::Read(_) => log_call(request, Some(response?)),
+                _ => log_call(request, response),
+            },
+            View::ReadsCaches => |request, response| {
+                let mut call = log_call(request, response)?;
+                if let LogOp::Looks { at, .. } = &mut call.deed {
+                    *at = ReadFrom::Cache;
+                }
+                Some(call)
+            },
             View::Panics => |_, _| panic!("no view"),
         };
         let (window, recovery) = (Span::ZERO, Span::ZERO);
@@ -196,8 +209,17 @@ const MIXED: &str = "append = 1, read = 1";
 #[test]
 fn lost_appends_are_found_though_the_first_read_does_not_show_logs() {
     assert_eq!(run("append = 1", "").verdict(), Verdict::Holds);
-    let run = run("append = 1", "loses_from = 5");
-    assert_eq!(run.violations[0].broken, "bounded_loss");
+    for view in ["complete", "reads_need_response"] {
+        let run = run("append = 1", &format!("loses_from = 5, view = '{view}'"));
+        assert_eq!(run.violations[0].broken, "bounded_loss");
+    }
+}
+
+#[test]
+fn bounded_loss_is_named_if_no_read_is_of_the_source() {
+    let usage = run(MIXED, "view = 'reads_caches'").usage;
+    let unused: String = usage.expect("nothing is violated").unused().collect();
+    assert!(unused.starts_with("`bounded_loss` judged no"), "{unused}");
 }
 
 #[test]

@@ -35,7 +35,7 @@ pub trait Mode: Protocol {
     ///
     /// The first of kind [`OpKind::Read`] reads every key at the end of a run. So does, for [`Guarantee::Durable`],
     /// [`Guarantee::NewestWins`] and [`Guarantee::BoundedLoss`], the first one that the view translates without a response; for a log
-    /// it must read the source.
+    /// it must read the source. If the view translates no reading operation in that way, all of this kind do.
     const OPERATIONS: &'static [Operation<Self>];
     /// Operations for which a scenario can name the servers, as in `do = "lead n2"`.
     const ACTIONS: &'static [Action<Self>] = &[];

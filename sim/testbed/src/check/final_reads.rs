@@ -11,26 +11,37 @@ const SAMPLE: OpArgs = OpArgs {
 };
 
 /// Indexes of the mode's first read operation, and of the first one that each guarantee about the final state can judge.
+///
+/// A view may translate a read only with its response. So if no operation is known to fit, all reads are chosen.
 pub(crate) fn choose<M: Mode>(config: &Config<M>, guarantees: &[Guarantee<M>]) -> Vec<usize> {
-    let operations = M::OPERATIONS.iter().enumerate();
-    let reads = operations.filter(|(_, operation)| operation.does == OpKind::Read);
-    let mut chosen: Vec<usize> = reads.clone().take(1).map(|(index, _)| index).collect();
-    for guarantee in guarantees.iter().filter(|it| needs_final_reads(it)) {
-        let mut reads = reads.clone();
-        let read = reads.find(|(_, it)| can_judge(guarantee, &(it.request)(config, SAMPLE)));
-        chosen.extend(read.map(|(index, _)| index));
+    let of_kind = |kind| (0..M::OPERATIONS.len()).filter(move |it| M::OPERATIONS[*it].does == kind);
+    let mut chosen: Vec<usize> = of_kind(OpKind::Read).take(1).collect();
+    for guarantee in guarantees {
+        let fits =
+            |it: &usize| is_enough(guarantee, || (M::OPERATIONS[*it].request)(config, SAMPLE));
+        if let Some(read) = of_kind(OpKind::Read).find(fits) {
+            chosen.push(read);
+        } else if !of_kind(OpKind::ReadWrite).any(|it| fits(&it)) {
+            chosen.extend(of_kind(OpKind::Read));
+        }
     }
     chosen.sort_unstable();
     chosen.dedup();
     chosen
 }
 
-/// Whether a guarantee is about the final state. Each such one has an arm in [`can_judge`].
-fn needs_final_reads<M: Mode>(guarantee: &Guarantee<M>) -> bool {
-    match guarantee {
-        Guarantee::Durable(_) | Guarantee::NewestWins { .. } | Guarantee::BoundedLoss { .. } => {
-            true
+/// Whether the response to a read shows all that a guarantee needs of the final state of its key.
+fn is_enough<M: Mode>(guarantee: &Guarantee<M>, read: impl Fn() -> M::Request) -> bool {
+    match *guarantee {
+        Guarantee::Durable(view) | Guarantee::NewestWins { view, .. } => {
+            view(&read(), None).is_some()
         }
+        Guarantee::BoundedLoss { view, .. } => match view(&read(), None).map(|call| call.deed) {
+            Some(LogOp::Reads { from, .. } | LogOp::Looks { at: from, .. }) => {
+                from == ReadFrom::Source
+            }
+            Some(LogOp::Appends(_)) | None => false,
+        },
         Guarantee::Linearizable(_)
         | Guarantee::Sequential(_)
         | Guarantee::Genuine(_)
@@ -47,20 +58,6 @@ fn needs_final_reads<M: Mode>(guarantee: &Guarantee<M>) -> bool {
         | Guarantee::Presence { .. }
         | Guarantee::UniqueIds(_)
         | Guarantee::Available { .. }
-        | Guarantee::Prompt { .. } => false,
-    }
-}
-
-/// Whether the response to a read would show a lost write.
-fn can_judge<M: Mode>(guarantee: &Guarantee<M>, read: &M::Request) -> bool {
-    match *guarantee {
-        Guarantee::Durable(view) | Guarantee::NewestWins { view, .. } => view(read, None).is_some(),
-        Guarantee::BoundedLoss { view, .. } => match view(read, None).map(|call| call.deed) {
-            Some(LogOp::Reads { from, .. } | LogOp::Looks { at: from, .. }) => {
-                from == ReadFrom::Source
-            }
-            Some(LogOp::Appends(_)) | None => false,
-        },
-        _ => false,
+        | Guarantee::Prompt { .. } => true,
     }
 }

@@ -2,7 +2,7 @@
 
 use std::iter::Sum;
 
-use netsplit::{Guarantee, LogOp, Protocol, RegistryCall, SortedMap};
+use netsplit::{Guarantee, LogOp, Protocol, ReadFrom, RegistryCall, SortedMap};
 
 use super::CheckerHistories;
 use crate::plural::counted;
@@ -76,11 +76,15 @@ impl<P: Protocol> CheckerHistories<'_, P> {
         let operations = self.history.operations().iter();
         let mut answered = operations.filter_map(|it| Some((&it.request, Some(it.response()?))));
         match *guarantee {
+            Guarantee::Durable(view) | Guarantee::Genuine(view) => self
+                .calls(view)
+                .iter()
+                .any(|it| it.read_revision().is_some()),
+            Guarantee::NewestWins { view, .. } => {
+                self.calls(view).iter().any(|it| it.observed().is_some())
+            }
             Guarantee::Linearizable(view)
-            | Guarantee::Durable(view)
-            | Guarantee::Genuine(view)
             | Guarantee::Monotonic(view)
-            | Guarantee::NewestWins { view, .. }
             | Guarantee::ReadYourWrites { view, .. }
             | Guarantee::SessionOrder { view, .. }
             | Guarantee::SessionAffinity { view, .. }
@@ -97,9 +101,11 @@ impl<P: Protocol> CheckerHistories<'_, P> {
             | Guarantee::BoundedLoss { view, .. }
             | Guarantee::Fresh { view, .. } => {
                 let mut calls = answered.filter_map(|(request, response)| view(request, response));
+                let needs_source = matches!(guarantee, Guarantee::BoundedLoss { .. });
+                let fits = |from| from == ReadFrom::Source || !needs_source;
                 calls.any(|call| match call.deed {
-                    LogOp::Reads { values, .. } => values.is_some(),
-                    LogOp::Looks { shown, .. } => shown.is_some(),
+                    LogOp::Reads { from, values } => fits(from) && values.is_some(),
+                    LogOp::Looks { at, shown } => fits(at) && shown.is_some(),
                     LogOp::Appends(_) => false,
                 })
             }

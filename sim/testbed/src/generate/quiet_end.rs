@@ -28,7 +28,8 @@ pub(super) fn choose(mode: &ModeInfo, seed: u64, setup: &Setup) -> Option<Span> 
 /// A `[[fault]]` that crashes the last client for the rest of the fault phase, if the mode removes dead clients and two others remain.
 pub(super) fn dead_client(mode: &ModeInfo, setup: &Setup, quiet_end: Span) -> String {
     let clients = setup.workload.clients;
-    if !setup.contract.removes_dead_clients || clients < 3 || is_excluded(mode, "crash") {
+    let crashes_clients = mode.generator.clients > 0 && !is_excluded(mode, "crash");
+    if !setup.contract.removes_dead_clients || !crashes_clients || clients < 3 {
         return String::new();
     }
     let at = SpanRange::new(setup.length / 2, setup.length);
