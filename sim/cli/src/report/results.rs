@@ -222,7 +222,10 @@ fn off(text: &str) -> String {
 /// events at that time, rare ones first.
 fn told(run: &Run, trace: &[Entry]) -> String {
     let first = run.violations.first();
-    let evidence = first.map_or("", |violation| violation.evidence.as_str());
+    // Operations of later lines, which the page leaves out, would take the place of the faults.
+    let evidence = first
+        .and_then(|it| it.evidence.lines().next())
+        .unwrap_or_default();
     // Operations and nodes are printed in the same form everywhere.
     let is_separator = |c: char| !c.is_alphanumeric() && c != '#';
     let named: BTreeSet<&str> = evidence.split(is_separator).collect();
@@ -273,7 +276,6 @@ fn told(run: &Run, trace: &[Entry]) -> String {
     let lines = indices.iter().map(|index| cut(&trace[*index].to_string()));
     let mut text: String = lines.collect();
     if let Some(violation) = first {
-        let evidence = evidence.lines().next().unwrap_or_default();
         let _ = writeln!(
             text,
             "{:>12}  VIOLATED {}: {evidence}",
