@@ -331,7 +331,8 @@ impl<M: Mode> Nodes<'_, M> {
                 let message = AnyMessage::new(message, &mut self.boxes);
                 env.clog(sender, receiver, message);
             }
-            Delivery::QueueFull | Delivery::Cut | Delivery::Lost => {}
+            Delivery::QueueFull => env.log.queue_dropped(env.now),
+            Delivery::Cut | Delivery::Lost => {}
         }
     }
 
