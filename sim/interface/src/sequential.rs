@@ -167,7 +167,15 @@ impl<P: Protocol> SequentialChecker<P> {
     }
 }
 
-/// Checks the operations on each object.
+/// Result of the search for one object.
+enum ObjectResult {
+    Holds,
+    /// The position of the response that no order explains, and the evidence.
+    Violated(u64, String),
+    Unknown,
+}
+
+/// Checks the operations on each object. The evidence is that of the earliest violation that is found within the budget.
 fn check_objects<P: Protocol, M: SequentialModel<P>>(
     calls: &[RecordedCall<'_, P>],
     budget: u64,
@@ -179,14 +187,16 @@ fn check_objects<P: Protocol, M: SequentialModel<P>>(
         }
     }
     let (mut budget, mut result) = (budget, SequentialResult::Holds);
+    let mut violations = Vec::new();
     for calls in objects.values() {
         match check_object::<P, M>(calls, &mut budget) {
-            SequentialResult::Holds => {}
-            SequentialResult::Unknown => result = SequentialResult::Unknown,
-            violated => return violated,
+            ObjectResult::Holds => {}
+            ObjectResult::Violated(at, evidence) => violations.push((at, evidence)),
+            ObjectResult::Unknown => result = SequentialResult::Unknown,
         }
     }
-    result
+    let earliest = violations.into_iter().min();
+    earliest.map_or(result, |(_, evidence)| SequentialResult::Violated(evidence))
 }
 
 /// The search of Wing & Gong ("Testing and Verifying Concurrent Objects", JPDC 1993), with the memo of Lowe ("Testing for
@@ -197,7 +207,7 @@ fn check_objects<P: Protocol, M: SequentialModel<P>>(
 fn check_object<P: Protocol, M: SequentialModel<P>>(
     calls: &[&RecordedCall<'_, P>],
     budget: &mut u64,
-) -> SequentialResult {
+) -> ObjectResult {
     // Those that need not be in the order come last, so that the others are done one after another.
     let mut calls = calls.to_vec();
     calls.sort_by_key(|call| (call.response.is_none(), call.invoked));
@@ -211,9 +221,13 @@ fn check_object<P: Protocol, M: SequentialModel<P>>(
     let mut memo: BTreeSet<(DoneSet, M::State)> = BTreeSet::new();
     // The dead end with the fewest responses left to explain.
     let mut deepest: Option<(usize, String)> = None;
+    // The latest response at which the search was stuck.
+    let mut unexplained = 0;
     let (mut at, mut tries) = (events.first(), 0);
     while missing > 0 {
         let Some(call) = events.invocation_at(at) else {
+            let stuck_at = events.open().map(|call| calls[call].returned).min();
+            unexplained = unexplained.max(stuck_at.unwrap_or_default());
             if deepest.as_ref().is_none_or(|(fewest, _)| missing < *fewest) {
                 // The last response shows a state; operations of unknown outcome behind it were only tried.
                 let mut taken = path.iter().map(|(call, _)| calls[*call]);
@@ -225,7 +239,7 @@ fn check_object<P: Protocol, M: SequentialModel<P>>(
             }
             let Some((call, before)) = path.pop() else {
                 let evidence = deepest.map(|(_, evidence)| evidence);
-                return SequentialResult::Violated(evidence.unwrap_or_default());
+                return ObjectResult::Violated(unexplained, evidence.unwrap_or_default());
             };
             state = before;
             done.remove(call);
@@ -251,7 +265,7 @@ fn check_object<P: Protocol, M: SequentialModel<P>>(
             done.insert(call);
             if memo.insert((done.clone(), after.clone())) {
                 if *budget == 0 {
-                    return SequentialResult::Unknown;
+                    return ObjectResult::Unknown;
                 }
                 *budget = budget.saturating_sub(1 + size(&after) / STATE_BYTES);
                 path.push((call, std::mem::replace(&mut state, after)));
@@ -264,7 +278,7 @@ fn check_object<P: Protocol, M: SequentialModel<P>>(
         }
         at = events.next[at];
     }
-    SequentialResult::Holds
+    ObjectResult::Holds
 }
 
 /// For each operation of unknown outcome, the last one before it with an equal request.

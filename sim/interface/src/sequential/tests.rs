@@ -154,6 +154,22 @@ fn evidence_names_the_last_response_instead_of_a_later_operation_without_one() {
 }
 
 #[test]
+fn evidence_is_of_the_object_that_is_violated_first() {
+    for (first, second) in [(1, 2), (2, 1)] {
+        let phantom = |key, at| Op {
+            request: Request::Get(Key(key)),
+            ..get(Some(7), at, at + 1)
+        };
+        let earliest = [phantom(first, 1)];
+        assert!(matches!(check(&earliest), SequentialResult::Violated(_)));
+        assert_eq!(
+            check(&[phantom(first, 1), phantom(second, 3)]),
+            check(&earliest)
+        );
+    }
+}
+
+#[test]
 fn search_ends_with_its_budget() {
     let ops = [put(1, 1, 2), get(Some(1), 3, 4)];
     let checker = SequentialChecker::of::<Fifo>();
