@@ -185,7 +185,7 @@ fn check_operations(
     {
         let message = format!("this `{}` has no `key`", first.f);
         return Err(ScenarioError::new(source, Some(first.at.clone()), message)
-            .help("the model `kv` has keys: write :key \"k\" beside :value, or every value as [key value]"));
+            .help("the model `kv` has keys: write :key \"k\" beside :value, or every value as [key value]; for one object, use `--model cas-register`"));
     }
     let keys = by_key(&recorded.operations);
     let mut notes = std::mem::take(&mut recorded.notes);

@@ -76,7 +76,7 @@ fn missing_key_is_rejected() {
     1 | {:process 0, :type :invoke, :f :put, :value 1}
       |                                ^^^^ here
       |
-    help: the model `kv` has keys: write :key "k" beside :value, or every value as [key value]
+    help: the model `kv` has keys: write :key "k" beside :value, or every value as [key value]; for one object, use `--model cas-register`
     "#);
     let misnamed = history.replace(":value", ":k \"a\", :value");
     assert_snapshot!(error_for(Model::Register, &misnamed), @r#"
