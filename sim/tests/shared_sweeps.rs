@@ -261,3 +261,22 @@ echo "17;cluster"
     assert_eq!(output.status.code(), Some(0));
     assert!(results.join("report.md").exists());
 }
+
+#[test]
+fn merge_says_if_this_build_does_not_repeat_a_failure() {
+    const WARNING: &str = "this build does not repeat that run";
+    let folder = tempfile::tempdir().expect("a folder");
+    let (path, _) = sweep(
+        folder.path(),
+        "a",
+        &["--seeds", "0..5", "--bug", "counts_too_few"],
+    );
+    let (code, said, _) = run(&["merge", &path]);
+    assert!(code == 1 && !said.contains(WARNING), "{said}");
+    // As release 0.1.0 wrote it: without the bug, and with two goals.
+    let former = r#"{"mode":"caspaxos","seed":0,"verdict":"violated","violated":[["durable","at 1s: lost"]],"goals":[0,0],"digest":"fa961c0c6a00c85b","events":41}"#;
+    fs::write(&path, format!("{former}\n")).expect("a file");
+    let (code, said, _) = run(&["merge", &path]);
+    assert!(code == 1 && said.contains(WARNING), "{said}");
+    assert_eq!(said.matches("never covered").count(), 2, "{said}");
+}

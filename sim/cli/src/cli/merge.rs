@@ -11,6 +11,7 @@ use hashbrown::hash_map::Entry;
 use miette::Report;
 use netsplit_testbed::run::Verdict;
 use netsplit_testbed::scenario::seed_range;
+use netsplit_testbed::world::runtime::Backend;
 use rustc_hash::FxBuildHasher;
 
 use super::exit_code::{SUCCESS, UNKNOWN, VIOLATION};
@@ -264,7 +265,22 @@ impl Testbed<'_> {
         for (broken, evidence) in &smallest.violated {
             let _ = writeln!(text, "{}", list_item(&format!("{broken} {evidence}")));
         }
-        text + &self.replay_line(smallest)
+        text += &self.replay_line(smallest);
+        if !super::interrupt::has_come() && !self.reproduces(smallest) {
+            text += "  this build does not repeat that run: replay it with the build that ran the sweep\n";
+        }
+        text
+    }
+
+    /// Returns true if the seed of a failure fails here with the same digest. Result lines do not name their build, and another build can
+    /// generate another scenario, whose pass would look like a fix.
+    fn reproduces(&self, result: &SeedResult) -> bool {
+        let (seed, bug) = (result.seed, result.bug.as_deref());
+        let mode = self.mode(&result.mode).ok();
+        let scenario = mode.and_then(|mode| mode.read_generated(seed, bug).ok());
+        let run = scenario.map(|scenario| scenario.run(seed, Backend::Default));
+        let digest = u64::from_str_radix(&result.digest, 16);
+        run.is_some_and(|run| Ok(run.digest) == digest && run.verdict() == Verdict::Violated)
     }
 
     /// Shrinks the smallest failure of a group, unless the folder has its scenario.

@@ -51,7 +51,9 @@ impl SweepSummary {
         }
         self.event_pairs.merge(&swept.event_pairs);
         self.usage.merge(&swept.usage);
-        self.goals.resize(goals.len(), (0, 0));
+        // Results of an earlier release lack the goals that were added since.
+        let measured = self.goals.len().max(swept.goals.len());
+        self.goals.resize(measured, (0, 0));
         for ((reached, furthest), (come, (_, steps))) in
             self.goals.iter_mut().zip(swept.goals.iter().zip(goals))
         {

@@ -16,8 +16,9 @@ impl GoalProgress {
         }
     }
 
-    /// Steps reached of each goal.
-    pub(super) fn finish(self) -> Vec<usize> {
+    /// Steps reached of each of so many goals, also in a run without events.
+    pub(super) fn finish(mut self, goals: usize) -> Vec<usize> {
+        self.0.resize(goals, 0);
         self.0
     }
 }

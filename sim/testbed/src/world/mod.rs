@@ -365,7 +365,7 @@ impl<'a, M: Mode> World<'a, M> {
         } else {
             Vec::new()
         };
-        let goals = env.stats.goals.finish();
+        let goals = env.stats.goals.finish(M::GENERATOR.goals.len());
         let notes = env.stats.notes;
         RunResult {
             digest: digest.finish(),
