@@ -185,6 +185,14 @@ fn readme_says_how_many_servers_may_be_down() {
     let readme = concat!(env!("CARGO_MANIFEST_DIR"), "/../README.md");
     let readme = std::fs::read_to_string(readme).expect("the README can be read");
     let table = table();
+    for mode in netsplit_sim::modes::SHIPPED {
+        let name = mode.name();
+        let has_row = table.contains(&format!("| `{name}` |"));
+        assert!(
+            has_row || name == StickySession::NAME,
+            "{name} has no `row`"
+        );
+    }
     assert!(
         readme.contains(&table),
         "the README has another table than\n{table}"

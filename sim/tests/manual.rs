@@ -450,7 +450,11 @@ fn every_option_has_a_description() {
                 }
             }
         });
-        assert!(options > 0 && bare.is_empty(), "{}: {bare:?}", mode.name());
+        assert!(
+            options > 0 && bare.is_empty(),
+            "`OPTION_DOCS` of {} lacks doc comments: {bare:?}",
+            mode.name()
+        );
     }
 }
 

@@ -135,6 +135,16 @@ pub enum LinkFault {
     PacketFaults(PacketFaults),
 }
 
+impl LinkFault {
+    /// Whether it postpones arrivals. After its end, new messages must not wait for these.
+    fn delays(self) -> bool {
+        match self {
+            LinkFault::Slow(_) => true,
+            LinkFault::Drop | LinkFault::Clog | LinkFault::PacketFaults(_) => false,
+        }
+    }
+}
+
 /// Effect of a fault, with the messages that it applies to.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LinkRule {
@@ -471,7 +481,7 @@ impl Network {
     #[inline]
     pub fn end(&mut self, part: (usize, usize), now: Time) {
         let mut ending = self.rules.iter().filter(|active| active.part == part);
-        if ending.any(|active| matches!(active.rule.effect, LinkFault::Slow(_))) {
+        if ending.any(|active| active.rule.effect.delays()) {
             self.allow_overtaking(now);
         }
         self.rules.retain(|active| active.part != part);
