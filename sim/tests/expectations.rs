@@ -1,12 +1,15 @@
 //! The keys `unavailable` and `never` of `[expect]`.
 #![cfg(feature = "modes")]
 
-use netsplit::{Span, Time};
+use netsplit::kv::{Key, Value};
+use netsplit::{Guarantee, Mode, OpArgs, OpKind, Span, Time};
 use netsplit_sim::explore::shrink::Shrinker;
 use netsplit_sim::modes;
 use netsplit_sim::run::Run;
 use netsplit_sim::scenario::Source;
 use netsplit_sim::world::runtime::Backend;
+
+use crate::mode_list::map_modes;
 
 /// Clients that are busy once there is a leader.
 const RAFT: &str = "mode = 'raft'\nnodes = 3\nduration = '6s'\n\
@@ -91,4 +94,43 @@ fn shrunk_scenario_does_not_require_its_forbidden_event() {
         "{}",
         shrunk.text
     );
+}
+
+#[test]
+fn responses_to_operators_do_not_end_an_outage() {
+    let system = "mode = 'sibling_quorum'\nnodes = { managing = 3, controllers = 3 }\nduration = '60s'\n\
+        options = { admin_targets = [3], operation_timeout = '1s' }\n\
+        workload = { clients = 8, rate = '40/s', mix = { put = 1, register = 3 } }";
+    let crash = "{ at = '10s', for = '40s', crash = 'managing' }";
+    assert!(exceeds(system, crash, "39s"));
+    assert!(!exceeds(system, crash, "41s"));
+}
+
+/// Operations on which [`OpKind::Admin`] and the guarantee `available` disagree.
+fn misdeclared_operations<M: Mode>(_: &M) -> Vec<&'static str> {
+    let config = modes::usual::<M>();
+    let args = OpArgs {
+        key: Key(0),
+        value: Value { name: 0, bytes: 0 },
+        known: None,
+    };
+    let mut wrong = Vec::new();
+    for guarantee in M::promises(&config) {
+        if let Guarantee::Available {
+            is_operator_request,
+            ..
+        } = guarantee
+        {
+            let differing = M::OPERATIONS.iter().filter(|it| {
+                is_operator_request(&(it.request)(&config, args)) != (it.does == OpKind::Admin)
+            });
+            wrong.extend(differing.map(|it| it.name));
+        }
+    }
+    wrong
+}
+
+#[test]
+fn requests_of_operators_have_the_kind_admin() {
+    assert_eq!(map_modes!(misdeclared_operations).concat(), [""; 0]);
 }

@@ -173,3 +173,16 @@ fn registration_of_a_crashed_client_is_missing_from_no_answer() {
     let text = printed(folder.path(), scenario, "replay a.toml");
     assert!(text.contains("lacked a write acknowledged 1."), "{text}");
 }
+
+#[test]
+fn congestion_explains_a_missed_bound_and_does_not_excuse_it() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let congested =
+        include_str!("../../scenarios/weakness/session_data/full_queue_drops_every_push.toml");
+    let said = printed(folder.path(), congested, "replay a.toml");
+    assert!(said.contains("service_registry at"), "{said}");
+    assert!(said.contains("full queues dropped"), "{said}");
+    let roomy = congested.replace("64KiB", "512KiB");
+    let said = printed(folder.path(), &roomy, "replay a.toml");
+    assert!(!said.contains("service_registry at"), "{said}");
+}

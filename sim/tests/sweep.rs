@@ -5,7 +5,9 @@ use std::ops::{ControlFlow, Range};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use netsplit::caspaxos::CasPaxos;
+use netsplit::raft::Raft;
 use netsplit::session_data::SessionData;
+use netsplit::sibling_quorum::SiblingQuorum;
 use netsplit::zone_sync::ZoneSync;
 use netsplit::{Kinds, Mode};
 use netsplit_sim::explore::shrink::Shrinker;
@@ -47,6 +49,39 @@ fn theme_leaves_out_the_faults_that_it_excludes() {
     assert!(has(&of_version_5, "seed 34716,") && has(&of_version_5, "flaky_link"));
     assert!(!has(&of_version_5, "late_duplicate"));
     assert!(has(&others, "late_duplicate"));
+}
+
+/// Seed 3201407 had frequent snapshots without the short log that belongs to them, which overloaded its disks.
+#[test]
+fn theme_sets_the_lines_of_one_string_together() {
+    let texts = (3_201_200..3_201_500).map(|seed| Raft.draw(seed, None).expect("it is drawn").text);
+    let mut frequent = texts
+        .filter(|text| text.contains("snapshot_interval = 3\n"))
+        .peekable();
+    assert!(frequent.peek().is_some());
+    frequent.for_each(|text| assert!(text.contains("catch_up_entries = 0\n"), "{text}"));
+}
+
+#[test]
+fn theme_has_its_required_options_in_every_scenario() {
+    for seed in 0..300 {
+        let text = SessionData.draw(seed, None).expect("it is drawn").text;
+        assert_eq!(
+            text.contains("version 5"),
+            text.contains("generation = \"ring\""),
+            "{text}"
+        );
+    }
+}
+
+#[test]
+fn generated_workload_has_operators_only_if_the_options_allow_their_requests() {
+    let texts = (0..100).map(|seed| SiblingQuorum.draw(seed, None).expect("it is drawn").text);
+    let has_operators =
+        |text: &String| text.contains(" register = ") || text.contains(" remove = ");
+    let mut operated = texts.filter(has_operators).peekable();
+    assert!(operated.peek().is_some());
+    operated.for_each(|text| assert!(text.contains("admin_targets"), "{text}"));
 }
 
 #[test]

@@ -59,7 +59,8 @@ pub struct Options {
     /// Number of applied entries from one snapshot to the next. Default 8192.
     pub snapshot_interval: u64,
     /// Number of entries that stay in the log before a snapshot, for followers that are slightly behind. For one that catches up
-    /// from an earlier snapshot, a leader keeps up to one more for each item of the new one. Default 1024.
+    /// from an earlier snapshot, a leader keeps up to one more for each item of the new one. Each snapshot writes them to disk
+    /// again, so they should be fewer than `snapshot_interval` (`weakness/raft/snapshots_overload_the_disk`). Default 1024.
     pub catch_up_entries: u64,
     /// Number of entries after which an idle client session expires. It should exceed the number appended while a client retries:
     /// a retry whose session may have expired is refused, since the group cannot tell whether the request was executed. Below 500

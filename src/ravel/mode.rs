@@ -264,6 +264,7 @@ impl Mode for Ravel {
                 "batch_bytes = 2048",
                 "max_concurrent_moves = 16",
                 "takeover_delay = \"2s\"",
+                "register_timeout = \"500ms\"",
             ],
         },
         BandwidthLimit {

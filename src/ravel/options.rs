@@ -59,7 +59,7 @@ pub struct Options {
     /// Number of applied entries from one snapshot to the next. Default 8192.
     pub snapshot_interval: u64,
     /// Number of entries that stay in the log before a snapshot, for slow followers; more for one that catches up from an earlier
-    /// snapshot. Default 1024.
+    /// snapshot. Each snapshot writes them to disk again, so they should be fewer than `snapshot_interval`. Default 1024.
     pub catch_up_entries: u64,
     /// Time for a response to a client, before it sends the request to the next admin. Default 200ms..400ms. If a change of the
     /// directory takes longer, several admins propose one request of an operator, and preempt each other for seconds.

@@ -32,8 +32,9 @@ const SMALL_BATCHES: &str = "data.compare_batch = 7\ndata.reply_batch = 3";
 /// Queues and messages with room for a few items.
 const SMALL_QUEUES: &str = "session.write_queue = 5\nsession.retry_queue = 2\nsession.pushes = 40\ndata.notify_queue = 4\ndata.notify_batch = 2\nclient.batch = 2";
 
-/// Version 5.
-const RING: &str = "generation = \"ring\"";
+/// Version 5, with the two rules without which it shows older states.
+const RING: &str =
+    "generation = \"ring\"\nrules.repeat_newest_only = true\nrules.keep_newest_seen = true";
 
 /// Version 5 with renewals every few seconds and leases of less than a minute.
 const SHORT_RENEWALS: &str = "ring = { renew = \"10s\", first_renew_from = \"3s\", first_renew_to = \"6s\", silence = \"2s\", publish_retries = [\"1s\"], client_off_retries = [\"500ms\"], snapshot_retries = [\"1s\"], renew_retries = [\"1s\"], ttl = \"40s\", renew_enable = \"5s\", session_disconnect = \"6s\", client_off_delay = \"200ms\", sweep = \"20s\", clean_delay = \"10s\" }";
@@ -49,12 +50,7 @@ pub(super) const GENERATOR: GeneratorConfig = GeneratorConfig {
         "{ session = 4, data = 4, meta = 3 }",
     ],
     options: &[
-        // Version 5 shows older states without these two rules. They are not in its themes, whose lines are drawn one by one.
-        // Version 6 does not read them.
-        &[
-            "slots = 8\nrules.repeat_newest_only = true\nrules.keep_newest_seen = true",
-            "slots = 32\nrules.repeat_newest_only = true\nrules.keep_newest_seen = true",
-        ],
+        &["slots = 8", "slots = 32"],
         &[
             "",
             "data.follower_compare_interval = \"20s\"",
@@ -175,7 +171,8 @@ pub(super) const THEMES: &[Theme] = &[
         name: "version 5 loses writes",
         // `busy_connection_is_never_renewed`
         keeps_bounds: false,
-        options: &[RING, SHORT_RENEWALS, SHORT_TERMS],
+        options: &[SHORT_RENEWALS, SHORT_TERMS],
+        required_options: &[RING],
         operations: &[("look", 10), ("publish", 20), ("withdraw", 20)],
         faults: &[
             "partition",
@@ -200,7 +197,8 @@ pub(super) const THEMES: &[Theme] = &[
         name: "owners of version 5 change",
         // `busy_connection_is_never_renewed`
         keeps_bounds: false,
-        options: &[RING, SHORT_RENEWALS, SHORT_TERMS],
+        options: &[SHORT_RENEWALS, SHORT_TERMS],
+        required_options: &[RING],
         operations: &[("look", 10), ("publish", 20), ("withdraw", 20)],
         faults: &[
             "crash",

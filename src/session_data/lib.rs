@@ -45,9 +45,10 @@
 //! takes longer than `data.tombstones`. In version 5, or without
 //! `rules.wait_for_slow_replies`, a link must carry all concurrent batches, fetches, pushes or comparisons within one timeout: a late
 //! reply is discarded and requested again, so the overload outlasts its cause
-//! (`weakness/session_data/slow_replies_are_requested_for_ever`). A client's link must carry its requests within `client.invoke`.
-//! The bounds on lag assume replies within their timeouts, links that drop nothing, and at most `session.pushes` pushes in a
-//! `session.push_delay` (`weakness/session_data/small_push_queue_starves_subscribers`).
+//! (`weakness/session_data/slow_replies_are_requested_for_ever`). A client's link must carry its requests within `client.invoke`
+//! (`weakness/session_data/retries_fill_the_link_of_a_client`).
+//! The bounds on lag assume replies within their timeouts, links that drop nothing (`weakness/session_data/full_queue_drops_every_push`),
+//! and at most `session.pushes` pushes in a `session.push_delay` (`weakness/session_data/small_push_queue_starves_subscribers`).
 //!
 //! *Source:* SOFARegistry's issue 57 ("Improving consistency between SessionServer and DataServer", 2019), and version 6,
 //! which resolved it: a meta leader assigns slots in place of consistent hashing, comparison of slots replaces renewals by

@@ -181,10 +181,11 @@ impl Mode for SessionData {
         },
         BandwidthLimit {
             network: "10Mbit/s",
-            short_queue: Some("64KiB"),
+            // A push is one message with the values of all publishers: `full_queue_drops_every_push`.
+            short_queue: Some("512KiB"),
             disk: "2MiB/s",
             value: "8KiB",
-            options: &["generation = \"slots\""],
+            options: &["generation = \"slots\"", "client.invoke = \"3s\""],
         },
     ];
     const THEMES: &'static [Theme] = generator::THEMES;

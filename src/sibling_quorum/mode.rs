@@ -169,7 +169,8 @@ const THEMES: &[Theme] = &[
     // Backups come and go while nodes fail, so quorums of old and new members meet.
     Theme {
         name: "membership changes",
-        options: &["admin_targets = [2, 3]\ncopy_batch = 4\nbackups = 2"],
+        options: &["copy_batch = 4", "backups = 2"],
+        required_options: &["admin_targets = [2, 3]"],
         operations: &[("register", 40), ("remove", 40), ("put", 80), ("touch", 20)],
         faults: &["crash", "partition", "wipe"],
         after: &[
@@ -201,7 +202,8 @@ const THEMES: &[Theme] = &[
     // A primary fails while it copies its resources to a new backup, or to one that has lost its disk.
     Theme {
         name: "interrupted state transfers",
-        options: &["copy_batch = 1\nresources = 60\nbackups = 3\nadmin_targets = [3]"],
+        options: &["copy_batch = 1\nresources = 60", "backups = 3"],
+        required_options: &["admin_targets = [3]"],
         operations: &[("register", 10), ("remove", 10), ("put", 80), ("touch", 20)],
         faults: &["wipe", "crash"],
         after: &["state transfer", "state transfer", "disk is empty"],

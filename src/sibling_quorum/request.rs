@@ -90,13 +90,13 @@ pub const OPERATIONS: &[Operation<SiblingQuorum>] = &[
     Operation::new(
         "register",
         "add a node of the option `admin_targets` as a backup",
-        OpKind::Write,
+        OpKind::Admin,
         |config, args| Request::Register(args.key, config.options.admin_target(args.value)),
     ),
     Operation::new(
         "remove",
         "remove a backup that the option `admin_targets` names",
-        OpKind::Write,
+        OpKind::Admin,
         |config, args| Request::Remove(args.key, config.options.admin_target(args.value)),
     ),
 ];

@@ -66,8 +66,12 @@ pub struct GeneratorConfig {
 pub struct Theme {
     /// Name, for the first line of the scenario.
     pub name: &'static str,
-    /// Lines of `[options]`. Each takes the place of a random line with the same key.
+    /// Lines of `[options]`. Each takes the place of a random line with the same key, in three of four scenarios. The lines of one
+    /// string are set together or not at all.
     pub options: &'static [&'static str],
+    /// Lines of `[options]` that are always set, since the operations or events of the theme need them. A scenario whose
+    /// [`BandwidthLimit`] sets one of these keys gets another theme.
+    pub required_options: &'static [&'static str],
     /// Operations with their weights; the others have random ones.
     pub operations: &'static [(&'static str, u32)],
     /// Keys of the faults that occur, as in `[[fault]]`.
@@ -104,6 +108,7 @@ impl Theme {
     pub const DEFAULT: Theme = Theme {
         name: "",
         options: &[],
+        required_options: &[],
         operations: &[],
         faults: &[],
         excluded_faults: &[],

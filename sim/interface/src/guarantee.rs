@@ -130,7 +130,7 @@ pub enum Guarantee<P: Protocol> {
     },
     /// Service registry: a lookup shows the values that clients have registered under the key: none that was not registered,
     /// none older than before, the newest after `lag`, and none of a dead client after `gone`. While no fault is active, a value
-    /// that has vanished does not come back. A datagram that a full queue drops suspends the bounds, as other lost messages do.
+    /// that has vanished does not come back.
     ///
     /// The final reads follow the last registrations at once, so they need not show them. To have them checked, set
     /// [`Mode::final_reads_delay`](crate::Mode::final_reads_delay) to more than `recovery + lag`.

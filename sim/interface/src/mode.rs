@@ -169,7 +169,8 @@ pub trait Mode: Protocol {
     }
 
     /// Options that do not fit the rest of a scenario, such as one that names a server which does not exist: each key, with the
-    /// cause and what would be right. The scenario runs with a warning, unless it expects a violation. Default none.
+    /// cause and what would be right. The scenario runs with a warning, unless it expects a violation. A generated scenario
+    /// leaves out the requests of operators if they cause a warning. Default none.
     fn option_warnings(
         _config: &Config<Self>,
         _conditions: &Conditions,
@@ -384,7 +385,8 @@ pub enum OpKind {
     ReadWrite,
     /// Writes, or tries to.
     Write,
-    /// Changes the configuration of the system and none of its data. The recovery phase does without.
+    /// Changes the configuration of the system and none of its data. The recovery phase does without, and its response ends no
+    /// outage of the clients.
     Admin,
 }
 

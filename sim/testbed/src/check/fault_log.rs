@@ -17,6 +17,7 @@ use std::fmt;
 use netsplit::{NodeId, SortedMap, SortedSet, Span, Time};
 
 use super::clock_skew::ClockSkews;
+use super::queue_drops::QueueDrops;
 
 /// Longest usual delays of a world without faults.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -46,11 +47,10 @@ pub struct FaultLog {
     client_restarts: SortedMap<NodeId, Vec<Time>>,
     /// When each client sent a message that the network duplicated.
     duplicates: SortedMap<NodeId, Vec<Time>>,
-    /// When a full queue dropped datagrams.
-    queue_drops: Vec<Time>,
     /// Start of the recovery phase, for the servers that stay broken.
     broken: SortedMap<NodeId, Time>,
     clock_skews: ClockSkews,
+    pub(crate) queue_drops: QueueDrops,
     usual_delays: Option<UsualDelays>,
     run_end: Time,
 }
@@ -255,13 +255,6 @@ impl FaultLog {
         }
     }
 
-    /// Logs that a full queue drops a datagram. That is no fault: a protocol that congests its links still has to be available.
-    pub(crate) fn queue_dropped(&mut self, at: Time) {
-        if self.queue_drops.last() != Some(&at) {
-            self.queue_drops.push(at);
-        }
-    }
-
     /// Logs that a pause of a client began or ended.
     pub(crate) fn client_paused(&mut self, client: NodeId, begins: bool, at: Time) {
         let pauses = self.client_pauses.entry(client).or_default();
@@ -399,12 +392,6 @@ impl FaultLog {
     pub fn has_duplicated(&self, client: NodeId, from: Time, until: Time) -> bool {
         let all = self.duplicates.get(&client).map_or(&[][..], Vec::as_slice);
         let first = since(all, from).first();
-        first.is_some_and(|at| *at < until)
-    }
-
-    /// Returns true if a full queue dropped a datagram in a span, without its end.
-    pub(super) fn has_queue_drop(&self, from: Time, until: Time) -> bool {
-        let first = since(&self.queue_drops, from).first();
         first.is_some_and(|at| *at < until)
     }
 

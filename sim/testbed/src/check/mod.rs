@@ -10,6 +10,7 @@
 //! * A crash excuses a server from everything that it had no time to send.
 //! * A fault excuses a server from every bound until `recovery` after its end, since connections have to be made again. The
 //!   start of a run counts as a fault.
+//! * Congestion excuses nothing, not even when a full queue drops messages.
 //! * Clock skew counts twice, since the writer's clock can be ahead and the reader's behind.
 //! * An operation with unknown outcome may have taken effect at any time, or never.
 
@@ -36,6 +37,7 @@ pub mod no_phantom_reads;
 pub mod outage;
 pub mod presence;
 pub mod promptness;
+mod queue_drops;
 pub mod rate_limit;
 pub mod read_your_writes;
 pub mod service_registry;

@@ -27,7 +27,7 @@
 //! publisher count, whose registration expires if it sends no heartbeats, and those of the watcher, which may return
 //! what it knew before. Faults of other clients do not. A restart of either client after an earlier crash counts as a
 //! fault, since its connections are new, and so does the start of the run. A crashed client has no registration to
-//! return until it publishes again. A datagram that a full queue drops excuses these rules too, without `recovery`.
+//! return until it publishes again.
 
 use std::fmt;
 use std::sync::Arc;
@@ -333,7 +333,7 @@ impl<'a> RegistryChecker<'a> {
         }
         let (since, until) = (earlier(read.invoked.at, self.bounds.gone), read.returned.at);
         // A restart of the publisher after this crash excuses nothing.
-        let is_excused = self.may_have_lost_messages(since, until)
+        let is_excused = !self.fault_free.contains(since, until)
             || self.fault_free.client_disturbed(watcher, since, until)
             || self.fault_free.client_had_fault(publisher, since, until)
             || self
@@ -393,12 +393,7 @@ impl<'a> RegistryChecker<'a> {
     /// Returns true if a server or one of two clients had a fault.
     fn is_disturbed(&self, clients: [NodeId; 2], since: Time, until: Time) -> bool {
         let is_disturbed = |client| self.fault_free.client_disturbed(client, since, until);
-        self.may_have_lost_messages(since, until) || clients.into_iter().any(is_disturbed)
-    }
-
-    /// Returns true if a server had a fault, or a queue overflowed. No bound holds while every repetition of a push can be dropped.
-    fn may_have_lost_messages(&self, since: Time, until: Time) -> bool {
-        !self.fault_free.contains(since, until) || self.faults.has_queue_drop(since, until)
+        !self.fault_free.contains(since, until) || clients.into_iter().any(is_disturbed)
     }
 
     /// The updates whose values a read returned, without phantom values.

@@ -1,7 +1,8 @@
 //! Time of a violation: the first instant at which a history shows it.
 
-use netsplit::{Guarantee, Protocol, Time, Violation};
+use netsplit::{Guarantee, Protocol, Span, Time, Violation};
 
+use super::fault_free::time_needed;
 use super::fault_log::FaultLog;
 use super::{CheckResult, CheckerHistories, Evidence, check};
 use crate::history::History;
@@ -18,10 +19,14 @@ pub fn locate<P: Protocol>(
     let (at, earliest) = find(guarantee, history, faults);
     // That checker shows the earliest operation anyway, and describes it differently while it is open.
     let is_in_order = matches!(guarantee, Guarantee::Available { .. });
-    let evidence = match earliest {
+    let mut evidence = match earliest {
         Some(earliest) if !is_in_order => evidence.including(&earliest),
         _ => evidence.to_string(),
     };
+    let has_bound = time_needed(guarantee) > Span::ZERO;
+    if has_bound && let Some(hint) = faults.queue_drops.hint(at) {
+        evidence.extend(["\n", &hint]);
+    }
     Violation {
         broken: guarantee.name(),
         at,

@@ -13,6 +13,7 @@ mod bandwidth;
 mod combined;
 mod fault_kinds;
 mod faults;
+mod option_lines;
 mod quiet_end;
 mod refused;
 mod rng;
@@ -25,6 +26,7 @@ use netsplit_format::source::{key, quoted};
 
 use self::bandwidth::Limited;
 pub(crate) use self::bandwidth::describe_limits;
+use self::option_lines::{lines_of, set_option};
 pub(crate) use self::refused::refused_choices;
 use self::rng::Rng;
 use self::theme::Themed;
@@ -75,16 +77,31 @@ fn candidate(
     bug: Option<&str>,
     attempt: u32,
 ) -> Result<Source, ScenarioError> {
-    let mut outline = Outline::new(mode, seed, bug, attempt, None);
+    let outline_of = |shape| Outline::new(mode, seed, bug, attempt, shape);
+    let mut shape = Shape::default();
+    let mut outline = outline_of(shape);
     // The fault model and the targets depend on the configuration.
-    let setup = (mode.read)(&outline.without_faults)?;
+    let mut setup = (mode.read)(&outline.without_faults)?;
+    // Requests of operators that do not fit the options test nothing, and still loosen `available` and `prompt`.
+    if !setup.warnings.is_empty() {
+        let plain = Shape {
+            omits_admin: true,
+            ..shape
+        };
+        let other = outline_of(plain);
+        if let Ok(read) = (mode.read)(&other.without_faults)
+            && read.warnings.len() < setup.warnings.len()
+        {
+            (shape, outline, setup) = (plain, other, read);
+        }
+    }
     let keeps_bounds = outline
         .themed
         .as_ref()
         .is_none_or(|it| it.theme.keeps_bounds);
     let quiet_end = quiet_end::choose(mode, seed, &setup).filter(|_| keeps_bounds);
     if quiet_end.is_some() {
-        outline = Outline::new(mode, seed, bug, attempt, quiet_end);
+        outline = outline_of(Shape { quiet_end, ..shape });
     }
     let mut source = outline.without_faults;
     if seed % FAULT_FREE == FAULT_FREE - 1 {
@@ -103,6 +120,14 @@ fn candidate(
     Ok(source)
 }
 
+/// Choices that depend on the configuration, and so on a first outline. They change no random value of the outline.
+#[derive(Clone, Copy, Default)]
+struct Shape {
+    quiet_end: Option<Span>,
+    /// Whether the workload leaves out the requests of operators.
+    omits_admin: bool,
+}
+
 /// Scenario whose faults are not chosen yet.
 struct Outline {
     without_faults: Source,
@@ -113,20 +138,14 @@ struct Outline {
 }
 
 impl Outline {
-    fn new(
-        mode: &ModeInfo,
-        seed: u64,
-        bug: Option<&str>,
-        attempt: u32,
-        quiet_end: Option<Span>,
-    ) -> Outline {
+    fn new(mode: &ModeInfo, seed: u64, bug: Option<&str>, attempt: u32, shape: Shape) -> Outline {
         let mut rng = Rng::new(seed, attempt);
         let duration = rng.span(mode.generator.storm.min, mode.generator.storm.max);
-        let duration = duration + quiet_end.unwrap_or(Span::ZERO);
-        let mut themed = Themed::choose(mode, seed, attempt);
+        let duration = duration + shape.quiet_end.unwrap_or(Span::ZERO);
+        let limited = Limited::choose(mode, seed);
+        let mut themed = Themed::choose(mode, seed, attempt, limited.as_ref());
         let narrowed = themed.as_ref().and_then(|themed| themed.narrow(mode));
         let mode = narrowed.as_ref().unwrap_or(mode);
-        let limited = Limited::choose(mode, seed);
         let nodes = nodes(mode, &mut rng);
         let title = themed.as_ref().map_or(String::new(), Themed::title);
         let mut text = format!(
@@ -137,13 +156,7 @@ impl Outline {
         if let Some(bug) = bug {
             let _ = writeln!(text, "bug = {}", quoted(bug));
         }
-        text += &system(
-            mode,
-            &mut rng,
-            &mut themed,
-            limited.as_ref(),
-            quiet_end.is_none(),
-        );
+        text += &system(mode, &mut rng, &mut themed, limited.as_ref(), shape);
         Outline {
             without_faults: Source::new(format!("{}-{seed}.toml", mode.name), text),
             rng,
@@ -159,7 +172,7 @@ fn system(
     rng: &mut Rng,
     themed: &mut Option<Themed>,
     limited: Option<&Limited>,
-    has_packet_faults: bool,
+    shape: Shape,
 ) -> String {
     let mut text = String::new();
     let mut line = |line: String| {
@@ -185,7 +198,7 @@ fn system(
         if rng.often(20) && !mode.excluded_faults.contains(&key) {
             // Drawn in any case, so that the later choices stay the same.
             let share = rng.between(1, most);
-            if has_packet_faults {
+            if shape.quiet_end.is_none() {
                 line(format!("{key} = 0.{share:03}"));
             }
         }
@@ -208,29 +221,18 @@ fn system(
         .iter()
         .map(|row| rng.one(row))
         .collect();
-    let mut options: Vec<&str> = options.into_iter().flat_map(str::lines).collect();
+    let mut options: Vec<&str> = lines_of(&options).collect();
     if let Some(themed) = themed {
         themed.set_options(&mut options);
     }
-    for option in limited
-        .iter()
-        .flat_map(|it| it.limit.options)
-        .flat_map(|it| it.lines())
-    {
+    for option in limited.iter().flat_map(|it| lines_of(it.limit.options)) {
         set_option(&mut options, option);
     }
     if !options.is_empty() {
         line(format!("\n[options]\n{}", options.join("\n")));
     }
-    line(workload(mode, rng, themed.as_ref(), limited));
+    line(workload(mode, rng, themed.as_ref(), limited, shape));
     text
-}
-
-/// Adds a line to `[options]`, in place of those with the same key.
-fn set_option(lines: &mut Vec<&'static str>, line: &'static str) {
-    let key = |line: &'static str| line.split(['=', ' ']).next();
-    lines.retain(|other| key(other) != key(line));
-    lines.push(line);
 }
 
 /// Number of servers, or of each class.
@@ -257,6 +259,7 @@ fn workload(
     rng: &mut Rng,
     themed: Option<&Themed>,
     limited: Option<&Limited>,
+    shape: Shape,
 ) -> String {
     let clients = rng.between(2, 8);
     let (slow, fast) = (*mode.generator.rate.start(), *mode.generator.rate.end());
@@ -288,6 +291,11 @@ fn workload(
     }
     if let Some(themed) = themed {
         themed.set_operations(&mut mix);
+    }
+    if shape.omits_admin {
+        for admin in mode.operations.iter().filter(|it| it.does == OpKind::Admin) {
+            mix.retain(|(name, _)| *name != admin.name);
+        }
     }
     let mix = mix
         .iter()

@@ -17,7 +17,7 @@ const LONGEST: Span = Span::secs(900);
 
 /// Time without faults to add to the scenario of a seed, if any.
 ///
-/// Scenarios with limited bandwidth get none: a full queue drops messages although no fault is active.
+/// Scenarios with limited bandwidth get none: bounds do not allow for the congestion that lasting load can cause on slow links.
 pub(super) fn choose(mode: &ModeInfo, seed: u64, setup: &Setup) -> Option<Span> {
     let needed = setup.contract.fault_free_time.min(LONGEST);
     let is_chosen = seed % PERIOD == PERIOD - 1 && Limited::choose(mode, seed).is_none();

@@ -5,7 +5,7 @@
 
 use netsplit_format::source::quoted;
 
-use super::Outline;
+use super::{Outline, Shape};
 use crate::scenario::{ModeInfo, ScenarioError};
 
 /// Number of scenarios in which a choice has to be accepted once. One of a bandwidth limit is in about one of fifty.
@@ -28,7 +28,7 @@ pub(crate) fn refused_choices(mode: &ModeInfo) -> Vec<String> {
     }
     let mut unaccepted = declared(mode);
     for seed in 0..TRIALS {
-        let source = Outline::new(mode, seed, None, 0, None).without_faults;
+        let source = Outline::new(mode, seed, None, 0, Shape::default()).without_faults;
         let occurs = |choice: &Choice| source.text.lines().any(|line| line == choice.line);
         if unaccepted.is_empty() {
             break;
@@ -91,7 +91,10 @@ fn declared(mode: &ModeInfo) -> Vec<Choice> {
         .chain(generator.options.iter().map(|row| row.join("\n")))
         .for_each(|lines| add("GENERATOR", &lines));
     for theme in mode.themes {
-        add("THEMES", &theme.options.join("\n"));
+        add(
+            "THEMES",
+            &[theme.options, theme.required_options].concat().join("\n"),
+        );
     }
     for limit in mode.bandwidth_limits {
         let always = [

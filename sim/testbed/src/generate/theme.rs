@@ -5,7 +5,9 @@
 
 use netsplit::generator::Theme;
 
-use super::{Rng, set_option};
+use super::Rng;
+use super::bandwidth::Limited;
+use super::option_lines::{lines_of, option_key, set_option};
 use crate::scenario::ModeInfo;
 
 /// Percentage of scenarios with a theme.
@@ -21,12 +23,21 @@ pub(super) struct Themed {
 
 impl Themed {
     /// Theme of a scenario, if it has one. A mode without themes gets one whose faults wait for random events.
-    pub(super) fn choose(mode: &ModeInfo, seed: u64, attempt: u32) -> Option<Themed> {
+    pub(super) fn choose(
+        mode: &ModeInfo,
+        seed: u64,
+        attempt: u32,
+        limited: Option<&Limited>,
+    ) -> Option<Themed> {
         let mut rng = Rng::of_theme(seed, attempt);
         if !rng.often(SHARE) || mode.events.is_empty() {
             return None;
         }
-        let theme = match mode.themes {
+        let of_limit = limited.map_or(&[][..], |it| it.limit.options);
+        let is_taken = |line| lines_of(of_limit).any(|it| option_key(it) == option_key(line));
+        let mut themes = mode.themes.to_vec();
+        themes.retain(|theme| !lines_of(theme.required_options).any(is_taken));
+        let theme = match &themes[..] {
             [] => Theme::DEFAULT,
             themes => rng.one(themes),
         };
@@ -52,11 +63,12 @@ impl Themed {
 
     /// Replaces lines of `[options]` by those of the theme with the same key.
     pub(super) fn set_options(&mut self, lines: &mut Vec<&'static str>) {
-        for line in self.theme.options.iter().flat_map(|lines| lines.lines()) {
+        for group in self.theme.options {
             if self.rng.often(OPTIONS) {
-                set_option(lines, line);
+                group.lines().for_each(|line| set_option(lines, line));
             }
         }
+        lines_of(self.theme.required_options).for_each(|line| set_option(lines, line));
     }
 
     /// Sets the weights of operations.

@@ -331,7 +331,10 @@ impl<M: Mode> Nodes<'_, M> {
                 let message = AnyMessage::new(message, &mut self.boxes);
                 env.clog(sender, receiver, message);
             }
-            Delivery::QueueFull => env.log.queue_dropped(env.now),
+            Delivery::QueueFull => {
+                let (from, to) = (env.ids[sender], env.ids[receiver]);
+                env.log.queue_drops.count(from, to, env.now);
+            }
             Delivery::Cut | Delivery::Lost => {}
         }
     }
