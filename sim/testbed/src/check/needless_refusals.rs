@@ -172,9 +172,11 @@ impl Admissions {
         let since = since.iter();
         let possible = since.take_while(|admission| admission.at <= at + self.longest);
         let possible = possible.filter(|admission| admission.invoked_at <= at);
-        old + possible
-            .map(|admission| admission.times * ONE)
-            .sum::<u128>()
+        possible.fold(old, |level, admission| match admission.times {
+            // The recovery from a fault has ended within the lag.
+            0 => level.max(admission.level),
+            times => level + times * ONE,
+        })
     }
 }
 
@@ -273,13 +275,15 @@ mod tests {
     fn buckets_may_be_full_after_a_fault() {
         let faults = with_fault(Scope::link(n(1), n(2)), 3_000, 3_500);
         let refused = |at| [request(at, Some((at, false)))];
-        assert!(holds(&refused(4_799), &faults));
+        assert!((4_500..4_800).all(|at| holds(&refused(at), &faults)));
         assert!(!holds(&refused(4_800), &faults));
     }
 
     #[test]
     fn later_clock_fault_fills_no_bucket() {
         let mut faults = with_fault(Scope::link(n(1), n(2)), 3_000, 3_500);
+        // The world measures the clocks before and after a step.
+        faults.clocks_measured(ms(6_000), Span::ZERO);
         faults.clocks_measured(ms(6_000), Span::secs(1));
         assert!(!holds(&[request(4_800, Some((4_800, false)))], &faults));
     }
