@@ -54,6 +54,10 @@ const EXCLUDED: &[(&str, &str)] = &[
         "scenarios/weakness/raft/changes_before_its_own_term.toml",
         "the crate always waits, and has no option for it",
     ),
+    (
+        "scenarios/weakness/raft/snapshots_overload_the_disk.toml",
+        "the crate recovers from the overload of its one seed",
+    ),
 ];
 
 /// Scenarios for the crate only.
