@@ -65,7 +65,7 @@ pub struct StateFile {
     is_dirty: bool,
     /// Whether the file was written since the last flush. Invariants read it.
     pub(super) is_unflushed: HistoryVariable<bool>,
-    /// Whether the disk has reported a flush since the file was last written. Invariants read it.
+    /// Whether the disk has reported a flush since the file was read or rewritten. Invariants read it.
     pub(super) is_confirmed: HistoryVariable<bool>,
 }
 
@@ -97,7 +97,6 @@ impl StateFile {
     pub fn on_append(&mut self) {
         self.changes += 1;
         self.is_unflushed.0 = true;
-        self.is_confirmed.0 = false;
         self.is_dirty = true;
     }
 

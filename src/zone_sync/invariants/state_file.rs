@@ -102,7 +102,7 @@ impl SeenStateFile {
             return;
         }
         let waits = options.interval * self.intervals;
-        // A disk that lies reports a flush which makes nothing durable, and no other one follows without a change.
+        // A disk that lies reports a flush which makes nothing durable. The next one follows the next change, however late that is.
         let is_overdue = waits > PATIENCE && !node.state_file.is_confirmed.0;
         if self.rewritten == Some(disk.generation) {
             if is_overdue {
