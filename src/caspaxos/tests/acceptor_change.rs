@@ -117,6 +117,20 @@ fn proposer_that_is_no_acceptor_reads_unanimous_state_in_one_round() {
     assert_eq!(server.deliver(n(2), promised).answer(), response(1, found));
 }
 
+#[test]
+fn restarted_server_uses_the_newest_acceptors_for_keys_that_are_older() {
+    let disk = [
+        Ok(accepted_record(ballot(4, 3), &held(2, 5))),
+        Ok(Record::Configuration(configuration(2, &[1, 2, 4], &[]))),
+    ];
+    let output = server_of_four(1, &disk).deliver(c(1), request(1, get()));
+    let output = output.to_string();
+    assert!(
+        output.contains("send n4") && !output.contains("send n3"),
+        "{output}"
+    );
+}
+
 /// `n1` that coordinates the change from `n1 n2 n3` to `n1 n2 n4`, with the joint configuration, and one key.
 fn coordinator() -> (TestNode<Server>, Arc<Configuration>) {
     let disk = [Ok(accepted_record(ballot(4, 3), &held(2, 5)))];

@@ -298,3 +298,13 @@ fn keys_are_proposed_independently() {
     let output = server.deliver(c(2), request(1, Request::Get(Key(8))));
     assert_eq!(output.messages().count(), 2);
 }
+
+#[test]
+fn server_is_a_proposer_until_its_change_is_chosen() {
+    let role = |server: &TestNode<Server>| Some(netsplit::Process::role(&server.process)?.name);
+    let mut server = accepting();
+    assert_eq!(role(&server), Some("proposer"));
+    server.deliver(n(2), accepted(own(1)));
+    assert_eq!(role(&server), None);
+    assert_eq!(server.process.answered.0, 1);
+}

@@ -4,6 +4,7 @@ mod client;
 mod data;
 mod meta;
 mod session;
+mod write_queue;
 
 use std::sync::Arc;
 

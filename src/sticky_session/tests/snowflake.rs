@@ -136,6 +136,41 @@ fn new_master_leases_worker_ids_only_to_their_holders_at_first() {
     assert_eq!(ask(6, None, opens), Some(5));
 }
 
+/// Leases one of two worker ids when the clock shows this millisecond. Returns it with its range.
+fn lease_at(
+    table: &mut WorkerIds,
+    server: (ProcessId, Option<u16>),
+    clock: u64,
+) -> Option<(u16, u64, u64)> {
+    let lease = table.lease(server, (Time::ZERO, LASTS), 2, (clock, END))?;
+    Some((lease.worker_id, lease.from, lease.until))
+}
+
+#[test]
+fn renewed_lease_keeps_its_start_and_covers_twice_its_time_from_the_clock() {
+    let (mut table, server) = (WorkerIds::new(100, Time::ZERO), process(1, 0));
+    assert_eq!(table.end(), 100);
+    assert_eq!(
+        lease_at(&mut table, (server, None), 0),
+        Some((0, 100, 60_100))
+    );
+    assert_eq!(
+        lease_at(&mut table, (server, Some(0)), 7_000),
+        Some((0, 100, 67_000))
+    );
+    assert_eq!(table.end(), 67_000);
+}
+
+#[test]
+fn worker_id_of_a_running_lease_goes_only_to_a_later_incarnation_of_its_holder() {
+    let mut table = WorkerIds::new(0, Time::ZERO);
+    let mut ask = |server, named| lease_at(&mut table, (server, named), 0);
+    assert_eq!(ask(process(1, 0), None), Some((0, 0, 60_000)));
+    assert_eq!(ask(process(2, 0), Some(0)), Some((1, 0, 60_000)));
+    assert_eq!(ask(process(1, 1), None), Some((0, 60_000, 120_000)));
+    assert_eq!(ask(process(1, 0), Some(0)), None);
+}
+
 proptest! {
     /// With any clocks, restarts and changes of holders, ids are unique, and those with one worker id grow.
     #[test]

@@ -237,3 +237,30 @@ fn removed_voter_campaigns_until_removal_is_committed() {
     committed.fire(Timer::Election);
     assert_eq!(committed.role(), "follower");
 }
+
+#[test]
+fn learner_campaigns_only_after_it_has_refused_a_candidate_with_a_shorter_log() {
+    for (last, role) in [(at(0, 0), "candidate"), (at(1, 1), "follower")] {
+        let members = Members {
+            learners: set(&[1]),
+            ..Members::of([n(2), n(3)])
+        };
+        let command = Command::ConfChange(members);
+        let mut append = append(1, at(0, 0), &[], 1);
+        if let Message::Append { entries, .. } = &mut append {
+            *entries = [Entry {
+                term: Term(1),
+                command,
+            }]
+            .into_iter()
+            .collect();
+        }
+        let mut learner = server(3, 1, &[]);
+        learner.deliver(n(2), append);
+        learner.set_time(plain().election.max).fire(Timer::Election);
+        assert_eq!(learner.role(), "follower");
+        learner.deliver(n(3), request_vote(2, last));
+        learner.fire(Timer::Election);
+        assert_eq!(learner.role(), role);
+    }
+}

@@ -1,8 +1,10 @@
 //! Failover at a controller.
 
+use netsplit::{Now, Outbox};
 use netsplit_common::register::{Ballot, RegisterState, Version};
 
 use super::super::super::failover::Failover;
+use super::super::super::options::Rules;
 use super::*;
 
 /// Default failure timeout.
@@ -40,7 +42,7 @@ fn promoted_after(answers: &[(u32, Position)]) -> Option<NodeId> {
 
 /// Faults can target a controller during a failover.
 #[test]
-fn controller_has_the_role_seeker_during_a_failover() {
+fn controller_has_the_role_coordinator_during_a_failover() {
     let role =
         |controller: TestNode<Server>| netsplit::Process::role(&controller.process).unwrap().name;
     assert_eq!(role(controller()), "controller");
@@ -334,4 +336,68 @@ fn controller_defers_to_another_until_the_takeover_timeout() {
          flush
          arm ConfigRegister(GroupId(0)) within 100ms..200ms",
     );
+}
+
+#[test]
+fn primary_that_steps_down_ends_the_wait_for_its_lease() {
+    let mut controller = waiting_of_three();
+    controller.receive(m(1), Payload::SteppedDown(Epoch(1)));
+    let verifying = Failover::Verifying { stepped_down: true };
+    assert_eq!(controller.group().failover, verifying);
+}
+
+#[test]
+fn takeover_timeout_does_nothing_once_there_is_a_primary() {
+    controller().fire(Timer::Failover(GROUP)).assert_effects("");
+}
+
+#[test]
+fn response_of_a_non_member_is_not_kept() {
+    let mut controller = fencing();
+    controller.receive(m(9), fenced(2, at(4, 1)));
+    assert_eq!(controller.group().failover, Failover::Fencing([].into()));
+}
+
+/// Node that a controller with these rules selects among equal logs. `m5` is no member.
+fn selected_with(rules: Rules, nodes: &[u32]) -> Option<NodeId> {
+    let options = Options {
+        rules,
+        ..Options::default()
+    };
+    let (controller, _) = TestNode::<Server>::boot_among(config(4, 1, options), l(1), &[]);
+    let fenced = nodes.iter().map(|node| (m(*node), at(4, 1))).collect();
+    controller.group().select_primary(&fenced)
+}
+
+#[test]
+fn non_member_counts_for_the_quorum_only_without_the_rule_of_members() {
+    let any = Rules {
+        promote_members_only: false,
+        ..Rules::default()
+    };
+    assert_eq!(selected_with(Rules::default(), &[2, 5]), None);
+    assert_eq!(selected_with(any, &[2, 5]), Some(m(2)));
+}
+
+#[test]
+fn first_backup_is_selected_without_the_rule_of_the_best_log() {
+    let first = Rules {
+        best_log: false,
+        ..Rules::default()
+    };
+    assert_eq!(selected_with(first, &[1, 3, 4]), Some(m(3)));
+}
+
+#[test]
+fn late_decision_loses_the_failover_if_another_controller_has_recorded_a_primary() {
+    let mut group = controller().group().clone();
+    let (mut opened, mut recorded) = (Outbox::new(), Outbox::new());
+    group.on_epoch_opened(Now::default(), Epoch(1), true, &mut opened);
+    group.on_primary_recorded(false, &mut recorded);
+    for effects in [opened, recorded].map(|out| out.to_string()) {
+        assert!(
+            effects.contains("failover lost") && !effects.contains("send"),
+            "{effects}"
+        );
+    }
 }

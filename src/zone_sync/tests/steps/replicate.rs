@@ -159,6 +159,18 @@ fn replication_resumes_when_the_stream_has_credit() {
 }
 
 #[test]
+fn zones_take_turns_when_credit_suffices_for_one_frame() {
+    let mut node = with_small_buffers(Options::default());
+    puts(&mut node, 5);
+    node.request(Request::Visit(Key(7), v(70), Span::secs(600)));
+    for frame in ["kv: live, k1, k2", "sessions: live, k7", "kv: live, k3, k4"] {
+        node.set_credit(2, 128);
+        node.fire(Timer::Interval)
+            .assert_frames(&format!("n1/1 {frame}"));
+    }
+}
+
+#[test]
 fn replication_without_refill_resumes_at_the_interval() {
     let mut node = with_small_buffers(Options {
         refill: false,
