@@ -115,6 +115,9 @@
 //! cargo run -- replay scenarios/skip_sync.toml --trace
 //! ```
 //!
+//! In the trace, `c1/1` is the first connection that `c1` has opened, and `fires Written` means that the disk has accepted writes, which
+//! are not yet durable.
+//!
 //! A test of one line keeps a scenario: `netsplit_sim::assert_scenario(&[&Async::new(Store)], &source)`.
 //!
 //! # An injected bug of your own
@@ -181,7 +184,8 @@
 //! | threads, `std::fs`, `std::net` | [`task::spawn_blocking`], [`fs`], [`net`] |
 //! | `static` and thread-local state | state of the service: all nodes share a thread, and a restart does not clear it |
 //!
-//! A dependency that calls `tokio::spawn` or `tokio::time::sleep` itself panics, since there is no runtime of tokio.
+//! A dependency that calls `tokio::spawn` or `tokio::time::sleep` itself panics, since there is no runtime of tokio. So does
+//! `send_timeout` of its channels: put `send` into [`time::timeout`]. `blocking_recv` and the like hang ([`task`](task#limits)).
 //!
 //! # What is simulated
 //!
@@ -215,6 +219,7 @@ pub mod task;
 pub mod time;
 mod timers;
 pub mod value;
+mod vectored;
 mod waiter;
 
 pub use self::executor::TaskOrder;

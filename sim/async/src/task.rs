@@ -17,6 +17,13 @@
 //! a violation if a task uses sockets, files, time or random numbers ten million times without waiting. A [`select!`](crate::select) without
 //! `biased` and a new seeded map each draw a random number. An endless loop that uses none of these is only named by the command line,
 //! after a minute.
+//!
+//! This code works with tokio, and has to change here:
+//!
+//! | code | result | in its place |
+//! |---|---|---|
+//! | a function in [`spawn_blocking`] waits for a task: `blocking_recv`, `blocking_send`, `blocking_lock`, a channel of `std` | the run hangs, since there is no other thread | a task that awaits `recv`, `send` or `lock` |
+//! | a loop waits by [`yield_now`], by `peek` or by reading a file | no time passes, and a million polls violate `no_panic` | a [`sleep`](crate::time::sleep) in the loop |
 
 mod join_set;
 
@@ -120,7 +127,7 @@ where
     spawn(future)
 }
 
-/// Runs a function as a task. It takes no time, and cannot be aborted.
+/// Runs a function as a task. It takes no time, cannot be aborted, and must not wait for another task.
 #[track_caller]
 pub fn spawn_blocking<F, T>(function: F) -> JoinHandle<T>
 where

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use super::disk::{Batch, Disk};
 use super::record::Record;
-use super::stat::{below, check_new_name, check_no_file_in, is_directory, no_file, resolved};
+use super::stat::{below, check_new_name, check_parent, is_directory, no_file, resolved};
 use crate::context::{System, system};
 
 /// Waits until the disk has accepted the changes of a batch.
@@ -15,7 +15,9 @@ pub(super) async fn written(batch: Batch) -> io::Result<()> {
 }
 
 /// Makes a change, and waits until the disk has accepted it.
-async fn change(record: impl FnOnce(&mut System) -> io::Result<Record>) -> io::Result<()> {
+pub(super) async fn change(
+    record: impl FnOnce(&mut System) -> io::Result<Record>,
+) -> io::Result<()> {
     // A write returns early. Its error belongs to its handle, and must not fail this change.
     if let Some(batch) = system(|system| system.disk.batch_that_needs_space()) {
         let _ = written(batch).await;
@@ -27,18 +29,21 @@ async fn change(record: impl FnOnce(&mut System) -> io::Result<Record>) -> io::R
     written(batch).await
 }
 
+/// Checks a rename in the order of Linux.
 fn check_rename(disk: &Disk, from: &Path, to: &Path) -> io::Result<()> {
-    if disk.names.contains_key(from) {
-        return check_new_name(disk, to);
-    }
-    if !is_directory(disk, from) {
-        return Err(no_file(disk, from));
-    }
-    check_no_file_in(disk, to)?;
-    if from == to {
+    check_parent(disk, from)?;
+    check_parent(disk, to)?;
+    let is_file = disk.names.contains_key(from);
+    if !is_file && !is_directory(disk, from) {
+        Err(no_file(disk, from))
+    } else if from == to {
         Ok(())
     } else if to.starts_with(from) {
         Err(ErrorKind::InvalidInput.into())
+    } else if is_file && !from.starts_with(to) {
+        check_new_name(disk, to)
+    } else if disk.names.contains_key(to) {
+        Err(ErrorKind::NotADirectory.into())
     } else if below(disk, to).next().is_some() {
         Err(ErrorKind::DirectoryNotEmpty.into())
     } else {

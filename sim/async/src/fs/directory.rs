@@ -1,73 +1,95 @@
-//! Directories. The disk holds only the paths of files; the process remembers the directories that it has created or found.
+//! Directories.
 
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
-use super::changes::remove_file;
+use super::changes::{change, remove_file, written};
 use super::disk::normalized;
-use super::stat::{FileType, Metadata, below, check_no_file_in, metadata, resolved};
+use super::record::Record;
+use super::stat::{
+    FileType, Metadata, below, check_directory, check_parent, is_directory, metadata, resolved,
+};
 use crate::context::system;
 
-/// Creates a directory.
+/// Creates a directory. It is durable after the next sync.
 ///
 /// # Errors
-/// `AlreadyExists` if there is a file or directory of this name.
+/// `AlreadyExists` if there is a file or directory of this name; `NotFound` or `NotADirectory` for its parent; or those of the disk.
 pub async fn create_dir(path: impl AsRef<Path>) -> io::Result<()> {
-    if metadata(&path).await.is_ok() {
-        return Err(ErrorKind::AlreadyExists.into());
-    }
-    create_dir_all(path).await
+    let path = resolved(path.as_ref())?;
+    change(|system| {
+        let disk = &system.disk;
+        if is_directory(disk, &path) || disk.names.contains_key(&path) {
+            return Err(ErrorKind::AlreadyExists.into());
+        }
+        check_parent(disk, &path)?;
+        Ok(Record::CreateDirectory { path })
+    })
+    .await
 }
 
 /// Creates a directory with its parents, unless it exists.
 ///
 /// # Errors
-/// `AlreadyExists` if there is a file of this name; `NotADirectory` if a parent is a file.
+/// `AlreadyExists` if there is a file of this name; `NotADirectory` if a parent is a file; or those of the disk.
 pub async fn create_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
-    let path = normalized(path.as_ref());
-    system(|system| {
-        if system.disk.names.contains_key(&path) {
-            return Err(ErrorKind::AlreadyExists.into());
+    let (path, mut next) = (normalized(path.as_ref()), PathBuf::new());
+    for name in &path {
+        next.push(name);
+        // A parent that is a file gives its error with the next name.
+        let may_exist = || next != path || system(|system| is_directory(&system.disk, &next));
+        match create_dir(&next).await {
+            Err(error) if error.kind() == ErrorKind::AlreadyExists && may_exist() => {
+                // Another task may have created it in this step, which the disk can still reject.
+                if let Some(batch) = system(|system| system.disk.batch_that_creates(&next)) {
+                    written(batch).await?;
+                }
+            }
+            result => result?,
         }
-        check_no_file_in(&system.disk, &path)?;
-        let directories = &mut system.disk.directories;
-        directories.extend(path.ancestors().map(Path::to_path_buf));
-        Ok(())
-    })
+    }
+    Ok(())
 }
 
 /// Removes a directory without entries.
 ///
 /// # Errors
-/// `DirectoryNotEmpty`, `NotADirectory` for a file, or `NotFound` for an empty path.
+/// `DirectoryNotEmpty`, `NotADirectory`, `NotFound`, or those of the disk.
 pub async fn remove_dir(path: impl AsRef<Path>) -> io::Result<()> {
     let path = resolved(path.as_ref())?;
-    system(|system| {
-        check_no_file_in(&system.disk, &path)?;
+    change(|system| {
+        check_directory(&system.disk, &path)?;
         if below(&system.disk, &path).next().is_some() {
             return Err(ErrorKind::DirectoryNotEmpty.into());
         }
-        system.disk.directories.remove(&path);
-        Ok(())
+        Ok(Record::Remove { path })
     })
+    .await
 }
 
-/// Removes a directory with everything below it.
+/// Removes a directory with everything below it, one entry after another.
 ///
 /// # Errors
-/// `NotADirectory` for a file, `NotFound` for an empty path, or those of the disk.
+/// `NotADirectory`, `NotFound`, `DirectoryNotEmpty` if another task adds an entry meanwhile, or those of the disk.
 pub async fn remove_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
-    let path = resolved(path.as_ref())?;
-    system(|system| check_no_file_in(&system.disk, &path))?;
-    let files: Vec<PathBuf> = system(|system| {
-        let disk = &mut system.disk;
-        disk.directories.retain(|name| !name.starts_with(&path));
-        below(disk, &path).cloned().collect()
-    });
-    for file in files {
-        remove_file(file).await?;
+    let folder = resolved(path.as_ref())?;
+    let mut entries: Vec<PathBuf> =
+        system(|system| below(&system.disk, &folder).cloned().collect());
+    entries.sort();
+    // Backwards, so that each directory is empty at its turn.
+    for entry in entries.iter().rev() {
+        let removed = if system(|system| is_directory(&system.disk, entry)) {
+            remove_dir(entry).await
+        } else {
+            remove_file(entry).await
+        };
+        match removed {
+            // Another task has removed it.
+            Err(error) if error.kind() == ErrorKind::NotFound => {}
+            result => result?,
+        }
     }
-    Ok(())
+    remove_dir(path).await
 }
 
 /// Entries of a directory, from [`read_dir`].
@@ -79,15 +101,14 @@ pub struct ReadDir(std::vec::IntoIter<PathBuf>);
 pub struct DirEntry(PathBuf);
 
 /// Lists a directory, in an order from the seed, since Linux promises none.
-/// A directory that does not exist has no entries, since it may have been forgotten.
 ///
 /// # Errors
-/// `NotADirectory` for a file, or `NotFound` for an empty path.
+/// `NotADirectory` or `NotFound`.
 pub async fn read_dir(path: impl AsRef<Path>) -> io::Result<ReadDir> {
     let (given, folder) = (path.as_ref(), resolved(path.as_ref())?);
     let depth = folder.components().count();
     system(|system| {
-        check_no_file_in(&system.disk, &folder)?;
+        check_directory(&system.disk, &folder)?;
         let names = below(&system.disk, &folder).filter_map(|name| name.components().nth(depth));
         let mut entries: Vec<PathBuf> = names.map(|name| given.join(name)).collect();
         entries.sort();

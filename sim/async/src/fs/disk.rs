@@ -43,6 +43,8 @@ pub(crate) struct WriteBatch<'a> {
 /// Reversal of a change.
 enum Undo {
     Names(Vec<(PathBuf, Option<FileId>)>),
+    /// This directory existed, or did not.
+    Directory(PathBuf, bool),
     /// These were the names of all files and directories.
     Tree(BTreeMap<PathBuf, FileId>, BTreeSet<PathBuf>),
     /// The file had this length, and these bytes at this place.
@@ -56,7 +58,6 @@ enum Undo {
 pub(crate) struct Disk {
     pub(crate) names: BTreeMap<PathBuf, FileId>,
     pub(crate) files: BTreeMap<FileId, FileContent>,
-    /// Directories that this incarnation has created, or that had files at its start.
     pub(crate) directories: BTreeSet<PathBuf>,
     last_file: FileId,
     page_cache: PageCache,
@@ -118,9 +119,15 @@ impl Disk {
         };
         for record in on_disk {
             disk.apply(record);
+            // The record that creates a parent may be lost, if a flush has failed.
+            if let Record::Create { path, .. }
+            | Record::CreateDirectory { path }
+            | Record::Rename { to: path, .. } = record
+            {
+                let parents = path.ancestors().skip(1).filter(|it| it.parent().is_some());
+                disk.directories.extend(parents.map(Path::to_path_buf));
+            }
         }
-        let parents = disk.names.keys().flat_map(|path| path.ancestors().skip(1));
-        disk.directories = parents.map(Path::to_path_buf).collect();
         disk.compacts_at = MIN_COMPACTED.max(2 * disk.live_size());
         if records.contains(&Err(Damage::Rotten)) {
             let files = disk.files.values_mut();
@@ -223,7 +230,13 @@ impl Disk {
                 let replaced = self.names.insert(to.clone(), file);
                 Undo::Names(vec![(from.clone(), Some(file)), (to.clone(), replaced)])
             }
+            Record::CreateDirectory { path } => {
+                Undo::Directory(path.clone(), !self.directories.insert(path.clone()))
+            }
             Record::Remove { path } => {
+                if self.directories.remove(path) {
+                    return Undo::Directory(path.clone(), true);
+                }
                 let removed = self.names.remove(path);
                 Undo::Names(vec![(path.clone(), removed)])
             }
@@ -267,6 +280,8 @@ impl Disk {
                     }
                 }
             }
+            Undo::Directory(path, true) => drop(self.directories.insert(path)),
+            Undo::Directory(path, false) => drop(self.directories.remove(&path)),
             Undo::Tree(names, directories) => (self.names, self.directories) = (names, directories),
             Undo::Cached(last) => self.page_cache.forget_after(last),
             Undo::Nothing => {}
@@ -335,6 +350,13 @@ impl Disk {
         needs_space.then_some(self.batch)
     }
 
+    /// The present batch, if it creates this directory.
+    pub(crate) fn batch_that_creates(&self, directory: &Path) -> Option<Batch> {
+        let creates =
+            |it: &Record| matches!(it, Record::CreateDirectory { path } if path == directory);
+        self.records.iter().any(creates).then_some(self.batch)
+    }
+
     /// Hands over the changes of this step, if there are any.
     #[inline]
     pub(crate) fn take_batch(&mut self) -> Option<WriteBatch<'_>> {
@@ -363,7 +385,7 @@ impl Disk {
         }
     }
 
-    /// Records of the present files only.
+    /// Records of the present files and directories only.
     fn snapshot(&mut self) -> Vec<Record> {
         self.has_removed_files = true;
         let names = self.names.iter().map(|(path, file)| Record::Create {
@@ -378,7 +400,9 @@ impl Disk {
                 data: Bytes::copy_from_slice(&content.data),
             })
         });
-        names.chain(contents).collect()
+        let directories = self.directories.iter().cloned();
+        let directories = directories.map(|path| Record::CreateDirectory { path });
+        directories.chain(names).chain(contents).collect()
     }
 
     /// Forgets files that have neither a name nor a handle.
@@ -452,14 +476,13 @@ impl Disk {
 mod tests {
     use super::*;
 
-    type Shown = Vec<(PathBuf, Vec<u8>)>;
+    type Shown = (Vec<(PathBuf, Vec<u8>)>, BTreeSet<PathBuf>);
 
     fn shown(disk: &Disk) -> Shown {
         let content = |file| disk.files[file].data.clone();
         let names = disk.names.iter();
-        names
-            .map(|(path, file)| (path.clone(), content(file)))
-            .collect()
+        let files = names.map(|(path, file)| (path.clone(), content(file)));
+        (files.collect(), disk.directories.clone())
     }
 
     /// Makes a random change.
@@ -468,7 +491,14 @@ mod tests {
         let (from, to) = (path(random), path(random));
         let file = disk.names.get(&from).copied();
         let length = random.below(1 << 17);
-        match (file, random.below(8)) {
+        match (file, random.below(9)) {
+            (_, 8) => {
+                let path = from.with_extension("d");
+                disk.change(match disk.directories.contains(&path) {
+                    true => Record::Remove { path },
+                    false => Record::CreateDirectory { path },
+                });
+            }
             (None, _) => {
                 let file = disk.new_file();
                 disk.change(Record::Create { path: from, file });
@@ -519,6 +549,20 @@ mod tests {
             }
         }
         assert!(rewrites > 4, "{rewrites}");
+    }
+
+    #[test]
+    fn directory_without_a_record_outlives_its_last_file() {
+        let path = PathBuf::from("a/b");
+        let create = Record::Create {
+            path: path.clone(),
+            file: 1,
+        };
+        let disk = Disk::recover(
+            &[Ok(create), Ok(Record::Remove { path })],
+            Random::default(),
+        );
+        assert_eq!(disk.directories, [PathBuf::from("a")].into());
     }
 
     #[test]

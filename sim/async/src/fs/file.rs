@@ -15,6 +15,7 @@ use super::disk::Batch;
 use super::record::{FileId, Record};
 use super::stat::{FileType, Metadata, check_new_name, is_directory, no_file, resolved};
 use crate::context::{system, try_system};
+use crate::vectored::vectored_writes;
 
 /// Id of every directory that is opened. Those of files begin at 1.
 const DIRECTORY: FileId = 0;
@@ -360,6 +361,8 @@ impl AsyncWrite for File {
         self.cursor.store(at + data.len() as u64, Ordering::Relaxed);
         Poll::Ready(Ok(data.len()))
     }
+
+    vectored_writes!(MAX_TRANSFER);
 
     fn poll_flush(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         self.poll_write_result(cx)

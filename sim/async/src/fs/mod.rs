@@ -1,5 +1,8 @@
 //! Files, with the names of `tokio::fs`, on the simulated disk of the node.
 //!
+//! A new disk is empty, and its root is the working directory. If the service expects a directory such as `/tmp`, create it in
+//! your adapter.
+//!
 //! A write is visible at once, and durable after [`File::sync_data`] or [`File::sync_all`] of its file. A crash keeps any prefix of a
 //! file's changes since then, and can cut the last write in two. So a file that was renamed without a sync can be empty under its new
 //! name. A crash of the process alone loses unsynced changes too.
@@ -16,13 +19,14 @@
 //!
 //! | mistake | why it passes |
 //! |---|---|
-//! | no sync of the directory after a file is created or renamed | names change in order, and the sync of any file makes them durable |
+//! | no sync of the directory after a file is created or renamed, if another sync follows | names change in order, and the sync of any file makes them durable |
 //! | no sync of what is read after a restart | a crash of the process empties the page cache, so all that is read is durable |
 //! | no `flush` before another handle or [`read`] uses the file | a write is visible at once |
 //! | appending after a failed write | it changes nothing, where Linux can write a part |
 //! | no checksum on unsynced data | a crash keeps a prefix, never a later page without an earlier one |
 //! | taking a cancelled [`write()`], [`copy`] or [`remove_dir_all`] for stopped | it stops, where tokio's thread finishes it |
-//! | using a directory that was never created | a restart forgets empty directories, so a missing one counts as empty |
+//! | a path such as `missing/../file`, or removing `.` | `.` and `..` are resolved without a look at the disk |
+//! | no handling of a full disk in [`create_dir`] | a directory needs no space |
 //! | a `/` after the name of a file, or a [`copy`] of a file onto itself | the `/` is ignored; the file keeps its content, where Linux empties it |
 //! | leaked handles, wrong permissions, a rename across mounts | there is one file system, without limits or permissions |
 

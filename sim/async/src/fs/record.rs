@@ -24,6 +24,11 @@ pub enum Record {
         /// File.
         file: FileId,
     },
+    /// A new, empty directory takes this name.
+    CreateDirectory {
+        /// Name.
+        path: PathBuf,
+    },
     /// Bytes are written.
     Write {
         /// File.
@@ -47,7 +52,7 @@ pub enum Record {
         /// New name.
         to: PathBuf,
     },
-    /// A name is removed.
+    /// The name of a file or of an empty directory is removed.
     Remove {
         /// Name.
         path: PathBuf,
@@ -96,15 +101,16 @@ impl Size for Record {
 impl fmt::Display for Record {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Record::Create { path, file } => write!(f, "create {} as #{file}", path.display()),
-            Record::Write { file, at, data } => write!(f, "#{file} at {at}: {}", Preview(data)),
-            Record::SetLength { file, length } => write!(f, "#{file} has length {length}"),
+            Record::Create { path, file } => write!(f, "create {} as file {file}", path.display()),
+            Record::CreateDirectory { path } => write!(f, "create directory {}", path.display()),
+            Record::Write { file, at, data } => write!(f, "file {file} at {at}: {}", Preview(data)),
+            Record::SetLength { file, length } => write!(f, "file {file} has length {length}"),
             Record::Rename { from, to } => {
                 write!(f, "rename {} to {}", from.display(), to.display())
             }
             Record::Remove { path } => write!(f, "remove {}", path.display()),
             Record::Cached { change, .. } => write!(f, "{change}, to the page cache"),
-            Record::WriteBack { file, .. } => write!(f, "#{file} from the page cache"),
+            Record::WriteBack { file, .. } => write!(f, "file {file} from the page cache"),
             Record::Reserve => f.write_str("a reservation of space"),
         }
     }

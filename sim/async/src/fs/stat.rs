@@ -119,30 +119,37 @@ fn not_found(path: &Path) -> io::Error {
     io::Error::new(ErrorKind::NotFound, text)
 }
 
-/// Whether a normalized path is the root, was created as a directory, or has entries.
+/// Whether a normalized path is the root or another directory.
 pub(super) fn is_directory(disk: &Disk, path: &Path) -> bool {
-    path.as_os_str().is_empty()
-        || disk.directories.contains(path)
-        || below(disk, path).next().is_some()
+    path.as_os_str().is_empty() || disk.directories.contains(path)
 }
 
-/// Checks that a file can get a normalized path: it names no directory, and leads through no file.
+/// Checks that a file can get a normalized path: it names no directory, and lies in one.
 pub(super) fn check_new_name(disk: &Disk, path: &Path) -> io::Result<()> {
     if is_directory(disk, path) {
         return Err(ErrorKind::IsADirectory.into());
     }
-    check_no_file_in(disk, path.parent().unwrap_or(path))
+    check_parent(disk, path)
 }
 
-/// Checks that neither a normalized path nor any of its ancestors is a file.
-pub(super) fn check_no_file_in(disk: &Disk, path: &Path) -> io::Result<()> {
+/// Checks that a normalized path lies in a directory.
+pub(super) fn check_parent(disk: &Disk, path: &Path) -> io::Result<()> {
+    check_directory(disk, path.parent().unwrap_or(path))
+}
+
+/// Checks that a normalized path names a directory.
+pub(super) fn check_directory(disk: &Disk, path: &Path) -> io::Result<()> {
+    if is_directory(disk, path) {
+        return Ok(());
+    }
     if path.ancestors().any(|name| disk.names.contains_key(name)) {
         return Err(ErrorKind::NotADirectory.into());
     }
-    Ok(())
+    let text = format!("there is no directory `{}`", path.display());
+    Err(io::Error::new(ErrorKind::NotFound, text))
 }
 
-/// Files and created directories below a normalized path.
+/// Files and directories below a normalized path.
 pub(super) fn below<'a>(disk: &'a Disk, path: &'a Path) -> impl Iterator<Item = &'a PathBuf> {
     let all = disk.names.keys().chain(&disk.directories);
     all.filter(move |name| name.starts_with(path) && *name != path)

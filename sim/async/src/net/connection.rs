@@ -13,7 +13,7 @@ use crate::waiter::Waiter;
 pub(crate) type ConnectionId = u64;
 
 /// Number of bytes that a process may leave unread: the receive buffer.
-const RECEIVE_BUFFER: u32 = 64 << 10;
+pub(super) const RECEIVE_BUFFER: u32 = 64 << 10;
 
 /// Largest capacity of a buffer that a connection keeps for its next write.
 const MAX_SPARE: usize = 4 << 10;

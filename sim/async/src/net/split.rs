@@ -9,7 +9,9 @@ use std::task::{Context, Poll};
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
+use super::connection::RECEIVE_BUFFER;
 use super::tcp::TcpStream;
+use crate::vectored::vectored_writes;
 
 /// Borrowed half for reading, from [`TcpStream::split`].
 #[derive(Debug)]
@@ -164,6 +166,8 @@ macro_rules! write_half {
             ) -> Poll<io::Result<usize>> {
                 self.$stream.handle.poll_write(Some(cx.waker()), data)
             }
+
+            vectored_writes!(RECEIVE_BUFFER as usize);
 
             fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
                 Poll::Ready(Ok(()))

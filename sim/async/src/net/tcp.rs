@@ -10,11 +10,12 @@ use std::task::{Context, Poll, Waker};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 use super::address::ToSocketAddrs;
-use super::connection::{Connection, ConnectionId, Phase};
+use super::connection::{Connection, ConnectionId, Phase, RECEIVE_BUFFER};
 use super::network::Listener;
 pub use super::split::{OwnedReadHalf, OwnedWriteHalf, ReadHalf, ReuniteError, WriteHalf};
 use crate::context::{system, try_system};
 use crate::message::Message;
+use crate::vectored::vectored_writes;
 use crate::waiter::add_waker;
 
 /// Setters of options that the simulation does not have.
@@ -255,6 +256,8 @@ impl AsyncWrite for TcpStream {
     ) -> Poll<io::Result<usize>> {
         self.handle.poll_write(Some(cx.waker()), data)
     }
+
+    vectored_writes!(RECEIVE_BUFFER as usize);
 
     fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
         Poll::Ready(Ok(()))

@@ -2,7 +2,7 @@
 
 use std::fmt::Debug;
 use std::future::poll_fn;
-use std::io::{self, ErrorKind};
+use std::io::{self, ErrorKind, IoSlice};
 use std::pin::pin;
 use std::sync::Arc;
 
@@ -10,7 +10,7 @@ use netsplit_async::fs;
 use netsplit_async::net::{TcpListener, TcpSocket, TcpStream, UdpSocket};
 use netsplit_async::task::JoinSet;
 use netsplit_async::time::{Duration, Instant, sleep};
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::io::{AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
 use crate::simulate;
 
@@ -165,4 +165,59 @@ fn set_len_of_a_read_only_file_is_invalid_input() {
         assert_eq!(fs::read("a").await.unwrap(), b"one");
     });
     assert_eq!(ended, 2);
+}
+
+#[test]
+fn vectored_write_takes_all_slices() {
+    async fn write(mut to: impl AsyncWrite + Unpin) {
+        let slices = ["ab", "", "c"].map(|text| IoSlice::new(text.as_bytes()));
+        assert!(to.is_write_vectored());
+        assert_eq!(to.write_vectored(&slices).await.unwrap(), 3);
+        to.flush().await.unwrap();
+    }
+    let ended = simulate!(1, 2, "", async |_| {
+        write(fs::File::create("a").await.unwrap()).await;
+        assert_eq!(fs::read("a").await.unwrap(), b"abc");
+        let ((mut near, mut far), mut text) = (pair().await, String::new());
+        write(&mut near).await;
+        write(near.into_split().1).await;
+        far.read_to_string(&mut text).await.unwrap();
+        assert_eq!(text, "abcabc");
+    });
+    assert_eq!(ended, 2);
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn random_changes_of_names_have_the_results_of_the_real_file_system() {
+    let ended = simulate!(1, 32, "", async |_| {
+        let root = tempfile::tempdir().unwrap();
+        for _ in 0..500 {
+            let mut draws = [0; 3];
+            netsplit_async::random::fill(&mut draws);
+            let paths = ["a", "b", "a/a", "a/b", "b/a", "a/a/a"];
+            let [from, to] = [1, 2].map(|at| paths[usize::from(draws[at]) % paths.len()]);
+            macro_rules! both {
+                ($call:ident($($path:ident),+ $(; $data:literal)?)) => {{
+                    let simulated = fs::$call($($path),+ $(, $data)?).await.err();
+                    let real = std::fs::$call($(root.path().join($path)),+ $(, $data)?).err();
+                    let [simulated, real] = [simulated, real].map(|error| Some(error?.kind()));
+                    assert_eq!(simulated, real, "{} {:?}", stringify!($call), [$($path),+]);
+                }};
+            }
+            match draws[0] % 11 {
+                0 => both!(create_dir(from)),
+                1 => both!(create_dir_all(from)),
+                2 => both!(remove_dir(from)),
+                3 => both!(remove_dir_all(from)),
+                4 => both!(remove_file(from)),
+                5 => both!(read_dir(from)),
+                6 => both!(metadata(from)),
+                7 => both!(read(from)),
+                8 => both!(write(from; "data")),
+                _ => both!(rename(from, to)),
+            }
+        }
+    });
+    assert_eq!(ended, 32);
 }

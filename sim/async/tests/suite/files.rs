@@ -80,6 +80,7 @@ fn crash_keeps_synced_lines_and_can_cut_the_last_one() {
             assert!(format!("line {count}").starts_with(&text[whole..]));
         }
         file.set_len(whole as u64).await.unwrap();
+        fs::create_dir_all("synced").await.unwrap();
         // The name of this file says how many lines were synced.
         let mut synced = fs::read_dir("synced").await.unwrap();
         while let Some(entry) = synced.next_entry().await.unwrap() {
@@ -362,6 +363,7 @@ fn directory_is_listed_in_an_order_from_the_seed() {
 #[test]
 fn path_is_never_both_a_file_and_a_directory() {
     let ended = simulate!(1, 1, "", async |_: Node| {
+        fs::create_dir("data").await.unwrap();
         fs::write("data/a", "").await.unwrap();
         for result in [
             fs::write("data/a/b", "").await,
@@ -372,7 +374,7 @@ fn path_is_never_both_a_file_and_a_directory() {
             assert_eq!(result.unwrap_err().kind(), ErrorKind::NotADirectory);
         }
         let error = fs::rename("data/a", "data").await.unwrap_err();
-        assert_eq!(error.kind(), ErrorKind::IsADirectory);
+        assert_eq!(error.kind(), ErrorKind::DirectoryNotEmpty);
     });
     assert_eq!(ended, 1);
 }
@@ -383,6 +385,7 @@ fn wrong_paths_give_the_errors_of_linux() {
         result.err().expect("the call fails").kind()
     }
     let ended = simulate!(1, 1, "", async |_: Node| {
+        fs::create_dir("d").await.unwrap();
         fs::write("d/f", "").await.unwrap();
         for (path, expected) in [
             ("", ErrorKind::NotFound),
@@ -470,4 +473,32 @@ fn directory_from_before_a_restart_outlives_its_last_file() {
         directory.sync_all().await.unwrap();
     });
     assert_eq!(ended, 2);
+}
+
+#[test]
+fn synced_creation_and_removal_of_empty_directories_survive_a_crash() {
+    let crash = "[[fault]]\nat = '1s'\nfor = '1s'\ncrash = 'all'";
+    let ended = simulate!(1, 4, crash, async |node: Node| {
+        if node.restarts == 0 {
+            fs::create_dir_all("kept/removed").await.unwrap();
+            fs::remove_dir("kept/removed").await.unwrap();
+            File::open("kept").await.unwrap().sync_all().await.unwrap();
+        }
+        assert!(fs::metadata("kept").await.unwrap().is_dir());
+        let error = File::create("kept/removed/a").await.unwrap_err();
+        assert_eq!(error.to_string(), "there is no directory `kept/removed`");
+    });
+    assert_eq!(ended, 8);
+}
+
+#[test]
+fn failed_creation_of_a_directory_fails_for_each_task_that_asked() {
+    let failing = "[[fault]]\nat = '1s'\nfor = '2s'\nfail_writes = 'all'";
+    let ended = simulate!(1, 1, failing, async |_: Node| {
+        sleep(Duration::from_secs(2)).await;
+        let (one, other) = tokio::join!(fs::create_dir_all("a"), fs::create_dir_all("a"));
+        assert!(one.is_err() && other.is_err());
+        assert!(!fs::try_exists("a").await.unwrap());
+    });
+    assert_eq!(ended, 1);
 }
