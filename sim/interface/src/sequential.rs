@@ -232,9 +232,7 @@ fn check_object<P: Protocol, M: SequentialModel<P>>(
                 // The last response shows a state; operations of unknown outcome behind it were only tried.
                 let mut taken = path.iter().map(|(call, _)| calls[*call]);
                 let last = taken.rfind(|call| call.response.is_some());
-                let mut open: Vec<_> = events.open().map(|call| calls[call]).collect();
-                // Those with a response have to come next, so they are the evidence.
-                open.sort_by_key(|call| call.response.is_none());
+                let open: Vec<_> = events.open().map(|call| calls[call]).collect();
                 deepest = Some((missing, evidence(last, &open, has_positions)));
             }
             let Some((call, before)) = path.pop() else {
@@ -345,9 +343,24 @@ fn evidence<P: Protocol>(
     open: &[&RecordedCall<'_, P>],
     has_positions: bool,
 ) -> String {
-    let mut shown: Vec<String> = open.iter().take(SHOWN).map(ToString::to_string).collect();
-    if open.len() > SHOWN {
-        shown.push(format!("{} more", open.len() - SHOWN));
+    let listed = |has_response: bool| {
+        let mut calls = open
+            .iter()
+            .filter(|call| call.response.is_some() == has_response);
+        let mut shown: Vec<String> = calls
+            .by_ref()
+            .take(SHOWN)
+            .map(ToString::to_string)
+            .collect();
+        if let more @ 1.. = calls.count() {
+            shown.push(format!("{more} more"));
+        }
+        shown.join("; ")
+    };
+    // The model may allow these next, but they explain no response.
+    let mut unknown = listed(false);
+    if !unknown.is_empty() {
+        unknown.insert_str(0, ", with or without ");
     }
     let after = match last {
         Some(last) => format!("after {last}"),
@@ -355,8 +368,8 @@ fn evidence<P: Protocol>(
     };
     let claimed = if has_positions { " and positions" } else { "" };
     format!(
-        "no order of the operations explains their responses{claimed}: {after}, none of these can come next: {}",
-        shown.join("; ")
+        "no order of the operations explains their responses{claimed}: {after}, none of these can come next: {}{unknown}",
+        listed(true)
     )
 }
 

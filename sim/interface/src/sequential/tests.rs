@@ -135,7 +135,7 @@ fn equal_operations_of_unknown_outcome_do_not_exhaust_the_budget() {
     assert_eq!(check(&ops), SequentialResult::Holds);
     ops.push(get(Some(1), 52, 53));
     let violated = check(&ops);
-    let first = "none of these can come next: c47 get k1 -> found v1 @0 (#46)";
+    let first = "none of these can come next: c47 get k1 -> found v1 @0 (#46), with or without c";
     assert!(
         matches!(&violated, SequentialResult::Violated(why) if why.contains(first)),
         "{violated:?}"

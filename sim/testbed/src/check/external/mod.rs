@@ -184,8 +184,12 @@ fn check_operations(
         && !recorded.is_one_object
     {
         let message = format!("this `{}` has no `key`", first.f);
-        return Err(ScenarioError::new(source, Some(first.at.clone()), message)
-            .help("the model `kv` has keys: write :key \"k\" beside :value, or every value as [key value]; for one object, use `--model cas-register`"));
+        let mut help = "the model `kv` has keys: write :key \"k\" beside :value, or every value as [key value]".to_owned();
+        let mut operations = recorded.operations.iter();
+        if operations.all(|operation| Model::CasRegister.has(operation.f)) {
+            help.push_str("; for one object, use `--model cas-register`");
+        }
+        return Err(ScenarioError::new(source, Some(first.at.clone()), message).help(help));
     }
     let keys = by_key(&recorded.operations);
     let mut notes = std::mem::take(&mut recorded.notes);

@@ -67,6 +67,13 @@ fn value_of_a_write_may_stand_in_its_response_alone() {
 }
 
 #[test]
+fn missing_key_of_appends_suggests_no_register() {
+    let history = events("0 invoke put 1\n0 ok put 1\n0 invoke append 2\n0 ok append 2");
+    let error = error_for(Model::Kv, &history);
+    assert!(error.trim_end().ends_with("as [key value]"), "{error}");
+}
+
+#[test]
 fn missing_key_is_rejected() {
     let history = events("0 invoke put 1\n0 ok put 1");
     assert_snapshot!(error_for(Model::Kv, &history), @r#"
