@@ -38,6 +38,7 @@
 //! You write
 //!
 //! 1. the **algorithm**: a [`Process`](netsplit::Process) for servers, which handles one input at a time and returns effects.
+//!    A `send` behind a `flush` leaves only when the flush is done.
 //!    Clients are processes too, since they are part of the protocol: a [`RetryingClient`](netsplit::RetryingClient) asks one
 //!    server after another until one responds. It does not choose the server by the request. If reads belong elsewhere than
 //!    writes, servers forward them, or the protocol has a client of its own;
@@ -45,7 +46,8 @@
 //!    [`Mode::OPTION_DOCS`](netsplit::Mode::OPTION_DOCS), the doc comments of options appear in `netsplit list` and the schema;
 //!    `MESSAGE_DOCS`, `EVENT_DOCS` and `Invariants::DOCS` do the same for messages, events and invariants;
 //! 3. the **system under test** ([`Mode`](netsplit::Mode)): number of servers, operations, guarantees, recovery. A guarantee can
-//!    be a data type of your own, such as a queue or a lock ([`SequentialModel`](netsplit::SequentialModel));
+//!    be a data type of your own, such as a queue or a lock ([`SequentialModel`](netsplit::SequentialModel)), with
+//!    operations of its own ([`Operation::new`](netsplit::Operation::new));
 //! 4. **invariants** of the servers' state ([`Invariants`](netsplit::Invariants); `()` for none), and an **injected bug** or two, to test that
 //!    they are found ([`InjectedBug`](netsplit::InjectedBug));
 //! 5. **scenarios** in TOML. Add each file to `scenarios()` in `main.rs`: the program and its tests run it.

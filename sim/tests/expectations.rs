@@ -56,6 +56,63 @@ fn limit_applies_to_outages_that_are_too_short_for_the_table() {
 }
 
 #[test]
+fn restart_of_all_clients_neither_ends_nor_causes_an_outage() {
+    let clients = "{ at = '1s', every = '1s', for = '10ms', crash = 'clients' }";
+    let servers = "{ at = '1s', for = '3s', crash = 'all' }";
+    assert!(exceeds(RAFT, &format!("{clients}, {servers}"), "2s"));
+    assert!(!exceeds(
+        RAFT,
+        "{ at = '1s', for = '3s', crash = 'clients' }",
+        "1s"
+    ));
+}
+
+#[test]
+fn operation_of_a_crashed_client_begins_no_later_outage() {
+    let raft = "mode = 'raft'\nnodes = 3\nduration = '10s'\nworkload = { clients = 1, rate = '5/s', mix = { put = 1 } }\n\
+        step = [{ at = '2s', do = 'put k1' }]";
+    let faults =
+        "{ at = '2001ms', for = '4s', crash = 'c1' }, { at = '5s', for = '4s', crash = 'all' }";
+    let run = run(&scenario(raft, faults, "unavailable = '1s'"));
+    let outage = run.outages.longest.expect("the servers were down");
+    assert!(outage.from.to_string().starts_with("6."), "{outage:?}");
+}
+
+#[test]
+fn idle_client_with_a_cache_does_not_wait_while_another_is_paused() {
+    let sticky = "mode = 'sticky_session'\nduration = '200s'\n\
+        nodes = { balancer = 2, server = 3, database = 2, cache = 1, backup = 3 }\n\
+        workload = { clients = 2, rate = '12/min', keys = 1, mix = { look = 1 } }\n\
+        step = [{ at = '50s', do = 'post k0', client = 'c1' }]";
+    assert!(!exceeds(
+        sticky,
+        "{ at = '50001ms', for = '100s', pause = 'c1' }",
+        "5s"
+    ));
+}
+
+#[test]
+fn stopped_or_wiped_clients_of_every_mode_wait_for_no_server() {
+    for mode in modes::SHIPPED {
+        let generated = mode.draw(0, None).expect("it is drawn").text;
+        let [mode, nodes, mix] = ["mode", "nodes", "mix"].map(|key| {
+            let mut lines = generated.lines();
+            lines
+                .find(|line| line.starts_with(key))
+                .expect("it has the key")
+        });
+        let workload = format!("workload = {{ clients = 2, rate = '50/s', {mix} }}");
+        let system = format!("{mode}\n{nodes}\nduration = '6s'\n{workload}");
+        for fault in ["stop", "wipe"] {
+            let faults = format!(
+                "{{ at = '1s', for = '5s', pause = 'all' }}, {{ at = '1s', for = '5s', {fault} = 'clients' }}"
+            );
+            assert!(!exceeds(&system, &faults, "2s"), "{mode}: {fault}");
+        }
+    }
+}
+
+#[test]
 fn served_operator_ends_no_outage() {
     let ravel = "mode = 'ravel'\nnodes = { admin = 1, replica = 3 }\nduration = '11s'\n\
         workload = { clients = 12, rate = '1/s', mix = { put = 2, get = 2 } }\n\

@@ -140,6 +140,11 @@ fn outage_leaves_out_only_the_time_without_running_clients() {
             12,
         ),
         ("at = '3s', for = '2s', pause = 'clients'", 10),
+        ("at = '3s', for = '2s', crash = 'clients'", 10),
+        (
+            "at = '3s', every = '4s', for = '1ms', crash = 'clients'",
+            12,
+        ),
         ("at = '3s', for = '2s', pause = 'c1'", 12),
         ("at = '13.5s', for = '10s', pause = 'clients'", 11),
         ("at = '13.5s', for = '10s', crash = 'clients'", 11),

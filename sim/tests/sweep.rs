@@ -221,6 +221,7 @@ fn generated_faults_of_streams_name_clients_only_if_they_open_them() {
     };
     assert!(has(&SessionData, "from") && !has(&SessionData, "to"));
     assert!(!has(&ZoneSync, "from") && !has(&ZoneSync, "to"));
+    assert!(has(&SessionData, "power_loss") && !has(&ZoneSync, "power_loss"));
 }
 
 #[test]

@@ -86,8 +86,7 @@ impl Process for Client {
                 self.send_request(out);
             }
             Input::Fired(Timer::OperationTimeout) => self.on_operation_timeout(out),
-            // It is killed when the grace period ends, and its operation stays open.
-            Input::Quit => {}
+            Input::Quit => out.stop("was asked to quit"),
             // Not used: the disk.
             Input::Flushed(_) | Input::Failed(_) => {}
             // Inputs of servers.

@@ -113,8 +113,7 @@ impl Process for Client {
             // Raft uses datagrams to servers that are configured.
             Input::Opened { .. } | Input::Arrived(..) | Input::Credit(..) | Input::Closed(..) => {}
             Input::Resolved(_) => {}
-            // The client keeps retrying until it is killed. The result of its operation stays unknown.
-            Input::Quit => {}
+            Input::Quit => out.stop("was asked to quit"),
             // It writes nothing.
             Input::Flushed(_) | Input::Failed(_) => {}
             // Only servers get these.

@@ -77,8 +77,7 @@ impl Process for Client {
             // Not used: streams, the name service.
             Input::Opened { .. } | Input::Arrived(..) | Input::Credit(..) | Input::Closed(..) => {}
             Input::Resolved(_) => {}
-            // It is killed when the grace period ends, and its operation stays open.
-            Input::Quit => {}
+            Input::Quit => out.stop("was asked to quit"),
             // Not used: the disk.
             Input::Flushed(_) | Input::Failed(_) => {}
             // Inputs of servers.

@@ -65,7 +65,7 @@ pub struct Meta {
     /// Default 10s.
     pub leader_lease: Span,
     /// Time for which a new leader only collects heartbeats, to learn the live servers and the current slot table; a run
-    /// begins with it, and nothing is served until then. Default 30s.
+    /// begins with it, and no `look` is served until then, which counts as an outage. Default 30s.
     pub warm_up: Span,
     /// Most slots that change their leader in one step of rebalancing; 0 turns rebalancing off. Default 6.
     pub moves: u32,

@@ -81,8 +81,7 @@ impl Process for Client {
             // The protocol uses datagrams, and clients know the servers from their configuration.
             Input::Opened { .. } | Input::Arrived(..) | Input::Credit(..) | Input::Closed(..) => {}
             Input::Resolved(_) => {}
-            // The client does not stop by itself. When it is killed, its operation stays pending.
-            Input::Quit => {}
+            Input::Quit => out.stop("was asked to quit"),
             // A client writes nothing to disk.
             Input::Flushed(_) | Input::Failed(_) => {}
             // Timers of servers.

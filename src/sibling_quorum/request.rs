@@ -66,6 +66,7 @@ pub const OPERATIONS: &[Operation<SiblingQuorum>] = &[
     Operation::new(
         "watch",
         "wait for the next update of a resource, as a subscriber",
+        // Every recovery phase runs all operations of the kind `Read`, and this one would wait for its timeout there.
         OpKind::ReadWrite,
         |_, args| Request::Watch(args.key),
     ),

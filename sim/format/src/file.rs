@@ -238,8 +238,9 @@ pub struct ExpectFile {
     /// judged. Default true.
     #[schemars(with = "Option<bool>")]
     pub invariants: Option<Spanned<bool>>,
-    /// Longest outage: time in which clients ask, and no operation succeeds. Operators do not count, nor do clients that are
-    /// paused or down. Default: any.
+    /// Longest outage: time in which clients ask, and no operation succeeds. Operators do not count. Nor does the time in which
+    /// clients are paused, down, or idle since their restart; the waits before and after it add up. An answer from a client's
+    /// cache, such as that of `look`, is a success: `replay` names longer outages of single operations. Default: any.
     #[schemars(with = "Option<Length>")]
     pub unavailable: Option<Span>,
     /// Recovery timeout, if it is to be shorter than the mode's.

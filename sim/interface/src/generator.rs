@@ -41,7 +41,7 @@ pub struct GeneratorConfig {
     pub storm: SpanRange,
     /// Largest number of repetitions of a fault.
     pub often: u64,
-    /// Percentage of clients among the processes that crash or pause.
+    /// Percentage of clients among the processes that crash or pause. Clients with streams lose power as often.
     pub clients: usize,
     /// Role that three in ten faults of a single server target; `None` for a random server.
     pub target: Option<&'static str>,

@@ -194,6 +194,7 @@ impl<P: Protocol> Outbox<P> {
     }
 
     /// Makes durable all that was written so far; [`crate::Input::Flushed`] with this id, or a later one, confirms it.
+    /// Every later [`send`](Self::send) waits for it, so an acknowledgement can follow in the same step.
     #[inline]
     pub fn flush(&mut self) -> FlushId {
         self.last_flush.0 += 1;

@@ -126,6 +126,7 @@ impl<P: RetryingProtocol> Process for RetryingClient<P> {
                     out.respond(op, Outcome::Ok(response));
                 }
             }
+            Input::Quit => out.stop("was asked to quit"),
             _ => {}
         }
     }

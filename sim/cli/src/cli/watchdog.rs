@@ -37,7 +37,7 @@ impl Watchdog {
                 && let Some(run) = run.upgrade()
             {
                 lines.push(format!(
-                    "{}, seed {}, is still running after {seconds} s. If a process is in an endless loop, \
+                    "{}, seed {}, is still running after {seconds} s. If a process is in an endless loop or blocks its thread, \
                      `replay --trace` of this run stops at the input that began it, unless an external simulator runs it{hint}",
                     run.path, run.seed
                 ));

@@ -53,6 +53,7 @@ impl Process for Client {
                     out.respond(op, Outcome::Ok(response));
                 }
             }
+            Input::Quit => out.stop("was asked to quit"),
             _ => {}
         }
     }

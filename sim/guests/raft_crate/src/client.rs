@@ -35,6 +35,7 @@ impl Process for Client {
             Input::Delivered(from, Message::Client(message)) => Input::Delivered(from, message),
             Input::Fired(Timer::Client(timer)) => Input::Fired(timer),
             Input::Requested(op, request) => Input::Requested(op, request),
+            Input::Quit => Input::Quit,
             // A Raft client ignores all other inputs.
             _ => return,
         };
@@ -52,6 +53,7 @@ fn forward(mut effects: Outbox<Raft>, out: &mut Outbox<RaftCrate>) {
             Effect::Disarm(timer) => out.disarm(Timer::Client(timer)),
             Effect::Respond(op, outcome) => out.respond(op, outcome),
             Effect::Note(note) => out.note(note),
+            Effect::Stop(reason) => out.stop(reason),
             // A Raft client has no other effects.
             _ => {}
         }

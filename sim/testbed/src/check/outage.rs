@@ -17,7 +17,7 @@ const LATENCIES: u64 = 10;
 /// A time without service.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Outage {
-    /// Duration, without the time in which all waiting clients were paused or down.
+    /// Duration, without the time in which all waiting clients were paused, down, or idle since their restart.
     pub lasted: Span,
     /// Beginning: the last success, or the first request after it.
     pub from: Time,
@@ -146,8 +146,11 @@ fn changes(
     })
 }
 
-/// Times from a request that finds no service, or from the last success while others wait, to the next success, to the crash of
-/// the last client that waits, or to a phase of silence in which none waits.
+/// Times from a request that finds no service, or from the last success while others wait, to the next success, or to a phase of
+/// silence in which none waits.
+///
+/// The crash of the last waiting client ends such a time only if no client asks again in the fault phase, or if the wait was too short
+/// for an outage and no request follows soon.
 fn intervals(
     operations: &mut dyn Iterator<Item = Header>,
     faults: &FaultLog,
@@ -159,7 +162,14 @@ fn intervals(
     // A refused client asks again, so an outage goes on although no operation is open.
     let mut is_refused = false;
     let (mut previous, mut asked) = (Time::ZERO, Time::ZERO);
+    let mut last_crash: Option<Time> = None;
     for (at, change) in changes(operations, faults) {
+        if let (Some(from), Some(crash)) = (since, last_crash.take())
+            && (at >= end || crash.since(from) < shortest && at.since(crash) >= shortest)
+        {
+            found.push(from..crash);
+            since = None;
+        }
         let is_between = |silence: &&Range<Time>| {
             // Steps go on asking during a silence.
             let is_unbroken = asked < silence.start && at.since(previous) >= shortest;
@@ -181,7 +191,8 @@ fn intervals(
             }
             Change::Failed => (open, is_refused) = (open - 1, true),
             Change::Abandoned if open > 1 || is_refused => open -= 1,
-            Change::Succeeded | Change::Abandoned => {
+            Change::Abandoned => (open, last_crash) = (0, Some(at)),
+            Change::Succeeded => {
                 (open, is_refused) = (open - 1, false);
                 let from = since.unwrap_or(at);
                 since = (open > 0).then_some(at);
@@ -191,7 +202,7 @@ fn intervals(
             }
         }
     }
-    found.extend(since.map(|from| from..last.min(faults.run_end())));
+    found.extend(since.map(|from| from..last_crash.unwrap_or(last.min(faults.run_end()))));
     found.retain(|outage| outage.start < end);
     found
 }

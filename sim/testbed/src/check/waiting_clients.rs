@@ -1,6 +1,6 @@
 //! Part of an outage in which a client that has asked is running. A client that is paused or down waits for no server.
 
-use netsplit::{NodeId, SortedMap, Span, Time};
+use netsplit::{NodeId, Outcome, SortedMap, Span, Time};
 
 use super::fault_log::FaultLog;
 use crate::history::Header;
@@ -13,6 +13,10 @@ impl WaitingClients {
     /// Adds the next operation of its client.
     pub(super) fn add(&mut self, operation: &Header, faults: &FaultLog) {
         let (client, invoked) = (operation.client, operation.invoked.at);
+        // A client that answers from its memory waits for no server.
+        if matches!(operation.ended, Some((ended, Outcome::Ok(()))) if ended.at == invoked) {
+            return;
+        }
         let crash = || {
             faults
                 .crashes_in(client, invoked, Time::NEVER)

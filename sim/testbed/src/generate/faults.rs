@@ -243,6 +243,12 @@ impl<'a> FaultGenerator<'a> {
                 format!("{{ on = \"any\", queue = {queue}{share} }}")
             }
             "crash" | "pause" if self.rng.often(self.mode.generator.clients) => "\"c1\"".into(),
+            // A crash resets the streams of a client; only a lost machine leaves them half open.
+            "power_loss"
+                if self.mode.client_streams && self.rng.often(self.mode.generator.clients) =>
+            {
+                quoted(self.rng.one(&["c1", "clients"]))
+            }
             _ => self.target(),
         }
     }

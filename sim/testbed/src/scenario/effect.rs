@@ -277,7 +277,7 @@ impl Validator<'_> {
     }
 }
 
-fn has_only_clients(group: &Group) -> bool {
+pub(super) fn has_only_clients(group: &Group) -> bool {
     group.iter().all(|target| match target {
         Target::Clients => true,
         Target::Node(node) => node.is_client(),

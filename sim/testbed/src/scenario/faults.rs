@@ -9,6 +9,7 @@ use netsplit_format::schema_docs::SchemaDocs;
 use toml::Spanned;
 
 use super::ScenarioError;
+use super::effect::has_only_clients;
 use super::validator::Validator;
 use crate::world::fault::{
     ClockFault, CrashKind, CrashPoint, DiskFault, DnsFault, EventTrigger, Fault, FaultSpec,
@@ -208,13 +209,14 @@ impl Validator<'_> {
         ];
         for (names, how) in downs {
             if let Some(names) = names {
-                let lost = matches!(how, CrashKind::Wipe | CrashKind::Corrupt);
+                let on = self.group(names)?;
+                let lost =
+                    matches!(how, CrashKind::Wipe | CrashKind::Corrupt) && !has_only_clients(&on);
                 if lost && self.within.fault_model.lost_servers == 0 {
                     return Err(
                         self.beyond_fault_model(names.span(), "the loss of a server's disk")
                     );
                 }
-                let on = self.group(names)?;
                 faults.push(Fault::Crash { on, how });
             }
         }
