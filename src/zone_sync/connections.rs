@@ -60,7 +60,13 @@ impl Node {
         let peer = self.peers.get_or_add(stream.id.opener, new);
         // A peer whose stream broke unnoticed here opens another: only the newest one is in use.
         if let Some(before) = peer.incoming.replace(Incoming::new(stream)) {
-            out.close(before.stream.id);
+            if before.stream.id < stream.id {
+                // A peer that quits and restarts at once can connect before its last changes arrive.
+                let until = now.mono + self.config.options.timeout;
+                self.replaced_streams.push((before.stream.id, until));
+            } else {
+                out.close(before.stream.id);
+            }
             // The peer reports unreachable nodes again on the new stream.
             peer.unreachable.clear();
         }
@@ -107,7 +113,7 @@ impl Node {
         out: &mut Outbox<ZoneSync>,
     ) {
         let Some(id) = self.peer_of(stream) else {
-            return;
+            return self.replaced_streams.retain(|(id, _)| *id != stream);
         };
         if stream.opener == self.me {
             out.note(Event::Disconnects(id, reason));
@@ -115,6 +121,14 @@ impl Node {
             self.stop_if_drained(out);
         } else {
             self.on_incoming_closed(id, now, out);
+        }
+    }
+
+    /// Closes the replaced streams whose time is over.
+    pub(super) fn close_replaced_streams(&mut self, now: Now, out: &mut Outbox<ZoneSync>) {
+        let replaced = &mut self.replaced_streams;
+        for (stream, _) in replaced.extract_if(.., |(_, until)| *until <= now.mono) {
+            out.close(stream);
         }
     }
 

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use netsplit::process::{Config, Damage, Input, Process};
-use netsplit::{Incarnation, LossyQueue, NodeId, Now, Outbox, Span, SpanRange, StreamId};
+use netsplit::{Incarnation, LossyQueue, NodeId, Now, Outbox, Span, SpanRange, StreamId, Time};
 use netsplit_common::history_variable::HistoryVariable;
 
 use super::ZoneSync;
@@ -38,6 +38,8 @@ pub struct Node {
     pub(super) state_file: StateFile,
     /// The other nodes.
     pub peers: Peers,
+    /// Incoming streams that a newer one has replaced, each with the time until which it is still read.
+    pub(super) replaced_streams: Vec<(StreamId, Time)>,
     /// Whether a peer may have reported unreachable nodes since the last interval, or still does.
     pub(super) has_reports: HistoryVariable<bool>,
     /// The frame of all keepalives.
@@ -87,6 +89,7 @@ impl Process for Node {
             clock: HybridClock::new(me, options.hybrid_clock, unit),
             state_file: StateFile::new(disk.len()),
             peers: Peers::of(me),
+            replaced_streams: Vec::new(),
             has_reports: HistoryVariable(false),
             keepalive: HistoryVariable(frame_without_zone(options, FrameKind::Keepalive).finish()),
             last_sender: HistoryVariable(None),
@@ -275,7 +278,7 @@ impl Node {
     /// Handles a frame, or closes its stream if the frame is invalid.
     fn on_frame(&mut self, stream: StreamId, bytes: &[u8], now: Now, out: &mut Outbox<ZoneSync>) {
         let Some(from) = self.peer_of(stream) else {
-            return;
+            return self.on_late_frame(stream, bytes, now, out);
         };
         let is_reply = stream.opener == self.me;
         self.last_sender.0 = Some(from);
@@ -295,6 +298,25 @@ impl Node {
         } else {
             out.close(stream);
             self.on_incoming_closed(from, now, out);
+        }
+    }
+
+    /// Merges the records on a replaced stream. Its other frames belong to a connection that is over.
+    fn on_late_frame(
+        &mut self,
+        stream: StreamId,
+        bytes: &[u8],
+        now: Now,
+        out: &mut Outbox<ZoneSync>,
+    ) {
+        let mut replaced = self.replaced_streams.iter();
+        if replaced.any(|(id, until)| *id == stream && now.mono < *until)
+            && let Ok(frame) = decode(bytes)
+            && matches!(frame.header.kind, FrameKind::Live | FrameKind::Snapshot)
+        {
+            self.last_sender.0 = Some(stream.opener);
+            self.traffic.on_received(bytes.len());
+            self.on_valid_frame(stream.opener, false, &frame, now, out);
         }
     }
 
@@ -388,6 +410,7 @@ impl Node {
 
     /// Periodic work: removes expired records, flushes the state file, and replicates.
     fn on_interval(&mut self, now: Now, out: &mut Outbox<ZoneSync>) {
+        self.close_replaced_streams(now, out);
         let options = &self.config.options;
         out.arm(Timer::Interval, options.interval);
         self.limiter.remove_empty(&options.limit, now);

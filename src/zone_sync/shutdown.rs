@@ -53,6 +53,9 @@ impl Node {
             let streams = [peer.outgoing_stream(), peer.incoming_stream()];
             streams.into_iter().flatten().for_each(|id| out.close(id));
         }
+        for (stream, _) in self.replaced_streams.drain(..) {
+            out.close(stream);
+        }
         self.closed_peers.0 = std::mem::replace(&mut self.peers, Peers::of(self.me));
         self.shutdown = Some(ShutdownPhase::Flushing(flush));
     }

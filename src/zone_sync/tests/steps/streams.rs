@@ -194,12 +194,10 @@ fn closed_incoming_stream_can_be_opened_again() {
 #[test]
 fn new_incoming_stream_replaces_the_old_one() {
     let mut node = connected(2);
-    node.open_stream(stream((2, 1), 2), WINDOW).assert_effects(
-        "close n2/1
-         arm ReadTimeout(n2) within 5s",
-    );
+    node.open_stream(stream((2, 1), 2), WINDOW)
+        .assert_effects("arm ReadTimeout(n2) within 5s");
     node.deliver_on(from(2), live(&[pair(7, 70)]))
-        .assert_effects("");
+        .assert_effects("write k7=v70 9000000@n2 +600000000");
     node.deliver_on(stream((2, 1), 2), live(&[pair(8, 80)]))
         .assert_effects(
             "arm ReadTimeout(n2) within 5s
@@ -207,6 +205,23 @@ fn new_incoming_stream_replaces_the_old_one() {
         );
     node.close_stream(from(2), CloseReason::Reset)
         .assert_effects("");
+}
+
+#[test]
+fn replaced_stream_is_closed_after_the_timeout_or_at_once_if_it_is_the_newer_one() {
+    let mut node = connected(2);
+    node.set_time(Span::secs(20));
+    node.open_stream(stream((2, 1), 3), WINDOW);
+    for (millis, is_closed) in [(24_999, false), (25_000, true)] {
+        let output = node.set_time(Span::millis(millis)).fire(Timer::Interval);
+        assert_eq!(output.to_string().contains("close n2/1"), is_closed);
+    }
+    node.deliver_on(from(2), live(&[pair(7, 70)]))
+        .assert_effects("");
+    node.open_stream(stream((2, 1), 2), WINDOW).assert_effects(
+        "close n2/3
+         arm ReadTimeout(n2) within 5s",
+    );
 }
 
 /// A frame with two valid records and a surplus byte.
