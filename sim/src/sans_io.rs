@@ -27,10 +27,11 @@
 //!
 //! ```ignore
 //! fn emit(&mut self, out: &mut Outbox<MyCrate>) {
-//!     for record in self.storage.take_unwritten() {
-//!         out.write(record);
+//!     let records = self.storage.take_unwritten();
+//!     if !records.is_empty() {
+//!         records.into_iter().for_each(|record| out.write(record));
+//!         out.flush(); // its end is an input, so a flush in every step never stops
 //!     }
-//!     out.flush();
 //!     for message in self.node.take_messages() {
 //!         out.send(receiver(&message), Message::Peer(message)); // leaves when the flush is done
 //!     }

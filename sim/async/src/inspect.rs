@@ -1,9 +1,10 @@
 //! State that a server shows to the invariants and the convergence check of its service.
 
-use std::any::Any;
+use std::any::{Any, type_name};
 use std::fmt;
 use std::marker::PhantomData;
 use std::rc::Rc;
+use std::sync::Arc;
 
 use netsplit::{Cluster, InvariantViolation, Invariants, NodeId};
 
@@ -24,9 +25,19 @@ pub fn expose<T: 'static>(value: T) {
 
 impl<S: Service> AsyncProcess<S> {
     /// The value that this process has shown with [`expose`]; `None` if there is none of this type.
+    ///
+    /// # Panics
+    /// If the value is an `Rc<T>` or an `Arc<T>`: an invariant that asks for `T` would silently check nothing.
+    #[track_caller]
     #[must_use]
     pub fn exposed<T: 'static>(&self) -> Option<Rc<T>> {
-        self.context.exposed.borrow().clone()?.downcast().ok()
+        let value = self.context.exposed.borrow().clone()?;
+        assert!(
+            !value.is::<Rc<T>>() && !value.is::<Arc<T>>(),
+            "the server exposes an `Rc` or `Arc` of `{}`: ask for that type, as in `exposed::<Rc<_>>()`",
+            type_name::<T>()
+        );
+        value.downcast().ok()
     }
 }
 

@@ -116,7 +116,8 @@
 //! ```
 //!
 //! In the trace, `c1/1` is the first connection that `c1` has opened, and `fires Written` means that the disk has accepted writes, which
-//! are not yet durable.
+//! are not yet durable. A crash also loses the writes `to the page cache`, which its count of `writes not flushed` can omit.
+//! `records in place of all` is bookkeeping of the simulated file system.
 //!
 //! A test of one line keeps a scenario: `netsplit_sim::assert_scenario(&[&Async::new(Store)], &source)`.
 //!

@@ -234,11 +234,10 @@ impl<S: Service> AsyncProcess<S> {
             out.arm(Wakeup::Written, Span::ZERO);
         }
         let flushes = system.disk.take_batch().is_some_and(|batch| {
-            if batch.replaces_all {
-                out.rewrite(batch.records.collect());
-            } else {
-                batch.records.for_each(|record| out.write(record));
+            if let Some(records) = batch.replacement {
+                out.rewrite(records);
             }
+            batch.records.for_each(|record| out.write(record));
             batch.flushes
         });
         if flushes {

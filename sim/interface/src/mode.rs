@@ -157,7 +157,7 @@ pub trait Mode: Protocol {
     }
 
     /// Whether the write of a record fails on a full disk. One that stands for the removal of a file does not, for example. A
-    /// [rewrite](crate::Outbox::rewrite) always fails there. Default true.
+    /// [rewrite](crate::Outbox::rewrite) fails there if one of its records does, or if it has none. Default true.
     fn needs_disk_space(_record: &Self::Record) -> bool {
         true
     }

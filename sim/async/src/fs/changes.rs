@@ -4,8 +4,8 @@ use std::future::poll_fn;
 use std::io::{self, ErrorKind};
 use std::path::Path;
 
-use super::disk::{Batch, Disk};
-use super::record::Record;
+use super::disk::Disk;
+use super::record::{Batch, Record};
 use super::stat::{below, check_new_name, check_parent, is_directory, no_file, resolved};
 use crate::context::{System, system};
 
@@ -14,14 +14,18 @@ pub(super) async fn written(batch: Batch) -> io::Result<()> {
     poll_fn(|cx| system(|system| system.disk.poll_written(batch, cx.waker()))).await
 }
 
+/// Waits for the writes of this step, which return early. Their error belongs to their handles, and must not fail the next call.
+pub(super) async fn earlier_writes_ended() {
+    if let Some(batch) = system(|system| system.disk.batch_that_needs_space()) {
+        let _ = written(batch).await;
+    }
+}
+
 /// Makes a change, and waits until the disk has accepted it.
 pub(super) async fn change(
     record: impl FnOnce(&mut System) -> io::Result<Record>,
 ) -> io::Result<()> {
-    // A write returns early. Its error belongs to its handle, and must not fail this change.
-    if let Some(batch) = system(|system| system.disk.batch_that_needs_space()) {
-        let _ = written(batch).await;
-    }
+    earlier_writes_ended().await;
     let batch = system(|system| {
         let record = record(system)?;
         io::Result::Ok(system.disk.change(record))

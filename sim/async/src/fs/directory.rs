@@ -10,6 +10,7 @@ use super::stat::{
     FileType, Metadata, below, check_directory, check_parent, is_directory, metadata, resolved,
 };
 use crate::context::system;
+use crate::splitmix::Random;
 
 /// Creates a directory. It is durable after the next sync.
 ///
@@ -67,7 +68,7 @@ pub async fn remove_dir(path: impl AsRef<Path>) -> io::Result<()> {
     .await
 }
 
-/// Removes a directory with everything below it, one entry after another.
+/// Removes a directory with everything below it, one entry after another. Entries of equal depth go in an order from the seed.
 ///
 /// # Errors
 /// `NotADirectory`, `NotFound`, `DirectoryNotEmpty` if another task adds an entry meanwhile, or those of the disk.
@@ -75,8 +76,9 @@ pub async fn remove_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
     let folder = resolved(path.as_ref())?;
     let mut entries: Vec<PathBuf> =
         system(|system| below(&system.disk, &folder).cloned().collect());
-    entries.sort();
-    // Backwards, so that each directory is empty at its turn.
+    system(|system| shuffle(&mut entries, &mut system.random));
+    // The deepest first, so that each directory is empty at its turn.
+    entries.sort_by_key(|entry| entry.components().count());
     for entry in entries.iter().rev() {
         let removed = if system(|system| is_directory(&system.disk, entry)) {
             remove_dir(entry).await
@@ -90,6 +92,12 @@ pub async fn remove_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
         }
     }
     remove_dir(path).await
+}
+
+fn shuffle(entries: &mut [PathBuf], random: &mut Random) {
+    for last in (1..entries.len()).rev() {
+        entries.swap(last, random.below(last + 1));
+    }
 }
 
 /// Entries of a directory, from [`read_dir`].
@@ -113,9 +121,7 @@ pub async fn read_dir(path: impl AsRef<Path>) -> io::Result<ReadDir> {
         let mut entries: Vec<PathBuf> = names.map(|name| given.join(name)).collect();
         entries.sort();
         entries.dedup();
-        for last in (1..entries.len()).rev() {
-            entries.swap(last, system.random.below(last + 1));
-        }
+        shuffle(&mut entries, &mut system.random);
         Ok(ReadDir(entries.into_iter()))
     })
 }

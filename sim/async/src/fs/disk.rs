@@ -10,17 +10,12 @@ use std::task::{Poll, Waker};
 use std::vec::Drain;
 
 use bytes::Bytes;
-use netsplit::{Damage, DiskError, FlushId, Size};
+use netsplit::{Damage, DiskError, FlushId};
 
-use super::page_cache::PageCache;
-use super::record::{DirtyId, FileId, Record};
+use super::journal::Journal;
+use super::page_cache::{self, PageCache};
+use super::record::{Batch, DirtyId, FileId, Record};
 use crate::splitmix::Random;
-
-/// Steps that changed or synced files, numbered from 1.
-pub(crate) type Batch = u64;
-
-/// Size of the records from which on they are replaced by the present files, if those are less than half as large.
-const MIN_COMPACTED: usize = 1 << 20;
 
 #[derive(Default)]
 pub(crate) struct FileContent {
@@ -34,8 +29,8 @@ pub(crate) struct FileContent {
 /// Changes of one step, as the disk gets them.
 pub(crate) struct WriteBatch<'a> {
     pub(crate) records: Drain<'a, Record>,
-    /// Whether the records replace all earlier ones.
-    pub(crate) replaces_all: bool,
+    /// Records that replace all earlier ones first.
+    pub(crate) replacement: Option<Vec<Record>>,
     /// Whether a flush follows.
     pub(crate) flushes: bool,
 }
@@ -51,6 +46,8 @@ enum Undo {
     Content(FileId, usize, usize, Vec<u8>),
     /// The page cache had no id above this one.
     Cached(DirtyId),
+    /// The file was unreadable, with this content.
+    Damaged(FileId, Vec<u8>),
     Nothing,
 }
 
@@ -82,9 +79,7 @@ pub(crate) struct Disk {
     waiting: Vec<Waker>,
     /// Whether to look for files that can be forgotten, once their removal is confirmed.
     has_removed_files: bool,
-    /// Size of all records, and the size at which they are compacted.
-    logged: usize,
-    compacts_at: usize,
+    journal: Journal,
 }
 
 fn io_error(error: DiskError) -> io::Error {
@@ -110,16 +105,26 @@ pub(crate) fn normalized(path: &Path) -> PathBuf {
 impl Disk {
     /// Reads the disk at the start of the process. A torn record was never complete, and is left out.
     pub(crate) fn recover(records: &[Result<Record, Damage>], random: Random) -> Disk {
-        let (page_cache, on_disk) = PageCache::recover(records, random);
-        let mut disk = Disk {
+        let log = records.iter().flatten().map(Record::original);
+        let mut disk = Disk::replay(&page_cache::split(log.clone()).0);
+        if records.contains(&Err(Damage::Rotten)) {
+            let files = disk.files.values_mut();
+            files.for_each(|file| file.is_damaged = true);
+        }
+        let of_journal = Random::new(random.clone().bits());
+        Disk {
             batch: 1,
-            page_cache,
-            logged: records.iter().flatten().map(Size::size).sum(),
-            ..Disk::default()
-        };
-        for record in on_disk {
+            page_cache: PageCache::recover(log, random),
+            journal: Journal::recover(records, disk.snapshot(), of_journal),
+            ..disk
+        }
+    }
+
+    fn replay(records: &[&Record]) -> Disk {
+        let mut disk = Disk::default();
+        for record in records {
             disk.apply(record);
-            // The record that creates a parent may be lost, if a flush has failed.
+            // The record that creates a parent may be corrupt.
             if let Record::Create { path, .. }
             | Record::CreateDirectory { path }
             | Record::Rename { to: path, .. } = record
@@ -128,17 +133,18 @@ impl Disk {
                 disk.directories.extend(parents.map(Path::to_path_buf));
             }
         }
-        disk.compacts_at = MIN_COMPACTED.max(2 * disk.live_size());
-        if records.contains(&Err(Damage::Rotten)) {
-            let files = disk.files.values_mut();
-            files.for_each(|file| file.is_damaged = true);
-        }
         disk
     }
 
-    fn live_size(&self) -> usize {
-        let files = self.names.values().filter_map(|file| self.files.get(file));
-        files.map(|file| file.data.len()).sum()
+    /// Fewer records with the same meaning.
+    fn compact(log: &[Record]) -> Vec<Record> {
+        let (on_disk, mut cached) = page_cache::split(log.iter());
+        let disk = Disk::replay(&on_disk);
+        let named: BTreeSet<FileId> = disk.names.values().copied().collect();
+        cached.retain(|it| it.changed_file().is_some_and(|file| named.contains(&file)));
+        let mut records = disk.snapshot();
+        records.extend(cached.into_iter().cloned());
+        records
     }
 
     pub(crate) fn new_file(&self) -> FileId {
@@ -201,7 +207,7 @@ impl Disk {
                 Undo::Names(vec![(path.clone(), replaced)])
             }
             Record::Write { file, at, data } => {
-                // The record that creates the file may be lost, if a flush has failed.
+                // The record that creates the file may be corrupt, or compacted after its removal.
                 let Some(content) = self.files.get_mut(file) else {
                     return Undo::Nothing;
                 };
@@ -218,6 +224,9 @@ impl Disk {
                 let Some(content) = self.files.get_mut(file) else {
                     return Undo::Nothing;
                 };
+                if *length == 0 && std::mem::take(&mut content.is_damaged) {
+                    return Undo::Damaged(*file, std::mem::take(&mut content.data));
+                }
                 let (old, new) = (content.data.len(), *length as usize);
                 let cut = content.data[new.min(old)..].to_vec();
                 content.data.resize(new, 0);
@@ -240,7 +249,11 @@ impl Disk {
                 let removed = self.names.remove(path);
                 Undo::Names(vec![(path.clone(), removed)])
             }
-            Record::Cached { change, .. } => self.apply(change),
+            Record::Damaged { file } => {
+                self.files.entry(*file).or_default().is_damaged = true;
+                Undo::Nothing
+            }
+            Record::Cached { change, .. } | Record::Kept(change) => self.apply(change),
             Record::WriteBack { .. } | Record::Reserve => Undo::Nothing,
         }
     }
@@ -284,6 +297,10 @@ impl Disk {
             Undo::Directory(path, false) => drop(self.directories.remove(&path)),
             Undo::Tree(names, directories) => (self.names, self.directories) = (names, directories),
             Undo::Cached(last) => self.page_cache.forget_after(last),
+            Undo::Damaged(file, data) => {
+                let content = self.files.entry(file).or_default();
+                (content.data, content.is_damaged) = (data, true);
+            }
             Undo::Nothing => {}
         }
     }
@@ -304,6 +321,7 @@ impl Disk {
         if let Some(record) = self.page_cache.write_back(file) {
             self.change(record);
         }
+        self.journal.on_sync(self.batch, file);
         self.wants_flush = true;
         self.batch
     }
@@ -365,29 +383,24 @@ impl Disk {
     }
 
     fn take_changes(&mut self) -> WriteBatch<'_> {
-        self.batch += 1;
-        self.logged += self.records.iter().map(Size::size).sum::<usize>();
         let needs_space = self.batch_that_needs_space().is_some();
         if needs_space && !self.records[0].needs_space() {
             self.records.insert(0, Record::Reserve);
         }
-        // A compaction needs space too, so it prefers a step that a full disk rejects anyway.
-        let replaces_all = self.logged > self.compacts_at * if needs_space { 1 } else { 2 };
-        if replaces_all {
-            self.records = self.snapshot();
-            self.logged = self.records.iter().map(Size::size).sum();
-            self.compacts_at = MIN_COMPACTED.max(2 * self.logged);
-        }
+        let replacement = self
+            .journal
+            .append(self.batch, &self.records, Disk::compact);
+        self.has_removed_files |= replacement.is_some();
+        self.batch += 1;
         WriteBatch {
             records: self.records.drain(..),
-            replaces_all,
+            replacement,
             flushes: std::mem::take(&mut self.wants_flush),
         }
     }
 
     /// Records of the present files and directories only.
-    fn snapshot(&mut self) -> Vec<Record> {
-        self.has_removed_files = true;
+    fn snapshot(&self) -> Vec<Record> {
         let names = self.names.iter().map(|(path, file)| Record::Create {
             path: path.clone(),
             file: *file,
@@ -402,7 +415,13 @@ impl Disk {
         });
         let directories = self.directories.iter().cloned();
         let directories = directories.map(|path| Record::CreateDirectory { path });
-        directories.chain(names).chain(contents).collect()
+        let damaged = self.names.values().filter(|it| self.content(**it).is_err());
+        let damaged = damaged.map(|&file| Record::Damaged { file });
+        directories
+            .chain(names)
+            .chain(contents)
+            .chain(damaged)
+            .collect()
     }
 
     /// Forgets files that have neither a name nor a handle.
@@ -443,6 +462,7 @@ impl Disk {
         {
             self.flushes.pop_front();
             self.synced = batch;
+            self.journal.on_flushed(batch);
         }
         self.waiting.drain(..).for_each(Waker::wake);
     }
@@ -450,6 +470,7 @@ impl Disk {
     pub(crate) fn fail(&mut self, error: DiskError) {
         if let DiskError::Flush(id) = error {
             self.confirm();
+            self.journal.on_failed_flush();
             let is_failed = |(flush, _): &(FlushId, Batch)| *flush <= id;
             let failed = self.flushes.iter().filter(|flush| is_failed(flush));
             self.failed_syncs.extend(failed.map(|(_, batch)| *batch));
@@ -463,6 +484,7 @@ impl Disk {
             self.flushes.retain(|(_, flushed)| *flushed != batch);
             self.failed.push((batch, error));
             self.confirmed = batch;
+            self.journal.on_failed_write(batch);
             self.synced = self.synced.max(batch);
             while let Some(undo) = self.undo.pop() {
                 self.take_back(undo);
@@ -530,7 +552,7 @@ mod tests {
                 disk.write_back();
                 let WriteBatch {
                     records,
-                    replaces_all,
+                    replacement,
                     ..
                 } = disk.take_batch().unwrap();
                 let records: Vec<_> = records.map(Ok).collect();
@@ -540,8 +562,10 @@ mod tests {
                     continue;
                 }
                 disk.confirm();
-                if replaces_all {
-                    durable.clear();
+                disk.flushing(FlushId(disk.batch));
+                disk.flushed(FlushId(disk.batch));
+                if let Some(replacement) = replacement {
+                    durable = replacement.into_iter().map(Ok).collect();
                     rewrites += 1;
                 }
                 durable.extend(records);
@@ -563,6 +587,30 @@ mod tests {
             Random::default(),
         );
         assert_eq!(disk.directories, [PathBuf::from("a")].into());
+    }
+
+    #[test]
+    fn corrupt_record_damages_only_files_of_its_time_until_they_are_emptied() {
+        let create = |file: FileId| Record::Create {
+            path: file.to_string().into(),
+            file,
+        };
+        let empty = |file| Record::SetLength { file, length: 0 };
+        let log = [Ok(create(1)), Ok(create(2)), Err(Damage::Rotten)];
+        let mut disk = Disk::recover(&log, Random::default());
+        disk.change(empty(1));
+        disk.take_batch();
+        disk.fail(DiskError::Write);
+        assert!(disk.content(1).is_err());
+        disk.change(empty(2));
+        disk.change(create(3));
+        let batch = disk.take_batch().unwrap();
+        let log = batch.replacement.unwrap().into_iter().chain(batch.records);
+        let disk = Disk::recover(&log.map(Ok).collect::<Vec<_>>(), Random::default());
+        assert_eq!(
+            [1, 2, 3].map(|file| disk.content(file).is_ok()),
+            [false, true, true]
+        );
     }
 
     #[test]

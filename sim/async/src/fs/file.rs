@@ -10,9 +10,8 @@ use std::task::{Context, Poll, ready};
 
 use tokio::io::{AsyncRead, AsyncSeek, AsyncWrite, ReadBuf};
 
-use super::changes::written;
-use super::disk::Batch;
-use super::record::{FileId, Record};
+use super::changes::{earlier_writes_ended, written};
+use super::record::{Batch, FileId, Record};
 use super::stat::{FileType, Metadata, check_new_name, is_directory, no_file, resolved};
 use crate::context::{system, try_system};
 use crate::vectored::vectored_writes;
@@ -251,9 +250,10 @@ impl File {
     /// Makes durable all successful writes to this file. Call `flush` first: as in tokio, a sync succeeds after a failed write.
     ///
     /// # Errors
-    /// If the sync fails. What was written before a failed sync can be lost, even if a later one succeeds.
+    /// If the sync fails. What was written to this file before a failed sync can be lost, even if a later one succeeds.
     pub async fn sync_data(&self) -> io::Result<()> {
         self.write_ended().await;
+        earlier_writes_ended().await;
         let batch: Batch = system(|system| system.disk.sync(self.file));
         poll_fn(|cx| system(|system| system.disk.poll_synced(batch, cx.waker()))).await
     }

@@ -11,7 +11,8 @@
 //! write or `flush` of that handle. A sync does not report it. So a durable write is `write_all`, `flush`, `sync_data`.
 //! Under `disk_full` writes of data fail, and other changes of the same step with them. Otherwise files can still be created, cut, synced,
 //! renamed and removed. Under `fail_writes` every change fails.
-//! If a fault makes a record on disk unreadable, all files of that time fail to be read.
+//! A failed sync can lose the unsynced data of its own file. After `corrupt_disk` each file of that time fails to be read until it is
+//! emptied, and one change of a name can be lost, so a file can be missing.
 //!
 //! # Limits
 //!
@@ -34,6 +35,7 @@ mod changes;
 mod directory;
 pub(crate) mod disk;
 mod file;
+mod journal;
 mod page_cache;
 pub(crate) mod record;
 mod stat;

@@ -5,8 +5,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use netsplit::Damage;
-
 use super::record::{DirtyId, FileId, Record};
 use crate::splitmix::Random;
 
@@ -21,37 +19,38 @@ pub(crate) struct PageCache {
     random: Random,
 }
 
+/// Splits a log into the changes that have reached the disk and those that are only in the page cache, each in order.
+pub(super) fn split<'a>(
+    log: impl Iterator<Item = &'a Record> + Clone,
+) -> (Vec<&'a Record>, Vec<&'a Record>) {
+    let written_back = log.clone().filter_map(|record| match record {
+        Record::WriteBack { dirty, .. } => Some(*dirty),
+        _ => None,
+    });
+    let written_back: BTreeSet<DirtyId> = written_back.collect();
+    log.partition(|record| match record {
+        Record::Cached { dirty, .. } => written_back.contains(dirty),
+        _ => true,
+    })
+}
+
 impl PageCache {
-    /// An empty cache at the start of a process, and the changes that have reached the disk, in order.
-    pub(crate) fn recover(
-        records: &[Result<Record, Damage>],
-        random: Random,
-    ) -> (PageCache, impl Iterator<Item = &Record>) {
-        let (mut written_back, mut last) = (BTreeSet::new(), 0);
-        for record in records.iter().flatten() {
-            if let Record::Cached { dirty, .. } | Record::WriteBack { dirty, .. } = record {
-                last = last.max(*dirty);
-            }
-            if let Record::WriteBack { dirty, .. } = record {
-                written_back.insert(*dirty);
-            }
-        }
-        let is_on_disk = move |record: &&Record| match record {
-            Record::Cached { dirty, .. } => written_back.contains(dirty),
-            _ => true,
-        };
-        let dirty = BTreeMap::new();
-        let cache = PageCache {
-            dirty,
-            last,
+    /// An empty cache at the start of a process, which uses no id of this log again.
+    pub(crate) fn recover<'a>(log: impl Iterator<Item = &'a Record>, random: Random) -> PageCache {
+        let ids = log.filter_map(|record| match record {
+            Record::Cached { dirty, .. } | Record::WriteBack { dirty, .. } => Some(*dirty),
+            _ => None,
+        });
+        PageCache {
+            dirty: BTreeMap::new(),
+            last: ids.max().unwrap_or(0),
             random,
-        };
-        (cache, records.iter().flatten().filter(is_on_disk))
+        }
     }
 
     /// The record of a change: marked, if the change stays in the cache.
     pub(crate) fn record_of(&mut self, change: Record) -> Record {
-        let (Record::Write { file, .. } | Record::SetLength { file, .. }) = change else {
+        let Some(file) = change.changed_file() else {
             return change;
         };
         let is_write = matches!(change, Record::Write { .. });

@@ -8,6 +8,9 @@ use netsplit::Size;
 
 use crate::message::Preview;
 
+/// Steps that changed or synced files, numbered from 1.
+pub(crate) type Batch = u64;
+
 /// Number of a file, which it keeps when it is renamed.
 pub type FileId = u64;
 
@@ -73,9 +76,33 @@ pub enum Record {
     },
     /// Space is reserved for the following records of a step, so that a full disk rejects all of them or none.
     Reserve,
+    /// A file cannot be read until it is emptied, since a corrupt record may have belonged to it.
+    Damaged {
+        /// File.
+        file: FileId,
+    },
+    /// A record that stays when the log is replaced. It takes no new space.
+    Kept(Box<Record>),
 }
 
 impl Record {
+    /// The record itself, or the one that it keeps.
+    pub(crate) fn original(&self) -> &Record {
+        match self {
+            Record::Kept(record) => record,
+            record => record,
+        }
+    }
+
+    /// The file whose content it changes.
+    pub(crate) fn changed_file(&self) -> Option<FileId> {
+        match self {
+            Record::Write { file, .. } | Record::SetLength { file, .. } => Some(*file),
+            Record::Cached { change, .. } => change.changed_file(),
+            _ => None,
+        }
+    }
+
     /// Whether a full disk rejects it. Names and lengths of files need no data blocks.
     pub(crate) fn needs_space(&self) -> bool {
         match self {
@@ -92,7 +119,7 @@ impl Size for Record {
         match self {
             Record::Write { data, .. } => 16 + data.len(),
             Record::Cached { change, .. } => change.size(),
-            Record::WriteBack { .. } | Record::Reserve => 0,
+            Record::WriteBack { .. } | Record::Reserve | Record::Kept(_) => 0,
             _ => 16,
         }
     }
@@ -109,9 +136,14 @@ impl fmt::Display for Record {
                 write!(f, "rename {} to {}", from.display(), to.display())
             }
             Record::Remove { path } => write!(f, "remove {}", path.display()),
-            Record::Cached { change, .. } => write!(f, "{change}, to the page cache"),
+            Record::Cached { change, .. } => write!(
+                f,
+                "{change}, to the page cache: lost without a sync of this file"
+            ),
             Record::WriteBack { file, .. } => write!(f, "file {file} from the page cache"),
             Record::Reserve => f.write_str("a reservation of space"),
+            Record::Damaged { file } => write!(f, "file {file} is unreadable"),
+            Record::Kept(record) => record.fmt(f),
         }
     }
 }

@@ -61,3 +61,11 @@ fn fault_hits_the_leader() {
     });
     assert_eq!(RESTARTED.get(), 1);
 }
+
+#[test]
+#[should_panic(expected = "ask for that type")]
+fn invariant_that_asks_for_the_content_of_an_exposed_handle_fails() {
+    simulate!(1, 1, "", async |_: Node| {
+        expose(Rc::new(Rc::new(Cell::new(1_u64))));
+    });
+}

@@ -2,6 +2,7 @@
 
 mod checks;
 mod conformance;
+mod durability;
 mod files;
 mod network;
 mod simulate;

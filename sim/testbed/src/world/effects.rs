@@ -148,7 +148,8 @@ impl<M: Mode> Nodes<'_, M> {
                 self.after_write(env, slot);
             }
             Effect::Rewrite(records) => {
-                machine.begin_write(env.now, &"records in place of all", true)?;
+                let needs_space = records.is_empty() || records.iter().any(M::needs_disk_space);
+                machine.begin_write(env.now, &"records in place of all", needs_space)?;
                 trace!(target: "world", at = %env.now, node = %machine.id, part = "disk", wrote = true, "writes {} records in place of all", records.len());
                 node.disk.rewrite(records);
                 self.after_write(env, slot);
