@@ -171,7 +171,12 @@ impl<S: Service> AsyncProcess<S> {
         }
         let before = out.effects().len();
         self.add_effects(out);
-        out.effects()[before..].hash(&mut self.trace);
+        for effect in &out.effects()[before..] {
+            // A rewrite repeats earlier writes, and is as large as all files.
+            if !matches!(effect, Effect::Rewrite(_)) {
+                effect.hash(&mut self.trace);
+            }
+        }
     }
 
     fn run_tasks(&mut self) {

@@ -46,6 +46,8 @@ enum Undo {
     Content(FileId, usize, usize, Vec<u8>),
     /// The page cache had no id above this one.
     Cached(DirtyId),
+    /// The file had these changes in the page cache.
+    WriteBack(FileId, DirtyId),
     /// The file was unreadable, with this content.
     Damaged(FileId, Vec<u8>),
     Nothing,
@@ -80,6 +82,8 @@ pub(crate) struct Disk {
     /// Whether to look for files that can be forgotten, once their removal is confirmed.
     has_removed_files: bool,
     journal: Journal,
+    /// Whether the end of the process has tried to close a gap in the log. One attempt lets it end under a lasting fault.
+    has_tried_repair: bool,
 }
 
 fn io_error(error: DiskError) -> io::Error {
@@ -138,12 +142,33 @@ impl Disk {
 
     /// Fewer records with the same meaning.
     fn compact(log: &[Record]) -> Vec<Record> {
-        let (on_disk, mut cached) = page_cache::split(log.iter());
-        let disk = Disk::replay(&on_disk);
-        let named: BTreeSet<FileId> = disk.names.values().copied().collect();
-        cached.retain(|it| it.changed_file().is_some_and(|file| named.contains(&file)));
+        let (on_disk, cached) = page_cache::split(log.iter());
+        let mut disk = Disk::replay(&on_disk);
         let mut records = disk.snapshot();
-        records.extend(cached.into_iter().cloned());
+        // Earlier changes of a file in the page cache were lost with a failed sync.
+        let newest: BTreeMap<FileId, DirtyId> =
+            cached.iter().filter_map(|it| it.cached()).collect();
+        for record in cached {
+            if record
+                .cached()
+                .is_some_and(|(file, dirty)| newest[&file] == dirty)
+            {
+                disk.apply(record);
+            }
+        }
+        for &file in disk.names.values() {
+            if let Some(&dirty) = newest.get(&file) {
+                let content = &disk.files[&file];
+                let data = Bytes::copy_from_slice(&content.data);
+                let changes = [
+                    Record::SetLength { file, length: 0 },
+                    Record::Write { file, at: 0, data },
+                ];
+                let damage = content.is_damaged.then_some(Record::Damaged { file });
+                let changes = changes.into_iter().chain(damage).map(Box::new);
+                records.extend(changes.map(|change| Record::Cached { dirty, change }));
+            }
+        }
         records
     }
 
@@ -301,6 +326,7 @@ impl Disk {
                 let content = self.files.entry(file).or_default();
                 (content.data, content.is_damaged) = (data, true);
             }
+            Undo::WriteBack(file, dirty) => self.page_cache.restore(file, dirty),
             Undo::Nothing => {}
         }
     }
@@ -310,6 +336,9 @@ impl Disk {
         for record in self.page_cache.write_back_all() {
             self.change(record);
         }
+        if self.journal.has_gap && !std::mem::replace(&mut self.has_tried_repair, true) {
+            self.last_change = self.batch;
+        }
         let is_dirty = self.last_change > self.synced;
         let flushing = self.flushes.back().map_or(0, |(_, batch)| *batch);
         self.wants_flush |= is_dirty && self.last_change > flushing;
@@ -318,8 +347,9 @@ impl Disk {
 
     /// Writes a file back, and asks for a flush at the end of this step.
     pub(crate) fn sync(&mut self, file: FileId) -> Batch {
-        if let Some(record) = self.page_cache.write_back(file) {
-            self.change(record);
+        if let Some(dirty) = self.page_cache.remove(file) {
+            self.change(Record::WriteBack { file, dirty });
+            self.undo.push(Undo::WriteBack(file, dirty));
         }
         self.journal.on_sync(self.batch, file);
         self.wants_flush = true;
@@ -495,131 +525,4 @@ impl Disk {
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    type Shown = (Vec<(PathBuf, Vec<u8>)>, BTreeSet<PathBuf>);
-
-    fn shown(disk: &Disk) -> Shown {
-        let content = |file| disk.files[file].data.clone();
-        let names = disk.names.iter();
-        let files = names.map(|(path, file)| (path.clone(), content(file)));
-        (files.collect(), disk.directories.clone())
-    }
-
-    /// Makes a random change.
-    fn change(disk: &mut Disk, random: &mut Random) {
-        let path = |random: &mut Random| PathBuf::from(["a", "b", "c"][random.below(3)]);
-        let (from, to) = (path(random), path(random));
-        let file = disk.names.get(&from).copied();
-        let length = random.below(1 << 17);
-        match (file, random.below(9)) {
-            (_, 8) => {
-                let path = from.with_extension("d");
-                disk.change(match disk.directories.contains(&path) {
-                    true => Record::Remove { path },
-                    false => Record::CreateDirectory { path },
-                });
-            }
-            (None, _) => {
-                let file = disk.new_file();
-                disk.change(Record::Create { path: from, file });
-            }
-            (Some(_), 0) => drop(disk.change(Record::Rename { from, to })),
-            (Some(_), 1) => drop(disk.change(Record::Remove { path: from })),
-            (Some(file), 2) => {
-                let length = length as u64;
-                disk.change(Record::SetLength { file, length });
-            }
-            (Some(file), byte) => {
-                let at = random.below(1 << 17) as u64;
-                disk.write(file, at, &vec![byte as u8; length], random);
-            }
-        }
-    }
-
-    #[test]
-    fn records_lead_to_the_files_that_were_shown_and_failed_writes_are_taken_back() {
-        let mut rewrites = 0;
-        for seed in 0..4 {
-            let mut random = Random::new(seed);
-            let mut disk = Disk::recover(&[], Random::new(!seed));
-            let mut durable: Vec<Result<Record, Damage>> = Vec::new();
-            for _ in 0..100 {
-                let before = shown(&disk);
-                (0..=random.below(3)).for_each(|_| change(&mut disk, &mut random));
-                let after = shown(&disk);
-                disk.write_back();
-                let WriteBatch {
-                    records,
-                    replacement,
-                    ..
-                } = disk.take_batch().unwrap();
-                let records: Vec<_> = records.map(Ok).collect();
-                if random.one_in(4) {
-                    disk.fail(DiskError::Full);
-                    assert!(shown(&disk) == before);
-                    continue;
-                }
-                disk.confirm();
-                disk.flushing(FlushId(disk.batch));
-                disk.flushed(FlushId(disk.batch));
-                if let Some(replacement) = replacement {
-                    durable = replacement.into_iter().map(Ok).collect();
-                    rewrites += 1;
-                }
-                durable.extend(records);
-                assert!(shown(&Disk::recover(&durable, Random::default())) == after);
-            }
-        }
-        assert!(rewrites > 4, "{rewrites}");
-    }
-
-    #[test]
-    fn directory_without_a_record_outlives_its_last_file() {
-        let path = PathBuf::from("a/b");
-        let create = Record::Create {
-            path: path.clone(),
-            file: 1,
-        };
-        let disk = Disk::recover(
-            &[Ok(create), Ok(Record::Remove { path })],
-            Random::default(),
-        );
-        assert_eq!(disk.directories, [PathBuf::from("a")].into());
-    }
-
-    #[test]
-    fn corrupt_record_damages_only_files_of_its_time_until_they_are_emptied() {
-        let create = |file: FileId| Record::Create {
-            path: file.to_string().into(),
-            file,
-        };
-        let empty = |file| Record::SetLength { file, length: 0 };
-        let log = [Ok(create(1)), Ok(create(2)), Err(Damage::Rotten)];
-        let mut disk = Disk::recover(&log, Random::default());
-        disk.change(empty(1));
-        disk.take_batch();
-        disk.fail(DiskError::Write);
-        assert!(disk.content(1).is_err());
-        disk.change(empty(2));
-        disk.change(create(3));
-        let batch = disk.take_batch().unwrap();
-        let log = batch.replacement.unwrap().into_iter().chain(batch.records);
-        let disk = Disk::recover(&log.map(Ok).collect::<Vec<_>>(), Random::default());
-        assert_eq!(
-            [1, 2, 3].map(|file| disk.content(file).is_ok()),
-            [false, true, true]
-        );
-    }
-
-    #[test]
-    fn corrupt_record_makes_files_unreadable_and_torn_one_does_not() {
-        let path = PathBuf::from("a");
-        let create = Ok(Record::Create { path, file: 1 });
-        let torn = Disk::recover(&[create.clone(), Err(Damage::Torn)], Random::default());
-        assert_eq!(torn.content(1).unwrap(), b"");
-        let rotten = Disk::recover(&[create, Err(Damage::Rotten)], Random::default());
-        assert!(rotten.content(1).is_err());
-    }
-}
+mod tests;

@@ -24,7 +24,7 @@ pub(super) struct Journal {
     size: usize,
     compacts_at: usize,
     /// Whether the log may lack records of the copy.
-    has_gap: bool,
+    pub(super) has_gap: bool,
     /// Batch that has closed the last gap.
     repair: Batch,
     random: Random,
@@ -58,14 +58,16 @@ impl Journal {
         records: &[Record],
         compact: fn(&[Record]) -> Vec<Record>,
     ) -> Option<Vec<Record>> {
-        let is_due = self.has_gap || (self.size > self.compacts_at && !records.is_empty());
-        let replacement = is_due.then(|| {
-            if std::mem::take(&mut self.has_gap) {
-                self.repair = batch;
-            }
+        let compacts = self.size > self.compacts_at && !records.is_empty();
+        if compacts {
             self.flushed = compact(&self.flushed);
             self.size = size_of_all(self.flushed.iter());
             self.compacts_at = MIN_COMPACTED.max(2 * self.size);
+        }
+        if std::mem::take(&mut self.has_gap) {
+            self.repair = batch;
+        }
+        let replacement = (compacts || self.repair == batch).then(|| {
             // A full disk rejects an empty replacement.
             let all = self.flushed.iter().chain([&Record::Reserve]);
             let all = all.chain(self.unflushed.iter().map(|(_, record)| record));

@@ -50,7 +50,7 @@ impl PageCache {
 
     /// The record of a change: marked, if the change stays in the cache.
     pub(crate) fn record_of(&mut self, change: Record) -> Record {
-        let Some(file) = change.changed_file() else {
+        let (Record::Write { file, .. } | Record::SetLength { file, .. }) = change else {
             return change;
         };
         let is_write = matches!(change, Record::Write { .. });
@@ -67,10 +67,14 @@ impl PageCache {
         }
     }
 
-    /// The record that writes a file back, if it has changes in the cache.
-    pub(crate) fn write_back(&mut self, file: FileId) -> Option<Record> {
-        let dirty = self.dirty.remove(&file)?;
-        Some(Record::WriteBack { file, dirty })
+    /// Removes the changes of a file from the cache, and returns their number if it has any.
+    pub(crate) fn remove(&mut self, file: FileId) -> Option<DirtyId> {
+        self.dirty.remove(&file)
+    }
+
+    /// Takes changes back that the disk has rejected.
+    pub(crate) fn restore(&mut self, file: FileId, dirty: DirtyId) {
+        self.dirty.insert(file, dirty);
     }
 
     /// The records that write all files back.

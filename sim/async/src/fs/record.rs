@@ -94,11 +94,15 @@ impl Record {
         }
     }
 
-    /// The file whose content it changes.
-    pub(crate) fn changed_file(&self) -> Option<FileId> {
-        match self {
-            Record::Write { file, .. } | Record::SetLength { file, .. } => Some(*file),
-            Record::Cached { change, .. } => change.changed_file(),
+    /// File and number of a change that stays in the page cache.
+    pub(crate) fn cached(&self) -> Option<(FileId, DirtyId)> {
+        let Record::Cached { dirty, change } = self else {
+            return None;
+        };
+        match **change {
+            Record::Write { file, .. }
+            | Record::SetLength { file, .. }
+            | Record::Damaged { file } => Some((file, *dirty)),
             _ => None,
         }
     }

@@ -20,8 +20,10 @@ async fn sync(path: &str) -> std::io::Result<()> {
 /// Writes so much that the log is compacted.
 async fn compact() {
     for _ in 0..3 {
-        fs::write("large", vec![1; 1 << 20]).await.unwrap();
-        sync("large").await.unwrap();
+        fs::write("large", vec![1; 1 << 20])
+            .await
+            .expect("the disk works");
+        sync("large").await.expect("the disk works");
     }
 }
 
@@ -114,4 +116,39 @@ fn crash_after_removal_of_a_directory_can_leave_any_of_its_files() {
         fs::remove_dir_all("d").await.unwrap();
     });
     assert!(ALONE.iter().all(|count| count.get() > 0));
+}
+
+#[test]
+fn exit_after_a_failed_sync_writes_other_files_back() {
+    let faults = "fault = [{ at = '0s', for = '1s', failed_fsync = 'n1' }]";
+    let ended = simulate!(1, 16, faults, async |node: Node| {
+        if node.restarts > 0 {
+            assert_eq!(fs::read("a").await.unwrap(), b"text");
+            return false;
+        }
+        sleep(Duration::from_millis(100)).await;
+        fs::write("a", "text").await.unwrap();
+        assert!(sync(".").await.is_err());
+        sleep(Duration::from_secs(1)).await;
+        true
+    });
+    assert_eq!(ended, 32);
+}
+
+#[test]
+fn sync_that_a_full_disk_rejects_can_be_repeated() {
+    let faults = "fault = [{ at = '1s', for = '1s', disk_full = 'n1' }, { at = '3s', for = '10ms', crash = 'n1' }]";
+    let ended = simulate!(1, 16, faults, async |node: Node| {
+        if node.restarts > 0 {
+            return assert_eq!(fs::read("a").await.unwrap(), b"text");
+        }
+        fs::write("a", "text").await.unwrap();
+        let file = File::open("a").await.unwrap();
+        let mut other = File::create("b").await.unwrap();
+        sleep(Duration::from_millis(1200)).await;
+        let (synced, _) = tokio::join!(file.sync_all(), other.write_all(b"x"));
+        assert_eq!(synced.unwrap_err().kind(), ErrorKind::StorageFull);
+        file.sync_all().await.unwrap();
+    });
+    assert_eq!(ended, 32);
 }
