@@ -13,7 +13,8 @@ use super::stdout::print;
 
 #[derive(Args)]
 pub(super) struct CheckArgs {
-    /// Model of the recorded object.
+    /// Model of the recorded object. Independent keys are in `:key`, or each value is `[key value]`. `kv` compares values as
+    /// strings: `1` is `"1"`, and nil is `""`. They differ for a key without appends that has held both, if a read returns `1` or nil.
     #[arg(long)]
     model: Model,
     /// Largest number of states that the search for a linearization visits, for each key.

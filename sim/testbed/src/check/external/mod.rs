@@ -73,6 +73,7 @@ mod initial;
 pub mod json_lines;
 mod minimize;
 mod model;
+mod notation;
 mod order;
 mod pairing;
 mod porcupine;
@@ -181,6 +182,7 @@ fn check_operations(
     reader::find_keys(source, &mut recorded.operations)?;
     if let (Model::Kv, Some(first)) = (model, recorded.operations.first())
         && first.key.is_none()
+        && model.has(first.f)
         && !recorded.is_one_object
     {
         let message = format!("this `{}` has no `key`", first.f);
@@ -213,6 +215,9 @@ fn check_operations(
         true => result,
         false => CheckResult::Unknown("no operation completed, so nothing was checked".into()),
     };
+    if matches!(result, CheckResult::Violated(_)) && only_reads_lack_keys(&recorded.operations) {
+        notes.push("pairs count as values of one register; for independent keys, invoke reads with [key nil]".into());
+    }
     Ok(CheckReport {
         result,
         summary: summary(source, model, &recorded, keys.len(), &mut notes),
@@ -249,6 +254,13 @@ fn other_value_note(recorded: &RecordedHistory<'_>, write: &Operation<'_>) -> Op
     Some(format!(
         "the response in {unit} {place} names {output} for a write of {input}: the value of the invocation counts"
     ))
+}
+
+/// Whether a history of a register has no keys, and all its writes have the form `[key value]`.
+fn only_reads_lack_keys(operations: &[Operation<'_>]) -> bool {
+    let is_write = |it: &&Operation<'_>| matches!(it.f, "write" | "put");
+    let mut writes = operations.iter().filter(is_write).peekable();
+    writes.peek().is_some() && writes.all(|it| it.key.is_none() && it.input.pair().is_some())
 }
 
 /// Whether there are reads, and neither a read nor a compare-and-set has observed a value.

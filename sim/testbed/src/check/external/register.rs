@@ -12,8 +12,9 @@ use super::appends::{self, Interpretation};
 use super::edn::{Form, FormKind};
 use super::history::{Operation, Outcome};
 use super::model::{Model, unknown_operation};
+use super::notation::Notation;
 use super::order;
-use super::register_op::{Effect, RegisterOp, Values, notations, text};
+use super::register_op::{Effect, RegisterOp, Values};
 use crate::check::linearizable::{self, Calls};
 use crate::check::{Call, CheckResult};
 
@@ -44,9 +45,14 @@ impl Register {
         let (mut values, mut written) = (Values::default(), SortedSet::new());
         let mut ops = Vec::with_capacity(positions.len());
         let mut pieces = Vec::new();
+        let of_key = positions.iter().map(|at| &operations[*at]);
+        let notation = Notation::of(model, of_key);
         for &position in positions {
             let operation = &operations[position];
-            let effect = effect(source, model, operation, &mut values)?;
+            if !model.has(operation.f) {
+                return Err(unknown_operation(source, model, operation));
+            }
+            let effect = effect(source, &notation, operation, &mut values)?;
             if let Some(Effect::Write(new) | Effect::CompareAndSet(_, new)) = effect {
                 written.insert(new);
             }
@@ -63,11 +69,11 @@ impl Register {
         }
         let start = match initial {
             Some(given) => {
-                let [plain, quoted] = notations(model, given)?;
+                let [plain, quoted] = notation.of_initial(given)?;
                 let is_quoted = values.known(&plain).is_none() && values.known(&quoted).is_some();
                 values.number(if is_quoted { &quoted } else { &plain })
             }
-            None => values.number(&text(model, &Form::nil(0..0))),
+            None => values.number(&notation.text(&Form::nil(0..0))),
         };
         if !pieces.is_empty() {
             let is_given =
@@ -119,6 +125,21 @@ impl Register {
                 format!("the search for an order of the operations ended after {budget} states")
             }))
         })
+    }
+
+    /// The value that an operation observed, if only failed operations tried to write it.
+    pub(super) fn observed_failed_write(&self, op: &RegisterOp) -> Option<&str> {
+        let (Effect::Read(seen) | Effect::CompareAndSet(seen, _)) = op.effect else {
+            return None;
+        };
+        let may_write = |other: &RegisterOp| match other.effect {
+            Effect::Write(new) | Effect::CompareAndSet(_, new) => new == seen,
+            Effect::Append(_) => true,
+            Effect::Read(_) => false,
+        };
+        let is_observed = op.returned != u64::MAX && seen != self.start;
+        (is_observed && self.written.contains(&seen) && !self.ops.iter().any(may_write))
+            .then(|| self.values.text(seen))
     }
 
     /// Returns true if the operations certainly have no order, for any initial value.
@@ -224,15 +245,12 @@ fn call(
 /// The effect of an operation on its register, if it was done; none if it has none.
 fn effect(
     source: &Source,
-    model: Model,
+    notation: &Notation,
     operation: &Operation<'_>,
     values: &mut Values,
 ) -> Result<Option<Effect>, ScenarioError> {
-    if !model.has(operation.f) {
-        return Err(unknown_operation(source, model, operation));
-    }
     let nothing = Form::nil(0..0);
-    let mut number = |form: &Form<'_>| values.number(&text(model, form));
+    let mut number = |form: &Form<'_>| values.number(&notation.text(form));
     Ok(Some(match operation.f {
         "read" | "get" => match operation.output() {
             Some(seen) => Effect::Read(number(seen)),
@@ -249,7 +267,7 @@ fn effect(
             }
         },
         "delete" => Effect::Write(number(&nothing)),
-        "append" => match text(model, &operation.input) {
+        "append" => match notation.text(&operation.input) {
             piece if piece.is_empty() => return Ok(None),
             piece => Effect::Append(values.number(&piece)),
         },

@@ -1,14 +1,9 @@
 //! Operations on a register, and the interned values that they refer to.
 
-use std::borrow::Cow;
 use std::hash::{Hash, Hasher};
 
 use hashbrown::HashTable;
-use netsplit_format::source::{ScenarioError, Source};
 use rustc_hash::FxHasher;
-
-use super::edn::{Form, FormKind, Reader, with_canonical_escapes};
-use super::model::Model;
 
 /// Effect of an operation on its register, with the numbers of values.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -98,30 +93,4 @@ fn hash_of(text: &str) -> u32 {
     let mut hasher = const { FxHasher::default() };
     text.hash(&mut hasher);
     hasher.finish() as u32
-}
-
-/// The text by which a value is compared. In a key-value store `nil` and the empty string both mean absent, since a
-/// store with appends starts with either. Strings lose their quotes, so that they can be concatenated.
-pub(super) fn text<'a>(model: Model, form: &Form<'a>) -> Cow<'a, str> {
-    match (model, &form.kind) {
-        (Model::Kv, FormKind::Nil) => "".into(),
-        (Model::Kv, FormKind::Text(text)) => with_canonical_escapes(text),
-        (_, FormKind::Nil) => "nil".into(),
-        (_, FormKind::Plain(text)) => (*text).into(),
-        _ => form.to_string().into(),
-    }
-}
-
-/// The texts that a given value may have in the file. A shell drops the quotes of a string.
-pub(super) fn notations(model: Model, given: &str) -> Result<[String; 2], ScenarioError> {
-    let source = Source::new("--initial", given);
-    let forms = Reader::of(&source, 0..given.len()).all()?;
-    let quoted = match model {
-        Model::Kv => given.to_owned(),
-        _ => format!("\"{given}\""),
-    };
-    Ok(match &forms[..] {
-        [form] => [text(model, form).into_owned(), quoted],
-        _ => [quoted.clone(), quoted],
-    })
 }

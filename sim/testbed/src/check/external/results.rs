@@ -76,12 +76,25 @@ pub(super) fn registers(
         hint.unwrap_or_default(),
         recorded.diagram(&positions)
     );
+    evidence.extend(failed_write(&registers[*first], counterexample));
     if violated.len() > 1 {
         let (violated, all) = (violated.len(), keys.len());
         evidence +=
             &format!("\n{violated} of {all} keys are not linearizable; this is the first.\n");
     }
     Ok(CheckResult::violated(evidence))
+}
+
+/// The hint that a counterexample has observed the value of a failed write.
+fn failed_write(register: &Register, counterexample: &Counterexample) -> Option<String> {
+    let last = counterexample
+        .ops
+        .iter()
+        .find(|op| op.returned == counterexample.end)?;
+    let value = render::short(register.observed_failed_write(last)?);
+    Some(format!(
+        "\nEach write of {value} is recorded as failed. An operation that may have taken effect needs `:info`.\n"
+    ))
 }
 
 /// The hint that registers held a value before the history, if that would explain the first violation.

@@ -46,6 +46,8 @@ fn phantom_read_is_reported_alone() {
     no order of the operations explains this response, given that the key was absent at first.
 
       process 1  read -> 3  lines 1-4  |----|
+
+    Each write of 3 is recorded as failed. An operation that may have taken effect needs `:info`.
     ");
     assert_holds(Model::Register, &events(&failed.replace("fail", "info")));
 }
@@ -301,4 +303,60 @@ fn late_violation_is_found_at_its_line() {
     let stale = events("1 invoke read\n1 ok read 3");
     let evidence = assert_violated(Model::Register, &format!("{valid}{stale}{valid}"));
     assert!(evidence.contains("line 68002 "), "{evidence}");
+}
+
+/// Events of one process whose operations, such as `put 1`, all succeed on one key.
+fn sequence_on_a_key(operations: &str) -> String {
+    let pair = |operation: &str| {
+        let (f, value) = operation.split_once(' ').expect("it has a value");
+        let input = if f == "get" { "nil" } else { value };
+        events(&format!("0 invoke {f} [k {input}]\n0 ok {f} [k {value}]"))
+    };
+    operations.split("; ").map(pair).collect()
+}
+
+#[test]
+fn kv_keeps_strings_apart_from_other_values_if_the_store_does() {
+    for violated in [
+        r#"put ""; get nil"#,
+        r#"get nil; cas [nil ""]; cas [nil ""]"#,
+        r#"put 1; put "1"; get 1"#,
+    ] {
+        assert_violated(Model::Kv, &sequence_on_a_key(violated));
+    }
+    for valid in [
+        r#"get nil; put ""; get ""; delete nil; get nil"#,
+        r#"get ""; put ""; delete nil; get """#,
+        r#"put "1"; put 1; get "1""#,
+        r#"put "1"; get 1"#,
+        r#"get nil; put ""; get ""; put 5; get "5""#,
+        r#"get ""; cas [nil "a"]; put """#,
+        r#"put "1"; put 1; cas [1 2]; get "2""#,
+        r#"get nil; put ""; append "a"; append "b"; get "ab""#,
+    ] {
+        assert_holds(Model::Kv, &sequence_on_a_key(valid));
+    }
+}
+
+#[test]
+fn read_of_a_failed_write_is_named_unless_another_write_has_its_value() {
+    let failed = "0 invoke write 1\n0 fail write 1\n0 invoke read\n0 ok read 1\n";
+    for (more, is_named) in [("", true), ("0 invoke write 1\n0 ok write 1", false)] {
+        let evidence = assert_violated(Model::Register, &events(&format!("{failed}{more}")));
+        assert_eq!(
+            evidence.contains("Each write of 1 is recorded as failed"),
+            is_named
+        );
+    }
+}
+
+#[test]
+fn violation_with_keys_only_in_writes_has_a_note() {
+    for (value, notes) in [("[1 1]", 1), ("1", 0)] {
+        let text = events(&format!(
+            "0 invoke write {value}\n0 ok write {value}\n0 invoke read\n0 ok read [2 nil]"
+        ));
+        let report = super::check(&super::Source::new("history", &text), Model::Register, 100);
+        assert_eq!(report.expect("it is a history").notes.len(), notes);
+    }
 }
