@@ -286,3 +286,25 @@ fn quitting_replica_stops_when_its_last_transfer_ends() {
     let dissolved = netsplit::Input::Delivered(a(1), Message::ClusterDissolved(cluster));
     assert!(stops(&mut replica, dissolved));
 }
+
+#[test]
+fn replica_asks_each_admin_in_turn_about_an_unknown_cluster() {
+    let mut replica = boot(config(3, 3), n(1));
+    for admin in [3, 1, 2] {
+        let message = raft::Message::TimeoutNow { term: Term(1) };
+        let output = replica.deliver(n(2), Message::Raft(ClusterId(9), message));
+        let sent: Vec<_> = output.messages().collect();
+        assert_eq!(sent, [(a(admin), &Message::FindCluster(ClusterId(9)))]);
+    }
+}
+
+#[test]
+fn load_limit_is_at_least_the_average() {
+    for (max_load_percent, is_valid) in [(99, false), (100, true)] {
+        let options = Options {
+            max_load_percent,
+            ..Options::default()
+        };
+        assert_eq!(options.validate().is_ok(), is_valid);
+    }
+}

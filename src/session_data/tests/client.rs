@@ -70,3 +70,24 @@ fn client_repeats_no_registration_that_session_server_holds() {
         []
     );
 }
+
+#[test]
+fn ping_has_a_digest_only_while_all_registrations_are_acknowledged() {
+    let has_digest = |client: &mut TestNode<Client>| {
+        let output = client.fire(Timer::Ping(S2));
+        let mut effects = output.effects().iter();
+        effects.any(|it| {
+            matches!(
+                it,
+                Effect::Push {
+                    message: Message::Ping(Some(_)),
+                    ..
+                }
+            )
+        })
+    };
+    let mut client = registered();
+    assert!(has_digest(&mut client));
+    client.step(Input::Requested(OpId(2), Request::Publish(OTHER, value(2))));
+    assert!(!has_digest(&mut client));
+}

@@ -425,3 +425,14 @@ fn stopping_session_server_leaves_the_list() {
         assert_eq!(to(&output, M1).iter().any(leaves), graceful);
     }
 }
+
+#[test]
+fn new_list_ends_the_connections_to_unlisted_data_servers() {
+    let mut connections = crate::connection::DataConnections::default();
+    let (options, mut out) = (Options::default().client, netsplit::Outbox::new());
+    for list in [&[D1, D2][..], &[D2]] {
+        let list = list.iter().map(|id| (*id, Incarnation(0))).collect();
+        connections.on_list(&list, &options, &mut out);
+    }
+    assert!(connections.get_mut(D1).is_none() && connections.get_mut(D2).is_some());
+}

@@ -200,3 +200,18 @@ fn timer_without_pending_request_has_no_effect() {
     client.fire(Timer::Retry).assert_effects("");
     client.fire(Timer::GiveUp).assert_effects("");
 }
+
+#[test]
+fn client_with_follower_reads_reads_from_each_server_in_turn() {
+    let options = Options {
+        follower_reads: true,
+        ..Options::default()
+    };
+    let (mut client, _) = TestNode::<Client>::boot(c(1), 3, options, &[]);
+    for (op, server) in (1..).zip([3, 1, 2]) {
+        let get = Request::Get(netsplit::kv::Key(7));
+        let output = client.step(Input::Requested(OpId(op), get.into()));
+        assert_eq!(output.messages().next().unwrap().0, n(server));
+        client.deliver(n(server), response(0, op.into()));
+    }
+}

@@ -124,3 +124,38 @@ fn leader_replaces_a_wiped_server() {
     leader.deliver(n(2), append_ok(1, 4, 6));
     assert_eq!(leader.process.members().to_string(), "n1 n2 n3");
 }
+
+#[test]
+fn wiped_server_without_a_leader_asks_each_other_server() {
+    let (mut server, _) = TestNode::<Server>::boot_wiped(n(1), 4, options());
+    for next in [3, 4, 2] {
+        let output = server.fire(Timer::Retry);
+        let asked: Vec<_> = output.messages().map(|(to, _)| to).collect();
+        assert_eq!(asked, [n(next)]);
+    }
+}
+
+#[test]
+fn removal_of_a_wiped_server_replaces_a_pending_change() {
+    let mut leader = settled_leader_with(
+        4,
+        Options {
+            initial_voters: 3,
+            ..options()
+        },
+    );
+    let all = AdminRequest::ChangeVoters((1..=4).map(n).collect());
+    leader.deliver(c(1), admin_request(1, all));
+    leader.flushed(3);
+    leader.deliver(n(2), append_ok(1, 2, 2));
+    assert_eq!(
+        leader.process.members().to_string(),
+        "n1 n2 n3, learners n4"
+    );
+    leader.deliver(n(3), rejoin(RejoinStage::Removal, 2));
+    // The learner of the replaced change goes first.
+    assert_eq!(leader.process.members().to_string(), "n1 n2 n3");
+    leader.flushed(4);
+    leader.deliver(n(2), append_ok(1, 3, 3));
+    assert_eq!(leader.process.members().to_string(), "n1 n2");
+}
