@@ -17,9 +17,10 @@ use netsplit::zone_sync::ZoneSync;
 use netsplit::{
     Cluster, Config, Incarnation, Mode, NodeClass, NodeId, Outcome, Process, Span, Time,
 };
+use netsplit_sim::run::Runnable;
 use netsplit_sim::scenario::{Scenario, Source};
 use netsplit_sim::world::World;
-use netsplit_sim::world::runtime::Runtime;
+use netsplit_sim::world::runtime::{Backend, Runtime};
 
 /// Servers before their first start, each with a formatted disk.
 struct Formatted<'a, M: Mode> {
@@ -178,6 +179,29 @@ fn sticky_sessions_are_served_without_one_balancer_one_database_and_all_but_one_
         let operations = operations_without(down);
         assert!(operations > 600, "{down}: {operations} of some 720");
     }
+}
+
+#[test]
+fn core_of_sticky_session_always_lacks_a_server_and_can_lack_any() {
+    let text = "
+        mode = 'sticky_session'
+        nodes = { balancer = 2, server = 2, database = 2, cache = 1, backup = 3 }
+        duration = '10s'
+        seeds = '0..1'
+        heal = 'core'
+        workload = { clients = 2, rate = '2/s', mix = { post = 1, read = 1 } }
+    ";
+    let scenario = Scenario::<StickySession>::read(&Source::new("core.toml", text));
+    let scenario = scenario.expect("the scenario is valid");
+    let mut broken = netsplit::SortedSet::new();
+    for seed in 0..32 {
+        let run = scenario.run(seed, Backend::Default);
+        assert!(run.violations.is_empty(), "seed {seed}");
+        let parts: Vec<_> = run.faults.iter().flat_map(|it| &it.parts).collect();
+        assert!(!parts.is_empty(), "seed {seed}");
+        broken.extend(parts.iter().flat_map(|part| part.groups.concat()));
+    }
+    assert_eq!(broken.len(), 10, "{broken:?}");
 }
 
 #[test]

@@ -433,15 +433,33 @@ fn nearest_passing_scenario_keeps_the_violated_limit() {
         fault = [{ at = '1s', for = '2s', crash = 'all' }, { at = '3.8s', for = '1ms', pause = 'n1' }]
         expect = { unavailable = '1s' }
     ";
+    let (passing, without) = nearest_passing(text, 0);
+    assert_eq!(without, "crash at 1s");
+    assert!(passing.text.contains("unavailable"), "{}", passing.text);
+}
+
+#[test]
+fn nearest_passing_run_can_lack_the_faults_outside_of_the_core() {
+    let text = "
+        mode = 'raft'
+        nodes = 4
+        seeds = '2..3'
+        duration = '6s'
+        heal = 'core'
+        workload = { clients = 2, rate = '10/s', keys = 2, mix = { put = 2, get = 2 } }
+        expect = { recovers_within = '200ms' }
+    ";
+    assert_eq!(nearest_passing(text, 2).1, "the faults outside of the core");
+}
+
+fn nearest_passing(text: &str, seed: u64) -> (Source, String) {
     let shrinker = Shrinker {
         modes: &modes::SHIPPED,
         threads: 1,
         events: u64::MAX,
         enough: &|| false,
     };
-    let first = shrinker.first(&Source::new("outage.toml", text), 0);
+    let first = shrinker.first(&Source::new("failure.toml", text), seed);
     let first = first.expect("it can be read").expect("it fails");
-    let (passing, without) = shrinker.nearest(&first).expect("a run passes");
-    assert_eq!(without, "crash at 1s");
-    assert!(passing.text.contains("unavailable"), "{}", passing.text);
+    shrinker.nearest(&first).expect("a run passes")
 }

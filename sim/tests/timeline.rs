@@ -47,6 +47,16 @@ fn page_shows_violation_and_is_deterministic() {
 }
 
 #[test]
+fn fault_outside_of_a_core_lasts_until_the_run_ends() {
+    let text = "mode = 'raft'\nnodes = 3\nseeds = '0..1'\nduration = '1s'\nheal = 'core'\n\
+                workload = { clients = 1, rate = '5/s', mix = { put = 1 } }";
+    let data = data(&page(&Source::new("core.toml", text)).1);
+    let part = &data["faults"][1]["parts"][0];
+    assert_eq!(part["from"], 1_000_000);
+    assert_eq!(part["until"], data["ended"]);
+}
+
+#[test]
 fn page_contains_all_messages_and_operations() {
     let (run, page) = page(&shipped("scenarios/raft/quiet.toml"));
     let data = data(&page);

@@ -6,10 +6,10 @@ use super::StickySession;
 use super::database::Database;
 use super::server::Server;
 
-/// The databases that are up.
+/// The databases that are up and must recover.
 fn databases(cluster: &impl Cluster<StickySession>) -> impl Iterator<Item = (NodeId, &Database)> {
     cluster.up().filter_map(|(id, server)| match server {
-        Server::Database(database) => Some((id, &**database)),
+        Server::Database(database) if cluster.is_sound(id) => Some((id, &**database)),
         _ => None,
     })
 }
@@ -18,6 +18,27 @@ fn databases(cluster: &impl Cluster<StickySession>) -> impl Iterator<Item = (Nod
 fn master(cluster: &impl Cluster<StickySession>) -> Option<(NodeId, &Database)> {
     let masters = databases(cluster).filter(|(_, database)| database.master.is_some());
     masters.max_by_key(|(_, database)| database.master.as_ref().map(|master| master.epoch))
+}
+
+/// Returns whether a database can be the master from now on, in whichever way the other one fails.
+pub(super) fn can_serve_alone(cluster: &impl Cluster<StickySession>, survivor: NodeId) -> bool {
+    let Some((id, master)) = master(cluster) else {
+        return false;
+    };
+    let Some((_, replica)) = databases(cluster).find(|(other, _)| *other != id) else {
+        return false;
+    };
+    let (Some(ours), Some(theirs)) = (master.lease, replica.lease) else {
+        return false;
+    };
+    if survivor == id {
+        // A takeover from an older version of the lease fails.
+        theirs.version < ours.version
+    } else {
+        !replica.lost_disk
+            && ours.lease.epoch == theirs.lease.epoch
+            && master.keeps_replica_complete()
+    }
 }
 
 /// Checks that each load balancer knows which servers are up.

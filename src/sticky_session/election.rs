@@ -136,6 +136,17 @@ impl Database {
         register::Change::Swap { from: version, to }
     }
 
+    /// Returns whether the lease of this master calls the replica complete, and its next renewal will too.
+    pub(super) fn keeps_replica_complete(&self) -> bool {
+        let (Some(master), Some(seen), None) = (&self.master, self.lease, &self.pending) else {
+            return false;
+        };
+        let options = &self.config.options.database;
+        seen.lease.replica_complete
+            && master.replica.is_complete()
+            && master.replica.keeps_up(seen.since + options.elect, options)
+    }
+
     /// Returns whether this database may lack acknowledged writes. The last master has all of them. With synchronous commit
     /// the replica has them too, except after a restore.
     fn may_lack_writes(&self, lease: &MasterLease) -> bool {

@@ -87,7 +87,8 @@ pub(super) const BANDWIDTH_LIMITS: &[BandwidthLimit] = &[
     BandwidthLimit {
         network: "50Mbit/s",
         short_queue: None,
-        disk: "2MiB/s",
+        // A snapshot reaches 21 MB, and a backup store must write it well within the shortest lease.
+        disk: "16MiB/s",
         value: "1KiB",
         options: &["client.give_up = \"30s\""],
     },

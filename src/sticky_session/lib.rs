@@ -50,7 +50,8 @@
 //!   sends its room too. If a round trip takes longer than `client.resend`, a server gets one large room for each round trip;
 //! * recovery while the pending posts of all clients take much longer than `client.resend` to cross one link: each resend carries
 //!   the whole post, so the overload outlasts its cause (`weakness/sticky_session/resent_posts_fill_the_link`);
-//! * a stable master if a backup store takes most of the lease to write a snapshot: renewals wait for the same disk;
+//! * a stable master if a backup store takes most of the lease to write a snapshot: renewals wait for the same disk
+//!   (`weakness/sticky_session/snapshots_outlast_the_lease`);
 //! * a stable master if it reaches only one backup store, and a snapshot takes most of the lease to get there, or if
 //!   snapshots take longer than `database.backup`;
 //! * a bound on response times while a fault lasts, or under more load than the machines can bear.

@@ -278,17 +278,20 @@ impl Mode for StickySession {
         if stores.len() < 3 { stores } else { Vec::new() }
     }
 
-    /// All load balancers, one application server, both databases and a majority of the backup stores are needed, but no cache.
+    /// All load balancers but one, an application server and a majority of the backup stores are needed, but no cache. One database
+    /// is enough if it is the master, or a complete replica.
     fn can_make_progress(
         config: &Config<StickySession>,
-        _: &impl Cluster<StickySession>,
+        cluster: &impl Cluster<StickySession>,
         core: &[NodeId],
     ) -> bool {
         let of =
             |servers: &[NodeId], letter| servers.iter().filter(|id| id.letter() == letter).count();
-        of(core, BALANCER) == of(&config.servers, BALANCER)
+        let is_enough =
+            |id: &NodeId| id.letter() == DATABASE && convergence::can_serve_alone(cluster, *id);
+        of(core, BALANCER) >= (of(&config.servers, BALANCER) - 1).max(1)
             && of(core, SERVER) > 0
-            && of(core, DATABASE) == 2
+            && (of(core, DATABASE) == 2 || core.iter().any(is_enough))
             && of(core, BACKUP) >= majority(of(&config.servers, BACKUP))
     }
 

@@ -45,7 +45,7 @@ pub trait Cluster<M: Mode> {
     fn clients(&self) -> &[NodeId];
     /// Process of a client; `None` while it is down.
     fn client(&self, id: NodeId) -> Option<&M::Client>;
-    /// Whether this node must recover: not after it has lost its disk, nor if it stays faulty.
+    /// Whether this node must recover: not if it refused to start from its disk, nor if it stays faulty.
     fn is_sound(&self, node: NodeId) -> bool;
     /// Incarnation of a node: the number of its restarts.
     fn life(&self, node: NodeId) -> Incarnation;

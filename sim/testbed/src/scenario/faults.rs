@@ -213,9 +213,8 @@ impl Validator<'_> {
                 let lost =
                     matches!(how, CrashKind::Wipe | CrashKind::Corrupt) && !has_only_clients(&on);
                 if lost && self.within.fault_model.lost_servers == 0 {
-                    return Err(
-                        self.beyond_fault_model(names.span(), "the loss of a server's disk")
-                    );
+                    let what = "the loss of a server's disk with these `nodes` and options";
+                    return Err(self.beyond_fault_model(names.span(), what));
                 }
                 faults.push(Fault::Crash { on, how });
             }

@@ -2,7 +2,7 @@
 //!
 //! TigerBeetle's liveness mode does the same.
 
-use netsplit::NodeId;
+use netsplit::{NodeId, SortedMap, Time};
 use tracing::info;
 
 use super::FaultRecord;
@@ -66,7 +66,7 @@ impl Environment<'_> {
 
     /// Nodes that have to recover, by slot. For a core, servers are added in random order until
     /// [`Mode::can_make_progress`](netsplit::Mode::can_make_progress) holds in the present state, since membership may
-    /// have changed.
+    /// have changed. If that takes all servers, the unneeded ones are removed again.
     fn choose_recovering(&self, nodes: &dyn Processes) -> Vec<bool> {
         if self.setup.calm == RecoveryScope::All {
             return vec![true; self.machines.len()];
@@ -87,6 +87,15 @@ impl Environment<'_> {
             core.push(self.ids[slot]);
             recovering[slot] = true;
         }
+        if core.len() == self.servers {
+            for place in (0..core.len()).rev() {
+                let id = core.remove(place);
+                match nodes.can_make_progress(self, &core) {
+                    true => recovering[self.node_index.slot(id)] = false,
+                    false => core.insert(place, id),
+                }
+            }
+        }
         recovering
     }
 
@@ -96,15 +105,29 @@ impl Environment<'_> {
     /// A server that still reaches some of the core could lead it for ever. No protocol guarantees progress under that condition.
     fn break_others(&mut self, nodes: &mut dyn Processes, recovering: &[bool]) {
         let draws = Key::new(self.seed, Purpose::Core);
+        let mut by_state: SortedMap<&str, Vec<usize>> = SortedMap::new();
         for slot in (0..self.servers).filter(|slot| !recovering[*slot]) {
-            let machine = &self.machines[slot];
-            if machine.up && machine.pause_faults == 0 {
-                self.break_one(nodes, slot, draws.draw(u64::MAX - slot as u64));
-            }
+            let state = match &self.machines[slot] {
+                machine if !machine.up => "down",
+                machine if machine.pause_faults > 0 => "paused",
+                _ => self.break_one(nodes, slot, draws.draw(u64::MAX - slot as u64)),
+            };
+            by_state.entry(state).or_default().push(slot);
+        }
+        for (state, slots) in by_state {
+            let names: Vec<String> = slots.iter().map(|it| self.ids[*it].to_string()).collect();
+            let part = self.part_record(&[slots], self.now, Time::NEVER);
+            self.schedule.records.push(FaultRecord {
+                at: self.now,
+                text: format!("{} {state} for good", names.join(" ")),
+                spec: None,
+                parts: vec![part],
+            });
         }
     }
 
-    fn break_one(&mut self, nodes: &mut dyn Processes, slot: usize, draw: Draw) {
+    /// Breaks a server that is up, and returns its new state in words.
+    fn break_one(&mut self, nodes: &mut dyn Processes, slot: usize, draw: Draw) -> &'static str {
         let id = self.ids[slot];
         let others = (0..self.machines.len()).filter(|other| *other != slot);
         let others: Vec<usize> = others.collect();
@@ -117,23 +140,28 @@ impl Environment<'_> {
             0 => {
                 info!(target: "world", at = %self.now, node = %id, "crashes for good");
                 self.crash(nodes, slot, true);
+                "down"
             }
             1 => {
                 info!(target: "world", at = %self.now, node = %id, "is paused for good");
                 self.pause(nodes, slot, true);
+                "paused"
             }
             3 => {
                 info!(target: "world", at = %self.now, node = %id, "receives nothing any more");
                 self.cut(nodes, &others, &[slot], true);
+                "unable to receive"
             }
             4 => {
                 info!(target: "world", at = %self.now, node = %id, "sends nothing any more");
                 self.cut(nodes, &[slot], &others, true);
+                "unable to send"
             }
             _ => {
                 info!(target: "world", at = %self.now, node = %id, "is partitioned for good");
                 self.cut(nodes, &[slot], &others, true);
                 self.cut(nodes, &others, &[slot], true);
+                "partitioned"
             }
         }
     }

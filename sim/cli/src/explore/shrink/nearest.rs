@@ -13,7 +13,7 @@ use crate::explore::in_order;
 
 impl Shrinker<'_> {
     /// The scenario without one part, such that its run passes under the same seed, and the name of that part: a fault, the
-    /// last one first; the injected bug; all faults; network noise.
+    /// last one first; the injected bug; the faults outside of a core; all faults; network noise.
     pub fn nearest(&self, failure: &Failure) -> Option<(Source, String)> {
         let document = failure.document.without_expectations();
         let faults = document.faults();
@@ -32,8 +32,14 @@ impl Shrinker<'_> {
         let mut candidates: Vec<(Document, String)> =
             (0..faults.len()).rev().map(without).collect();
         candidates.push((document.with(&["bug"], None), "the injected bug".into()));
-        candidates.push((document.with_faults(Vec::new()), "all faults".into()));
-        let mut quiet = document.with_faults(Vec::new());
+        let healed = document.with(&["heal"], None);
+        let mut quiet = healed.with_faults(Vec::new());
+        if document.at(&["heal"]).is_some() {
+            let name = "the faults of the fault phase";
+            candidates.push((healed, "the faults outside of the core".into()));
+            candidates.push((document.with_faults(Vec::new()), name.into()));
+        }
+        candidates.push((quiet.clone(), "all faults".into()));
         for key in ["loss", "duplicate", "late_duplicate", "reorder", "corrupt"] {
             let path = ["network", key];
             if document.at(&path).is_some() {

@@ -196,7 +196,7 @@ function showHead() {
   find('verdict').textContent = run.verdict;
   find('verdict').className = run.verdict;
   const differs = run.differs === undefined ? '' : `; the same as beside it until ${seconds(run.differs)}`;
-  find('summary').textContent = `${run.summary}, in ${span(END)}${differs}`;
+  find('summary').textContent = `${run.summary}${differs}`;
   find('command').textContent = run.command;
   find('command').title = run.identity;
   for (const id of ['command', 'copy']) find(id).hidden = !run.command;

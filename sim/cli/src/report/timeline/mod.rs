@@ -182,7 +182,11 @@ impl<'a> Shown<'a> {
             nodes: names(scenario),
             ended: micros(run.ended),
             differs: None,
-            faults: run.faults.iter().map(Fault::of).collect(),
+            faults: run
+                .faults
+                .iter()
+                .map(|it| Fault::of(it, run.ended))
+                .collect(),
             recording,
         }
     }
@@ -199,14 +203,17 @@ impl<'a> Broken<'a> {
 }
 
 impl<'a> Fault<'a> {
-    fn of(record: &'a FaultRecord) -> Fault<'a> {
+    fn of(record: &'a FaultRecord, ended: Time) -> Fault<'a> {
         // A crash point has affected no node until a process reaches it, and gets another record then.
         let happened = record.parts.iter().filter(|part| part.from < Time::NEVER);
         let names = |group: &Vec<_>| group.iter().map(ToString::to_string).collect();
         let part = |part: &netsplit_testbed::world::FaultPart| Part {
             groups: part.groups.iter().map(names).collect(),
             from: micros(part.from),
-            until: (part.until < Time::NEVER).then(|| micros(part.until)),
+            until: match record.spec {
+                Some(_) => (part.until < Time::NEVER).then(|| micros(part.until)),
+                None => Some(micros(ended)),
+            },
         };
         Fault {
             at: micros(record.at),

@@ -121,13 +121,11 @@ const faults = [];
 {
   const numbers = new Map(run.nodes.map((name, node) => [name, node]));
   const rows = [];
-  // Only permanent faults last longer than the fault phase.
-  const last = run.calm ?? END;
   for (const { at, text, parts } of run.faults) {
     const struck = parts.map(({ groups, from, until }) => ({
       groups: groups.map((group) => group.map((name) => numbers.get(name))),
       from,
-      until: until === null ? from : Math.max(from, Math.min(until, last)),
+      until: until === null ? from : Math.max(from, Math.min(until, END)),
     }));
     const from = Math.min(at, ...struck.map((part) => part.from));
     const until = Math.max(at, ...struck.map((part) => part.until));

@@ -56,7 +56,12 @@ pub struct FaultPart {
 }
 
 impl Environment<'_> {
-    pub(super) fn part_record(&self, groups: &[Vec<usize>], from: Time, until: Time) -> FaultPart {
+    pub(in crate::world) fn part_record(
+        &self,
+        groups: &[Vec<usize>],
+        from: Time,
+        until: Time,
+    ) -> FaultPart {
         let ids = |group: &Vec<usize>| group.iter().map(|slot| self.ids[*slot]).collect();
         FaultPart {
             groups: groups.iter().map(ids).collect(),
