@@ -26,7 +26,8 @@ use crate::world::event_pairs::EventPairs;
 use crate::world::panics;
 use crate::world::runtime::{self, Backend, Runtime};
 use crate::world::{
-    FORBIDDEN_EVENT, FaultRecord, Gauges, RunResult, SHORT_OUTAGES, StoppedServer, World,
+    FORBIDDEN_EVENT, FaultRecord, Gauges, GracefulStops, RunResult, SHORT_OUTAGES, StoppedServer,
+    World,
 };
 
 /// Names of release 0.1.0.
@@ -64,6 +65,8 @@ pub struct Run {
     pub idle_faults: Vec<usize>,
     /// Servers without which the system has recovered, since they stopped by themselves.
     pub stopped_servers: Vec<StoppedServer>,
+    /// Outcomes of the graceful stops of servers.
+    pub graceful_stops: GracefulStops,
     /// Guarantees with a bound that was not checked, and what it needs.
     pub unchecked_bounds: Vec<(&'static str, Requirement)>,
     /// Guarantees that have judged operations, and those that have not; none after a violation, which can end a run early.
@@ -413,6 +416,7 @@ fn check_run<M: Mode>(
         missed,
         idle_faults: result.idle_faults,
         stopped_servers: result.stopped_servers,
+        graceful_stops: result.graceful_stops,
         unchecked_bounds: unchecked,
         begun: begun_before(history.headers(), phase_end),
         served: served_before(history.headers(), phase_end),

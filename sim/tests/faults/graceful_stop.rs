@@ -2,7 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use super::trace::{Trace, error, servers, simulate};
+use netsplit_sim::run::Summary;
+use netsplit_sim::world::runtime::Backend;
+
+use super::trace::{Trace, error, read, servers, simulate};
 
 /// A fault phase of 1s, with servers that take this long to stop.
 fn quits(after: &str) -> String {
@@ -84,6 +87,23 @@ fn process_can_stop_until_just_before_deadline() {
         timeline(&trace, "n1"),
         [vec![105_000], vec![], vec![305_000], vec![305_000]]
     );
+}
+
+#[test]
+fn summary_warns_if_all_stops_time_out() {
+    let warns = |fault: &str| {
+        let scenario = read(&quits("200ms"), &[fault]).unwrap();
+        let runs: Vec<_> = (0..8)
+            .map(|seed| scenario.run(seed, Backend::Default))
+            .collect();
+        let notes = Summary::of(&*scenario, &runs, true).why;
+        notes.iter().any(|note| note.contains("its shutdown hangs"))
+    };
+    assert!(warns("at = '105ms', for = '200ms', stop = 'n1'"));
+    assert!(!warns("at = '105ms', for = '201ms', stop = 'n1'"));
+    assert!(!warns("at = '105ms', for = '100ms..300ms', stop = 'n1'"));
+    // The end of the fault phase cuts this stop short.
+    assert!(!warns("at = '905ms', for = '300ms', stop = 'n1'"));
 }
 
 #[test]

@@ -14,7 +14,7 @@ use super::test_process::Probe;
 use crate::trace_util::source;
 pub(crate) use crate::trace_util::{Trace, micros};
 
-fn read(head: &str, faults: &[&str]) -> Result<Box<dyn Runnable>, ScenarioError> {
+pub(crate) fn read(head: &str, faults: &[&str]) -> Result<Box<dyn Runnable>, ScenarioError> {
     modes::read(&[&Probe], &source("probe", 3, head, faults))
 }
 

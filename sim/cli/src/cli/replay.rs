@@ -8,6 +8,7 @@ use netsplit::{Span, Time};
 use netsplit_testbed::modes;
 use netsplit_testbed::run::{Run, Runnable, Verdict};
 use netsplit_testbed::scenario::Source;
+use netsplit_testbed::world::GracefulStops;
 use netsplit_testbed::world::runtime::Backend;
 
 use super::exit_code::code;
@@ -264,6 +265,8 @@ fn summary(scenario: &dyn Runnable, run: &Run) -> String {
             .iter()
             .map(|server| format!("  {server}")),
     );
+    let killed = GracefulStops::warning([run.graceful_stops]);
+    lines.extend(killed.map(|warning| format!("  {warning}")));
     let warnings = scenario.warnings().iter();
     lines.extend(warnings.map(|warning| format!("  {}", warning.in_one_line())));
     lines.extend(missed_rate(scenario, run));

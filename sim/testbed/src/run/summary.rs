@@ -11,6 +11,7 @@ use crate::check::unchecked::Requirement;
 use crate::check::usage::GuaranteeUsage;
 use crate::scenario::ScenarioError;
 use crate::service::StaleAnswer;
+use crate::world::GracefulStops;
 
 /// Guarantees that are usually violated together with another one. A scenario that expects a violation need not name them.
 pub const CONSEQUENCES: [&str; 5] = [
@@ -80,14 +81,16 @@ fn bounds_that_no_run_checked(runs: &[Run]) -> Vec<(&'static str, Requirement)> 
     unchecked.copied().collect()
 }
 
-/// Warnings of a scenario file, and the first server that is down at the end with an intact disk.
+/// Warnings of a scenario file, of the first server that is down at the end with an intact disk, and of stops that all timed out.
 fn warnings(scenario: &dyn Runnable, runs: &[Run]) -> Vec<String> {
     let stopped = runs.iter().find_map(|run| {
         let server = run.stopped_servers.first()?;
         Some(format!("seed {}: {server}", run.seed))
     });
     let of_file = scenario.warnings().iter().map(ScenarioError::in_one_line);
-    of_file.chain(stopped).collect()
+    let killed = GracefulStops::warning(runs.iter().map(|run| run.graceful_stops));
+    let of_runs = stopped.into_iter().chain(killed.map(str::to_owned));
+    of_file.chain(of_runs).collect()
 }
 
 impl Summary {

@@ -148,6 +148,8 @@ impl Environment<'_> {
     fn toggle_down(&mut self, nodes: &mut dyn Processes, slot: usize, how: CrashKind, begin: bool) {
         if !begin {
             if how == CrashKind::Stop {
+                let timed_out = slot < self.servers && self.machines[slot].up;
+                self.stats.graceful_stops.timed_out += u64::from(timed_out);
                 self.kill_after_timeout(nodes, slot);
             }
             self.machines[slot].down_faults -= 1;

@@ -18,6 +18,7 @@ use super::dns::{DnsResponse, NameService};
 use super::event_pairs::EventPairCounter;
 use super::fault_schedule::FaultSchedule;
 use super::goals::GoalProgress;
+use super::lifecycle::GracefulStops;
 use super::machine::Machine;
 use super::network::Network;
 use super::node_index::NodeIndex;
@@ -148,6 +149,7 @@ pub(super) struct RunStats {
     pub(super) messages: Vec<Traffic>,
     pub(super) flushes: u64,
     pub(super) delivered: u64,
+    pub(super) graceful_stops: GracefulStops,
     /// Protocol events by kind.
     pub(super) notes: Vec<u64>,
     /// Kind, time and node of the first protocol event of each kind.
@@ -224,6 +226,7 @@ impl<'a> Environment<'a> {
                 messages: vec![Traffic::default(); kinds.0],
                 flushes: 0,
                 delivered: 0,
+                graceful_stops: GracefulStops::default(),
                 notes: vec![0; kinds.1],
                 first_notes: Vec::new(),
                 notes_before_faults: vec![0; kinds.1],

@@ -36,6 +36,27 @@ impl fmt::Display for StoppedServer {
     }
 }
 
+/// Outcomes of the graceful stops of servers.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct GracefulStops {
+    /// Number of stops that the process completed.
+    pub completed: u64,
+    /// Number of processes that were killed when the `for` of their stop was over.
+    pub timed_out: u64,
+}
+
+impl GracefulStops {
+    /// Warning for runs in which graceful stops timed out, and none completed.
+    pub fn warning(runs: impl IntoIterator<Item = GracefulStops>) -> Option<&'static str> {
+        let (completed, timed_out) = runs.into_iter().fold((0, 0), |sums, run| {
+            (sums.0 + run.completed, sums.1 + run.timed_out)
+        });
+        (completed == 0 && timed_out > 0).then_some(
+            "no server completed a graceful stop before it was killed: its shutdown hangs, or `for` is too short",
+        )
+    }
+}
+
 impl Environment<'_> {
     /// Prepares a machine for the boot of its process; returns the time that its clocks show.
     pub(super) fn prepare_boot(
@@ -81,6 +102,7 @@ impl Environment<'_> {
         // A server that a fault holds down and that is still up was asked to stop.
         if machine.down_faults > 0 && !machine.id.is_client() {
             self.log.stopped_gracefully(machine.id, self.now);
+            self.stats.graceful_stops.completed += 1;
         }
         let host = slot as u32;
         nodes.schedule(self.now + RESTART_DELAY, EnvEvent::Restart { host });

@@ -59,7 +59,7 @@ use self::any_message::Boxes;
 use self::environment::{EnvEvent, Environment, Processes};
 pub use self::fault_schedule::{FaultPart, FaultRecord};
 pub use self::guarantees::{FORBIDDEN_EVENT, SHORT_OUTAGES, WORLD_GUARANTEES};
-pub use self::lifecycle::StoppedServer;
+pub use self::lifecycle::{GracefulStops, StoppedServer};
 use self::node::Node;
 use self::nodes::Nodes;
 pub use self::nodes::Observer;
@@ -145,6 +145,8 @@ pub struct RunResult<M: Mode> {
     pub idle_faults: Vec<usize>,
     /// Servers without which the system has recovered, since they stopped by themselves.
     pub stopped_servers: Vec<StoppedServer>,
+    /// Outcomes of the graceful stops of servers.
+    pub graceful_stops: GracefulStops,
     /// Operations of clients, and their outcomes.
     pub history: History<M>,
     /// Fault log for the checkers.
@@ -374,6 +376,7 @@ impl<'a, M: Mode> World<'a, M> {
             unknown: without_effect,
             idle_faults: env.schedule.idle(),
             stopped_servers,
+            graceful_stops: env.stats.graceful_stops,
             history: nodes.history,
             log: env.log,
             converged: env.clients.converged,
