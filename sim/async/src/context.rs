@@ -8,7 +8,7 @@ use std::cell::RefCell;
 use std::rc::Rc;
 use std::task::Waker;
 
-use netsplit::{NodeId, Now, Time};
+use netsplit::{Now, Time};
 
 use crate::executor::Executor;
 use crate::fs::disk::Disk;
@@ -51,12 +51,12 @@ pub(crate) struct Shutdown {
 }
 
 impl System {
-    pub(crate) fn new(me: NodeId, servers: &[NodeId], now: Now, random: Random) -> System {
+    pub(crate) fn new(network: Network, now: Now, random: Random) -> System {
         System {
             now,
             random,
             timers: Timers::default(),
-            network: Network::new(me, servers),
+            network,
             disk: Disk::default(),
             shutdown: Shutdown::default(),
             has_returned: false,

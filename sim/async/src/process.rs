@@ -16,7 +16,7 @@ use crate::context::{Context, Entry, System};
 use crate::executor::Executor;
 use crate::fs::Record;
 use crate::fs::disk::Disk;
-use crate::net::network::Call;
+use crate::net::network::{Call, Network};
 use crate::operations::OperationQueue;
 use crate::service::{Async, Node, Service};
 use crate::splitmix::Random;
@@ -68,7 +68,8 @@ impl<S: Service> Process for AsyncProcess<S> {
     ) -> AsyncProcess<S> {
         let seed = *out.boot_seed();
         let random = Random::new(seed);
-        let mut system = System::new(me, &config.servers, now, random);
+        let network = Network::new(me, &config.servers, *out.client_count(), seed);
+        let mut system = System::new(network, now, random);
         system.disk = Disk::recover(disk, Random::new(!seed));
         let context = Rc::new(Context {
             executor: Executor::new(S::TASK_ORDER),

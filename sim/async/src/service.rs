@@ -7,8 +7,8 @@ use std::ops::RangeInclusive;
 
 use netsplit::generator::BandwidthLimit;
 use netsplit::{
-    Cluster, Config, GeneratorConfig, Guarantee, Incarnation, InjectedBug, InvariantViolation,
-    Mode, Never, NodeClass, NodeId, Protocol, Role, Span, kv,
+    Cluster, Config, FaultModel, GeneratorConfig, Guarantee, Incarnation, InjectedBug,
+    InvariantViolation, Mode, Never, NodeClass, NodeId, Protocol, Role, Span, kv,
 };
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -82,6 +82,11 @@ pub trait Service: Sized + 'static {
         up == servers
     }
 
+    /// Faults beyond the usual ones that it survives, such as lost disks and a lying fsync. Default: none.
+    fn fault_model(_options: &Self::Options, _servers: usize) -> FaultModel {
+        FaultModel::default()
+    }
+
     /// Role of a server, by the state that it [`expose`](crate::expose)s. Default: none.
     fn role(_server: &AsyncProcess<Self>) -> Option<Role> {
         None
@@ -142,6 +147,11 @@ pub trait KeyValue: Sized + 'static {
     fn can_make_progress(servers: usize, up: usize) -> bool {
         up == servers
     }
+
+    /// Faults beyond the usual ones that it survives, such as lost disks and a lying fsync. Default: none.
+    fn fault_model(_servers: usize) -> FaultModel {
+        FaultModel::default()
+    }
 }
 
 impl<K: KeyValue> Service for K {
@@ -181,6 +191,10 @@ impl<K: KeyValue> Service for K {
 
     fn can_make_progress((): &(), servers: usize, up: usize) -> bool {
         <K as KeyValue>::can_make_progress(servers, up)
+    }
+
+    fn fault_model((): &(), servers: usize) -> FaultModel {
+        <K as KeyValue>::fault_model(servers)
     }
 }
 
@@ -295,6 +309,10 @@ impl<S: Service> Mode for Async<S> {
 
     fn can_make_progress(config: &Config<Self>, _: &impl Cluster<Self>, core: &[NodeId]) -> bool {
         S::can_make_progress(&config.options, config.servers.len(), core.len())
+    }
+
+    fn fault_model(config: &Config<Self>) -> FaultModel {
+        S::fault_model(&config.options, config.servers.len())
     }
 
     fn calm_budget(_: &Config<Self>) -> Span {

@@ -63,6 +63,7 @@ pub struct Outbox<P: Protocol> {
     last_flush: FlushId,
     stream_ids: StreamIds,
     seed: u64,
+    client_count: u32,
 }
 
 // A derive would ask for `P: Eq` and `P: Hash`, from which nothing follows for messages.
@@ -89,6 +90,7 @@ impl<P: Protocol> Default for Outbox<P> {
             last_flush: FlushId(0),
             stream_ids: StreamIds::new(NodeId::server(1)),
             seed: 0,
+            client_count: 0,
         }
     }
 }
@@ -261,6 +263,12 @@ impl<P: Protocol> Outbox<P> {
     #[inline]
     pub fn boot_seed(&mut self) -> &mut u64 {
         &mut self.seed
+    }
+
+    /// Number of clients in the run, for a process that simulates a network stack. A world sets it before the first boot.
+    #[doc(hidden)]
+    pub fn client_count(&mut self) -> &mut u32 {
+        &mut self.client_count
     }
 }
 

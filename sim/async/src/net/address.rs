@@ -98,6 +98,21 @@ pub trait ToSocketAddrs {
     }
 }
 
+/// Result for the first address with which `attempt` succeeds, or the error of the last one.
+pub(super) fn try_each<T>(
+    addresses: &impl ToSocketAddrs,
+    attempt: impl Fn(SocketAddr) -> io::Result<T>,
+) -> io::Result<T> {
+    let mut result = Err(io::Error::new(
+        io::ErrorKind::InvalidInput,
+        "there is no address",
+    ));
+    for address in addresses.to_addresses()? {
+        result = result.or_else(|_| attempt(address));
+    }
+    result
+}
+
 impl ToSocketAddrs for str {
     fn to_addresses(&self) -> io::Result<Vec<SocketAddr>> {
         Ok(vec![parse(self)?])

@@ -8,16 +8,18 @@
 //!
 //! # Limits
 //!
+//! A port has at most one listener and one UDP socket, even on different addresses. `UdpSocket` has no `poll_` methods.
+//!
 //! These mistakes pass here, and can fail with tokio on Linux:
 //!
 //! | mistake | why it passes |
 //! |---|---|
 //! | taking the end of a stream for the end of a message | a crash of the peer gives `ConnectionReset`, where Linux often gives an end of file; only a peer that stops or drops the stream gives that here |
 //! | `write` in place of `write_all` | a write is short only if the window of at most 64 KiB is full |
-//! | no handling of `WouldBlock` after `readable` or `writable` | readiness is never spurious |
+//! | no handling of `WouldBlock` after `readable` or `writable`, or from `try_send_to` | readiness is never spurious, and a datagram can always be sent |
 //! | no handling of `ConnectionRefused` on a connected UDP socket, or of `TimedOut` on a stream | there is no ICMP, and no timeout of the kernel |
 //! | leaked sockets, no handling of errors of `accept` | descriptors and ports never run out |
-//! | relying on queues in a burst | a listener holds 4,096 connections (tokio asks for 128), a UDP socket 1,024 datagrams of any size |
+//! | relying on queues in a burst | a listener holds 4,096 connections (tokio asks for 128), a UDP socket 1,024 datagrams of any size; a paused process loses none |
 //! | no `set_nodelay` or `set_reuseaddr` | there is no Nagle's algorithm and no `TIME_WAIT` |
 //! | resolving a name only once, or without a timeout | lookups take no time, and addresses never change |
 //! | mixing IPv4 and IPv6 | any socket sends to both, and IPv4 peers never appear as `::ffff:a.b.c.d` |

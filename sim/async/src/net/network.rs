@@ -68,8 +68,8 @@ impl Datagrams {
 /// All sockets of a process.
 pub(crate) struct Network {
     me: NodeId,
-    /// Nodes that exist for certain: servers, and clients that have sent something.
-    known: HashSet<NodeId>,
+    servers: HashSet<NodeId>,
+    client_count: u32,
     pub(crate) connections: Slots<Connection>,
     streams: HashMap<StreamId, ConnectionId>,
     pub(crate) listeners: BTreeMap<u16, Listener>,
@@ -83,15 +83,17 @@ fn error(kind: ErrorKind, text: String) -> io::Error {
 }
 
 impl Network {
-    pub(crate) fn new(me: NodeId, servers: &[NodeId]) -> Network {
+    /// A network without sockets. The seed chooses the first ephemeral port.
+    pub(crate) fn new(me: NodeId, servers: &[NodeId], client_count: u32, seed: u64) -> Network {
         Network {
             me,
-            known: servers.iter().copied().chain([me]).collect(),
+            servers: servers.iter().copied().collect(),
+            client_count,
             connections: Slots::default(),
             streams: HashMap::new(),
             listeners: BTreeMap::new(),
             datagrams: BTreeMap::new(),
-            last_port: FIRST_FREE_PORT - 1,
+            last_port: FIRST_FREE_PORT + seed as u16 % (u16::MAX - FIRST_FREE_PORT),
             calls: Vec::new(),
         }
     }
@@ -130,9 +132,11 @@ impl Network {
         if ip.is_loopback() || ip.is_unspecified() {
             return Ok(self.me);
         }
-        let node = node_at(ip).filter(|node| self.known.contains(node));
+        let node = node_at(ip).filter(|node| {
+            self.servers.contains(node) || node.is_client() && node.number() <= self.client_count
+        });
         node.ok_or_else(|| {
-            let text = format!("no node has the address {ip}, or it is a client that was silent");
+            let text = format!("no node has the address {ip}");
             error(ErrorKind::HostUnreachable, text)
         })
     }
@@ -146,6 +150,14 @@ impl Network {
             return Err(error(ErrorKind::InvalidInput, text));
         }
         Ok(node)
+    }
+
+    /// Source address of what a socket that is bound to no interface sends to `to`.
+    pub(crate) fn source(&self, to: SocketAddr) -> IpAddr {
+        match self.node(to) {
+            Ok(node) if node == self.me => local_source(to.ip()),
+            _ => address_of(self.me),
+        }
     }
 
     /// Listener that accepts connections to an address of this node.
@@ -279,7 +291,6 @@ impl Network {
             }
             return;
         }
-        self.known.insert(stream.opener);
         let [local, remote] = [self.me, stream.opener].map(|node| (address_of(node), 0).into());
         let peer = Peer::Remote(stream.opener, Some(stream));
         let mut connection = Connection::new(peer, Phase::Accepting, local, remote);
@@ -396,7 +407,6 @@ impl Network {
 
     /// A datagram has arrived from another node.
     pub(crate) fn delivered(&mut self, node: NodeId, message: Message) {
-        self.known.insert(node);
         if let Message::Datagram { from, to, data } = message {
             let (from, to) = ((address_of(node), from), (address_of(self.me), to));
             self.queue_datagram(from.into(), to.into(), data);

@@ -9,7 +9,7 @@ use std::task::{Context, Poll, Waker};
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-use super::address::ToSocketAddrs;
+use super::address::{ToSocketAddrs, try_each};
 use super::connection::{Connection, ConnectionId, Phase, RECEIVE_BUFFER};
 use super::network::Listener;
 pub use super::split::{OwnedReadHalf, OwnedWriteHalf, ReadHalf, ReuniteError, WriteHalf};
@@ -283,7 +283,7 @@ impl TcpListener {
     /// # Errors
     /// `AddrInUse` if the port is taken; `AddrNotAvailable` if the address belongs to another node.
     pub async fn bind<A: ToSocketAddrs>(address: A) -> io::Result<TcpListener> {
-        TcpListener::listen(address.to_first_address()?, false)
+        try_each(&address, |address| TcpListener::listen(address, false))
     }
 
     pub(super) fn listen(wanted: SocketAddr, nodelay: bool) -> io::Result<TcpListener> {

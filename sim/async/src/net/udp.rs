@@ -6,7 +6,7 @@ use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::task::{Poll, Waker};
 
-use super::address::{ToSocketAddrs, destination};
+use super::address::{ToSocketAddrs, destination, try_each};
 use super::network::Datagrams;
 use super::readiness::or_would_block;
 use crate::context::{system, try_system};
@@ -27,7 +27,10 @@ impl UdpSocket {
     /// # Errors
     /// `AddrInUse` if the port is taken; `AddrNotAvailable` if the address belongs to another node.
     pub async fn bind<A: ToSocketAddrs>(address: A) -> io::Result<UdpSocket> {
-        let wanted = address.to_first_address()?;
+        try_each(&address, UdpSocket::bind_to)
+    }
+
+    fn bind_to(wanted: SocketAddr) -> io::Result<UdpSocket> {
         let address = system(|system| {
             let address = system.network.bind(wanted)?;
             if system.network.datagrams.contains_key(&address.port()) {
@@ -47,7 +50,10 @@ impl UdpSocket {
     /// # Errors
     /// If the address is wrong.
     pub async fn connect<A: ToSocketAddrs>(&self, address: A) -> io::Result<()> {
-        let address = address.to_first_address()?;
+        try_each(&address, |address| self.connect_to(address))
+    }
+
+    fn connect_to(&self, address: SocketAddr) -> io::Result<()> {
         system(|system| {
             system.network.route(self.address, address)?;
             let socket = system.network.datagrams.get_mut(&self.address.port());
@@ -113,6 +119,28 @@ impl UdpSocket {
         poll_fn(|cx| self.receive(Some(cx.waker()), buffer)).await
     }
 
+    /// Reads the next datagram, and leaves it queued.
+    ///
+    /// # Errors
+    /// Never; tokio's can fail.
+    pub async fn peek_from(&self, buffer: &mut [u8]) -> io::Result<(usize, SocketAddr)> {
+        poll_fn(|cx| {
+            self.poll_next(Some(cx.waker()), |received| {
+                let (from, data) = &received[0];
+                (copy_prefix(data, buffer), *from)
+            })
+        })
+        .await
+    }
+
+    /// Reads the next datagram without the address of its sender, and leaves it queued.
+    ///
+    /// # Errors
+    /// Never; tokio's can fail.
+    pub async fn peek(&self, buffer: &mut [u8]) -> io::Result<usize> {
+        Ok(self.peek_from(buffer).await?.0)
+    }
+
     /// Receives a datagram that has arrived.
     ///
     /// # Errors
@@ -152,9 +180,7 @@ impl UdpSocket {
     ) -> Poll<io::Result<(usize, SocketAddr)>> {
         self.poll_next(waker, |received| {
             let (from, data) = received.pop_front().expect("a datagram has arrived");
-            let length = data.len().min(buffer.len());
-            buffer[..length].copy_from_slice(&data[..length]);
-            (length, from)
+            (copy_prefix(&data, buffer), from)
         })
     }
 
@@ -183,13 +209,26 @@ impl UdpSocket {
         Ok(self.recv_from(buffer).await?.0)
     }
 
-    /// Own address.
+    /// Own address. A connected socket has that of the interface which leads to its peer.
     ///
     /// # Errors
     /// Never; tokio's can fail.
     pub fn local_addr(&self) -> io::Result<SocketAddr> {
-        Ok(self.address)
+        let mut address = self.address;
+        if address.ip().is_unspecified()
+            && let Ok(peer) = self.peer_addr()
+        {
+            address.set_ip(system(|system| system.network.source(peer)));
+        }
+        Ok(address)
     }
+}
+
+/// Copies as much of a datagram as fits, and returns that length.
+fn copy_prefix(data: &[u8], buffer: &mut [u8]) -> usize {
+    let length = data.len().min(buffer.len());
+    buffer[..length].copy_from_slice(&data[..length]);
+    length
 }
 
 impl Drop for UdpSocket {

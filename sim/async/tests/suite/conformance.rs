@@ -1,10 +1,12 @@
 //! Corner cases whose expected results are those of tokio on Linux.
 
+use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::future::poll_fn;
 use std::io::{self, ErrorKind, IoSlice};
+use std::net::SocketAddr;
 use std::pin::pin;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 use netsplit_async::fs;
 use netsplit_async::net::{TcpListener, TcpSocket, TcpStream, UdpSocket};
@@ -220,4 +222,45 @@ fn random_changes_of_names_have_the_results_of_the_real_file_system() {
         }
     });
     assert_eq!(ended, 32);
+}
+
+#[test]
+fn bind_takes_the_first_free_address() {
+    let ended = simulate!(1, 2, "", async |_| {
+        let both = &[80, 81].map(|port| SocketAddr::from(([127, 0, 0, 1], port)))[..];
+        let mut sockets = Vec::new();
+        for address in both {
+            let tcp = TcpListener::bind(both).await.unwrap();
+            let udp = UdpSocket::bind(both).await.unwrap();
+            assert_eq!(tcp.local_addr().unwrap(), *address);
+            assert_eq!(udp.local_addr().unwrap(), *address);
+            sockets.push((tcp, udp));
+        }
+        assert_eq!(kind(UdpSocket::bind(both).await), ErrorKind::AddrInUse);
+    });
+    assert_eq!(ended, 2);
+}
+
+#[test]
+fn peek_leaves_the_whole_datagram() {
+    let ended = simulate!(1, 2, "", async |_| {
+        let socket = UdpSocket::bind(LOOPBACK).await.unwrap();
+        let address = socket.local_addr().unwrap();
+        socket.send_to(b"ping", address).await.unwrap();
+        assert_eq!(socket.peek_from(&mut [0; 2]).await.unwrap(), (2, address));
+        assert_eq!(socket.recv(&mut [0; 9]).await.unwrap(), 4);
+    });
+    assert_eq!(ended, 2);
+}
+
+#[test]
+fn ephemeral_port_changes_with_a_restart() {
+    static PORTS: Mutex<BTreeSet<u16>> = Mutex::new(BTreeSet::new());
+    let faults = "fault = [{ at = '1s', for = '1s', crash = 'n1' }]";
+    simulate!(1, 1, faults, async |_| {
+        let socket = UdpSocket::bind(LOOPBACK).await.unwrap();
+        let port = socket.local_addr().unwrap().port();
+        PORTS.lock().unwrap().insert(port);
+    });
+    assert_eq!(PORTS.lock().unwrap().len(), 2);
 }

@@ -152,3 +152,20 @@ fn sync_that_a_full_disk_rejects_can_be_repeated() {
     });
     assert_eq!(ended, 32);
 }
+
+#[test]
+fn wipe_within_the_fault_model_loses_files_only_once() {
+    let faults =
+        "fault = [{ at = '1s', for = '1s', wipe = 'n1' }, { at = '3s', for = '1s', crash = 'n1' }]";
+    let ended = simulate!(1, 2, faults, async |node: Node| {
+        assert_eq!(fs::read("data").await.is_ok(), node.restarts == 2);
+        File::create("data")
+            .await
+            .unwrap()
+            .sync_all()
+            .await
+            .unwrap();
+        File::open(".").await.unwrap().sync_all().await.unwrap();
+    });
+    assert_eq!(ended, 6);
+}

@@ -69,6 +69,8 @@ fn errors_have_the_kinds_of_the_operating_system() {
             assert_eq!(kind("n1:81").await, ErrorKind::ConnectionRefused);
             assert_eq!(kind("localhost:81").await, ErrorKind::ConnectionRefused);
             assert_eq!(kind("n3:80").await, ErrorKind::HostUnreachable);
+            assert_eq!(kind("c1:80").await, ErrorKind::ConnectionRefused);
+            assert_eq!(kind("c2:80").await, ErrorKind::HostUnreachable);
             assert_eq!(kind("db:80").await, ErrorKind::NotFound);
             assert_eq!(kind("n1").await, ErrorKind::InvalidInput);
             let mut stream = TcpStream::connect("n1:80").await.unwrap();
@@ -108,6 +110,7 @@ fn datagrams_and_local_connections_reach_their_sockets() {
             socket.send_to(&buffer[..length], from).await.unwrap();
         } else {
             socket.connect("n1:53").await.unwrap();
+            assert_eq!(socket.local_addr().unwrap().to_string(), "10.13.0.2:53");
             let answer = async {
                 socket.send(b"ping").await.unwrap();
                 socket.recv(&mut buffer).await.unwrap()

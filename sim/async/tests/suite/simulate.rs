@@ -9,7 +9,9 @@ use std::rc::Rc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use netsplit::{Cluster, Guarantee, InvariantViolation, NodeId, OpKind, Operation, Role};
+use netsplit::{
+    Cluster, FaultModel, Guarantee, InvariantViolation, NodeId, OpKind, Operation, Role,
+};
 use netsplit_async::{Async, AsyncProcess, Memory, Node, Operations, Service, TaskOrder};
 use netsplit_sim::modes::AnyMode;
 use serde::{Deserialize, Serialize};
@@ -103,6 +105,13 @@ impl<const SPAWNED: bool> Service for Case<SPAWNED> {
 
     fn guarantees(_: &Options) -> Vec<Guarantee<Async<Self>>> {
         Vec::new()
+    }
+
+    fn fault_model(_: &Options, _: usize) -> FaultModel {
+        FaultModel {
+            lost_servers: 1,
+            ..FaultModel::default()
+        }
     }
 
     fn role(server: &AsyncProcess<Self>) -> Option<Role> {

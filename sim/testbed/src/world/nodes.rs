@@ -159,6 +159,7 @@ impl<M: Mode> Processes for Nodes<'_, M> {
         *self.out.stream_ids() = machine.stream_ids;
         let draws = Key::new(env.seed, Purpose::Process(slot as u32));
         *self.out.boot_seed() = draws.draw(machine.incarnation.0.into()).bits();
+        *self.out.client_count() = (self.all.len() - env.servers) as u32;
         let (config, out) = (&self.scenario.config, &mut self.out);
         let node = &mut self.all[slot];
         let disk = changed.as_deref().unwrap_or(node.disk.view().records);
