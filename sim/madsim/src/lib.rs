@@ -75,13 +75,13 @@
 //!
 //! | in a scenario | on madsim |
 //! |---|---|
-//! | `crash`, `power_loss`, `rolling` | The node is killed, and its `main` starts again later. Its connections end at once, also across a partition. |
+//! | `crash`, `power_loss`, `rolling` | The node is killed, which runs the destructors of its tasks, and its `main` starts again later. Writes to it fail at once, also across a partition. A reader first gets all that it had sent. |
 //! | `stop`, `rolling` with `stop` | The signal of Ctrl+C. A node that does not wait for `tokio::signal::ctrl_c` is killed. |
-//! | `wipe` | As `crash`, and the node has no files afterwards, and another IP address under its name. |
+//! | `wipe` | As `crash`, and the node has no files afterwards, and another IP address under its name. A service that survives it says so in [`Service::lost_disks`] or [`KeyValue::fault_model`]. |
 //! | `pause` | No task of the node runs. |
-//! | `partition`, `partition_one_way`, `drop`, `clog`, `swizzle` | The links are cut: datagrams are lost, streams wait, and new connections are refused. After the end a stream continues within ten seconds. |
-//! | `slow_link`, `flaky_link` with `loss` | For all links at once. |
-//! | `latency` and `loss` of `[network]` | A range, for all links. No message takes less than a millisecond. |
+//! | `partition`, `partition_one_way`, `drop`, `clog`, `swizzle` | The links are cut: datagrams are lost, streams wait, and a new connection is refused if the link to its listener is cut. After the end a stream continues within ten seconds. |
+//! | `slow_link`, `flaky_link` with `loss` | For all links at once. Data that is sent during `slow_link` keeps its delay, and holds up its stream. |
+//! | `latency` and `loss` of `[network]` | A range, for all links. No message takes less than a millisecond. `loss` also refuses that share of new connections, and connecting ignores the latency. |
 //! | workload, load phases, steps, zones, expectations, `heal = "core"` | As in any mode. |
 //!
 //! # What does not
@@ -117,7 +117,8 @@
 //! | `static` state | all nodes share it, and a restart does not clear it | state of the service |
 //! | a loop that never waits: without `await`, or on `yield_now`, a closed channel or an ended stream | the run never ends, and the trace does not name the node | leave the loop at `None`, or at a read of 0 bytes |
 //!
-//! A `TcpStream` sends nothing before `flush`. A panic of any task ends the run as a violation of `no_panic`, which has the
+//! A `TcpStream` sends nothing before `flush`. Ephemeral ports begin at 1, so give a service high ones.
+//! A panic of any task ends the run as a violation of `no_panic`, which has the
 //! place of the panic. madsim also prints a line `context: ...` for it.
 
 #[cfg(not(madsim))]
@@ -131,5 +132,5 @@ mod unsupported;
 pub use netsplit_async::{KeyValue, Node, value};
 
 pub use self::mode::Madsim;
-pub use self::process::{Formatted, GuestProcess, Report};
+pub use self::process::{GuestProcess, Report};
 pub use self::service::{GENERATOR, Guest, Operation, Operations, Service};

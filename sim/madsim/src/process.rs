@@ -6,7 +6,8 @@ use std::sync::Arc;
 
 use madsim::net::NetSim;
 use netsplit::{
-    Config, Damage, Incarnation, Input, Kinds, NodeId, Now, OpId, Outbox, Outcome, Process, Size,
+    Config, Damage, Incarnation, Input, Kinds, Never, NodeId, Now, OpId, Outbox, Outcome, Process,
+    Size,
 };
 use netsplit_async::Node;
 use netsplit_async::operations::OperationQueue;
@@ -43,18 +44,6 @@ impl<R: fmt::Display> fmt::Display for Report<R> {
     }
 }
 
-/// The only record on the disk of a process. A process that does not find it again has lost its disk, and so its files.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub struct Formatted;
-
-impl Size for Formatted {}
-
-impl fmt::Display for Formatted {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("formatted")
-    }
-}
-
 /// Process of a server or client.
 pub struct GuestProcess<S: Service> {
     /// Dropped with the process, which kills the guest.
@@ -72,16 +61,12 @@ pub struct GuestProcess<S: Service> {
 impl<S: Service> Process for GuestProcess<S> {
     type Protocol = Guest<S>;
 
-    fn format(_: &Config<Guest<S>>, _: NodeId) -> Vec<Formatted> {
-        vec![Formatted]
-    }
-
     fn boot(
         config: &Arc<Config<Guest<S>>>,
         me: NodeId,
         life: Incarnation,
         _: Now,
-        disk: &[Result<Formatted, Damage>],
+        _: &[Result<Never, Damage>],
         _: &mut Outbox<Guest<S>>,
     ) -> GuestProcess<S> {
         let node = Node {
@@ -103,7 +88,7 @@ impl<S: Service> Process for GuestProcess<S> {
             mailbox.send(Report::Returned(life));
         };
         GuestProcess {
-            node: GuestNode::start(me, slot(config, me), !disk.is_empty(), main),
+            node: GuestNode::start(me, slot(config, me), main),
             incarnation: life,
             operations,
             open: None,

@@ -13,7 +13,7 @@ use netsplit_async::{KeyValue, Node, operations};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::process::{Formatted, GuestProcess, Report};
+use crate::process::{GuestProcess, Report};
 use crate::unsupported;
 
 /// A service that was written for madsim: its server, its client, and what it guarantees.
@@ -134,6 +134,10 @@ impl<K: KeyValue> Service for K {
     fn can_make_progress((): &(), servers: usize, up: usize) -> bool {
         <K as KeyValue>::can_make_progress(servers, up)
     }
+
+    fn lost_disks(servers: usize) -> u32 {
+        <K as KeyValue>::fault_model(servers).lost_servers
+    }
 }
 
 /// Protocol of a service, for the types of its operations and guarantees.
@@ -174,7 +178,7 @@ impl<S> Debug for Guest<S> {
 impl<S: Service> Protocol for Guest<S> {
     type Message = Report<S::Response>;
     type Timer = Never;
-    type Record = Formatted;
+    type Record = Never;
     type Request = S::Request;
     type Response = S::Response;
     type Note = Never;

@@ -57,13 +57,17 @@ const KEYS: &[(&str, &str)] = &[
 const GENERATED: &[&str] = &[
     "duplicate",
     "reorder",
+    "late_duplicate",
     "corrupt",
+    "corrupt_disk",
+    "slow_cpu",
     "crash_at",
     "slow_disk",
     "stall_disk",
     "fail_writes",
     "disk_full",
     "failed_fsync",
+    "reorder_flushes",
     "step_clock",
     "freeze_clock",
 ];
@@ -159,7 +163,7 @@ fn find(table: &DeTable<'_>, within: &str) -> Option<(Range<usize>, String, &'st
 pub(crate) fn leave_out(source: &Source) -> Result<Source, ScenarioError> {
     let document = Document::read(source)?;
     let mut faults = document.faults();
-    faults.retain(|fault| is_supported(fault, "fault."));
+    faults.retain_mut(generalize);
     let mut document = document.with_faults(faults);
     for (path, _) in KEYS.iter().filter(|(path, _)| !path.starts_with("fault.")) {
         let path: Vec<&str> = path.split('.').collect();
@@ -172,14 +176,13 @@ pub(crate) fn leave_out(source: &Source) -> Result<Source, ScenarioError> {
     Ok(Source::new(source.path.clone(), text))
 }
 
-fn is_supported(table: &Table, within: &str) -> bool {
-    table.iter().all(|(key, value)| {
-        let path = format!("{within}{key}");
-        let below = |value: &Value| {
-            let table = value.as_table();
-            table.is_none_or(|table| is_supported(table, &format!("{path}.")))
-        };
-        reason(&path).is_none() && below(value)
+/// Removes the unsupported keys within a fault, so that it affects all links or messages. Returns whether a fault is left.
+fn generalize(fault: &mut Table) -> bool {
+    fault.iter_mut().all(|(kind, value)| {
+        if let Value::Table(keys) = value {
+            keys.retain(|key, _| reason(&format!("fault.{kind}.{key}")).is_none());
+        }
+        reason(&format!("fault.{kind}")).is_none() && !value.as_table().is_some_and(Table::is_empty)
     })
 }
 

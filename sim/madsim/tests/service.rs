@@ -74,6 +74,14 @@ fn wipe_loses_files() {
 }
 
 #[test]
+fn restart_after_a_wipe_keeps_the_new_files() {
+    // The expectation only permits the wipe, which comes before the first write.
+    let run = run("expect = { violated = 'durable' }\n\
+        fault = [{ at = '0s', for = '100ms', wipe = 'all' }, { at = '3s', for = '100ms', crash = 'all' }]");
+    assert_eq!(run.violations, []);
+}
+
+#[test]
 fn unsupported_part_is_refused_with_its_line() {
     for (lines, expected) in [
         (
@@ -132,6 +140,7 @@ fn generated_scenarios_leave_out_what_the_service_excludes() {
         (0..100).any(|seed| mode.draw(seed, None).unwrap().text.contains(key))
     };
     assert!(has(&Madsim::new(Ends::<false>), "\ncrash ="));
+    assert!(has(&Madsim::new(Ends::<false>), "\nslow_link ="));
     assert!(!has(&Madsim::new(Ends::<true>), "\ncrash ="));
     assert!(!has(&Madsim::new(Ends::<true>), "\ndisk_full ="));
 }
@@ -184,10 +193,16 @@ fn server_whose_main_returns_is_started_again() {
 
 #[test]
 fn panic_of_a_task_is_a_violation_of_its_node() {
-    let scenario = read(&Madsim::new(Ends::<true>), &scenario("ends", ""));
+    // With the clients paused, the simulation has no event shortly before the panic.
+    let source = scenario(
+        "ends",
+        "fault = [{ at = '0s', for = '3s', pause = 'clients' }]",
+    );
+    let scenario = read(&Madsim::new(Ends::<true>), &source);
     let run = scenario.run(0, Backend::Madsim);
     let violation = run.violations.first().expect("the task panics");
     assert_eq!(violation.broken, "no_panic");
+    assert_eq!(violation.at.as_nanos() / 10_000_000, 100);
     let expected = "n1 panicked: a task fails (";
     assert!(violation.evidence.starts_with(expected), "{violation}");
 }

@@ -172,6 +172,9 @@ impl Environment<'_> {
             CrashKind::PowerLoss => self.clogs.forget(slot),
             CrashKind::Wipe => {
                 nodes.wipe(slot);
+                if let Some(external) = nodes.external() {
+                    external.wipe(slot);
+                }
                 (machine.disk_damaged, machine.disk_ever_damaged) = (true, true);
             }
             CrashKind::Corrupt => {

@@ -265,6 +265,9 @@ impl<'a, M: Mode> World<'a, M> {
     /// Runs the fault phase and the recovery phase, up to the first violation.
     pub fn run(mut self) -> RunResult<M> {
         if let Some(panic) = panics::of(&mut || self.run_events()) {
+            if let Some(external) = self.nodes.external() {
+                self.env.now = self.env.now.max(external.now());
+            }
             let node = self.nodes.stepping_node.or(panic.guest);
             let node = node.map_or_else(|| "the simulation".into(), |id| id.to_string());
             let evidence = format!("{node} panicked: {panic}");

@@ -41,8 +41,12 @@ pub(super) trait ExternalSimulator {
     fn heal_between(&mut self, healed: &[bool]);
     /// Pauses or resumes the external code of a node, if it runs any.
     fn pause(&mut self, slot: usize, begin: bool);
+    /// Removes the files of a node's external code, if it runs any.
+    fn wipe(&mut self, slot: usize);
     /// Begins or ends a link fault for external code.
     fn set_link_fault(&mut self, rule: &LinkRule, begin: bool);
+    /// Current time, which goes on between events while external code runs.
+    fn now(&self) -> Time;
     /// Next event, with its time.
     fn next(&mut self) -> (Time, AnyEvent);
     /// Number of pending events.

@@ -42,6 +42,8 @@ thread_local! {
 struct GuestId {
     name: NodeId,
     node: madsim::task::NodeId,
+    /// Whether it has lost its disk, so that the next start needs another node.
+    is_wiped: bool,
 }
 
 /// Guests of a run.
@@ -86,9 +88,9 @@ impl Guests {
     }
 
     /// Node for a start of a guest. Its name is an address for all others.
-    fn node(&self, slot: usize, name: NodeId, has_disk: bool) -> madsim::task::NodeId {
+    fn node(&self, slot: usize, name: NodeId) -> madsim::task::NodeId {
         if let Some(guest) = self.nodes.borrow().get(&slot)
-            && has_disk
+            && !guest.is_wiped
         {
             return guest.node;
         }
@@ -100,7 +102,12 @@ impl Guests {
         self.network.add_dns_record(&name.to_string(), ip);
         let builder = self.runtime.create_node().name(name.to_string()).ip(ip);
         let node = builder.build().id();
-        self.nodes.borrow_mut().insert(slot, GuestId { name, node });
+        let guest = GuestId {
+            name,
+            node,
+            is_wiped: false,
+        };
+        self.nodes.borrow_mut().insert(slot, guest);
         for (from, to) in &*self.cuts.borrow() {
             self.clog(*from, *to, true);
         }
@@ -126,6 +133,12 @@ impl Guests {
             (Some(from), Some(to)) if on => self.network.clog_link(from.node, to.node),
             (Some(from), Some(to)) => self.network.unclog_link(from.node, to.node),
             _ => {}
+        }
+    }
+
+    pub(super) fn wipe(&self, slot: usize) {
+        if let Some(guest) = self.nodes.borrow_mut().get_mut(&slot) {
+            guest.is_wiped = true;
         }
     }
 
@@ -177,10 +190,16 @@ impl Guests {
     /// Kills all guests, at the end of the run.
     pub(super) fn end(&self) {
         for guest in self.nodes.borrow().values() {
-            self.runtime.kill(guest.node);
+            kill(&self.runtime, guest.node);
         }
         GUESTS.set(None);
     }
+}
+
+/// Kills a node. madsim would drop the tasks of a paused one on the caller's node, where what their destructors spawn lives on.
+fn kill(runtime: &Handle, node: madsim::task::NodeId) {
+    runtime.resume(node);
+    runtime.kill(node);
 }
 
 /// Guest of which a task runs now, if any does: for the report of a panic.
@@ -200,20 +219,18 @@ pub struct GuestNode {
 }
 
 impl GuestNode {
-    /// Starts the `main` of a process. `slot` is the place of its host among all servers and then all clients. Without its disk,
-    /// it finds no files.
+    /// Starts the `main` of a process. `slot` is the place of its host among all servers and then all clients.
     ///
     /// # Panics
     /// If the run has another backend than [`Backend::Madsim`](super::Backend::Madsim).
     pub fn start<P: Protocol, F: Future<Output = ()> + 'static>(
         name: NodeId,
         slot: usize,
-        has_disk: bool,
         main: impl FnOnce(Mailbox<P>) -> F + Send + 'static,
     ) -> GuestNode {
         let guests = GUESTS.with_borrow(Option::clone);
         let guests = guests.expect("code written for madsim runs on `Backend::Madsim`");
-        let id = guests.node(slot, name, has_disk);
+        let id = guests.node(slot, name);
         let runtime = guests.runtime.clone();
         runtime.restart(id);
         let mailbox = Mailbox {
@@ -239,7 +256,7 @@ impl GuestNode {
 
 impl Drop for GuestNode {
     fn drop(&mut self) {
-        self.runtime.kill(self.id);
+        kill(&self.runtime, self.id);
     }
 }
 

@@ -210,6 +210,10 @@ impl ExternalSimulator for MadsimNodes {
         self.guests.pause(slot, begin);
     }
 
+    fn wipe(&mut self, slot: usize) {
+        self.guests.wipe(slot);
+    }
+
     fn set_link_fault(&mut self, rule: &LinkRule, begin: bool) {
         // The simulation itself applies the rule to the messages of its own processes.
         if self.guests.is_empty() {
@@ -224,6 +228,10 @@ impl ExternalSimulator for MadsimNodes {
             }
             effect => self.guests.set_link_fault(effect, begin),
         }
+    }
+
+    fn now(&self) -> Time {
+        now(&self.clock)
     }
 
     fn next(&mut self) -> (Time, AnyEvent) {
