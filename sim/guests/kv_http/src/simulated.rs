@@ -22,8 +22,12 @@ use netsplit_sim::Source;
 use crate::adapter::KvHttp;
 
 /// Embedded scenarios.
-fn scenarios() -> [Source; 4] {
+fn scenarios() -> [Source; 5] {
     [
+        (
+            "scenarios/cancelled_requests.toml",
+            include_str!("../scenarios/cancelled_requests.toml"),
+        ),
         (
             "scenarios/crashes.toml",
             include_str!("../scenarios/crashes.toml"),

@@ -48,7 +48,7 @@ impl Log {
         async move { failure.notified().await }
     }
 
-    /// Appends commands; they are on disk when this returns.
+    /// Appends commands; they are on disk when this returns. Not cancel safe: the file would keep what `entries` lacks.
     pub(crate) async fn append(&mut self, commands: Vec<Command>) {
         let lines: String = commands
             .iter()

@@ -29,7 +29,7 @@ pub(crate) async fn serve(listener: TcpListener, primary: Arc<Primary>) -> io::R
         let primary = Arc::clone(&primary);
         let service = service_fn(move |request| {
             let primary = Arc::clone(&primary);
-            async move { Ok::<_, Infallible>(respond(&primary, request).await) }
+            async move { Ok::<_, Infallible>(respond(primary, request).await) }
         });
         let mut http = http1::Builder::new();
         // The `date` header would be the only part of a response that tells when it was made.
@@ -38,7 +38,7 @@ pub(crate) async fn serve(listener: TcpListener, primary: Arc<Primary>) -> io::R
     }
 }
 
-async fn respond(primary: &Primary, request: Request<Incoming>) -> Response<Full<Bytes>> {
+async fn respond(primary: Arc<Primary>, request: Request<Incoming>) -> Response<Full<Bytes>> {
     match handle(primary, request).await {
         Ok(response) => response,
         Err(error) => {
@@ -57,7 +57,7 @@ fn bad_request(text: impl ToString) -> io::Error {
 }
 
 async fn handle(
-    primary: &Primary,
+    primary: Arc<Primary>,
     request: Request<Incoming>,
 ) -> io::Result<Response<Full<Bytes>>> {
     let (head, body) = request.into_parts();
@@ -68,7 +68,7 @@ async fn handle(
         let index = index.parse().map_err(bad_request)?;
         let commands: Result<Vec<Command>, _> = body.lines().map(str::parse).collect();
         let commands = commands.map_err(bad_request)?;
-        let length = primary.replicate(index, commands).await;
+        let length = to_completion(async move { primary.replicate(index, commands).await }).await?;
         return Ok(Response::new(Full::from(length.to_string())));
     }
     let key = path.strip_prefix("/keys/");
@@ -85,7 +85,15 @@ async fn handle(
         _ => return Err(bad_request("use GET, PUT or DELETE")),
     };
     let command = line.parse().map_err(bad_request)?;
-    Ok(render(primary.execute(command).await?, false))
+    let reply = to_completion(async move { primary.execute(command).await }).await??;
+    Ok(render(reply, false))
+}
+
+/// Runs a change of the log in a task of its own, since hyper drops the future of a request when its connection ends.
+async fn to_completion<T: Send + 'static>(
+    change: impl Future<Output = T> + Send + 'static,
+) -> io::Result<T> {
+    spawn(change).await.map_err(io::Error::other)
 }
 
 fn render(reply: Reply, is_read: bool) -> Response<Full<Bytes>> {
