@@ -1,10 +1,12 @@
 //! The crate `openraft` as published, on its own runtime, network and storage traits, in the simulated world.
 //!
 //! ```text
-//! cargo run -p netsplit-openraft                                      # its scenarios
-//! cargo run -p netsplit-openraft -- sweep openraft --seeds 0..100
-//! cargo run -p netsplit-openraft -- replay scenarios/crashes.toml --seed 3 --trace
+//! cargo run --profile bench -p netsplit-openraft                      # its scenarios
+//! cargo run --profile bench -p netsplit-openraft -- sweep openraft --seeds 0..100
+//! cargo run --profile bench -p netsplit-openraft -- replay sim/guests/openraft/scenarios/crashes.toml --seed 3 --trace
 //! ```
+//!
+//! The default profile has openraft's debug assertions. One of them fails in `snapshot_within_log`, and in a few other runs with snapshots.
 //!
 //! Another release is built after a change of `Cargo.lock`, here 0.10.0-alpha.24. Older interfaces have features: `alpha_29`,
 //! `alpha_28` for releases 25 to 28, and `alpha_24`.
@@ -51,7 +53,7 @@ macro_rules! scenarios {
 
 /// Embedded scenarios.
 fn scenarios() -> Vec<Source> {
-    scenarios![
+    let mut all = scenarios![
         "crashes.toml",
         "empty_log.toml",
         "late_reports.toml",
@@ -65,7 +67,11 @@ fn scenarios() -> Vec<Source> {
         "stale_members.toml",
         "transfers.toml",
         "voters.toml",
-    ]
+    ];
+    if cfg!(debug_assertions) {
+        all.extend(scenarios!["snapshot_within_log.toml"]);
+    }
+    all
 }
 
 fn main() -> ExitCode {
