@@ -57,6 +57,38 @@ fn fault_outside_of_a_core_lasts_until_the_run_ends() {
 }
 
 #[test]
+fn clogged_message_is_shown_once_and_arrives_unless_the_queue_is_full() {
+    for (queue, overflows) in [("1MiB", false), ("1KiB", true)] {
+        let text = format!(
+            "mode = 'raft'\nnodes = 3\nseeds = '0..1'\nduration = '4s'\n\
+             network = {{ bandwidth = '1Gbit/s', queue = '{queue}' }}\n\
+             workload = {{ clients = 1, rate = '5/s', mix = {{ put = 1 }} }}\n\
+             fault = [{{ at = '1s', for = '2s', clog = {{ from = 'all', to = 'all' }} }}]"
+        );
+        let (run, page) = page(&Source::new("clog.toml", text));
+        let data = data(&page);
+        let messages = data["messages"].as_array().unwrap();
+        assert_eq!(messages.len() as u64, run.messages);
+        let arrives = |message: &Value| message[3].is_u64();
+        assert_eq!(messages.iter().all(arrives), !overflows, "{queue}");
+    }
+}
+
+#[test]
+fn script_reads_only_fields_that_the_data_has() {
+    let (_, page) = page(&shipped("scenarios/must_fail/raft/loses_append_flush.toml"));
+    let data = data(&page);
+    let (_, script) = page.split_once("<script>").unwrap();
+    let tails = script.split("run.").skip(1);
+    let fields =
+        tails.filter_map(|tail| tail.split(|c: char| !c.is_alphabetic() && c != '_').next());
+    // Only the pages of a comparison have `differs`.
+    for field in fields.filter(|field| !["", "differs"].contains(field)) {
+        assert!(data.get(field).is_some(), "{field}");
+    }
+}
+
+#[test]
 fn page_contains_all_messages_and_operations() {
     let (run, page) = page(&shipped("scenarios/raft/quiet.toml"));
     let data = data(&page);

@@ -29,6 +29,9 @@ pub const VARIABLE: &str = "NETSPLIT_LOG";
 /// Target of the events that report the state of a process.
 pub(super) const NODE_STATE: &str = "node_state";
 
+/// Target of the events that announce a message which leaves a clog.
+pub(super) const CLOG: &str = "clog";
+
 /// Selection of events.
 #[derive(Clone, Debug)]
 pub struct TraceFilter {
@@ -208,9 +211,9 @@ fn each<R>(
     take: impl FnMut(Entry) + Send + 'static,
     work: impl FnOnce() -> R,
 ) -> R {
-    // The state of each process is reported after every step, for the timeline only.
+    // These events are for the timeline only.
     let targets = filter.targets.clone();
-    let targets = targets.with_target(NODE_STATE, LevelFilter::OFF);
+    let targets = targets.with_targets([NODE_STATE, CLOG].map(|target| (target, LevelFilter::OFF)));
     let of_key = filter.key.as_deref().map(KeyFilter::of);
     let layer = Entries {
         filter,

@@ -330,7 +330,7 @@ impl<M: Mode> Nodes<'_, M> {
             }
             Delivery::Clogged => {
                 let message = AnyMessage::new(message, &mut self.boxes);
-                env.clog(sender, receiver, message);
+                env.clog(env.now, sender, receiver, message);
             }
             Delivery::QueueFull => {
                 let (from, to) = (env.ids[sender], env.ids[receiver]);

@@ -125,7 +125,7 @@ function paintLanes(painter, { place, bands, x, from, until }) {
   bands.forEach(({ lane, x0, x1, side }) => {
     painter.fill(side ? 'fault-other' : 'fault', x0, lane.y, x1 - x0, lane.height - 1);
   });
-  if (run.calm !== null) painter.line('muted', x(run.calm), place.top, x(run.calm), place.height, 1, [2, 3]);
+  if (run.recovery !== null) painter.line('muted', x(run.recovery), place.top, x(run.recovery), place.height, 1, [2, 3]);
   if (x(END) < place.width) painter.fill('beyond', x(END), 0, place.width, place.height);
 }
 
@@ -177,11 +177,13 @@ function traceArrow(pen, { x0, y0, x1, y1, gone }, size) {
   }
 }
 
-function paintState(painter, { lane, x0, x1, state }) {
+function paintState(painter, { lane, x0, x1, state, more }) {
   const { up, paused } = state;
   const y = lane.y + 5;
   const width = Math.max(1, x1 - x0);
-  if (!up) {
+  if (more) {
+    painter.fill('traffic', x0, y, Math.max(1, width - 1), BAR);
+  } else if (!up) {
     painter.fill('down', x0, y, width, BAR);
     hatch(painter, x0, y, width, 'down-line');
   } else {
@@ -250,7 +252,7 @@ function paintFaults(painter, { place, x, from, until }) {
   faults.forEach((fault) => {
     if (fault.until < from || fault.from > until) return;
     const [x0, y] = [x(fault.from), AXIS + fault.row * FAULT];
-    const x1 = Math.max(x0 + 2, x(fault.until));
+    const x1 = Math.max(x0 + 2, x(fault.until) - 2);
     painter.fill('fault-bar', x0, y + 1, x1 - x0, FAULT - 3);
     const left = Math.max(x0, GUTTER) + 4;
     const text = painter.fit(fault.text, Math.min(place.width, x(fault.next)) - left - 6);

@@ -14,7 +14,7 @@ function under(x, y) {
     const at = scene.at(x);
     const near = scene.at(x + 3) - at;
     const row = Math.floor((y - AXIS) / FAULT);
-    const fault = faults.find((one) => one.row === row && one.from - near <= at && one.until + near >= at);
+    const fault = faults.findLast((one) => one.row === row && one.from - near <= at && one.until + near >= at);
     return fault ? { x0: scene.x(fault.from), x1: scene.x(fault.until), tip: () => describeFault(fault) } : null;
   }
   const onBar = ({ lane, x0, x1 }) => x >= x0 - 2 && x <= x1 + 2 && y >= lane.y + 5 && y <= lane.y + 5 + BAR;
@@ -197,6 +197,7 @@ function showHead() {
   find('verdict').className = run.verdict;
   const differs = run.differs === undefined ? '' : `; the same as beside it until ${seconds(run.differs)}`;
   find('summary').textContent = `${run.summary}${differs}`;
+  find('summary').title = find('summary').textContent.replaceAll('; ', '\n');
   find('command').textContent = run.command;
   find('command').title = run.identity;
   for (const id of ['command', 'copy']) find(id).hidden = !run.command;

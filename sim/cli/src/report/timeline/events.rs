@@ -11,7 +11,7 @@ use tracing::{Event, Subscriber};
 use tracing_subscriber::Layer;
 use tracing_subscriber::layer::Context;
 
-use super::super::trace::{self, NODE_STATE};
+use super::super::trace::{self, CLOG, NODE_STATE};
 use super::outline::Outline;
 use super::rows::{Mark, Message, NodeState, Operation};
 
@@ -44,6 +44,9 @@ pub(super) struct Recording {
     /// Messages in flight on each direction of a stream. They arrive in order.
     #[serde(skip)]
     pushed: BTreeMap<(String, usize), VecDeque<usize>>,
+    /// Time at which the next message was sent, if it leaves a clog.
+    #[serde(skip)]
+    held_since: Option<u64>,
 }
 
 /// Texts that are stored once and referred to by index.
@@ -145,6 +148,10 @@ impl Heard {
 
 impl Recording {
     fn take(&mut self, target: &str, mut heard: Heard) {
+        if target == CLOG {
+            self.held_since = heard.instant("sent");
+            return;
+        }
         let at = heard.instant("at").unwrap_or_default();
         let node = self.nodes.get(heard.text("node")).copied();
         let other = |name| self.nodes.get(heard.text(name)).copied();
@@ -190,7 +197,8 @@ impl Recording {
             let pushed = self.pushed.entry(way).or_default();
             pushed.push_back(self.messages.len());
         }
-        self.messages.push(Message {
+        let held_since = self.held_since.take();
+        let message = Message {
             sent,
             from,
             to,
@@ -198,7 +206,22 @@ impl Recording {
             kind: self.kinds.number(heard.text("kind")),
             says: self.texts.number(heard.text("says")),
             lost: lost.map(|lost| self.losses.number(lost)),
-        });
+        };
+        match held_since.and_then(|sent| self.held(sent, &message)) {
+            Some(held) => (held.arrives, held.lost) = (message.arrives, message.lost),
+            None => self.messages.push(message),
+        }
+    }
+
+    /// The entry that a released message got when a clog took it.
+    fn held(&mut self, sent: u64, released: &Message) -> Option<&mut Message> {
+        let clogged = Some(self.losses.number("clogged"));
+        let wanted = (released.from, released.to, released.says, clogged);
+        let first = self.messages.partition_point(|held| held.sent < sent);
+        let later = self.messages[first..].iter_mut();
+        later
+            .take_while(|held| held.sent == sent)
+            .find(|held| (held.from, held.to, held.says, held.lost) == wanted)
     }
 
     /// Completes a message. The arrival time of a datagram is known when it is sent, but not whether its receiver is up;

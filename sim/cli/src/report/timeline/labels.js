@@ -48,7 +48,7 @@ function labelEvidence(labels, { place, x }) {
     for (const id of charge.operations) {
       const { from, until, answer, node } = operationById.get(id);
       flags.push({ at: from, text: `#${id} asked`, lane: place.lanes[node] });
-      if (answer) flags.push({ at: until, text: `#${id} answered`, lane: place.lanes[node] });
+      if (answer) flags.push({ at: until, text: `#${id} ended`, lane: place.lanes[node] });
     }
   } else if (charge.at !== null) {
     flags.push({ at: charge.at, text: `violated: ${charge.name}` });
@@ -77,7 +77,10 @@ function labelAccused(labels, { place, operations: shapes }) {
       continue;
     }
     const sides = [x1 + 4, x0 - 4 - width].filter((side) => side >= GUTTER && side + width < place.width);
-    sides.some((side) => labels.flag(text, side, y, 'violation'));
+    const covers = (side) => shapes.some((it) => it.accused && it.lane === lane && it.x0 < side + width && it.x1 > side);
+    const flag = (side, row) => labels.flag(text, side, y + row * BAR, 'violation');
+    if (sides.some((side) => !covers(side) && flag(side, 0))) continue;
+    [-1, 1].some((row) => flag(Math.max(GUTTER, Math.min(left, place.width - width)), row));
   }
 }
 
@@ -94,12 +97,16 @@ function labelBars(labels, { place, operations: shapes, states }) {
   }
   for (const shape of states) {
     const space = room(shape.x0, shape.x1);
-    if (space < 14) continue;
+    if (space < 14 || shape.more) continue;
     const { up, paused, role, rank } = shape.state;
     const name = up ? `${(role ?? '').replaceAll('_', ' ')}${rank ? ` ${rank}` : ''}${paused ? ' (paused)' : ''}` : 'down';
     // Of a leader whose name does not fit, its term says most.
     const text = rank && painter.width(name) > space ? String(rank) : name.trim();
-    write(painter.fit(text, space), shape, up && rank ? 'on-rank' : up ? 'muted' : 'down-ink');
+    const label = painter.fit(text, space);
+    if (up && paused && label) {
+      painter.fill(roleColour(shape.state), Math.max(shape.x0, GUTTER) + 3, shape.lane.y + 7, painter.width(label) + 4, BAR - 4);
+    }
+    write(label, shape, up && rank ? 'on-rank' : up ? 'muted' : 'down-ink');
   }
 }
 

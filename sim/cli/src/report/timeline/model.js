@@ -116,7 +116,7 @@ for (const { node, from, up } of states) {
 }
 
 /** Faults, each in the first row that is free: what overlaps stands one below the other. */
-const FAULT_ROWS = 3;
+const FAULT_ROWS = 8;
 const faults = [];
 {
   const numbers = new Map(run.nodes.map((name, node) => [name, node]));
@@ -131,7 +131,8 @@ const faults = [];
     const until = Math.max(at, ...struck.map((part) => part.until));
     let row = rows.findIndex((end) => end <= from);
     if (row < 0) row = rows.length < FAULT_ROWS ? rows.length : rows.indexOf(Math.min(...rows));
-    rows[row] = until;
+    // An instantaneous fault keeps its row from others at the same instant, which would leave no room for its text.
+    rows[row] = Math.max(until, from + 1);
     const fault = { text, parts: struck, from, until, row, next: Infinity };
     // The text of a fault ends where the next one in its row begins.
     const before = faults.findLast((other) => other.row === row);
@@ -238,7 +239,7 @@ function describeMessage(one) {
 }
 
 function describeOperation({ id, node, from, until, request, answer }) {
-  const end = answer ? `${seconds(until)}  answered after ${span(until - from)}: ${answer}` : 'never answered';
+  const end = answer ? `${seconds(until)}  ended after ${span(until - from)}: ${answer}` : 'never answered';
   return `${seconds(from)}  ${run.nodes[node]} invokes #${id}\n${request}\n${end}`;
 }
 

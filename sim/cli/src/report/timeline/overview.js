@@ -15,7 +15,7 @@ function showMap() {
     map.fill('traffic', column * 2, height - tall, 1.5, tall);
   });
   faults.forEach(({ from, until, row }) => {
-    map.fill('fault-line', x(from), 1 + row * 4, Math.max(3, x(until) - x(from)), 3);
+    map.fill('fault-line', x(from), 1 + (row % 3) * 4, Math.max(3, x(until) - x(from)), 3);
   });
   run.violations.forEach(({ at }) => map.fill('violation', Math.min(width - 3, x(at) - 1), 0, 3, height));
   charge.operations.forEach((id) => map.fill('violation', x(operationById.get(id).from) - 1, 0, 2, height));

@@ -39,7 +39,7 @@ function draw() {
   Object.assign(document.body.dataset, { drawn: scene.drawn, took: took.toFixed(2) });
   const counted = scene.traffic.reduce((sum, { count }) => sum + count, 0);
   const messages = [
-    counted && `${messageCount(counted)} counted`,
+    counted && `${messageCount(counted)} from these servers`,
     scene.arrows.length && `${messageCount(scene.arrows.length)} drawn`,
   ];
   find('drawn').textContent = [span(view.until - view.from), ...messages.filter(Boolean)].join(', ');
@@ -242,7 +242,7 @@ function refine() {
 /** Largest number of chips. The search finds the others. */
 const CHIPS = 120;
 
-/** Chips that hide and show; with shift, one alone. */
+/** Chips that hide and show; with shift, one alone. Returns the function to call after another change of the set. */
 function chips(box, all, set, label) {
   const buttons = all.slice(0, CHIPS).map((one) => {
     const button = make('button');
@@ -256,21 +256,42 @@ function chips(box, all, set, label) {
       } else if (!set.delete(one)) {
         set.add(one);
       }
-      buttons.forEach((other, place) => other.setAttribute('aria-pressed', !set.has(all[place])));
-      refine();
+      update();
     });
     button.setAttribute('aria-pressed', 'true');
     return button;
   });
+  function update() {
+    buttons.forEach((button, place) => button.setAttribute('aria-pressed', !set.has(all[place])));
+    refine();
+  }
   box.append(...buttons);
+  return update;
+}
+
+/** A chip that hides the clients which the evidence does not name, or shows all again. */
+function clientsChip(clients, update) {
+  const button = make('button', 'all clients');
+  button.title = 'Click to hide the clients that the evidence does not name, or to show all';
+  button.setAttribute('aria-pressed', 'true');
+  button.addEventListener('click', () => {
+    const shows = button.getAttribute('aria-pressed') === 'false';
+    const named = [...charge.nodes, ...[...charge.operations].map((id) => operationById.get(id).node)];
+    clients.forEach((node) => (shows || named.includes(node) ? hidden.nodes.delete(node) : hidden.nodes.add(node)));
+    button.setAttribute('aria-pressed', shows);
+    update();
+  });
+  return button;
 }
 
 function showFilters() {
-  chips(find('nodes'), run.nodes.map((_, node) => node), hidden.nodes, (node) => [run.nodes[node]]);
+  const nodes = run.nodes.map((_, node) => node);
+  const update = chips(find('nodes'), nodes, hidden.nodes, (node) => [run.nodes[node]]);
+  find('nodes').prepend(clientsChip(nodes.filter(isClient), update));
   chips(find('kinds'), kindsByCount, hidden.kinds, (kind) => {
     const dot = make('i');
     dot.style.background = `var(--${kindColour(kind)})`;
-    return [dot, run.kinds[kind].replaceAll('_', ' '), make('small', kindCounts[kind].toLocaleString('en'))];
+    return [dot, run.kinds[kind].replaceAll('_', ' '), make('small', `${kindCounts[kind].toLocaleString('en')}${run.kept ? '+' : ''}`)];
   });
   const keys = new Set(operations.flatMap(({ request }) => request.match(/\bk\d+\b/g) ?? []));
   const inOrder = [...keys].sort((a, b) => a.slice(1) - b.slice(1)).slice(0, 200);

@@ -1,7 +1,7 @@
 // What of the run is drawn in a window: at most a few thousand shapes, however much happened there.
 
-/** The most shapes of each sort, or twice as many where short ones stand between long ones: below 5,000 together. */
-const MOST = { arrows: 1200, traffic: 1200, operations: 800, states: 300, notes: 400, ticks: 300, bands: 300 };
+/** The most shapes of each sort, or twice as many where short ones stand between long ones: below 6,000 together. */
+const MOST = { arrows: 1200, traffic: 1200, operations: 800, states: 1500, notes: 400, ticks: 300, bands: 300 };
 
 /** The most messages that are looked at one by one for a picture, unless its columns are too narrow for the counts. */
 const MANY = 20000;
@@ -18,9 +18,7 @@ function layout(width, height, wantedScroll) {
   const servers = nodes.filter((node) => !isClient(node));
   const top = AXIS + faults.rows * FAULT + 6;
   const room = Math.max(0, height - top - clients.length * 26 - 48);
-  // Below the last lane go no messages.
-  const last = 62;
-  const each = Math.min(150, Math.max(50, (room - last) / Math.max(1, servers.length - 1)));
+  const each = Math.min(150, Math.max(50, room / Math.max(1, servers.length)));
   const lanes = new Array(run.nodes.length).fill(null);
   let y = top;
   for (const node of clients) {
@@ -29,7 +27,7 @@ function layout(width, height, wantedScroll) {
   }
   y += clients.length ? 12 : 0;
   for (const node of servers) {
-    lanes[node] = { node, y, height: node === servers.at(-1) ? last : each };
+    lanes[node] = { node, y, height: each };
     y += lanes[node].height;
   }
   const overflow = Math.max(0, y - height);
@@ -75,16 +73,19 @@ function compose(place, from, until) {
 /** What happens in the lanes that are seen, between the ends of the window. */
 const seenOf = (lists, { place, from, until }) => place.visible.flatMap(({ node }) => within(lists[node], from, until));
 
+/** Shades of faults in the lanes. None if they are too many, since a part of them would show the other times as free of faults. */
 function composeBands({ place, x, from, until }) {
   const bands = [];
-  for (const fault of faults.filter((one) => one.until >= from && one.from <= until)) {
-    for (const part of fault.parts) {
+  const isSeen = (one) => one.until >= from && one.from <= until;
+  for (const fault of faults.filter(isSeen)) {
+    for (const part of fault.parts.filter(isSeen)) {
       part.groups.forEach((group, side) => group.forEach((node) => {
         const lane = place.lanes[node];
-        if (place.sides[node] !== 0 || bands.length >= MOST.bands) return;
+        if (place.sides[node] !== 0) return;
         const x0 = x(part.from);
         bands.push({ lane, x0, x1: Math.max(x0 + 1.5, x(part.until)), side, tip: () => describeFault(fault) });
       }));
+      if (bands.length > MOST.bands) return [];
     }
   }
   return bands;
@@ -103,7 +104,12 @@ function composeStates(scene) {
     const [x0, x1] = [x(state.from), x(state.until)];
     const shape = { lane, x0, x1, state, tip: () => describeState(state) };
     const before = joins(lane, x0, x1, shape);
-    if (before) before.x1 = x1; else shapes.push(shape);
+    if (!before) {
+      shapes.push(shape);
+      continue;
+    }
+    before.x1 = x1;
+    before.tip = () => `${run.nodes[state.node]}: ${before.more + 1} states, zoom in to see each`;
   }
   return shapes;
 }
@@ -197,7 +203,7 @@ function composeMarks(scene) {
     const shape = { lane, x0: at, x1: at, mark };
     const before = (mark.told ? joinsNote : joinsTick)(lane, at, at, shape);
     if (!before) scene.marks.push(shape);
-    else if (mark.often < before.mark.often) before.mark = mark;
+    else if (mark.often < before.mark.often) Object.assign(before, shape);
   }
   scene.marks.forEach((shape) => {
     shape.tip = () => describeMark(shape.mark) + (shape.more ? `\nand ${shape.more} more beside it` : '');
