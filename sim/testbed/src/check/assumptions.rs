@@ -67,7 +67,19 @@ pub(super) fn ignored_writes<P: Protocol>(
         Guarantee::ExactlyOnce(view) => {
             view(request, response).is_some_and(|call| matches!(call.deed, LogOp::Appends(_)))
         }
-        _ => false,
+        Guarantee::Sequential(_)
+        | Guarantee::Monotonic(_)
+        | Guarantee::Expires(_)
+        | Guarantee::UniqueIds(_)
+        | Guarantee::ReadYourWrites { .. }
+        | Guarantee::Limited { .. }
+        | Guarantee::NoNeedlessRefusals { .. }
+        | Guarantee::SessionAffinity { .. }
+        | Guarantee::BoundedLoss { .. }
+        | Guarantee::Fresh { .. }
+        | Guarantee::Presence { .. }
+        | Guarantee::Available { .. }
+        | Guarantee::Prompt { .. } => false,
     };
     let operations = history.operations();
     let needs_responses = operations

@@ -42,12 +42,21 @@ impl Evidence {
     /// The text, preceded by the first violation of `earliest` if that one is left out.
     pub(super) fn including(self, earliest: &Evidence) -> String {
         let earliest = &earliest.text[..earliest.first_bytes];
-        if self.is_abridged && !self.text.contains(earliest) {
+        // A checker that shows one violation of each key may have chosen a later operation.
+        let subject = operations(earliest).next();
+        let is_missing = subject.is_some_and(|op| operations(&self.text).all(|other| other != op));
+        if is_missing || self.is_abridged && !self.text.contains(earliest) {
             format!("{earliest}\nin the whole run: {self}")
         } else {
             self.text
         }
     }
+}
+
+/// Numbers of the operations that a text names, as in `#12`.
+fn operations(text: &str) -> impl Iterator<Item = &str> {
+    let tails = text.split('#').skip(1);
+    tails.filter_map(|tail| tail.split(|c: char| !c.is_ascii_digit()).next())
 }
 
 impl From<String> for Evidence {
@@ -92,5 +101,9 @@ mod tests {
             format!("#3\nin the whole run: {text}")
         );
         assert_eq!(rule(&["#1"]).including(&rule(&["#1, still open"])), "#1");
+        assert_eq!(
+            rule(&["#12"]).including(&rule(&["#1"])),
+            "#1\nin the whole run: #12"
+        );
     }
 }

@@ -81,7 +81,9 @@ impl Outages {
             }));
             total += waited(until.min(end)).as_nanos();
         }
-        found.share = total * 1000 / phase.as_nanos().max(1);
+        // A violation can end a run before its fault phase is over.
+        let elapsed = end.min(faults.run_end()).since(Time::ZERO);
+        found.share = total * 1000 / elapsed.as_nanos().max(1);
         found
     }
 
