@@ -168,3 +168,21 @@ fn recovery_phase_closes_fault_windows_except_permanent_noise() {
     let always = ["0.000000s..0.400000s all", "0.400000s.. all"];
     assert_eq!(windows_of("network.duplicate = 0.01", &[]), always);
 }
+
+#[test]
+fn drop_of_all_messages_between_servers_is_a_partition() {
+    for (effect, expected) in [
+        ("drop = { from = 'n1' }", true),
+        ("clog = { from = 'n1', to = 'n2' }", false),
+        ("drop = { from = 'n1', message = 'beat' }", false),
+        ("drop = { from = 'n1', to = 'c1' }", false),
+        ("slow_link = { factor = 2 }", false),
+    ] {
+        let log = trace::fault_log("", &[&format!("at = '100ms', for = '100ms', {effect}")]);
+        assert_eq!(
+            log.was_partitioned(Time::ZERO, log.run_end()),
+            expected,
+            "{effect}"
+        );
+    }
+}

@@ -24,7 +24,7 @@ impl Environment<'_> {
             _ => Span::ZERO,
         };
         let scopes = self.scopes(fault, groups);
-        let among_servers = |scope: &Scope| matches!(scope, Scope::Link(..));
+        let among_servers = |scope: &Scope| matches!(scope, Scope::Link(..) | Scope::All);
         if fault.cuts_links() && scopes.iter().any(among_servers) {
             match begin {
                 true => self.log.partitioned(self.now),
