@@ -6,7 +6,7 @@ use netsplit_sim::scenario::schema_docs::SchemaDocs;
 
 use super::trace::{Trace, servers, simulate};
 
-/// Every fault with a duration, such that no server can work around it.
+/// Every fault with a duration, such that no server can work around it. Delayed messages must arrive within 30ms of the fault phase's end.
 const ALL: [&str; 30] = [
     "partition = ['n1', 'n2', 'n3']",
     "partition = 'one'",
@@ -61,6 +61,19 @@ fn lists_have_every_fault_with_a_duration() {
     let missing: Vec<&str> = keys.filter(|key| !is_listed(key)).collect();
     // `streams/recovery.rs` tests it, with a mode that opens streams.
     assert_eq!(missing, ["stall_streams"]);
+}
+
+#[test]
+fn process_resumes_after_all_other_faults_have_ended() {
+    let pause = "at = '105ms', for = '10s', pause = 'n1'";
+    let received = |faults: &[&str]| {
+        let trace = simulate(0, SHORT, faults);
+        ["beat", "kept"].map(|kind| trace.received("n2", "n1", kind, 300_000..400_000))
+    };
+    for effect in ["fail_writes = 'n1'", "drop = { from = 'n1' }"] {
+        let other = format!("at = '205ms', for = '10s', {effect}");
+        assert_eq!(received(&[pause, &other]), received(&[pause]), "{effect}");
+    }
 }
 
 #[test]

@@ -7,7 +7,7 @@ use tracing::info;
 
 use super::FaultRecord;
 use super::environment::{EnvEvent, Environment, Processes};
-use super::fault::CrashKind;
+use super::fault::{CrashKind, Fault};
 use super::random::{Draw, Key, Purpose};
 pub use crate::scenario::RecoveryScope;
 
@@ -171,6 +171,7 @@ impl Environment<'_> {
         for machine in &mut self.machines {
             machine.crash_triggers.clear();
         }
+        let mut pauses = Vec::new();
         for fault in 0..self.schedule.faults.len() {
             let kind = self.schedule.faults[fault].kind.clone();
             for part in 0..self.schedule.faults[fault].parts.len() {
@@ -183,6 +184,9 @@ impl Environment<'_> {
                     .iter_mut()
                     .for_each(|group| group.retain(|slot| recovering[*slot]));
                 match kind.down() {
+                    None if matches!(kind, Fault::Pause(_)) => {
+                        pauses.push((kind.clone(), (fault, part), groups))
+                    }
                     None => self.apply(nodes, &kind, (fault, part), &groups, false),
                     Some(CrashKind::Stop) => {
                         for slot in &groups[0] {
@@ -200,6 +204,10 @@ impl Environment<'_> {
         }
         self.heal_streams(nodes, recovering);
         self.unclog(nodes);
+        // A process handles its queued inputs as soon as it resumes, so all other faults have ended before.
+        for (kind, part, groups) in pauses {
+            self.apply(nodes, &kind, part, &groups, false);
+        }
         for slot in (0..self.machines.len()).filter(|slot| recovering[*slot]) {
             self.machines[slot].down_faults = 0;
             self.restart(nodes, slot);
