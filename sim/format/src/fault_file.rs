@@ -151,7 +151,7 @@ pub struct FaultFile {
     #[schemars(extend("x-kind" = "disk"))]
     #[schemars(with = "Option<Group>", extend("examples" = ["any"]))]
     pub failed_fsync: Option<Spanned<Names>>,
-    /// Lying fsync: flushes report success, and a crash still loses what they cover, until the first flush after the fault. Few modes survive it.
+    /// Lying fsync: flushes report success, and a crash or a stop still loses what they cover, until the first flush after the fault. Few modes survive it.
     #[schemars(extend("x-kind" = "disk"))]
     #[schemars(with = "Option<Group>", extend("examples" = ["majority"]))]
     pub lying_fsync: Option<Spanned<Names>>,
@@ -159,7 +159,7 @@ pub struct FaultFile {
     #[schemars(extend("x-kind" = "disk"))]
     #[schemars(with = "Option<Group>", extend("examples" = ["leader"]))]
     pub reorder_flushes: Option<Spanned<Names>>,
-    /// The wall clock jumps forward or back, and is right again at the end.
+    /// The wall clock jumps forward or back, and is right again at the end. Overlapping steps add up, but only each single one is checked against the mode's limit.
     #[schemars(extend("x-kind" = "clock"))]
     #[schemars(extend("examples" = [{ "on": "leader", "by": "-2s" }]))]
     pub step_clock: Option<StepClockFile>,

@@ -224,7 +224,7 @@ fn ten_keys() -> Spanned<u32> {
 #[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "Expect")]
 pub struct ExpectFile {
-    /// Guarantees and invariants that must be violated, each for at least one seed. Others may be violated only as their consequences.
+    /// Guarantees and invariants that must be violated, each for at least one seed. Others may be violated only as their consequences. Some invariants are then checked only if they are named.
     #[schemars(with = "Option<Promises>")]
     pub violated: Option<Spanned<Names>>,
     /// Events that must occur after the first fault or step, each for at least one seed. If one does not, the scenario does not test

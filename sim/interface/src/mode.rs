@@ -73,8 +73,8 @@ pub trait Mode: Protocol {
     /// Benchmark profile. The default is for one class of servers.
     const BENCH: BenchProfile = Self::LOAD;
 
-    /// Invariants that a system hardly keeps while it violates another one. A scenario that expects a violation is judged by
-    /// those of them that it names.
+    /// Invariants that a scenario with `violated` checks only if it names them: those that other violations cause, and in shipped
+    /// modes those that are new or stricter since release 0.1.0.
     const CONSEQUENCES: &'static [&'static str] = &[];
 
     /// Names that scenario files of earlier releases use for messages, events, invariants and injected bugs, each with the

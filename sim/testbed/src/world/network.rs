@@ -1,6 +1,7 @@
 //! Simulated network of directed links between all nodes, for datagrams and segments of streams.
 //!
-//! A link keeps the order of its messages, as a TCP connection does, unless packet faults reorder them. A message is lost
+//! A link keeps the order of its messages, as a TCP connection does. Later ones overtake only by packet faults, by a delay of one
+//! kind of message, and when a slow link or the fault phase ends. A message is lost
 //! if its link is cut when it is sent or when it would arrive. Faults that affect messages are rules with a scope:
 //! senders, receivers and kind of message. Cuts are counted for each link instead, because they also affect messages in
 //! flight. With a limited bandwidth, a link transmits one message after another, and drops those that do not fit into its
