@@ -289,6 +289,19 @@ mod tests {
     }
 
     #[test]
+    fn share_counts_only_the_part_of_the_fault_phase_that_ran() {
+        let mut history = History::<KvMode>::default();
+        history.invoke(ms(250), c(1), Request::Get(Key(0)));
+        for (ended, share) in [(500, 500), (1000, 750), (2000, 750)] {
+            let mut faults = FaultLog::default();
+            faults.run_ended(ms(ended));
+            let phase = Span::secs(1);
+            let found = Outages::among(&mut history.headers(), &faults, &[], phase, &[], None);
+            assert_eq!(found.share, share, "{ended}");
+        }
+    }
+
+    #[test]
     fn silence_ends_an_outage_unless_steps_go_on_asking() {
         let silence = ms(150)..ms(900);
         for (operations, lasted) in [
