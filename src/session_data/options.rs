@@ -1,10 +1,12 @@
 //! Constants of the real system, with defaults and units, and a switch for each mechanism.
 
+mod defaults;
+
 use netsplit_common::register::Timeouts;
 use serde::{Deserialize, Serialize};
 
+use self::defaults::WrittenOptions;
 use super::digest::Digest;
-use super::v5::defaults::WrittenOptions;
 pub use super::v5::options::Ring;
 use netsplit::Span;
 

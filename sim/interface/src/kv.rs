@@ -4,13 +4,14 @@
 //! unique value, and every response names the [`Revision`] that it read or made, for absent keys too, so that checkers are
 //! fast.
 
+mod operations;
 mod value_list;
 
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::mode::{Mode, OpKind, Operation};
+pub use self::operations::operations;
 use crate::process::Size;
 use crate::{NodeId, Span};
 
@@ -96,7 +97,7 @@ pub fn view(request: &Request, response: Option<&Response>) -> Option<KvCall> {
     Some(KvCall::new(*request, response.copied()))
 }
 
-/// A [`Mode::observed_value`] for modes with these requests and responses.
+/// A [`Mode::observed_value`](crate::Mode::observed_value) for modes with these requests and responses.
 pub fn observed_value(request: &Request, response: &Response) -> Option<(Key, Option<Value>)> {
     let value = match (request, response) {
         (_, Response::Found(value, _)) => *value,
@@ -104,36 +105,6 @@ pub fn observed_value(request: &Request, response: &Response) -> Option<(Key, Op
         (Request::Get(_) | Request::Delete(_), Response::Written(_)) => None,
     };
     Some((request.key(), value))
-}
-
-/// Operations `get`, `put`, `delete` and `cas`, for modes whose requests include these.
-pub const fn operations<M: Mode<Request: From<Request>>>() -> [Operation<M>; 4] {
-    [
-        Operation {
-            name: "get",
-            about: "read a key",
-            does: OpKind::Read,
-            request: |_, ask| Request::Get(ask.key).into(),
-        },
-        Operation {
-            name: "put",
-            about: "write a key",
-            does: OpKind::Write,
-            request: |_, ask| Request::Put(ask.key, ask.value).into(),
-        },
-        Operation {
-            name: "delete",
-            about: "delete a key",
-            does: OpKind::Write,
-            request: |_, ask| Request::Delete(ask.key).into(),
-        },
-        Operation {
-            name: "cas",
-            about: "compare and set: write a key if it still holds what was seen last",
-            does: OpKind::Write,
-            request: |_, ask| Request::Cas(ask.key, ask.known, ask.value).into(),
-        },
-    ]
 }
 
 impl Request {

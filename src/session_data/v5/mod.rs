@@ -68,7 +68,6 @@ pub mod apply;
 pub mod consistent_hash;
 pub(super) mod convergence;
 pub mod data;
-pub(super) mod defaults;
 pub mod leases;
 pub mod message;
 pub mod options;

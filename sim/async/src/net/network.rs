@@ -5,11 +5,12 @@ use std::io::{self, ErrorKind};
 use std::net::{IpAddr, SocketAddr};
 use std::task::Waker;
 
+use hashbrown::{HashMap, HashSet};
 use netsplit::{CloseReason, NodeId, StreamId};
+use rustc_hash::FxBuildHasher;
 
 use super::address::{address_of, destination, local_source, node_at, receives};
 use super::connection::{Connection, ConnectionId, Peer, Phase};
-use crate::collections::{HashMap, HashSet};
 use crate::message::Message;
 use crate::slots::Slots;
 
@@ -68,10 +69,10 @@ impl Datagrams {
 /// All sockets of a process.
 pub(crate) struct Network {
     me: NodeId,
-    servers: HashSet<NodeId>,
+    servers: HashSet<NodeId, FxBuildHasher>,
     client_count: u32,
     pub(crate) connections: Slots<Connection>,
-    streams: HashMap<StreamId, ConnectionId>,
+    streams: HashMap<StreamId, ConnectionId, FxBuildHasher>,
     pub(crate) listeners: BTreeMap<u16, Listener>,
     pub(crate) datagrams: BTreeMap<u16, Datagrams>,
     last_port: u16,
@@ -90,7 +91,7 @@ impl Network {
             servers: servers.iter().copied().collect(),
             client_count,
             connections: Slots::default(),
-            streams: HashMap::new(),
+            streams: HashMap::default(),
             listeners: BTreeMap::new(),
             datagrams: BTreeMap::new(),
             last_port: FIRST_FREE_PORT + seed as u16 % (u16::MAX - FIRST_FREE_PORT),

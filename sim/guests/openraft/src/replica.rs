@@ -4,13 +4,12 @@ use std::cell::Ref;
 use std::rc::Rc;
 
 use netsplit::{Cluster, NodeId};
-use netsplit_async::{Async, AsyncProcess};
+use netsplit_async::{Async, AsyncProcess, Service};
 use openraft::RaftMetrics;
 use openraft::alias::WatchReceiverOf;
 use openraft::async_runtime::WatchReceiver;
 
 use crate::log::Log;
-use crate::mode::OpenRaft;
 use crate::state_machine::{Raft, StateMachine};
 use crate::types::{LogId, Types};
 
@@ -30,7 +29,10 @@ impl Replica {
     }
 
     /// The replica of a server that is up and has started openraft.
-    pub(crate) fn of(cluster: &impl Cluster<Async<OpenRaft>>, id: NodeId) -> Option<Rc<Replica>> {
+    pub(crate) fn of<S: Service>(
+        cluster: &impl Cluster<Async<S>>,
+        id: NodeId,
+    ) -> Option<Rc<Replica>> {
         cluster.server(id).and_then(AsyncProcess::exposed)
     }
 

@@ -3,8 +3,7 @@
 use netsplit::Span;
 use serde::Deserialize;
 
-use super::super::options::{Client, Data, Generation, Meta, Options, Rules, Session};
-use super::options::Ring;
+use super::{Client, Data, Generation, Meta, Options, Ring, Rules, Session};
 
 /// Value of such an option until the whole file is read, since the generation may follow later in it.
 const UNWRITTEN: Span = Span::nanos(u64::MAX);
@@ -12,7 +11,7 @@ const UNWRITTEN: Span = Span::nanos(u64::MAX);
 /// Options as a scenario writes them.
 #[derive(Deserialize)]
 #[serde(default, deny_unknown_fields)]
-pub(in super::super) struct WrittenOptions {
+pub(super) struct WrittenOptions {
     generation: Generation,
     slots: u32,
     replicas: u32,
@@ -70,7 +69,7 @@ impl From<WrittenOptions> for Options {
 
 impl Meta {
     /// Defaults, but for the options whose default depends on the generation.
-    pub(in super::super) fn unwritten() -> Meta {
+    pub(super) fn unwritten() -> Meta {
         Meta {
             heartbeat: UNWRITTEN,
             lease: UNWRITTEN,
@@ -81,7 +80,7 @@ impl Meta {
 
 impl Session {
     /// Defaults, but for the options whose default depends on the generation.
-    pub(in super::super) fn unwritten() -> Session {
+    pub(super) fn unwritten() -> Session {
         Session {
             scan: UNWRITTEN,
             push_timeout: UNWRITTEN,
