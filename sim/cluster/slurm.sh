@@ -28,13 +28,18 @@ printf -v merge '%s merge --seeds %q' "$program" "$seeds"
 # What runs a part. A program that was killed is started again, ten times at most.
 printf -v part '%s --shard "$SLURM_ARRAY_TASK_ID/%s" --jobs "${SLURM_CPUS_PER_TASK:-1}" --json %s"$SLURM_ARRAY_TASK_ID".jsonl --resume' \
   "$sweep" "$parts" "$results"
-part="for try in 1 2 3 4 5 6 7 8 9 10; do $part; status=\$?; [ \$status -gt 128 ] || exit \$status; done; exit \$status"
+part="for try in 1 2 3 4 5 6 7 8 9 10; do $part; status=\$?; [ \$status -gt 128 ] || break; done"
+
+# A part that ends with an error leaves a marker. Otherwise the results of an earlier sweep in the folder would pass for its own.
+rm -f "$folder"/part-*.failed
+part+="; [ \$status -le 2 ] || [ \$status -gt 128 ] || touch $results\$SLURM_ARRAY_TASK_ID.failed; exit \$status"
+printf -v check 'for marker in %s*.failed; do [ ! -e "$marker" ] || { tail -v "${marker%%.failed}.log"; exit 3; }; done' "$results"
 
 array=$(sbatch --parsable --job-name="netsplit-$mode" --array="1-$parts" --requeue \
   --open-mode=append --output="$folder/part-%a.log" --wrap="$part")
 
 status=0
 sbatch --wait --job-name="netsplit-$mode-report" --dependency="afterany:${array%%;*}" --output="$folder/report.txt" \
-  --wrap="exec $merge $results*.jsonl --summary $report --shrink $failures" > /dev/null || status=$?
+  --wrap="$check; exec $merge $results*.jsonl --summary $report --shrink $failures" > /dev/null || status=$?
 cat "$folder/report.txt"
 exit "$status"

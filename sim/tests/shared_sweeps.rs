@@ -145,6 +145,8 @@ fn merge_keeps_the_worst_result_of_a_seed_in_any_order() {
 fn resumed_sweep_counts_a_seed_once_and_qualifies_old_results() {
     let folder = tempfile::tempdir().expect("a folder");
     let path = results_of_one_seed(&folder.path().join("a"), &[HOLDS, VIOLATED, VIOLATED], "");
+    let (_, present) = sweep(folder.path(), "b", &["--seeds=0..1"]);
+    fs::write(&path, present + &fs::read_to_string(&path).unwrap()).unwrap();
     let (_, text, _) = run(&[
         "sweep",
         "caspaxos",
@@ -156,11 +158,30 @@ fn resumed_sweep_counts_a_seed_once_and_qualifies_old_results() {
     ]);
     for expected in [
         "1 scenario: 0 pass, 1 fail",
+        "results from the resumed file: 1",
         "only new seeds count",
         "unless the resumed file is of another version",
     ] {
         assert!(text.contains(expected), "{text}");
     }
+}
+
+#[test]
+fn results_of_another_version_are_merged_but_not_resumed() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let path = results_of_one_seed(&folder.path().join("a"), &[HOLDS], "");
+    let before = fs::read(&path).unwrap();
+    let (code, _, error) = run(&["sweep", "caspaxos", "--resume", "--json", &path]);
+    assert_eq!(code, 3);
+    assert!(error.contains("line 1: seed 0 has the digest"), "{error}");
+    assert_eq!(fs::read(&path).unwrap(), before);
+    assert_eq!(run(&["merge", &path]).0, 0);
+}
+
+#[test]
+fn range_is_rejected_as_a_count_of_seeds() {
+    let (_, _, error) = run(&["detect-bugs", "raft", "--seeds", "0..5"]);
+    assert!(error.contains("--first-seed sets the start"), "{error}");
 }
 
 #[test]
@@ -213,7 +234,7 @@ fn smallest_failure_of_each_group_is_shrunk_once() {
 /// Runs the script for Slurm with an `sbatch` that runs each job at once.
 #[cfg(unix)]
 #[test]
-fn slurm_script_merges_the_results_of_all_parts() {
+fn slurm_script_merges_all_parts_or_prints_the_error_of_one() {
     use std::os::unix::fs::PermissionsExt;
     use std::process::Command;
 
@@ -245,14 +266,21 @@ echo "17;cluster"
     let path = std::env::var("PATH").expect("a path");
     let results = folder.path().join("with a space");
     let script = concat!(env!("CARGO_MANIFEST_DIR"), "/cluster/slurm.sh");
-    let mut command = Command::new("bash");
-    command
-        .arg(script)
-        .arg(&results)
-        .args(["3", "caspaxos", "0..10"]);
-    command.env("PATH", format!("{}:{path}", folder.path().display()));
-    command.env("NETSPLIT", env!("CARGO_BIN_EXE_netsplit"));
-    let output = command.output().expect("the script runs");
+    let submit = |mode| {
+        let mut command = Command::new("bash");
+        command.arg(script).arg(&results).args(["3", mode, "0..10"]);
+        command.env("PATH", format!("{}:{path}", folder.path().display()));
+        command.env("NETSPLIT", env!("CARGO_BIN_EXE_netsplit"));
+        command.output().expect("the script runs")
+    };
+    let assert_refused = |mode, error| {
+        let output = submit(mode);
+        let text = String::from_utf8_lossy(&output.stdout);
+        assert!(text.contains(error), "{text}");
+        assert_eq!(output.status.code(), Some(3));
+    };
+    assert_refused("rafft", "`rafft` is not a mode");
+    let output = submit("caspaxos");
     let text = String::from_utf8_lossy(&output.stdout);
     assert!(
         text.starts_with("caspaxos, 10 scenarios: "),
@@ -260,6 +288,7 @@ echo "17;cluster"
     );
     assert_eq!(output.status.code(), Some(0));
     assert!(results.join("report.md").exists());
+    assert_refused("raft", "this is a result of another sweep");
 }
 
 #[test]

@@ -16,12 +16,13 @@ pub fn compare(committed: &Results, measured: &Results) -> Vec<String> {
         let Some(was) = former.as_ref().or_else(|| committed.get(name)) else {
             return Some(format!("{name}: not among the committed figures"));
         };
-        (was != now).then(|| format!("{name}:\n{}", difference(was, now)))
+        (was != now).then(|| format!("{name}:\n{}", difference(was, now, former.is_some())))
     });
     changed.collect()
 }
 
-fn difference(was: &Figures, now: &Figures) -> String {
+/// Changed figures of a case. With `has_former_names`, a kind of message that one side lacks may only be renamed, so it comes last.
+fn difference(was: &Figures, now: &Figures, has_former_names: bool) -> String {
     let mut text = String::new();
     let names: SortedSet<&String> = was.keys().chain(now.keys()).collect();
     let is_traffic = |name: &str| name.ends_with(" messages") || name.ends_with(" bytes");
@@ -52,7 +53,13 @@ fn difference(was: &Figures, now: &Figures) -> String {
             let (before, after) = (each(was, name), each(now, name));
             let moved = (after - before).abs() / before.max(after).max(f64::MIN_POSITIVE);
             let words = format!("  {name} an operation: {before:.3} -> {after:.3}");
-            (moved >= 0.01).then_some((moved, words))
+            let is_in_both = was.contains_key(*name) && now.contains_key(*name);
+            let rank = if has_former_names && !is_in_both {
+                0.0
+            } else {
+                moved
+            };
+            (moved >= 0.01).then_some((rank, words))
         })
         .collect();
     causes.sort_by(|one, other| other.0.total_cmp(&one.0));
@@ -77,6 +84,15 @@ mod tests {
             .iter()
             .map(|(name, value)| ((*name).to_owned(), *value));
         Results::from([("raft steady: base".to_owned(), figures.collect())])
+    }
+
+    #[test]
+    fn renamed_messages_do_not_hide_a_cause() {
+        let mut was = results(&[("ask bytes", 9), ("ask messages", 1), ("vote bytes", 4)]);
+        was.insert("raft steady: usual".into(), Figures::new());
+        let now = results(&[("get bytes", 8), ("get messages", 2), ("vote bytes", 5)]);
+        let told = compare(&was, &now).concat();
+        assert!(told.contains("base:\n  vote bytes"), "{told}");
     }
 
     #[test]

@@ -19,7 +19,7 @@ const FIGURES: &str = "throughput.json";
 pub(super) struct BenchArgs {
     /// Only this mode.
     mode: Option<String>,
-    /// Write the page, its chart and the results into this folder.
+    /// Write the page, its chart and the results into this folder. They cover all modes, so not with MODE.
     #[arg(long, value_name = "FOLDER", conflicts_with = "mode")]
     out: Option<PathBuf>,
     /// Measure the base cases again, and compare them with these results; exit code 1 if any differs.
@@ -57,8 +57,8 @@ impl Testbed<'_> {
         let bar = progress(cases.len() as u64);
         let results = bench::measure(&cases, threads(args.jobs), || bar.inc(1))?;
         bar.finish_and_clear();
-        if let Some(committed) = committed {
-            return Ok(self.compare(&committed, &results));
+        if let Some((path, committed)) = args.check.as_deref().zip(committed) {
+            return Ok(self.compare(path, &committed, &results));
         }
         let page = throughput::page(&modes, &results);
         let Some(folder) = &args.out else {
@@ -83,7 +83,7 @@ impl Testbed<'_> {
         read(path)
     }
 
-    fn compare(&self, committed: &Results, results: &Results) -> u8 {
+    fn compare(&self, path: &Path, committed: &Results, results: &Results) -> u8 {
         let changed = baseline::compare(committed, results);
         let cases = counted(results.len() as u64, "case");
         if changed.is_empty() {
@@ -91,7 +91,7 @@ impl Testbed<'_> {
             return SUCCESS;
         }
         print(&format!(
-            "{}\n{} of {cases} {}. If that is intended: {} bench --out reports\n",
+            "{}\n{} of {cases} {}. If that is intended, replace {} by the {FIGURES} of `{} bench --out FOLDER`\n",
             changed.join("\n"),
             changed.len(),
             if changed.len() == 1 {
@@ -99,6 +99,7 @@ impl Testbed<'_> {
             } else {
                 "differ"
             },
+            path.display(),
             self.program
         ));
         VIOLATION

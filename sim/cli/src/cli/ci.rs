@@ -20,7 +20,7 @@ pub(super) struct CiArgs {
     /// Write a summary in Markdown: unexpected results, and how to reproduce them.
     #[arg(long, value_name = "FILE")]
     summary: Option<PathBuf>,
-    /// Write the scenario, the trace and an HTML page of each failure into this folder.
+    /// Write the scenario, the trace and an HTML page of each failure into this folder. Not with --host.
     #[arg(long, value_name = "FOLDER", conflicts_with = "host")]
     artifacts: Option<PathBuf>,
     /// Write a page for each mode into this folder: unexpected results, passing scenarios, and known limitations.
@@ -76,6 +76,9 @@ impl Testbed<'_> {
             write(path, &summary)?;
         }
         if let (Some(folder), None) = (&args.report_dir, interruption) {
+            if !rows.iter().any(|row| results::is_told(row.0)) {
+                eprintln!("no page is written: --report-dir leaves out scenarios below must_fail/");
+            }
             for mode in self.modes {
                 let is_of = |row: &&(&dyn Runnable, Summary)| {
                     row.0.mode() == mode.name() && results::is_told(row.0)

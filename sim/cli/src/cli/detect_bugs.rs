@@ -25,17 +25,23 @@ pub(super) struct DetectBugsArgs {
     #[arg(long, alias = "from", value_name = "SEED", default_value_t = 0, value_parser = clap::value_parser!(u64).range(..u64::MAX))]
     first_seed: u64,
     /// Number of seeds after which a bug counts as not found.
-    #[arg(long, value_name = "COUNT", default_value_t = bug_detection::SEEDS, value_parser = clap::value_parser!(u64).range(1..))]
+    #[arg(long, value_name = "COUNT", default_value_t = bug_detection::SEEDS, value_parser = seed_count)]
     seeds: u64,
     /// Print only the number of runs for each bug, and exit with 0, as release 0.1.0 does.
     #[arg(long, hide = true, conflicts_with = "out")]
     learn: bool,
-    /// Write a page for each mode into this folder, instead of printing them.
+    /// Write a page for each mode into this folder, instead of printing them. A page has all bugs, so not with --bug.
     #[arg(long, value_name = "FOLDER", conflicts_with = "bug")]
     out: Option<PathBuf>,
     /// Number of threads. Default: all cores.
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
     jobs: Option<u16>,
+}
+
+/// Parses a number of seeds. Other commands take a range under the same flag.
+fn seed_count(text: &str) -> Result<u64, &'static str> {
+    let count = text.parse().ok().filter(|count| *count > 0);
+    count.ok_or("expected a count of at least 1, such as 400; --first-seed sets the start")
 }
 
 impl Testbed<'_> {

@@ -229,7 +229,10 @@ impl Testbed<'_> {
                 let place = match place {
                     Some(place) => place,
                     None => {
-                        let mode = self.mode(&result.mode).map_err(|why| why.to_string())?;
+                        let mode = self.mode(&result.mode).map_err(|why| {
+                            let help = why.help().map(|help| format!("; {help}"));
+                            format!("{why}{}", help.unwrap_or_default())
+                        })?;
                         all.push((Merged::new(&result), mode.goals()));
                         all.len() - 1
                     }

@@ -137,7 +137,14 @@ fn earlier(args: &SweepArgs, mode: &dyn AnyMode, bug: Option<&str>) -> Result<Ea
     let lines = match &args.json {
         Some(path) if args.resume && path.exists() => Some(resume(path, |earlier| {
             if earlier.mode != mode.name() || earlier.bug.as_deref() != bug {
-                return Err("this is a result of another sweep".to_owned());
+                let stored = sweep_name(&earlier.mode, earlier.bug.as_deref());
+                let asked = sweep_name(mode.name(), bug);
+                return Err(format!(
+                    "this is a result of another sweep: {stored}, not {asked}"
+                ));
+            }
+            if done.is_empty() {
+                check_repeatable(mode, &earlier)?;
             }
             if let Some(counted) = done.get_mut(&earlier.seed) {
                 sum.keep_worse(counted, &earlier);
@@ -156,6 +163,28 @@ fn earlier(args: &SweepArgs, mode: &dyn AnyMode, bug: Option<&str>) -> Result<Ea
     Ok(Earlier { sum, done, lines })
 }
 
+fn sweep_name(mode: &str, bug: Option<&str>) -> String {
+    match bug {
+        Some(bug) => format!("{mode} with bug {bug}"),
+        None => format!("{mode} without a bug"),
+    }
+}
+
+/// Runs the seed of a stored result again. The results of another version would count as tests of this one.
+fn check_repeatable(mode: &dyn AnyMode, stored: &SeedResult) -> Result<(), String> {
+    let seed = stored.seed;
+    let scenario = mode.read_generated(seed, stored.bug.as_deref());
+    let scenario = scenario.map_err(|error| error.in_one_line())?;
+    let digest = scenario.run(seed, Backend::Default).digest;
+    if u64::from_str_radix(&stored.digest, 16) == Ok(digest) {
+        return Ok(());
+    }
+    Err(format!(
+        "seed {seed} has the digest {digest:016x}, not {}: another version wrote the file, or the run is not deterministic",
+        stored.digest
+    ))
+}
+
 fn write_line(lines: &mut (dyn Write + Send), swept: &SeedResult) -> io::Result<()> {
     serde_json::to_writer(&mut *lines, swept)?;
     lines.write_all(b"\n")
@@ -168,7 +197,7 @@ fn resume(
 ) -> Result<Box<dyn Write + Send>, Report> {
     check_appendable(path)?;
     let read = result_lines::read(path, take).map_err(|why| {
-        let help = "--resume goes on with the file of the same mode and bug; for a new sweep name a new file";
+        let help = "--resume goes on with the file of the same mode, bug and version; for a new sweep name a new file";
         miette::miette!(help = help, "{why}")
     })?;
     let open = || {
@@ -295,6 +324,9 @@ impl Testbed<'_> {
             print("interrupted; so far:\n");
         }
         print(&sum.words(&goals));
+        if !done.is_empty() {
+            print(&format!("results from the resumed file: {}\n", done.len()));
+        }
         if args.event_pairs {
             print_event_pairs(mode, &sum, done.len());
         }

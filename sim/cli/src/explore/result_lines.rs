@@ -52,7 +52,7 @@ pub fn read(
                         cut_line: Some(number),
                     });
                 }
-                Err(error) => Err(without_place(&error)),
+                Err(error) => Err(invalid_field(text).unwrap_or_default() + &without_place(&error)),
             };
             result.map_err(|why| format!("{name}, line {number}: {why}"))?;
         }
@@ -120,6 +120,16 @@ fn open(path: &Path) -> Result<Box<dyn BufRead>, String> {
         }
         Encoding::Utf8 => Box::new(file),
     })
+}
+
+/// Prefix that names the field with an invalid value. It parses the line again, so that valid lines pay nothing for it.
+fn invalid_field(line: &[u8]) -> Option<String> {
+    let mut json = serde_json::Deserializer::from_slice(line);
+    let error = serde_path_to_error::deserialize::<_, SeedResult>(&mut json).err()?;
+    match error.path().iter().next()? {
+        serde_path_to_error::Segment::Map { key } => Some(format!("`{key}`: ")),
+        _ => None,
+    }
 }
 
 /// Message of an error without its place, which would be within the line.
@@ -197,6 +207,11 @@ mod tests {
         assert_eq!(
             count(text.as_bytes()),
             Err("file, line 2: missing field `seed`".to_owned())
+        );
+        let error = count(RESULT.replace(":1,", ":true,").as_bytes()).unwrap_err();
+        assert!(
+            error.starts_with("file, line 1: `seed`: invalid"),
+            "{error}"
         );
     }
 
