@@ -12,7 +12,9 @@
 //!
 //! A crash leads to no refusal: what the server has forgotten, and hears again from others, has been counted before. So
 //! restarts are no excuse. Every other fault is one, until `recovery` after it, since it can delay what servers hear. Then
-//! a bucket may be as full as it can be, and all of them leak alike, so the one for all admissions starts anew from there.
+//! any bucket may be full, so the one for all admissions is at least full. It keeps a higher level up to one full bucket for each
+//! server and each crash, since each empty bucket admits a burst that the others count. It drops the rest, which the sides of
+//! a long partition have admitted.
 //!
 //! The distance between clocks counts as further delay, twice, because a slow clock also slows the leak.
 //!
@@ -143,10 +145,10 @@ impl Admissions {
             (u128::from(limit.burst) + 1) * ONE + unheard
         };
         let with_level = |(at, times, invoked_at): (Time, u128, Time)| {
-            level = match times {
-                0 => full(at),
-                _ => drained(level, at.since(before), limit.rate) + times * ONE,
-            };
+            level = drained(level, at.since(before), limit.rate) + times * ONE;
+            if times == 0 {
+                level = level.min(full(at) * incarnations(faults, at)).max(full(at));
+            }
             before = at;
             Admission {
                 invoked_at,
@@ -178,6 +180,14 @@ impl Admissions {
             times => level + times * ONE,
         })
     }
+}
+
+/// Number of server processes that can have started until an instant.
+fn incarnations(faults: &FaultLog, until: Time) -> u128 {
+    let servers = faults.servers().iter();
+    servers
+        .map(|server| 1 + faults.crashes_in(*server, Time::ZERO, until).len() as u128)
+        .sum()
 }
 
 fn drained(level: u128, span: Span, rate: u64) -> u128 {
@@ -277,6 +287,21 @@ mod tests {
         let refused = |at| [request(at, Some((at, false)))];
         assert!((4_500..4_800).all(|at| holds(&refused(at), &faults)));
         assert!(!holds(&refused(4_800), &faults));
+    }
+
+    /// Three full buckets hold 15 requests, and four 20.
+    #[test]
+    fn level_outlasts_a_fault_up_to_a_bucket_for_each_server_and_crash() {
+        let mut faults = with_fault(Scope::link(n(1), n(2)), 3_000, 3_500);
+        let refused = |at| {
+            let admitted = vec![request(3_400, Some((3_400, true))); 100];
+            [admitted, vec![request(at, Some((at, false)))]].concat()
+        };
+        assert!(holds(&refused(5_799), &faults));
+        assert!(!holds(&refused(5_800), &faults));
+        faults.crashed(n(1), ms(3_600));
+        assert!(holds(&refused(6_299), &faults));
+        assert!(!holds(&refused(6_300), &faults));
     }
 
     #[test]
