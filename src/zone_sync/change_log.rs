@@ -12,9 +12,9 @@ use super::record_table::Entry;
 pub enum Origin {
     /// Written at this node: sent to all peers.
     Local,
-    /// Received from this node: sent to the peers that have no connection from the record's writer.
+    /// Received from the given peer: sent to the peers that have no connection from the record's writer.
     Remote(NodeId),
-    /// Received from this node, in place of a record that was still to be sent: sent to all peers, as that one would have
+    /// Received from the given peer, in place of a record that was still to be sent: sent to all peers, as that one would have
     /// been.
     RemoteOverPending(NodeId),
 }

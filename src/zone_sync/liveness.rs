@@ -102,8 +102,8 @@ impl Node {
         }
         // The missing node may have been lost here since the last report, with records that the peers lack.
         let is_lost = |id: &NodeId| self.peers.get(id).is_none_or(|it| it.incoming.is_none());
-        let was_before = from < self.me || new.iter().any(is_lost);
-        let takes_over = |id: NodeId| id == from || was_before;
+        let may_become_first_relay = from < self.me || new.iter().any(is_lost);
+        let takes_over = |id: NodeId| id == from || may_become_first_relay;
         let needs_scan = |(id, peer): (&NodeId, &Peer)| {
             let mut missing = new.iter().filter(|id| peer.unreachable.contains(*id));
             let is_first = missing.any(|missing| self.is_first_relay(*id, peer, *missing));

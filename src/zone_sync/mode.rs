@@ -149,6 +149,8 @@ impl Mode for ZoneSync {
     const STREAMS: bool = true;
     const CLIENT_STREAMS: bool = false;
     const READS_SYSTEM_CLOCK: bool = false;
+    // No message promises durability, and an opening that waited for a slow disk would use up `connect_timeout`.
+    const HOLDS_EFFECTS: bool = false;
     const OPERATIONS: &'static [Operation<ZoneSync>] = &[
         Operation {
             name: "get",

@@ -118,7 +118,7 @@ pub enum ScanPhase {
     SendDigests(Option<Key>),
     /// Wait for the peer's reply to the digests, which end at this key.
     AwaitWant(Key),
-    /// Send the records of these ranges, each the key before it and its last key; then go on after the last key.
+    /// Send the records of these ranges (exclusive start, inclusive end), then continue the scan after the given key.
     SendRecords(VecDeque<(Option<Key>, Key)>, Key),
 }
 
