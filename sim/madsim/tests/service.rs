@@ -207,6 +207,43 @@ fn panic_of_a_task_is_a_violation_of_its_node() {
     assert!(violation.evidence.starts_with(expected), "{violation}");
 }
 
+/// A service whose server spawns a task when it is dropped, as a connection pool does.
+struct SpawnsOnDrop;
+
+struct Pool;
+
+impl Drop for Pool {
+    fn drop(&mut self) {
+        tokio::spawn(async { panic!("a task outlives its process") });
+    }
+}
+
+impl KeyValue for SpawnsOnDrop {
+    const NAME: &'static str = "spawns";
+
+    async fn server(_: Node) {
+        let _pool = Pool;
+        loop {
+            tokio::time::sleep(Duration::from_millis(100)).await;
+        }
+    }
+
+    async fn client(_: Node, mut operations: Operations<Self>) {
+        while let Some(operation) = operations.next().await {
+            operation.failed();
+        }
+    }
+}
+
+#[test]
+fn no_task_outlives_the_crash_of_a_paused_node() {
+    let lines = "expect.recovers_within = '100ms'\n\
+        fault = [{ at = '1s', for = '2s', pause = 'n1' }, { at = '2s', for = '2s', crash = 'n1' }]";
+    let run = read(&Madsim::new(SpawnsOnDrop), &scenario("spawns", lines)).run(0, Backend::Madsim);
+    // The clients never succeed, so this is the verdict of a run that reaches its end.
+    assert_eq!(run.violations[0].broken, "recovers", "{:?}", run.violations);
+}
+
 /// A service whose client fails each operation without waiting.
 struct FailsAtOnce;
 
