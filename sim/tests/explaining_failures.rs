@@ -191,3 +191,30 @@ fn congestion_explains_a_missed_bound_and_does_not_excuse_it() {
     let said = printed(folder.path(), &roomy, "replay a.toml");
     assert!(!said.contains("service_registry at"), "{said}");
 }
+
+#[test]
+fn violation_names_clock_steps_that_exceed_the_fault_model_together() {
+    let folder = tempfile::tempdir().expect("a folder");
+    for (back, is_beyond) in [(20, false), (21, true)] {
+        let scenario = format!(
+            "mode = 'zone_sync'\nnodes = 3\nseeds = '0..1'\nduration = '5s'\noptions.hybrid_clock = false\n\
+             workload = {{ clients = 6, rate = '60/s', keys = 2, mix = {{ put = 1, get = 1 }} }}\n\
+             [[fault]]\nat = '1s'\nfor = '3s'\nstep_clock = {{ on = 'n1', by = '40s' }}\n\
+             [[fault]]\nat = '1s'\nfor = '3s'\nstep_clock = {{ on = 'n2', by = '-{back}s' }}"
+        );
+        let said = printed(folder.path(), &scenario, "run a.toml");
+        assert!(said.contains("FAIL"), "{said}");
+        assert_eq!(said.contains("the mode survives"), is_beyond, "{said}");
+    }
+}
+
+#[test]
+fn report_dir_says_why_it_has_no_page() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let path = concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../scenarios/must_fail/raft/loses_append_flush.toml"
+    );
+    let output = netsplit(folder.path(), &["run", path, "--report-dir", "pages"]);
+    assert!(String::from_utf8_lossy(&output.stderr).contains("no page is written"));
+}

@@ -528,3 +528,17 @@ fn operator_request_without_a_target_gets_a_warning() {
         "line 6: the option `admin_targets` does not fit this scenario; there is no m5: write numbers from 1 to 4"
     );
 }
+
+#[test]
+fn rolling_restart_of_clients_must_fit_into_the_fault_phase() {
+    let with = |lasts: &str| {
+        let text = format!(
+            "mode = 'raft'\nnodes = 1\nduration = '5s'\nseeds = '0..1'\n\
+             workload = {{ clients = 3, rate = '10/s', mix = {{ put = 1 }} }}\n\
+             fault = [{{ at = '1s', for = '{lasts}', rolling = {{ on = 'clients', pause_between = '1s' }} }}]"
+        );
+        warnings(&Source::new("mine.toml", text)).unwrap_or_default()
+    };
+    assert_eq!(with("999ms"), "");
+    assert!(with("1s").contains("would go down at 5s"));
+}

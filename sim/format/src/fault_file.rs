@@ -114,7 +114,7 @@ pub struct FaultFile {
     #[schemars(extend("x-kind" = "process"))]
     #[schemars(with = "Option<Group>", extend("examples" = ["any"]))]
     pub stop: Option<Spanned<Names>>,
-    /// Rolling restart, in random order.
+    /// Rolling restart, in random order. Rounds overlap if `every` is shorter than a round.
     #[schemars(extend("x-kind" = "process"))]
     #[schemars(extend("examples" = [{ "on": "all", "pause_between": "1s" }, { "on": "all", "pause_between": "1s", "stop": true }]))]
     pub rolling: Option<RollingFile>,
@@ -159,7 +159,7 @@ pub struct FaultFile {
     #[schemars(extend("x-kind" = "disk"))]
     #[schemars(with = "Option<Group>", extend("examples" = ["leader"]))]
     pub reorder_flushes: Option<Spanned<Names>>,
-    /// The wall clock jumps forward or back, and is right again at the end. Overlapping steps add up, but only each single one is checked against the mode's limit.
+    /// The wall clock jumps forward or back, and is right again at the end. Overlapping steps add up. If they exceed the mode's limit together, a violation says so.
     #[schemars(extend("x-kind" = "clock"))]
     #[schemars(extend("examples" = [{ "on": "leader", "by": "-2s" }]))]
     pub step_clock: Option<StepClockFile>,

@@ -192,7 +192,7 @@ pub enum Guarantee<P: Protocol> {
     UniqueIds(IdView<P>),
     /// Availability: operations are answered while no fault is active.
     Available {
-        /// View of an operation. The guarantee concerns every request that it translates without a response.
+        /// Selects the requests to check: `view(request, None)` returns `Some` for them.
         view: View<P>,
         /// Longest time until the response.
         within: Span,

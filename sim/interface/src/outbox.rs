@@ -170,7 +170,7 @@ impl<P: Protocol> Outbox<P> {
         self.add(Effect::Resolve);
     }
 
-    /// Closes a stream behind the messages pushed so far.
+    /// Closes a stream after the messages pushed so far, once every flush asked for so far is done.
     #[inline]
     pub fn close(&mut self, stream: StreamId) {
         self.add(Effect::Close(stream));

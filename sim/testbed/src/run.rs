@@ -20,7 +20,7 @@ use crate::check::usage::GuaranteeUsage;
 use crate::check::{self, Call, CheckResult, CheckerHistories, violation_time};
 use crate::history::{Headers, History, outcomes_of};
 use crate::plural::counted;
-use crate::scenario::{Scenario, ScenarioError, Source};
+use crate::scenario::{Scenario, ScenarioError, Setup, Source};
 use crate::service::Service;
 use crate::world::event_pairs::EventPairs;
 use crate::world::panics;
@@ -360,6 +360,21 @@ fn check_guarantees<M: Mode>(
     usage
 }
 
+/// Adds to an unexpected violation that clocks left the fault model. Validation sees one fault at a time, but their errors add up.
+fn note_clocks_apart(setup: &Setup, log: &FaultLog, violations: &mut [Violation]) {
+    let apart = log.clocks_apart;
+    if let Some(most) = setup.contract.fault_model.clocks_apart
+        && apart > most
+        && setup.expect.violated.is_empty()
+        && let Some(first) = violations.first_mut()
+    {
+        let hint = format!(
+            "the wall clocks of servers were up to {apart} apart in this run, and the mode survives up to {most}"
+        );
+        first.evidence.extend(["\n", &hint]);
+    }
+}
+
 /// Checks the guarantees of a finished run, and measures its service if that is asked for.
 fn check_run<M: Mode>(
     scenario: &Scenario<M>,
@@ -386,6 +401,7 @@ fn check_run<M: Mode>(
         usage = check_guarantees(scenario, checked, &mut violations, &mut unknown);
         unchecked = unchecked_bounds(&M::promises(&scenario.config), &history, &log);
     });
+    note_clocks_apart(scenario, &log, &mut violations);
     // Views and sequential models are code of the mode, and the service is measured through the same views.
     let measures_service = measures_service && panic.is_none();
     violations.extend(panic.map(|panic| Violation {
@@ -393,8 +409,7 @@ fn check_run<M: Mode>(
         at: result.ended,
         evidence: format!("the check of a guarantee panicked: {panic}"),
     }));
-    let (never, names) = (&scenario.expect.never, <M::Note as Kinds>::KINDS);
-    let first = &result.first_notes;
+    let (never, names, first) = (&scenario.expect.never, M::Note::KINDS, &result.first_notes);
     violations.extend(forbidden_events(never, names, &result.notes, first));
     let (latencies, failed, open) = outcomes_of(&mut history.headers());
     let ok = latencies.len();

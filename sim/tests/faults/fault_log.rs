@@ -174,6 +174,7 @@ fn drop_of_all_messages_between_servers_is_a_partition() {
     for (effect, expected) in [
         ("drop = { from = 'n1' }", true),
         ("clog = { from = 'n1', to = 'n2' }", false),
+        ("swizzle = 'all'", false),
         ("drop = { from = 'n1', message = 'beat' }", false),
         ("drop = { from = 'n1', to = 'c1' }", false),
         ("slow_link = { factor = 2 }", false),

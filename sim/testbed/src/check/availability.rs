@@ -1,9 +1,9 @@
 //! Availability: an operation is answered within a bound, while no fault is active.
 //!
-//! An operation that its client gave up counts as not answered. It is checked if no server, no link and not its client had a
+//! An operation that its client gave up counts as not answered. It is checked if the servers, their links and its client had no
 //! fault from `recovery` before its invocation until the bound was over. The start of the run counts as a fault. Faults after
 //! the bound excuse nothing. Requests of operators that are in progress meanwhile extend the bound: each may depose the server that was
-//! about to respond. If they extend it beyond the time at which the client gave up, the operation shows nothing.
+//! about to respond. If they extend it beyond the time at which the client gave up, the operation is not checked.
 
 use netsplit::{NodeId, OpId, Span, Time};
 
@@ -48,7 +48,7 @@ pub struct Bounds {
     pub recovery: Span,
 }
 
-/// Checks the operations of a run, beside which operators made theirs. They may be among those that are checked.
+/// Checks the response times of `requests`. Concurrent requests in `by_operators` extend the bound. A request may be in both lists.
 pub fn check(
     requests: &[ServedRequest],
     by_operators: &[ServedRequest],

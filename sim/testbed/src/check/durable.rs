@@ -19,7 +19,7 @@ use netsplit::{SortedMap, SortedSet};
 
 use super::{Call, CheckResult};
 
-/// Checks a history in which every key was read after recovery.
+/// Checks a history in which every key was read in the recovery phase.
 pub fn check(calls: &[Call]) -> CheckResult {
     let mut last: SortedMap<Key, (&Call, Option<Value>, Revision)> = SortedMap::new();
     let mut removable = SortedSet::new();

@@ -9,7 +9,7 @@ pub struct Evidence {
     text: String,
     /// Bytes of the violation with which the text begins.
     first_bytes: usize,
-    /// Whether the text only counts some of the violations.
+    /// Whether the text may leave out violations.
     is_abridged: bool,
 }
 
@@ -42,21 +42,12 @@ impl Evidence {
     /// The text, preceded by the first violation of `earliest` if that one is left out.
     pub(super) fn including(self, earliest: &Evidence) -> String {
         let earliest = &earliest.text[..earliest.first_bytes];
-        // A checker that shows one violation of each key may have chosen a later operation.
-        let subject = operations(earliest).next();
-        let is_missing = subject.is_some_and(|op| operations(&self.text).all(|other| other != op));
-        if is_missing || self.is_abridged && !self.text.contains(earliest) {
+        if self.is_abridged && !self.text.contains(earliest) {
             format!("{earliest}\nin the whole run: {self}")
         } else {
             self.text
         }
     }
-}
-
-/// Numbers of the operations that a text names, as in `#12`.
-fn operations(text: &str) -> impl Iterator<Item = &str> {
-    let tails = text.split('#').skip(1);
-    tails.filter_map(|tail| tail.split(|c: char| !c.is_ascii_digit()).next())
 }
 
 impl From<String> for Evidence {
@@ -102,8 +93,8 @@ mod tests {
         );
         assert_eq!(rule(&["#1"]).including(&rule(&["#1, still open"])), "#1");
         assert_eq!(
-            rule(&["#12"]).including(&rule(&["#1"])),
-            "#1\nin the whole run: #12"
+            rule(&["#2"]).abridged("").including(&rule(&["#1"])),
+            "#1\nin the whole run: #2"
         );
     }
 }

@@ -50,6 +50,8 @@ pub struct FaultLog {
     /// Start of the recovery phase, for the servers that stay broken.
     broken: SortedMap<NodeId, Time>,
     clock_skews: ClockSkews,
+    /// Largest difference between the wall clocks of two servers.
+    pub(crate) clocks_apart: Span,
     pub(crate) queue_drops: QueueDrops,
     usual_delays: Option<UsualDelays>,
     run_end: Time,

@@ -32,7 +32,7 @@ use super::fault_log::{Connectivity, FaultLog};
 use super::kv_calls::{KeyCalls, by_key};
 use super::{Call, CheckResult};
 
-/// Checks a history in which every key was read after recovery.
+/// Checks a history in which every key was read in the recovery phase.
 pub fn check(calls: &[Call], faults: &FaultLog, settles: Span) -> CheckResult {
     let healthy: Vec<NodeId> = faults.healthy_at_end().into_iter().collect();
     let check_key = |key_calls: &KeyCalls<'_>| {
@@ -89,7 +89,7 @@ impl FinalRead<'_> {
         }
         let read = self.read;
         Some(format!(
-            "the newest acknowledged write is lost: {write}, but the last read was {read}"
+            "the newest acknowledged write is lost or late: {write}, but the last read was {read}"
         ))
     }
 

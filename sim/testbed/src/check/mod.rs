@@ -142,8 +142,8 @@ impl CheckResult {
 /// Default limit of the states that a search for a linearization visits before its result is [`CheckResult::Unknown`].
 pub const BUDGET: u64 = 2_000_000;
 
-/// Checks a guarantee. `complete` states that the run reached its end, where every key is read once more after
-/// recovery.
+/// Checks a guarantee. `complete` states that the run reached its end, where every key is read once more in the
+/// recovery phase.
 pub fn check<P: Protocol>(
     guarantee: &Guarantee<P>,
     histories: &mut CheckerHistories<'_, P>,

@@ -12,7 +12,7 @@
 //!    later read returns an older value that the same incarnation of the publisher had under this key. An absence does
 //!    not count, since a registration may expire under a fault and be renewed. A watcher can move from one side of a
 //!    partition between servers to the other, so any watcher may read an older value until `recovery` after the partition.
-//!    A `drop` of all kinds of messages is a partition too. A `clog` is none, so that late messages are judged.
+//!    A `drop` of all kinds of messages is a partition too. A `clog` or `swizzle` is none, so that late messages are judged.
 //! 3. *Reads are fresh.* A read that is invoked `lag` after the last update of a client was acknowledged, or later,
 //!    returns its value, or nothing of that incarnation if it withdrew.
 //! 4. *Crashed clients are removed.* A read that is invoked `gone` after a client crashed, or later, returns nothing

@@ -126,11 +126,11 @@ impl Validator<'_> {
             return;
         }
         if let Fault::RollingRestart { on, gap, .. } = fault {
-            let earlier = self.certain_servers(on).saturating_sub(1);
+            let earlier = self.certain_nodes(on).saturating_sub(1);
             let last = at.min + (lasts.min + gap.min) * earlier;
             if last >= length {
                 let message = format!(
-                    "the last node would restart at {last}, but the fault phase ends at {length}"
+                    "the last node would go down at {last}, but the fault phase ends at {length}"
                 );
                 let help = format!(
                     "write duration = \"{}\", or shorten `for` or `pause_between`",
@@ -146,17 +146,20 @@ impl Validator<'_> {
         }
     }
 
-    /// Number of servers that a group has in every run.
-    fn certain_servers(&self, group: &Group) -> u64 {
-        let is_named = |server: &&NodeId| {
+    /// Number of nodes that a group has in every run.
+    fn certain_nodes(&self, group: &Group) -> u64 {
+        let is_named = |id: &NodeId| {
             group.iter().any(|target| match target {
-                Target::All => true,
-                Target::Node(node) => node == *server,
-                Target::Class(letter, _) => server.letter() == *letter,
+                Target::All => !id.is_client(),
+                Target::Clients => id.is_client(),
+                Target::Node(node) => node == id,
+                Target::Class(letter, _) => id.letter() == *letter,
                 _ => false,
             })
         };
-        self.servers.iter().filter(is_named).count() as u64
+        let clients = (1..=self.clients).map(NodeId::client);
+        let nodes = self.servers.iter().copied().chain(clients);
+        nodes.filter(is_named).count() as u64
     }
 
     /// Warns of a limit for the recovery that is longer than the mode's timeout, which it cannot raise.

@@ -201,7 +201,10 @@ impl Validator<'_> {
             .filter(|id: &NodeId| id.number() <= last.number());
         Some(id.ok_or_else(|| {
             let message = format!("there is no `{name}` in this scenario");
-            let help = format!("they are {letter}1 to {last}");
+            let help = match last.number() {
+                1 => format!("there is only {last}"),
+                _ => format!("they are {letter}1 to {last}"),
+            };
             self.at(place.clone(), message).help(help)
         }))
     }

@@ -140,7 +140,8 @@ fn combine(violations: Vec<KeyEvidence>) -> Option<Evidence> {
     let mut violations = violations.into_iter().map(Evidence::from);
     let shown = violations.by_ref().take(MAX_SHOWN).reduce(Evidence::and)?;
     Some(match violations.len() {
-        0 => shown,
+        // A key can have more violations than the one that is shown, and earlier ones.
+        0 => shown.abridged(""),
         more => shown.abridged(&format!("\nand violations on {more} more keys")),
     })
 }

@@ -276,13 +276,12 @@ impl Fault {
             Fault::Partition(_)
             | Fault::ShapedPartition(_)
             | Fault::OneWayPartition { .. }
-            | Fault::Swizzle(_)
             | Fault::Links {
                 kind: None,
                 effect: LinkFault::Drop,
                 ..
             } => Category::Cut,
-            Fault::Links { .. } | Fault::StallStreams { .. } => Category::Link,
+            Fault::Links { .. } | Fault::Swizzle(_) | Fault::StallStreams { .. } => Category::Link,
             Fault::Crash { how, .. } => Category::Down(*how),
             Fault::RollingRestart { graceful: true, .. } => Category::Down(CrashKind::Stop),
             Fault::RollingRestart {

@@ -56,7 +56,7 @@ impl Environment<'_> {
         }
     }
 
-    /// Sends a zero window probe if more than half of the window is used, as TCP does. The credit may have been lost with
+    /// Sends a zero window probe if at least half of the window is used, as TCP does. The credit may have been lost with
     /// the peer, and the probe detects that the peer is gone.
     fn probe(&mut self, nodes: &mut dyn Processes, id: StreamId, end: usize) {
         let half = self.streams.window / 2;
@@ -165,7 +165,7 @@ impl Environment<'_> {
         }
     }
 
-    /// Ends all stalls between the nodes that have to recover, and sends their segments again at once.
+    /// Resends the waiting segments between the nodes that have to recover, without waiting for their timeouts.
     pub(in crate::world) fn heal_streams(
         &mut self,
         nodes: &mut dyn Processes,
