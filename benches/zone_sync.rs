@@ -17,8 +17,11 @@ use rand::SeedableRng;
 use rand::seq::SliceRandom;
 use rand_xoshiro::SplitMix64;
 
+use crate::interleaved::{is_test, median, time};
+
 #[path = "comparisons/chitchat_state.rs"]
 mod chitchat_state;
+mod interleaved;
 
 const ME: NodeId = NodeId::server(1);
 const OTHER: NodeId = NodeId::server(2);
@@ -86,6 +89,52 @@ where
     group.finish();
 }
 
+/// Nanoseconds that `work` takes on a fresh copy of its data.
+fn time_on_copy<S: Clone>(setup: &S, work: impl Fn(&mut S) -> usize) -> f64 {
+    let mut copy = setup.clone();
+    time(|| work(&mut copy)).1
+}
+
+/// Merges new records into old ones in a zone and in its competitors. The printed ratios are medians of interleaved turns.
+fn compare_merges(c: &mut Criterion, case: &str, old: &[Record], new: &[Record]) {
+    let zone = zone_of(old);
+    let into_zone = |zone: &mut Zone| merge_all(zone, new);
+    let map: BTreeMap<_, _> = old.iter().map(|it| (it.key, parts(it))).collect();
+    let into_map = |map: &mut BTreeMap<Key, (Value, Stamp)>| {
+        for record in new {
+            map.insert(record.key, parts(record));
+        }
+        map.len()
+    };
+    let register = |(&key, &(val, marker))| (key, LWWReg { val, marker });
+    let registers: BTreeMap<_, _> = map.iter().map(register).collect();
+    let into_registers = |map: &mut BTreeMap<Key, LWWReg<Value, Stamp>>| {
+        for record in new {
+            let (val, marker) = parts(record);
+            map.entry(record.key)
+                .and_modify(|register| register.update(val, marker))
+                .or_insert(LWWReg { val, marker });
+        }
+        map.len()
+    };
+    let turn = |_| {
+        let own = time_on_copy(&zone, into_zone);
+        [
+            time_on_copy(&map, into_map) / own,
+            time_on_copy(&registers, into_registers) / own,
+        ]
+    };
+    let turns: Vec<_> = (0..if is_test() { 1 } else { 61 }).map(turn).collect();
+    let [of_map, of_crdts] = [0, 1].map(|index| median(turns.iter().map(|turn| turn[index])));
+    println!(
+        "{case}: {of_map:.2} times the speed of an ordered map, {of_crdts:.2} times that of crdts"
+    );
+    let name = |who| format!("{case}: {who}");
+    measure(c, &name("zone"), new.len(), zone, into_zone);
+    measure(c, &name("ordered map"), new.len(), map, into_map);
+    measure(c, &name("crdts"), new.len(), registers, into_registers);
+}
+
 /// Merges 100,000 remote records into a zone with older records of the same keys, and into an empty one.
 fn merge(c: &mut Criterion) {
     const KEYS: u32 = 100_000;
@@ -96,32 +145,7 @@ fn merge(c: &mut Criterion) {
         let old = records(&keys, 0, ME);
         let new = records(&keys, 1_000_000, OTHER);
         for (case, old) in [("over 100k", &old[..]), ("into an empty zone", &[])] {
-            let name = |who| format!("merge 100k {order} {case}: {who}");
-            measure(c, &name("zone"), new.len(), zone_of(old), |zone| {
-                merge_all(zone, &new)
-            });
-            let entry = |record: &Record| (record.key, parts(record));
-            let map: BTreeMap<Key, (Value, Stamp)> = old.iter().map(entry).collect();
-            measure(c, &name("ordered map"), new.len(), map, |map| {
-                for record in &new {
-                    map.insert(record.key, parts(record));
-                }
-                map.len()
-            });
-            let register = |record: &Record| {
-                let (val, marker) = parts(record);
-                (record.key, LWWReg { val, marker })
-            };
-            let map: BTreeMap<Key, LWWReg<Value, Stamp>> = old.iter().map(register).collect();
-            measure(c, &name("crdts"), new.len(), map, |map| {
-                for record in &new {
-                    let (val, marker) = parts(record);
-                    map.entry(record.key)
-                        .and_modify(|register| register.update(val, marker))
-                        .or_insert(LWWReg { val, marker });
-                }
-                map.len()
-            });
+            compare_merges(c, &format!("merge 100k {order} {case}"), old, &new);
         }
         let mut group = c.benchmark_group("zone_sync");
         group.throughput(Throughput::Elements(KEYS.into()));
