@@ -14,11 +14,10 @@ spec:
           env:
             - { name: SEEDS, value: 0..1000000 } # as in sweep.yaml
           command: [sh, -c]
-          # Exit codes 1 and 2 are verdicts, which the log tells.
+          # The Job fails unless all seeds pass.
           args:
             - >-
               netsplit merge /results/part-*.jsonl --seeds "$SEEDS" --summary /results/report.md --shrink /results/failures
-              || [ $? -le 2 ]
           volumeMounts:
             - { name: results, mountPath: /results }
       volumes:

@@ -21,6 +21,12 @@ spec:
   completions: 64 # PARTS below
   parallelism: 64
   backoffLimit: 100
+  podFailurePolicy:
+    rules:
+      # An eviction or a lost node does not count against the limit.
+      - { action: Ignore, onPodConditions: [{ type: DisruptionTarget, status: "True" }] }
+      # A wrong command or file (3), or an image without the program (126, 127), fails again each time.
+      - { action: FailJob, onExitCodes: { operator: In, values: [3, 126, 127] } }
   template:
     spec:
       restartPolicy: Never
@@ -32,11 +38,13 @@ spec:
             - { name: MODE, value: raft }
             - { name: SEEDS, value: 0..1000000 }
           command: [sh, -c]
-          # Exit codes 1 and 2 are verdicts, which the report tells. Only other errors are tried again.
+          # Exit codes 1 and 2 are verdicts, which the report tells.
           args:
             - >-
               netsplit sweep "$MODE" --seeds "$SEEDS" --shard "$((JOB_COMPLETION_INDEX + 1))/$PARTS" --jobs 1
-              --json "/results/part-$JOB_COMPLETION_INDEX.jsonl" --resume || [ $? -le 2 ]
+              --json "/results/part-$JOB_COMPLETION_INDEX.jsonl" --resume;
+              status=$?; [ $status -le 2 ] || exit $status
+          terminationMessagePolicy: FallbackToLogsOnError
           resources:
             requests: { cpu: "1", memory: 1Gi }
           volumeMounts:
