@@ -1,5 +1,8 @@
 //! The linked list of events in which the search lifts operations and puts them back.
 
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
+
 /// The end of the list.
 pub(super) const END: u32 = u32::MAX;
 
@@ -13,28 +16,37 @@ pub(super) struct Events {
 
 impl Events {
     /// Creates the list from the invocation and the return of each step, `u64::MAX` where there is none.
-    pub(super) fn of(spans: impl ExactSizeIterator<Item = (u64, u64)>) -> Events {
-        let head = 2 * spans.len();
-        let mut order: Vec<(u64, u32)> = Vec::with_capacity(head);
-        for (event, (invoked, returned)) in (0..).step_by(2).zip(spans) {
-            order.push((invoked, event));
-            if returned != u64::MAX {
-                order.push((returned, event + 1));
-            }
-        }
-        order.sort_unstable();
+    ///
+    /// The steps with a return must be in the order of their invocations. So only the events of concurrent steps need sorting.
+    pub(super) fn of(spans: impl ExactSizeIterator<Item = (u64, u64)> + Clone) -> Events {
         // The last element is the head of the list.
-        let mut events = Events {
-            next: vec![END; head + 1],
-            prev: vec![END; head + 1],
+        let head = 2 * spans.len();
+        let (mut next, mut prev) = (vec![END; head + 1], vec![END; head + 1]);
+        let mut last = (0, head as u32);
+        let mut append = |(at, event): (u64, u32)| {
+            assert!(at >= last.0, "events are in order");
+            next[last.1 as usize] = event;
+            prev[event as usize] = last.1;
+            last = (at, event);
         };
-        let mut last = head;
-        for (_, event) in order {
-            events.next[last] = event;
-            events.prev[event as usize] = last as u32;
-            last = event as usize;
+        let spans = spans.zip((0..).step_by(2));
+        let optional = spans.clone().filter(|(span, _)| span.1 == u64::MAX);
+        let optional = optional.map(|((invoked, _), event)| Reverse((invoked, event)));
+        let mut pending: BinaryHeap<_> = optional.collect();
+        for ((invoked, returned), event) in spans.filter(|(span, _)| span.1 != u64::MAX) {
+            while let Some(&Reverse(first)) = pending.peek()
+                && first < (invoked, event)
+            {
+                append(first);
+                pending.pop();
+            }
+            append((invoked, event));
+            pending.push(Reverse((returned, event + 1)));
         }
-        events
+        while let Some(Reverse(first)) = pending.pop() {
+            append(first);
+        }
+        Events { next, prev }
     }
 
     pub(super) fn first(&self) -> u32 {
