@@ -4,7 +4,7 @@
 //! in an order of their own: `tokio::sync::watch` spreads its receivers over eight lists at random.
 
 use std::cell::{Cell, RefCell};
-use std::panic::Location;
+use std::panic::{AssertUnwindSafe, Location, catch_unwind};
 use std::pin::Pin;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -211,12 +211,12 @@ impl Executor {
         }
     }
 
-    /// Drops all tasks, and those that their destructors spawn.
+    /// Drops all tasks, and those that their destructors spawn. Panics of destructors are ignored, as at the shutdown of tokio.
     pub(crate) fn clear(&self) {
         let mut id = 0;
         while id < self.tasks.borrow().next_id() {
             let task = self.tasks.borrow_mut().remove(id);
-            drop(task);
+            let _ = catch_unwind(AssertUnwindSafe(|| drop(task)));
             id += 1;
         }
     }

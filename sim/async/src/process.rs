@@ -3,6 +3,7 @@
 use std::cell::RefCell;
 use std::fmt;
 use std::hash::{Hash, Hasher};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::rc::Rc;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -255,9 +256,14 @@ impl<S: Service> AsyncProcess<S> {
 impl<S: Service> Drop for AsyncProcess<S> {
     /// A crash: destructors of the guest still find their process, but what they do has no effect.
     fn drop(&mut self) {
+        if std::thread::panicking() {
+            // The boot has panicked. The panic of a destructor would be reported in its place, so the tasks are leaked.
+            std::mem::forget(Rc::clone(&self.context));
+            return;
+        }
         let _entered = self.entry.enter();
         self.context.executor.clear();
-        drop(self.context.exposed.take());
+        let _ = catch_unwind(AssertUnwindSafe(|| drop(self.context.exposed.take())));
     }
 }
 

@@ -172,6 +172,49 @@ fn task_that_never_waits_is_reported_with_its_place() {
     });
 }
 
+/// Spawns tasks whose destructors panic, as those do that find a lock poisoned.
+fn spawn_tasks_that_panic_on_drop() {
+    struct Guard;
+    impl Drop for Guard {
+        fn drop(&mut self) {
+            panic!("a destructor fails");
+        }
+    }
+    for guard in [Guard, Guard, Guard] {
+        spawn(async move {
+            let _guard = guard;
+            std::future::pending::<()>().await;
+        });
+    }
+}
+
+#[test]
+fn panics_of_destructors_at_a_crash_and_at_the_end_are_ignored() {
+    let fault = "fault = [{ at = '1s', for = '1s', power_loss = 'n1' }]";
+    let ended = simulate!(1, 1, fault, async |_: Node| spawn_tasks_that_panic_on_drop(
+    ));
+    assert_eq!(ended, 2);
+}
+
+#[test]
+#[should_panic(expected = "n1 panicked: the cause")]
+fn panic_in_a_step_is_reported_although_destructors_panic() {
+    simulate!(1, 1, "", async |node: Node| {
+        spawn_tasks_that_panic_on_drop();
+        sleep(Duration::from_secs(1)).await;
+        assert!(node.restarts > 0, "the cause");
+    });
+}
+
+#[test]
+#[should_panic(expected = "n1 panicked: the cause")]
+fn panic_in_the_boot_is_reported_although_destructors_panic() {
+    simulate!(1, 1, "", async |node: Node| {
+        spawn_tasks_that_panic_on_drop();
+        assert!(node.restarts > 0, "the cause");
+    });
+}
+
 #[test]
 fn timeout_counts_from_its_creation() {
     let ended = simulate!(1, 2, "", async |_: Node| {

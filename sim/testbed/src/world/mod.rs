@@ -358,6 +358,10 @@ impl<'a, M: Mode> World<'a, M> {
         for node in &nodes.all {
             node.process.hash(&mut digest);
         }
+        // The end of a run is no event of the system, so a destructor that panics violates nothing.
+        for mut node in nodes.all {
+            panics::of(&mut || drop(node.process.take()));
+        }
         for operation in nodes.history.operations() {
             operation.request.hash(&mut digest);
             if let Some((moment, outcome)) = &operation.ended {

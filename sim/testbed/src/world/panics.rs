@@ -2,6 +2,7 @@
 
 use std::cell::RefCell;
 use std::fmt;
+use std::io::Write as _;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Once;
 
@@ -10,9 +11,15 @@ use netsplit::NodeId;
 use super::runtime::running_guest;
 
 thread_local! {
-    /// Message of the last panic on this thread, while `capture` is active.
-    static CAPTURED: RefCell<Option<Option<Panic>>> = const { RefCell::new(None) };
+    /// The last panics on this thread, while `capture` is active.
+    static CAPTURED: RefCell<Option<Vec<Panic>>> = const { RefCell::new(None) };
 }
+
+/// Number of panics that are kept: enough for a cause and its consequences in destructors.
+const KEPT: usize = 5;
+
+/// Message with which the standard library aborts the program if a destructor panics during a panic.
+const ABORTS: &str = "panic in a destructor during cleanup";
 
 static INSTALL_HOOK: Once = Once::new();
 
@@ -41,7 +48,7 @@ pub fn capture(work: impl FnOnce() -> bool) -> Option<Panic> {
             let caught = CAPTURED.with_borrow_mut(|captured| {
                 captured
                     .as_mut()
-                    .map(|message| *message = Some(describe(info)))
+                    .map(|panics| keep(panics, describe(info)))
                     .is_some()
             });
             if !caught {
@@ -49,15 +56,33 @@ pub fn capture(work: impl FnOnce() -> bool) -> Option<Panic> {
             }
         }));
     });
-    CAPTURED.set(Some(None));
+    CAPTURED.set(Some(Vec::new()));
     let panicked = work();
-    let message = CAPTURED.take().flatten();
+    let message = CAPTURED.take().and_then(|mut panics| panics.pop());
     panicked.then(|| message.unwrap_or_default())
 }
 
 /// Runs `work`, and returns its panic.
 pub(crate) fn of(work: &mut dyn FnMut()) -> Option<Panic> {
     capture(|| catch_unwind(AssertUnwindSafe(work)).is_err())
+}
+
+/// Adds a panic to the last ones. Before an abort it prints them, since no violation will be reported.
+fn keep(panics: &mut Vec<Panic>, panic: Panic) {
+    if panic.message == ABORTS {
+        let mut stderr = std::io::stderr().lock();
+        let _ = writeln!(
+            stderr,
+            "error: a destructor panicked during a panic, which aborts the program; the last panics:"
+        );
+        for earlier in &*panics {
+            let _ = writeln!(stderr, "  {earlier}");
+        }
+    }
+    if panics.len() == KEPT {
+        panics.remove(0);
+    }
+    panics.push(panic);
 }
 
 fn describe(info: &std::panic::PanicHookInfo<'_>) -> Panic {
