@@ -38,10 +38,7 @@ impl KeyValue for KvHttp {
                 client::call(&primary, &key, command(&operation.request)).await
             };
             match timeout(Duration::from_secs(1), call).await {
-                Ok(Ok(reply)) => match response(reply) {
-                    Some(response) => operation.ok(response),
-                    None => operation.unknown(),
-                },
+                Ok(Ok(reply)) => operation.ok(response(reply)),
                 // Nothing was sent.
                 Ok(Err(error)) if error.kind() == ErrorKind::ConnectionRefused => {
                     operation.failed()
@@ -66,12 +63,11 @@ fn command(request: &Request) -> Option<Command> {
     }
 }
 
-fn response(reply: Reply) -> Option<Response> {
-    Some(match reply {
+fn response(reply: Reply) -> Response {
+    let parse =
+        |text: String| value::from_text(&text).expect("the service returns only written values");
+    match reply {
         Reply::Written(revision) => Response::Written(Revision(revision)),
-        Reply::Found(revision, None) => Response::Found(None, Revision(revision)),
-        Reply::Found(revision, Some(text)) => {
-            Response::Found(Some(value::from_text(&text).ok()?), Revision(revision))
-        }
-    })
+        Reply::Found(revision, text) => Response::Found(text.map(parse), Revision(revision)),
+    }
 }

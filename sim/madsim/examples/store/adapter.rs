@@ -50,14 +50,21 @@ async fn request(server: &str, request: &Request) -> io::Result<Response> {
     stream.flush().await?;
     let mut response = String::new();
     stream.read_line(&mut response).await?;
-    let number = |word: &str| word.parse().map(Revision).map_err(io::Error::other);
-    match response.trim_end().split(' ').collect::<Vec<_>>()[..] {
-        ["written", revision] => Ok(Response::Written(number(revision)?)),
-        ["found", revision, "-"] => Ok(Response::Found(None, number(revision)?)),
-        ["found", revision, found] => Ok(Response::Found(
-            Some(value::from_text(found)?),
-            number(revision)?,
-        )),
-        _ => Err(ErrorKind::InvalidData.into()),
-    }
+    let line = response
+        .strip_suffix('\n')
+        .ok_or(ErrorKind::UnexpectedEof)?;
+    // A complete but invalid response is a bug of the service. A panic reports it; an unknown outcome would pass.
+    Ok(parse(line).unwrap_or_else(|| panic!("invalid response `{line}`")))
+}
+
+fn parse(line: &str) -> Option<Response> {
+    let number = |word: &str| word.parse().ok().map(Revision);
+    Some(match line.split(' ').collect::<Vec<_>>()[..] {
+        ["written", revision] => Response::Written(number(revision)?),
+        ["found", revision, "-"] => Response::Found(None, number(revision)?),
+        ["found", revision, found] => {
+            Response::Found(Some(value::from_text(found).ok()?), number(revision)?)
+        }
+        _ => return None,
+    })
 }
