@@ -21,6 +21,7 @@
 //! | mistake | why it passes |
 //! |---|---|
 //! | no sync of the directory after a file is created or renamed, if another sync follows | names change in order, and the sync of any file makes them durable |
+//! | no sync after [`File::set_len`] or a truncating open, if another sync follows | unless the file has unsynced writes, its length changes in order with the names |
 //! | no sync of what is read after a restart | a crash of the process empties the page cache, so all that is read is durable |
 //! | no `flush` before another handle or [`read`] uses the file | a write is visible at once |
 //! | appending after a failed write | it changes nothing, where Linux can write a part |

@@ -10,6 +10,9 @@
 //!
 //! A port has at most one listener and one UDP socket, even on different addresses. `UdpSocket` has no `poll_` methods.
 //!
+//! A stream holds at most 64 KiB of unread data, even with a larger `window` under `[network]`. Linux lets its buffers grow to
+//! megabytes, so two peers that both write before they read block each other sooner here.
+//!
 //! These mistakes pass here, and can fail with tokio on Linux:
 //!
 //! | mistake | why it passes |
@@ -18,6 +21,7 @@
 //! | `write` in place of `write_all` | a write is short only if the window of at most 64 KiB is full |
 //! | no handling of `WouldBlock` after `readable` or `writable`, or from `try_send_to` | readiness is never spurious, and a datagram can always be sent |
 //! | no handling of `ConnectionRefused` on a connected UDP socket, or of `TimedOut` on a stream | there is no ICMP, and no timeout of the kernel |
+//! | taking a successful `connect` for a sign of health | a paused process does not answer the handshake, where the kernel of Linux does |
 //! | leaked sockets, no handling of errors of `accept` | descriptors and ports never run out |
 //! | relying on queues in a burst | a listener holds 4,096 connections (tokio asks for 128), a UDP socket 1,024 datagrams of any size; a paused process loses none |
 //! | no `set_nodelay` or `set_reuseaddr` | there is no Nagle's algorithm and no `TIME_WAIT` |
