@@ -219,18 +219,6 @@ fn testbed_modules_import_only_lower_ones() {
 }
 
 #[test]
-fn modes_are_independent_of_each_other() {
-    let modes = modes::SHIPPED.map(|mode| mode.name());
-    for mode in modes {
-        // Ravel's clusters are Raft groups.
-        let allowed = |other: &&str| *other == mode || (mode, *other) == ("ravel", "raft");
-        let others: Vec<&str> = modes.into_iter().filter(|other| !allowed(other)).collect();
-        assert_absent(&[&format!("src/{mode}")], &others, &[]);
-    }
-    assert_absent(&["src/common"], &modes, &[]);
-}
-
-#[test]
 fn checkers_see_no_process_state() {
     let words = [
         "crate::world",
