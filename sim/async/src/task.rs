@@ -3,7 +3,7 @@
 //! A panic in a task ends the run, and is reported as a violation. tokio would give it to whoever joins the task.
 //!
 //! A crash and the end of a run drop all tasks. Their destructors run without effect on network or disk, and their panics are
-//! ignored. If two destructors of one task panic, Rust aborts the program.
+//! ignored. If a destructor panics during another panic of the same task, Rust aborts the program, which prints both.
 //!
 //! # Limits
 //!

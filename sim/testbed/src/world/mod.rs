@@ -264,7 +264,8 @@ impl<'a, M: Mode> World<'a, M> {
 
     /// Runs the fault phase and the recovery phase, up to the first violation.
     pub fn run(mut self) -> RunResult<M> {
-        if let Some(panic) = panics::of(&mut || self.run_events()) {
+        let panic = panics::of(&mut || self.run_events());
+        if let Some(panic) = &panic {
             if let Some(external) = self.nodes.external() {
                 self.env.now = self.env.now.max(external.now());
             }
@@ -273,7 +274,7 @@ impl<'a, M: Mode> World<'a, M> {
             let evidence = format!("{node} panicked: {panic}");
             self.env.violate("no_panic", &panic.location, evidence);
         }
-        self.finish()
+        self.finish(panic.as_ref())
     }
 
     fn run_events(&mut self) {
@@ -337,7 +338,7 @@ impl<'a, M: Mode> World<'a, M> {
         }
     }
 
-    fn finish(self) -> RunResult<M> {
+    fn finish(self, panic: Option<&panics::Panic>) -> RunResult<M> {
         let World {
             mut env,
             nodes,
@@ -360,7 +361,7 @@ impl<'a, M: Mode> World<'a, M> {
         }
         // The end of a run is no event of the system, so a destructor that panics violates nothing.
         for mut node in nodes.all {
-            panics::of(&mut || drop(node.process.take()));
+            panics::ignore(panic, &mut || drop(node.process.take()));
         }
         for operation in nodes.history.operations() {
             operation.request.hash(&mut digest);

@@ -11,7 +11,7 @@ use netsplit::NodeId;
 use super::runtime::running_guest;
 
 thread_local! {
-    /// The last panics on this thread, while `capture` is active.
+    /// The first panic and the last ones on this thread, while `capture` is active.
     static CAPTURED: RefCell<Option<Vec<Panic>>> = const { RefCell::new(None) };
 }
 
@@ -67,20 +67,28 @@ pub(crate) fn of(work: &mut dyn FnMut()) -> Option<Panic> {
     capture(|| catch_unwind(AssertUnwindSafe(work)).is_err())
 }
 
-/// Adds a panic to the last ones. Before an abort it prints them, since no violation will be reported.
+/// Runs destructors, and ignores their panic. If they abort the program, its message begins with the panic that ended the run.
+pub(super) fn ignore(cause: Option<&Panic>, destructors: &mut dyn FnMut()) {
+    of(&mut || {
+        CAPTURED.set(Some(cause.into_iter().cloned().collect()));
+        destructors();
+    });
+}
+
+/// Adds a panic to those that are kept. Before an abort it prints them, since no violation will be reported.
 fn keep(panics: &mut Vec<Panic>, panic: Panic) {
     if panic.message == ABORTS {
         let mut stderr = std::io::stderr().lock();
         let _ = writeln!(
             stderr,
-            "error: a destructor panicked during a panic, which aborts the program; the last panics:"
+            "error: a destructor panicked during a panic, which aborts the program; earlier panics:"
         );
         for earlier in &*panics {
             let _ = writeln!(stderr, "  {earlier}");
         }
     }
     if panics.len() == KEPT {
-        panics.remove(0);
+        panics.remove(1);
     }
     panics.push(panic);
 }
