@@ -6,12 +6,14 @@ use std::sync::Arc;
 
 use netsplit::generator::{BandwidthLimit, Theme};
 use netsplit::{
-    Cluster, Config, Damage, GeneratorConfig, Guarantee, Incarnation, Input, Mode, Never,
-    NodeClass, NodeId, Now, OpKind, Operation, Outbox, Process, Protocol, Size, Span,
+    BenchProfile, Cluster, Config, Damage, FaultModel, GeneratorConfig, Guarantee, Incarnation,
+    Input, Mode, Never, NodeClass, NodeId, Now, OpKind, Operation, Outbox, Process, Protocol, Size,
+    Span, SpanRange,
 };
-use netsplit_sim::AnyMode;
 use netsplit_sim::bench::matrix;
 use netsplit_sim::generate::generate;
+use netsplit_sim::world::runtime::Backend;
+use netsplit_sim::{AnyMode, Source};
 
 /// Declares the mode `Idle` with these constants. Its processes do nothing.
 macro_rules! idle {
@@ -188,6 +190,22 @@ fn wrong_constant_is_named() {
 }
 
 #[test]
+fn mode_without_events_gets_its_themes_and_combined_faults() {
+    let texts = generated!(
+        ANY,
+        [Write],
+        const THEMES: &'static [Theme] = &[Theme {
+            name: "restarts",
+            faults: &["crash"],
+            ..Theme::DEFAULT
+        }];
+    );
+    let texts = texts.unwrap().concat();
+    assert!(texts.contains("theme: restarts"));
+    assert!(texts.contains("partition = [[\"any\", \"c2\""));
+}
+
+#[test]
 fn invalid_bandwidth_limit_is_reported() {
     let generated = generated!(
         ANY,
@@ -211,6 +229,7 @@ fn choices_that_the_mode_always_refuses_are_named() {
         [Write],
         const GENERATOR: GeneratorConfig = GeneratorConfig {
             nodes: &["3", "6"],
+            target: Some("leadr"),
             options: &[&["", "batch = 1"]],
             ..GeneratorConfig::DEFAULT
         };
@@ -231,6 +250,7 @@ fn choices_that_the_mode_always_refuses_are_named() {
         [
             "`nodes = 6` from `GENERATOR`",
             "`batch = 1` from `GENERATOR`",
+            "`pause = \"leadr\"` from `GENERATOR`",
             "`bandwidth = \"1Mb\"` from `BANDWIDTH_LIMITS`"
         ]
     );
@@ -278,5 +298,71 @@ fn default_benchmarks_fit_a_small_mode_without_plain_writes() {
             "{}",
             case.name
         );
+    }
+}
+
+#[test]
+fn benchmarks_need_one_cluster_size() {
+    {
+        idle! { ANY, [Write], const BENCH: BenchProfile = BenchProfile { sizes: &[], ..BenchProfile::DEFAULT }; }
+        assert!(Idle.refuses_bench().is_some());
+    }
+    const ONE: BenchProfile = BenchProfile {
+        sizes: BenchProfile::DEFAULT.sizes.split_at(1).0,
+        ..BenchProfile::DEFAULT
+    };
+    idle! { ANY, [Write], const BENCH: BenchProfile = ONE; }
+    assert!(Idle.refuses_bench().is_none() && !matrix::of(&Idle).is_empty());
+}
+
+#[test]
+fn short_fault_phase_without_repetitions_is_generated() {
+    let texts = generated!(
+        ANY,
+        [Write],
+        const GENERATOR: GeneratorConfig = GeneratorConfig {
+            storm: SpanRange::new(Span::millis(1), Span::millis(40)),
+            often: 1,
+            ..GeneratorConfig::DEFAULT
+        };
+    );
+    let texts = texts.unwrap().concat();
+    assert!(texts.contains("[[fault]]") && !texts.contains("every ="));
+}
+
+#[test]
+fn generated_drift_reaches_the_limit_of_the_mode() {
+    let texts = generated!(
+        ANY,
+        [Write],
+        fn fault_model(_: &Config<Idle>) -> FaultModel {
+            FaultModel {
+                drift_ppm: 12_345,
+                ..FaultModel::default()
+            }
+        }
+    );
+    assert!(texts.unwrap().concat().contains("drift = \"12345ppm\""));
+}
+
+#[test]
+fn core_has_a_server_even_if_the_mode_needs_none() {
+    idle! {
+        ANY,
+        [Write],
+        fn can_make_progress(_: &Config<Idle>, _: &impl Cluster<Idle>, _: &[NodeId]) -> bool {
+            true
+        }
+    }
+    for (nodes, broken) in [(1, 0), (2, 1)] {
+        let text = format!(
+            "mode = 'idle'\nnodes = {nodes}\nseeds = '0..1'\nduration = '1s'\nheal = 'core'\n\
+             workload = {{ clients = 1, rate = '1/s', mix = {{ Write = 1 }} }}"
+        );
+        let scenario = Idle.read(&Source::new("core.toml", text)).unwrap();
+        let faults = scenario.run(0, Backend::Default).faults;
+        let for_good = faults.iter().filter(|it| it.text.ends_with("for good"));
+        let names = for_good.flat_map(|it| it.text.matches(char::is_numeric));
+        assert_eq!(names.count(), broken, "{faults:?}");
     }
 }

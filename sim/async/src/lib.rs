@@ -158,12 +158,12 @@
 //!
 //! ```text
 //! cargo run -p netsplit-kv-http -- sweep kv_http --bug skip_sync --seeds 0..20
-//! cargo run -p netsplit-kv-http -- sweep kv_http --bug skip_sync --print-scenario 8 > found.toml
+//! cargo run -p netsplit-kv-http -- sweep kv_http --bug skip_sync --print-scenario SEED > found.toml
 //! cargo run -p netsplit-kv-http -- shrink found.toml --out small.toml
 //! cargo run -p netsplit-kv-http -- replay small.toml --html run.html
 //! ```
 //!
-//! In seed 8 a read misses a write that was acknowledged before. Its 16 faults shrink to one crash of a single server.
+//! In a seed that the sweep names, a crash loses an acknowledged write, and mostly a read shows it.
 //! `run.html` is the timeline: the requests and responses of HTTP, the writes that no flush follows, the crash, and the read.
 //!
 //! # What makes a run repeatable

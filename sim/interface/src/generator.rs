@@ -16,6 +16,9 @@ pub const CRASHES: &[&str] = &[
 ];
 
 /// Faults by which messages are lost, for [`Mode::EXCLUDED_FAULTS`](crate::Mode::EXCLUDED_FAULTS).
+///
+/// They include the [`CRASHES`], since a process that is down receives nothing. A protocol that stops on an error of its disk
+/// also has to exclude `fail_writes`, `disk_full` and `failed_fsync`.
 pub const LOST_MESSAGES: &[&str] = &[
     "loss",
     "corrupt",
@@ -24,6 +27,13 @@ pub const LOST_MESSAGES: &[&str] = &[
     "partition",
     "partition_one_way",
     "reset_streams",
+    "crash",
+    "crash_at",
+    "power_loss",
+    "wipe",
+    "corrupt_disk",
+    "stop",
+    "rolling",
 ];
 
 /// Systems, workloads and faults that generated scenarios of a mode are made of.

@@ -62,7 +62,8 @@ pub trait Mode: Protocol {
     const REAL_BUGS: &'static [RealBug] = &[];
     /// Keys of faults that it does not survive, such as `crash` or the `loss` of `[network]`: generated scenarios leave them out.
     /// [`CRASHES`](crate::generator::CRASHES) and [`LOST_MESSAGES`](crate::generator::LOST_MESSAGES) are for protocols that keep
-    /// nothing on disk, and for those that need every message.
+    /// nothing on disk, and for those that need every message. Servers that [`Mode::can_make_progress`] does not need can still crash
+    /// for good, unless `pause` or `partition` is excluded.
     const EXCLUDED_FAULTS: &'static [&'static str] = &[];
     /// Limits of generated scenarios.
     const GENERATOR: GeneratorConfig = Self::SWARM;
@@ -322,7 +323,7 @@ pub struct FaultModel {
     pub lost_servers: u32,
     /// Whether a disk may report a flush that it did not do.
     pub lying_flushes: bool,
-    /// Largest drift of a monotonic clock, in parts per million.
+    /// Largest drift of a monotonic clock, in parts per million. Some generated scenarios go up to it.
     pub drift_ppm: u32,
     /// Largest difference between wall clocks; `None` if any is fine.
     pub clocks_apart: Option<Span>,

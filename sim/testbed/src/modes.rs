@@ -123,6 +123,13 @@ impl<M: Mode> AnyMode for M {
         &M::BENCH
     }
 
+    fn refuses_bench(&self) -> Option<&'static str> {
+        M::BENCH
+            .sizes
+            .is_empty()
+            .then_some("`sizes` of `Mode::BENCH` is empty")
+    }
+
     fn operations(&self) -> Vec<(&'static str, OpKind)> {
         let all = ModeInfo::of::<M>().operations.into_iter();
         all.map(|operation| (operation.name, operation.does))

@@ -300,7 +300,7 @@ fn in_trouble(mode: &dyn AnyMode) -> [Case<'_>; 2] {
     let (master, at) = (load.master, load.warm_up);
     // The smallest cluster may not survive a crash.
     let base = Variant {
-        size: load.sizes[1],
+        size: *load.sizes.get(1).unwrap_or(&load.sizes[0]),
         ..Variant::base(load)
     };
     let work = workload((20, 200, 100), &mix(mode, load.writes, false), base.value);

@@ -83,6 +83,10 @@ const CRATE_ONLY: &[(&str, &str)] = &[
         include_str!("../scenarios/regressions/voters_that_just_broke.toml"),
     ),
     (
+        "weakness/fast_clock_blocks_elections.toml",
+        include_str!("../scenarios/weakness/fast_clock_blocks_elections.toml"),
+    ),
+    (
         "weakness/lease_reads.toml",
         include_str!("../scenarios/weakness/lease_reads.toml"),
     ),

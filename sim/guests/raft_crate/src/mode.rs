@@ -118,8 +118,17 @@ impl Mode for RaftCrate {
         ]
     }
 
+    /// Without pre-votes the timeouts of a slow clock and a fast one must overlap: `weakness/fast_clock_blocks_elections.toml`.
+    /// The limit is half of the drift at which they no longer do.
     fn fault_model(config: &Config<RaftCrate>) -> FaultModel {
-        Raft::fault_model(&raft_config(config))
+        let mut fault_model = Raft::fault_model(&raft_config(config));
+        if !config.options.pre_vote {
+            let election = config.options.election;
+            let (min, max) = (election.min.as_nanos(), election.max.as_nanos());
+            let limit = u128::from(max - min) * 500_000 / u128::from(max + min);
+            fault_model.drift_ppm = fault_model.drift_ppm.min(limit as u32);
+        }
+        fault_model
     }
 
     /// The core must contain a quorum of every membership that can still be in force at a server: the newest one that it has

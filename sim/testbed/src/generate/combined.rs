@@ -12,7 +12,8 @@ const SHARE: usize = 40;
 
 /// One combination of faults for [`SHARE`] percent of the scenarios with a theme; empty for the others.
 pub(super) fn generate(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> String {
-    if !rng.often(SHARE) {
+    // Most combinations repeat.
+    if !rng.often(SHARE) || mode.generator.often == 1 {
         return String::new();
     }
     let all: [fn(&mut Rng, &ModeInfo, &Setup) -> String; 4] = [
@@ -25,10 +26,14 @@ pub(super) fn generate(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> Stri
     combine(rng, mode, scenario)
 }
 
+fn allows_flaky_link(mode: &ModeInfo, packet_fault: &str) -> bool {
+    !is_excluded(mode, "flaky_link") && !is_excluded(mode, packet_fault)
+}
+
 /// Copies of one kind of message arrive up to seconds later: in another term, epoch or incarnation, or when the response to a
 /// later request is due.
 fn late_copies(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> String {
-    if is_excluded(mode, "late_duplicate") {
+    if !allows_flaky_link(mode, "late_duplicate") {
         return String::new();
     }
     let (message, share) = (quoted(rng.one(mode.messages)), rng.between(10, 60));
@@ -86,7 +91,7 @@ fn messages_of_earlier_incarnation(rng: &mut Rng, mode: &ModeInfo, scenario: &Se
         return String::new();
     }
     let server = rng.one(&scenario.servers);
-    let late = if rng.often(50) && !mode.excluded_faults.contains(&"reorder") {
+    let late = if rng.often(50) && allows_flaky_link(mode, "reorder") {
         let share = rng.between(10, 60);
         format!("flaky_link = {{ from = \"{server}\", reorder = 0.{share} }}")
     } else {

@@ -1,5 +1,6 @@
 //! Kinds of faults, and the conditions under which a generated scenario can have each.
 
+use super::clocks::{self, SMALLEST_FAULT};
 use crate::scenario::{ModeInfo, ScenarioError, Setup};
 
 /// `power_loss` at a whole zone, or at all nodes of a scenario without zones: it finds bugs that single crashes do not.
@@ -86,13 +87,18 @@ pub(super) fn is_possible(mode: &ModeInfo, scenario: &Setup, kind: &str) -> bool
         }
         "partition" | "partition_one_way" | "swizzle" => scenario.servers.len() > 1,
         "flaky_link" => !PACKET_FAULTS.iter().all(|key| is_excluded(mode, key)),
+        "rolling" => !is_excluded(mode, "crash") || !is_excluded(mode, "stop"),
+        "step_clock" | "freeze_clock" => {
+            clocks::margin(scenario).is_none_or(|margin| margin >= SMALLEST_FAULT)
+        }
         _ => true,
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{KINDS, check_names, key_of};
+    use super::{KINDS, PACKET_FAULTS, check_names, key_of};
+    use crate::generate::candidate;
     use crate::kv_mode::KvMode;
     use crate::scenario::ModeInfo;
     use crate::scenario::schema_docs::SchemaDocs;
@@ -106,6 +112,36 @@ mod tests {
         generated.sort_unstable();
         generated.dedup();
         assert_eq!(generated, known);
+    }
+
+    /// The texts of 300 scenarios, for a mode with messages and a name service.
+    fn generated_without(excluded: &[&'static str]) -> String {
+        let mode = ModeInfo {
+            excluded_faults: excluded.to_vec(),
+            messages: &["ping"],
+            read: |source| {
+                let mut setup = (ModeInfo::of::<KvMode>().read)(source)?;
+                setup.contract.uses_dns = true;
+                Ok(setup)
+            },
+            ..ModeInfo::of::<KvMode>()
+        };
+        let sources = (0..300).filter_map(|seed| candidate(&mode, seed, None, 0).ok());
+        sources.map(|source| source.text).collect()
+    }
+
+    #[test]
+    fn excluded_fault_is_in_no_scenario() {
+        let has = |text: &str, key| text.split_whitespace().any(|word| word == key);
+        let all = generated_without(&[]);
+        for key in ["slow_link", "flaky_link", "dns_remove", "rolling", "heal"] {
+            assert!(has(&all, key), "{key}");
+        }
+        for key in KINDS.map(key_of).into_iter().chain(PACKET_FAULTS) {
+            assert!(!has(&generated_without(&[key]), key), "{key}");
+        }
+        assert!(!has(&generated_without(&["crash", "stop"]), "rolling"));
+        assert!(!has(&generated_without(&["partition"]), "heal"));
     }
 
     #[test]

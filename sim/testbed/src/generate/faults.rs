@@ -1,8 +1,9 @@
 //! Faults of generated scenarios.
 
-use netsplit::{NodeClass, Span};
+use netsplit::{NodeClass, Span, SpanRange};
 use netsplit_format::source::quoted;
 
+use super::clocks::{self, SMALLEST_FAULT};
 use super::combined;
 use super::fault_kinds::{KINDS, PACKET_FAULTS, ZONE_POWER_LOSS, is_excluded, is_possible, key_of};
 use super::rng::Rng;
@@ -21,6 +22,8 @@ struct FaultGenerator<'a> {
     after: Option<&'static str>,
     /// Whether faults may repeat.
     repeats: bool,
+    /// Difference between wall clocks that further faults may add, if the mode has a limit.
+    clock_margin: Option<Span>,
 }
 
 /// Percentage of a theme's faults that wait for an event, and of these the percentage that target its node.
@@ -42,7 +45,7 @@ pub(super) fn generate(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> Stri
     let kinds = rng.some(possible, count);
     let mut generator = FaultGenerator::new(rng, mode, scenario);
     let mut faults = generator.faults(kinds, &[]);
-    if !is_alone && generator.rng.often(50) {
+    if !is_alone && generator.rng.often(50) && !is_excluded(mode, "slow_link") {
         faults.extend(generator.server_delays());
     }
     faults.concat()
@@ -96,7 +99,8 @@ impl<'a> FaultGenerator<'a> {
             mode,
             scenario,
             after: None,
-            repeats: true,
+            repeats: mode.generator.often > 1,
+            clock_margin: clocks::margin(scenario),
         }
     }
 
@@ -105,6 +109,12 @@ impl<'a> FaultGenerator<'a> {
         let mut faults = Vec::new();
         for kind in kinds {
             for _ in 0..self.rng.between(1, 2) {
+                if self
+                    .margin_for(kind)
+                    .is_some_and(|margin| margin < SMALLEST_FAULT)
+                {
+                    break;
+                }
                 let is_triggered = !events.is_empty() && self.rng.often(TRIGGERED.0);
                 self.after = is_triggered.then(|| self.rng.one(events));
                 faults.push(self.fault(kind));
@@ -113,12 +123,30 @@ impl<'a> FaultGenerator<'a> {
         faults
     }
 
+    /// The margin of wall clocks, if it limits this kind of fault.
+    fn margin_for(&self, kind: &str) -> Option<Span> {
+        self.clock_margin
+            .filter(|_| matches!(kind, "step_clock" | "freeze_clock"))
+    }
+
+    /// Duration of a fault. A frozen clock falls behind by that time.
+    fn duration_of(&mut self, kind: &str) -> SpanRange {
+        let (least, most) = (Span::millis(10), self.scenario.length / LONGEST);
+        let Some(margin) = self.clock_margin.filter(|_| kind == "freeze_clock") else {
+            return self.rng.range(least, most);
+        };
+        let lasts = self.rng.range(least, most.min(margin));
+        self.clock_margin = Some(margin - lasts.max);
+        lasts
+    }
+
     /// One `[[fault]]`.
     fn fault(&mut self, kind: &'static str) -> String {
         let duration = self.scenario.length;
         let effect = self.effect(kind);
         let mut lines = vec!["\n[[fault]]".to_owned()];
-        let again = self.repeats && self.rng.often(60);
+        // Repetitions can overlap, and those of a clock fault then add up.
+        let again = self.repeats && self.rng.often(60) && self.margin_for(kind).is_none();
         // A repeated fault starts early.
         let upto = if again {
             duration / 4
@@ -141,8 +169,7 @@ impl<'a> FaultGenerator<'a> {
             lines.push(format!("every = \"{every}\""));
         }
         if !matches!(kind, "drop_queue" | "reset_streams") {
-            let lasts = self.rng.range(Span::millis(10), duration / LONGEST);
-            let lasts = cut_to_phase(lasts, at, duration);
+            let lasts = cut_to_phase(self.duration_of(kind), at, duration);
             lines.push(format!("for = \"{lasts}\""));
         }
         let flaps = [
@@ -158,7 +185,8 @@ impl<'a> FaultGenerator<'a> {
             lines.push(format!("flap = \"{flap}\""));
         }
         // A stale list is wrong only if servers are removed or added meanwhile.
-        let changes = (kind == "dns_fault" && effect.contains("stale")).then(|| {
+        let is_stale = kind == "dns_fault" && effect.contains("stale");
+        let changes = (is_stale && !is_excluded(self.mode, "dns_remove")).then(|| {
             let when = lines[1..].join("\n");
             format!("\n[[fault]]\n{when}\ndns_remove = \"any\"\n")
         });
@@ -215,7 +243,9 @@ impl<'a> FaultGenerator<'a> {
             }
             "rolling" => {
                 let gap = self.rng.span(Span::millis(10), Span::secs(2));
-                let graceful = self.rng.one(&["", ", stop = true"]);
+                let mut ways = vec![("crash", ""), ("stop", ", stop = true")];
+                ways.retain(|(key, _)| !is_excluded(self.mode, key));
+                let (_, graceful) = self.rng.one(&ways);
                 format!("{{ on = \"all\", pause_between = \"{gap}\"{graceful} }}")
             }
             "crash_at" => self.crash_point(),
@@ -224,12 +254,9 @@ impl<'a> FaultGenerator<'a> {
                 format!("{{ on = {}, factor = {factor} }}", self.target())
             }
             "step_clock" => {
-                let promised = self.scenario.contract.fault_model.clocks_apart;
-                let apart = self.scenario.clock.offset * 2;
-                let most = promised.map_or(Span::secs(3600), |most| {
-                    Span::nanos(most.as_nanos().saturating_sub(apart.as_nanos()))
-                });
+                let most = self.clock_margin.unwrap_or(Span::secs(3600));
                 let by = self.rng.span(Span::millis(10), most);
+                self.clock_margin = self.clock_margin.map(|margin| margin - by);
                 let sign = self.rng.one(&["", "-"]);
                 format!("{{ on = {}, by = \"{sign}{by}\" }}", self.target())
             }

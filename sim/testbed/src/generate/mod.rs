@@ -6,10 +6,12 @@
 //!
 //! One scenario in sixteen has no faults. There the slightest delay shows, for which a fault is an excuse elsewhere.
 //! One in nine has limited `bandwidth`, if the mode declares limits. Up to one in 31 of the others has a `quiet_end`.
+//! One in thirteen has `clocks` with the largest drift that the mode survives.
 //!
 //! The result is the text of a scenario file. It can be printed, kept, shrunk and run again with the same digest.
 
 mod bandwidth;
+mod clocks;
 mod combined;
 mod fault_kinds;
 mod faults;
@@ -31,6 +33,7 @@ pub(crate) use self::refused::refused_choices;
 use self::rng::Rng;
 use self::theme::Themed;
 use crate::scenario::{ModeInfo, ScenarioError, Source};
+use crate::world::clock::ClockSetup;
 
 /// Number of scenarios that a mode may refuse for a seed.
 const ATTEMPTS: u32 = 50;
@@ -103,7 +106,9 @@ fn candidate(
     if quiet_end.is_some() {
         outline = outline_of(Shape { quiet_end, ..shape });
     }
+    setup.clock = clocks::fit(outline.clock, seed, &setup, quiet_end.unwrap_or(Span::ZERO));
     let mut source = outline.without_faults;
+    source.text += &clocks::table(setup.clock);
     if seed % FAULT_FREE == FAULT_FREE - 1 {
         return Ok(source);
     }
@@ -131,6 +136,8 @@ struct Shape {
 /// Scenario whose faults are not chosen yet.
 struct Outline {
     without_faults: Source,
+    /// Clocks that are not in the text yet, since their limits depend on the configuration.
+    clock: ClockSetup,
     rng: Rng,
     themed: Option<Themed>,
     /// The mode without the faults that the theme excludes.
@@ -156,9 +163,13 @@ impl Outline {
         if let Some(bug) = bug {
             let _ = writeln!(text, "bug = {}", quoted(bug));
         }
-        text += &system(mode, &mut rng, &mut themed, limited.as_ref(), shape);
+        text += &environment(mode, &mut rng, limited.as_ref(), shape);
+        let clock = clocks::draw(&mut rng);
+        text += &options(mode, &mut rng, themed.as_mut(), limited.as_ref());
+        text += &workload(mode, &mut rng, themed.as_ref(), limited.as_ref(), shape);
         Outline {
             without_faults: Source::new(format!("{}-{seed}.toml", mode.name), text),
+            clock,
             rng,
             themed,
             narrowed,
@@ -166,20 +177,16 @@ impl Outline {
     }
 }
 
-/// Everything but faults.
-fn system(
-    mode: &ModeInfo,
-    rng: &mut Rng,
-    themed: &mut Option<Themed>,
-    limited: Option<&Limited>,
-    shape: Shape,
-) -> String {
+/// Scope of the recovery, machines, network and disks.
+fn environment(mode: &ModeInfo, rng: &mut Rng, limited: Option<&Limited>, shape: Shape) -> String {
     let mut text = String::new();
     let mut line = |line: String| {
         let _ = writeln!(text, "{line}");
     };
-    if rng.often(30) {
-        let one_way = !fault_kinds::is_excluded(mode, "partition_one_way");
+    // Servers outside of a core are paused, partitioned or down for good. `Mode::can_make_progress` vouches only for the last.
+    let allows = |key| !fault_kinds::is_excluded(mode, key);
+    if rng.often(30) && allows("pause") && allows("partition") {
+        let one_way = allows("partition_one_way");
         let scope = rng.one(&["core", if one_way { "core_one_way" } else { "core" }]);
         line(format!("heal = \"{scope}\""));
     }
@@ -195,7 +202,7 @@ fn system(
         line(limited.network.join("\n"));
     }
     for (key, most) in [("loss", 20), ("duplicate", 50), ("reorder", 50)] {
-        if rng.often(20) && !mode.excluded_faults.contains(&key) {
+        if rng.often(20) && allows(key) {
             // Drawn in any case, so that the later choices stay the same.
             let share = rng.between(1, most);
             if shape.quiet_end.is_none() {
@@ -210,11 +217,15 @@ fn system(
     if let Some(disk) = limited.and_then(|it| it.disk.clone()) {
         line(disk);
     }
-    let offset = rng.span(Span::millis(1), Span::secs(20));
-    line(format!(
-        "\n[clock]\noffset = \"{offset}\"\ndrift = \"{}ppm\"",
-        rng.one(&[0, 50, 200, 500])
-    ));
+    text
+}
+
+fn options(
+    mode: &ModeInfo,
+    rng: &mut Rng,
+    themed: Option<&mut Themed>,
+    limited: Option<&Limited>,
+) -> String {
     let options: Vec<&str> = mode
         .generator
         .options
@@ -228,11 +239,10 @@ fn system(
     for option in limited.iter().flat_map(|it| lines_of(it.limit.options)) {
         set_option(&mut options, option);
     }
-    if !options.is_empty() {
-        line(format!("\n[options]\n{}", options.join("\n")));
+    if options.is_empty() {
+        return String::new();
     }
-    line(workload(mode, rng, themed.as_ref(), limited, shape));
-    text
+    format!("\n[options]\n{}\n", options.join("\n"))
 }
 
 /// Number of servers, or of each class.

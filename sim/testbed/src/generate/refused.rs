@@ -28,7 +28,11 @@ pub(crate) fn refused_choices(mode: &ModeInfo) -> Vec<String> {
     }
     let mut unaccepted = declared(mode);
     for seed in 0..TRIALS {
-        let source = Outline::new(mode, seed, None, 0, Shape::default()).without_faults;
+        let mut source = Outline::new(mode, seed, None, 0, Shape::default()).without_faults;
+        // In every second trial only, so that a wrong target hides no other choice.
+        if let Some(line) = fault_at_target(mode).filter(|_| seed % 2 == 1) {
+            source.text += &format!("\n[[fault]]\nat = \"0s\"\nfor = \"1ms\"\n{line}\n");
+        }
         let occurs = |choice: &Choice| source.text.lines().any(|line| line == choice.line);
         if unaccepted.is_empty() {
             break;
@@ -66,6 +70,11 @@ impl Choice {
     }
 }
 
+/// Line of a fault that strikes [`netsplit::GeneratorConfig::target`].
+fn fault_at_target(mode: &ModeInfo) -> Option<String> {
+    Some(format!("pause = {}", quoted(mode.generator.target?)))
+}
+
 /// All choices of a mode, each once.
 fn declared(mode: &ModeInfo) -> Vec<Choice> {
     let mut all: Vec<Choice> = Vec::new();
@@ -89,6 +98,7 @@ fn declared(mode: &ModeInfo) -> Vec<Choice> {
         .chain(generator.keys.iter().map(|it| format!("keys = {it}")))
         .chain(generator.values.iter().map(|it| text("value", it)))
         .chain(generator.options.iter().map(|row| row.join("\n")))
+        .chain(fault_at_target(mode))
         .for_each(|lines| add("GENERATOR", &lines));
     for theme in mode.themes {
         add(

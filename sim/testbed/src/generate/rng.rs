@@ -54,9 +54,9 @@ impl Rng {
     }
 
     /// A length of time with two digits. Each power of two is as likely as the others, so short ones are as frequent as long
-    /// ones.
+    /// ones. If the bounds contradict each other, `most` holds.
     pub(super) fn span(&mut self, least: Span, most: Span) -> Span {
-        let (least, most) = (least.as_nanos().max(1), most.as_nanos().max(1));
+        let (least, most) = (least.min(most).as_nanos().max(1), most.as_nanos().max(1));
         let octaves = (most / least).max(1).ilog2() as usize + 1;
         let from = least << self.below(octaves);
         let nanos = from + self.0.next_draw().below(from);

@@ -22,7 +22,7 @@ pub(super) struct Themed {
 }
 
 impl Themed {
-    /// Theme of a scenario, if it has one. A mode without themes gets one whose faults wait for random events.
+    /// Theme of a scenario, if it has one. A mode without themes gets one whose faults wait for random events, if it has any.
     pub(super) fn choose(
         mode: &ModeInfo,
         seed: u64,
@@ -30,7 +30,7 @@ impl Themed {
         limited: Option<&Limited>,
     ) -> Option<Themed> {
         let mut rng = Rng::of_theme(seed, attempt);
-        if !rng.often(SHARE) || mode.events.is_empty() {
+        if !rng.often(SHARE) {
             return None;
         }
         let of_limit = limited.map_or(&[][..], |it| it.limit.options);

@@ -11,7 +11,7 @@ use toml::Spanned;
 use super::ScenarioError;
 use super::validator::Validator;
 use crate::plural::counted;
-use crate::world::clock::ClockSetup;
+use crate::world::clock::{ClockSetup, MAX_DRIFT_PPM};
 use crate::world::disk::DiskSetup;
 use crate::world::latency::Latency;
 use crate::world::network::{LinkCapacity, NetworkSetup, PacketFaults};
@@ -346,7 +346,13 @@ impl Validator<'_> {
         let mut drift_ppm = 0;
         if let Some(drift) = &file.drift {
             let help = "write parts per million, up to half: \"200ppm\"";
-            drift_ppm = self.quantity(drift, "drift", &[("ppm", 1)], 0..=500_000, help)? as u32;
+            drift_ppm = self.quantity(
+                drift,
+                "drift",
+                &[("ppm", 1)],
+                0..=MAX_DRIFT_PPM.into(),
+                help,
+            )? as u32;
             let most = self.within.fault_model.drift_ppm;
             if drift_ppm > most {
                 let message = format!("a drift of {drift_ppm}ppm is more than the mode survives");

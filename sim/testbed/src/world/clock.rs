@@ -13,6 +13,9 @@ pub struct ClockSetup {
     pub drift_ppm: u32,
 }
 
+/// Largest drift that a scenario can set, in parts per million.
+pub(crate) const MAX_DRIFT_PPM: u32 = 500_000;
+
 /// Wall clock time at the start of a run, before offsets: large enough that no wall clock shows a time before zero.
 const EPOCH: Span = Span::secs(1_000_000_000);
 

@@ -79,9 +79,10 @@ impl Environment<'_> {
         let (disk_damaged, whole) = candidates.partition(|slot| self.machines[*slot].disk_damaged);
         let mut draws = Key::new(self.seed, Purpose::Core).stream();
         let [whole, disk_damaged] = [whole, disk_damaged].map(|slots| draws.shuffled(slots));
+        let suffices = |core: &[NodeId]| !core.is_empty() && nodes.can_make_progress(self, core);
         let mut core: Vec<NodeId> = Vec::new();
         for slot in whole.into_iter().chain(disk_damaged) {
-            if nodes.can_make_progress(self, &core) {
+            if suffices(&core) {
                 break;
             }
             core.push(self.ids[slot]);
@@ -90,7 +91,7 @@ impl Environment<'_> {
         if core.len() == self.servers {
             for place in (0..core.len()).rev() {
                 let id = core.remove(place);
-                match nodes.can_make_progress(self, &core) {
+                match suffices(&core) {
                     true => recovering[self.node_index.slot(id)] = false,
                     false => core.insert(place, id),
                 }

@@ -1,0 +1,105 @@
+//! Clocks of generated scenarios, within the fault model of the mode.
+//!
+//! Offsets, drift and faults all move wall clocks apart. If the mode has a limit for that, offsets take at most two thirds of it,
+//! drift takes at most a sixth, and the faults share the rest.
+
+use netsplit::Span;
+
+use super::rng::Rng;
+use crate::scenario::Setup;
+use crate::world::clock::{ClockSetup, MAX_DRIFT_PPM};
+
+/// Every so many seeds one has the largest drift that the mode survives. The others have the drift of real oscillators.
+const LARGEST_DRIFT: u64 = 13;
+
+/// Smallest step or freeze of a wall clock.
+pub(super) const SMALLEST_FAULT: Span = Span::micros(10);
+
+/// Clocks for a mode without limits.
+pub(super) fn draw(rng: &mut Rng) -> ClockSetup {
+    ClockSetup {
+        offset: rng.span(Span::millis(1), Span::secs(20)),
+        drift_ppm: rng.one(&[0, 50, 200, 500]),
+    }
+}
+
+/// Fits drawn clocks to the fault model. `quiet_end` is the time that the scenario lasts longer than `setup`.
+pub(super) fn fit(drawn: ClockSetup, seed: u64, setup: &Setup, quiet_end: Span) -> ClockSetup {
+    let fault_model = setup.contract.fault_model;
+    let mut clock = drawn;
+    if seed % LARGEST_DRIFT == LARGEST_DRIFT - 1 {
+        clock.drift_ppm = MAX_DRIFT_PPM;
+    }
+    clock.drift_ppm = clock.drift_ppm.min(fault_model.drift_ppm);
+    if let Some(limit) = fault_model.clocks_apart {
+        // Two clocks can be wrong in opposite directions.
+        clock.offset = clock
+            .offset
+            .min(Span::micros((limit / 3).as_nanos() / 1_000));
+        let run = setup.length + quiet_end + setup.contract.recovery_timeout;
+        let ppm = (limit / 12).as_nanos() / run.as_nanos().div_ceil(1_000_000);
+        clock.drift_ppm = ppm.min(clock.drift_ppm.into()) as u32;
+    }
+    clock
+}
+
+/// Sum of all steps and freezes that the fault model allows, if it has a limit.
+pub(super) fn margin(setup: &Setup) -> Option<Span> {
+    let limit = setup.contract.fault_model.clocks_apart?;
+    Some(limit - limit / 6 - setup.clock.offset * 2)
+}
+
+/// The table `[clock]`.
+pub(super) fn table(ClockSetup { offset, drift_ppm }: ClockSetup) -> String {
+    format!("\n[clock]\noffset = \"{offset}\"\ndrift = \"{drift_ppm}ppm\"\n")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::generate::candidate;
+    use crate::kv_mode::KvMode;
+    use crate::scenario::ModeInfo;
+    use crate::world::fault::{ClockFault, Fault};
+
+    /// The largest difference between wall clocks that 500 scenarios allow, for a mode with a limit in microseconds.
+    fn furthest_apart<const LIMIT: u64>() -> Span {
+        let mode = ModeInfo {
+            messages: &["ping"],
+            read: |source| {
+                let mut setup = (ModeInfo::of::<KvMode>().read)(source)?;
+                setup.contract.fault_model.clocks_apart = Some(Span::micros(LIMIT));
+                Ok(setup)
+            },
+            ..ModeInfo::of::<KvMode>()
+        };
+        let sources = (0..500).filter_map(|seed| candidate(&mode, seed, None, 0).ok());
+        let apart = sources
+            .filter_map(|source| (mode.read)(&source).ok())
+            .map(|setup| {
+                let of_faults = setup.faults.iter().map(|spec| match spec.kind {
+                    Fault::Clock { fault, .. } => {
+                        assert!(spec.every.is_none());
+                        match fault {
+                            ClockFault::Step(nanos) => Span::nanos(nanos.unsigned_abs()),
+                            ClockFault::Freeze => spec.duration.max,
+                        }
+                    }
+                    _ => Span::ZERO,
+                });
+                of_faults.fold(setup.clock.offset * 2, |sum, span| sum + span)
+            });
+        apart.max().expect("some are valid")
+    }
+
+    #[test]
+    fn offsets_and_faults_together_stay_within_the_limit() {
+        assert_eq!(furthest_apart::<0>(), Span::ZERO);
+        assert!(furthest_apart::<600>() <= Span::micros(500));
+        let apart = furthest_apart::<600_000>();
+        assert!(
+            Span::millis(400) < apart && apart <= Span::millis(500),
+            "{apart}"
+        );
+    }
+}
