@@ -3,6 +3,7 @@
 mod architecture;
 mod bench_results;
 mod budget;
+mod cluster_scripts;
 mod command_line;
 mod determinism;
 mod events_and_steps;

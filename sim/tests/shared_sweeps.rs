@@ -231,66 +231,6 @@ fn smallest_failure_of_each_group_is_shrunk_once() {
     assert_eq!(files(), first);
 }
 
-/// Runs the script for Slurm with an `sbatch` that runs each job at once.
-#[cfg(unix)]
-#[test]
-fn slurm_script_merges_all_parts_or_prints_the_error_of_one() {
-    use std::os::unix::fs::PermissionsExt;
-    use std::process::Command;
-
-    const SBATCH: &str = r#"#!/bin/bash
-last=0
-for word; do
-  case "$word" in
-    --array=1-*) last=${word#--array=1-} ;;
-    --output=*) output=${word#--output=} ;;
-    --wrap=*) work=${word#--wrap=} ;;
-  esac
-done
-if [ "$last" = 0 ]; then
-  bash -c "$work" > "$output" 2>&1
-  status=$?
-  echo "Submitted batch job 18"
-  exit "$status"
-fi
-for id in $(seq "$last"); do
-  SLURM_ARRAY_TASK_ID=$id bash -c "$work" > "${output/\%a/$id}" 2>&1
-done
-echo "17;cluster"
-"#;
-    let folder = tempfile::tempdir().expect("a folder");
-    let sbatch = folder.path().join("sbatch");
-    fs::write(&sbatch, SBATCH).expect("a file");
-    fs::set_permissions(&sbatch, fs::Permissions::from_mode(0o755)).expect("it can be run");
-    #[expect(clippy::disallowed_methods, reason = "the script finds `sbatch` there")]
-    let path = std::env::var("PATH").expect("a path");
-    let results = folder.path().join("with a space");
-    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/cluster/slurm.sh");
-    let submit = |mode| {
-        let mut command = Command::new("bash");
-        command.arg(script).arg(&results).args(["3", mode, "0..10"]);
-        command.env("PATH", format!("{}:{path}", folder.path().display()));
-        command.env("NETSPLIT", env!("CARGO_BIN_EXE_netsplit"));
-        command.output().expect("the script runs")
-    };
-    let assert_refused = |mode, error| {
-        let output = submit(mode);
-        let text = String::from_utf8_lossy(&output.stdout);
-        assert!(text.contains(error), "{text}");
-        assert_eq!(output.status.code(), Some(3));
-    };
-    assert_refused("rafft", "`rafft` is not a mode");
-    let output = submit("caspaxos");
-    let text = String::from_utf8_lossy(&output.stdout);
-    assert!(
-        text.starts_with("caspaxos, 10 scenarios: "),
-        "{text}{output:?}"
-    );
-    assert_eq!(output.status.code(), Some(0));
-    assert!(results.join("report.md").exists());
-    assert_refused("raft", "this is a result of another sweep");
-}
-
 #[test]
 fn merge_says_if_this_build_does_not_repeat_a_failure() {
     const WARNING: &str = "this build does not repeat that run";
