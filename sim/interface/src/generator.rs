@@ -150,3 +150,15 @@ impl GeneratorConfig {
         goals: &[],
     };
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_crash_loses_messages() {
+        for crash in CRASHES {
+            assert!(LOST_MESSAGES.contains(crash), "{crash}");
+        }
+    }
+}

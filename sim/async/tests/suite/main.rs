@@ -3,8 +3,11 @@
 mod checks;
 mod conformance;
 mod durability;
+mod example_adapter;
 mod files;
 mod network;
 mod simulate;
 mod stop;
 mod tasks;
+
+use example_adapter::service;
