@@ -28,6 +28,26 @@ mix = { put = 1, get = 1 }
 "#;
 
 #[test]
+fn junit_message_is_the_cause_of_the_verdict_despite_a_warning() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let fails = format!("{FAILS}[[fault]]\nat = '4s'\nfor = '20s'\ncrash = 'n1'\n");
+    let unknown = fails.replace("bug = \"reads_locally\"", "expect.violated = 'durable'");
+    for (scenario, message) in [
+        (
+            fails + "[expect]\ninvariants = false",
+            "<failure message=\"linearizable at ",
+        ),
+        (unknown, "<error message=\"no seed violates `durable`"),
+    ] {
+        fs::write(folder.path().join("a.toml"), scenario).expect("it is written");
+        netsplit(folder.path(), &["run", "a.toml", "--junit", "j.xml"]);
+        let xml = fs::read_to_string(folder.path().join("j.xml")).expect("it was written");
+        assert!(xml.contains(message), "{xml}");
+        assert!(xml.contains("cannot last 20s"), "{xml}");
+    }
+}
+
+#[test]
 fn failing_run_writes_junit_summary_and_artifacts() {
     let folder = tempfile::tempdir().expect("a folder");
     let folder = folder.path();

@@ -192,8 +192,7 @@ impl Testbed<'_> {
                 divergence.story
             );
             print(&format!("\n{}, {why}\n", verdict::title(scenario.source())));
-            summary.verdict = Verdict::Violated;
-            summary.why.push(why);
+            summary.add_finding(Verdict::Violated, why);
         }
         self.write_reports(&args.ci, &rows, backend, interruption.as_deref())?;
         if twice && interruption.is_none() && divergences.is_empty() {

@@ -18,6 +18,8 @@ struct Case {
     properties: Vec<(&'static str, String)>,
     /// Element `failure` or `error` with its text, unless the case passed.
     fault: Option<(&'static str, String)>,
+    /// Part of that text whose first line viewers show as the message; by default its beginning.
+    cause: Option<String>,
     /// Warnings of a scenario that passed.
     warnings: Vec<String>,
 }
@@ -30,6 +32,7 @@ impl Case {
             seconds: 0.0,
             properties: Vec::new(),
             fault: Some(("error", text.to_owned())),
+            cause: None,
             warnings: Vec::new(),
         }
     }
@@ -71,6 +74,7 @@ pub(crate) fn junit_so_far(
             seconds: summary.took.as_secs_f64(),
             properties: properties(summary),
             fault: element.map(|element| (element, why(*scenario, summary, program, backend))),
+            cause: summary.cause.clone(),
             warnings: warnings(summary).to_vec(),
         });
     }
@@ -101,6 +105,7 @@ fn write_suites(name: &str, suites: &BTreeMap<String, Vec<Case>>) -> Result<Stri
                 seconds,
                 properties,
                 fault,
+                cause,
                 warnings,
             } = case;
             let name = escaped(name);
@@ -118,7 +123,8 @@ fn write_suites(name: &str, suites: &BTreeMap<String, Vec<Case>>) -> Result<Stri
             }
             writeln!(xml, "            </properties>")?;
             if let Some((element, text)) = fault {
-                let message = escaped(text.lines().next().unwrap_or_default());
+                let cause = cause.as_ref().unwrap_or(text);
+                let message = escaped(cause.lines().next().unwrap_or_default());
                 let text = escaped(text);
                 writeln!(
                     xml,
@@ -288,6 +294,7 @@ mod tests {
             seconds: 0.25,
             properties: vec![("operations_ok", "7".into())],
             fault,
+            cause: None,
             warnings: Vec::new(),
         };
         let text = "n1 read \"a\u{1b}[0m\" < 'b' & \u{ffff}c\nreplay: now".to_owned();

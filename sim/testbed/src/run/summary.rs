@@ -32,6 +32,8 @@ pub struct Summary {
     pub convicted: bool,
     /// Expectations that were not met, and parts of the scenario that test less than they say.
     pub why: Vec<String>,
+    /// First finding that has the verdict of the scenario; none if it passes.
+    pub cause: Option<String>,
     /// Number of runs.
     pub seeds: usize,
     /// Digest of the first run.
@@ -100,6 +102,7 @@ impl Summary {
             verdict: Verdict::Holds,
             convicted: is_complete && !scenario.violated().is_empty(),
             why: warnings(scenario, runs),
+            cause: None,
             seeds: runs.len(),
             digest: runs.first().map_or(0, |run| run.digest),
             ok: 0,
@@ -120,11 +123,11 @@ impl Summary {
             usage: runs.iter().filter_map(|run| run.usage.as_ref()).sum(),
         };
         if runs.is_empty() {
-            summary.verdict = Verdict::Unknown;
             summary.convicted = false;
-            summary
-                .why
-                .push("no seed was run, so nothing was tested".into());
+            summary.add_finding(
+                Verdict::Unknown,
+                "no seed was run, so nothing was tested".into(),
+            );
         }
         let expected = scenario.violated();
         for run in runs {
@@ -177,10 +180,10 @@ impl Summary {
                 }
             } else {
                 self.convicted = false;
-                self.verdict = self.verdict.max(Verdict::Unknown);
-                self.why.push(format!(
-                    "no seed violates `{name}` (expected: at least one)"
-                ));
+                self.add_finding(
+                    Verdict::Unknown,
+                    format!("no seed violates `{name}` (expected: at least one)"),
+                );
             }
         }
         // A violation ends a run early, so missing events and idle faults mean nothing then.
@@ -209,8 +212,7 @@ impl Summary {
         };
         for note in scenario.sometimes().iter().filter(|_| !broken) {
             if runs.iter().all(|run| run.notes[*note] == 0) {
-                self.verdict = self.verdict.max(Verdict::Unknown);
-                self.why.push(format!(
+                self.add_finding(Verdict::Unknown, format!(
                     "event `{}` does not occur{since} for any seed (expected: at least one), so the scenario does not test what it should",
                     scenario.notes()[*note]
                 ));
@@ -234,8 +236,17 @@ impl Summary {
         }
     }
 
+    /// Adds a reason why the scenario does not pass, other than the result of a run.
+    pub fn add_finding(&mut self, verdict: Verdict, text: String) {
+        if verdict > self.verdict {
+            (self.verdict, self.cause) = (verdict, Some(text.clone()));
+        }
+        self.why.push(text);
+    }
+
     fn fail(&mut self, verdict: Verdict, seed: u64, found: Vec<String>) {
         if verdict > self.verdict || self.first_failing.is_none() {
+            self.cause = found.first().cloned();
             self.first_failing = Some((seed, found));
         }
         self.verdict = self.verdict.max(verdict);
