@@ -2,6 +2,7 @@
 //! differs. This program has its own command line with such services.
 
 use std::process::{Command, ExitCode};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::{env, fs};
 
 use libtest_mimic::{Arguments, Failed, Trial};
@@ -17,6 +18,9 @@ struct Leaky<const LEAK: usize>;
 const SEEDED: usize = 0;
 const MAP_ORDER: usize = 1;
 const SELECT: usize = 2;
+const STATIC: usize = 3;
+
+static TEXTS: AtomicU64 = AtomicU64::new(0);
 
 /// The names of all servers in the order of a map: the text is always as long.
 #[expect(clippy::disallowed_types, reason = "this is the leak")]
@@ -34,6 +38,7 @@ fn seeded_order(servers: &[String]) -> String {
 async fn text<const LEAK: usize>(servers: &[String]) -> String {
     match LEAK {
         MAP_ORDER => map_order(servers),
+        STATIC => TEXTS.fetch_add(1, Ordering::Relaxed).to_string(),
         SELECT => tokio::select! {
             text = async { "one" } => text.into(),
             text = async { "two" } => text.into(),
@@ -46,7 +51,7 @@ async fn text<const LEAK: usize>(servers: &[String]) -> String {
 }
 
 impl<const LEAK: usize> Service for Leaky<LEAK> {
-    const NAME: &'static str = ["seeded", "leaks_map_order", "leaks_select"][LEAK];
+    const NAME: &'static str = ["seeded", "leaks_map_order", "leaks_select", "leaks_static"][LEAK];
     const ABOUT: &'static str = "servers that send texts";
     const OPERATIONS: &'static [Operation<Async<Self>>] = &[Operation::new(
         "echo",
@@ -92,7 +97,7 @@ fn main() -> ExitCode {
         Async::new(Leaky::<MAP_ORDER>),
         Async::new(Leaky::<SELECT>),
     );
-    let modes: [&dyn AnyMode; 3] = [&seeded, &map_order, &select];
+    let modes: [&dyn AnyMode; 4] = [&seeded, &map_order, &select, &Async::new(Leaky::<STATIC>)];
     if env::args()
         .nth(1)
         .is_some_and(|arg| arg == "run" || arg == "replay")
@@ -102,24 +107,27 @@ fn main() -> ExitCode {
     let trials = vec![
         Trial::test("seeded_maps_and_branches_pass", || {
             let text = "each of 3 runs gave the same digest in a fresh process";
-            expect("seeded", 0, text)
+            expect("seeded", "0..3", 0, text)
         }),
         Trial::test("hash_map_order_in_a_message_is_found", || {
-            expect("leaks_map_order", 1, "  - ")
+            expect("leaks_map_order", "0..3", 1, "  - ")
         }),
         Trial::test("branch_order_of_tokio_select_is_found", || {
-            expect("leaks_select", 1, "  - ")
+            expect("leaks_select", "0..3", 1, "  - ")
+        }),
+        Trial::test("static_counter_is_found_in_a_single_run", || {
+            expect("leaks_static", "0..1", 1, "NOT DETERMINISTIC")
         }),
     ];
     libtest_mimic::run(&Arguments::from_args(), trials).exit_code()
 }
 
 /// Runs a scenario of a service with this program, and checks the exit code and the output.
-fn expect(mode: &str, code: i32, text: &str) -> Result<(), Failed> {
+fn expect(mode: &str, seeds: &str, code: i32, text: &str) -> Result<(), Failed> {
     let folder = tempfile::tempdir()?;
     let file = folder.path().join("leak.toml");
     let scenario = format!(
-        "mode = '{mode}'\nnodes = 5\nseeds = '0..3'\nduration = '1s'\n\
+        "mode = '{mode}'\nnodes = 5\nseeds = '{seeds}'\nduration = '1s'\n\
          workload = {{ clients = 1, rate = '5/s', mix = {{ echo = 1 }} }}\n"
     );
     fs::write(&file, scenario)?;

@@ -1,5 +1,6 @@
 //! Determinism check: repeats each run in a fresh process and compares the digests.
 
+use std::collections::BTreeMap;
 use std::io::Write;
 use std::ops::ControlFlow;
 use std::process::{Command, Stdio};
@@ -32,10 +33,17 @@ pub(super) fn check(
     threads: usize,
     done: impl Fn() + Sync,
 ) -> Vec<io::Result<Divergence>> {
+    let mut first_of_mode = BTreeMap::new();
+    for (place, job) in jobs.iter().enumerate() {
+        first_of_mode
+            .entry(scenarios[job.0].mode())
+            .or_insert(place);
+    }
     let mut found = Vec::new();
     let make = |place: usize| {
         let job = jobs[place];
-        let story = again(&*scenarios[job.0], &runs[place], backend);
+        let is_first = first_of_mode[scenarios[job.0].mode()] == place;
+        let story = again(&*scenarios[job.0], &runs[place], backend, is_first);
         done();
         Some(story.transpose()?.map(|story| Divergence { job, story }))
     };
@@ -47,10 +55,19 @@ pub(super) fn check(
 }
 
 /// Repeats one run; `None` if it is the same.
-fn again(scenario: &dyn Runnable, run: &Run, backend: Backend) -> io::Result<Option<String>> {
+///
+/// The first run of a mode and a fresh process both start with unused static state. So that run is also repeated in this process.
+fn again(
+    scenario: &dyn Runnable,
+    run: &Run,
+    backend: Backend,
+    is_first: bool,
+) -> io::Result<Option<String>> {
     let seed = run.seed;
     let digest = replay(scenario, seed, &[&["--digest"], backend.flags()].concat())?;
-    if digest.trim() == format!("{:016x}", run.digest) {
+    if digest.trim() == format!("{:016x}", run.digest)
+        && (!is_first || scenario.run(seed, backend).digest == run.digest)
+    {
         return Ok(None);
     }
     let there = match replay(scenario, seed, &[&["--trace"], backend.flags()].concat()) {
