@@ -103,7 +103,7 @@
 //!
 //! # What makes a run repeatable
 //!
-//! The same scenario and seed give the same run, and `run --check-determinism` repeats each run in a fresh process to prove it. The
+//! The same scenario and seed give the same run, and `run --check-determinism` repeats each run in a fresh process to test that. The
 //! digest that it compares depends on every random number that madsim has drawn, and so on the order of all tasks and messages. These
 //! parts of a service are outside of madsim's control:
 //!
@@ -111,6 +111,7 @@
 //! |---|---|---|
 //! | `tokio::select!` without `biased;` | tokio's own random numbers, which differ between runs | `biased;` |
 //! | `tokio::sync::watch` with several receivers | wakes them in an order from the same numbers | one receiver each |
+//! | `tokio::signal::ctrl_c` in several tasks of a node | the same, since madsim builds it on `watch` | one task that waits, and tells the others |
 //! | `rand::thread_rng`, `getrandom` | may ask the operating system | `madsim::rand` |
 //! | `tokio::fs` | panics: it is not simulated | `madsim::fs`, which cannot rename or remove a file |
 //! | `std::thread::spawn` | panics | `tokio::spawn` |
@@ -120,6 +121,10 @@
 //! A `TcpStream` sends nothing before `flush`. Ephemeral ports begin at 1, so give a service high ones.
 //! A panic of any task ends the run as a violation of `no_panic`, which has the
 //! place of the panic. madsim also prints a line `context: ...` for it.
+//!
+//! A crash and the end of a run drop the tasks of a node, in any order. If a destructor panics then, madsim aborts the program, which
+//! prints the scenario, the seed and the panics. So do not unwrap a `send` or a `lock` in `Drop`. A destructor that spawns its own task
+//! again keeps the run from ending.
 
 #[cfg(not(madsim))]
 compile_error!("madsim simulates nothing without its flag: set RUSTFLAGS=\"--cfg madsim\"");

@@ -172,15 +172,17 @@ fn task_that_never_waits_is_reported_with_its_place() {
     });
 }
 
-/// Spawns tasks whose destructors panic, as those do that find a lock poisoned.
-fn spawn_tasks_that_panic_on_drop() {
-    struct Guard;
-    impl Drop for Guard {
-        fn drop(&mut self) {
-            panic!("a destructor fails");
-        }
+/// A value whose destructor panics, as one does that finds a lock poisoned.
+struct PanicOnDrop;
+
+impl Drop for PanicOnDrop {
+    fn drop(&mut self) {
+        panic!("a destructor fails");
     }
-    for guard in [Guard, Guard, Guard] {
+}
+
+fn spawn_tasks_that_panic_on_drop() {
+    for guard in [PanicOnDrop, PanicOnDrop, PanicOnDrop] {
         spawn(async move {
             let _guard = guard;
             std::future::pending::<()>().await;
@@ -213,6 +215,31 @@ fn panic_in_the_boot_is_reported_although_destructors_panic() {
         spawn_tasks_that_panic_on_drop();
         assert!(node.restarts > 0, "the cause");
     });
+}
+
+/// Starts this test again as a child process, which aborts.
+#[test]
+#[expect(clippy::disallowed_methods, reason = "a variable marks the child")]
+fn abort_by_a_destructor_prints_the_first_panic() {
+    const CHILD: &str = "NETSPLIT_TEST_ABORT";
+    if std::env::var(CHILD).is_ok() {
+        simulate!(1, 1, "", async |node: Node| {
+            let _guard = PanicOnDrop;
+            assert!(node.restarts > 0, "the cause");
+        });
+        return;
+    }
+    let folder = tempfile::tempdir().unwrap();
+    let output = std::process::Command::new(std::env::current_exe().unwrap())
+        .arg("abort_by_a_destructor_prints_the_first_panic")
+        .env(CHILD, "1")
+        .current_dir(folder.path()) // for a core dump
+        .output()
+        .unwrap();
+    let errors = String::from_utf8_lossy(&output.stderr);
+    assert!(errors.contains(".toml, seed 0: a panic in"), "{output:?}");
+    assert!(errors.contains("panics:\n  the cause ("), "{output:?}");
+    assert!(errors.contains("\n  a destructor fails ("), "{output:?}");
 }
 
 #[test]

@@ -264,6 +264,7 @@ impl<'a, M: Mode> World<'a, M> {
 
     /// Runs the fault phase and the recovery phase, up to the first violation.
     pub fn run(mut self) -> RunResult<M> {
+        panics::set_run(Some((&self.env.setup.source.path, self.env.seed)));
         let panic = panics::of(&mut || self.run_events());
         if let Some(panic) = &panic {
             if let Some(external) = self.nodes.external() {
@@ -363,6 +364,10 @@ impl<'a, M: Mode> World<'a, M> {
         for mut node in nodes.all {
             panics::ignore(panic, &mut || drop(node.process.take()));
         }
+        // madsim drops the tasks of guests with its nodes, which the events own.
+        let mut events = Some(nodes.events);
+        panics::ignore(panic, &mut || drop(events.take()));
+        panics::set_run(None);
         for operation in nodes.history.operations() {
             operation.request.hash(&mut digest);
             if let Some((moment, outcome)) = &operation.ended {

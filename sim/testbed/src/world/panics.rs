@@ -1,5 +1,6 @@
 //! Capture of panics: a panic in a step is reported as a violation, and not printed.
 
+use std::any::Any;
 use std::cell::RefCell;
 use std::fmt;
 use std::io::Write as _;
@@ -13,13 +14,19 @@ use super::runtime::running_guest;
 thread_local! {
     /// The first panic and the last ones on this thread, while `capture` is active.
     static CAPTURED: RefCell<Option<Vec<Panic>>> = const { RefCell::new(None) };
+    /// Scenario and seed of the run on this thread, for the message of an abort.
+    static RUN: RefCell<Option<(String, u64)>> = const { RefCell::new(None) };
 }
 
 /// Number of panics that are kept: enough for a cause and its consequences in destructors.
 const KEPT: usize = 5;
 
-/// Message with which the standard library aborts the program if a destructor panics during a panic.
+/// Message with which the standard library aborts the program if a destructor panics during a panic. madsim aborts in this way at
+/// any panic in the destructor of a task.
 const ABORTS: &str = "panic in a destructor during cleanup";
+
+/// Message of a panic whose payload is no string.
+const NO_TEXT: &str = "a value that is no text";
 
 static INSTALL_HOOK: Once = Once::new();
 
@@ -64,7 +71,34 @@ pub fn capture(work: impl FnOnce() -> bool) -> Option<Panic> {
 
 /// Runs `work`, and returns its panic.
 pub(crate) fn of(work: &mut dyn FnMut()) -> Option<Panic> {
-    capture(|| catch_unwind(AssertUnwindSafe(work)).is_err())
+    capture(|| {
+        let payload = catch_unwind(AssertUnwindSafe(work)).err();
+        payload
+            .inspect(|payload| keep_as_last(&**payload))
+            .is_some()
+    })
+}
+
+/// Makes the panic with this payload the last one. `resume_unwind` calls no hook, so it can be an earlier one, or unknown.
+fn keep_as_last(payload: &(dyn Any + Send)) {
+    let owned = payload.downcast_ref::<String>().map(String::as_str);
+    let message = owned
+        .or(payload.downcast_ref::<&str>().copied())
+        .unwrap_or(NO_TEXT);
+    CAPTURED.with_borrow_mut(|captured| {
+        let panics = captured.get_or_insert_default();
+        let known = panics.iter().rfind(|it| it.message == message).cloned();
+        panics.push(known.unwrap_or_else(|| Panic {
+            message: message.to_owned(),
+            location: "a call of `resume_unwind`".into(),
+            guest: None,
+        }));
+    });
+}
+
+/// Sets the scenario and seed that the message of an abort names.
+pub(super) fn set_run(run: Option<(&str, u64)>) {
+    RUN.set(run.map(|(path, seed)| (path.to_owned(), seed)));
 }
 
 /// Runs destructors, and ignores their panic. If they abort the program, its message begins with the panic that ended the run.
@@ -78,10 +112,14 @@ pub(super) fn ignore(cause: Option<&Panic>, destructors: &mut dyn FnMut()) {
 /// Adds a panic to those that are kept. Before an abort it prints them, since no violation will be reported.
 fn keep(panics: &mut Vec<Panic>, panic: Panic) {
     if panic.message == ABORTS {
+        let run = RUN
+            .take()
+            .map(|(path, seed)| format!("{path}, seed {seed}: "));
         let mut stderr = std::io::stderr().lock();
         let _ = writeln!(
             stderr,
-            "error: a destructor panicked during a panic, which aborts the program; earlier panics:"
+            "error: {}a panic in a destructor aborts the program; panics:",
+            run.unwrap_or_default()
         );
         for earlier in &*panics {
             let _ = writeln!(stderr, "  {earlier}");
@@ -94,7 +132,7 @@ fn keep(panics: &mut Vec<Panic>, panic: Panic) {
 }
 
 fn describe(info: &std::panic::PanicHookInfo<'_>) -> Panic {
-    let message = info.payload_as_str().unwrap_or("a value that is no text");
+    let message = info.payload_as_str().unwrap_or(NO_TEXT);
     let location = info.location();
     Panic {
         message: message.to_owned(),
@@ -113,5 +151,26 @@ mod tests {
             capture(|| std::panic::catch_unwind(|| panic!("entry 3 is committed")).is_err());
         assert!(heard.is_some_and(|panic| panic.to_string().starts_with("entry 3 is committed (")));
         assert_eq!(capture(|| false), None);
+    }
+
+    #[test]
+    fn resumed_panic_is_not_taken_for_a_later_one() {
+        let caught = |text: &str| catch_unwind(|| panic!("{text}")).unwrap_err();
+        for has_location in [true, false] {
+            let panic = of(&mut || {
+                let payload = if has_location {
+                    caught("the cause")
+                } else {
+                    Box::new("the cause")
+                };
+                drop(caught("harmless"));
+                std::panic::resume_unwind(payload)
+            });
+            let Panic {
+                message, location, ..
+            } = panic.unwrap();
+            assert_eq!(message, "the cause");
+            assert_eq!(location.contains("panics.rs"), has_location);
+        }
     }
 }
