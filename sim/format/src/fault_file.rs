@@ -126,8 +126,8 @@ pub struct FaultFile {
     #[schemars(extend("x-kind" = "process"))]
     #[schemars(with = "Option<Group>", extend("examples" = ["leader"]))]
     pub pause: Option<Spanned<Names>>,
-    /// Processing takes `factor` times as long. Needs processor time from `machine` or `cpu`. Work that has begun stays slow
-    /// after the fault, and its messages leave even if the process crashes meanwhile.
+    /// Processing takes `factor` times as long. Needs processor time from `machine` or `cpu`. The messages of a step that has
+    /// begun leave even if the process crashes meanwhile.
     #[schemars(extend("x-kind" = "process"))]
     #[schemars(extend("examples" = [{ "on": "leader", "factor": 10 }]))]
     pub slow_cpu: Option<SlowFile>,

@@ -446,6 +446,26 @@ fn slow_cpu_multiplies_processing_time() {
 }
 
 #[test]
+fn work_goes_on_at_full_speed_when_a_slow_cpu_ends() {
+    let slow = |time: &str, factor: u32| {
+        format!("at = '105ms', {time}, slow_cpu = {{ on = 'n1', factor = {factor} }}")
+    };
+    // The beat of 110ms takes 1ms of work, and 1ms on the link.
+    let arrival = |faults: &[&str]| {
+        simulate(0, COSTLY, faults).received("n2", "n1", "beat", 105_000..200_000)[0]
+    };
+    let half_done = slow("for = '10ms'", 10);
+    assert_eq!(arrival(&[&half_done]), (116_500, 11));
+    assert_eq!(
+        arrival(&[&half_done, &slow("for = '50ms'", 2)]),
+        (117_000, 11)
+    );
+    assert_eq!(arrival(&[&slow("for = '10ms'", u32::MAX)]), (117_000, 11));
+    let flapping = slow("for = '50ms', flap = '10ms'", u32::MAX);
+    assert_eq!(arrival(&[&flapping]), (117_000, 11));
+}
+
+#[test]
 fn slow_cpu_requires_processing_cost() {
     let slow = "at = '105ms', for = '100ms', slow_cpu = { on = 'n1', factor = 3 }";
     assert!(error("", &[slow]).is_some());

@@ -1,5 +1,6 @@
 //! Starts and ends the effects of a fault on machines, links, disks, clocks, streams and the name service.
 
+use netsplit::Time;
 use tracing::info;
 
 use super::environment::{EnvInput, Environment, Processes};
@@ -48,11 +49,8 @@ impl Environment<'_> {
             Fault::Pause(_) => targets
                 .iter()
                 .for_each(|slot| self.pause(nodes, *slot, begin)),
-            Fault::SlowCpu { factor, .. } => {
-                targets
-                    .iter()
-                    .for_each(|slot| self.machines[*slot].cpu.slow.set(*factor, begin));
-            }
+            Fault::SlowCpu { factor, .. } if begin => self.slow_cpus(part, targets, *factor),
+            Fault::SlowCpu { .. } => {}
             Fault::Disk { fault, .. } => targets
                 .iter()
                 .for_each(|slot| self.set_disk_fault(nodes, *slot, *fault, begin)),
@@ -85,6 +83,15 @@ impl Environment<'_> {
                     info!(target: "world", at = %self.now, node = %self.ids[*slot], "loses {lost} items of queue `{queue}`");
                 }
             }
+        }
+    }
+
+    /// Slows processors down until the part of a fault or the fault phase ends.
+    fn slow_cpus(&mut self, (fault, part): (usize, usize), targets: &[usize], factor: u32) {
+        let until = self.schedule.faults[fault].parts[part].next_toggle;
+        let until = until.min(Time::ZERO + self.setup.length);
+        for slot in targets {
+            self.machines[*slot].cpu.slow_down(factor, self.now, until);
         }
     }
 

@@ -42,8 +42,7 @@ impl Environment<'_> {
             return self.now;
         }
         let cpu = &mut self.machines[slot].cpu;
-        let work = self.setup.cpu.takes(bytes) * cpu.slow.max();
-        cpu.busy_until = cpu.busy_until.max(self.now) + work;
+        cpu.busy_until = cpu.done_at(cpu.busy_until.max(self.now), self.setup.cpu.takes(bytes));
         cpu.busy_until
     }
 

@@ -79,6 +79,8 @@ pub(super) struct ScheduledPart {
     /// Affected slots, by group of targets.
     pub(super) groups: Vec<Vec<usize>>,
     pub(super) on: bool,
+    /// Time of its next flap, or else of its end.
+    pub(super) next_toggle: Time,
     /// Number of disk accesses or lookups that it could affect, when it last began.
     before: u64,
     from: Time,
@@ -244,6 +246,7 @@ impl Environment<'_> {
             this.parts.push(ScheduledPart {
                 groups,
                 on: false,
+                next_toggle: until,
                 before: 0,
                 from,
                 until,
@@ -468,6 +471,7 @@ impl Environment<'_> {
         this.parts[part].on = on;
         if let Some(flap) = this.flap {
             let next = self.now + this.draws.next_draw().within(flap);
+            this.parts[part].next_toggle = next.min(this.parts[part].until);
             if next < this.parts[part].until {
                 nodes.schedule(next, part_event(fault, part, !on));
             }

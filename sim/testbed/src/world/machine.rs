@@ -2,7 +2,7 @@
 
 use std::fmt::Display;
 
-use netsplit::{DiskError, FlushId, Incarnation, NodeId, StreamId, StreamIds, Time};
+use netsplit::{DiskError, FlushId, Incarnation, NodeId, Span, StreamId, StreamIds, Time};
 use tracing::debug;
 
 use super::clock::{Clock, ClockSetup};
@@ -140,8 +140,30 @@ pub(super) struct Cpu {
     pub(super) busy_until: Time,
     /// Time at which it takes the next queued input, if that is scheduled.
     pub(super) next_input_at: Option<Time>,
-    /// Active slowdowns.
-    pub(super) slow: Slowdowns,
+    /// Factor and end of each slowdown; the greatest factor applies.
+    slowdowns: Vec<(u32, Time)>,
+}
+
+impl Cpu {
+    /// Slows the processor down from `now` on. The end must be known, since work is timed when it begins.
+    pub(super) fn slow_down(&mut self, factor: u32, now: Time, until: Time) {
+        self.slowdowns.retain(|(_, end)| *end > now);
+        self.slowdowns.push((factor, until));
+    }
+
+    /// Time at which work is done that begins at `from`, and takes `work` at full speed.
+    #[inline]
+    pub(super) fn done_at(&self, mut from: Time, mut work: Span) -> Time {
+        while let Some((factor, end)) = self.slowdowns.iter().filter(|it| it.1 > from).max() {
+            let factor = u64::from(*factor);
+            let possible = end.since(from) / factor;
+            if work <= possible {
+                return from + work * factor;
+            }
+            (from, work) = (*end, work - possible);
+        }
+        from + work
+    }
 }
 
 /// Number of active disk faults of each kind.
