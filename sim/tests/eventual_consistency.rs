@@ -202,9 +202,13 @@ impl Mode for Gossip {
 
 /// Runs in which all servers crash after the last write of the fault phase.
 fn runs(keys: &str) -> Vec<Run> {
+    runs_with_clients(3, keys)
+}
+
+fn runs_with_clients(clients: u32, keys: &str) -> Vec<Run> {
     let text = format!(
         "mode = 'gossip'\nnodes = 3\nseeds = '0..8'\nduration = '2s'\n{keys}\n\
-         workload = {{ clients = 3, keys = 8, rate = '100/s', mix = {{ put = 1 }} }}\n\
+         workload = {{ clients = {clients}, keys = 8, rate = '100/s', mix = {{ put = 1 }} }}\n\
          fault = [{{ at = '1.5s', for = '500ms', crash = 'all' }}]"
     );
     let scenario = Gossip.read(&Source::new("gossip.toml", text));
@@ -262,6 +266,13 @@ fn delay_is_no_part_of_the_recovery() {
 fn lost_writes_are_found_after_convergence() {
     let keys = "options.delay = '0s'\nbug = 'skips_writes'";
     assert_eq!(violated(keys), ["durable"; 8]);
+}
+
+#[test]
+fn recovery_does_not_overwrite_all_losses_with_a_client_for_each_key() {
+    for run in runs_with_clients(8, "options.delay = '0s'\nbug = 'skips_writes'") {
+        assert_eq!(run.violations[0].broken, "durable");
+    }
 }
 
 #[test]

@@ -24,6 +24,10 @@ pub enum Guarantee<P: Protocol> {
     /// values that expire. If reads can be stale, as in an eventually consistent store, it needs
     /// [`Mode::final_reads_delay`](crate::Mode::final_reads_delay).
     ///
+    /// A loss that is overwritten before the end is not seen, so use many keys, or a fault at the end of the fault phase. The recovery writes
+    /// too, but leaves half of the keys alone unless the mode is [`Guarantee::Linearizable`], which finds a loss at any read. A single
+    /// key is always overwritten.
+    ///
     /// A write is lost if only servers have it that stay faulty for good. So a store that acknowledges a single copy needs all
     /// servers in [`Mode::can_make_progress`](crate::Mode::can_make_progress), which is the default.
     Durable(View<P>),
@@ -32,12 +36,14 @@ pub enum Guarantee<P: Protocol> {
     Genuine(View<P>),
     /// At one server, in one incarnation, reads and acknowledgements of a key never go back to an older revision.
     ///
-    /// The checker needs revisions and [`kv::KvCall::server`].
+    /// The checker needs revisions and [`kv::KvCall::server`]. A read may always find nothing, as after an expiry or an eviction;
+    /// [`Guarantee::ReadYourWrites`] finds a key that vanishes.
     Monotonic(View<P>),
     /// Last write wins: of the acknowledged writes of a key the newest is the final value at every server.
     ///
     /// The checker needs revisions and [`kv::KvCall::server`], and compares revisions only. The first read operation that the view
-    /// translates reads every key at the end.
+    /// translates reads every key at the end, at one server. For the others, [`Mode::settled`](crate::Mode::settled) must compare the
+    /// replicas, or [`Guarantee::ReadYourWrites`] must judge their reads.
     ///
     /// It does not check durability: a write may be lost if the servers that had it crash. A store that keeps its writes on disk
     /// adds [`Guarantee::Durable`]. Any other must send them to the connected servers when it is asked to stop.
@@ -76,6 +82,9 @@ pub enum Guarantee<P: Protocol> {
     /// Time to live: an expired value is not read any more.
     ///
     /// Only writes whose view sets [`kv::KvCall::life`] are checked. A compare-and-swap that returns the value renews it.
+    ///
+    /// A value that is read under a newer revision than its put counts as written again, and is not checked. So a read must name the
+    /// revision of its key, and not that of the store. A store without revisions must not execute a resent put twice.
     #[doc(alias = "ttl")]
     Expires(View<P>),
     /// Rate limit: operations admitted for a key stay within the rate, plus what servers can admit before they hear of each
@@ -106,7 +115,7 @@ pub enum Guarantee<P: Protocol> {
         burst: u64,
         /// Longest time for which an admission can count in full, since servers hear of it late.
         lag: Span,
-        /// Shortest time after which a client sends an operation again, which can then be admitted twice.
+        /// Shortest time after which a client sends an operation again, which can then be admitted twice; zero if it never does.
         resend: Span,
         /// Time from the start of the run until all servers are connected.
         startup: Span,
@@ -204,7 +213,7 @@ pub enum Guarantee<P: Protocol> {
         recovery: Span,
     },
     /// Promptness: while no fault is active, half of the operations take no longer than their messages and flushes need. So it shows if
-    /// responses wait for a retry or for the next heartbeat.
+    /// responses wait for a retry or for the next heartbeat. Operations that time out count too.
     Prompt {
         /// View of an operation, as for availability.
         view: View<P>,

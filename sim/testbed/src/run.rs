@@ -337,7 +337,7 @@ fn check_guarantees<M: Mode>(
     let mut histories = CheckerHistories::new(history);
     let guarantees = M::promises(&scenario.config);
     let usage = GuaranteeUsage::of(&guarantees, &mut histories);
-    if !guarantees.is_empty() && violations.is_empty() && !usage.is_any_used() {
+    if !guarantees.is_empty() && violations.is_empty() && !usage.is_any_used(&guarantees) {
         unknown.push(
             "no guarantee was checked: no operation that a checker can judge completed".into(),
         );
@@ -383,7 +383,6 @@ fn check_run<M: Mode>(
     measures_service: bool,
 ) -> Run {
     let RunResult {
-        digest,
         mut violations,
         cause,
         mut unknown,
@@ -423,7 +422,7 @@ fn check_run<M: Mode>(
     let phase_end = Time::ZERO + scenario.length;
     Run {
         seed,
-        digest,
+        digest: result.digest,
         usage: violations.is_empty().then_some(usage),
         violations,
         cause,

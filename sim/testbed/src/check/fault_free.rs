@@ -86,18 +86,22 @@ pub(crate) fn time_needed<P: Protocol>(guarantee: &Guarantee<P>) -> Span {
             direct: lag,
             recovery,
             ..
-        } => recovery + lag,
+        }
+        | Guarantee::Limited { lag, recovery, .. } => recovery + lag,
         Guarantee::SessionAffinity {
             lag,
             startup,
             recovery,
             ..
+        }
+        | Guarantee::NoNeedlessRefusals {
+            lag,
+            startup,
+            recovery,
+            ..
         } => startup.max(recovery) + lag,
-        Guarantee::NoNeedlessRefusals {
-            startup, recovery, ..
-        } => startup.max(recovery),
         Guarantee::NewestWins { settles, .. } => settles,
-        Guarantee::Prompt { recovery, .. } | Guarantee::Limited { recovery, .. } => recovery,
+        Guarantee::Prompt { recovery, .. } => recovery,
         // The others hold under faults.
         Guarantee::Linearizable(_)
         | Guarantee::Sequential(_)
@@ -131,10 +135,13 @@ fn is_checked_despite_faults<P: Protocol>(guarantee: &Guarantee<P>, faults: &Fau
             startup,
             recovery,
             ..
+        }
+        | Guarantee::NoNeedlessRefusals {
+            lag,
+            startup,
+            recovery,
+            ..
         } => has_undisturbed_span(faults, startup, recovery, lag),
-        Guarantee::NoNeedlessRefusals {
-            startup, recovery, ..
-        } => has_undisturbed_span(faults, startup, recovery, Span::ZERO),
         _ => false,
     }
 }

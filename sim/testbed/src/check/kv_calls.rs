@@ -36,7 +36,7 @@ impl Call {
     }
 
     /// Returns true if it is a write whose request the network duplicated: it may have been done again, under a newer revision.
-    fn may_be_written_twice(&self, faults: &FaultLog) -> bool {
+    pub(super) fn may_be_written_twice(&self, faults: &FaultLog) -> bool {
         let until = self.returned_at.unwrap_or(Time::NEVER);
         self.written_revision().is_some()
             && faults.has_duplicated(self.client, self.invoked_at, until)
@@ -97,6 +97,15 @@ impl Call {
 }
 
 impl KeyCalls<'_> {
+    /// All calls, beginning with the latest before a read returned: the explanation of a read is mostly recent.
+    fn back_from(&self, read: &Call) -> impl Iterator<Item = &&Call> {
+        let place = self
+            .calls
+            .partition_point(|call| call.invoked < read.returned);
+        let (before, after) = self.calls.split_at(place);
+        before.iter().rev().chain(after)
+    }
+
     fn newest_read(&self) -> &SortedMap<Value, Revision> {
         self.newest_read.get_or_init(|| {
             let mut all = SortedMap::new();
@@ -128,7 +137,7 @@ impl KeyCalls<'_> {
                     || other.may_be_written_twice(faults)
             }
         };
-        self.calls.iter().any(|other| {
+        self.back_from(read).any(|other| {
             let is_before = other.invoked < read.returned && other.op != read.op;
             let removes = (other.is_delete() && !is_behind) || other.may_have_expired(at, faults);
             is_before && removes && may_be_newer(other)
@@ -152,7 +161,7 @@ impl KeyCalls<'_> {
             return false;
         };
         let writes_it = |other: &&&Call| other.value_to_write() == Some(found);
-        let source = self.calls.iter().find(writes_it);
+        let source = self.back_from(read).find(writes_it);
         let ttl = source.and_then(|it| it.life);
         let written_at = source.map_or(Time::ZERO, |it| it.invoked_at);
         let is_newer = |other: &Call| match other.response {
@@ -161,7 +170,7 @@ impl KeyCalls<'_> {
                 self.newest_revision(other) >= Some(revision) || other.may_be_written_twice(faults)
             }
         };
-        self.calls.iter().any(|other| {
+        self.back_from(read).any(|other| {
             let skew = faults.clock_skew_in(written_at.min(other.invoked_at), at);
             let ends_before = |newer| ttl.is_none_or(|older| newer < older + skew * 2);
             let is_shorter = other.life.is_some_and(ends_before);

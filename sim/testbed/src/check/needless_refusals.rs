@@ -50,7 +50,7 @@ pub struct Limit {
     pub burst: u64,
     /// The longest time for which an admission can count in full.
     pub lag: Span,
-    /// The shortest time after which a client sends a request again.
+    /// The shortest time after which a client sends a request again; zero if it never does.
     pub resend: Span,
     /// The time after the start of the run in which nothing is checked, since servers are not connected.
     pub startup: Span,
@@ -128,7 +128,8 @@ impl Admissions {
     fn of(requests: &[&LimitedRequest], faults: &FaultLog, limit: Limit) -> Admissions {
         let admitted = requests.iter().filter_map(|request| {
             let (at, is_admitted) = request.returned?;
-            let resent = at.since(request.invoked_at).as_nanos() / limit.resend.as_nanos().max(1);
+            let took = at.since(request.invoked_at).as_nanos();
+            let resent = took.checked_div(limit.resend.as_nanos()).unwrap_or(0);
             // A refused request that was sent twice may have been admitted once.
             let times = u128::from(resent) + u128::from(is_admitted);
             (times > 0).then_some((at, times, request.invoked_at))
@@ -241,6 +242,14 @@ mod tests {
             found,
             "a request for k1 was refused at 5.000000s, where a server may count 3 requests above the rate of 10 a second, and 3 are allowed (#5000)"
         );
+    }
+
+    #[test]
+    fn slow_request_is_no_excuse_if_clients_never_resend() {
+        let slow = [request(4_000, Some((5_000, false)))];
+        assert!(holds(&slow, &no_faults()));
+        let resend = Span::ZERO;
+        assert!(evidence(check(&slow, &no_faults(), Limit { resend, ..LIMIT })).is_some());
     }
 
     #[test]

@@ -3,6 +3,8 @@
 //! A client asks again after a timeout, and most protocols have heartbeats that repeat what was lost. So a server that forgets to respond,
 //! or to send on what it has, only makes operations slower. The median shows it, and a few slow operations do not matter: they may
 //! wait for each other, for a lost message or for an election.
+//!
+//! The rule holds for the answered operations, and for all that ended. So neither fast failures nor timeouts hide slow responses.
 
 use netsplit::{Span, Time};
 
@@ -41,7 +43,24 @@ pub fn check(
     within: Span,
     recovery: Span,
 ) -> CheckResult {
-    let mut latencies = latencies(requests, by_operators, faults, within, recovery);
+    let check = |requests: &[ServedRequest]| {
+        check_median(
+            latencies(requests, by_operators, faults, within, recovery),
+            within,
+        )
+    };
+    let of_answered = check(requests);
+    if of_answered != CheckResult::Holds || requests.iter().all(|it| it.given_up_at.is_none()) {
+        return of_answered;
+    }
+    let ended = requests.iter().map(|request| ServedRequest {
+        answered_at: request.answered_at.or(request.given_up_at),
+        ..*request
+    });
+    check(&ended.collect::<Vec<_>>())
+}
+
+fn check_median(mut latencies: Vec<Span>, within: Span) -> CheckResult {
     let count = latencies.len();
     if count < FEWEST {
         return CheckResult::Holds;
@@ -108,6 +127,27 @@ mod tests {
             result(30, &no_faults(), &[]),
             CheckResult::Violated(_)
         ));
+    }
+
+    #[test]
+    fn operations_that_time_out_after_the_bound_are_slow() {
+        for (given_up, holds) in [(1_020, true), (1_021, false)] {
+            let request = ServedRequest {
+                client: c(1),
+                op: OpId(0),
+                invoked_at: ms(1_000),
+                answered_at: None,
+                given_up_at: Some(ms(given_up)),
+            };
+            let result = check(
+                &[request; FEWEST],
+                &[],
+                &no_faults(),
+                Span::millis(20),
+                Span::ZERO,
+            );
+            assert_eq!(result == CheckResult::Holds, holds);
+        }
     }
 
     #[test]

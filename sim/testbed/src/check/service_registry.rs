@@ -3,7 +3,7 @@
 //!
 //! A client has at most one registration under each key, and replaces or withdraws it. It retries its last update for
 //! as long as it lives, whatever the operation returned. So a read may return an update from its invocation on. It must
-//! return an update only if that was acknowledged and the client has begun no later one. Values are unique, so each
+//! return an update only if that was acknowledged, and may return a later one in its place. Values are unique, so each
 //! identifies the update that published it. Five rules follow:
 //!
 //! 1. *No phantom values.* Every value returned for a client was published by that client, under that key, by an update
@@ -13,8 +13,8 @@
 //!    not count, since a registration may expire under a fault and be renewed. A watcher can move from one side of a
 //!    partition between servers to the other, so any watcher may read an older value until `recovery` after the partition.
 //!    A `drop` of all kinds of messages is a partition too. A `clog` or `swizzle` is none, so that late messages are judged.
-//! 3. *Reads are fresh.* A read that is invoked `lag` after the last update of a client was acknowledged, or later,
-//!    returns its value, or nothing of that incarnation if it withdrew.
+//! 3. *Reads are fresh.* A read that is invoked `lag` after an update of a client was acknowledged, or later,
+//!    returns its value, or nothing of that incarnation if it withdrew. Or it returns the result of a later update.
 //! 4. *Crashed clients are removed.* A read that is invoked `gone` after a client crashed, or later, returns nothing
 //!    that the crashed incarnation published.
 //! 5. *No resurrection.* A value that a watcher has read, and then found absent, does not reappear in its next read.
@@ -128,6 +128,33 @@ pub fn check(history: &RegistryHistory, faults: &FaultLog, bounds: Bounds) -> Ch
         checker.crashed_publishers(),
         checker.resurrections(),
     ])
+}
+
+/// Updates of one client under one key.
+#[derive(Default)]
+struct PublisherUpdates<'a> {
+    /// In the order of their invocation.
+    acknowledged: Vec<&'a RegistryUpdate>,
+    last_withdrawal: Option<&'a RegistryUpdate>,
+}
+
+impl<'a> PublisherUpdates<'a> {
+    fn push(&mut self, update: &'a RegistryUpdate) {
+        if update.acknowledged.is_some() {
+            self.acknowledged.push(update);
+        }
+        if update.value.is_none() {
+            self.last_withdrawal = Some(update);
+        }
+    }
+
+    /// The last update that was acknowledged at least `lag` before a read.
+    fn last_due(&self, read: &RegistryRead, lag: Span) -> Option<&'a RegistryUpdate> {
+        let is_due = |it: Moment| it.order < read.invoked.order && it.at + lag <= read.invoked.at;
+        let invoked = self.acknowledged.partition_point(|it| is_due(it.invoked));
+        let mut updates = self.acknowledged[..invoked].iter().copied();
+        updates.rfind(|update| update.acknowledged.is_some_and(is_due))
+    }
 }
 
 /// A history, indexed for the rules.
@@ -266,20 +293,23 @@ impl<'a> RegistryChecker<'a> {
         for (key, reads) in &self.reads {
             let updates = self.updates.get(key).map_or(&[][..], Vec::as_slice);
             let mut updates = updates.iter().copied().peekable();
-            let mut latest: SortedMap<NodeId, &RegistryUpdate> = SortedMap::new();
+            let mut publishers: SortedMap<NodeId, PublisherUpdates<'_>> = SortedMap::new();
             for read in reads {
                 while let Some(update) =
                     updates.next_if(|update| update.invoked.order < read.returned.order)
                 {
-                    latest.insert(update.client, update);
+                    publishers.entry(update.client).or_default().push(update);
                 }
                 let found = self.updates_found(read);
-                let found =
-                    found.map(|update| ((update.client, self.incarnation(update)), update.value));
-                let found: SortedMap<(NodeId, usize), Option<Value>> = found.collect();
-                let stale = latest.values().filter_map(|update| {
-                    let found = found.get(&(update.client, self.incarnation(update)));
-                    self.check_freshness(read, found.copied().flatten(), update)
+                let found = found.map(|update| ((update.client, self.incarnation(update)), update));
+                let found: SortedMap<(NodeId, usize), &RegistryUpdate> = found.collect();
+                let stale = publishers.values().filter_map(|publisher| {
+                    let due = publisher.last_due(read, self.bounds.lag)?;
+                    let found = found.get(&(due.client, self.incarnation(due))).copied();
+                    match found.or(publisher.last_withdrawal) {
+                        Some(shown) if shown.invoked.order >= due.invoked.order => None,
+                        _ => self.check_freshness(read, found.and_then(|it| it.value), due),
+                    }
                 });
                 violations.extend(stale);
             }
@@ -287,8 +317,7 @@ impl<'a> RegistryChecker<'a> {
         violations
     }
 
-    /// Checks the value that a read found of a client against the last update that the client invoked before the read
-    /// returned.
+    /// Checks whether a fault excuses that a read found an older state of a client than the latest update that is due.
     fn check_freshness(
         &self,
         read: &RegistryRead,
@@ -296,11 +325,6 @@ impl<'a> RegistryChecker<'a> {
         latest: &RegistryUpdate,
     ) -> Option<String> {
         let acknowledged = latest.acknowledged?;
-        let is_due = acknowledged.order < read.invoked.order
-            && acknowledged.at + self.bounds.lag <= read.invoked.at;
-        if found == latest.value || !is_due {
-            return None;
-        }
         let (publisher, watcher) = (latest.client, read.client);
         let (since, until) = (earlier(read.invoked.at, self.bounds.lag), read.returned.at);
         let is_excused = self.is_disturbed([publisher, watcher], since, until)

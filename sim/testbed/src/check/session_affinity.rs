@@ -17,7 +17,7 @@ use super::kv_calls::by_key;
 use super::{Call, CheckResult};
 use crate::sort::SortByNumber;
 
-/// The most uses of a session that a creation is checked against, the latest ones.
+/// The most uses that a creation is checked against: the latest of those that had reached all servers.
 const MAX_USES: usize = 64;
 
 /// The resolution of the stores' clocks.
@@ -42,11 +42,13 @@ pub fn check(calls: &[Call], faults: &FaultLog, bounds: Bounds) -> CheckResult {
         let calls = key_calls.calls.iter().copied();
         let mut uses: Vec<&Call> = calls.filter(|call| is_use(call)).collect();
         uses.sort_by_number(|call| call.returned);
+        let replicated = uses.iter().filter_map(|it| Some((rule.known_at(it)?, *it)));
+        let replicated: Vec<(Time, &Call)> = replicated.collect();
         for creation in uses.iter().filter(|call| is_creation(call)) {
-            let before = uses.partition_point(|call| call.returned < creation.invoked);
-            let earlier_uses = uses[..before].iter().rev().take(MAX_USES);
+            let before = replicated.partition_point(|(at, _)| *at < creation.invoked_at);
+            let earlier_uses = replicated[..before].iter().rev().take(MAX_USES);
             let known = earlier_uses
-                .copied()
+                .map(|(_, known)| *known)
                 .find(|known| rule.forbids(known, creation));
             violations.extend(known.map(|known| {
                 let age = creation.invoked_at.since(known.invoked_at);
@@ -74,21 +76,23 @@ struct Rule<'a> {
 }
 
 impl Rule<'_> {
-    /// Returns true if a session that was used must be known to the server that creates it.
+    /// The time at which all servers know of a use; none if a fault may have prevented that.
+    fn known_at(&self, call: &Call) -> Option<Time> {
+        let at = call.returned_at? + self.bounds.lag;
+        self.is_replicated(call.server?, call.invoked_at, at)
+            .then_some(at)
+    }
+
+    /// Returns true if a session whose use had reached all servers must still be known to the server that creates it.
     fn forbids(&self, known: &Call, creation: &Call) -> bool {
-        let (Some(server), Some(used_at), Some(created_at)) =
-            (known.server, known.returned_at, creation.returned_at)
-        else {
+        let Some(created_at) = creation.returned_at else {
             return false;
         };
         let skew = self.faults.clock_skew_in(known.invoked_at, created_at) * 2 + TICK;
         let is_alive = known
             .life
             .is_none_or(|ttl| created_at + skew < known.invoked_at + ttl);
-        let known_at = used_at + self.bounds.lag;
         is_alive
-            && creation.invoked_at > known_at
-            && self.is_replicated(server, known.invoked_at, known_at)
             && self.is_undisturbed(creation.invoked_at, created_at)
             // The server may stop while its response is on the way.
             && self.survives(known.invoked_at, created_at)
@@ -164,6 +168,15 @@ mod tests {
             found,
             "k1 was created anew 61ms after a use: c1 cas k1 nothing->v3000 -> found v7 @1 from n1 (#2000), then c1 cas k1 nothing->v8 -> written @2 from n2 (#2061)"
         );
+    }
+
+    #[test]
+    fn uses_that_may_be_unknown_do_not_hide_a_known_one() {
+        for (at, faults) in [(2_980, no_faults()), (2_500, with_crash(3, 2_520, 2_900))] {
+            let mut calls = vec![renew(3, (at, at + 1), 7, 1); MAX_USES];
+            calls.extend(moved(2_000, 3_000));
+            assert!(!holds(&calls, &faults), "{at}");
+        }
     }
 
     #[test]

@@ -7,6 +7,7 @@ use netsplit::{
 
 use super::assumptions::MANY_RESPONSES;
 use super::test_util::{KEY, evidence, ms, no_faults, value};
+use super::usage::GuaranteeUsage;
 use super::{CheckResult, CheckerHistories, check};
 use crate::history::History;
 use crate::kv_mode::KvMode;
@@ -25,6 +26,28 @@ impl SequentialModel<KvMode> for Lock {
         let takes = matches!(request, Request::Put(..));
         (takes != *taken).then_some(takes)
     }
+}
+
+#[test]
+fn guarantee_counts_as_used_only_with_an_operation_that_it_judges() {
+    let mut history = History::<KvMode>::default();
+    let op = history.invoke(ms(5), NodeId::client(1), Request::Put(KEY, value(1)));
+    history.end(ms(6), op, Outcome::Ok(Response::Written(Revision(1))));
+    let is_any_used = |guarantees: &[Guarantee<KvMode>]| {
+        GuaranteeUsage::of(guarantees, &mut CheckerHistories::new(&history)).is_any_used(guarantees)
+    };
+    let prompt = |view| Guarantee::prompt(view, 2, 0, Span::ZERO);
+    assert!(is_any_used(&[prompt(kv::view)]));
+    assert!(!is_any_used(&[prompt(|_, _| None)]));
+    assert!(!is_any_used(&[
+        prompt(kv::view),
+        Guarantee::Expires(kv::view)
+    ]));
+    assert!(is_any_used(&[Guarantee::Expires(|request, response| {
+        let mut call = kv::view(request, response)?;
+        call.life = Some(Span::secs(1));
+        Some(call)
+    })]));
 }
 
 #[test]

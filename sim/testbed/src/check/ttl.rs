@@ -9,9 +9,9 @@
 //! A put that is returned under a newer revision than it was acknowledged with was executed a second time: the client
 //! had sent it to another server before, which received it late. The instant of that execution is not known, so such a
 //! value is not checked either. The network's duplicate of a put-if-absent counts as a renewal of unknown outcome, and
-//! may write its value again.
+//! may write its value again. A store without revisions shows no second execution, so there no duplicated put is checked.
 
-use netsplit::kv::{Key, Request, Value};
+use netsplit::kv::{Key, Request, Revision, Value};
 use netsplit::{SortedMap, Span, Time};
 
 use super::fault_log::FaultLog;
@@ -27,7 +27,8 @@ pub fn check(calls: &[Call], faults: &FaultLog) -> CheckResult {
     let mut renewals: SortedMap<Value, Vec<(u64, Time)>> = SortedMap::new();
     let mut unknown: SortedMap<Key, Vec<u64>> = SortedMap::new();
     for call in calls {
-        let mut is_duplicated = false;
+        let mut is_duplicated =
+            call.written_revision() == Some(Revision(0)) && call.may_be_written_twice(faults);
         if let Request::Cas(key, ..) = call.request {
             let until = call.returned_at.unwrap_or(Time::NEVER);
             is_duplicated = faults.has_duplicated(call.client, call.invoked_at, until);
@@ -104,6 +105,17 @@ mod tests {
         };
         assert!(evidence(check(&found(5), &no_faults())).is_some());
         assert_eq!(check(&found(6), &no_faults()), CheckResult::Holds);
+    }
+
+    #[test]
+    fn duplicated_put_is_checked_only_if_it_has_a_revision() {
+        for (revision, duplicated, holds) in [(0, 19, true), (0, 20, false), (1, 19, false)] {
+            let write = put(1, (10, 20), 7, revision).with_ttl(100);
+            let mut faults = no_faults();
+            faults.message_duplicated(write.client, ms(duplicated));
+            let result = check(&[write, get(2, (500, 501), Some(7), revision)], &faults);
+            assert_eq!(result == CheckResult::Holds, holds);
+        }
     }
 
     #[test]

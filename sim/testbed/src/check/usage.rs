@@ -12,7 +12,7 @@ use crate::plural::counted;
 pub struct GuaranteeUsage(SortedMap<&'static str, Option<u64>>);
 
 impl GuaranteeUsage {
-    /// Usage in one run. Guarantees of availability are left out: they look for operations without a response.
+    /// Usage in one run. Guarantees of one name count as one, since a workload often fits only one of their views.
     pub(crate) fn of<P: Protocol>(
         guarantees: &[Guarantee<P>],
         histories: &mut CheckerHistories<'_, P>,
@@ -21,19 +21,20 @@ impl GuaranteeUsage {
         for guarantee in guarantees {
             if histories.has_operations_for(guarantee) {
                 usage.0.insert(guarantee.name(), None);
-            } else if !matches!(
-                guarantee,
-                Guarantee::Available { .. } | Guarantee::Prompt { .. }
-            ) {
+            } else {
                 usage.0.entry(guarantee.name()).or_insert(Some(1));
             }
         }
         usage
     }
 
-    /// Whether any guarantee has judged an operation.
-    pub(crate) fn is_any_used(&self) -> bool {
-        self.0.values().any(Option::is_none)
+    /// Whether any of these guarantees has judged an operation. Those that only time the responses count if there are no others.
+    pub(crate) fn is_any_used<P: Protocol>(&self, guarantees: &[Guarantee<P>]) -> bool {
+        let is_timing =
+            |it: &_| matches!(it, Guarantee::Available { .. } | Guarantee::Prompt { .. });
+        let only_timing = guarantees.iter().all(is_timing);
+        let mut counting = guarantees.iter().filter(|it| only_timing || !is_timing(it));
+        counting.any(|guarantee| self.0.get(&guarantee.name()) == Some(&None))
     }
 
     /// Adds other runs of the same mode.
@@ -87,8 +88,13 @@ impl<P: Protocol> CheckerHistories<'_, P> {
             | Guarantee::Monotonic(view)
             | Guarantee::ReadYourWrites { view, .. }
             | Guarantee::SessionOrder { view, .. }
-            | Guarantee::SessionAffinity { view, .. }
-            | Guarantee::Expires(view) => self.calls(view).iter().any(|it| it.response.is_some()),
+            | Guarantee::SessionAffinity { view, .. } => {
+                self.calls(view).iter().any(|it| it.response.is_some())
+            }
+            Guarantee::Expires(view) => {
+                let mut calls = self.calls(view).iter();
+                calls.any(|it| it.life.is_some() && it.written_revision().is_some())
+            }
             Guarantee::Limited { view, .. } | Guarantee::NoNeedlessRefusals { view, .. } => {
                 let mut calls = answered.filter_map(|(request, response)| view(request, response));
                 calls.any(|call| call.admitted)
@@ -101,8 +107,11 @@ impl<P: Protocol> CheckerHistories<'_, P> {
             | Guarantee::BoundedLoss { view, .. }
             | Guarantee::Fresh { view, .. } => {
                 let mut calls = answered.filter_map(|(request, response)| view(request, response));
-                let needs_source = matches!(guarantee, Guarantee::BoundedLoss { .. });
-                let fits = |from| from == ReadFrom::Source || !needs_source;
+                let fits = |from| match guarantee {
+                    Guarantee::BoundedLoss { .. } => from == ReadFrom::Source,
+                    Guarantee::Fresh { .. } => from != ReadFrom::Source,
+                    _ => true,
+                };
                 calls.any(|call| match call.deed {
                     LogOp::Reads { from, values } => fits(from) && values.is_some(),
                     LogOp::Looks { at, shown } => fits(at) && shown.is_some(),
@@ -117,8 +126,9 @@ impl<P: Protocol> CheckerHistories<'_, P> {
                 answered.any(|(request, response)| view(request, response).is_some())
             }
             Guarantee::Sequential(checker) => answered.any(|(it, _)| checker.concerns(it)),
-            // It looks for operations without a response, so completed ones are no sign that it was tested.
-            Guarantee::Available { .. } | Guarantee::Prompt { .. } => false,
+            Guarantee::Available { view, .. } | Guarantee::Prompt { view, .. } => {
+                answered.any(|(request, _)| view(request, None).is_some())
+            }
         }
     }
 }

@@ -106,6 +106,8 @@ pub struct Contract {
     pub removes_dead_clients: bool,
     /// Indexes of the operations that read every key at the end.
     pub final_reads: Vec<usize>,
+    /// Whether only the final reads show a lost write, so that the recovery must not overwrite all keys.
+    pub spares_keys: bool,
     /// Time from convergence to the final reads, if they wait for it.
     pub final_reads_delay: Option<Span>,
     /// Whether its processes use the name service.
@@ -131,6 +133,9 @@ impl Contract {
                 Guarantee::Registry { .. } | Guarantee::Presence { .. }
             )
         };
+        let judges_final_state =
+            |it: &_| matches!(it, Guarantee::Durable(_) | Guarantee::NewestWins { .. });
+        let is_linearizable = |it: &_| matches!(it, Guarantee::Linearizable(_));
         // A run that comes to a request or a view that panics reports it.
         let mut final_reads = final_reads::choose(config, &[]);
         panics::of(&mut || final_reads = final_reads::choose(config, &promises));
@@ -142,6 +147,8 @@ impl Contract {
             recovery_timeout: M::calm_budget(config),
             removes_dead_clients: promises.iter().any(removes_clients),
             final_reads,
+            spares_keys: promises.iter().any(judges_final_state)
+                && !promises.iter().any(is_linearizable),
             final_reads_delay: M::final_reads_delay(config),
             uses_dns: M::uses_dns(config),
             answer_timeouts: M::answer_timeouts(config),

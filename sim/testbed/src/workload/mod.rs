@@ -216,8 +216,8 @@ impl Workload {
     }
 
     /// Ends the fault phase, and generates the operations of the recovery phase. The operations with the indexes `final_reads`
-    /// read every key at its end.
-    pub fn begin_recovery(&mut self, final_reads: &[usize]) {
+    /// read every key at its end. With `spares_keys`, the second half of the keys is not written before that.
+    pub fn begin_recovery(&mut self, final_reads: &[usize], spares_keys: bool) {
         self.recovery = Some(RecoveryOps {
             pending: vec![VecDeque::new(); self.clients.len()],
             pending_count: 0,
@@ -238,10 +238,14 @@ impl Workload {
         let writes = of_kinds(&self.config, &[OpKind::ReadWrite, OpKind::Write], true);
         let read_writes = of_kinds(&self.config, &[OpKind::ReadWrite], true);
         let mut rounds = VecDeque::new();
-        let reads = reads.iter().map(|operation| (operation, 0));
-        let others = reads.clone().skip(1).map(|(operation, _)| (operation, 1));
-        let writes = writes.iter().map(|operation| (operation, 0));
-        for (operation, shift) in reads.chain(others).chain(writes) {
+        let reads = reads.iter().map(|operation| (operation, 0, keys));
+        let others = reads
+            .clone()
+            .skip(1)
+            .map(|(operation, ..)| (operation, 1, keys));
+        let written = if spares_keys { keys.div_ceil(2) } else { keys };
+        let writes = writes.iter().map(|operation| (operation, 0, written));
+        for (operation, shift, keys) in reads.chain(others).chain(writes) {
             let key = |client| Key((client + shift) % keys);
             let round = (0..clients).map(|client| self.generate(*operation, key(client)));
             rounds.push_back(round.collect());
@@ -404,7 +408,7 @@ mod tests {
     fn recovery_offers_an_operation_whenever_it_has_one_and_ends() {
         let mut workload = Workload::new(1, &config());
         assert!(!workload.has_recovery_op(), "the fault phase has not ended");
-        workload.begin_recovery(&[0]);
+        workload.begin_recovery(&[0], false);
         let mut open = VecDeque::new();
         for turn in 0..200 {
             if turn % 3 > 0 {
@@ -426,7 +430,7 @@ mod tests {
     #[test]
     fn recovery_does_not_end_while_a_client_is_locked_out() {
         let mut workload = Workload::new(1, &config());
-        workload.begin_recovery(&[0]);
+        workload.begin_recovery(&[0], false);
         for _ in 0..200 {
             for client in [0, 2] {
                 while let Some(op) = workload.next_recovery_op(client) {

@@ -52,8 +52,8 @@ impl Environment<'_> {
         self.break_others(nodes, &recovering);
         self.heal(nodes, &recovering);
         self.log_recovery(&recovering);
-        let final_reads = &self.setup.contract.final_reads;
-        self.clients.workload.begin_recovery(final_reads);
+        let (contract, workload) = (&self.setup.contract, &mut self.clients.workload);
+        workload.begin_recovery(&contract.final_reads, contract.spares_keys);
         // Operations that are open now do not count for the recovery.
         self.clients.deadline = self.now + self.setup.recovery_timeout();
         nodes.schedule(self.now, EnvEvent::CheckRecovery);

@@ -76,10 +76,7 @@ fn only_the_latest_acknowledged_update_must_be_returned() {
     for (begins, violated) in [(2_500, false), (3_001, false), (3_002, true)] {
         let [old, new, _] = stale(ms(3_000));
         let next = withdraw(1, (begins, begins + 1)).unanswered();
-        let found = found(
-            [old, new, next, read(2, ms(3_000), &[(1, 6)])],
-            &no_faults(),
-        );
+        let found = found([old, new, next, read(2, ms(3_000), &[])], &no_faults());
         assert_eq!(found.is_some(), violated, "{begins}");
     }
     // Updates of another client or under another key are independent.
@@ -88,6 +85,23 @@ fn only_the_latest_acknowledged_update_must_be_returned() {
     let elsewhere = withdraw(1, (2_900, 2_901)).at(Key(2));
     let all = [old, new, other, elsewhere, stale_read];
     assert_violated(all, &no_faults(), "found v6 of c1");
+}
+
+#[test]
+fn recent_update_does_not_hide_an_overdue_one() {
+    let ops = |shown: &[(u32, u64)]| {
+        let [old, new, _] = stale(ms(3_000));
+        [
+            old,
+            new,
+            publish(1, (2_990, 2_995), 8),
+            read(2, ms(3_000), shown),
+        ]
+    };
+    assert_violated(ops(&[]), &no_faults(), "found nothing of c1");
+    assert_violated(ops(&[(1, 6)]), &no_faults(), "found v6 of c1");
+    assert_holds(ops(&[(1, 7)]), &no_faults());
+    assert_holds(ops(&[(1, 8)]), &no_faults());
 }
 
 #[test]

@@ -162,10 +162,11 @@ fn is_stale(history: &RegistryHistory, faults: &FaultLog, read: &RegistryRead) -
                 && update.invoked.order < read.returned.order
         };
         let begun = history.updates.iter().filter(begun);
-        let Some(newest) = begun.max_by_key(|update| update.invoked.order) else {
-            return false;
-        };
-        let Some(acknowledged) = newest.acknowledged else {
+        let is_due = |it: Moment| it.at + SMALL.lag <= read.invoked.at;
+        let due = begun
+            .clone()
+            .filter(|update| update.acknowledged.is_some_and(is_due));
+        let Some(newest) = due.max_by_key(|update| update.invoked.order) else {
             return false;
         };
         let of_life = |(client, value): &&(NodeId, Value)| {
@@ -183,8 +184,12 @@ fn is_stale(history: &RegistryHistory, faults: &FaultLog, read: &RegistryRead) -
             let from = Time::ZERO + (since.since(Time::ZERO) - SMALL.recovery);
             faults.has_restarted(client, from, until)
         };
-        acknowledged.at + SMALL.lag <= read.invoked.at
-            && shown.map(|(_, value)| *value) != newest.value
+        let explains = |update: &RegistryUpdate| {
+            update.invoked.order >= newest.invoked.order
+                && update.value == shown.map(|(_, value)| *value)
+        };
+        // A value from the future violates rule 1.
+        !begun.chain(updates_found(history, read)).any(explains)
             && !is_excused(faults, since, until, (publisher, read.client))
             && !returned(publisher)
             && !returned(read.client)
