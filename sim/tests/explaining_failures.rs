@@ -4,6 +4,9 @@
 use std::fs;
 use std::path::Path;
 
+use netsplit_sim::explore::shrink::Shrinker;
+use netsplit_sim::{Source, modes};
+
 use crate::outputs::netsplit;
 
 const RAFT: &str = "mode = 'raft'\nnodes = 5\nseeds = '0..1'\nduration = '5s'\n\
@@ -35,6 +38,59 @@ fn shrink_prefers_a_violation_that_is_not_expected() {
         shrunk.contains("proposers_hold_durable_promises"),
         "{shrunk}"
     );
+}
+
+/// A partition that causes a longer outage than the scenario allows.
+const OUTAGE: &str = "mode = 'raft'\nnodes = 3\nseeds = '0..1'\nduration = '40s'\nexpect.unavailable = '15s'\n\
+                      workload = { clients = 1, rate = '1/s', mix = { put = 1 } }\n\
+                      fault = [{ at = '15s', for = '20s', partition = ['all', 'clients'] }]\n";
+
+#[test]
+fn shrink_removes_an_injected_bug_that_is_not_the_cause() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let scenario = format!("{OUTAGE}bug = 'serves_stale_read'");
+    let shrunk = printed(folder.path(), &scenario, "shrink a.toml --seconds 0");
+    assert!(shrunk.contains("short_outages"), "{shrunk}");
+    assert!(
+        !shrunk.contains("bug =") && !shrunk.contains("violated ="),
+        "{shrunk}"
+    );
+}
+
+#[test]
+fn shrink_takes_no_step_to_options_that_do_not_fit() {
+    let text = OUTAGE.replace("raft", "zone_sync")
+        + "options.keyval.overrides = { on = ['n3'], absent = true }";
+    let shrinker = Shrinker {
+        modes: &modes::SHIPPED,
+        threads: 1,
+        events: 300_000,
+        enough: &|| false,
+    };
+    let first = shrinker
+        .first(&Source::new("a.toml", text), 0)
+        .unwrap()
+        .unwrap();
+    let smallest = shrinker.shrink(first, |failure| {
+        let scenario = modes::read(&modes::SHIPPED, &failure.source()).unwrap();
+        assert!(scenario.warnings().is_empty(), "{}", failure.source().text);
+    });
+    assert_eq!(smallest.nodes, 2);
+}
+
+#[test]
+fn shrink_warns_of_a_remaining_fault_without_a_target() {
+    let folder = tempfile::tempdir().expect("a folder");
+    for nodes in ["1", "2"] {
+        let text = OUTAGE.replace('3', nodes).replace(
+            "}]",
+            "}, { at = '1s', for = '1s', partition = ['any', 'others'] }]",
+        );
+        fs::write(folder.path().join("a.toml"), text).expect("it is written");
+        let output = netsplit(folder.path(), &["shrink", "a.toml", "--seconds", "0"]);
+        let warns = String::from_utf8_lossy(&output.stderr).contains("has not taken effect");
+        assert_eq!(warns, nodes == "1", "{output:?}");
+    }
 }
 
 #[test]

@@ -84,7 +84,9 @@ impl Document {
 
     /// Text of the file, with a comment at the top.
     pub fn write(&self, story: &str) -> String {
-        let mut text: String = story.lines().map(|line| format!("# {line}\n")).collect();
+        // TOML allows no control characters in comments.
+        let comment = |line: &str| format!("# {}\n", line.replace(char::is_control, " "));
+        let mut text: String = story.lines().map(comment).collect();
         // Plain keys come first: after a section header they would belong to that section.
         let is_line = |key: &str, value: &Value| match value {
             Value::Table(_) => key == "nodes",
@@ -139,6 +141,11 @@ partition = [["n1", "n2"], "others"]
     #[test]
     fn what_is_written_is_what_was_read() {
         assert_eq!(document().write("A story."), FILE);
+    }
+
+    #[test]
+    fn control_character_of_a_story_becomes_a_space() {
+        assert_eq!(document().write("A\u{1b}story."), FILE);
     }
 
     #[test]

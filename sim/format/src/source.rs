@@ -34,6 +34,7 @@ struct Parts {
     place: Option<Range<usize>>,
     label: String,
     help: Option<String>,
+    is_misconfiguration: bool,
     source: NamedSource<String>,
 }
 
@@ -49,8 +50,21 @@ impl ScenarioError {
             place,
             label: "here".into(),
             help: None,
+            is_misconfiguration: false,
             source: NamedSource::new(&source.path, source.text.clone()).with_language("toml"),
         }))
+    }
+
+    /// Marks a warning of settings with which a correct protocol can fail.
+    #[must_use]
+    pub fn misconfiguration(mut self) -> ScenarioError {
+        self.0.is_misconfiguration = true;
+        self
+    }
+
+    /// Whether it warns of settings with which a correct protocol can fail.
+    pub fn is_misconfiguration(&self) -> bool {
+        self.0.is_misconfiguration
     }
 
     /// Adds the correction.

@@ -63,6 +63,8 @@ pub struct Run {
     pub missed: usize,
     /// Lines of the `[[fault]]`s that affected nothing: no message, disk access or lookup that they apply to occurred.
     pub idle_faults: Vec<usize>,
+    /// Number of faults and steps that were due, but had not taken effect when the run ended.
+    pub blocked_faults: usize,
     /// Servers without which the system has recovered, since they stopped by themselves.
     pub stopped_servers: Vec<StoppedServer>,
     /// Outcomes of the graceful stops of servers.
@@ -429,6 +431,7 @@ fn check_run<M: Mode>(
         unknown,
         missed,
         idle_faults: result.idle_faults,
+        blocked_faults: result.blocked_faults,
         stopped_servers: result.stopped_servers,
         graceful_stops: result.graceful_stops,
         unchecked_bounds: unchecked,

@@ -128,16 +128,36 @@ impl Testbed<'_> {
             format!("{faults}, {nodes} including clients, {events}")
         };
         let before = size(&first);
-        let smallest =
-            shrinker.shrink_with_other_seeds(&first, |failure| watch.set_message(size(failure)));
+        let show = |failure: &Failure| watch.set_message(size(failure));
+        // With slow runs, the search for another seed would leave no time for the later passes.
+        let is_late = || watch.elapsed() >= limit - limit / 3 || interrupt::asked();
+        let searching = Shrinker {
+            enough: &is_late,
+            ..shrinker
+        };
+        let mut smallest = searching.shrink_with_other_seeds(&first, show);
+        let is_cut_short = is_late();
+        if is_cut_short {
+            smallest = shrinker.shrink(smallest, show);
+        }
         watch.finish_and_clear();
         eprintln!(
             "{before}\n{} after {:.1} s",
             size(&smallest),
             watch.elapsed().as_secs_f32()
         );
+        if smallest.run.blocked_faults > 0 && !smallest.has_bug() {
+            eprintln!(
+                "a fault of the result has not taken effect, so the result may be UNKNOWN once the failure is fixed"
+            );
+        }
+        if first.has_bug() && !smallest.has_bug() {
+            eprintln!("the failure also occurs without the injected bug, so `bug` is removed");
+        }
         if watch.elapsed() >= limit {
             eprintln!("time is up: `shrink --seconds` may find a smaller scenario");
+        } else if is_cut_short && !interrupt::asked() {
+            eprintln!("with more `--seconds`, `shrink` may find a seed that needs fewer faults");
         }
         Ok(Some(smallest.source().text))
     }

@@ -67,7 +67,7 @@ pub(super) fn warn_of_options(
         let place = table.map(|table| table.place_of(option));
         let message = format!("the option `{option}` does not fit this scenario");
         let warning = ScenarioError::new(&setup.source, place, message);
-        setup.warnings.push(warning.help(help));
+        setup.warnings.push(warning.help(help).misconfiguration());
     }
 }
 
@@ -85,7 +85,7 @@ impl Validator<'_> {
                 self.mode.name
             );
             let help = "a violation is then no bug: stay within that, or name it under [expect]: violated = \"...\"";
-            self.warn(self.at(place, message).help(help));
+            self.warn(self.at(place, message).help(help).misconfiguration());
         }
     }
 
@@ -207,7 +207,8 @@ impl Validator<'_> {
             let cause = slow.map(|(entry, _)| entry).or(file.latency.as_ref());
             self.warn(
                 self.at(cause.map(Spanned::span).unwrap_or_default(), message)
-                    .help(help),
+                    .help(help)
+                    .misconfiguration(),
             );
             return;
         }

@@ -143,6 +143,8 @@ pub struct RunResult<M: Mode> {
     pub unknown: Vec<String>,
     /// Lines of the `[[fault]]`s that affected nothing: no message, disk access or lookup that they apply to occurred.
     pub idle_faults: Vec<usize>,
+    /// Number of faults and steps that were due, but had not taken effect when the run ended.
+    pub blocked_faults: usize,
     /// Servers without which the system has recovered, since they stopped by themselves.
     pub stopped_servers: Vec<StoppedServer>,
     /// Outcomes of the graceful stops of servers.
@@ -388,6 +390,7 @@ impl<'a, M: Mode> World<'a, M> {
             cause: env.cause,
             unknown: without_effect,
             idle_faults: env.schedule.idle(),
+            blocked_faults: env.schedule.blocked(),
             stopped_servers,
             graceful_stops: env.stats.graceful_stops,
             history: nodes.history,

@@ -5,6 +5,9 @@
 //! `leader` also fits a smaller system. Then targets and times are replaced by those of the run, and reduced further. That makes
 //! a fault of each repetition; if too many of them stay, the scenario with the faults as written is the result.
 //!
+//! A step must keep the cause. With an injected bug the scenario must still pass without it. Otherwise the step may neither add a
+//! warning of a misconfiguration, nor leave a fault without a target.
+//!
 //! Removing a part changes the random choices after it, so a step that does not fail under its seed is tried with a few
 //! others.
 
@@ -59,6 +62,11 @@ impl Failure {
     /// Number of faults.
     pub fn faults(&self) -> usize {
         self.document.faults().len()
+    }
+
+    /// Whether the scenario has an injected bug.
+    pub(crate) fn has_bug(&self) -> bool {
+        self.document.at(&["bug"]).is_some()
     }
 
     /// Whether it is a better result than the one of an earlier step.
@@ -135,6 +143,24 @@ impl Shrinker<'_> {
         }))
     }
 
+    /// Number of warnings of settings with which a correct protocol can fail. An expected violation would suppress them.
+    fn misconfigurations(&self, document: &Document) -> usize {
+        let source = Source::new("without.toml", document.without_expectations().write(""));
+        let scenario = modes::read(self.modes, &source);
+        let warnings = scenario.iter().flat_map(|scenario| scenario.warnings());
+        warnings.filter(|it| it.is_misconfiguration()).count()
+    }
+
+    /// Whether a step keeps the cause of a failure, so that its scenario passes once that is fixed.
+    fn keeps_cause(&self, failure: &Failure, document: &Document, run: &Run) -> bool {
+        if failure.is_injected {
+            return self.passes_without_bug(document);
+        }
+        // After the fix, a fault without a target would make the result `UNKNOWN`.
+        run.blocked_faults <= failure.run.blocked_faults
+            && self.misconfigurations(document) <= self.misconfigurations(&failure.document)
+    }
+
     /// Whether a scenario with an injected bug passes without it.
     fn passes_without_bug(&self, document: &Document) -> bool {
         let has_bug = document.at(&["bug"]).is_some();
@@ -163,6 +189,8 @@ impl Shrinker<'_> {
         mut on_progress: impl FnMut(&Failure),
     ) -> Failure {
         let mut events = self.events;
+        // Under other seeds the bug could be the cause.
+        let first = &self.without_needless_bug(first.clone());
         let quick = self.reduce(first.clone(), &SEEDS[..1], &mut events, &mut on_progress);
         if quick.faults_before() <= 1 {
             return self.shrink(quick, on_progress);
@@ -216,6 +244,19 @@ impl Shrinker<'_> {
         best
     }
 
+    /// The failure without its injected bug, if it does not need that.
+    fn without_needless_bug(&self, failure: Failure) -> Failure {
+        if !failure.has_bug() || failure.is_injected {
+            return failure;
+        }
+        let without = failure.document.with(&["bug"], None).without_expectations();
+        let source = Source::new("without.toml", without.write(""));
+        match self.first(&source, failure.run.seed) {
+            Ok(Some(real)) if is_same_failure(&failure.run, &real.run) => real,
+            _ => failure,
+        }
+    }
+
     /// Takes steps until none makes the scenario smaller, in a pass for each number of seeds.
     fn reduce(
         &self,
@@ -224,9 +265,9 @@ impl Shrinker<'_> {
         events: &mut u64,
         mut on_progress: impl FnMut(&Failure),
     ) -> Failure {
-        let mut best = first;
+        let mut best = self.without_needless_bug(first);
         // With an injected bug the file expects the violation, and can be kept as it is.
-        if best.document.at(&["bug"]).is_some() {
+        if best.has_bug() {
             let expecting = steps::expecting(&best.document, &best.run);
             // Also if time is up already.
             let untimed = Shrinker {
@@ -304,8 +345,8 @@ impl Shrinker<'_> {
             let mut run = scenario.run(scenario.seeds().start, Backend::Default);
             move_unexpected_first(&mut run, &failure.expected);
             let events = run.events;
-            let is_found = is_same_failure(&failure.run, &run)
-                && (!failure.is_injected || self.passes_without_bug(document));
+            let is_found =
+                is_same_failure(&failure.run, &run) && self.keeps_cause(failure, document, &run);
             let found = is_found.then(|| Failure {
                 document: document.clone(),
                 is_injected: failure.is_injected,

@@ -26,10 +26,12 @@ pub(super) enum Step {
 }
 
 impl Step {
-    pub(super) const ALL: [Step; 6] = [
+    pub(super) const ALL: [Step; 7] = [
         Step::Faults,
         Step::System,
         Step::Keys,
+        // A removed option may have needed some nodes, and targets by name would keep them.
+        Step::System,
         Step::Targets,
         Step::Length,
         Step::Times,

@@ -102,6 +102,14 @@ impl FaultSchedule {
         never.map(ScheduledFault::why_without_effect).collect()
     }
 
+    /// Number of specifications that were due, and never took effect.
+    pub(in crate::world) fn blocked(&self) -> usize {
+        let of_specs = self.faults.chunk_by(|one, next| one.spec == next.spec);
+        let due = of_specs.filter(|faults| faults.iter().any(|fault| fault.obstacle.is_some()));
+        due.filter(|faults| faults.iter().all(|fault| !fault.took_effect))
+            .count()
+    }
+
     /// Lines of the specifications that found their targets and affected nothing, because no message, disk access or lookup that
     /// they apply to occurred.
     pub(in crate::world) fn idle(&self) -> Vec<usize> {
