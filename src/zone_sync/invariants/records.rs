@@ -6,6 +6,7 @@ use netsplit::kv::Key;
 use netsplit_common::key_map::KeyMap;
 
 use super::super::ZoneSync;
+use super::super::hybrid_clock::wall_micros;
 use super::super::module::{Module, SharedZone};
 use super::super::node::Node;
 use super::super::options::Options;
@@ -159,7 +160,9 @@ fn broken_rule(
     let (options, time) = (&node.config.options, record.stamp.time);
     // Without the hybrid clock, wall clocks may step back. Clients see the effect, so the guarantees cover it.
     if options.hybrid_clock {
-        if let Some(old) = old.filter(|old| old.stamp.time > time) {
+        // A full zone removes expired records between two merges of one step.
+        let is_kept = |old: &Record| write.is_some() || old.deadline() > wall_micros(node.now.0);
+        if let Some(old) = old.filter(|old| old.stamp.time > time && is_kept(old)) {
             let evidence = format!("{id} replaced {old} by {record}, which is older");
             return Some(("stamps_never_go_back", evidence));
         }
