@@ -2,7 +2,7 @@
 //!
 //! | invariant | expected |
 //! |---|---|
-//! | `stamps_never_go_back` | with the hybrid clock, a node replaces no record by one with an earlier time |
+//! | `stamps_never_go_back` | with the hybrid clock, a node replaces no unexpired record by one with an earlier time |
 //! | `records_have_a_writer` | every record was first held by the node that its stamp names |
 //! | `no_duplicate_merge` | a node does not store a record that it already has |
 //! | `expired_records_removed` | after each interval, a node holds no record that is expired by its own clock |
