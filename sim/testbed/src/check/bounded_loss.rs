@@ -31,7 +31,7 @@ use netsplit::kv::Value;
 use netsplit::{NodeId, ReadFrom, SortedMap, Span};
 
 use super::CheckResult;
-use super::append_log::branches::{Branch, Branches, timelines};
+use super::append_log::branches::{Branches, read_without, timelines};
 use super::append_log::{LogAppend, LogHistory, LogRead, LogResponse};
 use super::fault_free::FaultFree;
 use super::fault_log::FaultLog;
@@ -153,7 +153,7 @@ impl<'a> LossChecker<'a> {
     fn lost_without_failover(&self, append: &LogAppend) -> Option<String> {
         let (acknowledged, timeline) = append.acknowledged()?;
         let branches = self.branches.read_after(append.key, timeline, acknowledged);
-        let read = read_without(branches, append, acknowledged)?;
+        let read = read_without(branches, append, acknowledged, Span::ZERO)?;
         Some(format!(
             "{append}, acknowledged in timeline {timeline}, but then {read} and did not find it in timeline {}: it was lost \
              without a failover",
@@ -167,7 +167,7 @@ impl<'a> LossChecker<'a> {
         let mut newest = timeline;
         let (_, later) = self.branches.split(append.key, timeline);
         for branches in timelines(later).take_while(|it| !it[0].is_stable(append.value)) {
-            if let Some(read) = read_without(branches, append, acknowledged) {
+            if let Some(read) = read_without(branches, append, acknowledged, Span::ZERO) {
                 return Some(Loss {
                     append,
                     acknowledged,
@@ -214,7 +214,7 @@ impl<'a> LossChecker<'a> {
         let responses = self.responses.get(&client)?;
         let is_lost_in = |timeline: u32| {
             let branches = self.branches.in_timeline(loss.append.key, timeline);
-            read_without(branches, loss.append, loss.acknowledged).is_some()
+            read_without(branches, loss.append, loss.acknowledged, Span::ZERO).is_some()
         };
         let must_report = |response: &&&LogResponse| {
             response.invoked.order > loss.acknowledged.order
@@ -262,16 +262,6 @@ impl<'a> LossChecker<'a> {
         };
         timeline == report.timeline || self.appends.iter().filter(is_later).any(is_there)
     }
-}
-
-/// A read that was invoked after an append was acknowledged and does not return it.
-fn read_without<'a>(
-    branches: &[Branch<'a>],
-    append: &LogAppend,
-    acknowledged: Moment,
-) -> Option<&'a LogRead> {
-    let mut branches = branches.iter();
-    branches.find_map(|branch| branch.read_without(append.value, acknowledged, Span::ZERO))
 }
 
 /// As in `c1 appended v7 to k1 at 2.000000s (#41), acknowledged in timeline 1, and it is lost in timeline 2, where c2

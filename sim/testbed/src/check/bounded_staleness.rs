@@ -9,16 +9,20 @@
 //!    the read returned. Faults of any server count, faults and restarts of the reading client, and the start of the
 //!    run.
 //!
-//! An append acknowledged in an older timeline may be lost, which [`super::bounded_loss`] checks, so no read has to
-//! return it. A cache fetches its entries, and knows their timeline. But a client's copy is updated by notifications of
+//! An append acknowledged in an older timeline may be lost, which [`super::bounded_loss`] checks. So in a newer one
+//! the bounds count from the first read of the source that returns the append there.
+//!
+//! A cache fetches its entries, and knows their timeline. But a client's copy is updated by notifications of
 //! new values, and a failover that only lost values may not send any. So a client's copy counts as being of the newest
 //! timeline in which the source had answered any client before the read returned. If the source has answered no client
 //! since the last fault, it is not known whether there was a failover, and the read is not checked.
 
+use std::cell::LazyCell;
+
 use netsplit::{ReadFrom, Span, Time};
 
 use super::CheckResult;
-use super::append_log::branches::Branches;
+use super::append_log::branches::{Branches, read_without, timelines};
 use super::append_log::{LogAppend, LogHistory, LogRead};
 use super::fault_free::{FaultFree, earlier};
 use super::fault_log::FaultLog;
@@ -66,10 +70,17 @@ fn violations(history: &LogHistory, faults: &FaultLog, bounds: Bounds) -> [Vec<S
         })
     });
     let own: Vec<LogRead> = own.collect();
-    let appends = &history.appends;
-    let mut cached = stale_reads(appends, &invalidated, bounds.told.min(bounds.cached));
-    cached.extend(stale_reads(appends, &expiring, bounds.cached));
-    [cached, stale_reads(appends, &own, bounds.told)]
+    let source = LazyCell::new(|| Branches::of(reads_of(ReadFrom::Source)));
+    let survival = |append: &LogAppend, timeline| {
+        let (acknowledged, _) = append.acknowledged()?;
+        let branches = source.in_timeline(append.key, timeline).iter();
+        let reads = branches.filter_map(|it| it.read_with(append.value, acknowledged));
+        Some(reads.min_by_key(|read| read.invoked.order)?.returned)
+    };
+    let stale = |reads, delay| stale_reads(&history.appends, reads, delay, &survival);
+    let mut cached = stale(&invalidated, bounds.told.min(bounds.cached));
+    cached.extend(stale(&expiring, bounds.cached));
+    [cached, stale(&own, bounds.told)]
 }
 
 /// Responses of the source, in order: the position of each, the latest invocation among the responses so far, and their
@@ -103,23 +114,42 @@ impl SourceResponses {
     }
 }
 
-/// The acknowledged appends that a read of no newer timeline does not return, although it was invoked at least `delay`
-/// later.
-fn stale_reads(appends: &[LogAppend], reads: &[LogRead], delay: Span) -> Vec<String> {
+/// The acknowledged appends that a read does not return, although it was invoked at least `delay` later. `survival` gives the moment
+/// from which an append is known to be in a newer timeline.
+fn stale_reads(
+    appends: &[LogAppend],
+    reads: &[LogRead],
+    delay: Span,
+    survival: &dyn Fn(&LogAppend, u32) -> Option<Moment>,
+) -> Vec<String> {
     let branches = Branches::of(reads);
     let mut violations = Vec::new();
     for append in appends {
         let Some((acknowledged, timeline)) = append.acknowledged() else {
             continue;
         };
-        let mut due = branches
-            .read_after(append.key, timeline, acknowledged)
-            .iter();
-        let read = due.find_map(|branch| branch.read_without(append.value, acknowledged, delay));
-        if let Some(read) = read {
+        let due = branches.read_after(append.key, timeline, acknowledged);
+        let found =
+            read_without(due, append, acknowledged, delay).map(|read| (read, String::new()));
+        let found = found.or_else(|| {
+            let (_, newer) = branches.split(append.key, timeline);
+            let mut newer = timelines(newer).take_while(|it| !it[0].is_stable(append.value));
+            newer.find_map(|due| {
+                let since = survival(append, due[0].timeline())?;
+                let read = read_without(due, append, since, delay)?;
+                Some((
+                    read,
+                    format!(
+                        "; it survived the failover, since the source returned it at {}",
+                        since.at
+                    ),
+                ))
+            })
+        });
+        if let Some((read, survived)) = found {
             let age = read.invoked.at.since(acknowledged.at);
             violations.push(format!(
-                "{append}, which was acknowledged at {}, but {age} later {read} and did not find it",
+                "{append}, which was acknowledged at {}, but {age} later {read} and did not find it{survived}",
                 acknowledged.at
             ));
         }

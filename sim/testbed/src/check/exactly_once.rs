@@ -21,6 +21,9 @@ use super::append_log::{AppendOutcome, LogAppend, LogHistory, LogRead};
 use super::fault_log::FaultLog;
 use crate::sort::SortByNumber;
 
+/// Number of branches of a timeline that are examined. Two already prove a fork, and each costs the length of the log.
+const MAX_BRANCHES: usize = 16;
+
 /// Checks a history. In O(n log n) for n operations, as long as the reads of a timeline agree and share their values,
 /// and each timeline keeps most values of the one before.
 pub fn check(history: &LogHistory, faults: &FaultLog) -> CheckResult {
@@ -32,7 +35,7 @@ fn violations(history: &LogHistory, faults: &FaultLog) -> [Vec<String>; 5] {
     let appends = history.appends.iter();
     let appends: SortedMap<Value, &LogAppend> =
         appends.map(|append| (append.value, append)).collect();
-    let branches = Branches::of(&history.reads);
+    let branches = Branches::at_most(MAX_BRANCHES, &history.reads);
     let all = || branches.logs().flatten();
     [
         all()

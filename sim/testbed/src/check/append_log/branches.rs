@@ -10,7 +10,7 @@ use std::rc::Rc;
 use netsplit::kv::{Key, Value};
 use netsplit::{SortedMap, Span};
 
-use super::LogRead;
+use super::{LogAppend, LogRead};
 use crate::history::Moment;
 use crate::sort::SortByNumber;
 
@@ -37,12 +37,12 @@ pub(crate) struct Branch<'a> {
     shortest: Vec<&'a LogRead>,
 }
 
-/// A value that has the same position in the branches `from..until` of a log.
+/// A value that has the same first position in the branches `from..until` of a log.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Occurrence {
     value: Value,
-    position: usize,
     from: usize,
+    position: usize,
     until: usize,
 }
 
@@ -52,6 +52,14 @@ const MAX_SOURCES: usize = 16;
 impl<'a> Branches<'a> {
     /// Groups reads into branches.
     pub(crate) fn of(reads: impl IntoIterator<Item = &'a LogRead>) -> Branches<'a> {
+        Branches::at_most(usize::MAX, reads)
+    }
+
+    /// Groups reads into at most `limit` branches for each log and timeline, and leaves out the reads that fit none of them.
+    pub(crate) fn at_most(
+        limit: usize,
+        reads: impl IntoIterator<Item = &'a LogRead>,
+    ) -> Branches<'a> {
         let mut timelines: SortedMap<(Key, u32), Vec<&LogRead>> = SortedMap::new();
         for read in reads {
             let of_timeline = timelines.entry((read.key, read.timeline)).or_default();
@@ -59,7 +67,9 @@ impl<'a> Branches<'a> {
         }
         let mut logs: SortedMap<Key, Vec<Branch>> = SortedMap::new();
         for ((key, _), reads) in timelines {
-            logs.entry(key).or_default().extend(Branch::group(reads));
+            logs.entry(key)
+                .or_default()
+                .extend(Branch::group(reads, limit));
         }
         logs.values_mut().for_each(|log| link(log));
         Branches(logs)
@@ -116,6 +126,8 @@ fn link(log: &mut [Branch]) {
     }
     current.append(&mut ended);
     current.sort_unstable();
+    // A duplicate stands behind the first occurrence, so no branch inherits it without that one.
+    current.dedup_by(|later, first| later.value == first.value && later.from < first.until);
     let occurrences = Rc::new(current);
     let mut stable = usize::MAX;
     for (index, branch) in log.iter_mut().enumerate().rev() {
@@ -131,9 +143,20 @@ pub(crate) fn timelines<'b, 'a>(log: &'b [Branch<'a>]) -> impl Iterator<Item = &
     log.chunk_by(|one, next| one.timeline() == next.timeline())
 }
 
+/// A read of any of these branches that lacks an append, among those invoked after a moment and at least `delay` later.
+pub(crate) fn read_without<'a>(
+    branches: &[Branch<'a>],
+    append: &LogAppend,
+    after: Moment,
+    delay: Span,
+) -> Option<&'a LogRead> {
+    let mut branches = branches.iter();
+    branches.find_map(|branch| branch.read_without(append.value, after, delay))
+}
+
 impl<'a> Branch<'a> {
     /// The branches of one log in one timeline, the longest first.
-    fn group(mut reads: Vec<&'a LogRead>) -> Vec<Branch<'a>> {
+    fn group(mut reads: Vec<&'a LogRead>, limit: usize) -> Vec<Branch<'a>> {
         reads.sort_by_key(|read| Reverse(read.values.len()));
         // The reads of each branch, and those among them that were compared value by value.
         let mut branches: Vec<(Vec<&LogRead>, Vec<&LogRead>)> = Vec::new();
@@ -149,7 +172,9 @@ impl<'a> Branch<'a> {
                 branch.push(read);
                 continue 'reads;
             }
-            branches.push((vec![read], vec![read]));
+            if branches.len() < limit {
+                branches.push((vec![read], vec![read]));
+            }
         }
         let branches = branches.into_iter();
         branches.map(|(reads, _)| Branch::of(reads)).collect()
@@ -249,8 +274,11 @@ impl<'a> Branch<'a> {
 
     /// The first position of a value.
     pub(crate) fn position(&self, value: Value) -> Option<usize> {
-        let is_here = |it: &&Occurrence| (it.from..it.until).contains(&self.index);
-        Some(self.occurrences_of(value).find(is_here)?.position)
+        let is_before = |it: &Occurrence| (it.value, it.until) <= (value, self.index);
+        let next = self
+            .occurrences
+            .get(self.occurrences.partition_point(is_before))?;
+        (next.value == value && next.from <= self.index).then_some(next.position)
     }
 
     fn occurrences_of(&self, value: Value) -> impl Iterator<Item = &Occurrence> {

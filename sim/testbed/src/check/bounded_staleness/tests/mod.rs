@@ -223,3 +223,24 @@ fn start_of_the_run_counts_as_a_fault() {
     assert_holds(history(1_050), &no_faults());
     assert_violated(history(1_051), &no_faults(), "its copy of k1");
 }
+
+#[test]
+fn append_that_survives_a_failover_is_due_after_the_source_returns_it() {
+    let [before, due] = boundary(ms(3_051));
+    for copy in [ReadFrom::Cache, ReadFrom::Own] {
+        for (at, kept, violated) in [
+            (before, &[7][..], false),
+            (due, &[7], true),
+            (due, &[], false),
+        ] {
+            let [appended, seen] = stale(copy, at);
+            let source = read(3, ms(3_000), kept);
+            let history = [appended, source.in_timeline(2), seen.in_timeline(2)];
+            assert_eq!(
+                found(history, &no_faults()).is_some(),
+                violated,
+                "{copy:?} {at}"
+            );
+        }
+    }
+}

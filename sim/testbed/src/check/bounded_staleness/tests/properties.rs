@@ -33,14 +33,25 @@ fn source_responses(history: &LogHistory, by: Moment) -> Vec<(Time, u32)> {
     by.map(|(_, at, timeline)| (at, timeline)).collect()
 }
 
-fn is_stale(append: &LogAppend, read: &LogRead, late: Span) -> bool {
+/// The moment from which an acknowledged append is known to be in a timeline.
+fn present_since(history: &LogHistory, append: &LogAppend, timeline: u32) -> Option<Moment> {
+    let (at, acknowledged_in) = append.acknowledged()?;
+    if acknowledged_in >= timeline {
+        return Some(at);
+    }
+    let reads = history.reads.iter().filter(|read| {
+        (read.source, read.key, read.timeline) == (ReadFrom::Source, append.key, timeline)
+            && read.invoked.order > at.order
+            && read.values.contains(&append.value)
+    });
+    Some(reads.min_by_key(|read| read.invoked.order)?.returned)
+}
+
+fn is_stale(history: &LogHistory, append: &LogAppend, read: &LogRead, late: Span) -> bool {
     read.key == append.key
         && !read.values.contains(&append.value)
-        && append.acknowledged().is_some_and(|(at, timeline)| {
-            at.order < read.invoked.order
-                && at.at + late <= read.invoked.at
-                && timeline >= read.timeline
-        })
+        && present_since(history, append, read.timeline)
+            .is_some_and(|at| at.order < read.invoked.order && at.at + late <= read.invoked.at)
 }
 
 /// Returns true if a server had a fault since a cached entry can have been filled in.
@@ -89,13 +100,13 @@ proptest! {
         let expected = [
             some(&|append, read| {
                 let late = if may_hold_old_entry(&faults, read) { SMALL.cached } else { SMALL.told };
-                read.source == ReadFrom::Cache && is_stale(append, read, late)
+                read.source == ReadFrom::Cache && is_stale(&history, append, read, late)
             }),
             some(&|append, read| {
                 let newest = source_responses(&history, read.returned).into_iter().map(|(_, timeline)| timeline).max();
+                let timeline = newest.unwrap_or(0).max(read.timeline);
                 read.source == ReadFrom::Own
-                    && is_stale(append, read, SMALL.told)
-                    && append.acknowledged().map(|(_, timeline)| timeline) >= newest
+                    && is_stale(&history, append, &LogRead { timeline, ..read.clone() }, SMALL.told)
                     && !is_excused(&history, &faults, read)
             }),
         ];

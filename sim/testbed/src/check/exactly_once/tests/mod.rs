@@ -263,3 +263,12 @@ fn long_histories_are_checked_fast() {
     }
     assert_holds(ops, &no_faults());
 }
+
+#[test]
+fn forks_beyond_the_limit_are_not_examined() {
+    for (reads, expected) in [(15, 14), (16, 15), (17, 15)] {
+        let history = log_history((0..reads).map(|it| read(2, ms(10 * it), &[it])));
+        let [_, _, forks, ..] = violations(&history, &no_faults());
+        assert_eq!(forks.len(), expected);
+    }
+}
