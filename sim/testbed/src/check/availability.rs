@@ -58,6 +58,7 @@ pub fn check(
     let fault_free = FaultFree::new(faults, bounds.recovery);
     let within = |request: &ServedRequest| {
         let (from, until) = (request.invoked_at, request.invoked_at + bounds.within);
+        let until = request.given_up_at.map_or(until, |at| at.min(until));
         let is_meanwhile = |other: &&ServedRequest| {
             // Servers may go on for a while with a request that its operator has given up.
             let abandoned_at = other.abandoned_at(faults).map(|at| at + bounds.recovery);
@@ -95,10 +96,7 @@ pub fn check(
         let answer = match (answered_at, given_up_at) {
             (Some(at), _) => format!("a response only after {}", at.since(*invoked_at)),
             (None, Some(at)) if *at < *invoked_at + within(request) => {
-                format!(
-                    "no response before its timeout of {}",
-                    at.since(*invoked_at)
-                )
+                format!("a failure or timeout after {}", at.since(*invoked_at))
             }
             (None, _) => "no response".into(),
         };
@@ -215,6 +213,24 @@ mod tests {
                 ..request(200, None)
             };
             let result = check(&[request], operators, &faults, BOUNDS);
+            assert_eq!(matches!(result, CheckResult::Violated(_)), expected);
+        }
+    }
+
+    #[test]
+    fn later_request_of_an_operator_excuses_no_refusal() {
+        let mut faults = FaultLog::new(vec![n(1), n(2)]);
+        faults.run_ended(ms(1000));
+        let refused = [ServedRequest {
+            given_up_at: Some(ms(210)),
+            ..request(200, None)
+        }];
+        for (invoked, expected) in [(210, false), (211, true)] {
+            let by_operator = [ServedRequest {
+                op: OpId(1),
+                ..request(invoked, Some(250))
+            }];
+            let result = check(&refused, &by_operator, &faults, BOUNDS);
             assert_eq!(matches!(result, CheckResult::Violated(_)), expected);
         }
     }
