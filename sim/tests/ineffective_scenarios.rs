@@ -102,6 +102,23 @@ fn unchecked_bound_has_its_reason() {
 }
 
 #[test]
+fn bounds_of_reads_are_unchecked_if_all_readers_have_faults() {
+    for (slow, expected) in [("c1", false), ("clients", true)] {
+        let text = format!(
+            "mode = 'sticky_session'\nseeds = '0..1'\nduration = '400s'\n\
+             nodes = {{ balancer = 1, server = 2, database = 2, cache = 1, backup = 1 }}\n\
+             workload = {{ clients = 3, rate = '1/s', mix = {{ who = 1, look = 1, post = 1 }} }}\n\
+             fault = [{{ at = '0s', for = '400s', slow_link = {{ from = '{slow}', factor = 2 }} }}]"
+        );
+        let bounds = summary(&Source::new("mine.toml", text)).unchecked_bounds;
+        for name in ["presence", "bounded_staleness"] {
+            let is_unchecked = bounds.contains(&(name, Requirement::Operation));
+            assert_eq!(is_unchecked, expected, "{slow}: {bounds:?}");
+        }
+    }
+}
+
+#[test]
 fn removal_of_a_client_is_unchecked_if_it_restarts_too_soon() {
     let needed = |fault: &str| {
         let text = format!(

@@ -2,10 +2,10 @@
 
 use std::fmt;
 
-use netsplit::{Guarantee, Protocol, Span, Time};
+use netsplit::{Guarantee, LogOp, Protocol, ReadFrom, RegistryCall, Span, Time};
 
 use super::availability::ServedRequest;
-use super::fault_free::{FaultFree, lacks_time, time_needed};
+use super::fault_free::{FaultFree, earlier, lacks_time, time_needed};
 use super::fault_log::FaultLog;
 use super::promptness::{self, FEWEST};
 use crate::history::History;
@@ -100,11 +100,52 @@ fn requirement<P: Protocol>(
             let is_missed = !requests.is_empty() && sample.len() < FEWEST;
             is_missed.then(|| time.unwrap_or(Requirement::Sample))
         }
-        Guarantee::Presence { gone, recovery, .. } => time.or_else(|| {
-            are_crashes_too_short(faults, gone, recovery).then_some(Requirement::DeadClient(gone))
+        Guarantee::Presence { gone, recovery, .. }
+            if are_crashes_too_short(faults, gone, recovery) =>
+        {
+            time.or(Some(Requirement::DeadClient(gone)))
+        }
+        _ => time.or_else(|| {
+            are_all_reads_disturbed(guarantee, history, faults).then_some(Requirement::Operation)
         }),
-        _ => time,
     }
+}
+
+/// Whether a guarantee has reads that faults of their clients excuse, and faults disturbed each of them.
+fn are_all_reads_disturbed<P: Protocol>(
+    guarantee: &Guarantee<P>,
+    history: &History<P>,
+    faults: &FaultLog,
+) -> bool {
+    let (Guarantee::Presence { lag, recovery, .. }
+    | Guarantee::Registry { lag, recovery, .. }
+    | Guarantee::Fresh {
+        told: lag,
+        recovery,
+        ..
+    }) = *guarantee
+    else {
+        return false;
+    };
+    let fault_free = FaultFree::new(faults, recovery);
+    let undisturbed = history.operations().iter().filter_map(|op| {
+        let (request, response) = (&op.request, Some(op.response()?));
+        let is_read = match guarantee {
+            Guarantee::Presence { view, .. } => view(request, response)?.shown.is_some(),
+            Guarantee::Registry { view, .. } => {
+                matches!(view(request, response)?, RegistryCall::Sees { .. })
+            }
+            Guarantee::Fresh { view, .. } => match view(request, response)?.deed {
+                LogOp::Reads { from, .. } | LogOp::Looks { at: from, .. } => from == ReadFrom::Own,
+                LogOp::Appends(_) => false,
+            },
+            _ => false,
+        };
+        let (since, until) = (earlier(op.invoked.at, lag), op.ended.as_ref()?.0.at);
+        is_read.then(|| fault_free.is_undisturbed(op.client, since, until))
+    });
+    let mut undisturbed = undisturbed.peekable();
+    undisturbed.peek().is_some() && !undisturbed.any(|it| it)
 }
 
 /// Whether clients crashed, and none was down for `gone` in a time without faults of servers.
