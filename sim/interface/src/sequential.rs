@@ -161,7 +161,7 @@ impl<P: Protocol> SequentialChecker<P> {
     }
 
     /// Checks a history, in the order of its invocations. `budget` limits the states that the search visits; a
-    /// large one counts several times.
+    /// large one counts several times. Each object gets an equal share at least, so the total can reach twice the budget.
     pub fn check(&self, calls: &[RecordedCall<'_, P>], budget: u64) -> SequentialResult {
         (self.check)(calls, budget)
     }
@@ -186,9 +186,11 @@ fn check_objects<P: Protocol, M: SequentialModel<P>>(
             objects.entry(object).or_default().push(call);
         }
     }
+    let share = budget / objects.len().max(1) as u64;
     let (mut budget, mut result) = (budget, SequentialResult::Holds);
     let mut violations = Vec::new();
     for calls in objects.values() {
+        budget = budget.max(share);
         match check_object::<P, M>(calls, &mut budget) {
             ObjectResult::Holds => {}
             ObjectResult::Violated(at, evidence) => violations.push((at, evidence)),

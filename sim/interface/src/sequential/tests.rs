@@ -177,6 +177,16 @@ fn search_ends_with_its_budget() {
 }
 
 #[test]
+fn undecided_object_leaves_a_budget_for_the_next() {
+    let mut ops = long_queue(|_| 0);
+    ops.extend([(None, 500), (Some(9), 502)].map(|(found, at)| Op {
+        request: Request::Get(Key(2)),
+        ..get(found, at, at + 1)
+    }));
+    assert!(matches!(check(&ops), SequentialResult::Violated(_)));
+}
+
+#[test]
 fn large_states_use_up_the_budget_sooner() {
     let ops: Vec<Op> = (0..100).map(|at| put(at, at * 2, at * 2 + 1)).collect();
     let checker = SequentialChecker::of::<Fifo>();

@@ -178,7 +178,7 @@ fn run_checker<P: Protocol>(
                 SequentialResult::Holds => CheckResult::Holds,
                 SequentialResult::Violated(evidence) => CheckResult::violated(evidence),
                 SequentialResult::Unknown => CheckResult::Unknown(
-                    "there are too many orders to try: use more keys or fewer clients, or implement `SequentialModel::position`".into(),
+                    "the search budget ran out: use more keys, fewer clients, a shorter run or a smaller state, or implement `SequentialModel::position`".into(),
                 ),
             }
         }

@@ -67,7 +67,8 @@ const MAX_SHOWN: usize = 3;
 /// Checks whether the calls are linearizable, all keys taken together.
 ///
 /// The calls may be in any order. `budget` limits the search, in states over all keys; the algorithm of Gibbons &
-/// Korach needs none. The evidence has one violation from every key that has one. A violation on any key takes
+/// Korach needs none. Each key gets an equal share at least, so the total can reach twice the budget.
+/// The evidence has one violation from every key that has one. A violation on any key takes
 /// precedence over keys without a result.
 ///
 /// # Panics
@@ -108,7 +109,10 @@ pub(super) fn check_calls(calls: Calls<'_>, budget: u64) -> CheckResult {
     let mut history = KeyHistory::default();
     let mut violations = Vec::new();
     let mut undecided = Vec::new();
-    for (key, indices) in Partition::by_key(calls).groups() {
+    let partition = Partition::by_key(calls);
+    let share = budget / partition.groups().count().max(1) as u64;
+    for (key, indices) in partition.groups() {
+        budget = budget.max(share);
         let result = match history.build(calls, indices) {
             Ok(()) => gibbons_korach::check(&history, calls),
             violation => violation,

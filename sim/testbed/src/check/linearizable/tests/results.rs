@@ -45,6 +45,17 @@ fn result_is_unknown_if_the_budget_runs_out() {
 }
 
 #[test]
+fn undecided_key_leaves_a_budget_for_the_next() {
+    let swap = |n: u64| (2 * n, 2 * n + 1, cas(n.checked_sub(1), n), written(n + 1));
+    let mut calls = history(&(0..9).map(swap).collect::<Vec<_>>());
+    calls[8].kv.request = Request::Cas(Key(4), None, v(8));
+    for (budget, undecided) in [(1, 2), (2, 1)] {
+        let why = format!("the search budget ran out on k3; undecided keys: {undecided}");
+        assert_eq!(check(&calls, budget), CheckResult::Unknown(why));
+    }
+}
+
+#[test]
 fn many_operations_of_unknown_outcome_are_checked_fast() {
     let mut calls = Vec::new();
     for n in 1..=300 {
