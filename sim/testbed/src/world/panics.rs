@@ -43,7 +43,15 @@ pub struct Panic {
 
 impl fmt::Display for Panic {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} ({})", self.message, self.location)
+        // The message can quote damaged data, and a NUL makes a report a binary file.
+        for character in self.message.chars() {
+            if character.is_control() && !matches!(character, '\n' | '\t') {
+                write!(f, "{}", character.escape_debug())?;
+            } else {
+                write!(f, "{character}")?;
+            }
+        }
+        write!(f, " ({})", self.location)
     }
 }
 
@@ -144,6 +152,12 @@ fn describe(info: &std::panic::PanicHookInfo<'_>) -> Panic {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn control_characters_are_escaped_and_lines_kept() {
+        let panic = of(&mut || panic!("a\0\nb")).unwrap();
+        assert!(panic.to_string().starts_with("a\\0\nb ("), "{panic}");
+    }
 
     #[test]
     fn capture_returns_panic_message() {
