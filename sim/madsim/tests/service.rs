@@ -192,6 +192,17 @@ fn server_whose_main_returns_is_started_again() {
 }
 
 #[test]
+fn server_that_stops_before_any_fault_gets_a_warning() {
+    for (at, expected) in [("900ms", false), ("1200ms", true)] {
+        let fault = format!("fault = [{{ at = '{at}', for = '10ms', pause = 'clients' }}]");
+        let scenario = read(&Madsim::new(Ends::<false>), &scenario("ends", &fault));
+        let warnings = scenario.run(0, Backend::Madsim).stop_warnings().concat();
+        let is_named = warnings.ends_with("or [[step]]: its `main` has returned");
+        assert_eq!(is_named, expected, "{warnings}");
+    }
+}
+
+#[test]
 fn panic_of_a_task_is_a_violation_of_its_node() {
     // With the clients paused, the simulation has no event shortly before the panic.
     let source = scenario(

@@ -67,6 +67,8 @@ pub struct Run {
     pub blocked_faults: usize,
     /// Servers without which the system has recovered, since they stopped by themselves.
     pub stopped_servers: Vec<StoppedServer>,
+    /// First stop of a server by itself.
+    pub first_stop: Option<StoppedServer>,
     /// Outcomes of the graceful stops of servers.
     pub graceful_stops: GracefulStops,
     /// Guarantees with a bound that was not checked, and what it needs.
@@ -114,6 +116,25 @@ pub struct Run {
 }
 
 impl Run {
+    /// Warnings of servers that are down at the end, or else of one that stopped before any fault, since its restart hides the stop.
+    pub fn stop_warnings(&self) -> Vec<String> {
+        let is_early = |at: Time| self.faults.iter().all(|fault| at < fault.at);
+        match &self.first_stop {
+            Some(StoppedServer { node, at, reason })
+                if self.stopped_servers.is_empty() && is_early(*at) =>
+            {
+                vec![format!(
+                    "{node} stopped at {at}, before any [[fault]] or [[step]]: {reason}"
+                )]
+            }
+            _ => self
+                .stopped_servers
+                .iter()
+                .map(ToString::to_string)
+                .collect(),
+        }
+    }
+
     /// Verdict on this run.
     pub fn verdict(&self) -> Verdict {
         match (self.violations.is_empty(), self.unknown.is_empty()) {
@@ -386,7 +407,6 @@ fn check_run<M: Mode>(
 ) -> Run {
     let RunResult {
         mut violations,
-        cause,
         mut unknown,
         history,
         mut log,
@@ -427,12 +447,13 @@ fn check_run<M: Mode>(
         digest: result.digest,
         usage: violations.is_empty().then_some(usage),
         violations,
-        cause,
+        cause: result.cause,
         unknown,
         missed,
         idle_faults: result.idle_faults,
         blocked_faults: result.blocked_faults,
         stopped_servers: result.stopped_servers,
+        first_stop: result.first_stop,
         graceful_stops: result.graceful_stops,
         unchecked_bounds: unchecked,
         begun: begun_before(history.headers(), phase_end),

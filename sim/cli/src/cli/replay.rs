@@ -260,11 +260,7 @@ fn summary(scenario: &dyn Runnable, run: &Run) -> String {
             "  the [[fault]] in line {line} affected nothing: no message, disk access or lookup that it applies to occurred"
         )
     }));
-    lines.extend(
-        run.stopped_servers
-            .iter()
-            .map(|server| format!("  {server}")),
-    );
+    lines.extend(run.stop_warnings().iter().map(|line| format!("  {line}")));
     let killed = GracefulStops::warning([run.graceful_stops]);
     lines.extend(killed.map(|warning| format!("  {warning}")));
     let warnings = scenario.warnings().iter();

@@ -83,11 +83,15 @@ fn bounds_that_no_run_checked(runs: &[Run]) -> Vec<(&'static str, Requirement)> 
     unchecked.copied().collect()
 }
 
-/// Warnings of a scenario file, of the first server that is down at the end with an intact disk, and of stops that all timed out.
+/// Warnings of a scenario file, of a server that stopped by itself, and of stops that all timed out.
 fn warnings(scenario: &dyn Runnable, runs: &[Run]) -> Vec<String> {
-    let stopped = runs.iter().find_map(|run| {
-        let server = run.stopped_servers.first()?;
-        Some(format!("seed {}: {server}", run.seed))
+    let with_server_down = runs.iter().filter(|run| !run.stopped_servers.is_empty());
+    let stopped = with_server_down.chain(runs).find_map(|run| {
+        Some(format!(
+            "seed {}: {}",
+            run.seed,
+            run.stop_warnings().first()?
+        ))
     });
     let of_file = scenario.warnings().iter().map(ScenarioError::in_one_line);
     let killed = GracefulStops::warning(runs.iter().map(|run| run.graceful_stops));

@@ -18,7 +18,7 @@ use super::dns::{DnsResponse, NameService};
 use super::event_pairs::EventPairCounter;
 use super::fault_schedule::FaultSchedule;
 use super::goals::GoalProgress;
-use super::lifecycle::GracefulStops;
+use super::lifecycle::{GracefulStops, StoppedServer};
 use super::machine::Machine;
 use super::network::Network;
 use super::node_index::NodeIndex;
@@ -150,6 +150,8 @@ pub(super) struct RunStats {
     pub(super) flushes: u64,
     pub(super) delivered: u64,
     pub(super) graceful_stops: GracefulStops,
+    /// First stop of a server by itself, with or without a fault before it.
+    pub(super) first_stop: Option<StoppedServer>,
     /// Protocol events by kind.
     pub(super) notes: Vec<u64>,
     /// Kind, time and node of the first protocol event of each kind.
@@ -227,6 +229,7 @@ impl<'a> Environment<'a> {
                 flushes: 0,
                 delivered: 0,
                 graceful_stops: GracefulStops::default(),
+                first_stop: None,
                 notes: vec![0; kinds.1],
                 first_notes: Vec::new(),
                 notes_before_faults: vec![0; kinds.1],

@@ -15,17 +15,18 @@ const MAX_UPTIME: Span = Span::secs(3600);
 /// Time after which a supervisor restarts a process that stopped by itself: systemd's `RestartSec`.
 const RESTART_DELAY: Span = Span::millis(100);
 
-/// Server that stopped by itself and is missing after the recovery, though no fault has wiped or corrupted its disk.
+/// Server that stopped by itself.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct StoppedServer {
     /// The server.
     pub node: NodeId,
-    /// Time of its last stop.
+    /// Time of the stop.
     pub at: Time,
     /// Reason that its process gave.
     pub reason: String,
 }
 
+/// Warning for a server that is missing after the recovery.
 impl fmt::Display for StoppedServer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let StoppedServer { node, at, reason } = self;
@@ -103,6 +104,9 @@ impl Environment<'_> {
         if machine.down_faults > 0 && !machine.id.is_client() {
             self.log.stopped_gracefully(machine.id, self.now);
             self.stats.graceful_stops.completed += 1;
+        } else if self.stats.first_stop.is_none() && !machine.id.is_client() {
+            let (node, at, reason) = (machine.id, self.now, reason.to_owned());
+            self.stats.first_stop = Some(StoppedServer { node, at, reason });
         }
         let host = slot as u32;
         nodes.schedule(self.now + RESTART_DELAY, EnvEvent::Restart { host });
