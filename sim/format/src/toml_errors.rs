@@ -30,14 +30,15 @@ impl ScenarioError {
     ) -> ScenarioError {
         let message = message.trim();
         if let Some((name, known)) = unknown_name(message) {
-            if let Some(help) = misplaced(&name, &known) {
+            let is_key = message.starts_with("unknown field");
+            if let Some(help) = misplaced(&name, &known).filter(|_| is_key) {
                 let message = format!("`{name}` is not a key here");
                 return ScenarioError::new(source, place, message).help(help);
             }
             return ScenarioError::unknown(
                 source,
                 place,
-                "key here",
+                if is_key { "key here" } else { "choice here" },
                 &name,
                 known.iter().map(String::as_str),
             );
