@@ -11,7 +11,7 @@ use proptest::prelude::*;
 use crate::proptest_config;
 
 /// Every fault that Raft survives. It uses no name service. WHOM is a target, FACTOR a number of two digits.
-const RAFT_FAULTS: [&str; 37] = [
+const RAFT_FAULTS: &[&str] = &[
     r#"partition = ["minority", "others"]"#,
     r#"partition = ["leader", "others"]"#,
     r#"partition = ["any_zone", "others"]"#,
@@ -63,7 +63,7 @@ const RAFT_WHOM: [&str; 7] = [
 ];
 
 /// Every fault except those of the name service. zone_sync survives all.
-const ZONE_SYNC_FAULTS: [&str; 47] = [
+const ZONE_SYNC_FAULTS: &[&str] = &[
     r#"partition = ["minority", "others"]"#,
     r#"partition = ["any_zone", "others"]"#,
     r#"partition = ["n1", "n2"]"#,
@@ -157,7 +157,7 @@ fn raft() -> impl Strategy<Value = String> {
     let sizes = (4..8_u32, 1..7_u32, 10..400_u32, 1..6_u32);
     let options = (1..2000_u32, 1..5_u32, prop::bool::ANY);
     let link_options = (1..40_u32, 1..20_u32, 0..5000_u32, 0..6_usize);
-    (sizes, options, link_options, prop::collection::vec(fault(&RAFT_FAULTS, &RAFT_WHOM, 4000), 0..5)).prop_map(
+    (sizes, options, link_options, prop::collection::vec(fault(RAFT_FAULTS, &RAFT_WHOM, 4000), 0..5)).prop_map(
         |(
             (nodes, clients, rate, keys),
             (batch, window, check_quorum),
@@ -197,10 +197,10 @@ fn zone_sync() -> impl Strategy<Value = String> {
     let mix = prop::collection::vec(0..4_u32, 8);
     let switches = (prop::bool::ANY, prop::bool::ANY);
     let faults = prop_oneof![
-        prop::collection::vec(fault(&ZONE_SYNC_FAULTS, &ZONE_SYNC_WHOM, 25_000), 0..5),
+        prop::collection::vec(fault(ZONE_SYNC_FAULTS, &ZONE_SYNC_WHOM, 25_000), 0..5),
         prop::collection::vec(
             prop_oneof![
-                fault(&ZONE_SYNC_FAULTS, &ZONE_SYNC_WHOM, 25_000),
+                fault(ZONE_SYNC_FAULTS, &ZONE_SYNC_WHOM, 25_000),
                 fault(&NAME_FAULTS, &ZONE_SYNC_WHOM, 25_000)
             ],
             0..5

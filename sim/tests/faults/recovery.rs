@@ -7,7 +7,7 @@ use netsplit_sim::scenario::schema_docs::SchemaDocs;
 use super::trace::{Trace, servers, simulate};
 
 /// Every fault with a duration, such that no server can work around it. Delayed messages must arrive within 30ms of the fault phase's end.
-const ALL: [&str; 30] = [
+const ALL: &[&str] = &[
     "partition = ['n1', 'n2', 'n3']",
     "partition = 'one'",
     "partition = 'halves'",
@@ -78,7 +78,7 @@ fn process_resumes_after_all_other_faults_have_ended() {
 
 #[test]
 fn recovery_phase_ends_every_fault() {
-    for effect in ALL.into_iter().chain(CLOCKS) {
+    for effect in ALL.iter().copied().chain(CLOCKS) {
         for flap in ["", "flap = '10ms..30ms', "] {
             let flaps = [
                 "part", "drop", "clog", "slow_", "flaky", "pause", "stall", "step", "freeze",

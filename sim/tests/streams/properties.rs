@@ -23,7 +23,7 @@ use crate::proptest_config;
 use crate::trace_util::Line;
 
 /// Every fault that can affect a stream. WHOM and OTHER are targets, FACTOR a number of two digits.
-const FAULTS: [&str; 32] = [
+const FAULTS: &[&str] = &[
     "partition = ['WHOM', 'others']",
     "partition = 'halves'",
     "partition = 'bridge'",
@@ -64,7 +64,7 @@ const WHOM: [&str; 6] = ["any", "n1", "n2", "minority", "majority", "all"];
 /// A repeated fault with random targets.
 fn fault() -> impl Strategy<Value = String> {
     let what = (
-        prop::sample::select(&FAULTS[..]),
+        prop::sample::select(FAULTS),
         prop::sample::select(&WHOM[..]),
         prop::sample::select(&WHOM[..]),
         10..60_u32,

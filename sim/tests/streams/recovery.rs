@@ -6,7 +6,7 @@ use netsplit_sim::world::runtime::Backend;
 use super::trace::{read, simulate};
 
 /// Faults that stall streams, for longer than the fault phase.
-const STALLS: [&str; 8] = [
+const STALLS: &[&str] = &[
     "partition = ['n1', 'n2', 'n3']",
     "partition_one_way = { from = 'n1', to = 'others' }",
     "drop = { message = 'fifth' }",
