@@ -123,15 +123,39 @@
 //!
 //! # An injected bug of your own
 //!
-//! `bug` and `--bug` know only `skip_sync`. Make your own bug an option: implement [`Service`], since [`KeyValue`] has no options,
-//! and set [`Service::Options`] to a type like this one. It needs `serde` with the feature `derive`.
+//! `bug` and `--bug` know only `skip_sync`. Make your own bug an option: implement [`Service`], since [`KeyValue`] has no options.
+//! The options need `serde` with the feature `derive`.
 //!
 //! ```
+//! use netsplit::{Guarantee, Operation, kv};
+//! use netsplit_async::{Async, Node, Operations, Service};
+//! # struct Store;
+//!
 //! #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, serde::Serialize, serde::Deserialize)]
 //! #[serde(default, deny_unknown_fields)]
 //! struct Options {
 //!     /// Injected bug: the primary responds before its backups have the write.
 //!     responds_early: bool,
+//! }
+//!
+//! impl Service for Store {
+//!     const NAME: &'static str = "store";
+//!     const OPERATIONS: &'static [Operation<Async<Store>>] = &kv::operations();
+//!
+//!     type Request = kv::Request;
+//!     type Response = kv::Response;
+//!     type Options = Options;
+//!
+//!     async fn server(node: Node<Options>) { /* as before */ }
+//!     async fn client(node: Node<Options>, operations: Operations<Store>) { /* as before */ }
+//!
+//!     fn guarantees(_: &Options) -> Vec<Guarantee<Async<Store>>> {
+//!         vec![Guarantee::Linearizable(kv::view), Guarantee::Durable(kv::view)]
+//!     }
+//!
+//!     fn observed_value(request: &kv::Request, response: &kv::Response) -> Option<(kv::Key, Option<kv::Value>)> {
+//!         kv::observed_value(request, response)
+//!     }
 //! }
 //! ```
 //!
@@ -142,11 +166,11 @@
 //! responds_early = true
 //!
 //! [expect]
-//! violated = "linearizable"
+//! violated = "linearizable" # ["linearizable", "durable"] if a write is still lost at the end
 //! ```
 //!
 //! A sweep leaves the option off, unless [`Service::GENERATOR`] has `options: &[&["responds_early = true"]]`.
-//! It uses slow links only if the service declares [`Service::BANDWIDTH_LIMITS`].
+//! It uses slow links only if the service declares [`Service::BANDWIDTH_LIMITS`], and wipes disks only if [`Service::fault_model`] allows that.
 //!
 //! # A replicated service with `hyper`
 //!

@@ -32,6 +32,7 @@ pub enum Guarantee<P: Protocol> {
     /// servers in [`Mode::can_make_progress`](crate::Mode::can_make_progress), which is the default.
     Durable(View<P>),
     /// No phantom reads: every value that is read was written to that key by an operation that began before the read ended.
+    /// A rejected compare-and-swap counts as a write, since an earlier attempt may have succeeded.
     #[doc(alias = "no_phantom_reads")]
     Genuine(View<P>),
     /// At one server, in one incarnation, reads and acknowledgements of a key never go back to an older revision.
@@ -69,9 +70,11 @@ pub enum Guarantee<P: Protocol> {
         /// Time without faults before the write, so that connections are made again. The start of the run counts as a fault.
         recovery: Span,
     },
-    /// Session guarantees: within a session nothing older is read than before, every value read was accepted, linearizable
+    /// Session guarantees: within a session nothing older is read than before, linearizable
     /// operations are never older than earlier reads, and a revision has one value. A session is one incarnation of a
     /// client. Every response names the revision of its key.
+    ///
+    /// The checker orders revisions only. [`Guarantee::Genuine`] finds a value that no client wrote.
     #[doc(alias = "session_guarantees")]
     SessionOrder {
         /// View of any operation, stale reads included.
@@ -164,7 +167,8 @@ pub enum Guarantee<P: Protocol> {
     /// clients are told.
     ///
     /// The checker looks for the presence of values in reads of [`ReadFrom::Source`]; [`Guarantee::ExactlyOnce`] finds duplicates and
-    /// a wrong order. A log that may lose nothing has a `window` of zero, and names no era.
+    /// a wrong order. A log that may lose nothing has a `window` of zero, and names no era. A failover without a fault, such as
+    /// an operator's switchover, may lose nothing either.
     BoundedLoss {
         /// View of an operation.
         view: LogView<P>,
@@ -173,7 +177,8 @@ pub enum Guarantee<P: Protocol> {
         /// Time without faults, so that connections are made again. The start of the run counts as a fault.
         recovery: Span,
     },
-    /// Bounded staleness of a log's copies.
+    /// Bounded staleness of a log's copies. For a value of an earlier era, the bounds count from the first read of
+    /// [`ReadFrom::Source`] that shows it in the new one.
     #[doc(alias = "bounded_staleness")]
     Fresh {
         /// View of an operation.
@@ -187,6 +192,8 @@ pub enum Guarantee<P: Protocol> {
     },
     /// Presence: a client sees each connected client once, with its server: itself always, the others after `lag`, and no
     /// dead one after `gone`.
+    ///
+    /// A client that has changed its server within `lag` may be missing. A listed client that never had a response is accepted.
     Presence {
         /// View of an operation.
         view: PresenceView<P>,
@@ -429,7 +436,7 @@ impl<P: Protocol> Guarantee<P> {
                 "while no fault is active, a read at any server sees the writes that were acknowledged a bounded time before it"
             }
             Guarantee::SessionOrder { .. } => {
-                "a client reads only accepted values, and nothing older than it has read before"
+                "a client reads nothing older than it has read or written before, and a returned revision is never revoked"
             }
             Guarantee::Expires(_) => "an expired value is not read any more",
             Guarantee::Limited { .. } => {

@@ -5,13 +5,14 @@
 //!
 //! A write is visible at once, and durable after [`File::sync_data`] or [`File::sync_all`] of its file. A crash keeps any prefix of a
 //! file's changes since then, and can cut the last write in two. So a file that was renamed without a sync can be empty under its new
-//! name. A crash of the process alone loses unsynced changes too.
+//! name. A crash of the process alone loses unsynced changes too. A process that exits keeps them, unless its disk refuses the write.
 //!
 //! A full or failing disk gives errors where tokio's files give them: a write returns early, and its error comes with the next
 //! write or `flush` of that handle. A sync does not report it. So a durable write is `write_all`, `flush`, `sync_data`.
 //! Under `disk_full` writes of data fail, and other changes of the same step with them. Otherwise files can still be created, cut, synced,
 //! renamed and removed. Under `fail_writes` every change fails.
-//! A failed sync can lose the unsynced data of its own file. After `corrupt_disk` each file of that time fails to be read until it is
+//! A failed sync can lose the unsynced data of its own file. If later writes succeed, the lost part reads as zeros.
+//! After `corrupt_disk` each file of that time fails to be read until it is
 //! emptied, and one change of a name can be lost, so a file can be missing.
 //!
 //! # Limits
