@@ -57,13 +57,14 @@ impl DiskHistory {
         let known = self.committed.0 as usize;
         if !is_there(known) {
             let evidence = format!(
-                "{node} had the committed entry {known} on disk, but now its log there ends at {}",
+                "{node} had the committed entry {known} on disk, but now its log there lacks it, and ends at {}",
                 has.len()
             );
             report(found, "compaction_keeps_durable_state", evidence);
         }
         let upto = has.len().min(all.len());
-        if upto > known && is_there(upto) {
+        // Until the disk has the term of the commit, the leader of an earlier term may still replace the entry (Raft, figure 8).
+        if upto > known && is_there(upto) && all[upto - 1].term <= disk.term {
             self.committed = Index(upto as u64);
         }
     }
