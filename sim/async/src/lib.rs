@@ -140,6 +140,7 @@
 //!
 //! impl Service for Store {
 //!     const NAME: &'static str = "store";
+//!     const ABOUT: &'static str = "a key-value store with an injected bug";
 //!     const OPERATIONS: &'static [Operation<Async<Store>>] = &kv::operations();
 //!
 //!     type Request = kv::Request;
