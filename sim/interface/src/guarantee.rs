@@ -168,7 +168,7 @@ pub enum Guarantee<P: Protocol> {
     ///
     /// The checker looks for the presence of values in reads of [`ReadFrom::Source`]; [`Guarantee::ExactlyOnce`] finds duplicates and
     /// a wrong order. A log that may lose nothing has a `window` of zero, and names no era. A failover without a fault, such as
-    /// an operator's switchover, may lose nothing either.
+    /// an operator's switchover, must not lose any value.
     BoundedLoss {
         /// View of an operation.
         view: LogView<P>,
