@@ -2,7 +2,7 @@
 //!
 //! An operation that its client gave up counts as not answered. It is checked if the servers, their links and its client had no
 //! fault from `recovery` before its invocation until the bound was over. The start of the run counts as a fault. Faults after
-//! the bound excuse nothing. Requests of operators that are in progress meanwhile extend the bound: each may depose the server that was
+//! the bound, or after the client gave up, excuse nothing. Requests of operators that are in progress meanwhile extend the bound: each may depose the server that was
 //! about to respond. If they extend it beyond the time at which the client gave up, the operation is not checked.
 
 use netsplit::{NodeId, OpId, Span, Time};
@@ -79,11 +79,12 @@ pub fn check(
         let due = from + within(request);
         let is_extended = due > from + bounds.within;
         let was_awaited = !is_extended || request.given_up_at.is_none_or(|at| at >= due);
+        let until = request.given_up_at.map_or(due, |at| at.min(due));
         !is_answered_by(due)
             && was_awaited
             && due <= faults.run_end()
-            && fault_free.is_undisturbed(request.client, from, due)
-            && !faults.has_crashed(request.client, from, due)
+            && fault_free.is_undisturbed(request.client, from, until)
+            && !faults.has_crashed(request.client, from, until)
     };
     let evidence = |request: &ServedRequest| {
         let ServedRequest {
@@ -233,6 +234,16 @@ mod tests {
             let result = check(&refused, &by_operator, &faults, BOUNDS);
             assert_eq!(matches!(result, CheckResult::Violated(_)), expected);
         }
+    }
+
+    #[test]
+    fn later_fault_excuses_no_refusal() {
+        let refused = ServedRequest {
+            given_up_at: Some(ms(210)),
+            ..request(200, None)
+        };
+        assert!(!is_violated(refused, Some((Scope::Node(n(1)), 210, 220))));
+        assert!(is_violated(refused, Some((Scope::Node(n(1)), 211, 220))));
     }
 
     #[test]
