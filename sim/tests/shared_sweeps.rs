@@ -249,3 +249,35 @@ fn merge_says_if_this_build_does_not_repeat_a_failure() {
     assert!(code == 1 && said.contains(WARNING), "{said}");
     assert_eq!(said.matches("never covered").count(), 2, "{said}");
 }
+
+#[test]
+fn fixed_option_is_recorded_replayed_and_merged_apart() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let seeds = ["--seeds", "0..2"];
+    let fixed = [&seeds[..], &["--option", "retry=43ms"]].concat();
+    let (plain, _) = sweep(folder.path(), "plain.jsonl", &seeds);
+    let (path, lines) = sweep(folder.path(), "fixed.jsonl", &fixed);
+    let resumed = [&fixed[..], &["--resume"]].concat();
+    assert_eq!(sweep(folder.path(), "fixed.jsonl", &resumed).1, lines);
+
+    let (code, merged, _) = run(&["merge", &plain, &path]);
+    assert_eq!(code, 0, "{merged}");
+    let title = "caspaxos with retry = \"43ms\", 2 scenarios";
+    assert!(merged.contains(title), "{merged}");
+
+    let failed = lines.replace("\"holds\"", r#""violated","violated":[["a","b"]]"#);
+    fs::write(&plain, failed).expect("a file");
+    let (_, merged, _) = run(&["merge", &plain]);
+    let flag = "--option 'retry = \"43ms\"' --print-scenario";
+    assert!(merged.contains(flag), "{merged}");
+
+    for (flag, cause) in [
+        ("--resume", "another sweep"),
+        ("--option=rety=1s", "`retry`"),
+    ] {
+        let (code, _, error) = run(&["sweep", "caspaxos", "--json", &path, flag]);
+        assert_eq!(code, 3);
+        assert!(error.contains(cause), "{error}");
+        assert_eq!(fs::read_to_string(&path).expect("the file"), lines);
+    }
+}

@@ -12,6 +12,7 @@ use netsplit::zone_sync::ZoneSync;
 use netsplit::{Kinds, Mode};
 use netsplit_sim::explore::shrink::Shrinker;
 use netsplit_sim::explore::sweep::{SeedResult, Shard, sweep};
+use netsplit_sim::generate::Overrides;
 use netsplit_sim::report::diagnostic;
 use netsplit_sim::run::{Run, Summary, Verdict};
 use netsplit_sim::world::runtime::Backend;
@@ -227,7 +228,9 @@ fn generated_faults_of_streams_name_clients_only_if_they_open_them() {
 #[test]
 fn only_a_scenario_with_a_quiet_end_checks_all_bounds_of_the_registry() {
     let unchecked = |seed| {
-        let scenario = SessionData.read_generated(seed, None).expect("it is drawn");
+        let scenario = SessionData
+            .read_generated(seed, Overrides::default())
+            .expect("it is drawn");
         scenario.run(seed, Backend::Default).unchecked_bounds
     };
     assert_eq!(unchecked(29)[0].0, "service_registry");
@@ -237,7 +240,9 @@ fn only_a_scenario_with_a_quiet_end_checks_all_bounds_of_the_registry() {
 #[test]
 fn quiet_end_keeps_a_client_down_only_if_the_mode_removes_dead_clients() {
     let has_dead_client = |mode: &dyn AnyMode| {
-        let scenario = mode.read_generated(30, None).expect("it is drawn");
+        let scenario = mode
+            .read_generated(30, Overrides::default())
+            .expect("it is drawn");
         let end = netsplit::Time::ZERO + scenario.fault_phase();
         let faults = scenario.run(30, Backend::Default).faults;
         let mut parts = faults.iter().flat_map(|fault| &fault.parts);
@@ -462,4 +467,14 @@ fn nearest_passing(text: &str, seed: u64) -> (Source, String) {
     let first = shrinker.first(&Source::new("failure.toml", text), seed);
     let first = first.expect("it can be read").expect("it fails");
     shrinker.nearest(&first).expect("a run passes")
+}
+
+#[test]
+fn fixed_option_is_in_every_generated_scenario() {
+    let options = &["window = 3".to_owned()];
+    for seed in 0..100 {
+        let source = Raft.draw_with(seed, Overrides { bug: None, options });
+        let text = source.expect("it is drawn").text;
+        assert!(text.contains("\nwindow = 3\n"), "{text}");
+    }
 }

@@ -170,7 +170,8 @@
 //! violated = "linearizable" # ["linearizable", "durable"] if a write is still lost at the end
 //! ```
 //!
-//! A sweep leaves the option off, unless [`Service::GENERATOR`] has `options: &[&["responds_early = true"]]`.
+//! `sweep MODE --option responds_early=true` sets the option in every generated scenario. A sweep varies only the options in
+//! [`Service::GENERATOR`], as in `options: &[&["responds_early = false", "responds_early = true"]]`.
 //! It uses slow links only if the service declares [`Service::BANDWIDTH_LIMITS`], and wipes disks only if [`Service::fault_model`] allows that.
 //!
 //! # A replicated service with `hyper`

@@ -6,6 +6,7 @@ use std::ops::Range;
 
 use netsplit::{BenchProfile, Guarantee, Mode, NodeId, OpKind, RealBug, Span};
 use netsplit_sim::check::Call;
+use netsplit_sim::generate::Overrides;
 use netsplit_sim::run::{Measured, measure};
 use netsplit_sim::run::{Run, Runnable};
 use netsplit_sim::scenario::{Scenario, ScenarioError};
@@ -56,7 +57,11 @@ impl<S: Service> AnyMode for Madsim<S> {
     }
 
     fn draw(&self, seed: u64, bug: Option<&str>) -> Result<Source, ScenarioError> {
-        unsupported::leave_out(&Self::mode().draw(seed, bug)?)
+        self.draw_with(seed, Overrides::with_bug(bug))
+    }
+
+    fn draw_with(&self, seed: u64, overrides: Overrides) -> Result<Source, ScenarioError> {
+        unsupported::leave_out(&Self::mode().draw_with(seed, overrides)?)
     }
 
     fn name(&self) -> &'static str {

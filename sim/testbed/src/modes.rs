@@ -6,7 +6,7 @@ use netsplit::{BenchProfile, Config, Kinds, Mode, NodeClass, OpKind, RealBug};
 use netsplit_format::{kind_docs, option_docs};
 use serde_json::{Map, Value};
 
-use crate::generate;
+use crate::generate::{self, Overrides};
 use crate::run::Runnable;
 use crate::scenario::schema::of_mode;
 use crate::scenario::{
@@ -36,6 +36,21 @@ pub trait AnyMode: Sync {
     /// # Errors
     /// If the mode refuses every generated scenario.
     fn draw(&self, seed: u64, bug: Option<&str>) -> Result<Source, ScenarioError>;
+    /// Generates the scenario of a seed, with an injected bug and fixed options.
+    ///
+    /// # Errors
+    /// If the mode refuses every generated scenario. The default implementation refuses all options.
+    fn draw_with(&self, seed: u64, overrides: Overrides) -> Result<Source, ScenarioError> {
+        let source = self.draw(seed, overrides.bug)?;
+        match overrides.options {
+            [] => Ok(source),
+            _ => Err(ScenarioError::new(
+                &source,
+                None,
+                "--option needs an implementation of `AnyMode::draw_with`",
+            )),
+        }
+    }
     /// Generates the scenario of a seed, and reads it.
     ///
     /// # Errors
@@ -43,9 +58,9 @@ pub trait AnyMode: Sync {
     fn read_generated(
         &self,
         seed: u64,
-        bug: Option<&str>,
+        overrides: Overrides,
     ) -> Result<Box<dyn Runnable>, ScenarioError> {
-        self.read(&self.draw(seed, bug)?)
+        self.read(&self.draw_with(seed, overrides)?)
     }
     /// A sentence for each value in the constants of the generator that the mode always refuses, so that no sweep tests it.
     fn refused_choices(&self) -> Vec<String> {
@@ -96,12 +111,16 @@ impl<M: Mode> AnyMode for M {
         generate::generate::<M>(seed, bug)
     }
 
+    fn draw_with(&self, seed: u64, overrides: Overrides) -> Result<Source, ScenarioError> {
+        generate::accepted_text(&ModeInfo::of::<M>(), seed, overrides)
+    }
+
     fn read_generated(
         &self,
         seed: u64,
-        bug: Option<&str>,
+        overrides: Overrides,
     ) -> Result<Box<dyn Runnable>, ScenarioError> {
-        generate::first_accepted(&ModeInfo::of::<M>(), seed, bug, &|source| {
+        generate::first_accepted(&ModeInfo::of::<M>(), seed, overrides, &|source| {
             self.read(&source)
         })
     }

@@ -116,22 +116,26 @@ pub struct Run {
 }
 
 impl Run {
+    /// Stop of a server by itself before any fault or step.
+    pub fn early_stop(&self) -> Option<&StoppedServer> {
+        let first = self.first_stop.as_ref();
+        first.filter(|stop| self.faults.iter().all(|fault| stop.at < fault.at))
+    }
+
     /// Warnings of servers that are down at the end, or else of one that stopped before any fault, since its restart hides the stop.
     pub fn stop_warnings(&self) -> Vec<String> {
-        let is_early = |at: Time| self.faults.iter().all(|fault| at < fault.at);
-        match &self.first_stop {
-            Some(StoppedServer { node, at, reason })
-                if self.stopped_servers.is_empty() && is_early(*at) =>
-            {
+        let down_at_end = |StoppedServer { node, at, reason }: &StoppedServer| {
+            format!(
+                "{node} is down at the end, though no fault wiped or corrupted its disk; it stopped at {at}: {reason}"
+            )
+        };
+        match self.early_stop() {
+            Some(StoppedServer { node, at, reason }) if self.stopped_servers.is_empty() => {
                 vec![format!(
                     "{node} stopped at {at}, before any [[fault]] or [[step]]: {reason}"
                 )]
             }
-            _ => self
-                .stopped_servers
-                .iter()
-                .map(ToString::to_string)
-                .collect(),
+            _ => self.stopped_servers.iter().map(down_at_end).collect(),
         }
     }
 

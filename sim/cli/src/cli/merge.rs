@@ -9,6 +9,7 @@ use clap::Args;
 use hashbrown::HashMap;
 use hashbrown::hash_map::Entry;
 use miette::Report;
+use netsplit_testbed::generate::Overrides;
 use netsplit_testbed::run::Verdict;
 use netsplit_testbed::scenario::seed_range;
 use netsplit_testbed::world::runtime::Backend;
@@ -65,10 +66,11 @@ impl IncompleteFiles {
     }
 }
 
-/// Merged results of one mode, or of one with an injected bug.
+/// Merged results of one mode, with the same injected bug and fixed options.
 struct Merged {
     mode: String,
     bug: Option<String>,
+    options: Vec<String>,
     /// First digest and worst verdict of each seed.
     seeds: HashMap<u64, (u64, Verdict), FxBuildHasher>,
     /// Seeds with several digests.
@@ -82,6 +84,7 @@ impl Merged {
         Merged {
             mode: result.mode.clone(),
             bug: result.bug.clone(),
+            options: result.options.clone(),
             seeds: HashMap::default(),
             differing: Vec::new(),
             summary: SweepSummary::default(),
@@ -90,7 +93,7 @@ impl Merged {
     }
 
     fn is_of(&self, result: &SeedResult) -> bool {
-        self.mode == result.mode && self.bug == result.bug
+        self.mode == result.mode && self.bug == result.bug && self.options == result.options
     }
 
     fn add(&mut self, result: &SeedResult, goals: &[(&str, usize)]) -> Result<(), String> {
@@ -115,10 +118,10 @@ impl Merged {
         Ok(())
     }
 
-    /// Name of the mode, and of the bug.
+    /// Name of the mode, with the overrides.
     fn title(&self) -> String {
-        let bug = self.bug.iter().map(|bug| format!(" with bug {bug}"));
-        self.mode.clone() + &bug.collect::<String>()
+        let (bug, options) = (self.bug.as_deref(), &self.options);
+        format!("{}{}", self.mode, Overrides { bug, options })
     }
 
     /// Warning about seeds without a result; empty without any.
@@ -254,7 +257,7 @@ impl Testbed<'_> {
             ));
         }
         let mut all: Vec<Merged> = all.into_iter().map(|(merged, _)| merged).collect();
-        all.sort_by(|a, b| (&a.mode, &a.bug).cmp(&(&b.mode, &b.bug)));
+        all.sort_by(|a, b| (&a.mode, &a.bug, &a.options).cmp(&(&b.mode, &b.bug, &b.options)));
         Ok((all, incomplete))
     }
 
@@ -278,9 +281,9 @@ impl Testbed<'_> {
     /// Returns true if the seed of a failure fails here with the same digest. Result lines do not name their build, and another build can
     /// generate another scenario, whose pass would look like a fix.
     fn reproduces(&self, result: &SeedResult) -> bool {
-        let (seed, bug) = (result.seed, result.bug.as_deref());
+        let (seed, overrides) = (result.seed, result.overrides());
         let mode = self.mode(&result.mode).ok();
-        let scenario = mode.and_then(|mode| mode.read_generated(seed, bug).ok());
+        let scenario = mode.and_then(|mode| mode.read_generated(seed, overrides).ok());
         let run = scenario.map(|scenario| scenario.run(seed, Backend::Default));
         let digest = u64::from_str_radix(&result.digest, 16);
         run.is_some_and(|run| Ok(run.digest) == digest && run.verdict() == Verdict::Violated)
@@ -303,10 +306,10 @@ impl Testbed<'_> {
             print("  interrupted, so it is not shrunk\n");
             return Ok(());
         }
-        let SeedResult {
-            mode, seed, bug, ..
-        } = &group.smallest;
-        let source = self.mode(mode)?.draw(*seed, bug.as_deref())?;
+        let SeedResult { mode, seed, .. } = &group.smallest;
+        let source = self
+            .mode(mode)?
+            .draw_with(*seed, group.smallest.overrides())?;
         match self.smallest(&source, *seed, limit, threads(None))? {
             Some(text) => {
                 write(&path, &text)?;

@@ -42,12 +42,14 @@ impl SweepSummary {
     pub(super) fn add(&mut self, swept: &SeedResult, goals: &[(&str, usize)]) {
         self.runs += 1;
         self.missed += u64::from(swept.missed);
-        if swept.server_stopped {
-            let warning = "a server is down at the end, though its disk is intact";
-            self.warnings
-                .entry(warning.into())
-                .or_default()
-                .push(swept.seed);
+        let warning = match (swept.server_stopped, swept.stopped_early) {
+            (true, _) => Some("a server is down at the end, though its disk is intact"),
+            (false, true) => Some("a server stopped before any fault"),
+            (false, false) => None,
+        };
+        if let Some(warning) = warning {
+            let seeds = self.warnings.entry(warning.into()).or_default();
+            seeds.push(swept.seed);
         }
         self.event_pairs.merge(&swept.event_pairs);
         self.usage.merge(&swept.usage);
@@ -218,10 +220,16 @@ mod tests {
             ..SeedResult::new("raft", 4, Verdict::Holds, 0)
         };
         summary.add(&result, &[]);
+        let result = SeedResult {
+            stopped_early: true,
+            ..SeedResult::new("raft", 5, Verdict::Holds, 0)
+        };
+        summary.add(&result, &[]);
         assert_eq!(summary.code(), SUCCESS);
         insta::assert_snapshot!(summary.words(&[]), @r"
-        1 scenario: 1 pass, 0 fail, 0 unknown; in 0 a fault never struck
+        2 scenarios: 2 pass, 0 fail, 0 unknown; in 0 a fault never struck
           warning in 1: a server is down at the end, though its disk is intact: seed 4
+          warning in 1: a server stopped before any fault: seed 5
         ");
     }
 

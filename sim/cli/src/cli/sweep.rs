@@ -9,6 +9,8 @@ use std::time::Duration;
 use clap::Args;
 use hashbrown::HashMap;
 use miette::Report;
+use netsplit_format::source::shell_word;
+use netsplit_testbed::generate::{Overrides, parse_options};
 use netsplit_testbed::modes::AnyMode;
 use netsplit_testbed::run::{Runnable, Verdict};
 use netsplit_testbed::scenario::{Source, seed_range};
@@ -46,6 +48,10 @@ pub(super) struct SweepArgs {
     /// Inject a bug into every server: see `netsplit list MODE`.
     #[arg(long, alias = "mistake", value_name = "NAME")]
     bug: Option<String>,
+    /// Set a key of `[options]` in every scenario, such as `window=1`; can be repeated. The other options still vary. Themes and slow
+    /// links that need another value are left out.
+    #[arg(long = "option", value_name = "KEY=VALUE")]
+    options: Vec<String>,
     /// List the pairs of events that never happened close together: what the sweep has not tried.
     #[arg(long)]
     event_pairs: bool,
@@ -89,6 +95,7 @@ impl From<&ExploreArgs> for SweepArgs {
             shard: Shard::WHOLE,
             jobs: args.jobs,
             bug: args.bug.clone(),
+            options: Vec::new(),
             event_pairs: false,
             json: None,
             resume: false,
@@ -131,14 +138,14 @@ struct Earlier {
 }
 
 /// Opens the file of results. With `--resume` its results count.
-fn earlier(args: &SweepArgs, mode: &dyn AnyMode, bug: Option<&str>) -> Result<Earlier, Report> {
+fn earlier(args: &SweepArgs, mode: &dyn AnyMode, overrides: Overrides) -> Result<Earlier, Report> {
     let (mut sum, mut done) = (SweepSummary::default(), ResumedSeeds::default());
     let goals = mode.goals();
     let lines = match &args.json {
         Some(path) if args.resume && path.exists() => Some(resume(path, |earlier| {
-            if earlier.mode != mode.name() || earlier.bug.as_deref() != bug {
-                let stored = sweep_name(&earlier.mode, earlier.bug.as_deref());
-                let asked = sweep_name(mode.name(), bug);
+            if earlier.mode != mode.name() || earlier.overrides() != overrides {
+                let stored = sweep_name(&earlier.mode, earlier.overrides());
+                let asked = sweep_name(mode.name(), overrides);
                 return Err(format!(
                     "this is a result of another sweep: {stored}, not {asked}"
                 ));
@@ -163,17 +170,17 @@ fn earlier(args: &SweepArgs, mode: &dyn AnyMode, bug: Option<&str>) -> Result<Ea
     Ok(Earlier { sum, done, lines })
 }
 
-fn sweep_name(mode: &str, bug: Option<&str>) -> String {
-    match bug {
-        Some(bug) => format!("{mode} with bug {bug}"),
-        None => format!("{mode} without a bug"),
+fn sweep_name(mode: &str, overrides: Overrides) -> String {
+    match overrides == Overrides::default() {
+        true => format!("{mode} without a bug or --option"),
+        false => format!("{mode}{overrides}"),
     }
 }
 
 /// Runs the seed of a stored result again. The results of another version would count as tests of this one.
 fn check_repeatable(mode: &dyn AnyMode, stored: &SeedResult) -> Result<(), String> {
     let seed = stored.seed;
-    let scenario = mode.read_generated(seed, stored.bug.as_deref());
+    let scenario = mode.read_generated(seed, stored.overrides());
     let scenario = scenario.map_err(|error| error.in_one_line())?;
     let digest = scenario.run(seed, Backend::Default).digest;
     if u64::from_str_radix(&stored.digest, 16) == Ok(digest) {
@@ -197,7 +204,7 @@ fn resume(
 ) -> Result<Box<dyn Write + Send>, Report> {
     check_appendable(path)?;
     let read = result_lines::read(path, take).map_err(|why| {
-        let help = "--resume goes on with the file of the same mode, bug and version; for a new sweep name a new file";
+        let help = "--resume goes on with the file of the same mode, bug, options and version; for a new sweep name a new file";
         miette::miette!(help = help, "{why}")
     })?;
     let open = || {
@@ -269,11 +276,27 @@ impl Testbed<'_> {
         let mode = self.mode(&args.mode)?;
         let bug = args.bug.as_deref();
         let bug = bug.map(|name| known_bug(mode, name)).transpose()?;
-        let goals = mode.goals();
+        let options =
+            &parse_options(&args.options).map_err(|why| miette::miette!("--option: {why}"))?;
+        let overrides = Overrides { bug, options };
         if let Some(seed) = args.print_scenario {
-            print(&mode.draw(seed, bug)?.text);
+            print(&mode.draw_with(seed, overrides)?.text);
             return Ok(SUCCESS);
         }
+        if !options.is_empty() {
+            // A wrong option is refused before the file of --json is replaced.
+            mode.read_generated(0, overrides)?;
+        }
+        self.run_sweep(args, mode, overrides)
+    }
+
+    fn run_sweep(
+        &self,
+        args: &SweepArgs,
+        mode: &dyn AnyMode,
+        overrides: Overrides,
+    ) -> Result<u8, Report> {
+        let goals = mode.goals();
         let endless = args.minutes.map(|_| 0..u64::MAX);
         let seeds = args.seeds.clone().or(endless).unwrap_or(SEEDS);
         warn_of_empty_part(&seeds, args.shard);
@@ -285,7 +308,7 @@ impl Testbed<'_> {
             mut sum,
             done,
             mut lines,
-        } = earlier(args, mode, bug)?;
+        } = earlier(args, mode, overrides)?;
         let mut broken = None;
         let limit = args.minutes;
         let bar = progress((seeds.end - seeds.start) / args.shard.of);
@@ -294,7 +317,7 @@ impl Testbed<'_> {
             mode,
             (seeds, args.shard),
             |seed| done.contains_key(&seed),
-            bug,
+            overrides,
             threads(args.jobs),
             |swept| {
                 bar.inc(1);
@@ -330,8 +353,8 @@ impl Testbed<'_> {
         if args.event_pairs {
             print_event_pairs(mode, &sum, done.len());
         }
-        self.tell_swept(mode, bug, &sum.shown, &done)?;
-        self.keep_failures(args, mode, bug, &sum.shown)?;
+        self.tell_swept(mode, overrides, &sum.shown, &done)?;
+        self.keep_failures(args, mode, overrides, &sum.shown)?;
         Ok(match sum.code() {
             SUCCESS if interrupt::asked() => UNKNOWN,
             code => code,
@@ -343,11 +366,11 @@ impl Testbed<'_> {
         &self,
         args: &SweepArgs,
         mode: &dyn AnyMode,
-        bug: Option<&str>,
+        overrides: Overrides,
         shown: &[SeedResult],
     ) -> Result<(), Report> {
         for swept in shown {
-            let scenario = mode.read_generated(swept.seed, bug)?;
+            let scenario = mode.read_generated(swept.seed, overrides)?;
             let source = scenario.source();
             if let Some(folder) = &args.artifacts {
                 self.keep_generated_run(folder, &*scenario, swept.seed)?;
@@ -365,13 +388,13 @@ impl Testbed<'_> {
     fn tell_swept(
         &self,
         mode: &dyn AnyMode,
-        bug: Option<&str>,
+        overrides: Overrides,
         shown: &[SeedResult],
         resumed: &ResumedSeeds,
     ) -> Result<(), Report> {
         for swept in shown {
             let seed = swept.seed;
-            let scenarios: [Box<dyn Runnable>; 1] = [mode.read_generated(seed, bug)?];
+            let scenarios: [Box<dyn Runnable>; 1] = [mode.read_generated(seed, overrides)?];
             let mut run = scenarios[0].run(seed, Backend::Default);
             // The fresh process must reproduce the digest of the sweep.
             run.digest = u64::from_str_radix(&swept.digest, 16).unwrap_or(run.digest);
@@ -405,9 +428,10 @@ impl Testbed<'_> {
     pub(super) fn replay_line(&self, swept: &SeedResult) -> String {
         let (program, mode, seed) = (&self.program, &swept.mode, swept.seed);
         let bug = swept.bug.iter().map(|name| format!(" --bug {name}"));
-        let bug: String = bug.collect();
+        let option = |line: &String| format!(" --option {}", shell_word(line));
+        let flags: String = bug.chain(swept.options.iter().map(option)).collect();
         format!(
-            "  replay: {program} sweep {mode}{bug} --print-scenario {seed} | {program} replay - --trace\n"
+            "  replay: {program} sweep {mode}{flags} --print-scenario {seed} | {program} replay - --trace\n"
         )
     }
 

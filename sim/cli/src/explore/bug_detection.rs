@@ -3,6 +3,7 @@
 use std::hash::Hasher;
 use std::ops::{ControlFlow, Range};
 
+use netsplit_testbed::generate::Overrides;
 use netsplit_testbed::modes::AnyMode;
 use netsplit_testbed::run::Verdict;
 use netsplit_testbed::scenario::ScenarioError;
@@ -34,7 +35,7 @@ pub struct Detection {
 
 /// Control run: whether the scenario of a seed passes without the bug.
 fn holds_without(mode: &dyn AnyMode, seed: u64) -> Result<bool, ScenarioError> {
-    let scenario = mode.read_generated(seed, None)?;
+    let scenario = mode.read_generated(seed, Overrides::default())?;
     Ok(scenario.run(seed, Backend::Default).violations.is_empty())
 }
 

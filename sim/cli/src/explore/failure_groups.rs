@@ -31,6 +31,9 @@ impl FailureGroups {
         let form = common_words(evidence);
         let mut hasher = FxHasher::default();
         hasher.write(form.as_bytes());
+        for option in &result.options {
+            hasher.write(option.as_bytes());
+        }
         let name = format!("{}_{broken}_{:08x}", result.mode, hasher.finish() as u32);
         let group = self.0.entry((broken.clone(), form));
         let group = group.or_insert_with(|| FailureGroup {

@@ -3,6 +3,7 @@
 use std::ops::{ControlFlow, Range};
 
 use netsplit_testbed::check::usage::GuaranteeUsage;
+use netsplit_testbed::generate::Overrides;
 use netsplit_testbed::modes::AnyMode;
 use netsplit_testbed::run::{Run, Verdict};
 use netsplit_testbed::scenario::ScenarioError;
@@ -56,6 +57,9 @@ pub struct SeedResult {
     /// Injected bug.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub bug: Option<String>,
+    /// Lines of `[options]` that the sweep has fixed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub options: Vec<String>,
     /// `holds`, `violated` or `unknown`.
     pub verdict: Verdict,
     /// Violated guarantees and invariants, with evidence.
@@ -70,6 +74,9 @@ pub struct SeedResult {
     /// Whether a server had stopped by itself and was down at the end, though no fault wiped or corrupted its disk.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub server_stopped: bool,
+    /// Whether a server stopped by itself before any fault.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub stopped_early: bool,
     /// The longest time in which clients asked and no operation succeeded, in milliseconds.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub outage_ms: u64,
@@ -100,11 +107,13 @@ impl SeedResult {
             mode: mode.to_owned(),
             seed,
             bug: None,
+            options: Vec::new(),
             verdict,
             violated: Vec::new(),
             unknown: Vec::new(),
             missed: false,
             server_stopped: false,
+            stopped_early: false,
             outage_ms: 0,
             goals: Vec::new(),
             event_pairs: EventPairs::default(),
@@ -114,17 +123,27 @@ impl SeedResult {
         }
     }
 
+    /// Overrides of the sweep that gave this result.
+    pub fn overrides(&self) -> Overrides<'_> {
+        Overrides {
+            bug: self.bug.as_deref(),
+            options: &self.options,
+        }
+    }
+
     /// Result of a run. A generated scenario passes even if a fault had no matching target.
-    fn of(mode: &str, bug: Option<&str>, run: Run) -> SeedResult {
+    fn of(mode: &str, overrides: Overrides, run: Run) -> SeedResult {
         let unknown = run.unknown[run.missed..].to_vec();
         let verdict = match run.verdict() {
             Verdict::Violated => Verdict::Violated,
             _ if unknown.is_empty() => Verdict::Holds,
             _ => Verdict::Unknown,
         };
+        let stopped_early = run.early_stop().is_some();
         let violated = run.violations.into_iter();
         SeedResult {
-            bug: bug.map(str::to_owned),
+            bug: overrides.bug.map(str::to_owned),
+            options: overrides.options.to_vec(),
             violated: violated
                 .map(|found| {
                     (
@@ -136,6 +155,7 @@ impl SeedResult {
             unknown,
             missed: run.missed > 0,
             server_stopped: !run.stopped_servers.is_empty(),
+            stopped_early,
             outage_ms: run
                 .outages
                 .longest
@@ -160,7 +180,8 @@ pub fn sweep(
     threads: usize,
     take: impl FnMut(SeedResult) -> ControlFlow<()> + Send,
 ) -> Result<(), ScenarioError> {
-    sweep_rest(mode, (seeds, shard), |_| false, bug, threads, take)
+    let overrides = Overrides::with_bug(bug);
+    sweep_rest(mode, (seeds, shard), |_| false, overrides, threads, take)
 }
 
 /// Runs a [`sweep`] without the seeds that are done already.
@@ -171,7 +192,7 @@ pub fn sweep_rest(
     mode: &dyn AnyMode,
     (seeds, shard): (Range<u64>, Shard),
     is_done: impl Fn(u64) -> bool + Sync,
-    bug: Option<&str>,
+    overrides: Overrides,
     threads: usize,
     mut take: impl FnMut(SeedResult) -> ControlFlow<()> + Send,
 ) -> Result<(), ScenarioError> {
@@ -183,9 +204,9 @@ pub fn sweep_rest(
         if is_done(seed) {
             return Ok(None);
         }
-        let scenario = mode.read_generated(seed, bug)?;
+        let scenario = mode.read_generated(seed, overrides)?;
         let run = scenario.run(seed, Backend::Default);
-        Ok(Some(SeedResult::of(mode.name(), bug, run)))
+        Ok(Some(SeedResult::of(mode.name(), overrides, run)))
     };
     let mut wrong = None;
     in_order(count, threads, play, |swept| match swept {

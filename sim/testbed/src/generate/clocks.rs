@@ -57,7 +57,7 @@ pub(super) fn table(ClockSetup { offset, drift_ppm }: ClockSetup) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::generate::candidate;
+    use crate::generate::{Overrides, candidate};
     use crate::kv_mode::KvMode;
     use crate::scenario::ModeInfo;
     use crate::world::fault::{ClockFault, Fault};
@@ -73,7 +73,8 @@ mod tests {
             },
             ..ModeInfo::of::<KvMode>()
         };
-        let sources = (0..500).filter_map(|seed| candidate(&mode, seed, None, 0).ok());
+        let sources =
+            (0..500).filter_map(|seed| candidate(&mode, seed, Overrides::default(), 0).ok());
         let apart = sources
             .filter_map(|source| (mode.read)(&source).ok())
             .map(|setup| {

@@ -98,7 +98,7 @@ pub(super) fn is_possible(mode: &ModeInfo, scenario: &Setup, kind: &str) -> bool
 #[cfg(test)]
 mod tests {
     use super::{KINDS, PACKET_FAULTS, check_names, key_of};
-    use crate::generate::candidate;
+    use crate::generate::{Overrides, candidate};
     use crate::kv_mode::KvMode;
     use crate::scenario::ModeInfo;
     use crate::scenario::schema_docs::SchemaDocs;
@@ -126,7 +126,8 @@ mod tests {
             },
             ..ModeInfo::of::<KvMode>()
         };
-        let sources = (0..300).filter_map(|seed| candidate(&mode, seed, None, 0).ok());
+        let sources =
+            (0..300).filter_map(|seed| candidate(&mode, seed, Overrides::default(), 0).ok());
         sources.map(|source| source.text).collect()
     }
 

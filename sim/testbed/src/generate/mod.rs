@@ -16,6 +16,7 @@ mod combined;
 mod fault_kinds;
 mod faults;
 mod option_lines;
+mod overrides;
 mod quiet_end;
 mod refused;
 mod rng;
@@ -29,6 +30,7 @@ use netsplit_format::source::{key, quoted};
 use self::bandwidth::Limited;
 pub(crate) use self::bandwidth::describe_limits;
 use self::option_lines::{lines_of, set_option};
+pub use self::overrides::{Overrides, parse_options};
 pub(crate) use self::refused::refused_choices;
 use self::rng::Rng;
 use self::theme::Themed;
@@ -47,8 +49,16 @@ const FAULT_FREE: u64 = 16;
 /// If the mode refuses every scenario, since a line of its [`netsplit::GeneratorConfig`] is wrong, or if another of its constants
 /// is.
 pub fn generate<M: Mode>(seed: u64, bug: Option<&str>) -> Result<Source, ScenarioError> {
-    let mode = ModeInfo::of::<M>();
-    first_accepted(&mode, seed, bug, &|source| {
+    accepted_text(&ModeInfo::of::<M>(), seed, Overrides::with_bug(bug))
+}
+
+/// Text of the first scenario for a seed that the mode accepts.
+pub(crate) fn accepted_text(
+    mode: &ModeInfo,
+    seed: u64,
+    overrides: Overrides,
+) -> Result<Source, ScenarioError> {
+    first_accepted(mode, seed, overrides, &|source| {
         (mode.read)(&source).map(|_| source)
     })
 }
@@ -57,14 +67,18 @@ pub fn generate<M: Mode>(seed: u64, bug: Option<&str>) -> Result<Source, Scenari
 pub(crate) fn first_accepted<T>(
     mode: &ModeInfo,
     seed: u64,
-    bug: Option<&str>,
+    overrides: Overrides,
     read: &dyn Fn(Source) -> Result<T, ScenarioError>,
 ) -> Result<T, ScenarioError> {
     check_constants(mode)?;
-    let attempt = |attempt| read(candidate(mode, seed, bug, attempt)?);
+    let attempt = |attempt| read(candidate(mode, seed, overrides, attempt)?);
     let accepted = (0..ATTEMPTS - 1).find_map(|number| attempt(number).ok());
     let last = accepted.map_or_else(|| attempt(ATTEMPTS - 1), Ok);
-    last.map_err(|error| error.within("scenario generated from the constants of the mode"))
+    let origin = match overrides.options {
+        [] => "scenario generated from the constants of the mode",
+        _ => "scenario generated with --option",
+    };
+    last.map_err(|error| error.within(origin))
 }
 
 fn check_constants(mode: &ModeInfo) -> Result<(), ScenarioError> {
@@ -77,10 +91,10 @@ fn check_constants(mode: &ModeInfo) -> Result<(), ScenarioError> {
 fn candidate(
     mode: &ModeInfo,
     seed: u64,
-    bug: Option<&str>,
+    overrides: Overrides,
     attempt: u32,
 ) -> Result<Source, ScenarioError> {
-    let outline_of = |shape| Outline::new(mode, seed, bug, attempt, shape);
+    let outline_of = |shape| Outline::new(mode, seed, overrides, attempt, shape);
     let mut shape = Shape::default();
     let mut outline = outline_of(shape);
     // The fault model and the targets depend on the configuration.
@@ -145,12 +159,20 @@ struct Outline {
 }
 
 impl Outline {
-    fn new(mode: &ModeInfo, seed: u64, bug: Option<&str>, attempt: u32, shape: Shape) -> Outline {
+    fn new(
+        mode: &ModeInfo,
+        seed: u64,
+        overrides: Overrides,
+        attempt: u32,
+        shape: Shape,
+    ) -> Outline {
         let mut rng = Rng::new(seed, attempt);
         let duration = rng.span(mode.generator.storm.min, mode.generator.storm.max);
         let duration = duration + shape.quiet_end.unwrap_or(Span::ZERO);
-        let limited = Limited::choose(mode, seed);
-        let mut themed = Themed::choose(mode, seed, attempt, limited.as_ref());
+        let limited =
+            Limited::choose(mode, seed).filter(|it| !overrides.contradict(it.limit.options));
+        let themed = Themed::choose(mode, seed, attempt, limited.as_ref());
+        let mut themed = themed.filter(|it| !overrides.contradict(it.theme.required_options));
         let narrowed = themed.as_ref().and_then(|themed| themed.narrow(mode));
         let mode = narrowed.as_ref().unwrap_or(mode);
         let nodes = nodes(mode, &mut rng);
@@ -160,12 +182,12 @@ impl Outline {
             quoted(mode.name),
             seed.saturating_add(1),
         );
-        if let Some(bug) = bug {
+        if let Some(bug) = overrides.bug {
             let _ = writeln!(text, "bug = {}", quoted(bug));
         }
         text += &environment(mode, &mut rng, limited.as_ref(), shape);
         let clock = clocks::draw(&mut rng);
-        text += &options(mode, &mut rng, themed.as_mut(), limited.as_ref());
+        text += &options(mode, &mut rng, themed.as_mut(), limited.as_ref(), overrides);
         text += &workload(mode, &mut rng, themed.as_ref(), limited.as_ref(), shape);
         Outline {
             without_faults: Source::new(format!("{}-{seed}.toml", mode.name), text),
@@ -225,6 +247,7 @@ fn options(
     rng: &mut Rng,
     themed: Option<&mut Themed>,
     limited: Option<&Limited>,
+    overrides: Overrides,
 ) -> String {
     let options: Vec<&str> = mode
         .generator
@@ -239,10 +262,10 @@ fn options(
     for option in limited.iter().flat_map(|it| lines_of(it.limit.options)) {
         set_option(&mut options, option);
     }
-    if options.is_empty() {
+    if options.is_empty() && overrides.options.is_empty() {
         return String::new();
     }
-    format!("\n[options]\n{}\n", options.join("\n"))
+    format!("\n[options]\n{}\n", overrides.apply(&options))
 }
 
 /// Number of servers, or of each class.

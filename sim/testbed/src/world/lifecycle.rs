@@ -1,7 +1,5 @@
 //! Life cycle of a process: boot, stop, crash and restart.
 
-use std::fmt;
-
 use netsplit::{NodeId, Now, SortedSet, Span, Time};
 use tracing::{debug, info, trace};
 
@@ -24,17 +22,6 @@ pub struct StoppedServer {
     pub at: Time,
     /// Reason that its process gave.
     pub reason: String,
-}
-
-/// Warning for a server that is missing after the recovery.
-impl fmt::Display for StoppedServer {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let StoppedServer { node, at, reason } = self;
-        write!(
-            f,
-            "{node} is down at the end, though no fault wiped or corrupted its disk; it stopped at {at}: {reason}"
-        )
-    }
 }
 
 /// Outcomes of the graceful stops of servers.
