@@ -23,6 +23,21 @@ fn flapping_slow_disk_stays_between_a_healthy_and_a_slow_one() {
 }
 
 #[test]
+fn stalled_flush_ends_no_earlier_than_a_healthy_one() {
+    // The first flush begins at 10ms.
+    for at in ["9500us", "10500us"] {
+        let stall = format!("at = '{at}', for = '1ms', stall_disk = 'n1'");
+        for seed in 0..8 {
+            let first_receipts = [&[][..], &[stall.as_str()]].map(|faults| {
+                let trace = simulate(seed, "disk.flush = '1ms..80ms'", faults);
+                receipts(&trace, 0..390_000)[0]
+            });
+            assert!(first_receipts.is_sorted(), "{first_receipts:?}");
+        }
+    }
+}
+
+#[test]
 fn slow_disk_multiplies_flush_time() {
     for (factor, takes) in [(1, 500), (2, 1_000), (10, 5_000)] {
         let fault =

@@ -466,6 +466,15 @@ fn work_goes_on_at_full_speed_when_a_slow_cpu_ends() {
 }
 
 #[test]
+fn clog_releases_no_message_before_its_processor_has_sent_it() {
+    let slow = "at = '105ms', for = '100ms', slow_cpu = { on = 'n1', factor = 10 }";
+    let clog = "at = '109ms', for = '2ms', clog = { from = 'n1' }";
+    let trace = simulate(0, COSTLY, &[slow, clog]);
+    let (at, beat) = trace.received("n2", "n1", "beat", 105_000..200_000)[0];
+    assert!(beat == 11 && at >= 121_000, "{beat} at {at}");
+}
+
+#[test]
 fn slow_cpu_requires_processing_cost() {
     let slow = "at = '105ms', for = '100ms', slow_cpu = { on = 'n1', factor = 3 }";
     assert!(error("", &[slow]).is_some());

@@ -187,6 +187,15 @@ fn clogged_segments_continue_when_clog_ends() {
 }
 
 #[test]
+fn clog_releases_no_segment_before_its_processor_has_sent_it() {
+    let slow = "at = '105ms', for = '100ms', slow_cpu = { on = 'n1', factor = 5000 }";
+    let clog = "at = '109ms', for = '2ms', clog = { from = 'n1', to = 'n2' }";
+    let trace = simulate(0, "cpu.message = '1us'", &[slow, clog]);
+    let (at, item) = trace.items("n2", "n1/1", 105_000..200_000)[0];
+    assert!(item == 11 && at >= 116_000, "{item} at {at}");
+}
+
+#[test]
 fn clogged_segments_behind_segment_in_flight_continue_when_clog_ends() {
     // Item 8 is in flight for the whole fault. Only item 9 is clogged.
     let clog = "at = '115ms', for = '10ms', clog = { from = 'n1', to = 'n2' }";

@@ -38,9 +38,10 @@ pub(super) struct ClientDriver {
     failures: u64,
     /// Time at which the recovery counts as failed.
     pub(super) deadline: Time,
-    /// What replicas still had to catch up on when the recovery had taken its time before; none at first.
+    /// Backlog of the replicas at the previous recovery deadline; none before the first deadline.
     backlog: Option<u64>,
-    /// Whether replicas were still catching up in the last quarter of the time. What follows on that needs time too.
+    /// Whether replicas were still catching up in the last quarter of the recovery timeout.
+    /// If so, the first deadline is extended even without a backlog.
     caught_up_late: bool,
     /// Duration of the recovery; none while it has not succeeded.
     pub(super) converged: Option<Span>,
@@ -259,7 +260,7 @@ impl Environment<'_> {
         }
     }
 
-    /// Whether the recovery has taken too long. Replicas that have work left get the same time again as long as that becomes less,
+    /// Whether the recovery has taken too long. The deadline is extended by one recovery timeout while the backlog shrinks,
     /// unless the scenario sets a limit.
     fn has_timed_out(&mut self, nodes: &mut dyn Processes) -> bool {
         if self.now < self.clients.deadline {

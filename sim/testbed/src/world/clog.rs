@@ -9,11 +9,19 @@ use super::any_message::AnyMessage;
 use super::environment::{Environment, Processes};
 use super::network::HEADERS;
 
+/// Message on a clogged link.
+pub(super) struct HeldMessage {
+    /// Time of the step that sent it.
+    pub(super) step_at: Time,
+    /// Time at which it leaves the sender's processor, which can be after the end of the clog.
+    pub(super) sent_at: Time,
+    pub(super) message: AnyMessage,
+}
+
 /// Messages that one link holds, oldest first, and their bytes with headers.
 #[derive(Default)]
 struct Clog {
-    /// Each with the time at which it was sent.
-    messages: VecDeque<(Time, AnyMessage)>,
+    messages: VecDeque<HeldMessage>,
     bytes: u64,
 }
 
@@ -41,15 +49,16 @@ impl Clogs {
 impl Environment<'_> {
     /// Holds a message on a clogged link, or drops it if the link's queue is full.
     #[cold]
-    pub(super) fn clog(&mut self, sent: Time, from: usize, to: usize, message: AnyMessage) {
+    pub(super) fn clog(&mut self, from: usize, to: usize, held: HeldMessage) {
+        let message = &held.message;
         let clog = self.clogs.links.entry((from, to)).or_default();
         let bytes = u64::from(message.bytes) + HEADERS;
         if self.network.has_room(clog.bytes, bytes) {
             clog.bytes += bytes;
-            clog.messages.push_back((sent, message));
+            clog.messages.push_back(held);
             self.clogs.waiting += 1;
         } else {
-            self.trace_release(sent);
+            self.trace_release(held.step_at);
             let (id, to) = (self.ids[from], self.ids[to]);
             debug!(target: "world", at = %self.now, node = %id, %to, kind = message.name(), says = %message, lost = "queue full", "-> {to}, queue full: {message}");
         }
@@ -58,12 +67,15 @@ impl Environment<'_> {
     /// Sends all messages whose link is no longer clogged, at once and in order.
     pub(super) fn unclog(&mut self, nodes: &mut dyn Processes) {
         for ((from, to), clog) in std::mem::take(&mut self.clogs).links {
-            for (sent, message) in clog.messages {
-                if self.network.is_clogged(from, to, message.kind as usize) {
-                    self.clog(sent, from, to, message);
+            for held in clog.messages {
+                if self
+                    .network
+                    .is_clogged(from, to, held.message.kind as usize)
+                {
+                    self.clog(from, to, held);
                 } else {
-                    self.trace_release(sent);
-                    nodes.send_message(self, self.now, from, to, message);
+                    self.trace_release(held.step_at);
+                    nodes.send_message(self, self.now.max(held.sent_at), from, to, held.message);
                 }
             }
         }

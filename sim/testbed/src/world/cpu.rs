@@ -3,6 +3,9 @@
 //! Receiving and sending a message each occupy the processor of a host for the configured time. Inputs that arrive
 //! meanwhile, timers included, are queued in order. A message leaves when its work is done. All of this is off unless a
 //! scenario names a machine or a cost.
+//!
+//! A step is atomic: its datagrams are sent even if the host fails before that work is done. To their receivers they are
+//! late messages.
 
 use netsplit::Time;
 

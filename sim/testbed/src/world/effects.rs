@@ -11,6 +11,7 @@ use netsplit::{
 use tracing::{debug, trace};
 
 use super::any_message::AnyMessage;
+use super::clog::HeldMessage;
 use super::cluster_view::View;
 use super::digest_tag;
 use super::environment::{EnvEvent, Environment, RunStats};
@@ -41,7 +42,9 @@ impl<M: Mode> Nodes<'_, M> {
         self.stepping_node = None;
         self.booting = false;
         match executed {
-            Err(error) if !self.failing => self.report_failed_write(env, slot, error),
+            Err(error) if !self.reporting_failed_write => {
+                self.report_failed_write(env, slot, error)
+            }
             _ if slot < self.checked_servers => self.check_invariants(env, slot),
             _ => {}
         }
@@ -65,9 +68,9 @@ impl<M: Mode> Nodes<'_, M> {
 
     #[cold]
     fn report_failed_write(&mut self, env: &mut Environment, slot: usize, error: DiskError) {
-        self.failing = true;
+        self.reporting_failed_write = true;
         self.step(env, slot, Input::Failed(error));
-        self.failing = false;
+        self.reporting_failed_write = false;
     }
 
     #[inline]
@@ -117,7 +120,7 @@ impl<M: Mode> Nodes<'_, M> {
                 self.send(env, slot, to, message);
             }
             Effect::Send { to, message, .. } => {
-                self.emit(env, slot, OutwardEffect::Send(to, message), false);
+                self.emit(env, slot, OutwardEffect::Send(to, message));
             }
             // As for `Send`.
             Effect::Push {
@@ -125,13 +128,13 @@ impl<M: Mode> Nodes<'_, M> {
                 message,
                 pass,
             } if pass || !node.holds_effects() => self.push(env, slot, stream, message),
-            Effect::Open(stream) => self.emit(env, slot, OutwardEffect::Open(stream), false),
+            Effect::Open(stream) => self.emit(env, slot, OutwardEffect::Open(stream)),
             Effect::Push {
                 stream, message, ..
-            } => self.emit(env, slot, OutwardEffect::Push(stream, message), false),
-            Effect::Close(stream) => self.emit(env, slot, OutwardEffect::Close(stream), false),
+            } => self.emit(env, slot, OutwardEffect::Push(stream, message)),
+            Effect::Close(stream) => self.emit(env, slot, OutwardEffect::Close(stream)),
             Effect::Respond(op, outcome) => {
-                self.emit(env, slot, OutwardEffect::Respond(op, outcome), false);
+                self.emit(env, slot, OutwardEffect::Respond(op, outcome));
             }
             Effect::Resolve => {
                 assert!(
@@ -184,15 +187,9 @@ impl<M: Mode> Nodes<'_, M> {
 
     /// Executes an outward effect, or holds it until the flushes requested before it are done.
     #[inline]
-    fn emit(
-        &mut self,
-        env: &mut Environment,
-        slot: usize,
-        effect: OutwardEffect<M>,
-        past_flush: bool,
-    ) {
+    fn emit(&mut self, env: &mut Environment, slot: usize, effect: OutwardEffect<M>) {
         let node = &mut self.all[slot];
-        if past_flush || !node.holds_effects() {
+        if !node.holds_effects() {
             return self.emit_now(env, slot, effect);
         }
         let machine = &mut env.machines[slot];
@@ -329,8 +326,12 @@ impl<M: Mode> Nodes<'_, M> {
                 self.events.transmit(sender, receiver, at, event);
             }
             Delivery::Clogged => {
-                let message = AnyMessage::new(message, &mut self.boxes);
-                env.clog(env.now, sender, receiver, message);
+                let held = HeldMessage {
+                    step_at: env.now,
+                    sent_at,
+                    message: AnyMessage::new(message, &mut self.boxes),
+                };
+                env.clog(sender, receiver, held);
             }
             Delivery::QueueFull => {
                 let (from, to) = (env.ids[sender], env.ids[receiver]);
@@ -342,7 +343,9 @@ impl<M: Mode> Nodes<'_, M> {
 
     pub(super) fn start_flush(&mut self, env: &mut Environment, slot: usize) {
         if self.all[slot].disk.start() {
-            env.machines[slot].flush_ends_at = Time::NEVER;
+            let machine = &mut env.machines[slot];
+            machine.flush_ends_at = Time::NEVER;
+            machine.flush_ordinal = machine.disk_ordinal + 1;
             self.schedule_flush_end(env, slot);
         }
     }
@@ -357,10 +360,7 @@ impl<M: Mode> Nodes<'_, M> {
             return;
         }
         let (host, flush) = (slot as u32, machine.disk_ordinal);
-        // A flush keeps its draw: the least of many would make a slow disk faster than a healthy one.
-        if machine.flush_ends_at == Time::NEVER {
-            machine.flush_ordinal = flush;
-        }
+        // A rescheduled flush reuses its draw, since a new one could make a slow or stalled disk faster than a healthy one.
         let draw = machine.disk_draws.draw(machine.flush_ordinal);
         let has_bandwidth = env.setup.disk.bandwidth.is_some();
         let bytes = has_bandwidth.then(|| self.all[slot].disk.flushing_bytes());

@@ -60,7 +60,7 @@ pub(super) struct ScheduledFault {
     duration: SpanRange,
     flap: Option<SpanRange>,
     pub(super) draws: Stream,
-    /// Whether a target matched.
+    /// Whether a target matched; for `crash_at`, whether a process reached the crash point.
     took_effect: bool,
     /// Whether it affected a message, a disk access or a lookup. Other kinds of faults always affect their targets.
     affected: bool,

@@ -222,7 +222,7 @@ impl<'a, M: Mode> World<'a, M> {
             observer: None,
             stepping_node: None,
             booting: false,
-            failing: false,
+            reporting_failed_write: false,
         };
         let kinds = (M::Message::KINDS.len(), M::Note::KINDS.len());
         let mut env = Environment::new(scenario, seed, kinds);

@@ -1,7 +1,7 @@
 //! Simulated network of directed links between all nodes, for datagrams and segments of streams.
 //!
-//! A link keeps the order of its messages, as a TCP connection does. Later ones overtake only by packet faults, by a delay of one
-//! kind of message, and when a slow link or the fault phase ends. A message is lost
+//! A link keeps the order of its messages, as a TCP connection does. Later ones overtake only by packet faults, by a slowdown or
+//! clog of one kind of message, and when a slowdown of this link or the fault phase ends. A message is lost
 //! if its link is cut when it is sent or when it would arrive. Faults that affect messages are rules with a scope:
 //! senders, receivers and kind of message. Cuts are counted for each link instead, because they also affect messages in
 //! flight. With a limited bandwidth, a link transmits one message after another, and drops those that do not fit into its
@@ -93,7 +93,7 @@ impl LinkCapacity {
 pub struct PacketFaults {
     /// Loss.
     pub loss: Chance,
-    /// Duplication: the copy follows at once.
+    /// Duplication: the copy arrives one more latency after the original.
     pub duplicate: Chance,
     /// Duplication by a copy that arrives long after: its latency is multiplied by up to [`LATE_FACTOR`].
     pub late_duplicate: Chance,
@@ -137,7 +137,7 @@ pub enum LinkFault {
 }
 
 impl LinkFault {
-    /// Whether it postpones arrivals. After its end, new messages must not wait for these.
+    /// Whether the fault delays messages. After it ends, new messages may overtake the delayed ones.
     fn delays(self) -> bool {
         match self {
             LinkFault::Slow(_) => true,
@@ -162,12 +162,18 @@ pub struct LinkRule {
 impl LinkRule {
     #[inline]
     fn is_for(&self, from: usize, to: usize, kind: usize) -> bool {
+        self.kind.is_none_or(|only| only == kind) && self.covers(from, to)
+    }
+
+    /// Whether it applies to any message of a link.
+    #[inline]
+    fn covers(&self, from: usize, to: usize) -> bool {
         let among = |slots: &Option<Vec<usize>>, slot| {
             slots
                 .as_ref()
                 .is_none_or(|slots| slots.binary_search(&slot).is_ok())
         };
-        self.kind.is_none_or(|only| only == kind) && among(&self.from, from) && among(&self.to, to)
+        among(&self.from, from) && among(&self.to, to)
     }
 }
 
@@ -182,7 +188,7 @@ pub enum Delivery {
     Clogged,
     /// Lost, because the link is cut.
     Cut,
-    /// Lost by a packet fault.
+    /// Lost by a packet fault or a `drop`.
     Lost,
     /// Dropped, because the link's queue is full.
     QueueFull,
@@ -481,20 +487,25 @@ impl Network {
     /// Removes the rules of a fault part. Messages that it delayed stay delayed, but others may overtake them.
     #[inline]
     pub fn end(&mut self, part: (usize, usize), now: Time) {
-        let mut ending = self.rules.iter().filter(|active| active.part == part);
-        if ending.any(|active| active.rule.effect.delays()) {
-            self.allow_overtaking(now);
+        let ending = self.rules.extract_if(.., |active| active.part == part);
+        let ended: Vec<LinkRule> = ending.map(|active| active.rule).collect();
+        // A slowdown of one kind of message has not held up its link.
+        for rule in ended
+            .iter()
+            .filter(|it| it.effect.delays() && it.kind.is_none())
+        {
+            self.allow_overtaking(now, &|from, to| rule.covers(from, to));
         }
-        self.rules.retain(|active| active.part != part);
     }
 
-    /// Lets new messages overtake messages that are later than the link's own greatest latency.
-    fn allow_overtaking(&mut self, now: Time) {
-        for link in &mut self.links.all {
-            link.last = link
-                .last
-                .min(now + self.distributions[link.distribution as usize].max());
-        }
+    /// Lets new messages on some links overtake messages that are later than the link's own greatest latency.
+    fn allow_overtaking(&mut self, now: Time, is_affected: &dyn Fn(usize, usize) -> bool) {
+        self.links.for_each(|from, to, link| {
+            let latest = now + self.distributions[link.distribution as usize].max();
+            if link.last > latest && is_affected(from, to) {
+                link.last = latest;
+            }
+        });
     }
 
     /// Ends all faults between the given nodes for good.
@@ -504,7 +515,7 @@ impl Network {
             self.links.forget_cuts();
         }
         self.healed = healed;
-        self.allow_overtaking(now);
+        self.allow_overtaking(now, &|_, _| true);
     }
 }
 

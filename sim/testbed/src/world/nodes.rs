@@ -49,7 +49,7 @@ pub(super) struct Nodes<'a, M: Mode> {
     pub(super) stepping_node: Option<NodeId>,
     /// Whether that step is a boot, and whether it reports a failed write.
     pub(super) booting: bool,
-    pub(super) failing: bool,
+    pub(super) reporting_failed_write: bool,
 }
 
 impl<M: Mode> Nodes<'_, M> {

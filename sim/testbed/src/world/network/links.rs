@@ -145,6 +145,17 @@ impl Links {
         index
     }
 
+    /// Visits each existing link with its sender and receiver.
+    pub(super) fn for_each(&mut self, mut visit: impl FnMut(usize, usize, &mut Link)) {
+        let slots: Vec<usize> = (0..self.placement.zones.len()).collect();
+        let with_servers = pairs(&slots, &slots, self.placement.servers);
+        for (from, to) in with_servers.chain(self.among_clients.keys().copied()) {
+            if let Some(index) = self.find(from, to) {
+                visit(from, to, &mut self.all[index]);
+            }
+        }
+    }
+
     /// Counts a message of a kind, and returns its draw.
     #[inline]
     pub(super) fn draw(&mut self, index: usize, kind: usize) -> Draw {

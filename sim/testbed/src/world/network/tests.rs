@@ -261,6 +261,26 @@ fn delayed_message_is_overtaken_after_slowdown_ends() {
 }
 
 #[test]
+fn slow_link_keeps_order_when_slowdown_of_another_link_or_one_kind_ends() {
+    let slow = |from, kind| LinkRule {
+        from: Some(vec![from]),
+        to: None,
+        kind,
+        effect: LinkFault::Slow(1000),
+    };
+    for other in [slow(1, None), slow(0, Some(1))] {
+        let mut network = network(PacketFaults::default());
+        network.begin((0, 0), slow(0, None));
+        let arrivals = (0..50).map(Time::from_nanos).map(|now| {
+            network.begin((1, 0), other.clone());
+            network.end((1, 0), now);
+            instant(network.send(now, 0, 1, 0, || 0))
+        });
+        assert!(arrivals.is_sorted());
+    }
+}
+
+#[test]
 fn corrupted_message_arrives_corrupt() {
     let packet_faults = PacketFaults {
         corrupt: Chance(1_000_000),

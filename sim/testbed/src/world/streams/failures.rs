@@ -165,7 +165,7 @@ impl Environment<'_> {
         }
     }
 
-    /// Resends the waiting segments between the nodes that have to recover, without waiting for their timeouts.
+    /// Resends all undelivered segments between the nodes that have to recover, without waiting for their timeouts.
     pub(in crate::world) fn heal_streams(
         &mut self,
         nodes: &mut dyn Processes,

@@ -72,6 +72,8 @@ impl FirstSegment {
 
 /// Queued segment.
 pub(super) struct QueuedSegment {
+    /// Time at which it leaves the sender's processor. No transmission is earlier.
+    sent_at: Time,
     /// Time of arrival. If random loss affects the segment, the arrival of its next transmission.
     pub(super) at: Time,
     /// Time from that transmission to the one after it.
@@ -83,6 +85,7 @@ impl QueuedSegment {
     #[inline]
     pub(super) fn new(segment: Segment) -> QueuedSegment {
         QueuedSegment {
+            sent_at: Time::ZERO,
             at: Time::NEVER,
             timeout: MIN_RTO,
             segment,
@@ -254,6 +257,7 @@ impl Stream {
             }
         }
         this.segments.push_back(QueuedSegment {
+            sent_at,
             at,
             timeout: MIN_RTO,
             segment,
@@ -309,7 +313,8 @@ impl Stream {
         let was_idle = this.in_flight == 0;
         this.blocked = None;
         for queued in this.segments.range_mut(this.in_flight..) {
-            match transport.send(self.ends, direction, transport.now, &queued.segment) {
+            let sent_at = transport.now.max(queued.sent_at);
+            match transport.send(self.ends, direction, sent_at, &queued.segment) {
                 Ok(arrives) => {
                     queued.at = arrives;
                     queued.timeout = MIN_RTO;
