@@ -436,7 +436,7 @@ impl LeaderState {
         }
     }
 
-    /// Takes part in all rounds with every follower, also in those from before it was added, for an injected bug.
+    /// Accepts a follower's responses to rounds from before it was added, for an injected bug.
     pub(super) fn count_all_rounds(&mut self) {
         for follower in &mut self.followers {
             follower.first_round = 0;

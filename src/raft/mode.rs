@@ -206,16 +206,21 @@ impl Mode for Raft {
             let has_large_messages =
                 options.window > 1 && options.batch >= 16 && options.batch_bytes >= 64 << 10;
             let recovery = options.election.max * if has_large_messages { 10 } else { 40 };
+            let within = patience * 5;
             let available = |view, per_operator_request| Guarantee::Available {
                 view,
-                within: patience * 5,
+                within,
                 is_operator_request: request::is_admin,
                 per_operator_request,
                 recovery,
             };
-            promises.push(available(request::view, patience));
+            // A client that gives up before the bound can fail by an election, or by redirects among removed servers.
+            let awaits_bound = options.give_up >= within;
+            if awaits_bound {
+                promises.push(available(request::view, patience));
+            }
             // An operator waits for others, whose changes have several steps, and until new voters have the log.
-            if has_large_messages {
+            if awaits_bound && has_large_messages {
                 promises.push(available(request::admin_call, patience * 2));
             }
             // A removed server does not know the leader, and clients that read everywhere come to it too.
