@@ -49,7 +49,7 @@ pub(super) struct SweepArgs {
     #[arg(long, alias = "mistake", value_name = "NAME")]
     bug: Option<String>,
     /// Set a key of `[options]` in every scenario, such as `window=1`; can be repeated. The other options still vary. Themes and slow
-    /// links that need another value are left out.
+    /// links that need another value are left out. An option with a known weakness can make seeds fail.
     #[arg(long = "option", value_name = "KEY=VALUE")]
     options: Vec<String>,
     /// List the pairs of events that never happened close together: what the sweep has not tried.
@@ -187,7 +187,7 @@ fn check_repeatable(mode: &dyn AnyMode, stored: &SeedResult) -> Result<(), Strin
         return Ok(());
     }
     Err(format!(
-        "seed {seed} has the digest {digest:016x}, not {}: another version wrote the file, or the run is not deterministic",
+        "seed {seed} has the digest {} in the file, and {digest:016x} in this build: another version wrote the file, or the run is not deterministic",
         stored.digest
     ))
 }

@@ -71,6 +71,11 @@ pub(crate) fn first_accepted<T>(
     read: &dyn Fn(Source) -> Result<T, ScenarioError>,
 ) -> Result<T, ScenarioError> {
     check_constants(mode)?;
+    let options = &overrides.renamed(mode.former_options);
+    let overrides = Overrides {
+        options,
+        ..overrides
+    };
     let attempt = |attempt| read(candidate(mode, seed, overrides, attempt)?);
     let accepted = (0..ATTEMPTS - 1).find_map(|number| attempt(number).ok());
     let last = accepted.map_or_else(|| attempt(ATTEMPTS - 1), Ok);

@@ -44,6 +44,8 @@ pub(crate) struct ModeInfo {
     pub(crate) real_bugs: &'static [RealBug],
     /// Names of earlier releases, each with the name of today.
     pub(crate) former_names: &'static [(&'static str, &'static str)],
+    /// The same for options.
+    pub(crate) former_options: &'static [(&'static str, &'static str)],
     /// Keys of faults that it does not survive.
     pub(crate) excluded_faults: Vec<&'static str>,
     pub(crate) generator: &'static GeneratorConfig,
@@ -184,6 +186,7 @@ impl ModeInfo {
                 .collect(),
             real_bugs: M::REAL_BUGS,
             former_names: M::FORMER_NAMES,
+            former_options: M::FORMER_OPTIONS,
             excluded_faults: M::EXCLUDED_FAULTS.to_vec(),
             generator: &M::GENERATOR,
             themes: M::THEMES,
