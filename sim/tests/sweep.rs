@@ -391,6 +391,35 @@ fn shrinker_does_not_multiply_repeated_faults() {
 }
 
 #[test]
+fn shrinker_does_not_trade_a_failover_for_the_first_election() {
+    let text = "
+        mode = 'raft'
+        nodes = 3
+        seeds = '0..8'
+        duration = '10s'
+        workload = { clients = 3, rate = '50/s', mix = { put = 3, get = 2, delete = 1 } }
+        fault = [{ at = '2s', for = '3s', partition = ['leader', 'others'] }]
+        expect.unavailable = '300ms'
+    ";
+    let shrinker = Shrinker {
+        modes: &modes::SHIPPED,
+        threads: 1,
+        events: 3_000_000,
+        enough: &|| false,
+    };
+    let source = Source::new("outage.toml", text);
+    let first = (0..8).find_map(|seed| shrinker.first(&source, seed).expect("it can be read"));
+    let smallest = shrinker.shrink(first.expect("it fails"), |_| {});
+    let source = smallest.source();
+    let scenario = modes::read(&modes::SHIPPED, &source).expect("it can be read");
+    let run = scenario.run(scenario.seeds().start, Backend::Default);
+    let outage = run.outages.longest.expect("it fails");
+    // No election ends earlier.
+    assert!(outage.from.as_nanos() > 150_000_000, "{}", source.text);
+    assert_eq!(smallest.faults(), 1, "{}", source.text);
+}
+
+#[test]
 fn injected_bug_is_expected_although_time_is_up() {
     let shrinker = Shrinker {
         modes: &modes::SHIPPED,
@@ -476,5 +505,17 @@ fn fixed_option_is_in_every_generated_scenario() {
         let source = Raft.draw_with(seed, Overrides { bug: None, options });
         let text = source.expect("it is drawn").text;
         assert!(text.contains("\nwindow = 3\n"), "{text}");
+    }
+}
+
+#[test]
+fn former_name_of_a_fixed_option_gives_the_same_scenarios() {
+    for seed in 0..10 {
+        let [former, today] = ["snapshot = 20", "snapshot_interval = 20"].map(|line| {
+            let options = &[line.to_owned()];
+            let source = Raft.draw_with(seed, Overrides { bug: None, options });
+            source.expect("it is drawn").text
+        });
+        assert_eq!(former, today);
     }
 }

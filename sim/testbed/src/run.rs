@@ -494,14 +494,19 @@ fn outages_of_clients<M: Mode>(
     let mut operations = history
         .headers()
         .filter(|it| only_admin || !is_admin(it.operation));
-    Outages::among(
+    let mut outages = Outages::among(
         &mut operations,
         log,
         &scenario.workload.silences(),
         scenario.length,
         latencies,
         scenario.expect.unavailable,
-    )
+    );
+    outages.interrupts_service = outages.longest.is_some_and(|longest| {
+        let mut responses = history.headers().filter_map(|it| it.returned());
+        responses.any(|moment| moment.at <= longest.from)
+    });
+    outages
 }
 
 /// Violation by an outage that is longer than the scenario allows.

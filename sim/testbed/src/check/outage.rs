@@ -32,6 +32,8 @@ pub struct Outages {
     pub longest: Option<Outage>,
     /// Part of the fault phase that belongs to one, in thousandths.
     pub share: u64,
+    /// Whether an operation had succeeded before the longest one began.
+    pub interrupts_service: bool,
 }
 
 impl Outages {

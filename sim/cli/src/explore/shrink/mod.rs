@@ -23,6 +23,7 @@ use netsplit_testbed::modes::{self, AnyMode};
 use netsplit_testbed::run::{Run, Runnable};
 use netsplit_testbed::scenario::document::Document;
 use netsplit_testbed::scenario::{ScenarioError, Source};
+use netsplit_testbed::world::SHORT_OUTAGES;
 use netsplit_testbed::world::runtime::Backend;
 use toml::Value;
 
@@ -159,6 +160,26 @@ impl Shrinker<'_> {
         // After the fix, a fault without a target would make the result `UNKNOWN`.
         run.blocked_faults <= failure.run.blocked_faults
             && self.misconfigurations(document) <= self.misconfigurations(&failure.document)
+            && self.keeps_outage(failure, document, run)
+    }
+
+    /// Whether a step keeps the kind of a long outage. The first election could replace a failover, since it needs no fault.
+    fn keeps_outage(&self, failure: &Failure, document: &Document, run: &Run) -> bool {
+        let is_outage = |run: &Run| {
+            run.violations
+                .first()
+                .is_some_and(|it| it.broken == SHORT_OUTAGES)
+        };
+        let needs_faults = |document: &Document, seed| {
+            let control = document.with_faults(Vec::new()).with(&["step"], None);
+            let source = Source::new("without.toml", control.without_expectations().write(""));
+            let scenario = modes::read(self.modes, &source);
+            !scenario.is_ok_and(|it| is_outage(&it.run(seed, Backend::Default)))
+        };
+        !is_outage(run)
+            || run.outages.interrupts_service == failure.run.outages.interrupts_service
+                && (needs_faults(document, run.seed)
+                    || !needs_faults(&failure.document, failure.run.seed))
     }
 
     /// Whether a scenario with an injected bug passes without it.
