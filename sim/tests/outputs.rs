@@ -28,6 +28,40 @@ mix = { put = 1, get = 1 }
 "#;
 
 #[test]
+fn scenario_on_disk_has_priority_over_the_embedded_one() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let embedded = netsplit(folder.path(), &["run", "raft/bridge", "--seed", "0"]);
+    assert!(embedded.status.success());
+    assert!(String::from_utf8_lossy(&embedded.stderr).contains("raft/bridge is not on disk"));
+    let raft = folder.path().join("scenarios/raft");
+    fs::create_dir_all(&raft).expect("a folder");
+    fs::write(raft.join("bridge.toml"), FAILS).expect("it is written");
+    for name in [
+        "raft/bridge",
+        "raft/bridge.toml",
+        "scenarios/raft/bridge",
+        "raft",
+    ] {
+        let output = netsplit(folder.path(), &["run", name]);
+        assert_eq!(output.status.code(), Some(1), "{name}");
+    }
+}
+
+#[test]
+fn misspelt_name_of_a_scenario_on_disk_gets_a_suggestion() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let mine = folder.path().join("scenarios/mine");
+    fs::create_dir_all(&mine).expect("a folder");
+    fs::write(mine.join("failover.toml"), FAILS).expect("it is written");
+    for name in ["mine/failovr", "scenarios/mine/failovr.toml"] {
+        let output = netsplit(folder.path(), &["run", name]);
+        assert_eq!(output.status.code(), Some(3), "{name}");
+        let error = String::from_utf8_lossy(&output.stderr);
+        assert!(error.contains("did you mean `mine/failover`?"), "{error}");
+    }
+}
+
+#[test]
 fn junit_message_is_the_cause_of_the_verdict_despite_a_warning() {
     let folder = tempfile::tempdir().expect("a folder");
     let fails = format!("{FAILS}[[fault]]\nat = '4s'\nfor = '20s'\ncrash = 'n1'\n");
@@ -242,8 +276,9 @@ fn assert_refused(command: &str, content: &[u8], cause: &str) {
     let output = netsplit(folder.path(), &args);
     assert_eq!(output.status.code(), Some(3), "{output:?}");
     let error = String::from_utf8_lossy(&output.stderr);
+    let first_line = error.lines().find(|line| !line.starts_with("note: "));
     assert!(
-        error.starts_with("error") && error.contains(cause),
+        first_line.is_some_and(|line| line.starts_with("error")) && error.contains(cause),
         "{error}"
     );
     assert!(output.stdout.is_empty(), "{output:?}");

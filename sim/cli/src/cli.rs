@@ -169,7 +169,7 @@ impl Testbed<'_> {
     fn sources(&self, paths: &[PathBuf]) -> Result<Vec<Source>, Report> {
         let mut sources = Vec::new();
         for path in paths {
-            let before = sources.len();
+            let (before, path) = (sources.len(), &files::locate(path));
             if path.is_dir() {
                 sources.extend(files::scenarios_in(path)?);
             } else if path.exists() || path == Path::new("-") {
@@ -181,6 +181,12 @@ impl Testbed<'_> {
                     Path::new(&source.path).starts_with(path) || Path::new(&title).starts_with(path)
                 };
                 sources.extend(self.shipped.iter().filter(below).cloned());
+                if sources.len() > before {
+                    let path = path.display();
+                    eprintln!(
+                        "note: {path} is not on disk, so the copy built into the program is used"
+                    );
+                }
             }
             if sources.len() == before {
                 return Err(miette::miette!(
@@ -193,11 +199,13 @@ impl Testbed<'_> {
         Ok(sources)
     }
 
-    /// Help for a path without scenarios: the nearest embedded scenario of the same folder, if any is similar.
+    /// Help for a path without scenarios: the nearest scenario of the same folder, embedded or below `scenarios/`, if any is similar.
     fn path_help(&self, path: &Path) -> String {
         let title = verdict::title(&Source::new(path.display().to_string(), ""));
         let (folder, name) = title.split_at(title.rfind('/').map_or(0, |slash| slash + 1));
-        let titles: Vec<String> = self.shipped.iter().map(verdict::title).collect();
+        let on_disk = files::scenarios_in(Path::new(files::FOLDER)).unwrap_or_default();
+        let known = on_disk.iter().chain(self.shipped.iter());
+        let titles: Vec<String> = known.map(verdict::title).collect();
         let below = titles.iter().filter_map(|title| title.strip_prefix(folder));
         let names: Vec<&str> = below.filter(|name| !name.contains('/')).collect();
         match nearest(name, &names) {

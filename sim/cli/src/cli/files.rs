@@ -11,6 +11,20 @@ use netsplit_testbed::scenario::Source;
 use super::stdout;
 use crate::explore::result_lines;
 
+/// Folder of a project's scenarios.
+pub(super) const FOLDER: &str = "scenarios";
+
+/// The path if it exists, or else the file or folder that has this name in tables of results, if there is one.
+pub(super) fn locate(path: &Path) -> PathBuf {
+    if path == Path::new("-") || path.exists() {
+        return path.to_owned();
+    }
+    let below = Path::new(FOLDER).join(path);
+    let files = [path, &below].map(|it| it.with_added_extension("toml"));
+    let found = [below].into_iter().chain(files).find(|it| it.exists());
+    found.unwrap_or_else(|| path.to_owned())
+}
+
 /// Largest file without the extension `.toml` that is read to see whether it is a scenario. Old outputs can have gigabytes.
 const LARGEST_SCENARIO_BYTES: u64 = 4 << 20;
 

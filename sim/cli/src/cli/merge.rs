@@ -315,7 +315,9 @@ impl Testbed<'_> {
                 write(&path, &text)?;
                 print(&format!("  shrunk: {}\n", path.display()));
             }
-            None => print("  passes with this version, so it is not shrunk\n"),
+            None => print(
+                "  not shrunk: the scenario that this build generates from the seed passes, and may be another one\n",
+            ),
         }
         Ok(())
     }

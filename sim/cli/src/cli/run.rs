@@ -11,6 +11,7 @@ use netsplit_testbed::scenario::{Source, scenario_seeds};
 use netsplit_testbed::world::runtime::Backend;
 
 use super::exit_code::{INVALID, code};
+use super::files::FOLDER;
 use super::{Testbed, ci, determinism, interrupt, one_seed, print, progress, threads};
 use crate::explore;
 use crate::report::{counted, diagnostic, verdict};
@@ -18,15 +19,13 @@ use crate::report::{counted, diagnostic, verdict};
 /// Budget of events for all shipped scenarios: a minute and a half on two slow cores at 250,000 events a second each.
 const BUDGET: u64 = 40_000_000;
 
-/// Folder of the scenarios, if none are embedded.
-const FOLDER: &str = "scenarios";
-
 /// Number of scenarios up to which `run` also tells what clients lost.
 const FEW: usize = 3;
 
 #[derive(Args)]
 pub(super) struct RunArgs {
-    /// Scenario files, or folders of them; `-` for standard input.
+    /// Scenario files, or folders of them; `-` for standard input. A name such as `raft/bridge` is looked up in `scenarios/`, and
+    /// then among the scenarios built into the program.
     #[arg(required = true)]
     paths: Vec<PathBuf>,
     /// One seed instead of the file's.

@@ -232,8 +232,8 @@ pub fn summary(rows: &[(&dyn Runnable, Summary)], program: &str, backend: Backen
     );
     for (scenario, summary) in wrong {
         let verdict = match summary.verdict {
-            Verdict::Violated => "violated",
-            _ => "unknown",
+            Verdict::Violated => "FAIL",
+            _ => "UNKNOWN",
         };
         let source = scenario.source();
         let _ = writeln!(text, "\n### {}: {verdict}\n", title(source));
