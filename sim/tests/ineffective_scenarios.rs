@@ -119,6 +119,21 @@ fn bounds_of_reads_are_unchecked_if_all_readers_have_faults() {
 }
 
 #[test]
+fn lists_of_the_registry_are_unchecked_if_all_subscribers_have_faults() {
+    for (slow, expected) in [("c1", false), ("clients", true)] {
+        let text = format!(
+            "mode = 'session_data'\nseeds = '0..1'\nduration = '400s'\n\
+             nodes = {{ meta = 1, session = 1, data = 2 }}\n\
+             workload = {{ clients = 3, rate = '1/s', keys = 1, mix = {{ publish = 1, look = 3 }} }}\n\
+             fault = [{{ at = '0s', for = '400s', slow_link = {{ from = '{slow}', factor = 2 }} }}]"
+        );
+        let bounds = summary(&Source::new("mine.toml", text)).unchecked_bounds;
+        let is_unchecked = bounds.contains(&("service_registry", Requirement::Operation));
+        assert_eq!(is_unchecked, expected, "{slow}: {bounds:?}");
+    }
+}
+
+#[test]
 fn removal_of_a_client_is_unchecked_if_it_restarts_too_soon() {
     let needed = |fault: &str| {
         let text = format!(
