@@ -31,7 +31,7 @@ pub struct FaultFile {
     /// Event that the fault waits for: see `netsplit list MODE`. The target `that_node` is the node where it happened.
     #[schemars(with = "Option<Event>")]
     pub after: Option<Spanned<String>>,
-    /// Time from the event of `after` to the start. Default 0s: right behind the step in which the event happened.
+    /// Time from the event of `after` to the start. Default 0s: right after the step in which the event happened.
     #[schemars(with = "Option<Lengths>")]
     pub delay: Option<Spanned<SpanRange>>,
     /// Time from one planned start to the next. Without it the fault starts once. While it waits for its target, the next
@@ -155,7 +155,7 @@ pub struct FaultFile {
     #[schemars(extend("x-kind" = "disk"))]
     #[schemars(with = "Option<Group>", extend("examples" = ["majority"]))]
     pub lying_fsync: Option<Spanned<Names>>,
-    /// Flushes are reported out of order: behind the report of each comes that of the flush before it, once more.
+    /// Flushes are reported out of order: after each flush is reported, the previous one is reported again.
     #[schemars(extend("x-kind" = "disk"))]
     #[schemars(with = "Option<Group>", extend("examples" = ["leader"]))]
     pub reorder_flushes: Option<Spanned<Names>>,
@@ -176,7 +176,7 @@ pub struct FaultFile {
     #[schemars(extend("x-kind" = "dns"))]
     #[schemars(extend("examples" = [{ "on": "all", "answer": "nothing" }]))]
     pub dns_fault: Option<ResolverFile>,
-    /// Items of an in-memory queue are lost, at once and without notice. Looks every 5ms until there are some.
+    /// Items of an in-memory queue are lost, at once and without notice. While the queue is empty, it tries again every 5ms.
     #[schemars(extend("x-kind" = "queue"))]
     #[schemars(extend("examples" = [{ "on": "leader", "queue": "reads", "share": 0.5 }]))]
     pub drop_queue: Option<DropQueueFile>,
@@ -323,7 +323,7 @@ pub struct RollingFile {
     pub stop: Option<bool>,
 }
 
-/// A point at which a process crashes: behind a write or a flush, or before a message.
+/// A point at which a process crashes: after a write or a flush, or before a message.
 #[derive(Deserialize, JsonSchema)]
 #[serde(
     deny_unknown_fields,

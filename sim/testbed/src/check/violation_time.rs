@@ -17,7 +17,7 @@ pub fn locate<P: Protocol>(
     evidence: Evidence,
 ) -> Violation {
     let (at, earliest) = find(guarantee, history, faults);
-    // That checker shows the earliest operation anyway, and describes it differently while it is open.
+    // The availability checker shows the earliest operation anyway, and describes it differently while it is open.
     let is_in_order = matches!(guarantee, Guarantee::Available { .. });
     let mut evidence = match earliest {
         Some(earliest) if !is_in_order => evidence.including(&earliest),

@@ -68,7 +68,7 @@ const MAX_SHOWN: usize = 3;
 ///
 /// The calls may be in any order. `budget` limits the search, in states over all keys; the algorithm of Gibbons &
 /// Korach needs none. Each key gets an equal share at least, so the total can reach twice the budget.
-/// The evidence has one violation from every key that has one. A violation on any key takes
+/// The evidence shows one violation for each of the first three violating keys, and counts the others. A violation on any key takes
 /// precedence over keys without a result.
 ///
 /// # Panics
