@@ -340,6 +340,13 @@ impl Members {
         }
     }
 
+    /// Whether a step removes a single voter, and the ready servers are no quorum of the rest. The leader must wait then: the
+    /// removed voter may only be slow, and others down.
+    pub fn risks_quorum(self, next: Members, is_ready: impl Fn(NodeId) -> bool) -> bool {
+        let ready = next.voters.iter().filter(|id| is_ready(*id)).collect();
+        !next.is_joint() && next.voters.len() < self.voters.len() && !next.is_quorum(ready)
+    }
+
     fn check(&self) -> Result<(), ConfChangeError> {
         match self.voters.len() {
             0 => Err(ConfChangeError::NoVoters),
@@ -426,6 +433,15 @@ mod tests {
             sizes[some.len()] = true;
         }
         assert_eq!(sizes, [false, false, false, true, true, true]);
+    }
+
+    #[test]
+    fn removal_needs_a_ready_quorum_of_the_remaining_voters() {
+        let first = |count| Members::of((1..=count).map(NodeId::server));
+        let ready = |count| move |id| first(count).voters.contains(id);
+        assert!(first(7).risks_quorum(first(6), ready(3)));
+        assert!(!first(7).risks_quorum(first(6), ready(4)));
+        assert!(!first(6).risks_quorum(first(7), ready(3)));
     }
 
     #[test]

@@ -210,7 +210,8 @@ impl Server {
             });
             id == self.me || is_voter && !asks_voters || has_caught_up
         };
-        members.next_step(voters, options.joint_consensus, self.me, is_ready)
+        let next = members.next_step(voters, options.joint_consensus, self.me, is_ready);
+        next.filter(|next| !members.risks_quorum(*next, is_ready))
     }
 
     /// The last entry that it knows to be committed.

@@ -357,6 +357,7 @@ impl LeaderHistory {
 const ROUNDS_TO_NEXT_STEP: u64 = 2;
 
 /// Whether an operator has requested other voters, and all of them can become voters, or have to be added as learners.
+/// The removal of a single voter also needs a quorum that has caught up.
 fn has_ready_voters(node: NodeId, server: &Server, leader: &LeaderState) -> bool {
     let Some(pending) = &leader.pending_conf_change else {
         return false;
@@ -375,7 +376,10 @@ fn has_ready_voters(node: NodeId, server: &Server, leader: &LeaderState) -> bool
             || !members.all().contains(id)
             || followers.any(|follower| follower.id == id && caught_up(follower))
     };
-    pending.request.voters.iter().all(is_ready)
+    let ready = members.all().iter().filter(|id| is_ready(*id)).collect();
+    let wanted = pending.request.voters;
+    let removes_one = !options.joint_consensus && wanted.difference(members.voters).is_empty();
+    wanted.iter().all(is_ready) && (!removes_one || members.is_quorum(ready))
 }
 
 /// Checks that a leader replicates to all members, and knows no response to a round that it has not started.

@@ -132,6 +132,7 @@ impl Server {
             self.me,
             is_ready,
         );
+        let next = next.filter(|next| !members.risks_quorum(*next, is_ready));
         let Some(mut next) = next else { return };
         // One learner at a time: the crate would make several changes at once a joint configuration.
         if !next.is_joint() && next.voters == members.voters {
