@@ -304,3 +304,11 @@ fn released_bench_baseline_differs_only_if_a_figure_does() {
         assert_eq!(compare(&changed).len(), 1, "{changed}");
     }
 }
+
+#[test]
+fn result_line_is_read_by_the_released_names() {
+    use netsplit_sim::explore::sweep::{Swept, Word};
+    let line = r#"{"mode":"raft","seed":7,"verdict":"holds","violated":[],"unknown":[],"missed":false,"goals":[],"digest":"0000000000000001","events":9}"#;
+    let swept: Swept = serde_json::from_str(line).expect("it is valid");
+    assert_eq!((swept.seed, swept.verdict), (7, Word::Holds));
+}

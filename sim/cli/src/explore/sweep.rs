@@ -100,6 +100,14 @@ fn is_zero(number: &u64) -> bool {
     *number == 0
 }
 
+/// The name of release 0.1.0.
+#[doc(hidden)]
+pub type Swept = SeedResult;
+
+/// The name of release 0.1.0.
+#[doc(hidden)]
+pub type Word = Verdict;
+
 impl SeedResult {
     /// Result without failures, goals or digest.
     pub fn new(mode: &str, seed: u64, verdict: Verdict, events: u64) -> SeedResult {
