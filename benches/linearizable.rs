@@ -88,7 +88,7 @@ fn valid(config: HistoryConfig) -> Vec<Call> {
         calls.push(Call {
             client: NodeId::client(client + 1),
             op: OpId(op),
-            kv: KvCall::new(request, is_known.then_some(response)),
+            exchange: KvCall::new(request, is_known.then_some(response)),
             invoked: 2 * invoked,
             returned: if is_known { 2 * returned + 1 } else { u64::MAX },
             invoked_at: Time::from_nanos(2 * invoked),
@@ -111,7 +111,7 @@ fn invalid(config: HistoryConfig) -> Vec<Call> {
         .nth_back(3 * config.clients as usize);
     let late = after.iter_mut().find(reads);
     if let (Some(old), Some(late)) = (old, late) {
-        late.kv.response = old.response;
+        late.exchange.response = old.response;
     }
     calls
 }
@@ -165,7 +165,7 @@ fn wrong_swap(config: HistoryConfig) -> Vec<Call> {
     });
     if let Some(swap) = swap {
         let revision = if config.with_revisions { 1_000_000 } else { 0 };
-        swap.kv.response = Some(Response::Written(Revision(revision)));
+        swap.exchange.response = Some(Response::Written(Revision(revision)));
     }
     calls
 }

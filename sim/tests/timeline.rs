@@ -22,7 +22,7 @@ fn page(source: &Source) -> (Run, String) {
     let scenario = Raft
         .read(source)
         .unwrap_or_else(|problem| panic!("{problem}"));
-    timeline::of(&*scenario, 0, "netsplit", TimeRange::default())
+    timeline::of(&*scenario, 0, "netsplit")
 }
 
 /// Data of a page's script.
@@ -116,7 +116,7 @@ fn page_of_range_holds_its_messages_and_counts_the_others() {
     let source = shipped("scenarios/raft/quiet.toml");
     let scenario = Raft.read(&source).expect("it is sound");
     let [from, until] = [500, 900].map(|at| Some(Time::ZERO + Span::millis(at)));
-    let (run, page) = timeline::of(&*scenario, 0, "netsplit", TimeRange { from, until });
+    let (run, page) = timeline::of_range(&*scenario, 0, "netsplit", TimeRange { from, until });
     let data = data(&page);
     assert_eq!(data["chosen"], serde_json::json!([500_000, 900_000]));
     assert_eq!(data["kept"], serde_json::json!([[500_000, 900_000]]));
@@ -143,13 +143,7 @@ fn comparison_shows_failing_and_nearest_passing_run() {
     let mut passing = source.clone();
     passing.text = source.text.replace("bug = \"loses_append_flush\"", "");
     let passing = Raft.read(&passing).expect("it is sound");
-    let (run, page) = timeline::beside(
-        [&*fails, &*passing],
-        "the injected bug",
-        0,
-        "netsplit",
-        TimeRange::default(),
-    );
+    let (run, page) = timeline::beside([&*fails, &*passing], "the injected bug", 0, "netsplit");
     assert_eq!(run.violations[0].broken, "committed_is_durable");
     let (_, rest) = page
         .split_once(r#"<script id="pages" type="application/json">"#)

@@ -1,8 +1,8 @@
 //! Recording a trace does not change a run.
 #![cfg(feature = "modes")]
 
+use netsplit_sim::report::timeline;
 use netsplit_sim::report::trace::{self, TraceFilter};
-use netsplit_sim::report::{TimeRange, timeline};
 use netsplit_sim::world::runtime::Backend;
 use netsplit_sim::{modes, shipped};
 
@@ -21,7 +21,7 @@ fn traced_run_has_same_digest() {
         let untraced = scenario.run(2, Backend::Default);
         let (run, text) = trace::text(TraceFilter::everything(), || scenario.run_inline(2));
         assert_eq!(run.digest, untraced.digest, "{path}");
-        let (with_timeline, _) = timeline::of(&*scenario, 2, "netsplit", TimeRange::default());
+        let (with_timeline, _) = timeline::of(&*scenario, 2, "netsplit");
         assert_eq!(with_timeline.digest, untraced.digest, "{path}");
         assert!(text.lines().count() > 1000, "{text}");
     }

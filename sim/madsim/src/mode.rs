@@ -96,7 +96,7 @@ impl<S: Service> AnyMode for Madsim<S> {
         Self::mode().operations()
     }
 
-    fn bugs(&self) -> Vec<&'static str> {
+    fn mistakes(&self) -> Vec<&'static str> {
         Self::mode().bugs()
     }
 

@@ -11,6 +11,7 @@ use crate::run::Runnable;
 use crate::scenario::schema::of_mode;
 use crate::scenario::{
     ModeInfo, Scenario, ScenarioError, Source, USUAL_SERVERS, default_config, default_servers,
+    injected_bug,
 };
 
 /// A mode as a trait object. Every [`Mode`] implements it.
@@ -67,7 +68,9 @@ pub trait AnyMode: Sync {
         Vec::new()
     }
     /// Kinds of events.
-    fn events(&self) -> &'static [&'static str];
+    fn events(&self) -> &'static [&'static str] {
+        &[]
+    }
     /// Coverage goals: names, and their numbers of steps.
     fn goals(&self) -> Vec<(&'static str, usize)>;
     /// Benchmark profile.
@@ -79,11 +82,19 @@ pub trait AnyMode: Sync {
     /// Operations, and whether they read or write.
     fn operations(&self) -> Vec<(&'static str, OpKind)>;
     /// Names of the injected bugs.
-    fn bugs(&self) -> Vec<&'static str>;
+    fn bugs(&self) -> Vec<&'static str> {
+        self.mistakes()
+    }
+    /// Names of the injected bugs: implement this method, and call [`AnyMode::bugs`].
+    fn mistakes(&self) -> Vec<&'static str>;
     /// Bugs of real systems that some of them repeat.
-    fn real_bugs(&self) -> &'static [RealBug];
+    fn real_bugs(&self) -> &'static [RealBug] {
+        &[]
+    }
     /// Injected bug of this present or former name.
-    fn find_bug(&self, name: &str) -> Option<&'static str>;
+    fn find_bug(&self, name: &str) -> Option<&'static str> {
+        self.bugs().into_iter().find(|bug| *bug == name)
+    }
     /// Schema definitions in which modes differ, by the names of those that they replace in [`schema::of`].
     fn schema(&self) -> Map<String, Value>;
     /// Description for `netsplit list`, by heading.
@@ -155,7 +166,7 @@ impl<M: Mode> AnyMode for M {
             .collect()
     }
 
-    fn bugs(&self) -> Vec<&'static str> {
+    fn mistakes(&self) -> Vec<&'static str> {
         let all = ModeInfo::of::<M>().bugs.into_iter();
         all.map(|(name, _)| name).collect()
     }
@@ -165,10 +176,7 @@ impl<M: Mode> AnyMode for M {
     }
 
     fn find_bug(&self, name: &str) -> Option<&'static str> {
-        let bugs = self.bugs();
-        let former = M::FORMER_NAMES.iter().filter(|(former, _)| *former == name);
-        let mut names = former.map(|(_, today)| *today).chain([name]);
-        names.find_map(|name| bugs.iter().find(|bug| **bug == name).copied())
+        injected_bug::<M>(name).map(|bug| bug.name)
     }
 
     fn schema(&self) -> Map<String, Value> {

@@ -248,7 +248,7 @@ impl<M: Mode> Runnable for Scenario<M> {
     }
 
     fn bug(&self) -> Option<&'static str> {
-        self.bug.map(|bug| bug.name)
+        self.mistake.map(|bug| bug.name)
     }
 
     fn violated(&self) -> &[&'static str] {
@@ -256,7 +256,7 @@ impl<M: Mode> Runnable for Scenario<M> {
     }
 
     fn sometimes(&self) -> &[usize] {
-        &self.expect.sometimes
+        &self.expect.sees
     }
 
     fn never(&self) -> &[usize] {
@@ -440,7 +440,7 @@ fn check_run<M: Mode>(
     let ok = latencies.len();
     let outages = outages_of_clients(scenario, &history, &log, &latencies);
     violations.extend(long_outage(&outages, scenario.expect.unavailable));
-    unknown.extend(late_convergence(converged, scenario.expect.recovers_within));
+    unknown.extend(late_convergence(converged, scenario.expect.within));
     if ok == 0 && violations.is_empty() {
         unknown.push("no operation completed, so nothing was checked".into());
     }

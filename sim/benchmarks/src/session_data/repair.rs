@@ -69,7 +69,7 @@ impl Repair {
             passed: passed.len(),
             violated,
             times,
-            bound: scenario.expect.recovers_within,
+            bound: scenario.expect.within,
         }
     }
 

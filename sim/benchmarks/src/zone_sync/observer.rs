@@ -59,7 +59,7 @@ struct ZoneObserver {
 /// Runs a scenario and observes it.
 pub(crate) fn observe(text: String, seed: u64, setup: Setup) -> Measurements {
     let mut scenario = read::<ZoneSync>(text);
-    scenario.bug = Some(&PRELOADED);
+    scenario.mistake = Some(&PRELOADED);
     SETUP.set(Some((setup, 0)));
     let nodes = scenario.config.servers.len();
     let mut observer = ZoneObserver {

@@ -12,7 +12,7 @@ use netsplit_testbed::scenario::Source;
 
 use super::{Testbed, print, write, wrong};
 use crate::report::trace::{self, TraceFilter};
-use crate::report::{TimeRange, timeline, verdict};
+use crate::report::{timeline, verdict};
 
 const SCENARIO: &str = "scenario.toml";
 
@@ -124,7 +124,7 @@ impl Testbed<'_> {
             false => whole.join(SCENARIO).display().to_string(),
         };
         let shown = modes::read(self.modes, &Source::new(path, source.text.clone()))?;
-        let (_, page) = timeline::of(&*shown, seed, &self.program, TimeRange::default());
+        let (_, page) = timeline::of(&*shown, seed, &self.program);
         write(&part.join("run.html"), &page)
     }
 }

@@ -106,9 +106,9 @@ impl Testbed<'_> {
                 let (run, page) = match passing {
                     Some((passing, without)) => {
                         let both = [&*scenario, &*passing];
-                        timeline::beside(both, &without, seed, &self.program, range)
+                        timeline::beside_in_range(both, &without, seed, &self.program, range)
                     }
-                    None => timeline::of(&*scenario, seed, &self.program, range),
+                    None => timeline::of_range(&*scenario, seed, &self.program, range),
                 };
                 if let Some(from) = range.from.filter(|from| *from > run.ended) {
                     return Err(miette::miette!(

@@ -158,7 +158,7 @@ fn calls(operations: Headers<'_>, view: Viewed<'_, KvCall>) -> Vec<Call> {
         Some(Call {
             client: operation.client,
             op,
-            kv: view(op)?,
+            exchange: view(op)?,
             invoked: operation.invoked.order,
             returned: returned.map_or(u64::MAX, |moment| moment.order),
             invoked_at: operation.invoked.at,

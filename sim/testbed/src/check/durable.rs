@@ -74,6 +74,12 @@ pub fn check(calls: &[Call]) -> CheckResult {
     ))
 }
 
+/// [`check`] as in release 0.1.0.
+#[doc(hidden)]
+pub fn judge(calls: &[Call]) -> super::Finding {
+    check(calls).into()
+}
+
 /// For each key and value, the latest return and the newest revision of the operations that may have written it.
 fn last_writes(calls: &[Call]) -> SortedMap<(Key, Option<Value>), (u64, Revision)> {
     let mut writes = SortedMap::new();
@@ -107,7 +113,7 @@ mod tests {
         Call {
             client,
             op,
-            kv: KvCall::new(request, Some(response)),
+            exchange: KvCall::new(request, Some(response)),
             invoked: 2 * order,
             returned: 2 * order + 1,
             invoked_at: Time::from_nanos(2 * order),
@@ -220,7 +226,7 @@ mod tests {
         ]));
         let put = put(2, 7, 3);
         let unknown = Call {
-            kv: KvCall::new(put.request, None),
+            exchange: KvCall::new(put.request, None),
             returned: u64::MAX,
             returned_at: None,
             ..put

@@ -40,6 +40,7 @@ pub mod promptness;
 mod queue_drops;
 pub mod rate_limit;
 pub mod read_your_writes;
+mod released;
 pub mod service_registry;
 pub mod session_affinity;
 pub mod session_guarantees;
@@ -66,6 +67,10 @@ pub use self::evidence::Evidence;
 use self::fault_log::FaultLog;
 use self::rate_limit::RateLimit;
 
+/// Names of release 0.1.0.
+#[doc(hidden)]
+pub use self::released::{Finding, genuine, recorded};
+
 /// One operation on a key-value store. Histories leave out operations that certainly failed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Call {
@@ -74,7 +79,7 @@ pub struct Call {
     /// The operation of the history.
     pub op: OpId,
     /// The request, and the response; no response if the outcome is unknown.
-    pub kv: KvCall,
+    pub exchange: KvCall,
     /// Its position in the order of all invocations and returns of the history; no two share one.
     pub invoked: u64,
     /// The position of its return; `u64::MAX` if the outcome is unknown: it may take effect at any later time, or
@@ -90,7 +95,7 @@ impl Deref for Call {
     type Target = KvCall;
 
     fn deref(&self) -> &KvCall {
-        &self.kv
+        &self.exchange
     }
 }
 

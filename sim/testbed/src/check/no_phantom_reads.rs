@@ -54,7 +54,7 @@ mod tests {
         let call = |request, response, at: u64| Call {
             client: NodeId::client(1),
             op: OpId(at as u32),
-            kv: KvCall::new(request, Some(response)),
+            exchange: KvCall::new(request, Some(response)),
             invoked: at,
             returned: at + 1,
             invoked_at: Time::from_nanos(at),

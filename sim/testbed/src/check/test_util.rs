@@ -48,7 +48,7 @@ pub(super) fn call(
     Call {
         client: c(1),
         op: OpId(from as u32),
-        kv: KvCall {
+        exchange: KvCall {
             server: Some(n(server)),
             ..KvCall::new(request, Some(response))
         },
@@ -97,10 +97,10 @@ impl Call {
 
     pub(super) fn unanswered(self) -> Call {
         Call {
-            kv: KvCall {
+            exchange: KvCall {
                 response: None,
                 server: None,
-                ..self.kv
+                ..self.exchange
             },
             returned: u64::MAX,
             returned_at: None,
@@ -110,9 +110,9 @@ impl Call {
 
     pub(super) fn with_ttl(self, millis: u64) -> Call {
         Call {
-            kv: KvCall {
+            exchange: KvCall {
                 life: Some(Span::millis(millis)),
-                ..self.kv
+                ..self.exchange
             },
             ..self
         }

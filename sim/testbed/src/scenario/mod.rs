@@ -51,7 +51,8 @@ pub struct Scenario<M: Mode> {
     /// Servers, and options of the mode.
     pub config: Arc<Config<M>>,
     /// Bug injected into every server.
-    pub bug: Option<&'static InjectedBug<M::Server>>,
+    #[doc(alias = "bug")]
+    pub mistake: Option<&'static InjectedBug<M::Server>>,
 }
 
 /// A scenario without the types of its mode.
@@ -110,7 +111,8 @@ pub struct Expect {
     /// Guarantees and invariants that must be violated, each at least once. Empty: all hold.
     pub violated: Vec<&'static str>,
     /// Kinds of events, by index, that must occur at least once.
-    pub sometimes: Vec<usize>,
+    #[doc(alias = "sometimes")]
+    pub sees: Vec<usize>,
     /// Kinds of events, by index, that must not occur.
     pub never: Vec<usize>,
     /// Whether invariants of the servers' state are left out, so that only guarantees to clients are judged.
@@ -118,7 +120,8 @@ pub struct Expect {
     /// Longest outage.
     pub unavailable: Option<Span>,
     /// Recovery timeout, if it is shorter than the mode's.
-    pub recovers_within: Option<Span>,
+    #[doc(alias = "recovers_within")]
+    pub within: Option<Span>,
 }
 
 impl<M: Mode> Scenario<M> {
@@ -139,9 +142,16 @@ impl<M: Mode> Scenario<M> {
         Ok(Scenario {
             setup,
             config: Arc::new(config),
-            bug: bug.map(|number| &M::BUGS[number]),
+            mistake: bug.map(|number| &M::BUGS[number]),
         })
     }
+}
+
+/// Injected bug of this present or former name.
+pub(crate) fn injected_bug<M: Mode>(name: &str) -> Option<&'static InjectedBug<M::Server>> {
+    let former = M::FORMER_NAMES.iter().filter(|(former, _)| *former == name);
+    let mut names = former.map(|(_, today)| *today).chain([name]);
+    names.find_map(|name| M::BUGS.iter().find(|bug| bug.name == name))
 }
 
 impl<M: Mode> Deref for Scenario<M> {
@@ -185,7 +195,7 @@ impl Setup {
     pub(crate) fn recovery_timeout(&self) -> Span {
         let budget = self.contract.recovery_timeout;
         self.expect
-            .recovers_within
+            .within
             .map_or(budget, |within| within.min(budget))
     }
 }

@@ -340,11 +340,11 @@ impl<'a> Validator<'a> {
         }
         Ok(Expect {
             violated: violated.into_iter().map(|place| names[place]).collect(),
-            sometimes,
+            sees: sometimes,
             never,
             ignores_invariants: ignored.is_some(),
             unavailable: file.unavailable,
-            recovers_within: file.recovers_within.map(Spanned::into_inner),
+            within: file.recovers_within.map(Spanned::into_inner),
         })
     }
 

@@ -81,6 +81,15 @@ pub struct SearchResult {
     pub events: Vec<&'static str>,
     /// Violation, if one was found.
     pub violation: Option<Trace>,
+    /// `complete`, by its name in release 0.1.0.
+    #[doc(hidden)]
+    pub whole: bool,
+    /// `events`, by its name in release 0.1.0.
+    #[doc(hidden)]
+    pub noted: Vec<&'static str>,
+    /// `violation`, by its name in release 0.1.0.
+    #[doc(hidden)]
+    pub found: Option<Trace>,
 }
 
 /// Shortest sequence of actions to a violation.
@@ -102,8 +111,7 @@ pub fn explore<W: SmallWorld>(world: W, limits: SearchLimits) -> SearchResult {
 /// # Panics
 /// If the mode has no bug of that name.
 pub fn explore_with_bug<W: SmallWorld>(world: W, bug: &str, limits: SearchLimits) -> SearchResult {
-    let known = W::Mode::BUGS.iter();
-    let injected = known.into_iter().find(|injected| injected.name == bug);
+    let injected = crate::scenario::injected_bug::<W::Mode>(bug);
     let injected =
         injected.unwrap_or_else(|| panic!("{} has no injected bug `{bug}`", W::Mode::NAME));
     search::run(&Model::new(world, Some(injected)), limits)

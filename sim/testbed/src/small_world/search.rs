@@ -64,11 +64,15 @@ pub(super) fn run<W: SmallWorld>(model: &Model<W>, limits: SearchLimits) -> Sear
     }
     let generated = search.generated.load(Ordering::Relaxed);
     let violation = search.violation.get().map(|end| search.trace(*end));
+    let complete = violation.is_none() && generated < limits.states;
     SearchResult {
         generated,
         states: search.visited.len(),
         depth,
-        complete: violation.is_none() && generated < limits.states,
+        whole: complete,
+        noted: model.events(),
+        found: violation.clone(),
+        complete,
         events: model.events(),
         violation,
     }

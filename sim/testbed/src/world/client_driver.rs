@@ -270,7 +270,7 @@ impl Environment<'_> {
         let before = self.clients.backlog.replace(backlog);
         let had_work = backlog > 0 || self.clients.caught_up_late;
         let catches_up = before.map_or(had_work, |before| backlog < before);
-        if !catches_up || self.setup.expect.recovers_within.is_some() {
+        if !catches_up || self.setup.expect.within.is_some() {
             return true;
         }
         self.clients.deadline = self.now + self.setup.recovery_timeout();

@@ -201,7 +201,7 @@ impl<'a, M: Mode> World<'a, M> {
         let config = &scenario.config;
         let nodes = (0..).zip(&ids).map(|(slot, id)| {
             let mut node = Node::new(config, *id, seed, slot);
-            if let Some(injected) = scenario.bug.filter(|_| !id.is_client()) {
+            if let Some(injected) = scenario.mistake.filter(|_| !id.is_client()) {
                 node.bug = Some((injected.plant)());
             }
             node

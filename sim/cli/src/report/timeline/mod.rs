@@ -34,8 +34,18 @@ const SCRIPTS: [&str; 8] = [
     include_str!("controls.js"),
 ];
 
-/// Runs a scenario, and makes a page that shows a part of the run: by default the part around the violation or the faults.
-pub fn of(scenario: &dyn Runnable, seed: u64, program: &str, range: TimeRange) -> (Run, String) {
+/// Runs a scenario, and makes a page that shows the part of the run around the violation or the faults.
+pub fn of(scenario: &dyn Runnable, seed: u64, program: &str) -> (Run, String) {
+    of_range(scenario, seed, program, TimeRange::default())
+}
+
+/// Makes the page of [`of`] for a range of time.
+pub fn of_range(
+    scenario: &dyn Runnable,
+    seed: u64,
+    program: &str,
+    range: TimeRange,
+) -> (Run, String) {
     let (run, mut recording) = record(scenario, seed);
     let subject = Subject::of(&run, &recording, run.ended, range);
     recording.fit(&subject, scenario.nodes().len());
@@ -46,6 +56,16 @@ pub fn of(scenario: &dyn Runnable, seed: u64, program: &str, range: TimeRange) -
 /// Runs a failing scenario and a passing variant under the same seed, and makes a page with both, which marks the first
 /// difference.
 pub fn beside(
+    scenarios: [&dyn Runnable; 2],
+    without: &str,
+    seed: u64,
+    program: &str,
+) -> (Run, String) {
+    beside_in_range(scenarios, without, seed, program, TimeRange::default())
+}
+
+/// Makes the page of [`beside`] for a range of time.
+pub fn beside_in_range(
     [scenario, passing]: [&dyn Runnable; 2],
     without: &str,
     seed: u64,

@@ -234,7 +234,7 @@ fn call(
     Call {
         client: NodeId::client(1),
         op: OpId(index as u32),
-        kv: KvCall::new(request, response),
+        exchange: KvCall::new(request, response),
         invoked,
         returned,
         invoked_at: Time::ZERO,

@@ -77,6 +77,12 @@ pub fn check(calls: &[Call], budget: u64) -> CheckResult {
     check_calls(Calls::Stored(calls), budget)
 }
 
+/// [`check`] as in release 0.1.0.
+#[doc(hidden)]
+pub fn judge(calls: &[Call], budget: u64) -> super::Finding {
+    check(calls, budget).into()
+}
+
 /// The calls of a history: stored, or converted when they are needed, since a million of them take 136 MB.
 #[derive(Clone, Copy)]
 pub(super) enum Calls<'a> {

@@ -220,7 +220,7 @@ fn put_if_absent_counts_as_a_read() {
 fn waiting_read_never_misses_an_acknowledged_write() {
     let find = |at, revision| {
         let mut get = get(2, at, None, revision);
-        get.kv.waits = true;
+        get.exchange.waits = true;
         get
     };
     let write = put(1, (2_000, 2_010), 7, 5);

@@ -55,7 +55,7 @@ fn history(calls: &[(u64, u64, Request, Option<Response>)]) -> Vec<Call> {
     let call = |(index, &(invoked, returned, request, response)): (usize, &_)| Call {
         client: NodeId::client(index as u32 + 1),
         op: OpId(index as u32),
-        kv: KvCall::new(request, response),
+        exchange: KvCall::new(request, response),
         invoked,
         returned: match response {
             Some(_) => returned,

@@ -123,7 +123,7 @@ fn mutate(calls: &mut [Call], mutation: &Mutation) {
     let index = mutation.index % calls.len();
     let call = &mut calls[index];
     let by = mutation.by;
-    match (mutation.what, &mut call.kv.response) {
+    match (mutation.what, &mut call.exchange.response) {
         (0, Some(Response::Found(value, _))) => {
             *value = match value {
                 Some(value) if value.name > by => Some(v(value.name - by)),
@@ -143,7 +143,7 @@ fn mutate(calls: &mut [Call], mutation: &Mutation) {
             // The response of a later call is the most likely error.
             let other = calls[(index + by as usize) % calls.len()].response;
             if let Some(Response::Found(..)) = other {
-                calls[index].kv.response = other;
+                calls[index].exchange.response = other;
             }
         }
         _ => {}

@@ -7,7 +7,7 @@ fn evidence_has_a_violation_of_each_key() {
     let mut calls = Vec::new();
     for number in 0..5 {
         for mut call in history(&[(0, 1, put(1), written(1)), (2, 3, get(), absent(0))]) {
-            call.kv.request = match call.request {
+            call.exchange.request = match call.request {
                 Request::Get(_) => Request::Get(Key(number)),
                 _ => Request::Put(Key(number), v(1)),
             };
@@ -38,7 +38,7 @@ fn result_is_unknown_if_the_budget_runs_out() {
     );
     // A violation on another key takes precedence.
     calls.push(Call {
-        kv: KvCall::new(Request::Get(Key(4)), found(9, 9)),
+        exchange: KvCall::new(Request::Get(Key(4)), found(9, 9)),
         ..calls[0]
     });
     assert!(matches!(check(&calls, 1), CheckResult::Violated(_)));
@@ -48,7 +48,7 @@ fn result_is_unknown_if_the_budget_runs_out() {
 fn undecided_key_leaves_a_budget_for_the_next() {
     let swap = |n: u64| (2 * n, 2 * n + 1, cas(n.checked_sub(1), n), written(n + 1));
     let mut calls = history(&(0..9).map(swap).collect::<Vec<_>>());
-    calls[8].kv.request = Request::Cas(Key(4), None, v(8));
+    calls[8].exchange.request = Request::Cas(Key(4), None, v(8));
     for (budget, undecided) in [(1, 2), (2, 1)] {
         let why = format!("the search budget ran out on k3; undecided keys: {undecided}");
         assert_eq!(check(&calls, budget), CheckResult::Unknown(why));

@@ -177,7 +177,7 @@ fn revision_has_one_value() {
 #[test]
 fn revisions_of_different_keys_are_independent() {
     let elsewhere = |mut call: Call| {
-        call.kv.request = Request::Get(Key(2));
+        call.exchange.request = Request::Get(Key(2));
         call
     };
     let shown = get(2, (1, 2), Some(7), 5);

@@ -154,7 +154,7 @@ fn run(ops: &[PlannedOp]) -> TestRun {
         run.calls.push(Call {
             client,
             op: OpId(index as u32),
-            kv: KvCall::new(request, answer.map(|(response, _)| response)),
+            exchange: KvCall::new(request, answer.map(|(response, _)| response)),
             invoked: 2 * from,
             returned: until.map_or(u64::MAX, |until| 2 * until + 1),
             invoked_at: Time::from_nanos(from),
@@ -167,7 +167,7 @@ fn run(ops: &[PlannedOp]) -> TestRun {
 fn mutate(calls: &mut [Call], wrong: &Mutation) {
     let index = wrong.index % calls.len();
     let other = calls[(index + wrong.by as usize) % calls.len()].response;
-    let response = &mut calls[index].kv.response;
+    let response = &mut calls[index].exchange.response;
     match (wrong.what, response) {
         (0, Some(Response::Found(value, _))) => {
             *value = match value {
