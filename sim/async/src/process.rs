@@ -219,7 +219,7 @@ impl<S: Service> AsyncProcess<S> {
             }
         }
         if let Some(reason) = self.ended
-            && !system.disk.write_back()
+            && !system.disk.flush_at_exit()
         {
             out.stop(reason);
             return;

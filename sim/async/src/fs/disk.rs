@@ -82,7 +82,7 @@ pub(crate) struct Disk {
     /// Whether to look for files that can be forgotten, once their removal is confirmed.
     has_removed_files: bool,
     journal: Journal,
-    /// Whether the end of the process has tried to close a gap in the log. One attempt lets it end under a lasting fault.
+    /// Whether the end of the process has tried to flush what a failure has left. One attempt lets it end under a lasting fault.
     has_tried_repair: bool,
 }
 
@@ -331,12 +331,26 @@ impl Disk {
         }
     }
 
-    /// Flushes all changes, as the operating system does in time when their process has ended; returns whether some are left.
-    pub(crate) fn write_back(&mut self) -> bool {
+    /// Writes all files back from the page cache.
+    fn write_back(&mut self) {
         for record in self.page_cache.write_back_all() {
             self.change(record);
         }
-        if self.journal.has_gap && !std::mem::replace(&mut self.has_tried_repair, true) {
+    }
+
+    /// Flushes all changes, as the operating system does in time when their process has ended; returns whether some are left.
+    pub(crate) fn flush_at_exit(&mut self) -> bool {
+        // A full disk would reject the write-back together with the writes of this step.
+        if self.batch_that_needs_space().is_some() {
+            self.wants_input = true;
+            return true;
+        }
+        self.write_back();
+        // A failed write moves `synced` past changes that no flush has covered.
+        let is_skipped = self.last_change <= self.synced && self.journal.has_unflushed();
+        if (self.journal.has_gap || is_skipped)
+            && !std::mem::replace(&mut self.has_tried_repair, true)
+        {
             self.last_change = self.batch;
         }
         let is_dirty = self.last_change > self.synced;

@@ -78,6 +78,10 @@ impl Journal {
         replacement
     }
 
+    pub(super) fn has_unflushed(&self) -> bool {
+        !self.unflushed.is_empty()
+    }
+
     pub(super) fn on_sync(&mut self, batch: Batch, file: FileId) {
         self.syncs.push_back((batch, file));
     }

@@ -5,7 +5,8 @@
 //!
 //! A write is visible at once, and durable after [`File::sync_data`] or [`File::sync_all`] of its file. A crash keeps any prefix of a
 //! file's changes since then, and can cut the last write in two. So a file that was renamed without a sync can be empty under its new
-//! name. A crash of the process alone loses unsynced changes too. A process that exits keeps them, unless its disk refuses the write.
+//! name. A crash of the process alone loses unsynced changes too. A process that exits keeps them, even on a full
+//! disk; only a failing disk can lose them then.
 //!
 //! A full or failing disk gives errors where tokio's files give them: a write returns early, and its error comes with the next
 //! write or `flush` of that handle. A sync does not report it. So a durable write is `write_all`, `flush`, `sync_data`.

@@ -2,6 +2,7 @@
 
 use netsplit_async::time::{Duration, sleep};
 use netsplit_async::{Node, fs, signal};
+use tokio::io::AsyncWriteExt;
 
 use crate::simulate;
 use crate::simulate::Count;
@@ -42,4 +43,39 @@ fn process_that_does_not_listen_is_stopped() {
 fn server_that_returns_before_it_waits_is_restarted() {
     let ended = simulate!(1, 1, "", async |node: Node| node.restarts < 2);
     assert_eq!(ended, 3);
+}
+
+#[test]
+fn exit_after_a_failed_write_keeps_earlier_names() {
+    for fault in ["disk_full", "fail_writes"] {
+        let fault = format!("fault = [{{ at = '1s', for = '1s', {fault} = 'n1' }}]");
+        let ended = simulate!(1, 32, &fault, async |node: Node| {
+            if node.restarts == 0 {
+                fs::create_dir("old").await.unwrap();
+                fs::rename("old", "new").await.unwrap();
+                sleep(Duration::from_millis(1500)).await;
+                fs::write("log", "more").await.unwrap_err();
+            }
+            assert!(fs::try_exists("new").await.unwrap());
+            node.restarts == 0
+        });
+        assert_eq!(ended, 64);
+    }
+}
+
+#[test]
+fn exit_with_a_write_to_a_full_disk_keeps_earlier_data() {
+    let fault = "fault = [{ at = '1s', for = '1s', disk_full = 'n1' }]";
+    let ended = simulate!(1, 32, fault, async |node: Node| {
+        if node.restarts > 0 {
+            assert_eq!(fs::read("state").await.unwrap(), b"kept");
+            return false;
+        }
+        fs::write("state", "kept").await.unwrap();
+        let mut log = fs::File::create("log").await.unwrap();
+        sleep(Duration::from_millis(1500)).await;
+        log.write_all(b"more").await.unwrap();
+        true
+    });
+    assert_eq!(ended, 64);
 }
