@@ -15,6 +15,9 @@ pub(crate) type ConnectionId = u64;
 /// Number of bytes that a process may leave unread: the receive buffer.
 pub(super) const RECEIVE_BUFFER: u32 = 64 << 10;
 
+/// Size of a TCP segment: about that of Ethernet, and prime, so that its boundaries fall inside frames of a fixed size.
+const SEGMENT: usize = 1_459;
+
 /// Largest capacity of a buffer that a connection keeps for its next write.
 const MAX_SPARE: usize = 4 << 10;
 
@@ -46,7 +49,7 @@ pub(crate) struct Connection {
     pub(crate) remote: SocketAddr,
     /// Reason why nothing more arrives or leaves.
     pub(crate) error: Option<ErrorKind>,
-    /// What each write of the peer has brought, and the number of bytes of the first that were read.
+    /// Pieces that the peer has sent, and the number of bytes of the first that were read.
     received: VecDeque<Vec<u8>>,
     taken: usize,
     /// Buffer that was read, for the next write: requests and responses then allocate nothing.
@@ -58,6 +61,8 @@ pub(crate) struct Connection {
     /// Number of bytes for which the peer has room, and the world's network.
     pub(crate) peer_room: u32,
     pub(crate) credit: u32,
+    /// Number of bytes that were sent since the last boundary of a segment.
+    segment_offset: usize,
     /// Whether this end has said that it sends no more.
     pub(crate) has_finished: bool,
     /// Whether a reset has arrived, from the peer's close or in answer to a later write.
@@ -88,6 +93,7 @@ impl Connection {
             unreported: 0,
             peer_room: RECEIVE_BUFFER,
             credit: 0,
+            segment_offset: 0,
             has_finished: false,
             is_reset: false,
             nodelay: false,
@@ -169,6 +175,14 @@ impl Connection {
                 }
             }
         }
+    }
+
+    /// Cuts a write at its last boundary of a segment, so that time can pass inside it. Either piece can be empty.
+    #[inline]
+    pub(crate) fn split_write<'a>(&mut self, data: &'a [u8]) -> [&'a [u8]; 2] {
+        self.segment_offset = (self.segment_offset + data.len()) % SEGMENT;
+        data.split_at(data.len().saturating_sub(self.segment_offset))
+            .into()
     }
 
     /// Copies bytes that are sent, and takes them off the room that there is.

@@ -6,6 +6,9 @@
 //! A socket receives only what is sent to the address that it is bound to. With `127.0.0.1`, connections of other nodes are refused
 //! and their datagrams are lost: bind `0.0.0.0` or the name of the node.
 //!
+//! A write that crosses a multiple of 1,459 bytes of its stream travels in two pieces, each with its own latency. So a `read_exact`
+//! that `timeout` or `select!` cancels can lose the first piece. Any other write arrives at one instant.
+//!
 //! # Limits
 //!
 //! A port has at most one listener and one UDP socket, even on different addresses. `UdpSocket` has no `poll_` methods.

@@ -103,9 +103,15 @@ impl Handle {
                 return Poll::Ready(connection.discard_write(data.len()));
             };
             let length = room.min(data.len());
-            if length > 0 {
-                let (peer, data) = (connection.peer, connection.copy_to_send(&data[..length]));
-                system.network.push_to(peer, Message::Data(data));
+            let (peer, [head, tail]) = (connection.peer, connection.split_write(&data[..length]));
+            let mut copy =
+                |piece: &[u8]| (!piece.is_empty()).then(|| connection.copy_to_send(piece));
+            let (head, tail) = (copy(head), copy(tail));
+            if let Some(head) = head {
+                system.network.push_to(peer, Message::Data(head));
+            }
+            if let Some(tail) = tail {
+                system.network.push_to(peer, Message::Data(tail));
             }
             Poll::Ready(Ok(length))
         })

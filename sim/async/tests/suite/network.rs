@@ -259,3 +259,45 @@ fn dropped_listener_resets_what_it_has_not_accepted() {
     });
     assert_eq!(ended, 8);
 }
+
+/// Sends frames of 100 bytes to a reader that gives up after a millisecond, which `read_exact` does not allow.
+async fn read_with_timeouts(node: Node, frames: usize, is_all_read: bool) {
+    if node.name == "n2" {
+        let mut stream = TcpStream::connect("n1:80")
+            .await
+            .expect("there is no fault");
+        for _ in 0..frames {
+            stream
+                .write_all(&[0; 100])
+                .await
+                .expect("there is no fault");
+        }
+        return;
+    }
+    let listener = TcpListener::bind("0.0.0.0:80")
+        .await
+        .expect("there is no fault");
+    let (mut stream, _) = listener.accept().await.expect("there is no fault");
+    let mut read = 0;
+    loop {
+        match timeout(Duration::from_millis(1), stream.read_exact(&mut [0; 100])).await {
+            Ok(Ok(_)) => read += 1,
+            Ok(Err(_)) => break,
+            Err(_) => {}
+        }
+    }
+    assert_eq!(read == frames, is_all_read, "{read} of {frames}");
+}
+
+#[test]
+fn cancelled_read_exact_loses_a_write_that_spans_two_segments() {
+    let slow = "network = { bandwidth = '100kbit/s' }";
+    assert_eq!(
+        simulate!(2, 4, slow, |node| read_with_timeouts(node, 14, true)),
+        8
+    );
+    assert_eq!(
+        simulate!(2, 4, slow, |node| read_with_timeouts(node, 15, false)),
+        8
+    );
+}
