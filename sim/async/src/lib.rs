@@ -52,6 +52,7 @@
 //! [profile.dev.package."*"]
 //! debug = false                  # of a backtrace your own lines are enough
 //! incremental = false
+//! opt-level = 0                  # shortens the first build; delete it once your tests take long
 //! ```
 //!
 //! ```ignore

@@ -24,6 +24,8 @@ pub trait Service: Sized + 'static {
     const NAME: &'static str;
     /// Description in one sentence.
     const ABOUT: &'static str;
+    /// Source of the options' types, as in [`Mode::OPTION_DOCS`].
+    const OPTION_DOCS: &'static str = "";
     /// Allowed number of servers.
     const SERVERS: RangeInclusive<u32> = 1..=9;
     /// Faults that it does not survive, and that generated scenarios leave out: [`CRASHES`](netsplit::generator::CRASHES) if it keeps
@@ -188,6 +190,7 @@ impl<S: Service> Protocol for Guest<S> {
 impl<S: Service> Mode for Guest<S> {
     const NAME: &'static str = S::NAME;
     const ABOUT: &'static str = S::ABOUT;
+    const OPTION_DOCS: &'static str = S::OPTION_DOCS;
     const SERVERS: &'static [NodeClass] = &[NodeClass::alike(S::SERVERS)];
     const OPERATIONS: &'static [netsplit::Operation<Self>] = S::OPERATIONS;
     const HOLDS_EFFECTS: bool = false;

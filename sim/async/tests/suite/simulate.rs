@@ -55,12 +55,14 @@ struct Case<const SPAWNED: bool>;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
 struct Options {
+    /// Index of the case.
     case: usize,
 }
 
 impl<const SPAWNED: bool> Service for Case<SPAWNED> {
     const NAME: &'static str = "case";
     const ABOUT: &'static str = "a piece of async code";
+    const OPTION_DOCS: &'static str = include_str!("simulate.rs");
     const OPERATIONS: &'static [Operation<Async<Self>>] = &[Operation::new(
         "nothing",
         "ask no server",
@@ -189,6 +191,12 @@ fn generated_scenarios_leave_out_what_the_service_excludes() {
     };
     assert!(has_crashes(&Async::new(Case::<false>)));
     assert!(!has_crashes(&Async::new(Case::<true>)));
+}
+
+#[test]
+fn options_are_described_by_their_doc_comments() {
+    let description = format!("{:?}", Async::new(Case::<false>).describe());
+    assert!(description.contains("ndex of the case"), "{description}");
 }
 
 /// Return value of a case: `()`, or whether its process stops.

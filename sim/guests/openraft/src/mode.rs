@@ -19,6 +19,7 @@ pub(crate) struct OpenRaft;
 
 impl Service for OpenRaft {
     const NAME: &'static str = "openraft";
+    const OPTION_DOCS: &'static str = include_str!("options.rs");
     const ABOUT: &'static str = "key-value store on the crate openraft; linearizable";
     const OPERATIONS: &'static [Operation<Async<OpenRaft>>] = &kv::operations();
     const ROLES: &'static [&'static str] = &["leader", "follower", "candidate", "learner"];
