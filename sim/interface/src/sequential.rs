@@ -214,7 +214,13 @@ fn check_object<P: Protocol, M: SequentialModel<P>>(
     let mut calls = calls.to_vec();
     calls.sort_by_key(|call| (call.response.is_none(), call.invoked));
     let mut predecessors = equal_unknown(&calls);
-    let has_positions = order_by_position::<P, M>(&calls, &mut predecessors);
+    let order = claimed_order::<P, M>(&calls);
+    if let Some(violation) = order_against_real_time(&calls, &order) {
+        return violation;
+    }
+    for pair in order.windows(2) {
+        predecessors[pair[1].1] = Some(pair[0].1);
+    }
     let mut events = Events::of(&calls);
     let mut done = DoneSet::default();
     let mut missing = calls.iter().filter(|call| call.response.is_some()).count();
@@ -235,7 +241,7 @@ fn check_object<P: Protocol, M: SequentialModel<P>>(
                 let mut taken = path.iter().map(|(call, _)| calls[*call]);
                 let last = taken.rfind(|call| call.response.is_some());
                 let open: Vec<_> = events.open().map(|call| calls[call]).collect();
-                deepest = Some((missing, evidence(last, &open, has_positions)));
+                deepest = Some((missing, evidence(last, &open, !order.is_empty())));
             }
             let Some((call, before)) = path.pop() else {
                 let evidence = deepest.map(|(_, evidence)| evidence);
@@ -299,21 +305,41 @@ fn equal_unknown<P: Protocol>(calls: &[&RecordedCall<'_, P>]) -> Vec<Option<usiz
     earlier
 }
 
-/// Makes each operation with a [position](SequentialModel::position) wait for the one before it. Returns whether there is any.
-fn order_by_position<P: Protocol, M: SequentialModel<P>>(
+/// [Position](SequentialModel::position) and index of each operation that has one, in ascending order.
+fn claimed_order<P: Protocol, M: SequentialModel<P>>(
     calls: &[&RecordedCall<'_, P>],
-    predecessors: &mut [Option<usize>],
-) -> bool {
+) -> Vec<(u64, usize)> {
     let position = |call: usize| {
         let position = M::position(calls[call].request, calls[call].response?)?;
         Some((position, call))
     };
     let mut order: Vec<(u64, usize)> = (0..calls.len()).filter_map(position).collect();
     order.sort_unstable();
-    for pair in order.windows(2) {
-        predecessors[pair[1].1] = Some(pair[0].1);
-    }
-    !order.is_empty()
+    order
+}
+
+/// Finds the first response that claims a position before an operation which had returned before its invocation.
+fn order_against_real_time<P: Protocol>(
+    calls: &[&RecordedCall<'_, P>],
+    order: &[(u64, usize)],
+) -> Option<ObjectResult> {
+    let mut descending = order
+        .iter()
+        .rev()
+        .map(|(position, call)| (position, calls[*call]));
+    let mut first_to_return = descending.next()?;
+    let inversions = descending.filter_map(|(position, call)| {
+        if call.returned < first_to_return.1.returned {
+            first_to_return = (position, call);
+        }
+        (first_to_return.1.returned < call.invoked).then_some((position, call, first_to_return))
+    });
+    let (position, call, (higher, earlier)) =
+        inversions.min_by_key(|(_, call, _)| call.returned)?;
+    let evidence = format!(
+        "{call} has position {position}, but was invoked after {earlier} returned with position {higher}"
+    );
+    Some(ObjectResult::Violated(call.returned, evidence))
 }
 
 /// Approximate size of a state: the number of bytes that it hashes.

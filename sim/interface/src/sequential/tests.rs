@@ -230,7 +230,16 @@ fn positions_must_respect_real_time() {
         ..op
     };
     let ops = [at(2, put(1, 1, 2)), at(1, put(2, 3, 4))];
-    assert!(matches!(check(&ops), SequentialResult::Violated(_)));
+    let SequentialResult::Violated(why) = check(&ops) else {
+        panic!("the second put precedes the first");
+    };
+    assert!(
+        why.contains("(#1) has position 1, but was invoked after"),
+        "{why}"
+    );
+    assert!(why.ends_with("(#0) returned with position 2"), "{why}");
+    let concurrent = [at(2, put(1, 1, 3)), at(1, put(2, 2, 4))];
+    assert_eq!(check(&concurrent), SequentialResult::Holds);
 }
 
 /// Tries all orders.

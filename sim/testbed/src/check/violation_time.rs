@@ -20,6 +20,8 @@ pub fn locate<P: Protocol>(
     // The availability checker shows the earliest operation anyway, and describes it differently while it is open.
     let is_in_order = matches!(guarantee, Guarantee::Available { .. });
     let mut evidence = match earliest {
+        // A later position can make the search fail at other operations than those of this time.
+        Some(earliest) if matches!(guarantee, Guarantee::Sequential(_)) => earliest.to_string(),
         Some(earliest) if !is_in_order => evidence.including(&earliest),
         _ => evidence.to_string(),
     };
