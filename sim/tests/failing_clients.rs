@@ -1,4 +1,5 @@
-//! A mode whose clients fail every operation at once until a time, and whose view panics at a delete. Its processes may also stop.
+//! A mode whose clients fail every operation at once until a time, and puts always. Its view panics at a delete. Its
+//! processes may also stop.
 
 use std::sync::Arc;
 
@@ -67,6 +68,7 @@ impl Process for Node {
         match input {
             Input::Requested(..) if self.fails && self.stops => out.stop("an operation failed"),
             Input::Requested(op, _) if self.fails => out.respond(op, Outcome::Failed),
+            Input::Requested(op, Request::Put(..)) => out.respond(op, Outcome::Failed),
             Input::Requested(op, _) => {
                 out.respond(op, Outcome::Ok(Response::Found(None, Revision(0))));
             }
@@ -148,6 +150,15 @@ fn failed_recovery_says_that_all_operations_failed() {
     let evidence = &run("3001ms", "get").violations[0].evidence;
     assert!(
         evidence.contains("no operation has succeeded, and 6003 failed"),
+        "{evidence}"
+    );
+}
+
+#[test]
+fn failed_recovery_counts_failures_since_the_last_success() {
+    let evidence = &run("1ms", "put").violations[0].evidence;
+    assert!(
+        evidence.contains("since 1.000000s no operation has succeeded, and 6003 failed"),
         "{evidence}"
     );
 }

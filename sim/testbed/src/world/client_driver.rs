@@ -34,7 +34,7 @@ pub(super) struct ClientDriver {
     attempted: Vec<Time>,
     /// Time at which an operation last succeeded in the recovery phase.
     last_success: Time,
-    /// Number of operations that have ended without success in the recovery phase.
+    /// Number of operations that have ended without success in the recovery phase, since the last success.
     failures: u64,
     /// Time at which the recovery counts as failed.
     pub(super) deadline: Time,
@@ -141,7 +141,7 @@ impl Environment<'_> {
                 .workload
                 .end_recovery_op(client, generated, succeeded);
             if succeeded {
-                clients.last_success = self.now;
+                (clients.last_success, clients.failures) = (self.now, 0);
             } else {
                 clients.failures += 1;
             }
@@ -282,9 +282,13 @@ impl Environment<'_> {
     fn progress(&self) -> Option<String> {
         let (at, clients) = (self.clients.last_success, self.clients.open.len());
         let failures = self.clients.failures;
-        if at == Time::ZERO && failures > 0 {
+        if at < self.last_quarter() && failures > 0 {
+            let since = match at {
+                Time::ZERO => "the fault phase".to_owned(),
+                _ => at.to_string(),
+            };
             return Some(format!(
-                "; since the fault phase no operation has succeeded, and {failures} failed or ended with an unknown outcome"
+                "; since {since} no operation has succeeded, and {failures} failed or ended with an unknown outcome"
             ));
         }
         (clients > 1 && at >= self.last_quarter()).then(|| {
