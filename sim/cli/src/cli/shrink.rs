@@ -7,7 +7,7 @@ use clap::Args;
 use indicatif::ProgressBar;
 use miette::Report;
 use netsplit_testbed::modes;
-use netsplit_testbed::run::{Runnable, Summary, Verdict};
+use netsplit_testbed::run::{Run, Runnable, Summary, Verdict};
 use netsplit_testbed::scenario::Source;
 use netsplit_testbed::world::runtime::Backend;
 
@@ -94,6 +94,14 @@ impl Testbed<'_> {
         Ok(SUCCESS)
     }
 
+    /// Whether a run gives its digest again. A short one is repeated often, since a small hash map can have the same order by chance.
+    fn repeats(&self, source: &Source, run: &Run) -> Result<bool, Report> {
+        let scenario = modes::read(self.modes, source)?;
+        let times = (100_000 / run.events.max(1)).clamp(1, 16);
+        // As `replay` runs it: a madsim runtime would give a hash map the same order again.
+        Ok((0..times).all(|_| scenario.run_inline(run.seed).digest == run.digest))
+    }
+
     /// The smallest scenario that is found within a time and fails as this one does; `None` if this one passes. Standard error
     /// tells both sizes.
     pub(super) fn smallest(
@@ -113,14 +121,6 @@ impl Testbed<'_> {
         let Some(first) = shrinker.first(source, seed)? else {
             return Ok(None);
         };
-        // As `replay` runs it: a madsim runtime would give a hash map the same order again.
-        let again = modes::read(self.modes, source)?.run_inline(seed);
-        if again.digest != first.run.digest {
-            eprintln!(
-                "{}, seed {seed}: NOT DETERMINISTIC, so the result may not fail again; see `run --check-determinism`",
-                source.path
-            );
-        }
         let size = |failure: &Failure| {
             let faults = counted(failure.faults() as u64, "fault");
             let nodes = counted(failure.nodes as u64, "node");
@@ -146,6 +146,14 @@ impl Testbed<'_> {
             size(&smallest),
             watch.elapsed().as_secs_f32()
         );
+        let result = smallest.source();
+        let run = modes::read(self.modes, &result)?.run_inline(smallest.run.seed);
+        if !(self.repeats(source, &first.run)? && self.repeats(&result, &run)?) {
+            eprintln!(
+                "{}, seed {seed}: NOT DETERMINISTIC, so the result may not fail again; see `run --check-determinism`",
+                source.path
+            );
+        }
         if smallest.run.blocked_faults > 0 && !smallest.has_bug() {
             eprintln!(
                 "a fault of the result has not taken effect, so the result may be UNKNOWN once the failure is fixed"
@@ -159,6 +167,6 @@ impl Testbed<'_> {
         } else if is_cut_short && !interrupt::asked() {
             eprintln!("with more `--seconds`, `shrink` may find a seed that needs fewer faults");
         }
-        Ok(Some(smallest.source().text))
+        Ok(Some(result.text))
     }
 }
