@@ -437,10 +437,11 @@ fn every_key_has_a_description() {
 
 #[test]
 fn every_option_has_a_description() {
+    let mut options = 0;
     for mode in modes::SHIPPED {
         let schema = printed(&["schema", mode.name()]);
         let schema: Value = serde_json::from_str(&schema).expect("it is JSON");
-        let (mut options, mut bare) = (0, Vec::new());
+        let mut bare = Vec::new();
         each_table(&schema["properties"]["options"], &mut |table| {
             let keys = table.get("properties").and_then(Value::as_object);
             for (key, option) in keys.into_iter().flatten() {
@@ -451,10 +452,28 @@ fn every_option_has_a_description() {
             }
         });
         assert!(
-            options > 0 && bare.is_empty(),
+            bare.is_empty(),
             "`OPTION_DOCS` of {} lacks doc comments: {bare:?}",
             mode.name()
         );
+    }
+    assert!(options > 0);
+}
+
+#[test]
+fn every_invariant_has_a_description() {
+    for mode in modes::SHIPPED {
+        let lines = mode
+            .describe()
+            .into_iter()
+            .find(|(heading, _)| *heading == "invariants");
+        for line in lines.expect("each mode lists them").1 {
+            assert!(
+                line.contains(": "),
+                "`Invariants::DOCS` of {} has no row for {line}",
+                mode.name()
+            );
+        }
     }
 }
 

@@ -1,7 +1,7 @@
 //! Choice of the operations that read every key at the end of a run.
 
 use netsplit::kv::{Key, Value};
-use netsplit::{Config, Guarantee, LogOp, Mode, OpArgs, OpKind, ReadFrom};
+use netsplit::{Config, Guarantee, LogOp, Mode, OpArgs, OpKind, Protocol, ReadFrom};
 
 /// Arguments of the requests on which views are tried.
 const SAMPLE: OpArgs = OpArgs {
@@ -28,6 +28,15 @@ pub(crate) fn choose<M: Mode>(config: &Config<M>, guarantees: &[Guarantee<M>]) -
     chosen.sort_unstable();
     chosen.dedup();
     chosen
+}
+
+/// Whether a guarantee is about the last value of each key. It is then checked only in complete runs, and the recovery must not
+/// hide a loss by overwriting every key.
+pub(crate) fn judges_final_state<P: Protocol>(guarantee: &Guarantee<P>) -> bool {
+    matches!(
+        guarantee,
+        Guarantee::Durable(_) | Guarantee::NewestWins { .. }
+    )
 }
 
 /// Whether the response to a read shows all that a guarantee needs of the final state of its key.

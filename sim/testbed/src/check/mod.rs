@@ -188,7 +188,7 @@ fn run_checker<P: Protocol>(
             }
         }
         // Without the final reads, the state at the end is not known.
-        Guarantee::Durable(_) | Guarantee::NewestWins { .. } if !complete => CheckResult::Holds,
+        _ if !complete && final_reads::judges_final_state(guarantee) => CheckResult::Holds,
         Guarantee::Durable(view) => durable::check(histories.calls(view)),
         Guarantee::Genuine(view) => no_phantom_reads::check(histories.calls(view)),
         Guarantee::Monotonic(view) => monotonic::check(histories.calls(view), faults),

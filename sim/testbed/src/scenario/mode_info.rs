@@ -135,8 +135,6 @@ impl Contract {
                 Guarantee::Registry { .. } | Guarantee::Presence { .. }
             )
         };
-        let judges_final_state =
-            |it: &_| matches!(it, Guarantee::Durable(_) | Guarantee::NewestWins { .. });
         let is_linearizable = |it: &_| matches!(it, Guarantee::Linearizable(_));
         // A run that comes to a request or a view that panics reports it.
         let mut final_reads = final_reads::choose(config, &[]);
@@ -149,7 +147,7 @@ impl Contract {
             recovery_timeout: M::calm_budget(config),
             removes_dead_clients: promises.iter().any(removes_clients),
             final_reads,
-            spares_keys: promises.iter().any(judges_final_state)
+            spares_keys: promises.iter().any(final_reads::judges_final_state)
                 && !promises.iter().any(is_linearizable),
             final_reads_delay: M::final_reads_delay(config),
             uses_dns: M::uses_dns(config),
