@@ -66,6 +66,7 @@ fn scenarios() -> Vec<Source> {
         "snapshots.toml",
         "stale_members.toml",
         "transfers.toml",
+        "transfers_in_recovery.toml",
         "voters.toml",
     ];
     if cfg!(debug_assertions) {

@@ -73,9 +73,13 @@ impl Service for OpenRaft {
         kv::observed_value(request, response)
     }
 
-    /// An operator who changes the voters takes any servers, also those that are down.
+    /// The operator chooses voters and leaders among all servers, also those that are down, and goes on during the recovery.
     fn can_make_progress(options: &Options, servers: usize, up: usize) -> bool {
-        up == servers || (up > servers / 2 && options.membership_interval.is_none())
+        let has_operator = options
+            .membership_interval
+            .or(options.transfer_interval)
+            .is_some();
+        up == servers || (up > servers / 2 && !has_operator)
     }
 
     fn role(server: &AsyncProcess<OpenRaft>) -> Option<Role> {
