@@ -61,8 +61,9 @@ pub(crate) struct Connection {
     /// Number of bytes for which the peer has room, and the world's network.
     pub(crate) peer_room: u32,
     pub(crate) credit: u32,
-    /// Number of bytes that were sent since the last boundary of a segment.
-    segment_offset: usize,
+    /// Number of bytes that were sent since the last boundary of a segment. The first write draws it, so that short connections
+    /// have boundaries too.
+    segment_offset: Option<usize>,
     /// Whether this end has said that it sends no more.
     pub(crate) has_finished: bool,
     /// Whether a reset has arrived, from the peer's close or in answer to a later write.
@@ -93,7 +94,7 @@ impl Connection {
             unreported: 0,
             peer_room: RECEIVE_BUFFER,
             credit: 0,
-            segment_offset: 0,
+            segment_offset: None,
             has_finished: false,
             is_reset: false,
             nodelay: false,
@@ -179,10 +180,12 @@ impl Connection {
 
     /// Cuts a write at its last boundary of a segment, so that time can pass inside it. Either piece can be empty.
     #[inline]
-    pub(crate) fn split_write<'a>(&mut self, data: &'a [u8]) -> [&'a [u8]; 2] {
-        self.segment_offset = (self.segment_offset + data.len()) % SEGMENT;
-        data.split_at(data.len().saturating_sub(self.segment_offset))
-            .into()
+    pub(crate) fn split_write<'a>(&mut self, data: &'a [u8], random: &mut Random) -> [&'a [u8]; 2] {
+        let offset = self
+            .segment_offset
+            .get_or_insert_with(|| random.below(SEGMENT));
+        *offset = (*offset + data.len()) % SEGMENT;
+        data.split_at(data.len().saturating_sub(*offset)).into()
     }
 
     /// Copies bytes that are sent, and takes them off the room that there is.

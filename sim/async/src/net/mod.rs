@@ -6,8 +6,8 @@
 //! A socket receives only what is sent to the address that it is bound to. With `127.0.0.1`, connections of other nodes are refused
 //! and their datagrams are lost: bind `0.0.0.0` or the name of the node.
 //!
-//! A write that crosses a multiple of 1,459 bytes of its stream travels in two pieces, each with its own latency. So a `read_exact`
-//! that `timeout` or `select!` cancels can lose the first piece. Any other write arrives at one instant.
+//! A stream has a boundary every 1,459 bytes, from a random offset. A write that crosses one travels in two pieces, each with its own
+//! latency, so a `read_exact` that `timeout` or `select!` cancels can lose the first piece. Consecutive writes can arrive together.
 //!
 //! # Limits
 //!

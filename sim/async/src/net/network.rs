@@ -13,6 +13,7 @@ use super::address::{address_of, destination, local_source, node_at, receives};
 use super::connection::{Connection, ConnectionId, Peer, Phase};
 use crate::message::Message;
 use crate::slots::Slots;
+use crate::splitmix::Random;
 
 /// Connections that a listener has not accepted yet, as in Linux (`net.core.somaxconn`).
 const MAX_BACKLOG: usize = 4096;
@@ -230,6 +231,19 @@ impl Network {
             }
             Peer::Local(other) => self.receive(other, message),
             Peer::Remote(_, None) | Peer::None => {}
+        }
+    }
+
+    /// Sends data. Half of the time it joins a write to the same stream that directly precedes it in this step.
+    #[inline]
+    pub(crate) fn push_or_join(&mut self, peer: Peer, data: Vec<u8>, random: &mut Random) {
+        if let Some(Call::Push(last, Message::Data(earlier))) = self.calls.last_mut()
+            && matches!(peer, Peer::Remote(_, Some(stream)) if stream == *last)
+            && random.one_in(2)
+        {
+            earlier.extend(data);
+        } else {
+            self.push_to(peer, Message::Data(data));
         }
     }
 

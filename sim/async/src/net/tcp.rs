@@ -103,15 +103,15 @@ impl Handle {
                 return Poll::Ready(connection.discard_write(data.len()));
             };
             let length = room.min(data.len());
-            let (peer, [head, tail]) = (connection.peer, connection.split_write(&data[..length]));
-            let mut copy =
-                |piece: &[u8]| (!piece.is_empty()).then(|| connection.copy_to_send(piece));
-            let (head, tail) = (copy(head), copy(tail));
-            if let Some(head) = head {
-                system.network.push_to(peer, Message::Data(head));
-            }
-            if let Some(tail) = tail {
-                system.network.push_to(peer, Message::Data(tail));
+            let pieces = connection.split_write(&data[..length], &mut system.random);
+            let peer = connection.peer;
+            let mut pieces = pieces.into_iter().filter(|piece| !piece.is_empty());
+            let mut copy_next = || pieces.next().map(|piece| connection.copy_to_send(piece));
+            if let (Some(first), second) = (copy_next(), copy_next()) {
+                system.network.push_or_join(peer, first, &mut system.random);
+                if let Some(second) = second {
+                    system.network.push_to(peer, Message::Data(second));
+                }
             }
             Poll::Ready(Ok(length))
         })

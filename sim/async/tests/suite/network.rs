@@ -8,6 +8,7 @@ use netsplit_async::time::{Duration, Instant, sleep, timeout};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use crate::simulate;
+use crate::simulate::Count;
 
 #[test]
 fn stream_carries_more_than_its_window_both_ways_and_ends_with_its_write_half() {
@@ -260,44 +261,31 @@ fn dropped_listener_resets_what_it_has_not_accepted() {
     assert_eq!(ended, 8);
 }
 
-/// Sends frames of 100 bytes to a reader that gives up after a millisecond, which `read_exact` does not allow.
-async fn read_with_timeouts(node: Node, frames: usize, is_all_read: bool) {
-    if node.name == "n2" {
-        let mut stream = TcpStream::connect("n1:80")
-            .await
-            .expect("there is no fault");
-        for _ in 0..frames {
-            stream
-                .write_all(&[0; 100])
-                .await
-                .expect("there is no fault");
-        }
-        return;
-    }
-    let listener = TcpListener::bind("0.0.0.0:80")
-        .await
-        .expect("there is no fault");
-    let (mut stream, _) = listener.accept().await.expect("there is no fault");
-    let mut read = 0;
-    loop {
-        match timeout(Duration::from_millis(1), stream.read_exact(&mut [0; 100])).await {
-            Ok(Ok(_)) => read += 1,
-            Ok(Err(_)) => break,
-            Err(_) => {}
-        }
-    }
-    assert_eq!(read == frames, is_all_read, "{read} of {frames}");
-}
-
 #[test]
-fn cancelled_read_exact_loses_a_write_that_spans_two_segments() {
+fn two_writes_arrive_cut_apart_or_joined() {
+    static CUT: Count = Count::new();
+    static APART: Count = Count::new();
+    static JOINED: Count = Count::new();
     let slow = "network = { bandwidth = '100kbit/s' }";
-    assert_eq!(
-        simulate!(2, 4, slow, |node| read_with_timeouts(node, 14, true)),
-        8
-    );
-    assert_eq!(
-        simulate!(2, 4, slow, |node| read_with_timeouts(node, 15, false)),
-        8
+    let ended = simulate!(2, 64, slow, async |node: Node| {
+        if node.name == "n2" {
+            let mut stream = TcpStream::connect("n1:80").await.unwrap();
+            stream.write_all(&[0; 200]).await.unwrap();
+            return stream.write_all(&[0; 200]).await.unwrap();
+        }
+        let listener = TcpListener::bind("0.0.0.0:80").await.unwrap();
+        let (stream, _) = listener.accept().await.unwrap();
+        stream.readable().await.unwrap();
+        sleep(Duration::from_millis(1)).await;
+        match stream.peek(&mut [0; 400]).await.unwrap() {
+            200 => APART.add(),
+            400 => JOINED.add(),
+            _ => CUT.add(),
+        }
+    });
+    let counts = [&CUT, &APART, &JOINED].map(Count::get);
+    assert!(
+        ended == 128 && counts.iter().all(|it| *it > 4),
+        "{counts:?}"
     );
 }
