@@ -169,7 +169,7 @@
 //! an event there if your fix prevents it.
 //!
 //! `scenarios/README.md` is the reference of scenario files, and `netsplit schema` prints their schema for editors. Unit tests of
-//! single steps use [`netsplit::test_node`].
+//! single steps use [`netsplit::test_node`]. The model checker [`small_world`] visits every state of a system that is small enough.
 
 #[cfg(feature = "modes")]
 mod mode_list;

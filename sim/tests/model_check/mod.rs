@@ -1,5 +1,6 @@
 //! The model checker: state counts that are verified by hand, and full searches of Raft and the sibling quorum.
 
+mod flushes;
 #[cfg(feature = "modes")]
 mod raft;
 mod sender;
@@ -191,4 +192,11 @@ fn panic_is_reported_as_violation() {
 #[should_panic(expected = "sender has no injected bug `sends_less`")]
 fn unknown_bug_is_rejected() {
     explore_with_bug(numbers(&[1]), "sends_less", LIMITS);
+}
+
+#[test]
+fn violation_in_the_last_generated_state_is_reported() {
+    let search = |states| explore(numbers(&[4]), SearchLimits { states, ..LIMITS });
+    assert!(search(2).violation.is_none());
+    assert!(search(3).violation.is_some());
 }

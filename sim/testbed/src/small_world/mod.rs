@@ -15,17 +15,24 @@
 //!
 //! A state leaves out:
 //!
-//! * *time*: a timer fires at any moment after it was set, a message takes any time, and `Now` is constant;
+//! * *time*: a timer fires at any moment after it was set, a message takes any time, and `Now` is constant. So code that waits
+//!   for `now` to reach a deadline never runs;
 //! * *loss*: a message that never arrives has the same effect as a lost one. Only where a link holds more messages than
 //!   its limit, the checker loses one after another, in every possible choice. So losses cost no states and have no
 //!   bound;
 //! * *downtime*: a server that is down does nothing, and no message needs to reach it, so a crash and the restart are one
-//!   action;
+//!   action. A server that stops while it boots stays down, which is no violation;
 //! * *flushes*, unless [disks are slow](netsplit::small_world::Bounds::slow_disks): a flush is done by the end of its
 //!   step. Records written before it are durable then; records behind it stay in the cache, and a crash keeps any prefix
 //!   of them. Only slow disks show a crash between a message that leaves before a flush and the end of that flush;
 //! * torn and corrupt records, disk errors, streams, name lookups, and clients as processes: requests come from outside,
 //!   and responses are passed to [`SmallWorld::tells`].
+//!
+//! Only panics, `Invariants::after_step` and [`SmallWorld::tells`] are checked: guarantees and recovery need a simulation.
+//! [`SearchResult::events`] shows whether a model reaches the code in question. Ids of flushes do not begin at 1.
+//!
+//! To check your protocol, implement [`SmallWorld`], call [`explore`] in a test, and assert [`SearchResult::complete`].
+//! `sim/tests/model_check/sender.rs` is a small example.
 //!
 //! States are known by 64-bit fingerprints, so the checker could take two states for one. With a hundred million states,
 //! the probability of any such collision is 1 in 3,700.
@@ -33,6 +40,7 @@
 //! The memory of the invariants is part of every state. It adds few states, because nearly all of it follows from the
 //! rest.
 
+mod flush_ids;
 mod interner;
 mod model;
 mod search;

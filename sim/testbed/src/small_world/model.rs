@@ -4,9 +4,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use netsplit::small_world::{Bounds, Next, Often, Question, SmallWorld};
-use netsplit::{Config, FlushId, Incarnation, InjectedBug, Input, Kinds, Mode, NodeId, Process};
+use netsplit::{Config, Incarnation, InjectedBug, Input, Kinds, Mode, NodeId, Process};
 use smallvec::SmallVec;
 
+use super::flush_ids;
 use super::interner::Interner;
 use super::state::{
     Interners, ModelEvent, ModelMessage, ModelState, Node, Packet, State, Status, UsedBudget, View,
@@ -112,7 +113,7 @@ impl<W: SmallWorld> Model<W> {
                 disk: disk.into_iter().map(Ok).collect(),
                 cache: Vec::new(),
                 flushes: Default::default(),
-                last_flush: FlushId(0),
+                last_flush: flush_ids::INITIAL,
                 held: Vec::new(),
                 timers: Vec::new(),
             })
@@ -345,7 +346,7 @@ impl<W: SmallWorld> Model<W> {
         state.filter(|state| self.is_within(state))
     }
 
-    /// Whether a state is expanded. A state with a violated invariant always is, so that the violation is found.
+    /// Whether a state is visited. A state with a violated invariant always is, so that the violation is found.
     fn is_within(&self, state: &ModelState<W>) -> bool {
         let within = |server: &<W::Mode as Mode>::Server| self.world.within(server);
         let mut servers = state.nodes.iter().filter_map(|node| node.server());

@@ -12,6 +12,7 @@ use std::thread;
 
 use hashbrown::HashTable;
 use hashbrown::hash_table::Entry;
+use netsplit::InvariantViolation;
 use netsplit::small_world::SmallWorld;
 
 use super::interner::{SHARDS, digest, shard};
@@ -37,8 +38,8 @@ struct Search<'a, W: SmallWorld> {
     limits: SearchLimits,
     visited: Visited,
     generated: AtomicUsize,
-    /// Fingerprint of the first state in which an invariant is violated.
-    violation: OnceLock<u64>,
+    /// First state in which an invariant is violated.
+    violation: OnceLock<ReachedState<W>>,
 }
 
 /// Searches until an invariant is violated, no state is left, or the limit is reached.
@@ -63,12 +64,14 @@ pub(super) fn run<W: SmallWorld>(model: &Model<W>, limits: SearchLimits) -> Sear
         depth += 1;
     }
     let generated = search.generated.load(Ordering::Relaxed);
-    let violation = search.violation.get().map(|end| search.trace(*end));
+    let violation = search.violation.get().map(|end| search.trace(end));
     let complete = violation.is_none() && generated < limits.states;
     SearchResult {
         generated,
         states: search.visited.len(),
-        depth,
+        depth: violation
+            .as_ref()
+            .map_or(depth, |trace| trace.actions.len()),
         whole: complete,
         noted: model.events(),
         found: violation.clone(),
@@ -113,11 +116,6 @@ impl<W: SmallWorld> Search<'_, W> {
     }
 
     fn expand_state(&self, reached: &ReachedState<W>, next: &mut Level<W>) {
-        if !reached.state.broken.is_empty() {
-            // All violations on one level are equally far, so any of them will do.
-            let _ = self.violation.set(reached.fingerprint);
-            return;
-        }
         for action in self.model.actions(&reached.state) {
             if let Some(state) = self.model.successor(&reached.state, action) {
                 self.reach(state, reached.fingerprint, next);
@@ -133,6 +131,11 @@ impl<W: SmallWorld> Search<'_, W> {
             return;
         }
         let reached = ReachedState { state, fingerprint };
+        if !reached.state.broken.is_empty() {
+            // All violations on one level are equally far, so any of them will do.
+            let _ = self.violation.set(reached);
+            return;
+        }
         match level.last_mut() {
             Some(batch) if batch.len() < BATCH => batch.push(reached),
             _ => {
@@ -144,27 +147,28 @@ impl<W: SmallWorld> Search<'_, W> {
     }
 
     /// Reconstructs the actions that lead to a state from the fingerprints of its predecessors.
-    fn trace(&self, end: u64) -> Trace {
-        let mut path = vec![end];
+    fn trace(&self, end: &ReachedState<W>) -> Trace {
+        let mut path = vec![end.fingerprint];
         while let Some(predecessor) = self.visited.predecessor(path[path.len() - 1]) {
             path.push(predecessor);
         }
         let mut state = self.model.initial_state();
-        let mut actions = Vec::new();
+        let (mut actions, mut broken) = (Vec::new(), end.state.broken.clone());
         for fingerprint in path.iter().rev().skip(1) {
             let mut steps = self.model.actions(&state).into_iter().filter_map(|action| {
                 let after = self.model.successor(&state, action)?;
                 (digest(&after) == *fingerprint).then_some((action, after))
             });
-            let (action, after) = steps.next().expect("an action led to each state");
+            let Some((action, after)) = steps.next() else {
+                let evidence = "the trace ends early, since its next action gave another state when it was repeated; look for a `HashMap`, random numbers or static state";
+                broken.push(InvariantViolation::new("deterministic", evidence.into()));
+                break;
+            };
             drop(steps);
             actions.push(self.model.describe(&state, action));
             state = after;
         }
-        Trace {
-            actions,
-            broken: state.broken,
-        }
+        Trace { actions, broken }
     }
 }
 

@@ -10,6 +10,7 @@ use netsplit::{
 };
 use smallvec::SmallVec;
 
+use super::flush_ids;
 use super::interner::{Interned, Interner, digest};
 use crate::sort::SortByNumber;
 
@@ -60,7 +61,7 @@ pub(super) struct Node<M: ModelMode> {
     pub(super) cache: Vec<CachedWrite<M>>,
     /// Running flushes, with the number of unflushed writes that each covers.
     pub(super) flushes: VecDeque<(FlushId, usize)>,
-    /// Last requested flush. It restarts from zero when no flush is running.
+    /// Last requested flush. The ids start again when no flush is running and the server keeps none.
     pub(super) last_flush: FlushId,
     /// Messages that wait for a flush.
     pub(super) held: Vec<(FlushId, NodeId, M::Message)>,
@@ -134,7 +135,7 @@ impl<M: ModelMode> Node<M> {
     pub(super) fn stop(&mut self) {
         self.status = Status::Stopped;
         self.flushes.clear();
-        self.last_flush = FlushId(0);
+        self.last_flush = flush_ids::INITIAL;
         self.held.clear();
         self.timers.clear();
     }
@@ -170,7 +171,7 @@ impl<M: Mode> UsedBudget<M> {
 impl<M: ModelMode, K> State<M, K> {
     /// First link that holds more than `room` messages.
     pub(super) fn overfull_link(&self, room: usize) -> Option<Link> {
-        let mut runs = self.packets.windows(room + 1);
+        let mut runs = self.packets.windows(room.saturating_add(1));
         let run = runs.find(|run| run[0].link == run[room].link)?;
         Some(run[0].link)
     }

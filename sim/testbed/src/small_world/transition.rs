@@ -5,10 +5,11 @@ use std::sync::Arc;
 
 use netsplit::test_node::START;
 use netsplit::{
-    Bug, Config, Damage, Effect, FlushId, Incarnation, InjectedBug, Input, InvariantViolation,
-    Invariants, Mode, NodeId, Now, Outbox, Process, SmallWorld, StreamIds,
+    Bug, Config, Damage, Effect, Incarnation, InjectedBug, Input, InvariantViolation, Invariants,
+    Mode, NodeId, Now, Outbox, Process, SmallWorld, StreamIds,
 };
 
+use super::flush_ids;
 use super::state::{
     CachedWrite, Interners, Link, ModelEvent, ModelMessage, Node, State, Status, View,
 };
@@ -95,9 +96,6 @@ impl<W: SmallWorld> Transition<'_, W> {
         for (_, covered) in &mut node.flushes {
             *covered -= writes;
         }
-        if node.flushes.is_empty() {
-            node.last_flush = FlushId(0);
-        }
         self.changed = true;
         let released = self.node.held.partition_point(|(flush, ..)| *flush <= done);
         let released: Vec<_> = self.node.held.drain(..released).collect();
@@ -183,7 +181,7 @@ impl<W: SmallWorld> Transition<'_, W> {
                     node.flushes.push_back((flush, node.cache.len()));
                 }
                 Effect::Send { to, message, pass } => {
-                    if pass || node.flushes.is_empty() {
+                    if pass || !W::Mode::HOLDS_EFFECTS || node.flushes.is_empty() {
                         self.send(to, message);
                     } else {
                         node.held.push((node.last_flush, to, message));
@@ -224,6 +222,13 @@ impl<W: SmallWorld> Transition<'_, W> {
     pub(super) fn finish(mut self, place: usize) -> (Vec<ModelEvent<W>>, bool) {
         if let Status::Up(server) = &mut self.node.status {
             self.world.tidy_server(server);
+            let last = self.node.last_flush;
+            if self.node.flushes.is_empty()
+                && last != flush_ids::INITIAL
+                && !flush_ids::are_kept(server, last)
+            {
+                self.node.last_flush = flush_ids::INITIAL;
+            }
         }
         let whole: Option<Vec<_>> = self
             .node

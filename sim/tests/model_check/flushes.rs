@@ -1,0 +1,162 @@
+//! A server that flushes at each timer, and whose messages do not wait for that.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use netsplit::small_world::{Bounds, Often, Question, SmallWorld};
+use netsplit::{
+    Cluster, Config, Damage, Guarantee, Incarnation, Input, Mode, Never, NodeClass, NodeId, Now,
+    Operation, Outbox, Process, Protocol, Span,
+};
+use netsplit_sim::small_world::explore;
+use serde::{Deserialize, Serialize};
+
+use super::sender::{Message, numbers};
+use super::{LIMITS, violation};
+
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
+enum Flusher {
+    #[default]
+    ForgetsIds,
+    KeepsHighestId,
+    AcknowledgesEarly,
+    CountsInStatic,
+}
+
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
+struct Server {
+    behaviour: Flusher,
+    highest: u64,
+}
+
+impl Protocol for Flusher {
+    type Message = Message;
+    type Timer = ();
+    type Record = Never;
+    type Request = u64;
+    type Response = u64;
+    type Note = Never;
+    type Options = Flusher;
+}
+
+impl Process for Server {
+    type Protocol = Flusher;
+
+    fn boot(
+        config: &Arc<Config<Flusher>>,
+        _: NodeId,
+        _: Incarnation,
+        _: Now,
+        _: &[Result<Never, Damage>],
+        out: &mut Outbox<Flusher>,
+    ) -> Server {
+        out.arm((), Span::millis(1));
+        Server {
+            behaviour: config.options,
+            highest: 0,
+        }
+    }
+
+    fn step(&mut self, _: Now, input: Input<Flusher>, out: &mut Outbox<Flusher>) {
+        static COUNT: AtomicU64 = AtomicU64::new(1);
+        match input {
+            Input::Fired(()) => {
+                out.flush();
+                if self.behaviour == Flusher::AcknowledgesEarly {
+                    out.send(NodeId::server(1), Message::Number(0));
+                }
+            }
+            Input::Flushed(id) => {
+                out.arm((), Span::millis(1));
+                assert!(id.0 > self.highest, "an id is reused");
+                self.highest = match self.behaviour {
+                    Flusher::ForgetsIds => 0,
+                    Flusher::CountsInStatic => u64::MAX - COUNT.fetch_add(1, Ordering::Relaxed),
+                    _ => id.0,
+                };
+            }
+            _ => assert!(self.highest > 0, "nothing is flushed"),
+        }
+    }
+}
+
+impl Mode for Flusher {
+    const NAME: &'static str = "flusher";
+    const ABOUT: &'static str = "flushes";
+    const SERVERS: &'static [NodeClass] = &[NodeClass::alike(1..=1)];
+    const OPERATIONS: &'static [Operation<Flusher>] = &[];
+    const HOLDS_EFFECTS: bool = false;
+
+    type Server = Server;
+    type Client = Server;
+    type Invariants = ();
+
+    fn promises(_: &Config<Flusher>) -> Vec<Guarantee<Flusher>> {
+        Vec::new()
+    }
+
+    fn calm_budget(_: &Config<Flusher>) -> Span {
+        Span::ZERO
+    }
+
+    fn settled(_: &impl Cluster<Flusher>) -> Result<(), String> {
+        Ok(())
+    }
+}
+
+impl SmallWorld for Flusher {
+    type Mode = Flusher;
+    type Memory = ();
+
+    fn config(&self) -> Config<Flusher> {
+        Config {
+            servers: vec![NodeId::server(1)],
+            options: *self,
+        }
+    }
+
+    fn bounds(&self) -> Bounds {
+        Bounds {
+            slow_disks: true,
+            room: usize::MAX,
+            ..numbers(&[]).bounds
+        }
+    }
+
+    fn questions(&self) -> Vec<Question<Flusher>> {
+        Vec::new()
+    }
+
+    fn often(&self, (): &()) -> Often {
+        match self {
+            Flusher::ForgetsIds => Often::Always,
+            _ => Often::Times(3),
+        }
+    }
+}
+
+#[test]
+fn flush_ids_are_reused_only_if_the_server_keeps_none() {
+    for (model, states) in [
+        (Flusher::ForgetsIds, 2),
+        (Flusher::KeepsHighestId, 1 + 3 * 2),
+    ] {
+        let result = explore(model, LIMITS);
+        assert!(result.complete && result.states == states, "{result}");
+    }
+}
+
+#[test]
+fn message_overtakes_flush_if_the_mode_holds_no_effects() {
+    let trace = violation(&explore(Flusher::AcknowledgesEarly, LIMITS));
+    assert!(trace.contains("nothing is flushed"), "{trace}");
+}
+
+#[test]
+fn trace_that_cannot_be_repeated_is_reported_as_nondeterminism() {
+    let trace = violation(&explore(Flusher::CountsInStatic, LIMITS));
+    assert!(
+        trace.contains("=> no_panic") && trace.contains("=> deterministic"),
+        "{trace}"
+    );
+}
