@@ -9,7 +9,7 @@
 //! | `sim/guests/raft_crate/` | 1,500 | the crate has snapshots, membership changes and asynchronous persistence |
 //!
 //! The lines are those of code, without tests and scenarios. A first version without reconnects, invariants and injected bugs takes about
-//! 400.
+//! 400. Its dependencies, its [`Mode`](netsplit::Mode) and its `main` are those of [your own protocol](crate#your-own-protocol).
 //!
 //! # Mapping
 //!
@@ -56,6 +56,7 @@
 //! | An atomic write becomes several records, and a crash falls between them. | a log that ends before its commit index | one record for each atomic write |
 //! | A client repeats a request, and the log contains it twice. | `linearizable` is violated | entries have the client and its [`OpId`](netsplit::OpId); the state machine executes each once |
 //! | Reads can be stale, as with CRDTs, and the final ones come before the replicas agree. | `durable` is violated | [`Mode::final_reads_delay`](netsplit::Mode::final_reads_delay) |
+//! | An earlier write can win a conflict, as with CRDTs, and responses have no revisions. | `durable` is violated | report the crate's order of writes as [`Revision`](netsplit::kv::Revision) |
 //! | A server has lost its disk, and votes again. | two leaders, lost entries | [`Process::format`](netsplit::Process::format) writes an identity, and [`recovery::readable`](netsplit::recovery::readable) refuses a disk without it |
 //! | The crate must not get ticks or messages now: `raft` while a snapshot is flushed. | `no_panic` is violated | hold them back |
 //! | The crate sends a large message again before the first copy has arrived. | `recovers` is violated | a timeout above the time that the message takes, and smaller values in [`Mode::GENERATOR`](netsplit::Mode::GENERATOR) |

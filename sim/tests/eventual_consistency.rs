@@ -26,6 +26,8 @@ struct Options {
     delay: Option<Span>,
     /// Whether `settled` accepts any state, as that of a service whose state is hidden.
     is_opaque: bool,
+    /// Whether the checker gets revision 0 in all responses.
+    hides_revisions: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -177,7 +179,16 @@ impl Mode for Gossip {
     type Client = RetryingClient<Gossip>;
     type Invariants = ();
 
-    fn promises(_: &Config<Gossip>) -> Vec<Guarantee<Gossip>> {
+    fn promises(config: &Config<Gossip>) -> Vec<Guarantee<Gossip>> {
+        if config.options.hides_revisions {
+            return vec![Guarantee::Durable(|request, response| {
+                let hidden = response.map(|response| match *response {
+                    Response::Found(value, _) => Response::Found(value, Revision(0)),
+                    _ => Response::Written(Revision(0)),
+                });
+                kv::view(request, hidden.as_ref())
+            })];
+        }
         vec![Guarantee::Durable(kv::view)]
     }
 
@@ -237,6 +248,17 @@ fn evidence_names_the_delay_only_if_the_mode_has_none() {
     };
     assert!(names_delay(""));
     assert!(!names_delay("options.delay = '0s'\nbug = 'skips_writes'"));
+}
+
+#[test]
+fn evidence_asks_for_revisions_only_if_the_store_has_none() {
+    for hides in [false, true] {
+        let keys = format!(
+            "bug = 'skips_writes'\noptions = {{ delay = '0s', hides_revisions = {hides} }}"
+        );
+        let evidence = &runs(&keys)[0].violations[0].evidence;
+        assert_eq!(evidence.contains("without revisions"), hides, "{evidence}");
+    }
 }
 
 #[test]

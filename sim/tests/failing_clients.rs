@@ -24,6 +24,8 @@ struct Options {
     client_stops: bool,
     /// Whether the server stops while it boots again.
     server_stops: bool,
+    /// Whether the server stops when it has run for `fails_for`.
+    server_expires: bool,
 }
 
 impl Protocol for Breaker {
@@ -40,6 +42,7 @@ impl Protocol for Breaker {
 struct Node {
     fails: bool,
     stops: bool,
+    expires: bool,
 }
 
 impl Process for Node {
@@ -61,6 +64,7 @@ impl Process for Node {
         Node {
             fails: !is_restart,
             stops: options.client_stops,
+            expires: options.server_expires && !me.is_client(),
         }
     }
 
@@ -72,6 +76,7 @@ impl Process for Node {
             Input::Requested(op, _) => {
                 out.respond(op, Outcome::Ok(Response::Found(None, Revision(0))));
             }
+            _ if self.expires => out.stop("it cannot join"),
             _ => self.fails = false,
         }
     }
@@ -187,6 +192,22 @@ fn server_that_stays_down_with_an_intact_disk_is_named() {
     assert_eq!(notes("options.server_stops = true", "wipe"), [""; 0]);
     let in_core = notes("options.server_stops = true\nheal = 'core'", "crash");
     assert_eq!(in_core, [named]);
+}
+
+#[test]
+fn server_in_a_restart_loop_is_named_once_it_starts_after_the_faults() {
+    // The server runs from 0, 400 and 800 ms on, so it is up at the end.
+    let warnings = |lasts| {
+        let options = "options = { fails_for = '300ms', server_expires = true }";
+        let fault = format!("at = '100ms', for = '{lasts}', fail_writes = 'n1'");
+        with_fault(options, &fault)
+            .run(0, Backend::Default)
+            .stop_warnings()
+    };
+    let named =
+        "n1 stopped at 0.700000s, with no [[fault]] or [[step]] since its start: it cannot join";
+    assert_eq!(warnings("300ms"), [named]);
+    assert_eq!(warnings("301ms"), [""; 0]);
 }
 
 #[test]

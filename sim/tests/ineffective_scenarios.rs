@@ -82,6 +82,17 @@ fn bound_is_unchecked_only_under_faults_that_excuse_it() {
 }
 
 #[test]
+fn factor_of_one_gets_a_warning() {
+    let with = |factor| {
+        let fault =
+            format!("at = '1s'\nfor = '1s'\nslow_disk = {{ on = 'n1', factor = {factor} }}");
+        warning("raft", "", &fault)
+    };
+    assert!(with(1).is_some_and(|it| it.contains("slows nothing down")));
+    assert_eq!(with(2), None);
+}
+
+#[test]
 fn unchecked_bound_has_its_reason() {
     let bounds = |rest| summary(&scenario("raft", 3, rest)).unchecked_bounds;
     assert_eq!(bounds(""), []);

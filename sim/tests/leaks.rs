@@ -26,6 +26,7 @@ const ZERO_DELAY: usize = 4;
 const FAILING_RANDOMNESS: usize = 5;
 /// Beats to all servers in the order of a hash map, which changes no arrival.
 const SEND_ORDER: usize = 6;
+const EXIT: usize = 7;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct Node<const LEAK: usize>(Vec<NodeId>);
@@ -86,6 +87,7 @@ impl<const LEAK: usize> Process for Node<LEAK> {
         match input {
             Input::Fired(()) if LEAK == UNKNOWN_RECEIVER => out.send(NodeId::server(6), Beat),
             Input::Fired(()) if LEAK == ZERO_DELAY => out.arm((), Span::ZERO),
+            Input::Fired(()) if LEAK == EXIT => std::process::exit(0),
             Input::Fired(()) if LEAK == SEND_ORDER => {
                 for peer in in_map_order(&self.0) {
                     out.send(peer, Beat);
@@ -120,6 +122,7 @@ impl<const LEAK: usize> Mode for Leaky<LEAK> {
         "zero_delay",
         "fails_with_randomness",
         "leaks_send_order",
+        "exits",
     ][LEAK];
     const ABOUT: &'static str = "beats with nondeterministic times or receivers";
     const SERVERS: &'static [NodeClass] = &[NodeClass::alike(1..=9)];
@@ -150,7 +153,7 @@ impl<const LEAK: usize> Mode for Leaky<LEAK> {
     }
 }
 
-const MODES: [&dyn AnyMode; 7] = [
+const MODES: [&dyn AnyMode; 8] = [
     &Leaky::<NOTHING>,
     &Leaky::<RANDOMNESS>,
     &Leaky::<MAP_ORDER>,
@@ -158,6 +161,7 @@ const MODES: [&dyn AnyMode; 7] = [
     &Leaky::<ZERO_DELAY>,
     &Leaky::<FAILING_RANDOMNESS>,
     &Leaky::<SEND_ORDER>,
+    &Leaky::<EXIT>,
 ];
 
 /// Set for a program whose fresh processes end without a result.
@@ -176,6 +180,15 @@ fn failed_process_is_no_divergence() -> Result<(), Failed> {
     is_right.then_some(()).ok_or(format!("{output:?}").into())
 }
 
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+fn exit_in_a_step_is_a_failure() -> Result<(), Failed> {
+    let output = output_of("exits", &["run"])?;
+    let printed = String::from_utf8_lossy(&output.stderr);
+    let is_right = output.status.code() == Some(1)
+        && printed.contains("leak.toml, seed 0: `std::process::exit`");
+    is_right.then_some(()).ok_or(format!("{output:?}").into())
+}
+
 fn main() -> ExitCode {
     if env::var_os(FAILING_REPLAY).is_some() && env::args().any(|arg| arg == "replay") {
         return ExitCode::FAILURE;
@@ -191,6 +204,8 @@ fn main() -> ExitCode {
             "failed_process_is_no_divergence",
             failed_process_is_no_divergence,
         ),
+        #[cfg(all(target_os = "linux", target_env = "gnu"))]
+        Trial::test("exit_in_a_step_is_a_failure", exit_in_a_step_is_a_failure),
         Trial::test("deterministic_mode_passes", || {
             expect(
                 "tight",

@@ -214,6 +214,7 @@
 //!
 //! A dependency that calls `tokio::spawn` or `tokio::time::sleep` itself panics, since there is no runtime of tokio. So does
 //! `send_timeout` of its channels: put `send` into [`time::timeout`]. `blocking_recv` and the like hang ([`task`](task#limits)).
+//! `std::process::exit` ends the whole simulation, on Linux with glibc as a failure: return from `main` instead.
 //!
 //! # What is simulated
 //!

@@ -28,6 +28,9 @@ pub enum Guarantee<P: Protocol> {
     /// too, but leaves half of the keys alone unless the mode is [`Guarantee::Linearizable`], which finds a loss at any read. A single
     /// key is always overwritten.
     ///
+    /// Revisions say which write is newer. Without them the later one is, so a store in which an earlier write can win a conflict, such as a
+    /// CRDT, has to report its order as revisions.
+    ///
     /// A write is lost if only servers have it that stay faulty for good. So a store that acknowledges a single copy needs all
     /// servers in [`Mode::can_make_progress`](crate::Mode::can_make_progress), which is the default.
     Durable(View<P>),

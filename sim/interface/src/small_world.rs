@@ -116,7 +116,7 @@ pub type Record<M> = <M as Protocol>::Record;
 /// Limits of a model. The number of lost messages is unlimited.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct Bounds {
-    /// Messages in flight from one server to another. Of more, some are lost: any of them.
+    /// Messages in flight from one server to another. Of more, some are lost: any of them. With 0, no message arrives.
     pub room: usize,
     /// Whether messages on a link keep their order.
     pub ordered: bool,

@@ -75,7 +75,7 @@
 //!
 //! | in a scenario | on madsim |
 //! |---|---|
-//! | `crash`, `power_loss`, `rolling` | The node is killed, which runs the destructors of its tasks, and its `main` starts again later. Writes to it fail at once, also across a partition. A reader first gets all that it had sent. |
+//! | `crash`, `power_loss`, `rolling` | The node is killed, which runs the destructors of its tasks, and its `main` starts again later. Writes to it fail at once, also across a partition. A reader gets all that it had sent, and then the end of the stream. No connection stays half-open, so a read that lacks a timeout is not found. |
 //! | `stop`, `rolling` with `stop` | The signal of Ctrl+C. A node that does not wait for `tokio::signal::ctrl_c` is killed. |
 //! | `wipe` | As `crash`, and the node has no files afterwards, and another IP address under its name. A service that survives it says so in [`Service::lost_disks`] or [`KeyValue::fault_model`]. |
 //! | `pause` | No task of the node runs. |
@@ -97,7 +97,8 @@
 //! | `machine`, `[cpu]`, `slow_cpu`, bandwidth | Neither processing nor transmission takes time. |
 //! | roles as targets, events, invariants | The simulation sees what clients see, and nothing inside a server. |
 //!
-//! The command `bench` is refused too, with exit code 3.
+//! The command `bench` is refused too, with exit code 3. A fault of links that affects no message gets no warning. A service has no
+//! injected bugs: plant one behind an option, and set it with `sweep --option`.
 //!
 //! Async code on [`netsplit_async`] has all of these, for a change of its `use` lines.
 //!
@@ -115,6 +116,7 @@
 //! | `rand::thread_rng`, `getrandom` | may ask the operating system | `madsim::rand` |
 //! | `tokio::fs` | panics: it is not simulated | `madsim::fs`, which cannot rename or remove a file |
 //! | `std::thread::spawn` | panics | `tokio::spawn` |
+//! | `std::process::exit` | ends the whole simulation; on Linux with glibc, as a failure | return from `main` |
 //! | `static` state | all nodes share it, and a restart does not clear it | state of the service |
 //! | a loop that never waits: without `await`, or on `yield_now`, a closed channel or an ended stream | the run never ends, and the trace does not name the node | leave the loop at `None`, or at a read of 0 bytes |
 //!

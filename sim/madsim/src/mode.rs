@@ -113,7 +113,11 @@ impl<S: Service> AnyMode for Madsim<S> {
     }
 
     fn describe(&self) -> Vec<(&'static str, Vec<String>)> {
-        Self::mode().describe()
+        let mut sections = Self::mode().describe();
+        // The only kind of message is internal.
+        sections.retain(|(heading, _)| *heading != "messages");
+        sections.push(("faults that are refused", unsupported::faults()));
+        sections
     }
 }
 

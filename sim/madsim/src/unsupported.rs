@@ -1,5 +1,6 @@
 //! Parts of a scenario file that madsim cannot simulate. They are refused by name and line, and left out of generated scenarios.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 use netsplit_sim::Source;
@@ -101,6 +102,18 @@ fn reason(path: &str) -> Option<&'static str> {
     found.map(|(_, reason)| *reason)
 }
 
+/// Refused keys of faults, with a line for each reason.
+pub(crate) fn faults() -> Vec<String> {
+    let mut by_reason: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for (path, reason) in KEYS {
+        if let Some(key) = path.strip_prefix("fault.") {
+            by_reason.entry(reason).or_default().push(key);
+        }
+    }
+    let line = |(reason, keys): (_, Vec<_>)| format!("{}: {reason}", keys.join(", "));
+    by_reason.into_iter().map(line).collect()
+}
+
 /// Checks that madsim can simulate all parts of a scenario.
 ///
 /// # Errors
@@ -190,7 +203,7 @@ fn generalize(fault: &mut Table) -> bool {
 mod tests {
     use netsplit_sim::report::editor_schema;
 
-    use super::reason;
+    use super::{CLOCK, faults, reason};
 
     /// Names of the keys of a table that are not refused, each with those of its own table.
     fn accepted(table: &serde_json::Value, path: &str) -> Vec<String> {
@@ -204,6 +217,11 @@ mod tests {
         let mut lines: Vec<String> = keys.map(line).collect();
         lines.sort();
         lines
+    }
+
+    #[test]
+    fn refused_faults_are_listed_by_reason() {
+        assert!(faults().contains(&format!("step_clock, freeze_clock: {CLOCK}")));
     }
 
     /// A new key would be accepted, and have no effect on madsim's nodes.

@@ -67,8 +67,8 @@ pub struct Run {
     pub blocked_faults: usize,
     /// Servers without which the system has recovered, since they stopped by themselves.
     pub stopped_servers: Vec<StoppedServer>,
-    /// First stop of a server by itself.
-    pub first_stop: Option<StoppedServer>,
+    /// First stop of a server by itself, with no fault since its start.
+    pub unprovoked_stop: Option<StoppedServer>,
     /// Outcomes of the graceful stops of servers.
     pub graceful_stops: GracefulStops,
     /// Guarantees with a bound that was not checked, and what it needs.
@@ -116,23 +116,17 @@ pub struct Run {
 }
 
 impl Run {
-    /// Stop of a server by itself before any fault or step.
-    pub fn early_stop(&self) -> Option<&StoppedServer> {
-        let first = self.first_stop.as_ref();
-        first.filter(|stop| self.faults.iter().all(|fault| stop.at < fault.at))
-    }
-
-    /// Warnings of servers that are down at the end, or else of one that stopped before any fault, since its restart hides the stop.
+    /// Warnings of servers that are down at the end, or else of one that stopped without a fault, since its restart hides the stop.
     pub fn stop_warnings(&self) -> Vec<String> {
         let down_at_end = |StoppedServer { node, at, reason }: &StoppedServer| {
             format!(
                 "{node} is down at the end, though no fault wiped or corrupted its disk; it stopped at {at}: {reason}"
             )
         };
-        match self.early_stop() {
+        match &self.unprovoked_stop {
             Some(StoppedServer { node, at, reason }) if self.stopped_servers.is_empty() => {
                 vec![format!(
-                    "{node} stopped at {at}, before any [[fault]] or [[step]]: {reason}"
+                    "{node} stopped at {at}, with no [[fault]] or [[step]] since its start: {reason}"
                 )]
             }
             _ => self.stopped_servers.iter().map(down_at_end).collect(),
@@ -354,6 +348,9 @@ fn forbidden_events(
 const STALE_READ_HINT: &str =
     "the final reads did not wait for the replicas: if reads can be stale, set `final_reads_delay`";
 
+/// The same where the reads did wait, and the lost write may only have lost a conflict.
+const REVISION_HINT: &str = "without revisions the later write must win: if the store resolves conflicts otherwise, report its order as revisions";
+
 /// Checks the guarantees of a mode against a history, its faults, and whether the run reached its end.
 fn check_guarantees<M: Mode>(
     scenario: &Scenario<M>,
@@ -370,14 +367,18 @@ fn check_guarantees<M: Mode>(
         );
     }
     let is_linearizable = |guarantee: &_| matches!(guarantee, Guarantee::Linearizable(_));
-    let may_read_stale =
-        scenario.contract.final_reads_delay.is_none() && !guarantees.iter().any(is_linearizable);
+    let may_read_stale = !guarantees.iter().any(is_linearizable);
+    let has_revision = |call: &Call| call.written_revision().is_some_and(|it| it.0 > 0);
     for guarantee in guarantees {
         match check::check(&guarantee, &mut histories, log, complete) {
             CheckResult::Holds => {}
             CheckResult::Violated(mut evidence) => {
-                if may_read_stale && matches!(guarantee, Guarantee::Durable(_)) {
-                    evidence = evidence.and(STALE_READ_HINT.to_owned());
+                if may_read_stale && let Guarantee::Durable(view) = guarantee {
+                    if scenario.contract.final_reads_delay.is_none() {
+                        evidence = evidence.and(STALE_READ_HINT.to_owned());
+                    } else if !history.calls(view).iter().any(has_revision) {
+                        evidence = evidence.and(REVISION_HINT.to_owned());
+                    }
                 }
                 violations.push(violation_time::locate(&guarantee, history, log, evidence));
             }
@@ -457,7 +458,7 @@ fn check_run<M: Mode>(
         idle_faults: result.idle_faults,
         blocked_faults: result.blocked_faults,
         stopped_servers: result.stopped_servers,
-        first_stop: result.first_stop,
+        unprovoked_stop: result.unprovoked_stop,
         graceful_stops: result.graceful_stops,
         unchecked_bounds: unchecked,
         begun: begun_before(history.headers(), phase_end),

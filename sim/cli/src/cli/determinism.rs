@@ -15,6 +15,9 @@ use crate::report::trace::{self, TraceFilter};
 /// Lines shown before the first difference.
 const CONTEXT: usize = 4;
 
+/// Line behind the first difference.
+const USUAL_CAUSES: &str = "  usual causes: the order of a `HashMap`, the system's clock or randomness, a `static`, tokio's `select!` without `biased;`";
+
 /// A run with another digest in a fresh process.
 pub(super) struct Divergence {
     /// Run.
@@ -77,7 +80,7 @@ fn again(
     let (_, here) = trace::text(TraceFilter::everything(), || {
         scenario.run_traced(seed, backend)
     });
-    Ok(Some(first_difference(&here, &there)))
+    Ok(Some(first_difference(&here, &there) + "\n" + USUAL_CAUSES))
 }
 
 /// Runs `netsplit replay` on the scenario's text in a fresh process, and returns its output.

@@ -3,6 +3,7 @@
 use netsplit::SortedMap;
 use netsplit_testbed::check::usage::GuaranteeUsage;
 use netsplit_testbed::run::Verdict;
+use netsplit_testbed::world::GracefulStops;
 use netsplit_testbed::world::event_pairs::EventPairs;
 
 use super::exit_code::{SUCCESS, UNKNOWN, VIOLATION};
@@ -34,6 +35,8 @@ pub(super) struct SweepSummary {
     pub(super) event_pairs: EventPairs,
     /// Guarantees that have judged operations. Stored results do not say.
     usage: GuaranteeUsage,
+    /// Graceful stops of all runs. Stored results have none.
+    graceful_stops: GracefulStops,
     /// Results that are shown.
     pub(super) shown: Vec<SeedResult>,
 }
@@ -44,7 +47,7 @@ impl SweepSummary {
         self.missed += u64::from(swept.missed);
         let warning = match (swept.server_stopped, swept.stopped_early) {
             (true, _) => Some("a server is down at the end, though its disk is intact"),
-            (false, true) => Some("a server stopped before any fault"),
+            (false, true) => Some("a server stopped, with no fault since its start"),
             (false, false) => None,
         };
         if let Some(warning) = warning {
@@ -53,6 +56,8 @@ impl SweepSummary {
         }
         self.event_pairs.merge(&swept.event_pairs);
         self.usage.merge(&swept.usage);
+        self.graceful_stops.completed += swept.graceful_stops.completed;
+        self.graceful_stops.timed_out += swept.graceful_stops.timed_out;
         // Results of an earlier release lack the goals that were added since.
         let measured = self.goals.len().max(swept.goals.len());
         self.goals.resize(measured, (0, 0));
@@ -155,6 +160,8 @@ impl SweepSummary {
                 lines.push(format!("  {what} in {count}: {name}: {noun} {first}{more}"));
             }
         }
+        let killed = GracefulStops::warning([self.graceful_stops]);
+        lines.extend(killed.map(|warning| format!("  warning: {warning}")));
         lines.join("\n") + "\n"
     }
 
@@ -229,8 +236,26 @@ mod tests {
         insta::assert_snapshot!(summary.words(&[]), @r"
         2 scenarios: 2 pass, 0 fail, 0 unknown; in 0 a fault never struck
           warning in 1: a server is down at the end, though its disk is intact: seed 4
-          warning in 1: a server stopped before any fault: seed 5
+          warning in 1: a server stopped, with no fault since its start: seed 5
         ");
+    }
+
+    #[test]
+    fn stops_that_time_out_are_a_warning_until_one_completes() {
+        let mut summary = SweepSummary::default();
+        let mut warns_after = |completed, timed_out| {
+            let mut result = SeedResult::new("raft", 4, Verdict::Holds, 0);
+            result.graceful_stops = GracefulStops {
+                completed,
+                timed_out,
+            };
+            summary.add(&result, &[]);
+            summary.words(&[]).contains("its shutdown hangs")
+        };
+        assert!(!warns_after(0, 0));
+        assert!(warns_after(0, 1));
+        assert!(!warns_after(1, 0));
+        assert!(!warns_after(0, 1));
     }
 
     #[test]

@@ -7,6 +7,7 @@ use netsplit_testbed::generate::Overrides;
 use netsplit_testbed::modes::AnyMode;
 use netsplit_testbed::run::{Run, Verdict};
 use netsplit_testbed::scenario::ScenarioError;
+use netsplit_testbed::world::GracefulStops;
 use netsplit_testbed::world::event_pairs::EventPairs;
 use netsplit_testbed::world::runtime::Backend;
 use serde::{Deserialize, Serialize};
@@ -74,7 +75,7 @@ pub struct SeedResult {
     /// Whether a server had stopped by itself and was down at the end, though no fault wiped or corrupted its disk.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub server_stopped: bool,
-    /// Whether a server stopped by itself before any fault.
+    /// Whether a server stopped by itself, with no fault since its start.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub stopped_early: bool,
     /// The longest time in which clients asked and no operation succeeded, in milliseconds.
@@ -89,6 +90,9 @@ pub struct SeedResult {
     /// Guarantees that have judged operations, and those that have not.
     #[serde(skip)]
     pub usage: GuaranteeUsage,
+    /// Outcomes of the graceful stops of servers.
+    #[serde(skip)]
+    pub graceful_stops: GracefulStops,
     /// Digest of the run, in hexadecimal.
     pub digest: String,
     /// Simulated events.
@@ -126,6 +130,7 @@ impl SeedResult {
             goals: Vec::new(),
             event_pairs: EventPairs::default(),
             usage: GuaranteeUsage::default(),
+            graceful_stops: GracefulStops::default(),
             digest: String::new(),
             events,
         }
@@ -147,7 +152,6 @@ impl SeedResult {
             _ if unknown.is_empty() => Verdict::Holds,
             _ => Verdict::Unknown,
         };
-        let stopped_early = run.early_stop().is_some();
         let violated = run.violations.into_iter();
         SeedResult {
             bug: overrides.bug.map(str::to_owned),
@@ -163,7 +167,7 @@ impl SeedResult {
             unknown,
             missed: run.missed > 0,
             server_stopped: !run.stopped_servers.is_empty(),
-            stopped_early,
+            stopped_early: run.unprovoked_stop.is_some(),
             outage_ms: run
                 .outages
                 .longest
@@ -171,6 +175,7 @@ impl SeedResult {
             goals: run.goals,
             event_pairs: run.event_pairs,
             usage: run.usage.unwrap_or_default(),
+            graceful_stops: run.graceful_stops,
             digest: format!("{:016x}", run.digest),
             ..SeedResult::new(mode, run.seed, verdict, run.events)
         }

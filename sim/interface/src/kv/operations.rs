@@ -4,6 +4,8 @@ use super::Request;
 use crate::mode::{Mode, OpKind, Operation};
 
 /// Operations `get`, `put`, `delete` and `cas`, for modes whose requests include these.
+///
+/// A store without `cas` takes the first three: `kv::operations().split_at(3).0`.
 pub const fn operations<M: Mode<Request: From<Request>>>() -> [Operation<M>; 4] {
     [
         Operation {

@@ -320,7 +320,7 @@ impl Validator<'_> {
 
     fn beyond_fault_model(&self, place: Range<usize>, what: &str) -> ScenarioError {
         self.at(place, format!("{} does not survive {what}", self.mode.name))
-            .help("name under [expect] what it violates: violated = \"...\"")
+            .help("name under [expect] what it violates: violated = \"...\"; or, if the mode is yours, widen its fault model")
     }
 
     /// A kind of message: its index and name.
@@ -334,12 +334,16 @@ impl Validator<'_> {
     }
 
     pub(super) fn factor(&self, factor: &Spanned<u32>) -> Result<u32, ScenarioError> {
+        let at = |message| {
+            self.at(factor.span(), message)
+                .help("20 makes it take 20 times as long")
+        };
         match *factor.get_ref() {
-            0 => Err(self
-                .at(factor.span(), "a factor of 0")
-                .help("20 makes it take 20 times as long")),
-            factor => Ok(factor),
+            0 => return Err(at("a factor of 0")),
+            1 => self.warn(at("a factor of 1 slows nothing down")),
+            _ => {}
         }
+        Ok(*factor.get_ref())
     }
 
     fn point(&self, file: &CrashAtFile) -> Result<CrashPoint, ScenarioError> {

@@ -150,8 +150,8 @@ pub(super) struct RunStats {
     pub(super) flushes: u64,
     pub(super) delivered: u64,
     pub(super) graceful_stops: GracefulStops,
-    /// First stop of a server by itself, with or without a fault before it.
-    pub(super) first_stop: Option<StoppedServer>,
+    /// First stop of a server by itself, with no fault since its start.
+    pub(super) unprovoked_stop: Option<StoppedServer>,
     /// Protocol events by kind.
     pub(super) notes: Vec<u64>,
     /// Kind, time and node of the first protocol event of each kind.
@@ -229,7 +229,7 @@ impl<'a> Environment<'a> {
                 flushes: 0,
                 delivered: 0,
                 graceful_stops: GracefulStops::default(),
-                first_stop: None,
+                unprovoked_stop: None,
                 notes: vec![0; kinds.1],
                 first_notes: Vec::new(),
                 notes_before_faults: vec![0; kinds.1],

@@ -71,6 +71,7 @@ impl Environment<'_> {
             self.log.restarted(machine.id, self.now);
         }
         machine.up = true;
+        machine.started = self.now;
         machine.disk_damaged = false;
         machine.clock.read(self.now)
     }
@@ -91,13 +92,26 @@ impl Environment<'_> {
         if machine.down_faults > 0 && !machine.id.is_client() {
             self.log.stopped_gracefully(machine.id, self.now);
             self.stats.graceful_stops.completed += 1;
-        } else if self.stats.first_stop.is_none() && !machine.id.is_client() {
-            let (node, at, reason) = (machine.id, self.now, reason.to_owned());
-            self.stats.first_stop = Some(StoppedServer { node, at, reason });
+        } else if self.stats.unprovoked_stop.is_none()
+            && !machine.id.is_client()
+            && !self.fault_explains_stop(slot)
+        {
+            let (node, at, reason) = (self.ids[slot], self.now, reason.to_owned());
+            self.stats.unprovoked_stop = Some(StoppedServer { node, at, reason });
         }
         let host = slot as u32;
         nodes.schedule(self.now + RESTART_DELAY, EnvEvent::Restart { host });
         self.crash(nodes, slot, false);
+    }
+
+    /// Whether the disk of a process is damaged, or any node has had a fault or a step since the process started.
+    fn fault_explains_stop(&self, slot: usize) -> bool {
+        let machine = &self.machines[slot];
+        machine.disk_ever_damaged
+            || self.schedule.records.iter().rev().any(|fault| {
+                fault.at >= machine.started
+                    || fault.parts.iter().any(|part| part.until > machine.started)
+            })
     }
 
     /// Servers that are down after the recovery by their own stop, and whose disks no fault has wiped or corrupted.

@@ -37,6 +37,8 @@ pub(super) struct Machine {
     pub(super) reported_flush: Option<FlushId>,
     /// Whether the process stopped during a boot: it is never restarted.
     pub(super) boot_failed: bool,
+    /// Time of the last start of the process.
+    pub(super) started: Time,
     /// Time and reason of the last stop that the process has asked for.
     pub(super) last_stop: Option<(Time, String)>,
     /// Whether a fault erased or corrupted the disk since the last start.
@@ -79,6 +81,7 @@ impl Machine {
             last_flush: FlushId(0),
             reported_flush: None,
             boot_failed: false,
+            started: Time::ZERO,
             last_stop: None,
             disk_damaged: false,
             disk_ever_damaged: false,

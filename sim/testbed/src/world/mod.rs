@@ -147,8 +147,8 @@ pub struct RunResult<M: Mode> {
     pub blocked_faults: usize,
     /// Servers without which the system has recovered, since they stopped by themselves.
     pub stopped_servers: Vec<StoppedServer>,
-    /// First stop of a server by itself.
-    pub first_stop: Option<StoppedServer>,
+    /// First stop of a server by itself, with no fault since its start.
+    pub unprovoked_stop: Option<StoppedServer>,
     /// Outcomes of the graceful stops of servers.
     pub graceful_stops: GracefulStops,
     /// Operations of clients, and their outcomes.
@@ -394,7 +394,7 @@ impl<'a, M: Mode> World<'a, M> {
             idle_faults: env.schedule.idle(),
             blocked_faults: env.schedule.blocked(),
             stopped_servers,
-            first_stop: env.stats.first_stop,
+            unprovoked_stop: env.stats.unprovoked_stop,
             graceful_stops: env.stats.graceful_stops,
             history: nodes.history,
             log: env.log,

@@ -1,4 +1,5 @@
-//! Capture of panics: a panic in a step is reported as a violation, and not printed.
+//! Capture of panics: a panic in a step is reported as a violation, and not printed. An abort or an exit cannot be
+//! captured, so it is printed with its run.
 
 use std::any::Any;
 use std::cell::RefCell;
@@ -12,10 +13,36 @@ use netsplit::NodeId;
 use super::runtime::running_guest;
 
 thread_local! {
-    /// The first panic and the last ones on this thread, while `capture` is active.
-    static CAPTURED: RefCell<Option<Vec<Panic>>> = const { RefCell::new(None) };
-    /// Scenario and seed of the run on this thread, for the message of an abort.
-    static RUN: RefCell<Option<(String, u64)>> = const { RefCell::new(None) };
+    static CAPTURE: RefCell<Capture> = const { RefCell::new(Capture { panics: None, run: String::new() }) };
+}
+
+/// State of the capture on one thread.
+struct Capture {
+    /// The first panic and the last ones, while `capture` is active.
+    panics: Option<Vec<Panic>>,
+    /// Scenario and seed of the run, as the start of a message; empty between runs.
+    run: String,
+}
+
+/// Turns an exit of the code under test into a failure, since `exit(0)` would look like a pass of all scenarios and tests. glibc's `exit` drops the
+/// thread-locals of its caller, and nothing else ends a thread during a capture.
+impl Drop for Capture {
+    fn drop(&mut self) {
+        if self.panics.is_some() {
+            let _ = writeln!(
+                std::io::stderr(),
+                "error: {}`std::process::exit` ends the whole simulation; return from the service's `main`, or call `Outbox::stop`",
+                self.run
+            );
+            // `_exit`, since `exit` must not be called twice.
+            signal_hook::low_level::exit(1);
+        }
+    }
+}
+
+/// Replaces the captured panics; `None` ends the capture.
+fn replace(panics: Option<Vec<Panic>>) -> Option<Vec<Panic>> {
+    CAPTURE.with_borrow_mut(|capture| std::mem::replace(&mut capture.panics, panics))
 }
 
 /// Number of panics that are kept: enough for a cause and its consequences in destructors.
@@ -60,10 +87,10 @@ pub fn capture(work: impl FnOnce() -> bool) -> Option<Panic> {
     INSTALL_HOOK.call_once(|| {
         let before = std::panic::take_hook();
         std::panic::set_hook(Box::new(move |info| {
-            let caught = CAPTURED.with_borrow_mut(|captured| {
-                captured
+            let caught = CAPTURE.with_borrow_mut(|Capture { panics, run }| {
+                panics
                     .as_mut()
-                    .map(|panics| keep(panics, describe(info)))
+                    .map(|panics| keep(panics, describe(info), run))
                     .is_some()
             });
             if !caught {
@@ -71,9 +98,9 @@ pub fn capture(work: impl FnOnce() -> bool) -> Option<Panic> {
             }
         }));
     });
-    CAPTURED.set(Some(Vec::new()));
+    replace(Some(Vec::new()));
     let panicked = work();
-    let message = CAPTURED.take().and_then(|mut panics| panics.pop());
+    let message = replace(None).and_then(|mut panics| panics.pop());
     panicked.then(|| message.unwrap_or_default())
 }
 
@@ -93,8 +120,8 @@ fn keep_as_last(payload: &(dyn Any + Send)) {
     let message = owned
         .or(payload.downcast_ref::<&str>().copied())
         .unwrap_or(NO_TEXT);
-    CAPTURED.with_borrow_mut(|captured| {
-        let panics = captured.get_or_insert_default();
+    CAPTURE.with_borrow_mut(|capture| {
+        let panics = capture.panics.get_or_insert_default();
         let known = panics.iter().rfind(|it| it.message == message).cloned();
         panics.push(known.unwrap_or_else(|| Panic {
             message: message.to_owned(),
@@ -104,30 +131,27 @@ fn keep_as_last(payload: &(dyn Any + Send)) {
     });
 }
 
-/// Sets the scenario and seed that the message of an abort names.
+/// Sets the scenario and seed that the message of an abort or an exit names.
 pub(super) fn set_run(run: Option<(&str, u64)>) {
-    RUN.set(run.map(|(path, seed)| (path.to_owned(), seed)));
+    let run = run.map(|(path, seed)| format!("{path}, seed {seed}: "));
+    CAPTURE.with_borrow_mut(|capture| capture.run = run.unwrap_or_default());
 }
 
 /// Runs destructors, and ignores their panic. If they abort the program, its message begins with the panic that ended the run.
 pub(super) fn ignore(cause: Option<&Panic>, destructors: &mut dyn FnMut()) {
     of(&mut || {
-        CAPTURED.set(Some(cause.into_iter().cloned().collect()));
+        replace(Some(cause.into_iter().cloned().collect()));
         destructors();
     });
 }
 
 /// Adds a panic to those that are kept. Before an abort it prints them, since no violation will be reported.
-fn keep(panics: &mut Vec<Panic>, panic: Panic) {
+fn keep(panics: &mut Vec<Panic>, panic: Panic, run: &str) {
     if panic.message == ABORTS {
-        let run = RUN
-            .take()
-            .map(|(path, seed)| format!("{path}, seed {seed}: "));
         let mut stderr = std::io::stderr().lock();
         let _ = writeln!(
             stderr,
-            "error: {}a panic in a destructor aborts the program; panics:",
-            run.unwrap_or_default()
+            "error: {run}a panic in a destructor aborts the program; panics:"
         );
         for earlier in &*panics {
             let _ = writeln!(stderr, "  {earlier}");

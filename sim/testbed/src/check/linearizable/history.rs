@@ -380,8 +380,13 @@ impl KeyHistory {
             if version.writer != NONE && version.first_returned < version.written {
                 let ops = [version.first, version.writer];
                 return Err(self.violation(calls, &ops, |ops| {
+                    // Deletes all have one value, so one without a response is only a candidate.
+                    let write = match ops[1].is_delete() && ops[1].response.is_none() {
+                        true => "the only delete that could explain it",
+                        false => "its write",
+                    };
                     format!(
-                        "{} had returned before its write was invoked: {}",
+                        "{} had returned before {write} was invoked: {}",
                         ops[0], ops[1]
                     )
                 }));
@@ -414,6 +419,9 @@ impl KeyHistory {
             .iter()
             .position(|op| op.kind != Kind::Read && op.value == value);
         match elsewhere {
+            Some(_) if value.is_none() => self.violation(calls, &[read], |ops| {
+                format!("{} although no delete has that revision, except perhaps one that was reported as failed", ops[0])
+            }),
             Some(writer) => self.violation(calls, &[read, writer as u32], |ops| {
                 format!(
                     "{} although the write of that value has another revision: {}",

@@ -136,6 +136,20 @@ fn each_absence_needs_a_delete_that_created_it() {
 }
 
 #[test]
+fn later_delete_is_not_called_the_write_of_a_read() {
+    let evidence = |response| {
+        assert_violated(&[
+            (0, 1, put(1), written(1)),
+            (2, 3, get(), absent(2)),
+            (4, 5, delete(), response),
+        ])
+    };
+    assert!(evidence(written(2)).contains("before its write was invoked"));
+    assert!(evidence(written(3)).contains("no delete has that revision"));
+    assert!(evidence(None).contains("the only delete that could explain it"));
+}
+
+#[test]
 fn write_must_not_have_two_revisions() {
     let evidence = assert_violated(&[(0, 1, put(1), written(1)), (2, 3, get(), found(1, 2))]);
     assert_eq!(
