@@ -89,6 +89,9 @@ jobs:
         with:
           path: night
       - run: target/release/netsplit merge $(find night -name '*.jsonl') --summary "$GITHUB_STEP_SUMMARY" --shrink smallest
+      # A shard that aborted has written only the seeds before that.
+      - if: needs.sweep.result != 'success'
+        run: echo "### A shard failed without a failing seed; see its log" >> "$GITHUB_STEP_SUMMARY"
       - uses: actions/upload-artifact@v7
         if: always()
         with:

@@ -111,6 +111,19 @@
 //! cargo run -- run scenarios --check-determinism
 //! ```
 //!
+//! # Logs, exits and aborts
+//!
+//! All nodes share one program, also those of a service:
+//!
+//! | in your code | what happens |
+//! |---|---|
+//! | `println!` | On Unix the command line sends it to standard error. Elsewhere it mixes with results, and fails `--check-determinism`. |
+//! | events of `tracing` | `NETSPLIT_LOG=my_crate=info,world=trace cargo run -- replay FILE` shows them in the trace. Those of a service for madsim have no time and node. |
+//! | a global subscriber or panic hook | It applies to the simulation too, so set it only in the program for production. |
+//! | `std::process::exit` | The simulation ends. On Linux with glibc that is a failure which names the run. Elsewhere, or from a thread of your own, **`exit(0)` looks like a pass**. Return from the service's `main`, or call [`Outbox::stop`](netsplit::Outbox::stop). |
+//! | `panic = "abort"` in the profile | The first panic ends the program, so it cannot be shrunk. |
+//! | more than 8 MiB of stack | The program aborts. Raise `RUST_MIN_STACK`, and for `replay` `ulimit -s`. |
+//!
 //! # Violations that every protocol can have
 //!
 //! | name | usual cause |

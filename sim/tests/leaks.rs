@@ -1,7 +1,8 @@
 //! `netsplit run --check-determinism` finds processes that use ambient randomness or the iteration order of a hash map.
-//! This program has its own command line with three such modes, and with modes whose mistakes end a run.
+//! This program has its own command line with three such modes, and with modes that print, stop or end a run.
 
 use std::fmt;
+use std::hint::black_box;
 use std::process::{Command, ExitCode, Output};
 use std::sync::Arc;
 use std::{env, fs};
@@ -11,7 +12,9 @@ use netsplit::{
     Cluster, Config, Damage, Guarantee, Incarnation, Input, Mode, Never, NodeClass, NodeId, Now,
     OpKind, Operation, Outbox, Outcome, Process, Protocol, Size, Span,
 };
+use netsplit_sim::Source;
 use netsplit_sim::modes::AnyMode;
+use netsplit_sim::report::trace::{self, TraceFilter};
 
 /// Nodes that send beats. `LEAK` selects the source of nondeterminism, or another mistake.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -27,6 +30,10 @@ const FAILING_RANDOMNESS: usize = 5;
 /// Beats to all servers in the order of a hash map, which changes no arrival.
 const SEND_ORDER: usize = 6;
 const EXIT: usize = 7;
+/// Prints and logs at each start.
+const PRINTS: usize = 8;
+const LARGE_STACK: usize = 9;
+const STOPPING_CLIENT: usize = 10;
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct Node<const LEAK: usize>(Vec<NodeId>);
@@ -66,18 +73,35 @@ fn ambient_randomness() -> u64 {
     RandomState::new().hash_one(0)
 }
 
+fn use_stack(kibibytes: u32) {
+    let mut frame = [0_u8; 1024];
+    black_box(&mut frame);
+    if kibibytes > 0 {
+        use_stack(kibibytes - 1);
+    }
+    black_box(&frame);
+}
+
 impl<const LEAK: usize> Process for Node<LEAK> {
     type Protocol = Leaky<LEAK>;
 
     fn boot(
         config: &Arc<Config<Leaky<LEAK>>>,
         me: NodeId,
-        _: Incarnation,
+        incarnation: Incarnation,
         _: Now,
         _: &[Result<Never, Damage>],
         out: &mut Outbox<Leaky<LEAK>>,
     ) -> Self {
-        if !me.is_client() {
+        if LEAK == PRINTS {
+            print!("starting\nlistening");
+            tracing::info!(port = 7000, "listening");
+        }
+        let has_timer = match LEAK {
+            STOPPING_CLIENT => me.is_client() && incarnation.0 == 0,
+            _ => !me.is_client(),
+        };
+        if has_timer {
             out.arm((), Span::millis(10));
         }
         Node(config.servers.clone())
@@ -88,6 +112,8 @@ impl<const LEAK: usize> Process for Node<LEAK> {
             Input::Fired(()) if LEAK == UNKNOWN_RECEIVER => out.send(NodeId::server(6), Beat),
             Input::Fired(()) if LEAK == ZERO_DELAY => out.arm((), Span::ZERO),
             Input::Fired(()) if LEAK == EXIT => std::process::exit(0),
+            Input::Fired(()) if LEAK == LARGE_STACK => use_stack(4096),
+            Input::Fired(()) if LEAK == STOPPING_CLIENT => out.stop("it gives up"),
             Input::Fired(()) if LEAK == SEND_ORDER => {
                 for peer in in_map_order(&self.0) {
                     out.send(peer, Beat);
@@ -123,6 +149,9 @@ impl<const LEAK: usize> Mode for Leaky<LEAK> {
         "fails_with_randomness",
         "leaks_send_order",
         "exits",
+        "prints",
+        "large_stack",
+        "stopping_client",
     ][LEAK];
     const ABOUT: &'static str = "beats with nondeterministic times or receivers";
     const SERVERS: &'static [NodeClass] = &[NodeClass::alike(1..=9)];
@@ -153,7 +182,7 @@ impl<const LEAK: usize> Mode for Leaky<LEAK> {
     }
 }
 
-const MODES: [&dyn AnyMode; 8] = [
+const MODES: [&dyn AnyMode; 11] = [
     &Leaky::<NOTHING>,
     &Leaky::<RANDOMNESS>,
     &Leaky::<MAP_ORDER>,
@@ -162,6 +191,9 @@ const MODES: [&dyn AnyMode; 8] = [
     &Leaky::<FAILING_RANDOMNESS>,
     &Leaky::<SEND_ORDER>,
     &Leaky::<EXIT>,
+    &Leaky::<PRINTS>,
+    &Leaky::<LARGE_STACK>,
+    &Leaky::<STOPPING_CLIENT>,
 ];
 
 /// Set for a program whose fresh processes end without a result.
@@ -182,14 +214,99 @@ fn failed_process_is_no_divergence() -> Result<(), Failed> {
 
 #[cfg(all(target_os = "linux", target_env = "gnu"))]
 fn exit_in_a_step_is_a_failure() -> Result<(), Failed> {
-    let output = output_of("exits", &["run"])?;
+    let folder = tempfile::tempdir()?;
+    let [junit, summary] =
+        ["junit.xml", "summary.md"].map(|name| folder.path().join(name).display().to_string());
+    let output = output_of("exits", &["run", "--junit", &junit, "--summary", &summary])?;
     let printed = String::from_utf8_lossy(&output.stderr);
     let is_right = output.status.code() == Some(1)
-        && printed.contains("leak.toml, seed 0: `std::process::exit`");
+        && printed.contains("leak.toml, seed 0: `std::process::exit`")
+        && fs::read_to_string(junit)?.contains("errors=\"1\"")
+        && fs::read_to_string(summary)?.contains("have not finished");
     is_right.then_some(()).ok_or(format!("{output:?}").into())
 }
 
+#[cfg(unix)]
+fn prints_go_to_standard_error() -> Result<(), Failed> {
+    for target in ["-", "/dev/stdout"] {
+        let output = output_of("prints", &["run", "--check-determinism", "--junit", target])?;
+        let [out, errors] = [&output.stdout, &output.stderr].map(|it| String::from_utf8_lossy(it));
+        assert!(output.status.success(), "{output:?}");
+        assert_eq!(out.matches("<?xml").count(), 1, "{out}");
+        assert!(
+            errors.contains("listening") && !out.contains("listening"),
+            "{out}"
+        );
+    }
+    Ok(())
+}
+
+fn log_has_time_node_and_fields() -> Result<(), Failed> {
+    let scenario = MODES[PRINTS].read(&Source::new("a.toml", scenario("prints")))?;
+    // The mode has the name of this crate, or another one.
+    for mode in ["leaks", "prints"] {
+        let filter = TraceFilter::read("leaks=info", mode)?;
+        let (_, text) = trace::text(filter, || scenario.run_inline(0));
+        assert!(
+            text.contains("0.000000s  n2   INFO listening port=7000\n"),
+            "{text}"
+        );
+    }
+    Ok(())
+}
+
+/// Set for a program that only calls `assert_scenario` with this mode.
+const ASSERTED_MODE: &str = "ASSERTED_MODE";
+
+fn assert_scenario_prints_warnings() -> Result<(), Failed> {
+    for (mode, warns) in [("tight", false), ("stopping_client", true)] {
+        let output = Command::new(env::current_exe()?)
+            .env(ASSERTED_MODE, mode)
+            .output()?;
+        let printed = String::from_utf8_lossy(&output.stderr);
+        assert!(output.status.success(), "{output:?}");
+        assert_eq!(printed.contains("c1 stopped at"), warns, "{printed}");
+    }
+    Ok(())
+}
+
+/// Set for a program with one embedded scenario, and without arguments.
+const EMBEDS: &str = "EMBEDS";
+
+fn file_that_is_not_embedded_is_named() -> Result<(), Failed> {
+    let folder = tempfile::tempdir()?;
+    fs::create_dir(folder.path().join("scenarios"))?;
+    for (mode, is_named) in [
+        ("tight", false),
+        ("of_another_program", false),
+        ("zero_delay", true),
+    ] {
+        fs::write(folder.path().join("scenarios/b.toml"), scenario(mode))?;
+        let output = Command::new(env::current_exe()?)
+            .env(EMBEDS, "1")
+            .current_dir(&folder)
+            .output()?;
+        let printed = String::from_utf8_lossy(&output.stderr);
+        assert_eq!(
+            printed.contains("b.toml is not built into"),
+            is_named,
+            "{printed}"
+        );
+    }
+    Ok(())
+}
+
 fn main() -> ExitCode {
+    if let Some(mode) = env::var_os(ASSERTED_MODE) {
+        netsplit_sim::assert_scenario(
+            &MODES,
+            &Source::new("a.toml", scenario(&mode.to_string_lossy())),
+        );
+        return ExitCode::SUCCESS;
+    }
+    if env::var_os(EMBEDS).is_some() {
+        return netsplit_sim::main(&MODES, &[Source::new("a.toml", scenario("tight"))]);
+    }
     if env::var_os(FAILING_REPLAY).is_some() && env::args().any(|arg| arg == "replay") {
         return ExitCode::FAILURE;
     }
@@ -199,13 +316,31 @@ fn main() -> ExitCode {
     {
         return netsplit_sim::main(&MODES, &[]);
     }
-    let trials = vec![
+    libtest_mimic::run(&Arguments::from_args(), trials()).exit_code()
+}
+
+fn trials() -> Vec<Trial> {
+    vec![
         Trial::test(
             "failed_process_is_no_divergence",
             failed_process_is_no_divergence,
         ),
         #[cfg(all(target_os = "linux", target_env = "gnu"))]
         Trial::test("exit_in_a_step_is_a_failure", exit_in_a_step_is_a_failure),
+        #[cfg(unix)]
+        Trial::test("prints_go_to_standard_error", prints_go_to_standard_error),
+        Trial::test("log_has_time_node_and_fields", log_has_time_node_and_fields),
+        Trial::test(
+            "assert_scenario_prints_warnings",
+            assert_scenario_prints_warnings,
+        ),
+        Trial::test(
+            "file_that_is_not_embedded_is_named",
+            file_that_is_not_embedded_is_named,
+        ),
+        Trial::test("run_has_the_stack_of_a_main_thread", || {
+            expect("large_stack", 0, "pass")
+        }),
         Trial::test("deterministic_mode_passes", || {
             expect(
                 "tight",
@@ -237,8 +372,7 @@ fn main() -> ExitCode {
             expect_warning("unknown_receiver", "0", "time is up", true)?;
             expect_warning("unknown_receiver", "3600", "time is up", false)
         }),
-    ];
-    libtest_mimic::run(&Arguments::from_args(), trials).exit_code()
+    ]
 }
 
 /// Scenario of a mode with five servers and no faults.

@@ -131,6 +131,23 @@ fn merge_names_files_that_are_cut_off_or_empty() {
 }
 
 #[test]
+fn failed_merge_replaces_only_an_earlier_summary() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let passed = results_of_one_seed(&folder.path().join("passed"), &[HOLDS], "");
+    let empty = results_of_one_seed(&folder.path().join("empty"), &[], "");
+    let summary = results_of_one_seed(&folder.path().join("summary"), &[], "notes");
+    for (input, code, expected) in [
+        (&empty, 3, "notes"),
+        (&passed, 0, "1 pass"),
+        (&empty, 3, "Nothing was merged"),
+    ] {
+        assert_eq!(run(&["merge", input, "--summary", &summary]).0, code);
+        let text = fs::read_to_string(&summary).expect("a file");
+        assert!(text.contains(expected), "{text}");
+    }
+}
+
+#[test]
 fn merge_keeps_the_worst_result_of_a_seed_in_any_order() {
     let folder = tempfile::tempdir().expect("a folder");
     let path = folder.path().join("results");

@@ -214,7 +214,8 @@
 //!
 //! A dependency that calls `tokio::spawn` or `tokio::time::sleep` itself panics, since there is no runtime of tokio. So does
 //! `send_timeout` of its channels: put `send` into [`time::timeout`]. `blocking_recv` and the like hang ([`task`](task#limits)).
-//! `std::process::exit` ends the whole simulation, on Linux with glibc as a failure: return from `main` instead.
+//!
+//! All nodes share one program: see "Logs, exits and aborts" in the guide of `netsplit_sim`.
 //!
 //! # What is simulated
 //!
@@ -225,7 +226,7 @@
 //!   machine or a partition only makes them wait.
 //! * *Files* survive a crash as far as each was synced, with any part of what follows ([`fs`]).
 //! * *Stopping*: a process that listens ([`signal`]) finishes by itself, any other one ends at once. One that returns from
-//!   `server` is started again.
+//!   `server` or `client` is started again.
 //!
 //! [`fs`], [`net`], [`time`] and [`task`] each list their limits: mistakes that pass here, and can fail with tokio on Linux.
 

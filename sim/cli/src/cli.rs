@@ -101,9 +101,12 @@ struct Testbed<'a> {
 }
 
 /// Runs the command line of this process with these modes and embedded scenarios. Without embedded ones, the folder
-/// `scenarios` is used.
+/// `scenarios` is used. On Unix, the prints of the code under test go to standard error.
 pub fn main(modes: &[&dyn AnyMode], scenarios: &[Source]) -> ExitCode {
-    ExitCode::from(run(modes, scenarios, std::env::args_os()))
+    stdout::divert();
+    let code = run(modes, scenarios, std::env::args_os());
+    stdout::restore();
+    ExitCode::from(code)
 }
 
 /// Runs a command line whose first word is the program's name, and returns the exit code.
@@ -126,7 +129,7 @@ pub fn run(
         Err(error) => {
             // Help and version are asked for; anything else is wrong.
             let wrong = error.use_stderr();
-            let _ = error.print();
+            let _ = stdout::undiverted(|| error.print());
             return if wrong { INVALID } else { SUCCESS };
         }
     };

@@ -1,5 +1,7 @@
 //! A scenario as a test of one line.
 
+use std::io::{self, Write as _};
+
 use netsplit_testbed::modes::{self, AnyMode};
 use netsplit_testbed::run::{Summary, Verdict};
 use netsplit_testbed::scenario::Source;
@@ -9,6 +11,8 @@ use crate::explore;
 use crate::report::{diagnostic, verdict};
 
 /// Asserts that a scenario of one of these modes ends as it expects, on its own seeds.
+///
+/// Warnings, such as of a fault that affects nothing, go to standard error. `--nocapture` also shows the guarantees that were not checked.
 ///
 /// Without optimisation a run takes five to ten times as long: set `opt-level = 1` under `[profile.dev]`.
 ///
@@ -30,4 +34,12 @@ pub fn assert_scenario(modes: &[&dyn AnyMode], source: &Source) {
         let failures = verdict::failures(&rows, "cargo run --", Backend::Default);
         panic!("{}{failures}", verdict::table(&rows));
     }
+    for warning in &summary.why {
+        // The test harness would hide an `eprintln!` of a test that passes.
+        let _ = writeln!(io::stderr(), "{}: {warning}", verdict::title(source));
+    }
+    eprint!(
+        "{}",
+        verdict::unchecked_guarantees(&[(&**scenario, summary)])
+    );
 }

@@ -26,7 +26,7 @@ use crate::world::event_pairs::EventPairs;
 use crate::world::panics;
 use crate::world::runtime::{self, Backend, Runtime};
 use crate::world::{
-    FORBIDDEN_EVENT, FaultRecord, Gauges, GracefulStops, RunResult, SHORT_OUTAGES, StoppedServer,
+    FORBIDDEN_EVENT, FaultRecord, Gauges, GracefulStops, RunResult, SHORT_OUTAGES, StoppedProcess,
     World,
 };
 
@@ -66,9 +66,9 @@ pub struct Run {
     /// Number of faults and steps that were due, but had not taken effect when the run ended.
     pub blocked_faults: usize,
     /// Servers without which the system has recovered, since they stopped by themselves.
-    pub stopped_servers: Vec<StoppedServer>,
-    /// First stop of a server by itself, with no fault since its start.
-    pub unprovoked_stop: Option<StoppedServer>,
+    pub stopped_servers: Vec<StoppedProcess>,
+    /// First stop of a process by itself, with no fault since its start.
+    pub unprovoked_stop: Option<StoppedProcess>,
     /// Outcomes of the graceful stops of servers.
     pub graceful_stops: GracefulStops,
     /// Guarantees with a bound that was not checked, and what it needs.
@@ -116,15 +116,15 @@ pub struct Run {
 }
 
 impl Run {
-    /// Warnings of servers that are down at the end, or else of one that stopped without a fault, since its restart hides the stop.
+    /// Warnings of servers that are down at the end, or else of a process that stopped without a fault, since its restart hides the stop.
     pub fn stop_warnings(&self) -> Vec<String> {
-        let down_at_end = |StoppedServer { node, at, reason }: &StoppedServer| {
+        let down_at_end = |StoppedProcess { node, at, reason }: &StoppedProcess| {
             format!(
                 "{node} is down at the end, though no fault wiped or corrupted its disk; it stopped at {at}: {reason}"
             )
         };
         match &self.unprovoked_stop {
-            Some(StoppedServer { node, at, reason }) if self.stopped_servers.is_empty() => {
+            Some(StoppedProcess { node, at, reason }) if self.stopped_servers.is_empty() => {
                 vec![format!(
                     "{node} stopped at {at}, with no [[fault]] or [[step]] since its start: {reason}"
                 )]

@@ -8,7 +8,7 @@ use netsplit_format::diagnostic;
 use netsplit_testbed::run::{Runnable, Summary, Verdict};
 use netsplit_testbed::world::runtime::Backend;
 
-use super::files::refuse_toml;
+use super::files::{refuse_toml, replaced_file};
 use super::{Testbed, write};
 use crate::report::{ci, results};
 
@@ -53,6 +53,21 @@ impl Testbed<'_> {
         }
         if let Some(path) = &args.summary {
             write(path, &ci::summary_of_errors(&errors))?;
+        }
+        Ok(())
+    }
+
+    /// Marks the reports as unfinished, so that a program that aborts leaves no passing ones of an earlier run.
+    pub(super) fn write_unfinished(&self, args: &CiArgs) -> Result<(), Report> {
+        let text = "the runs have not finished: see the output of the command";
+        // A stream could not take the mark back.
+        let is_replaced = |path: &&PathBuf| replaced_file(path).is_some();
+        if let Some(path) = args.junit.as_ref().filter(is_replaced) {
+            let xml = ci::junit_so_far(&[], &self.program, Backend::Default, Some(text));
+            write(path, &xml.map_err(no_xml)?)?;
+        }
+        if let Some(path) = args.summary.as_ref().filter(is_replaced) {
+            write(path, &format!("## netsplit\n\n### {text}\n"))?;
         }
         Ok(())
     }

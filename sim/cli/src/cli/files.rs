@@ -72,7 +72,7 @@ fn is_toml(path: &Path) -> bool {
 
 /// Regular file that output to a path replaces or creates, behind any links. Standard output, pipes and devices have none,
 /// and are written in place.
-fn replaced_file(path: &Path) -> Option<PathBuf> {
+pub(super) fn replaced_file(path: &Path) -> Option<PathBuf> {
     if path == Path::new("-") || path.exists() && !path.is_file() {
         return None;
     }
@@ -118,9 +118,9 @@ pub(super) fn write(path: &Path, text: &str) -> Result<(), Report> {
 pub(super) fn create(path: &Path) -> Result<Box<dyn Write + Send>, Report> {
     if path == Path::new("-") {
         stdout::reserve();
-        return Ok(Box::new(io::stdout()));
+        return Ok(stdout::original());
     }
-    let file = make_room(path).and_then(|()| fs::File::create(path));
+    let file = make_room(path).and_then(|()| stdout::undiverted(|| fs::File::create(path)));
     let file = file.map_err(|error| wrong(path, &error))?;
     Ok(Box::new(io::LineWriter::new(file)))
 }

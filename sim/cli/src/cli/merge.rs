@@ -26,6 +26,9 @@ use crate::report::list_item;
 /// Seeds with several digests that are listed.
 const LISTED: usize = 10;
 
+/// First line of the summary.
+const HEADING: &str = "## Sweeps\n";
+
 #[derive(Args)]
 pub(super) struct MergeArgs {
     /// Files that `sweep --json` wrote, in any order; `-` for standard input. A seed that several of them have counts once.
@@ -172,8 +175,16 @@ impl Testbed<'_> {
             try_folder(folder)?;
         }
         try_reports(&args.summary)?;
-        let (mut all, incomplete) = self.read_results(&args.files)?;
-        let (mut code, mut markdown) = (SUCCESS, String::from("## Sweeps\n"));
+        let read = self.read_results(&args.files);
+        // A CI would show the summary of an earlier merge. Any other file stays, since it may be an input.
+        if let (Err(error), Some(path)) = (&read, &args.summary)
+            && path.is_file()
+            && std::fs::read(path).is_ok_and(|text| text.starts_with(HEADING.as_bytes()))
+        {
+            write(path, &format!("{HEADING}\nNothing was merged: {error}\n"))?;
+        }
+        let (mut all, incomplete) = read?;
+        let (mut code, mut markdown) = (SUCCESS, String::from(HEADING));
         for merged in &mut all {
             let goals = self.mode(&merged.mode)?.goals();
             let (title, warning) = (merged.title(), merged.warning());

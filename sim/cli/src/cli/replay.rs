@@ -24,7 +24,8 @@ pub(super) struct ReplayArgs {
     /// The seed. Default: the first of the file.
     #[arg(long, value_parser = |text: &str| text.parse::<u64>().or(Err("write one number, as in 17")))]
     seed: Option<u64>,
-    /// Show every event. Default: the events that NETSPLIT_LOG selects, as in `raft=debug,world=trace`.
+    /// Show every event. Default: the events that NETSPLIT_LOG selects, as in `raft=debug,world=trace`. With the name of
+    /// your crate, it also selects your own `tracing` events.
     #[arg(long)]
     trace: bool,
     /// Show every event from this instant on: 2.5s.

@@ -53,6 +53,7 @@ impl Testbed<'_> {
         let scenarios = if self.shipped.is_empty() {
             self.read(&self.sources(&[PathBuf::from(FOLDER)])?)
         } else {
+            self.name_file_that_is_not_embedded();
             self.read(self.shipped)
         };
         let Ok(scenarios) = scenarios.inspect_err(|errors| print_errors(errors)) else {
@@ -79,6 +80,24 @@ impl Testbed<'_> {
             ));
         }
         Ok(code(rows.iter().map(|(_, summary)| summary.verdict).max()))
+    }
+
+    /// Names a valid scenario below [`FOLDER`] that a run of the embedded ones leaves out.
+    fn name_file_that_is_not_embedded(&self) {
+        let on_disk = super::files::scenarios_in(FOLDER.as_ref()).unwrap_or_default();
+        let is_left_out = |file: &&Source| {
+            !self
+                .shipped
+                .iter()
+                .any(|it| it.path == file.path || it.text == file.text)
+                && modes::read(self.modes, file).is_ok()
+        };
+        if let Some(file) = on_disk.iter().find(is_left_out) {
+            eprintln!(
+                "note: {} is not built into the program; `{} run {FOLDER}` runs the files on disk",
+                file.path, self.program
+            );
+        }
     }
 
     fn tell(&self, rows: &[(&dyn Runnable, Summary)], backend: Backend) {
@@ -156,6 +175,7 @@ impl Testbed<'_> {
             .collect();
         let threads = threads(args.jobs);
         args.ci.try_targets()?;
+        self.write_unfinished(&args.ci)?;
         let (mut rows, runs) = self.rows(scenarios, &jobs, seeds.is_none(), backend, threads);
         let (made, all) = (runs.len(), jobs.len());
         let is_whole = made == all;
@@ -219,7 +239,7 @@ impl Testbed<'_> {
         backend: Backend,
         threads: usize,
     ) -> (Vec<(&'a dyn Runnable, Summary)>, Vec<Run>) {
-        let terminal = console::Term::stdout().size_checked();
+        let terminal = super::stdout::undiverted(|| console::Term::stdout().size_checked());
         let form = verdict::Rows::of(
             scenarios.iter().map(|scenario| &**scenario),
             terminal.map(|(_, columns)| columns.into()),

@@ -1,6 +1,10 @@
 //! Standard output: text for people, unless a file named `-` is written there.
+//!
+//! Programs read this output, `--check-determinism` among them. So on Unix the prints of the code under test are diverted to standard
+//! error.
 
-use std::io::{self, Write};
+use std::fs::File;
+use std::io::{self, LineWriter, Write};
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -9,6 +13,53 @@ static ERROR: OnceLock<String> = OnceLock::new();
 
 /// Whether the command writes a file to standard output.
 static IS_RESERVED: AtomicBool = AtomicBool::new(false);
+
+/// Standard output as it was before [`divert`].
+static ORIGINAL: OnceLock<File> = OnceLock::new();
+
+/// Whether descriptor 1 leads to standard error.
+static IS_DIVERTED: AtomicBool = AtomicBool::new(false);
+
+/// Sends all prints of this process to standard error until [`restore`], except those of this module.
+pub(super) fn divert() {
+    #[cfg(unix)]
+    if let Ok(copy) = std::os::fd::AsFd::as_fd(&io::stdout()).try_clone_to_owned() {
+        let _ = io::stdout().flush();
+        ORIGINAL.get_or_init(|| copy.into());
+        let diverted = rustix::stdio::dup2_stdout(io::stderr());
+        IS_DIVERTED.store(diverted.is_ok(), Ordering::Relaxed);
+    }
+}
+
+/// Ends the diversion, and returns whether there was one.
+pub(super) fn restore() -> bool {
+    let was_diverted = IS_DIVERTED.swap(false, Ordering::Relaxed);
+    #[cfg(unix)]
+    if was_diverted && let Some(original) = ORIGINAL.get() {
+        // A `print!` without a line end is still in the buffer.
+        let _ = io::stdout().flush();
+        let _ = rustix::stdio::dup2_stdout(original);
+    }
+    was_diverted
+}
+
+/// Runs `work` with the original descriptor 1, as `/dev/stdout` and the size of the terminal need it. Call it between runs.
+pub(super) fn undiverted<R>(work: impl FnOnce() -> R) -> R {
+    let was_diverted = restore();
+    let result = work();
+    if was_diverted {
+        divert();
+    }
+    result
+}
+
+/// Standard output itself.
+pub(super) fn original() -> Box<dyn Write + Send> {
+    match ORIGINAL.get() {
+        Some(file) => Box::new(LineWriter::new(file)),
+        None => Box::new(io::stdout()),
+    }
+}
 
 /// Reserves standard output for a file, so that a program can read it. Text goes to standard error from now on.
 pub(super) fn reserve() {
@@ -19,7 +70,7 @@ pub(super) fn reserve() {
 pub(super) fn for_text() -> Box<dyn Write + Send> {
     match IS_RESERVED.load(Ordering::Relaxed) {
         true => Box::new(io::stderr()),
-        false => Box::new(io::stdout()),
+        false => original(),
     }
 }
 

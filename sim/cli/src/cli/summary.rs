@@ -47,7 +47,7 @@ impl SweepSummary {
         self.missed += u64::from(swept.missed);
         let warning = match (swept.server_stopped, swept.stopped_early) {
             (true, _) => Some("a server is down at the end, though its disk is intact"),
-            (false, true) => Some("a server stopped, with no fault since its start"),
+            (false, true) => Some("a process stopped, with no fault since its start"),
             (false, false) => None,
         };
         if let Some(warning) = warning {
@@ -235,8 +235,8 @@ mod tests {
         assert_eq!(summary.code(), SUCCESS);
         insta::assert_snapshot!(summary.words(&[]), @r"
         2 scenarios: 2 pass, 0 fail, 0 unknown; in 0 a fault never struck
+          warning in 1: a process stopped, with no fault since its start: seed 5
           warning in 1: a server is down at the end, though its disk is intact: seed 4
-          warning in 1: a server stopped, with no fault since its start: seed 5
         ");
     }
 

@@ -58,7 +58,8 @@ pub(super) struct SweepArgs {
     /// Write the result of each seed to this file, as JSON lines; `-` for standard output.
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
-    /// Go on with the sweep that wrote the file of --json: run the seeds that have no result there, and add theirs.
+    /// Go on with the sweep that wrote the file of --json: run the seeds that have no result there, and add theirs. Only the first
+    /// stored seed runs again, so name a new file after any change of the code.
     #[arg(long, requires = "json")]
     resume: bool,
     /// Write the scenario, the trace and an HTML page of each failure that is shown into this folder.

@@ -15,7 +15,7 @@ use std::time::Instant;
 
 use netsplit::SortedMap;
 use netsplit_testbed::run::{Run, Runnable};
-use netsplit_testbed::world::runtime::Backend;
+use netsplit_testbed::world::runtime::{self, Backend};
 
 /// Path of release 0.1.0.
 #[doc(hidden)]
@@ -113,7 +113,8 @@ pub fn in_order<T: Send>(
 fn on_threads(threads: usize, worker: &(dyn Fn() + Sync)) {
     thread::scope(|scope| {
         for _ in 0..threads {
-            scope.spawn(worker);
+            let started = runtime::thread_builder().spawn_scoped(scope, worker);
+            started.expect("a system that cannot start a thread cannot run a simulation");
         }
     });
 }

@@ -75,7 +75,7 @@ pub struct SeedResult {
     /// Whether a server had stopped by itself and was down at the end, though no fault wiped or corrupted its disk.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub server_stopped: bool,
-    /// Whether a server stopped by itself, with no fault since its start.
+    /// Whether a process stopped by itself, with no fault since its start.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub stopped_early: bool,
     /// The longest time in which clients asked and no operation succeeded, in milliseconds.

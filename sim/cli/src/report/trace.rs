@@ -2,7 +2,7 @@
 //!
 //! They are `tracing` events with the virtual time and the node as fields, and cost nothing without a subscriber. The target
 //! of the world's events is `world`, that of the processes' events `note`; in directives the name of the mode stands for the
-//! latter.
+//! latter. Directives can also select the events of the code under test, by the name of its crate.
 
 use std::fmt::{self, Write as _};
 use std::io::Write;
@@ -10,6 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, LazyLock, Mutex, PoisonError};
 
 use netsplit::{Span, Time};
+use netsplit_testbed::world::current_step;
 use tracing::field::{Field, Visit};
 use tracing::level_filters::LevelFilter;
 use tracing::span::{Attributes, Id, Record};
@@ -76,9 +77,12 @@ impl TraceFilter {
     /// # Errors
     /// If they cannot be read.
     pub fn read(directives: &str, mode: &str) -> Result<TraceFilter, String> {
+        // The crate of a mode often has its name.
         let note = |directive: &str| match directive.trim().split_once('=') {
-            Some((target, level)) if target.trim() == mode => format!("note={level}"),
-            None if directive.trim() == mode => "note=trace".to_owned(),
+            Some((target, level)) if target.trim() == mode => {
+                format!("note={level},{mode}={level}")
+            }
+            None if directive.trim() == mode => format!("note=trace,{mode}=trace"),
             _ => directive.to_owned(),
         };
         // Faults are shown, unless the directives name the world or a level for all targets.
@@ -291,10 +295,32 @@ impl Visit for Fields {
     }
 }
 
+/// Entry for an event of the code under test, with its level and all its fields.
+fn log_entry(event: &Event<'_>) -> Entry {
+    let mut message = event.metadata().level().to_string();
+    event.record(&mut |field: &Field, value: &dyn fmt::Debug| {
+        let _ = match field.name() {
+            "message" => write!(message, " {value:?}"),
+            name => write!(message, " {name}={value:?}"),
+        };
+    });
+    let step = current_step::get().map(|(at, node)| (at.to_string(), node.to_string()));
+    let (at, node) = step.unwrap_or_default();
+    Entry {
+        at,
+        node,
+        message,
+        ..Entry::default()
+    }
+}
+
 impl<S: Subscriber> Layer<S> for Entries {
     fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
         let mut fields = Fields::default();
-        event.record(&mut fields);
+        match event.metadata().target() {
+            "world" | "note" => event.record(&mut fields),
+            _ => fields.entry = log_entry(event),
+        }
         let Fields { entry, peer, kind } = fields;
         let mut into = self.into.lock().unwrap_or_else(PoisonError::into_inner);
         let (take, of_key) = &mut *into;

@@ -13,6 +13,7 @@ use tracing::{debug, trace};
 use super::any_message::AnyMessage;
 use super::clog::HeldMessage;
 use super::cluster_view::View;
+use super::current_step;
 use super::digest_tag;
 use super::environment::{EnvEvent, Environment, RunStats};
 use super::fault::CrashPoint;
@@ -40,6 +41,7 @@ impl<M: Mode> Nodes<'_, M> {
         };
         env.trace_status(self, slot);
         self.stepping_node = None;
+        current_step::set(None);
         self.booting = false;
         match executed {
             Err(error) if !self.reporting_failed_write => {

@@ -18,7 +18,7 @@ use super::dns::{DnsResponse, NameService};
 use super::event_pairs::EventPairCounter;
 use super::fault_schedule::FaultSchedule;
 use super::goals::GoalProgress;
-use super::lifecycle::{GracefulStops, StoppedServer};
+use super::lifecycle::{GracefulStops, StoppedProcess};
 use super::machine::Machine;
 use super::network::Network;
 use super::node_index::NodeIndex;
@@ -150,8 +150,8 @@ pub(super) struct RunStats {
     pub(super) flushes: u64,
     pub(super) delivered: u64,
     pub(super) graceful_stops: GracefulStops,
-    /// First stop of a server by itself, with no fault since its start.
-    pub(super) unprovoked_stop: Option<StoppedServer>,
+    /// First stop of a process by itself, with no fault since its start.
+    pub(super) unprovoked_stop: Option<StoppedProcess>,
     /// Protocol events by kind.
     pub(super) notes: Vec<u64>,
     /// Kind, time and node of the first protocol event of each kind.

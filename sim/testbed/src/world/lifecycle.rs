@@ -13,10 +13,10 @@ const MAX_UPTIME: Span = Span::secs(3600);
 /// Time after which a supervisor restarts a process that stopped by itself: systemd's `RestartSec`.
 const RESTART_DELAY: Span = Span::millis(100);
 
-/// Server that stopped by itself.
+/// Process that stopped by itself.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct StoppedServer {
-    /// The server.
+pub struct StoppedProcess {
+    /// Its node.
     pub node: NodeId,
     /// Time of the stop.
     pub at: Time,
@@ -92,12 +92,9 @@ impl Environment<'_> {
         if machine.down_faults > 0 && !machine.id.is_client() {
             self.log.stopped_gracefully(machine.id, self.now);
             self.stats.graceful_stops.completed += 1;
-        } else if self.stats.unprovoked_stop.is_none()
-            && !machine.id.is_client()
-            && !self.fault_explains_stop(slot)
-        {
+        } else if self.stats.unprovoked_stop.is_none() && !self.fault_explains_stop(slot) {
             let (node, at, reason) = (self.ids[slot], self.now, reason.to_owned());
-            self.stats.unprovoked_stop = Some(StoppedServer { node, at, reason });
+            self.stats.unprovoked_stop = Some(StoppedProcess { node, at, reason });
         }
         let host = slot as u32;
         nodes.schedule(self.now + RESTART_DELAY, EnvEvent::Restart { host });
@@ -115,7 +112,7 @@ impl Environment<'_> {
     }
 
     /// Servers that are down after the recovery by their own stop, and whose disks no fault has wiped or corrupted.
-    pub(super) fn stopped_servers(&self) -> Vec<StoppedServer> {
+    pub(super) fn stopped_servers(&self) -> Vec<StoppedProcess> {
         if self.clients.converged.is_none() {
             return Vec::new();
         }
@@ -127,7 +124,7 @@ impl Environment<'_> {
             .filter_map(|machine| {
                 let (at, reason) = machine.last_stop.clone()?;
                 let node = machine.id;
-                Some(StoppedServer { node, at, reason })
+                Some(StoppedProcess { node, at, reason })
             })
             .collect()
     }

@@ -21,6 +21,7 @@ pub mod clock;
 mod clog;
 mod cluster_view;
 pub mod cpu;
+pub mod current_step;
 mod digest_tag;
 pub mod disk;
 mod dispatch;
@@ -59,7 +60,7 @@ use self::any_message::Boxes;
 use self::environment::{EnvEvent, Environment, Processes};
 pub use self::fault_schedule::{FaultPart, FaultRecord};
 pub use self::guarantees::{FORBIDDEN_EVENT, SHORT_OUTAGES, WORLD_GUARANTEES};
-pub use self::lifecycle::{GracefulStops, StoppedServer};
+pub use self::lifecycle::{GracefulStops, StoppedProcess};
 use self::node::Node;
 use self::nodes::Nodes;
 pub use self::nodes::Observer;
@@ -146,9 +147,9 @@ pub struct RunResult<M: Mode> {
     /// Number of faults and steps that were due, but had not taken effect when the run ended.
     pub blocked_faults: usize,
     /// Servers without which the system has recovered, since they stopped by themselves.
-    pub stopped_servers: Vec<StoppedServer>,
-    /// First stop of a server by itself, with no fault since its start.
-    pub unprovoked_stop: Option<StoppedServer>,
+    pub stopped_servers: Vec<StoppedProcess>,
+    /// First stop of a process by itself, with no fault since its start.
+    pub unprovoked_stop: Option<StoppedProcess>,
     /// Outcomes of the graceful stops of servers.
     pub graceful_stops: GracefulStops,
     /// Operations of clients, and their outcomes.

@@ -9,6 +9,7 @@ use tracing::debug;
 use super::any_message::{AnyMessage, Boxes};
 use super::cluster_view::View;
 use super::cpu::{PausedInput, order_after_pause};
+use super::current_step;
 use super::digest_tag;
 use super::environment::{EnvEvent, EnvInput, Environment, Processes};
 use super::node::{Node, QueuedInput};
@@ -63,6 +64,7 @@ impl<M: Mode> Nodes<'_, M> {
         let machine = &mut env.machines[slot];
         let now = machine.clock.read(env.now);
         self.stepping_node = Some(machine.id);
+        current_step::set(Some((env.now, machine.id)));
         *self.out.last_flush() = machine.last_flush;
         *self.out.stream_ids() = machine.stream_ids;
         if let (Some(observer), Some(server)) = (&mut self.observer, process.server()) {
@@ -155,6 +157,7 @@ impl<M: Mode> Processes for Nodes<'_, M> {
         let now = env.prepare_boot(self, slot, count);
         let machine = &env.machines[slot];
         self.stepping_node = Some(machine.id);
+        current_step::set(Some((env.now, machine.id)));
         *self.out.last_flush() = machine.last_flush;
         *self.out.stream_ids() = machine.stream_ids;
         let draws = Key::new(env.seed, Purpose::Process(slot as u32));

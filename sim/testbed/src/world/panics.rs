@@ -1,5 +1,5 @@
-//! Capture of panics: a panic in a step is reported as a violation, and not printed. An abort or an exit cannot be
-//! captured, so it is printed with its run.
+//! Capture of panics: a panic in a step is reported as a violation, and not printed. A panic that aborts and an exit
+//! cannot be captured, so they are printed with their run.
 
 use std::any::Any;
 use std::cell::RefCell;
@@ -28,12 +28,10 @@ struct Capture {
 /// thread-locals of its caller, and nothing else ends a thread during a capture.
 impl Drop for Capture {
     fn drop(&mut self) {
-        if self.panics.is_some() {
-            let _ = writeln!(
-                std::io::stderr(),
-                "error: {}`std::process::exit` ends the whole simulation; return from the service's `main`, or call `Outbox::stop`",
-                self.run
-            );
+        if let Some(panics) = &self.panics {
+            // A panic hook of the code under test can be the caller.
+            let cause = "`std::process::exit` ends the whole simulation; return from the service's `main`, or call `Outbox::stop`";
+            print_end(&self.run, cause, panics);
             // `_exit`, since `exit` must not be called twice.
             signal_hook::low_level::exit(1);
         }
@@ -125,7 +123,7 @@ fn keep_as_last(payload: &(dyn Any + Send)) {
         let known = panics.iter().rfind(|it| it.message == message).cloned();
         panics.push(known.unwrap_or_else(|| Panic {
             message: message.to_owned(),
-            location: "a call of `resume_unwind`".into(),
+            location: "no location: `resume_unwind`, or another panic hook".into(),
             guest: None,
         }));
     });
@@ -148,19 +146,25 @@ pub(super) fn ignore(cause: Option<&Panic>, destructors: &mut dyn FnMut()) {
 /// Adds a panic to those that are kept. Before an abort it prints them, since no violation will be reported.
 fn keep(panics: &mut Vec<Panic>, panic: Panic, run: &str) {
     if panic.message == ABORTS {
-        let mut stderr = std::io::stderr().lock();
-        let _ = writeln!(
-            stderr,
-            "error: {run}a panic in a destructor aborts the program; panics:"
-        );
-        for earlier in &*panics {
-            let _ = writeln!(stderr, "  {earlier}");
-        }
+        print_end(run, "a panic in a destructor aborts the program", panics);
+    } else if cfg!(panic = "abort") {
+        let cause = "a panic aborts the program; with `panic = \"unwind\"` in the profile it is a violation";
+        print_end(run, cause, std::slice::from_ref(&panic));
     }
     if panics.len() == KEPT {
         panics.remove(1);
     }
     panics.push(panic);
+}
+
+/// Prints why the program ends in a run, and the panics before that.
+fn print_end(run: &str, cause: &str, panics: &[Panic]) {
+    let mut stderr = std::io::stderr().lock();
+    let heading = if panics.is_empty() { "" } else { "; panics:" };
+    let _ = writeln!(stderr, "error: {run}{cause}{heading}");
+    for panic in panics {
+        let _ = writeln!(stderr, "  {panic}");
+    }
 }
 
 fn describe(info: &std::panic::PanicHookInfo<'_>) -> Panic {

@@ -171,6 +171,19 @@ pub fn start<R: Send>(
     result.expect("a thread that has ended has done its work")
 }
 
+/// Builder of a thread for the code under test. Its stack is as large as that of a main thread on Linux, where `replay` and a service
+/// in production run, unless `RUST_MIN_STACK` sets the size.
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the size of a stack decides nothing in a run"
+)]
+pub fn thread_builder() -> thread::Builder {
+    match std::env::var("RUST_MIN_STACK") {
+        Ok(_) => thread::Builder::new(),
+        Err(_) => thread::Builder::new().stack_size(8 << 20),
+    }
+}
+
 /// Part of [`start`] that is compiled once, because a runtime with its thread is much code.
 fn on_new_thread(
     seed: u64,
@@ -180,7 +193,7 @@ fn on_new_thread(
 ) {
     let listener = get_default(Dispatch::clone);
     thread::scope(|scope| {
-        let run = thread::Builder::new()
+        let run = thread_builder()
             .name(format!("seed-{seed}"))
             .spawn_scoped(scope, || {
                 with_default(&listener, || run_on(seed, backend, network, work));
