@@ -49,7 +49,7 @@ pub struct GeneratorConfig {
     pub options: &'static [&'static [&'static str]],
     /// Length of the fault phase: long enough for the protocol's timeouts to expire a few times.
     pub storm: SpanRange,
-    /// Largest number of repetitions of a fault.
+    /// Largest number of repetitions of a single fault. Combinations of faults have their own periods; 1 leaves them out.
     pub often: u64,
     /// Percentage of clients among the processes that crash or pause. Clients with streams lose power as often.
     pub clients: usize,

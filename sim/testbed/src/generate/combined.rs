@@ -3,18 +3,28 @@
 use netsplit::Span;
 use netsplit_format::source::quoted;
 
-use super::fault_kinds::{is_excluded, is_possible};
+use super::fault_kinds::{ZONE_POWER_LOSS, is_excluded, is_possible};
 use super::rng::Rng;
 use crate::scenario::{ModeInfo, Setup};
 
 /// Percentage of scenarios with a theme that have combined faults.
 const SHARE: usize = 40;
 
-/// One combination of faults for [`SHARE`] percent of the scenarios with a theme; empty for the others.
+/// Percentage of the other scenarios with a theme that have [`crashes_during_flushes`].
+const DISK_SHARE: usize = 20;
+
+/// One combination of faults for a scenario with a theme, or none.
 pub(super) fn generate(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> String {
     // Most combinations repeat.
-    if !rng.often(SHARE) || mode.generator.often == 1 {
+    if mode.generator.often == 1 {
         return String::new();
+    }
+    if !rng.often(SHARE) {
+        return if rng.often(DISK_SHARE) {
+            crashes_during_flushes(rng, mode, scenario)
+        } else {
+            String::new()
+        };
     }
     let all: [fn(&mut Rng, &ModeInfo, &Setup) -> String; 4] = [
         minority_with_clients,
@@ -28,6 +38,31 @@ pub(super) fn generate(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> Stri
 
 fn allows_flaky_link(mode: &ModeInfo, packet_fault: &str) -> bool {
     !is_excluded(mode, "flaky_link") && !is_excluded(mode, packet_fault)
+}
+
+/// Flushes take longer than round trips, and servers crash again and again. So most crashes lose writes, after clients and peers
+/// have had the time to see them.
+fn crashes_during_flushes(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> String {
+    let allows = |kind| is_possible(mode, scenario, kind);
+    if !allows("slow_disk") || !allows("crash") {
+        return String::new();
+    }
+    let flush = rng.span(Span::millis(40), Span::millis(150));
+    let factor = flush.as_nanos() / scenario.disk.flush.max.as_nanos();
+    // A protocol that keeps its data in memory excludes the loss of all servers.
+    let target = if rng.often(60) && allows(ZONE_POWER_LOSS) {
+        "all"
+    } else {
+        mode.generator.target.unwrap_or("any")
+    };
+    let length = scenario.length;
+    format!(
+        "\n[[fault]]\nat = \"0s\"\nfor = \"{length}\"\nslow_disk = {{ on = \"all\", factor = {factor} }}\n\
+         \n[[fault]]\nat = \"{}\"\nevery = \"{}\"\nfor = \"10ms..100ms\"\ncrash = {}\n",
+        length / 8,
+        rng.range(length / 32, length / 8),
+        quoted(target),
+    )
 }
 
 /// Copies of one kind of message arrive up to seconds later: in another term, epoch or incarnation, or when the response to a

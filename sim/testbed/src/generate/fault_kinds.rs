@@ -146,6 +146,15 @@ mod tests {
     }
 
     #[test]
+    fn all_servers_crash_with_slow_disks_only_if_they_may_lose_power() {
+        for (excluded, all_crash) in [(&[][..], true), (&["power_loss"], false)] {
+            let text = generated_without(excluded);
+            assert!(text.contains("slow_disk = { on = \"all\""));
+            assert_eq!(text.contains("crash = \"all\""), all_crash);
+        }
+    }
+
+    #[test]
     fn excluded_fault_that_does_not_exist_is_an_error() {
         let excluding = |excluded: &[&'static str]| {
             check_names(&ModeInfo {
