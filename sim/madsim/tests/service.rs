@@ -192,13 +192,16 @@ fn server_whose_main_returns_is_started_again() {
 }
 
 #[test]
-fn server_that_stops_before_any_fault_gets_a_warning() {
-    for (at, expected) in [("900ms", false), ("1200ms", true)] {
+fn server_that_stops_without_a_fault_since_its_start_gets_a_warning() {
+    for (at, expected) in [
+        ("900ms", "n1 stopped at 2.1"),
+        ("1200ms", "n1 stopped at 1.0"),
+    ] {
         let fault = format!("fault = [{{ at = '{at}', for = '10ms', pause = 'clients' }}]");
         let scenario = read(&Madsim::new(Ends::<false>), &scenario("ends", &fault));
         let warnings = scenario.run(0, Backend::Madsim).stop_warnings().concat();
-        let is_named = warnings.ends_with("or [[step]]: its `main` has returned");
-        assert_eq!(is_named, expected, "{warnings}");
+        assert!(warnings.starts_with(expected), "{warnings}");
+        assert!(warnings.ends_with("since its start: its `main` has returned"));
     }
 }
 
