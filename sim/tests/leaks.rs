@@ -241,6 +241,22 @@ fn prints_go_to_standard_error() -> Result<(), Failed> {
     Ok(())
 }
 
+#[cfg(target_os = "linux")]
+fn standard_output_and_error_are_two_targets() -> Result<(), Failed> {
+    let folder = tempfile::tempdir()?;
+    let [file, out, errors] = ["a.toml", "out", "errors"].map(|it| folder.path().join(it));
+    fs::write(&file, scenario("tight"))?;
+    let status = Command::new(env::current_exe()?)
+        .args(["run", "--junit", "/dev/stdout", "--summary", "/dev/stderr"])
+        .arg(file)
+        .stdout(fs::File::create(&out)?)
+        .stderr(fs::File::create(&errors)?)
+        .status()?;
+    assert!(status.success(), "{}", fs::read_to_string(errors)?);
+    assert!(fs::read_to_string(out)?.starts_with("<?xml"));
+    Ok(())
+}
+
 fn log_has_time_node_and_fields() -> Result<(), Failed> {
     let scenario = MODES[PRINTS].read(&Source::new("a.toml", scenario("prints")))?;
     // The mode has the name of this crate, or another one.
@@ -329,6 +345,11 @@ fn trials() -> Vec<Trial> {
         Trial::test("exit_in_a_step_is_a_failure", exit_in_a_step_is_a_failure),
         #[cfg(unix)]
         Trial::test("prints_go_to_standard_error", prints_go_to_standard_error),
+        #[cfg(target_os = "linux")]
+        Trial::test(
+            "standard_output_and_error_are_two_targets",
+            standard_output_and_error_are_two_targets,
+        ),
         Trial::test("log_has_time_node_and_fields", log_has_time_node_and_fields),
         Trial::test(
             "assert_scenario_prints_warnings",

@@ -148,8 +148,13 @@ pub(super) fn try_reports<'a>(paths: impl IntoIterator<Item = &'a PathBuf>) -> R
         refuse_scenario(path)?;
         refuse_results(path)?;
         try_target(path)?;
-        let is_stream = path == Path::new("-") || path.exists() && !path.is_file();
-        let full = path.canonicalize().or_else(|_| std::path::absolute(path));
+        let (is_stream, full) = stdout::undiverted(|| {
+            let is_stream = path == Path::new("-") || path.exists() && !path.is_file();
+            (
+                is_stream,
+                path.canonicalize().or_else(|_| std::path::absolute(path)),
+            )
+        });
         let full = full.map_err(|error| wrong(path, &error))?;
         if !is_stream && taken.contains(&full) {
             return Err(miette::miette!(
@@ -165,7 +170,7 @@ pub(super) fn try_reports<'a>(paths: impl IntoIterator<Item = &'a PathBuf>) -> R
 
 /// Refuses a scenario as the target of another kind of output.
 pub(super) fn refuse_scenario(path: &Path) -> Result<(), Report> {
-    match is_stored(path) && is_scenario(path) {
+    match stdout::undiverted(|| is_stored(path) && is_scenario(path)) {
         true => Err(would_overwrite(path, "a scenario")),
         false => Ok(()),
     }
@@ -181,7 +186,7 @@ pub(super) fn refuse_toml(path: &Path) -> Result<(), Report> {
 
 /// Refuses the results of a sweep as the target of another kind of output.
 pub(super) fn refuse_results(path: &Path) -> Result<(), Report> {
-    match is_stored(path) && result_lines::has_results(path) {
+    match stdout::undiverted(|| is_stored(path) && result_lines::has_results(path)) {
         true => Err(would_overwrite(path, "the results of a sweep")),
         false => Ok(()),
     }
