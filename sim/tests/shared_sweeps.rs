@@ -23,6 +23,28 @@ fn sweep(folder: &Path, name: &str, more: &[&str]) -> (String, String) {
     (path, lines)
 }
 
+/// Build that the last of these result lines names.
+fn last_build(lines: &str) -> &str {
+    &lines.rsplit_once(r#""build":""#).expect("a build").1[..8]
+}
+
+#[test]
+fn resume_rejects_another_build_despite_equal_digests() {
+    let folder = tempfile::tempdir().expect("a folder");
+    sweep(folder.path(), "a", &["--seeds=0..1"]);
+    let (path, lines) = sweep(folder.path(), "a", &["--seeds=0..2", "--resume"]);
+    let other = lines.replace(last_build(&lines), "01234567");
+    fs::write(&path, &other).expect("a file");
+    let (code, _, error) = run(&["sweep", "caspaxos", "--resume", "--json", &path]);
+    assert_eq!(code, 3);
+    assert!(
+        error.contains("line 2: this is a result of build 01234567"),
+        "{error}"
+    );
+    assert_eq!(fs::read_to_string(&path).expect("the file"), other);
+    assert_eq!(run(&["merge", &path]).0, 0);
+}
+
 #[test]
 fn resumed_sweep_writes_the_results_that_are_missing() {
     let folder = tempfile::tempdir().expect("a folder");
@@ -36,7 +58,8 @@ fn resumed_sweep_writes_the_results_that_are_missing() {
         "part.jsonl",
         &["--seeds", "0..9", "--resume"],
     );
-    let mut sorted: Vec<&str> = resumed.split_inclusive('\n').collect();
+    let plain = resumed.replace(&format!(r#","build":"{}""#, last_build(&resumed)), "");
+    let mut sorted: Vec<&str> = plain.split_inclusive('\n').collect();
     assert_eq!(sorted[..3], [lines[0], lines[1], lines[3]]);
     sorted.sort_by_key(|line| lines.iter().position(|other| other == line));
     assert_eq!(sorted, lines);
@@ -122,11 +145,16 @@ fn merge_names_files_that_are_cut_off_or_empty() {
     let folder = tempfile::tempdir().expect("a folder");
     let cut = results_of_one_seed(&folder.path().join("cut"), &[HOLDS], "{\"mode\":\"cas");
     let empty = results_of_one_seed(&folder.path().join("empty"), &[], "");
+    let whole = results_of_one_seed(&folder.path().join("whole"), &[HOLDS], "");
     for (seeds, expected) in [(&[][..], 2), (&["--seeds", "0..1"], 0)] {
-        let (code, text, _) = run(&[&["merge", &cut, &empty], seeds].concat());
-        assert_eq!(code, expected, "{text}");
-        assert!(text.contains("cut, line 2 is cut off"), "{text}");
-        assert!(text.contains("empty has no results"), "{text}");
+        for (file, warning) in [
+            (&cut, "cut, line 2 is cut off"),
+            (&empty, "empty has no results"),
+        ] {
+            let (code, text, _) = run(&[&["merge", &whole, file], seeds].concat());
+            assert_eq!(code, expected, "{text}");
+            assert!(text.contains(warning), "{text}");
+        }
     }
 }
 

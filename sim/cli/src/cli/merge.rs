@@ -54,14 +54,12 @@ pub(super) struct MergeArgs {
 struct IncompleteFiles {
     /// A line about each file.
     warnings: Vec<String>,
-    has_cut_line: bool,
 }
 
 impl IncompleteFiles {
     fn check(&mut self, path: &Path, has_results: bool, cut_line: Option<u64>) {
         let name = path.display();
         if let Some(line) = cut_line {
-            self.has_cut_line = true;
             self.warnings.push(format!("{name}, line {line} is cut off and does not count; `sweep --resume` completes the file"));
         } else if !has_results {
             self.warnings.push(format!("{name} has no results"));
@@ -213,8 +211,8 @@ impl Testbed<'_> {
             print(&format!("{warning}\n"));
             let _ = writeln!(markdown, "\n{warning}");
         }
-        // With --seeds it is known whether another file has the seed of a cut line.
-        if code == SUCCESS && incomplete.has_cut_line && args.seeds.is_none() {
+        // With --seeds it is known whether another file has the seeds that these lack.
+        if code == SUCCESS && !incomplete.warnings.is_empty() && args.seeds.is_none() {
             code = UNKNOWN;
         }
         for group in all.iter().flat_map(|merged| merged.failures.iter()) {
@@ -289,7 +287,7 @@ impl Testbed<'_> {
         text
     }
 
-    /// Returns true if the seed of a failure fails here with the same digest. Result lines do not name their build, and another build can
+    /// Returns true if the seed of a failure fails here with the same digest. Another build can
     /// generate another scenario, whose pass would look like a fix.
     fn reproduces(&self, result: &SeedResult) -> bool {
         let (seed, overrides) = (result.seed, result.overrides());

@@ -24,6 +24,7 @@ use super::{Testbed, event_pairs, find_mode, interrupt, print, progress, threads
 use crate::explore::result_lines::{self, Encoding};
 use crate::explore::sweep::{self, SeedResult, Shard};
 use crate::report::list_item;
+use crate::report::verdict::BUILD;
 
 /// Default seeds.
 const SEEDS: Range<u64> = 0..1000;
@@ -58,8 +59,9 @@ pub(super) struct SweepArgs {
     /// Write the result of each seed to this file, as JSON lines; `-` for standard output.
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
-    /// Go on with the sweep that wrote the file of --json: run the seeds that have no result there, and add theirs. Only the first
-    /// stored seed runs again, so name a new file after any change of the code.
+    /// Go on with the sweep that wrote the file of --json: run the seeds that have no result there, and add theirs. Pass it
+    /// from the start: results then name their build, and another build refuses the file. Without that, only the digest of the first
+    /// stored seed is compared.
     #[arg(long, requires = "json")]
     resume: bool,
     /// Write the scenario, the trace and an HTML page of each failure that is shown into this folder.
@@ -151,6 +153,7 @@ fn earlier(args: &SweepArgs, mode: &dyn AnyMode, overrides: Overrides) -> Result
                     "this is a result of another sweep: {stored}, not {asked}"
                 ));
             }
+            check_build(&earlier)?;
             if done.is_empty() {
                 check_repeatable(mode, &earlier)?;
             }
@@ -175,6 +178,21 @@ fn sweep_name(mode: &str, overrides: Overrides) -> String {
     match overrides == Overrides::default() {
         true => format!("{mode} without a bug or --option"),
         false => format!("{mode}{overrides}"),
+    }
+}
+
+fn this_build() -> String {
+    format!("{:08x}", *BUILD)
+}
+
+/// Refuses a result that names another build. A digest does not show a new invariant, or a change that only other seeds reach.
+fn check_build(stored: &SeedResult) -> Result<(), String> {
+    match &stored.build {
+        Some(build) if *build != this_build() => Err(format!(
+            "this is a result of build {build}, and this program is build {}",
+            this_build()
+        )),
+        _ => Ok(()),
     }
 }
 
@@ -205,7 +223,7 @@ fn resume(
 ) -> Result<Box<dyn Write + Send>, Report> {
     check_appendable(path)?;
     let read = result_lines::read(path, take).map_err(|why| {
-        let help = "--resume goes on with the file of the same mode, bug, options and version; for a new sweep name a new file";
+        let help = "--resume goes on with the file of the same mode, bug, options and build; for a new sweep name a new file";
         miette::miette!(help = help, "{why}")
     })?;
     let open = || {
@@ -320,7 +338,8 @@ impl Testbed<'_> {
             |seed| done.contains_key(&seed),
             overrides,
             threads(args.jobs),
-            |swept| {
+            |mut swept| {
+                swept.build = args.resume.then(this_build);
                 bar.inc(1);
                 sum.add(&swept, &goals);
                 if let Some(lines) = &mut lines

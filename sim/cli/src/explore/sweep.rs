@@ -97,6 +97,9 @@ pub struct SeedResult {
     pub digest: String,
     /// Simulated events.
     pub events: u64,
+    /// Fingerprint of the program, if it ran with `--resume`. Other sweeps leave it out, so that two builds can be compared with `diff`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub build: Option<String>,
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes references")]
@@ -133,6 +136,7 @@ impl SeedResult {
             graceful_stops: GracefulStops::default(),
             digest: String::new(),
             events,
+            build: None,
         }
     }
 

@@ -276,7 +276,7 @@ pub fn identity(source: &Source) -> String {
 }
 
 /// Fingerprint of this program, protocols included.
-static BUILD: LazyLock<u64> = LazyLock::new(|| {
+pub(crate) static BUILD: LazyLock<u64> = LazyLock::new(|| {
     let program = std::env::current_exe().and_then(std::fs::read);
     let mut hasher = rustc_hash::FxHasher::default();
     hasher.write(&program.unwrap_or_default());
