@@ -245,6 +245,9 @@ pub(super) fn from_lines<'a>(
                 }
                 let value = forms.next()?;
                 let known = client_and_type(source, &process, &kind, &f, skipped)?;
+                if let (Some(value), Some((_, "invoke" | "ok"))) = (&value, known) {
+                    check_column(source, value, at.end)?;
+                }
                 events.extend(known.map(|(process, kind)| Event {
                     process,
                     kind,
@@ -259,11 +262,49 @@ pub(super) fn from_lines<'a>(
             }
         }
     }
+    if is_log {
+        check_single_test(source, &events)?;
+    }
     if events.is_empty() && !names_logger(&source.text) {
         let message = "no line of this file is an event of a history";
         return Err(ScenarioError::new(source, None, message).help(EVENT_HELP));
     }
     Ok(events)
+}
+
+/// Refuses a value that is only the first word of its column, in a line with tabs that ends at `line_end`.
+fn check_column(source: &Source, value: &Form<'_>, line_end: usize) -> Result<(), ScenarioError> {
+    let rest = source.text[value.at.end..line_end]
+        .split('\t')
+        .next()
+        .unwrap_or("");
+    if !source.text[..value.at.start].ends_with('\t') || rest.trim().is_empty() {
+        return Ok(());
+    }
+    let at = value.at.start..value.at.end + rest.len();
+    Err(
+        ScenarioError::new(source, Some(at), "this value has several words")
+            .help("put a string in double quotes, and a tab before any further text"),
+    )
+}
+
+/// Refuses a log with the events of several tests, since each starts with a new database.
+fn check_single_test(source: &Source, events: &[Event<'_>]) -> Result<(), ScenarioError> {
+    let [first, .., last] = events else {
+        return Ok(());
+    };
+    let mut start = first.at.end;
+    for line in source.text[start..last.at.start].split_inclusive('\n') {
+        if line.contains("jepsen.core") && line.contains("Running test") {
+            let at = start..start + line.trim_end().len();
+            return Err(
+                ScenarioError::new(source, Some(at), "a second test begins here")
+                    .help("check the log or the history.edn of each test by itself"),
+            );
+        }
+        start += line.len();
+    }
+    Ok(())
 }
 
 /// A line without the blanks and the escape sequences of a terminal at its end, such as `ESC[0m`.

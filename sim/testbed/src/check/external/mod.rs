@@ -215,7 +215,11 @@ fn check_operations(
         true => result,
         false => CheckResult::Unknown("no operation completed, so nothing was checked".into()),
     };
-    if matches!(result, CheckResult::Violated(_)) && only_reads_lack_keys(&recorded.operations) {
+    let is_violated = matches!(result, CheckResult::Violated(_));
+    if is_violated && !source.text.ends_with('\n') && events::is_lines(source) {
+        notes.push("the last line has no line break, so its value may be cut off".into());
+    }
+    if is_violated && only_reads_lack_keys(&recorded.operations) {
         notes.push("pairs count as values of one register; for independent keys, invoke reads with [key nil]".into());
     }
     Ok(CheckReport {

@@ -12,7 +12,7 @@
 //! | operation | `Op`, `Type`, `Kind`: `get`, `read`, `put`, `write`, `set`, `append`, `delete`, `del`, `cas`; or 0, 1, 2 for get, put, append, as in MIT 6.5840 |
 //! | key, written value | `Key`, `Value`; a `cas` has `Old` or `Expected`, and `New` or `Value` |
 //! | read value | `Value`, or the output itself; absent if `Found` or `Exists` is false, or the error is one like `ErrNoKey` |
-//! | outcome | unknown if `Unknown` is true, `Ok` is false, or `Err` or `Error` names an error |
+//! | outcome | unknown if `Unknown` is true, `Ok` is false, or `Err` or `Error` names an error, is true, or is a code other than 0 |
 //! | refused `cas` | `Swapped`, `Ok` or the output itself is false |
 //!
 //! Go writes `false` for a field that is not set. So `Ok` counts only for a `cas` if it is true for no other kind of operation.
@@ -75,6 +75,7 @@ pub(super) fn read<'a>(
             index as u32 + 1
         }
     };
+    check_numbering(source, forms)?;
     let nothing = Form::nil(0..0);
     let (mut operations, mut places, mut notes) = (Vec::new(), Vec::new(), Vec::new());
     let mut times: Vec<(Timestamp<'a>, bool)> = Vec::new();
@@ -136,6 +137,11 @@ fn name_in<'f, 'a>(input: &'f Form<'a>) -> Option<&'f Form<'a>> {
     NAMES.iter().find_map(|name| input.get(name))
 }
 
+/// The operation that an entry names or numbers.
+fn operation_of(form: &Form<'_>) -> Option<&'static str> {
+    operation(name_in(form.get("input")?)?)
+}
+
 /// Whether one of these fields of an output has this value.
 fn says(output: &Form<'_>, fields: &[&str], value: &str) -> bool {
     let mut values = fields.iter().filter_map(|field| output.get(field));
@@ -148,17 +154,63 @@ fn is_ok_only_for_cas(forms: &[Form<'_>]) -> bool {
         form.get("output")
             .is_some_and(|it| says(it, &SUCCESS, "true"))
     };
-    let name = |form: &Form<'_>| operation(name_in(form.get("input")?)?.name()?);
-    let mut names = forms.iter().filter(is_ok).map(name).peekable();
+    let mut names = forms.iter().filter(is_ok).map(operation_of).peekable();
     names.peek().is_some() && names.all(|name| name == Some("cas"))
+}
+
+/// Refuses a history in which only the operations with the number of a get have a value: it numbers its puts so.
+fn check_numbering(source: &Source, forms: &[Form<'_>]) -> Result<(), ScenarioError> {
+    let with_value = |number| {
+        let inputs = forms.iter().filter_map(|form| form.get("input"));
+        inputs
+            .filter(|input| input.get("value").is_some_and(is_set))
+            .find_map(|input| name_in(input).filter(|name| name.kind == FormKind::Plain(number)))
+    };
+    match with_value("0") {
+        Some(name) if with_value("1").is_none() => {
+            let message =
+                "operation 0 is read as a get, but it has a `Value`, and no operation 1 has one";
+            Err(ScenarioError::new(source, Some(name.at.clone()), message).help(OPERATION_HELP))
+        }
+        _ => Ok(()),
+    }
+}
+
+/// Whether a value differs from Go's zero value.
+fn is_set(value: &Form<'_>) -> bool {
+    !matches!(
+        value.kind,
+        FormKind::Nil | FormKind::Text("") | FormKind::Plain("0" | "false")
+    )
+}
+
+/// Whether there are writes, and `Ok` is false for each.
+fn is_every_write_refused(forms: &[Form<'_>]) -> bool {
+    let is_write =
+        |form: &&Form<'_>| matches!(operation_of(form), Some("put" | "append" | "delete"));
+    let mut outputs = forms
+        .iter()
+        .filter(is_write)
+        .filter_map(|form| form.get("output"))
+        .peekable();
+    outputs.peek().is_some() && outputs.all(|output| says(output, &SUCCESS, "false"))
 }
 
 /// Notes on fields that may mean something else in the user's model.
 fn assumptions(forms: &[Form<'_>], operations: &[Operation<'_>]) -> Vec<String> {
     let mut notes = Vec::new();
     let mut names = forms.iter().filter_map(|form| name_in(form.get("input")?));
-    if names.any(|name| name.kind == FormKind::Plain("2")) {
+    if names.any(|name| matches!(name.kind, FormKind::Plain(_))) {
         notes.push("operations 0, 1 and 2 are read as get, put and append".to_owned());
+    }
+    let mut inputs = forms.iter().filter_map(|form| form.get("input"));
+    if inputs.any(|input| input.get("version").is_some()) {
+        notes.push(
+            "versions are not checked: a put that succeeds with an old `Version` passes".to_owned(),
+        );
+    }
+    if is_every_write_refused(forms) && !is_ok_only_for_cas(forms) {
+        notes.push("`Ok` is false for every write, so their outcomes are unknown and stale reads pass; if only reads set it, rename it to `Found`".to_owned());
     }
     let has_failed = |f| {
         operations
@@ -248,14 +300,7 @@ fn effect<'a>(
     let Some(name) = name_in(input) else {
         return refuse(&input.at, "this `Input` has no `Op`".into());
     };
-    let f = match name.kind {
-        FormKind::Plain(number) => {
-            let number = number.parse::<usize>().ok();
-            number.and_then(|number| NUMBERED.get(number)).copied()
-        }
-        _ => name.name().and_then(operation),
-    };
-    let Some(f) = f else {
+    let Some(f) = operation(name) else {
         let message = format!("{name} is no known operation");
         return refuse(&name.at, message);
     };
@@ -299,7 +344,9 @@ fn outcome<'a>(
     let has_no_key = NO_KEY.contains(&name.trim_start_matches("err"));
     // Go writes a value of its type `error` as a map.
     let is_error = !(name.is_empty() || name == "ok" || has_no_key)
-        || error.is_some_and(|error| matches!(error.kind, FormKind::Map(_)));
+        || error.is_some_and(|error| {
+            matches!(error.kind, FormKind::Map(_) | FormKind::Plain(_)) && is_set(error)
+        });
     let is_uncertain = is_error
         || says(
             output,
@@ -321,6 +368,8 @@ fn outcome<'a>(
         // A compare-and-set that found another value did nothing, and so did a put of an old version or of an absent key.
         "cas" if is_unswapped && !is_uncertain => Outcome::Failed,
         "cas" | "put" if has_no_key && !is_uncertain => Outcome::Failed,
+        // Some stores create the key nevertheless.
+        "append" if has_no_key => Outcome::Unknown,
         _ if name == "errversion" => Outcome::Failed,
         _ if is_uncertain || is_refused => Outcome::Unknown,
         _ => Outcome::Done(written.clone()),
@@ -360,8 +409,11 @@ fn written_value<'a>(f: &str, input: &Form<'a>, nothing: &Form<'a>) -> Option<Fo
 }
 
 /// The name of an operation in the models.
-fn operation(name: &str) -> Option<&'static str> {
-    Some(match name.to_ascii_lowercase().as_str() {
+fn operation(name: &Form<'_>) -> Option<&'static str> {
+    if let FormKind::Plain(number) = name.kind {
+        return NUMBERED.get(number.parse::<usize>().ok()?).copied();
+    }
+    Some(match name.name()?.to_ascii_lowercase().as_str() {
         "get" | "read" => "get",
         "put" | "write" | "set" => "put",
         "append" => "append",

@@ -104,7 +104,14 @@ fn pair_events<'a>(
     let is_return: Vec<bool> = events.iter().map(|event| event.kind != "invoke").collect();
     let mut pairing = Pairing::new(source, unit);
     for (event, place) in events.into_iter().zip(0..) {
-        pairing.add(event, place, &places)?;
+        pairing
+            .add(event, place, &places)
+            .map_err(|error| match times {
+                Some(_) => {
+                    error.label("after sorting by `time`, which goes back; are these several runs?")
+                }
+                None => error,
+            })?;
     }
     let mut recorded = RecordedHistory {
         operations: pairing.finish()?,

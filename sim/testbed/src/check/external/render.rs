@@ -78,8 +78,26 @@ impl RecordedHistory<'_> {
         if rest > 0 {
             let _ = writeln!(diagram, "  and {rest} more");
         }
-        diagram
+        diagram + &hidden_difference(&shown).unwrap_or_default()
     }
+}
+
+/// A line about two values of these operations that differ only in the part that [`short`] leaves out.
+fn hidden_difference(operations: &[&Operation<'_>]) -> Option<String> {
+    let forms = operations
+        .iter()
+        .flat_map(|it| [Some(&it.input), it.output()]);
+    let values: Vec<String> = forms.flatten().map(ToString::to_string).collect();
+    let mut pairs = values
+        .iter()
+        .flat_map(|a| values.iter().map(move |b| (a, b)));
+    let (a, b) = pairs.find(|(a, b)| a != b && short(a) == short(b))?;
+    let equal = a.chars().zip(b.chars()).take_while(|(a, b)| a == b).count();
+    let [a, b] =
+        [a, b].map(|it| String::from_iter(it.chars().skip(equal).take(MAX_VALUE_LENGTH / 2)));
+    Some(format!(
+        "  two values look equal, but differ after {equal} characters: `{a}` and `{b}`\n"
+    ))
 }
 
 /// As in `cas [1 2]`, `read -> 3` and `get "k" -> "v"`.

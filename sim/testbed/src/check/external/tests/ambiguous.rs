@@ -234,3 +234,79 @@ fn key_that_only_the_response_has_is_refused() {
         .unwrap_err();
     assert!(error.to_string().contains("key"), "{error}");
 }
+
+#[test]
+fn porcupine_errors_may_be_flags_or_codes() {
+    let lost = |error| porcupine(&[(PUT, &format!(r#"{{"Err":{error}}}"#)), (GET, "null")]);
+    for (none, error) in [("false", "true"), ("0", "3")] {
+        assert_violated(Model::Kv, &lost(none));
+        assert_holds(Model::Kv, &lost(error));
+    }
+    for read in ["null", r#""a""#] {
+        let append = (r#""Op":"append","Value":"a""#, r#"{"Err":"ErrNoKey"}"#);
+        assert_holds(Model::Kv, &porcupine(&[append, (GET, read)]));
+    }
+}
+
+#[test]
+fn porcupine_put_with_the_number_of_a_get_is_refused() {
+    let history = |put, get| {
+        let put = format!(r#""Op":{put},"Value":1"#);
+        porcupine(&[(&put, "0"), (&format!(r#""Op":{get},"Value":0"#), "1")])
+    };
+    assert_reports(Model::Kv, &history(1, 0), "get, put and append\nholds");
+    assert_refuses(Model::Kv, &history(0, 1), "operation 0 is read as a get");
+}
+
+#[test]
+fn porcupine_fields_that_weaken_the_check_are_named() {
+    let history = |put, output| porcupine(&[(put, output), (GET, "1")]);
+    assert_reports(Model::Kv, &history(PUT, r#"{"Ok":true}"#), "as kv\nholds");
+    assert_reports(
+        Model::Kv,
+        &history(PUT, r#"{"Ok":false}"#),
+        "for every write",
+    );
+    let versioned = r#""Op":"put","Value":1,"Version":0"#;
+    assert_reports(
+        Model::Kv,
+        &history(versioned, "{}"),
+        "versions are not checked",
+    );
+}
+
+#[test]
+fn violation_names_a_last_line_that_may_be_cut_off() {
+    let text = "0 :invoke :write 12\n0 :ok :write 12\n0 :invoke :read nil\n0 :ok :read 1";
+    assert_reports(Model::Register, text, "may be cut off");
+    assert_reports(
+        Model::Register,
+        &format!("{text}\n"),
+        "as register\nVIOLATED",
+    );
+}
+
+#[test]
+fn unquoted_words_in_a_column_are_refused() {
+    let text = |value| format!("0\t:invoke\t:write\t{value}\n0\t:ok\t:write\t{value}\tslow disk\n");
+    assert_holds(Model::Register, &text("\"a b\""));
+    assert_refuses(Model::Register, &text("a b"), "several words");
+}
+
+#[test]
+fn second_run_in_a_file_is_named() {
+    let log =
+        "jepsen.core Running test:\njepsen.util 0 :invoke :read nil\njepsen.util 0 :ok :read nil\n";
+    assert_holds(Model::Register, log);
+    assert_refuses(Model::Register, &log.repeat(2), "a second test begins");
+    let edn = events("0 invoke read nil :time 1\n0 ok read nil :time 2");
+    assert_refuses(Model::Register, &edn.repeat(2), "after sorting by `time`");
+}
+
+#[test]
+fn evidence_shows_where_shortened_values_differ() {
+    let [a, b] = [1, 2].map(|it| format!("{0}{it}{0}", "x".repeat(30)));
+    let writes = format!("0 invoke write {a}\n0 ok write\n0 invoke write {b}\n0 ok write");
+    let history = events(&format!("{writes}\n0 invoke read\n0 ok read {a}"));
+    assert_reports(Model::Register, &history, "differ after 30 characters: `2x");
+}
