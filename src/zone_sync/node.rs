@@ -442,7 +442,7 @@ impl Node {
         if self.state_file.needs_rewrite(total) {
             out.rewrite(zone.iter().copied().map(SavedChange::Set).collect());
             out.note(Event::StateRewritten(total));
-            self.state_file = StateFile::rewritten(total);
+            self.state_file = self.state_file.rewritten(total);
         }
         out.flush();
         self.state_file.is_unflushed.0 = false;

@@ -67,6 +67,8 @@ pub struct StateFile {
     pub(super) is_unflushed: HistoryVariable<bool>,
     /// Whether the disk has reported a flush since the file was read or rewritten. Invariants read it.
     pub(super) is_confirmed: HistoryVariable<bool>,
+    /// Number of rewrites since the file was read. Invariants read it.
+    pub(super) rewrites: HistoryVariable<u32>,
 }
 
 impl StateFile {
@@ -77,12 +79,14 @@ impl StateFile {
             is_dirty: false,
             is_unflushed: HistoryVariable(false),
             is_confirmed: HistoryVariable(false),
+            rewrites: HistoryVariable(0),
         }
     }
 
-    /// A file that was just written in place of another one.
-    pub(super) fn rewritten(changes: usize) -> StateFile {
+    /// A file that was just written in place of this one.
+    pub(super) fn rewritten(&self, changes: usize) -> StateFile {
         StateFile {
+            rewrites: HistoryVariable(self.rewrites.0 + 1),
             is_unflushed: HistoryVariable(true),
             ..StateFile::new(changes)
         }

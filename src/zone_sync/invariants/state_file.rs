@@ -23,14 +23,14 @@ pub(super) struct SeenStateFile {
     torn: usize,
     /// Number of changes at the start, until the file is rewritten.
     at_start: Option<usize>,
-    /// Number of changes at the last interval.
-    changes: usize,
+    /// Number of rewrites at the last interval.
+    rewrites: u32,
     /// Number of intervals since the first change, or since the file was rewritten.
     intervals: u64,
     /// Generation of the disk at the last interval.
     generation: u32,
-    /// Generation of the disk before the file was last rewritten. Until it grows, the disk has the file from before.
-    rewritten: Option<u32>,
+    /// Generation of the disk once those rewrites are durable. Until then, the disk has an earlier file.
+    rewritten: u32,
     /// Records that the file from before has, and the node still held when it rewrote the file.
     kept: Vec<Record>,
 }
@@ -42,10 +42,14 @@ impl SeenStateFile {
         SeenStateFile {
             torn: changes.saturating_sub(disk.records.len()),
             at_start: Some(changes),
-            changes,
             generation: disk.generation,
             ..SeenStateFile::default()
         }
+    }
+
+    /// Generation of the disk once all rewrites of a node are durable. Several can wait for a slow disk.
+    fn awaited_generation(&self, node: &Node) -> u32 {
+        self.rewritten.max(self.generation) + (node.state_file.rewrites.0 - self.rewrites)
     }
 
     /// Notes the changes at an interval, and checks that it has flushed them.
@@ -61,6 +65,7 @@ impl SeenStateFile {
             found.push(InvariantViolation::new("state_file_is_flushed", evidence));
         }
         let changes = node.state_file.changes();
+        let (rewrites, rewritten) = (node.state_file.rewrites.0, self.awaited_generation(node));
         // Intervals go unnoticed while the wall clock is frozen, so the new file may be durable by now.
         let before = std::mem::replace(&mut self.generation, disk.generation);
         if before != disk.generation {
@@ -71,17 +76,17 @@ impl SeenStateFile {
                 found,
             );
         }
-        if changes < self.changes {
+        if rewrites > self.rewrites {
             let saved = last_changes(disk.records).into_values();
             let is_kept = |record: &Record| before == disk.generation && holds(node, record);
             *self = SeenStateFile {
                 generation: disk.generation,
-                rewritten: Some(before),
+                rewrites,
+                rewritten,
                 kept: saved.filter(is_kept).collect(),
                 ..SeenStateFile::default()
             };
         }
-        self.changes = changes;
         let is_waiting = self.at_start.is_none_or(|at_start| at_start < changes);
         self.intervals += u64::from(is_waiting);
     }
@@ -104,7 +109,7 @@ impl SeenStateFile {
         let waits = options.interval * self.intervals;
         // A disk that lies reports a flush which makes nothing durable. The next one follows the next change, however late that is.
         let is_overdue = waits > PATIENCE && !node.state_file.is_confirmed.0;
-        if self.rewritten == Some(disk.generation) {
+        if disk.generation < self.awaited_generation(node) {
             if is_overdue {
                 let evidence = format!(
                     "{id} has rewritten its state file {waits} ago, and that is not durable"
