@@ -76,7 +76,7 @@ impl Call {
     }
 
     /// The value that the request writes.
-    pub(super) fn value_to_write(&self) -> Option<Value> {
+    pub(crate) fn value_to_write(&self) -> Option<Value> {
         match self.request {
             Request::Put(_, value) | Request::Cas(_, _, value) => Some(value),
             Request::Get(_) | Request::Delete(_) => None,

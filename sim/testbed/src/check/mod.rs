@@ -4,15 +4,16 @@
 //! and responses of a protocol into those of the checker, and [`CheckerHistories`] applies it.
 //!
 //! Guarantees of an eventually consistent store depend on time and faults. So the [`FaultLog`] holds which nodes and links
-//! had faults and when, which nodes crashed, and how far clocks were apart, but no state of a process. Rules for all
-//! checkers:
+//! had faults and when, which nodes crashed, and how far clocks were apart, but no state of a process. No fault excuses a
+//! violation of linearizability or durability. Rules for the checkers that read the fault log:
 //!
 //! * A crash excuses a server from everything that it had no time to send.
 //! * A fault excuses a server from every bound until `recovery` after its end, since connections have to be made again. The
 //!   start of a run counts as a fault.
 //! * Congestion excuses nothing, not even when a full queue drops messages.
 //! * Clock skew counts twice, since the writer's clock can be ahead and the reader's behind.
-//! * An operation with unknown outcome may have taken effect at any time, or never.
+//!
+//! For every checker, an operation with unknown outcome may have taken effect at any time, or never.
 
 pub mod append_log;
 mod assumptions;
@@ -45,7 +46,7 @@ pub mod service_registry;
 pub mod session_affinity;
 pub mod session_guarantees;
 #[cfg(test)]
-mod test_util;
+pub(crate) mod test_util;
 #[cfg(test)]
 mod tests;
 pub mod ttl;

@@ -13,6 +13,10 @@ use crate::history::Header;
 const SHORTEST: Span = Span::millis(100);
 /// Number of median latencies that an outage lasts at least: a slow network is no outage.
 const LATENCIES: u64 = 10;
+/// Time without a success that counts whatever the median is, since outages raise the median.
+const LONG: Span = Span::secs(1);
+/// Number of latencies of the fastest operation that replace [`LONG`] on a very slow network.
+const FASTEST_LATENCIES: u64 = 3;
 
 /// A time without service.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -53,7 +57,8 @@ impl Outages {
             [] => Span::ZERO,
             _ => *latencies.select_nth_unstable(middle).1,
         };
-        let shortest = SHORTEST.max(median * LATENCIES);
+        let fastest = latencies.iter().copied().min().unwrap_or_default();
+        let shortest = (median * LATENCIES).clamp(SHORTEST, LONG.max(fastest * FASTEST_LATENCIES));
         let shortest = limit.map_or(shortest, |limit| limit.min(shortest));
         let end = Time::ZERO + phase;
         let mut found = Outages::default();
@@ -318,6 +323,17 @@ mod tests {
             let found = with_silences(operations, std::slice::from_ref(&silence));
             let longest = found.longest.map(|outage| outage.lasted);
             assert_eq!(longest, Some(Span::millis(lasted)), "{operations:?}");
+        }
+    }
+
+    #[test]
+    fn outage_counts_although_it_raises_the_median_latency() {
+        for (fastest, shortest) in [(5, 1000), (500, 1500)] {
+            for slow in [shortest - 1, shortest] {
+                let late = (fastest, fastest + slow, true);
+                let found = outages(&[(0, fastest, true), late, late]);
+                assert_eq!(found.longest.is_some(), slow == shortest, "{slow}");
+            }
         }
     }
 

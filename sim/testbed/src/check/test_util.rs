@@ -59,17 +59,17 @@ pub(super) fn call(
     }
 }
 
-pub(super) fn put(server: u32, at: (u64, u64), name: u64, revision: u64) -> Call {
+pub(crate) fn put(server: u32, at: (u64, u64), name: u64, revision: u64) -> Call {
     let request = Request::Put(KEY, value(name));
     call(server, at, request, Response::Written(Revision(revision)))
 }
 
-pub(super) fn delete(server: u32, at: (u64, u64), revision: u64) -> Call {
+pub(crate) fn delete(server: u32, at: (u64, u64), revision: u64) -> Call {
     let request = Request::Delete(KEY);
     call(server, at, request, Response::Written(Revision(revision)))
 }
 
-pub(super) fn get(server: u32, at: (u64, u64), name: Option<u64>, revision: u64) -> Call {
+pub(crate) fn get(server: u32, at: (u64, u64), name: Option<u64>, revision: u64) -> Call {
     let found = Response::Found(name.map(value), Revision(revision));
     call(server, at, Request::Get(KEY), found)
 }
@@ -95,7 +95,7 @@ impl Call {
         }
     }
 
-    pub(super) fn unanswered(self) -> Call {
+    pub(crate) fn unanswered(self) -> Call {
         Call {
             exchange: KvCall {
                 response: None,
@@ -108,7 +108,7 @@ impl Call {
         }
     }
 
-    pub(super) fn with_ttl(self, millis: u64) -> Call {
+    pub(crate) fn with_ttl(self, millis: u64) -> Call {
         Call {
             exchange: KvCall {
                 life: Some(Span::millis(millis)),

@@ -6,7 +6,7 @@
 use std::borrow::Cow;
 
 use hashbrown::HashMap;
-use netsplit::kv::{Key, Value, ValueList};
+use netsplit::kv::{Key, Request, Value, ValueList};
 use netsplit::{Guarantee, Mode, NodeId, SortedMap, Span, Time};
 use rustc_hash::FxBuildHasher;
 
@@ -45,7 +45,7 @@ pub(crate) fn lags<M: Mode>(
         }
     }
     match linearizable {
-        Some(view) => lags_within(of_calls(&history.calls(view), false), span),
+        Some(view) => lags_within(of_calls(&history.calls(view), None), span),
         None => Vec::new(),
     }
 }
@@ -69,7 +69,10 @@ fn of_weak_reads<M: Mode>(
 ) -> Option<Vec<KeyHistory>> {
     match *guarantee {
         Guarantee::SessionOrder { view, .. } | Guarantee::ReadYourWrites { view, .. } => {
-            Some(of_calls(&history.calls(view), values_expire))
+            let calls = history.calls(view);
+            let skew = || faults.clock_skew_in(Time::ZERO, Time::NEVER) * 2;
+            let removals = values_expire.then(|| Removals::of(&calls, skew()));
+            Some(of_calls(&calls, removals.as_ref()))
         }
         Guarantee::Registry { view, .. } => {
             Some(of_registry(&history.registry_history(view), faults))
@@ -158,18 +161,50 @@ impl KeyHistory {
     }
 }
 
-fn of_calls(calls: &[Call], values_expire: bool) -> Vec<KeyHistory> {
+/// For each key, the newest revision that may have expired or been deleted by each time, in the order of time.
+struct Removals(SortedMap<Key, Vec<(Time, u64)>>);
+
+impl Removals {
+    /// Removals by these calls, if clocks can end a life earlier by `skew`. A write of unknown outcome may have any revision.
+    fn of(calls: &[Call], skew: Span) -> Removals {
+        let mut keys: SortedMap<Key, Vec<(Time, u64)>> = SortedMap::new();
+        for call in calls {
+            if matches!(call.request, Request::Get(_)) || call.read_revision().is_some() {
+                continue;
+            }
+            let life = call.value_to_write().and(call.life).unwrap_or_default();
+            let at = call.invoked_at + (life - skew);
+            let revision = call.written_revision().map_or(u64::MAX, |it| it.0);
+            keys.entry(call.request.key())
+                .or_default()
+                .push((at, revision));
+        }
+        for removals in keys.values_mut() {
+            removals.sort_by_number(|(at, _)| at.as_nanos());
+            removals.dedup_by(|(_, later), (_, earlier)| later <= earlier);
+        }
+        Removals(keys)
+    }
+
+    /// The newest revision whose removal explains a read that found nothing.
+    fn newest_for(&self, read: &Call) -> Option<u64> {
+        let removals = self.0.get(&read.request.key())?;
+        let due = removals.partition_point(|(at, _)| Some(*at) <= read.returned_at);
+        removals[..due].last().map(|(_, revision)| *revision)
+    }
+}
+
+fn of_calls(calls: &[Call], removals: Option<&Removals>) -> Vec<KeyHistory> {
     let mut histories: SortedMap<Key, KeyHistory> = SortedMap::new();
-    // A missing value may have expired.
-    for call in calls
-        .iter()
-        .filter(|it| !values_expire || !it.found_nothing())
-    {
+    for call in calls {
         let history_of_key = histories.entry(call.request.key()).or_default();
         if let (Some(made), Some(at)) = (call.written_revision(), call.returned_at) {
             history_of_key.changes.push((at, made.0));
         } else if let Some(shown) = call.read_revision() {
-            history_of_key.add_read(call.invoked_at, shown.0);
+            let removed = removals
+                .filter(|_| call.found_nothing())
+                .and_then(|it| it.newest_for(call));
+            history_of_key.add_read(call.invoked_at, shown.0.max(removed.unwrap_or(0)));
         }
     }
     histories.into_values().collect()
@@ -263,7 +298,29 @@ mod tests {
     use super::*;
     use crate::check::fault_log::FaultLog;
     use crate::check::service_registry::RegistryUpdate;
+    use crate::check::test_util::{delete, get, put};
     use crate::history::Moment;
+
+    #[test]
+    fn missing_value_is_stale_until_it_may_have_expired_or_been_deleted() {
+        let age = |read_at, skew, more: &[Call]| {
+            let write = put(1, (10, 20), 7, 5).with_ttl(100);
+            let calls = [&[write, get(2, (read_at, read_at), None, 0)], more].concat();
+            let removals = Removals::of(&calls, Span::millis(skew));
+            Some(
+                of_calls(&calls, Some(&removals))
+                    .pop()?
+                    .oldest_answer()?
+                    .age,
+            )
+        };
+        assert_eq!(age(109, 0, &[]), Some(Span::millis(89)));
+        assert_eq!(age(110, 0, &[]), None);
+        assert_eq!(age(109, 1, &[]), None);
+        assert_eq!(age(50, 0, &[delete(1, (1, 2), 4)]), Some(Span::millis(30)));
+        assert_eq!(age(50, 0, &[delete(1, (30, 40), 6)]), None);
+        assert_eq!(age(50, 0, &[delete(1, (1, 2), 4).unanswered()]), None);
+    }
 
     fn second(order: u64) -> Moment {
         let at = Time::ZERO + Span::secs(order);
