@@ -1,7 +1,5 @@
 //! Benchmark profile of a mode: cluster sizes, workloads and lower bounds of latency.
 
-use crate::NodeClass;
-
 /// Workload with which a mode is benchmarked, in the terms of scenario files.
 ///
 /// All modes are measured on the same machines and links; this is where they differ.
@@ -44,16 +42,6 @@ impl ClusterSize {
             nodes,
             doors,
         }
-    }
-
-    /// This number of equal servers, or the nearest that their class allows.
-    pub(crate) const fn nearest(servers: u32, classes: &[NodeClass]) -> ClusterSize {
-        let servers = match classes {
-            [class] if servers < *class.number.start() => *class.number.start(),
-            [class] if servers > *class.number.end() => *class.number.end(),
-            _ => servers,
-        };
-        ClusterSize::of(servers, "", servers)
     }
 }
 

@@ -107,9 +107,9 @@ pub trait Mode: Protocol {
     #[doc(hidden)]
     const LOAD: BenchProfile = BenchProfile {
         sizes: &[
-            ClusterSize::nearest(3, Self::SERVERS),
-            ClusterSize::nearest(5, Self::SERVERS),
-            ClusterSize::nearest(7, Self::SERVERS),
+            nearest_size(3, Self::SERVERS),
+            nearest_size(5, Self::SERVERS),
+            nearest_size(7, Self::SERVERS),
         ],
         ..BenchProfile::DEFAULT
     };
@@ -144,6 +144,7 @@ pub trait Mode: Protocol {
     }
 
     /// Guarantees to clients; each has a checker.
+    #[doc(alias = "guarantees")]
     fn promises(config: &Config<Self>) -> Vec<Guarantee<Self>>;
 
     /// Faults that it survives, and how many at once. Default: none of those that [`FaultModel`] lists.
@@ -223,6 +224,7 @@ pub trait Mode: Protocol {
     }
 
     /// Recovery timeout: how long after the last fault new operations succeed and replicas have converged.
+    #[doc(alias = "recovery_timeout")]
     fn calm_budget(config: &Config<Self>) -> Span;
 
     /// Work that replicas still have to catch up on, such as entries that they lack. The recovery may go on past its timeout as long
@@ -241,6 +243,7 @@ pub trait Mode: Protocol {
     ///
     /// # Errors
     /// Names the missing part.
+    #[doc(alias = "converged")]
     fn settled(cluster: &impl Cluster<Self>) -> Result<(), String>;
 }
 
@@ -270,6 +273,16 @@ impl NodeClass {
         let letter = self.letter;
         (1..=number).map(move |number| NodeId::new(letter, number))
     }
+}
+
+/// This number of equal servers, or the nearest that their class allows.
+const fn nearest_size(servers: u32, classes: &[NodeClass]) -> ClusterSize {
+    let servers = match classes {
+        [class] if servers < *class.number.start() => *class.number.start(),
+        [class] if servers > *class.number.end() => *class.number.end(),
+        _ => servers,
+    };
+    ClusterSize::of(servers, "", servers)
 }
 
 /// Workload and network of a scenario, for [`Mode::option_warnings`].

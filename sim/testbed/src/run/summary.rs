@@ -13,7 +13,8 @@ use crate::scenario::ScenarioError;
 use crate::service::StaleAnswer;
 use crate::world::GracefulStops;
 
-/// Guarantees that are usually violated together with another one. A scenario that expects a violation need not name them.
+/// Guarantees, and one invariant of `sticky_session`, that are usually violated together with another one.
+/// A scenario that expects a violation need not name them.
 pub const CONSEQUENCES: [&str; 5] = [
     "available",
     "clients_stay_at_live_servers",

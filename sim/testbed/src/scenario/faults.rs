@@ -377,7 +377,7 @@ impl Validator<'_> {
         let (queue, known) = (&file.queue, self.mode.queues);
         let queue = known[self.find(queue.get_ref(), queue.span(), "queue", known)?];
         let share = match &file.share {
-            None => crate::world::random::Chance(1_000_000),
+            None => crate::random::Chance(1_000_000),
             Some(share) if *share.get_ref() == 0.0 => {
                 return Err(self
                     .at(share.span(), "a share of nothing")

@@ -18,7 +18,7 @@ impl Validator<'_> {
         faults: &mut Vec<Fault>,
     ) -> Result<(), ScenarioError> {
         if let Some(apart) = &file.partition {
-            faults.push(self.apart(apart)?);
+            faults.push(self.partition(apart)?);
         }
         if let Some(cut) = &file.partition_one_way {
             let (from, to) = self.ends(&cut.from, &cut.to)?;
@@ -46,7 +46,7 @@ impl Validator<'_> {
                 reorder,
                 corrupt,
             } = noise.get_ref();
-            let noise = self.noise([loss, duplicate, late_duplicate, reorder, corrupt])?;
+            let noise = self.packet_faults([loss, duplicate, late_duplicate, reorder, corrupt])?;
             if noise == PacketFaults::default() {
                 return Err(self
                     .at(place, "a flaky link without a probability")

@@ -11,11 +11,11 @@ use toml::Spanned;
 use super::ScenarioError;
 use super::validator::Validator;
 use crate::plural::counted;
+use crate::random::Chance;
 use crate::world::clock::{ClockSetup, MAX_DRIFT_PPM};
 use crate::world::disk::DiskSetup;
 use crate::world::latency::Latency;
 use crate::world::network::{LinkCapacity, NetworkSetup, PacketFaults};
-use crate::world::random::Chance;
 use crate::world::target::Zones;
 
 /// Processor time of messages, as set by a scenario.
@@ -150,7 +150,7 @@ impl Validator<'_> {
             }
             between.extend(self.latency(Some(law))?.map(|law| (one, other, law)));
         }
-        let noise = self.noise([
+        let noise = self.packet_faults([
             &file.loss,
             &file.duplicate,
             &file.late_duplicate,
@@ -388,7 +388,7 @@ impl Validator<'_> {
     }
 
     /// Probabilities of packet faults, in the order of [`PacketFaults`].
-    pub(super) fn noise(
+    pub(super) fn packet_faults(
         &self,
         chances: [&Option<Spanned<f64>>; 5],
     ) -> Result<PacketFaults, ScenarioError> {

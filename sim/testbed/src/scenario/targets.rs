@@ -34,7 +34,7 @@ impl Validator<'_> {
         self.mode.roles.first().copied().unwrap_or("any")
     }
 
-    pub(super) fn apart(&self, apart: &Spanned<Apart>) -> Result<Fault, ScenarioError> {
+    pub(super) fn partition(&self, apart: &Spanned<Apart>) -> Result<Fault, ScenarioError> {
         let place = apart.span();
         match apart.get_ref() {
             Apart::Shape(name) => {

@@ -219,7 +219,7 @@ impl Environment<'_> {
                     self.progress().filter(|_| !is_done).unwrap_or_default()
                 );
                 let cause = if is_done { "convergence" } else { "operations" };
-                self.violate("recovers", cause, evidence);
+                self.violate(super::guarantees::RECOVERS, cause, evidence);
             }
             Err(_) if is_done => {
                 self.sample_backlog(nodes);

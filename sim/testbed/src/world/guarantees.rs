@@ -5,10 +5,13 @@ pub const WORLD_GUARANTEES: [&str; 6] = [
     "no_panic",
     "no_livelock",
     "no_message_storm",
-    "recovers",
+    RECOVERS,
     FORBIDDEN_EVENT,
     SHORT_OUTAGES,
 ];
+
+/// Guarantee that is violated if the system does not work again in time after the faults.
+pub const RECOVERS: &str = "recovers";
 
 /// Guarantee that is violated if an event occurs that the scenario excludes.
 pub const FORBIDDEN_EVENT: &str = "forbidden_event";

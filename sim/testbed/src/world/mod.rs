@@ -59,7 +59,7 @@ use netsplit::{Incarnation, Kinds, Mode, NodeId, Outbox, Protocol, Span, Time, V
 use self::any_message::Boxes;
 use self::environment::{EnvEvent, Environment, Processes};
 pub use self::fault_schedule::{FaultPart, FaultRecord};
-pub use self::guarantees::{FORBIDDEN_EVENT, SHORT_OUTAGES, WORLD_GUARANTEES};
+pub use self::guarantees::{FORBIDDEN_EVENT, RECOVERS, SHORT_OUTAGES, WORLD_GUARANTEES};
 pub use self::lifecycle::{GracefulStops, StoppedProcess};
 use self::node::Node;
 use self::nodes::Nodes;
@@ -209,7 +209,7 @@ impl<'a, M: Mode> World<'a, M> {
         });
         let nodes = Nodes {
             scenario,
-            events: Scheduler::new(&runtime, ids.len()),
+            events: Scheduler::new(runtime.nodes(ids.len())),
             all: nodes.collect(),
             history: History::default(),
             invariants: M::Invariants::default(),

@@ -31,6 +31,8 @@
 pub mod guest;
 #[cfg(madsim)]
 mod madsim_backend;
+#[cfg(madsim)]
+mod task;
 
 use std::thread;
 

@@ -8,7 +8,6 @@ use super::Event;
 use super::environment::EnvEvent;
 use super::event_queue::EventQueue;
 use super::network::LinkRule;
-use super::runtime::Runtime;
 
 /// Events of a run that are still to come.
 #[expect(
@@ -66,11 +65,11 @@ impl<P: Protocol> Event<P> {
 }
 
 impl<P: Protocol> Scheduler<P> {
-    /// Creates the scheduler of a run with `hosts` hosts.
+    /// Creates the scheduler of a run: the external simulator if there is one, or else a queue.
     #[inline]
-    pub(super) fn new(runtime: &Runtime, hosts: usize) -> Scheduler<P> {
+    pub(super) fn new(external: Option<Box<dyn ExternalSimulator>>) -> Scheduler<P> {
         let queue = || Scheduler::Queue(EventQueue::default());
-        runtime.nodes(hosts).map_or_else(queue, Scheduler::External)
+        external.map_or_else(queue, Scheduler::External)
     }
 
     /// Queues an event.

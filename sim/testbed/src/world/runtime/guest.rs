@@ -24,7 +24,7 @@ use madsim::runtime::Handle;
 use netsplit::{NodeId, Protocol};
 use tokio::sync::mpsc::UnboundedSender;
 
-use super::madsim_backend::{PendingEvent, task};
+use super::task::{PendingEvent, task};
 use crate::world::Event;
 use crate::world::network::LinkFault;
 use crate::world::random::Chance;

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
-use std::pin::{Pin, pin};
+use std::pin::pin;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,6 +18,7 @@ use netsplit::{Span, Time};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
 use super::guest::Guests;
+use super::task::{PendingEvent, task};
 use crate::world::latency::Latency;
 use crate::world::network::{LinkFault, LinkRule, NetworkSetup};
 use crate::world::scheduler::{AnyEvent, ExternalSimulator};
@@ -57,19 +58,6 @@ fn config_with_delay(setup: &NetworkSetup, delay: Span) -> Result<madsim::Config
     config.net.packet_loss_rate = setup.packet_faults.loss.0.into();
     config.net.packet_loss_rate /= 1_000_000.0;
     Ok(config)
-}
-
-/// Event that is on its way to the simulation, and counted until it is there.
-pub(super) struct PendingEvent {
-    event: AnyEvent,
-    _counted: Arc<()>,
-}
-
-impl PendingEvent {
-    pub(super) fn new(event: AnyEvent, counted: Arc<()>) -> PendingEvent {
-        let _counted = counted;
-        PendingEvent { event, _counted }
-    }
 }
 
 /// Event that a node is to send to another.
@@ -279,13 +267,6 @@ async fn sleep(until: Time) {
         sleep.as_mut().reset(clock.now_instant() + left);
         sleep.await;
     }
-}
-
-/// Boxes a task, so that madsim's executor is compiled once and not for each task.
-pub(super) fn task(
-    work: impl Future<Output = ()> + Send + 'static,
-) -> Pin<Box<dyn Future<Output = ()> + Send>> {
-    Box::pin(work)
 }
 
 /// First task of a node: binds its address, and spawns the tasks that receive messages, and one task for each message to
