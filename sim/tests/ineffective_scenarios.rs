@@ -517,6 +517,18 @@ fn option_that_does_not_fit_is_named_from_the_first_bad_value_on() {
             "n4 is no server",
         ),
         (
+            "options.keyval.overrides = { on = [#], absent = true }",
+            "'n1'",
+            "",
+            "apply to no node",
+        ),
+        (
+            "options.keyval.overrides = { on = ['n1'], absent = # }",
+            "true",
+            "false",
+            "nothing differs",
+        ),
+        (
             "options.buffer_size = #",
             "1068",
             "1067",
@@ -553,6 +565,20 @@ fn option_that_does_not_fit_is_named_from_the_first_bad_value_on() {
         zone_sync_warnings("4KiB", "expect.violated = 'recovers'"),
         ""
     );
+}
+
+#[test]
+fn fewer_worker_ids_than_servers_get_a_warning() {
+    let with = |ids, operation| {
+        let text = format!(
+            "mode = 'sticky_session'\nseeds = '0..1'\nduration = '30s'\noptions.ids.worker_ids = {ids}\n\
+             nodes = {{ balancer = 1, server = 3, database = 2, cache = 1, backup = 3 }}\n\
+             workload = {{ clients = 3, rate = '5/s', mix = {{ {operation} = 1 }} }}"
+        );
+        warnings(&Source::new("mine.toml", text)).unwrap_or_default()
+    };
+    assert_eq!(with(3, "where") + &with(2, "who"), "");
+    assert!(with(2, "where").contains("without a worker id"));
 }
 
 #[test]

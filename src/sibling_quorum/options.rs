@@ -23,7 +23,8 @@ pub struct Options {
     /// update, the more of them a failover needs. Default 0.
     pub confirmations: u32,
     /// Number of locations over which the servers are distributed, each with its own controllers, which hand a failover over
-    /// if the new primary is elsewhere. There are never more locations than controllers. Default 1.
+    /// if the new primary is elsewhere. Only the controllers of the primary's location start a failover, so there is none while
+    /// that location is down. There are never more locations than controllers. Default 1.
     pub locations: u32,
     /// Numbers of the managing nodes that the operations `register` and `remove` concern; without any they are refused.
     /// Default none.

@@ -7,8 +7,8 @@ use netsplit::process::{Config, Protocol};
 use netsplit::real_bug::RealBug;
 use netsplit::recovery::majority;
 use netsplit::{
-    AnswerTimeout, BenchProfile, Cluster, FaultModel, GeneratorConfig, Guarantee, Invariants, Mode,
-    NodeClass, NodeId, OpKind, Operation, Span,
+    AnswerTimeout, BenchProfile, Cluster, Conditions, FaultModel, GeneratorConfig, Guarantee,
+    Invariants, Mode, NodeClass, NodeId, OpKind, Operation, Span,
 };
 
 use super::bugs;
@@ -316,6 +316,28 @@ impl Mode for StickySession {
                 voters.copied(),
             ),
         ]
+    }
+
+    fn option_warnings(
+        config: &Config<StickySession>,
+        conditions: &Conditions,
+    ) -> Vec<(&'static str, String)> {
+        let servers = config
+            .servers
+            .iter()
+            .filter(|id| id.letter() == SERVER)
+            .count();
+        let needs_ids = conditions
+            .operations
+            .iter()
+            .any(|name| matches!(*name, "where" | "post"));
+        if !needs_ids || usize::from(config.options.ids.worker_ids) >= servers {
+            return Vec::new();
+        }
+        let help = format!(
+            "a server without a worker id serves no `where` or `post`: raise it to {servers}"
+        );
+        vec![("ids.worker_ids", help)]
     }
 
     /// Time until all clients are connected and served again, and dead clients are no longer listed.

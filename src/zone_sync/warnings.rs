@@ -1,12 +1,12 @@
 //! Options that do not fit the cluster, the network or the workload of a scenario.
 
 use netsplit::kv::Value;
-use netsplit::{Conditions, Config};
+use netsplit::{Conditions, Config, NodeId};
 
 use super::ZoneSync;
 use super::frame::{FrameKind, Header};
 use super::module::Module;
-use super::options::{MIN_BUFFER_SIZE, Options};
+use super::options::{MIN_BUFFER_SIZE, Options, Overrides};
 use super::record::{Content, Record};
 
 /// Key of an option, with the cause and what would be right.
@@ -19,22 +19,30 @@ pub(super) fn of_options(config: &Config<ZoneSync>, conditions: &Conditions) -> 
         ("sticky.overrides.on", &options.sticky.overrides),
         ("limit.overrides.on", &options.limit.overrides),
     ];
-    let unknown = overrides.into_iter().filter_map(|(option, overrides)| {
-        let node = overrides
-            .on
-            .iter()
-            .find(|node| !config.servers.contains(node))?;
-        let last = config.servers.len();
-        Some((
-            option,
-            format!("{node} is no server: write names from n1 to n{last}"),
-        ))
-    });
+    let ineffective = overrides
+        .into_iter()
+        .filter_map(|(option, overrides)| Some((option, ineffective(overrides, &config.servers)?)));
     let others = [
         large_records(options, conditions),
         early_resends(options, conditions),
     ];
-    unknown.chain(others.into_iter().flatten()).collect()
+    ineffective.chain(others.into_iter().flatten()).collect()
+}
+
+/// Reason why overrides change nothing on a node.
+fn ineffective(overrides: &Overrides, servers: &[NodeId]) -> Option<String> {
+    let names = format!("write names from n1 to n{}", servers.len());
+    if let Some(node) = overrides.on.iter().find(|node| !servers.contains(node)) {
+        return Some(format!("{node} is no server: {names}"));
+    }
+    let differs = overrides.absent || overrides.version || overrides.capacity > 0;
+    match (overrides.on.is_empty(), differs) {
+        (true, true) => Some(format!("the overrides apply to no node: {names}")),
+        (false, false) => {
+            Some("nothing differs on these nodes: set `absent`, `version` or `capacity`".into())
+        }
+        _ => None,
+    }
 }
 
 /// Warns of values that fit into no frame.
