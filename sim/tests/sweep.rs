@@ -420,6 +420,29 @@ fn shrinker_does_not_trade_a_failover_for_the_first_election() {
 }
 
 #[test]
+fn shrinker_does_not_trade_a_slow_recovery_for_the_start() {
+    let text = "
+        mode = 'raft'
+        nodes = 3
+        seeds = '0..1'
+        duration = '3s'
+        workload = { clients = 2, rate = '20/s', mix = { put = 1 } }
+        fault = [{ at = '1s', for = '2s', crash = 'all' }]
+        expect.recovers_within = '100ms'
+    ";
+    let shrinker = Shrinker {
+        modes: &modes::SHIPPED,
+        threads: 1,
+        events: 1_000_000,
+        enough: &|| false,
+    };
+    let first = shrinker.first(&Source::new("recovery.toml", text), 0);
+    let smallest = shrinker.shrink(first.unwrap().expect("it fails"), |_| {});
+    assert_eq!(smallest.faults(), 1, "{}", smallest.source().text);
+    assert!(smallest.run.served > 0, "{}", smallest.source().text);
+}
+
+#[test]
 fn injected_bug_is_expected_although_time_is_up() {
     let shrinker = Shrinker {
         modes: &modes::SHIPPED,

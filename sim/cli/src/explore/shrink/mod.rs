@@ -23,8 +23,8 @@ use netsplit_testbed::modes::{self, AnyMode};
 use netsplit_testbed::run::{Run, Runnable};
 use netsplit_testbed::scenario::document::Document;
 use netsplit_testbed::scenario::{ScenarioError, Source};
-use netsplit_testbed::world::SHORT_OUTAGES;
 use netsplit_testbed::world::runtime::Backend;
+use netsplit_testbed::world::{RECOVERS, SHORT_OUTAGES};
 use toml::Value;
 
 use self::steps::Step;
@@ -163,23 +163,27 @@ impl Shrinker<'_> {
             && self.keeps_outage(failure, document, run)
     }
 
-    /// Whether a step keeps the kind of a long outage. The first election could replace a failover, since it needs no fault.
+    /// Whether a step keeps the kind of a long outage or a slow recovery. The first election could replace a failover, since it needs no fault.
     fn keeps_outage(&self, failure: &Failure, document: &Document, run: &Run) -> bool {
-        let is_outage = |run: &Run| {
-            run.violations
-                .first()
-                .is_some_and(|it| it.broken == SHORT_OUTAGES)
-        };
+        let broken = |run: &Run| run.violations.first().map(|it| it.broken);
         let needs_faults = |document: &Document, seed| {
             let control = document.with_faults(Vec::new()).with(&["step"], None);
             let source = Source::new("without.toml", control.without_expectations().write(""));
             let scenario = modes::read(self.modes, &source);
-            !scenario.is_ok_and(|it| is_outage(&it.run(seed, Backend::Default)))
+            !scenario.is_ok_and(|it| broken(&it.run(seed, Backend::Default)) == broken(run))
         };
-        !is_outage(run)
-            || run.outages.interrupts_service == failure.run.outages.interrupts_service
-                && (needs_faults(document, run.seed)
-                    || !needs_faults(&failure.document, failure.run.seed))
+        let keeps_need = || {
+            needs_faults(document, run.seed) || !needs_faults(&failure.document, failure.run.seed)
+        };
+        match broken(run) {
+            Some(SHORT_OUTAGES) => {
+                run.outages.interrupts_service == failure.run.outages.interrupts_service
+                    && keeps_need()
+            }
+            // A fault could also just delay the start.
+            Some(RECOVERS) => (run.served > 0 || failure.run.served == 0) && keeps_need(),
+            _ => true,
+        }
     }
 
     /// Whether a scenario with an injected bug passes without it.

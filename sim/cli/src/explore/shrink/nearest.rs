@@ -27,7 +27,11 @@ impl Shrinker<'_> {
                 (Some(event), _) => format!("{kind} after \"{event}\""),
                 (None, at) => format!("{kind} at {}", at.unwrap_or_default()),
             };
-            (document.with_faults(rest), name)
+            let repeats = time("every").map(|period| format!(" and every {period}"));
+            (
+                document.with_faults(rest),
+                name + &repeats.unwrap_or_default(),
+            )
         };
         let mut candidates: Vec<(Document, String)> =
             (0..faults.len()).rev().map(without).collect();
