@@ -162,6 +162,8 @@ fn comparison_shows_failing_and_nearest_passing_run() {
     );
     assert!(fails["command"].is_string() && holds["command"].is_null());
     assert_eq!(holds["title"], "the same without the injected bug");
+    assert!(fails["shared_kinds"][0].is_string());
+    assert_eq!(fails["shared_kinds"], holds["shared_kinds"]);
 }
 
 #[test]

@@ -17,7 +17,7 @@ const kindCounts = run.kinds.map(() => 0);
 messages.kind.forEach((kind) => { kindCounts[kind] += 1; });
 const kindsByCount = run.kinds.map((_, kind) => kind).sort((a, b) => kindCounts[b] - kindCounts[a] || a - b);
 const kindColour = (kind) => {
-  const place = kindsByCount.indexOf(kind);
+  const place = run.shared_kinds?.indexOf(run.kinds[kind]) ?? kindsByCount.indexOf(kind);
   return `kind-${place < HUES ? place : 'rest'}`;
 };
 

@@ -119,7 +119,7 @@ function listenToMouse() {
 /** Moves the lanes where there are more than fit. */
 function scroll(by) {
   view.scroll += by;
-  redraw();
+  show(view.from, view.until);
 }
 
 function listenToMap() {
@@ -170,6 +170,7 @@ function listenToNeighbour() {
   addEventListener('message', ({ source, data }) => {
     if (source !== parent || !Number.isFinite(data?.from) || !Number.isFinite(data?.until)) return;
     view.follows = true;
+    view.scroll = data.scroll;
     show(data.from, data.until);
     view.follows = false;
   });

@@ -187,7 +187,25 @@ impl Recording {
             _ => "world",
         };
         let text = self.texts.number(heard.text("message"));
-        self.marks.push(Mark(at, node, part, text));
+        let mark = Mark(at, node, part, text);
+        // A timer without a delay fires a million times at one instant.
+        if part != "timer" || self.marks.last() != Some(&mark) {
+            self.marks.push(mark);
+        }
+    }
+
+    /// Kinds of messages in this run and another, the most frequent first.
+    pub(super) fn kinds_with<'a>(&'a self, other: &'a Recording) -> Vec<&'a str> {
+        let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
+        for run in [self, other] {
+            for (number, kind) in run.kinds.all.iter().enumerate() {
+                *counts.entry(kind).or_default() +=
+                    run.messages.iter().filter(|it| it.kind == number).count();
+            }
+        }
+        let mut kinds: Vec<&str> = counts.keys().copied().collect();
+        kinds.sort_by_key(|kind| std::cmp::Reverse(counts[kind]));
+        kinds
     }
 
     fn sends(&mut self, sent: u64, (from, to): (usize, usize), heard: &Heard) {

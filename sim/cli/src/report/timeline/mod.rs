@@ -87,6 +87,7 @@ pub fn beside_in_range(
     let page_command = format!("{} --compare", shown[0].page_command);
     for shown in &mut shown {
         shown.differs = differ;
+        shown.shared_kinds = Some(one.kinds_with(&other));
         // The passing scenario has no file of its own.
         shown.page_command.clone_from(&page_command);
     }
@@ -142,6 +143,9 @@ struct Shown<'a> {
     /// Time of the first difference from the other run.
     #[serde(skip_serializing_if = "Option::is_none")]
     differs: Option<u64>,
+    /// Kinds of messages of both runs, in the order of their colours.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    shared_kinds: Option<Vec<&'a str>>,
     faults: Vec<Fault<'a>>,
     #[serde(flatten)]
     recording: &'a Recording,
@@ -202,6 +206,7 @@ impl<'a> Shown<'a> {
             nodes: names(scenario),
             ended: micros(run.ended),
             differs: None,
+            shared_kinds: None,
             faults: run
                 .faults
                 .iter()

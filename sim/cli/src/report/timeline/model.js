@@ -176,7 +176,7 @@ let wanted = '';
 function finder(word) {
   if (!word) return () => true;
   const escaped = word.replace(/[.*+?^${}()|[\]\\]/g, '\\$&');
-  const pattern = new RegExp(/^[a-z]+\d+$/.test(word) ? `\\b${escaped}\\b` : escaped, 'i');
+  const pattern = new RegExp(/^[a-z]+\d+$/.test(word) ? `\\b${escaped}\\b` : escaped.replaceAll(' ', '[ _]'), 'i');
   return (text) => pattern.test(text);
 }
 

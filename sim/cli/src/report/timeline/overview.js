@@ -48,8 +48,8 @@ function showPart() {
   part.querySelector('span').textContent = isWhole ? 'The page holds each event of this window.'
     : isWide ? 'Events on shaded ground are only counted. Zoom in there for the command that shows each.'
       : 'Events on shaded ground are only counted. To see each:';
-  const at = (time) => `${(time / 1e6).toFixed(3)}s`;
+  const at = (time, round) => `${(round(time / 1e3) / 1e3).toFixed(3)}s`;
   const [from, until] = [Math.max(0, view.from), Math.min(END, view.until)];
-  find('part-command').textContent = `${run.page_command} --from ${at(from)} --until ${at(until)}`;
+  find('part-command').textContent = `${run.page_command} --from ${at(from, Math.floor)} --until ${at(until, Math.ceil)}`;
   for (const id of ['part-command', 'copy-part']) find(id).hidden = isWhole || isWide;
 }

@@ -53,7 +53,7 @@ function show(from, until) {
   view.until = view.from + width;
   redraw();
   // A run that stands beside another shows the same of it.
-  if (parent !== window && !view.follows) parent.postMessage({ from: view.from, until: view.until }, '*');
+  if (parent !== window && !view.follows) parent.postMessage({ from: view.from, until: view.until, scroll: view.scroll }, '*');
 }
 
 function zoom(by, around = (view.from + view.until) / 2) {
@@ -123,8 +123,9 @@ function showOpening() {
   else if (find('to-failure').hidden) showAll();
 }
 
-/** Goes to an instant, and near enough to see what happened. */
-function goTo(at) {
+/** Goes to the instant and the lane of a mark, and near enough to see what happened. */
+function goTo({ at, node }) {
+  if (scene.place.sides[node]) reveal([node]);
   const [from, until] = closeTo(at);
   const width = Math.min(view.until - view.from, (until - from) * 2);
   show(at - width / 2, at + width / 2);
@@ -134,7 +135,7 @@ function goTo(at) {
 
 /** Looks at a piece of evidence: at the operations that it names, or else at the instant and the nodes. */
 function accuse({ name, at }, line) {
-  const ids = [...line.matchAll(/#(\d+)\b/g)].map((match) => Number(match[1]));
+  const ids = [...line.matchAll(/\B#(\d+)\b/g)].map((match) => Number(match[1]));
   charge.operations = new Set(ids.filter((id) => operationById.has(id)));
   const named = run.nodes.map((_, node) => node).filter((node) => finder(run.nodes[node])(line));
   // Where everybody is named, it begins with whom it is about.
@@ -169,7 +170,7 @@ function showEvidence() {
     box.append(make('h2', `${violation.name.replaceAll('_', ' ')}: violated at ${seconds(violation.at)}`));
     for (const line of violation.evidence.split('\n').filter(Boolean)) {
       const paragraph = make('p');
-      line.split(/(#\d+\b)/).forEach((part, odd) => paragraph.append(odd % 2 ? make('b', part) : part));
+      line.split(/(\B#\d+\b)/).forEach((part, odd) => paragraph.append(odd % 2 ? make('b', part) : part));
       const choose = () => {
         accuse(violation, line);
         lines.forEach((other) => other.classList.toggle('on', other === paragraph && lines.length > 1));
@@ -212,7 +213,7 @@ function showRows() {
     row.classList.toggle('all', mark.node === null);
     row.classList.toggle('wrong', mark.node === null && mark.text.startsWith('VIOLATION'));
     row.title = mark.text;
-    row.addEventListener('click', () => goTo(mark.at));
+    row.addEventListener('click', () => goTo(mark));
     return row;
   }));
 }
@@ -226,7 +227,7 @@ function followWindow() {
 function step(by) {
   const middle = (view.from + view.until) / 2;
   const place = by > 0 ? firstAfter(middle + 1) : firstAfter(middle - 1) - 1;
-  if (listed[place]) goTo(listed[place].at);
+  if (listed[place]) goTo(listed[place]);
 }
 
 // What is asked for.

@@ -28,7 +28,7 @@ impl Serialize for Message {
 }
 
 /// Any other event: time, node if it has one, part of the node, text.
-#[derive(Serialize)]
+#[derive(PartialEq, Serialize)]
 pub(super) struct Mark(
     pub(super) u64,
     pub(super) Option<usize>,

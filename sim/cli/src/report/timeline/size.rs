@@ -41,9 +41,13 @@ impl Recording {
         }
     }
 
-    /// Beginnings of the operations that a text names, as in `#17`.
+    /// Beginnings of the operations that a text names, as in `#17`. The number in `c3.0/1#4` is part of another name.
     fn operations_in(&self, evidence: &str) -> Vec<u64> {
-        let numbers = evidence.split('#').skip(1).filter_map(|rest| {
+        let numbers = evidence.match_indices('#').filter_map(|(at, _)| {
+            if evidence[..at].ends_with(char::is_alphanumeric) {
+                return None;
+            }
+            let rest = &evidence[at + 1..];
             let digits = rest.split(|c: char| !c.is_ascii_digit()).next()?;
             digits.parse::<u64>().ok()
         });
@@ -207,6 +211,8 @@ impl Subject {
             (nearest.unwrap_or(0).max(MARGIN), at.abs_diff(main))
         };
         let mut steps: Vec<usize> = (grid.place(first)..=grid.place(last)).collect();
+        // The step of a livelock would leave no room for its cause.
+        steps.retain(|place| costs[*place] <= most);
         steps.sort_by_key(distance);
         let mut room = most;
         let fits = |place: &usize| match room.checked_sub(costs[*place]) {
@@ -271,6 +277,23 @@ mod tests {
     #[test]
     fn parts_surround_first_instants_if_not_all_fit() {
         assert_eq!(parts(&subject(None, &[60, 20]), 3), [(59, 62)]);
+    }
+
+    #[test]
+    fn parts_leave_out_a_step_that_is_too_large() {
+        let mut costs = [1; 100];
+        costs[99] = 3;
+        let parts = |most| subject(None, &[99]).parts(GRID, &costs, most);
+        assert_eq!(parts(3), [(99_000_000, 99_999_999)]);
+        assert_eq!(parts(2), [(97_000_000, 98_999_999)]);
+    }
+
+    #[test]
+    fn number_of_a_connection_names_no_operation() {
+        let mut recording = Recording::default();
+        let operation = super::super::rows::Operation(4, 0, 70, String::new(), None);
+        recording.operations.push(operation);
+        assert_eq!(recording.operations_in("c3.0/1#4 moved (#4)"), [70]);
     }
 
     #[test]
