@@ -69,3 +69,17 @@ fn bench_check_before_a_mode_suggests_the_other_order() {
     assert_eq!(code, Some(3));
     assert!(error.contains("bench raft --check"), "{error}");
 }
+
+#[test]
+fn values_that_are_never_replicated_get_no_throughput() {
+    let mut cases: Vec<_> = SHIPPED.into_iter().flat_map(matrix::of).collect();
+    cases.retain(|case| case.misconfiguration().is_some());
+    let results = netsplit_sim::bench::measure(&cases, 1, || {}).expect("they are valid");
+    let empty = |size| {
+        (
+            format!("zone_sync saturated: values of {size}"),
+            Figures::new(),
+        )
+    };
+    assert_eq!(results, Results::from(["4KiB", "64KiB"].map(empty)));
+}

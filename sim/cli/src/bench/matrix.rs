@@ -23,6 +23,8 @@ pub const CLIENTS: u64 = 1_000;
 
 /// Measured time, in seconds.
 const SATURATED_FOR: u64 = 2;
+/// Timeouts and long queues make throughput vary from second to second.
+const UNEVEN_FOR: u64 = 12;
 const STEADY_FOR: u64 = 12;
 const LOST_FOR: u64 = 20;
 
@@ -95,6 +97,13 @@ impl Variant {
             batch: "",
             loss: LOSSES[0],
         }
+    }
+
+    /// Seconds that are measured at full load.
+    fn saturated_for(&self) -> u64 {
+        let is_uneven =
+            self.value == VALUES[3] || self.link == LINKS.len() - 1 || self.loss != LOSSES[0];
+        if is_uneven { UNEVEN_FOR } else { SATURATED_FOR }
     }
 
     /// Differences from the base case.
@@ -226,6 +235,18 @@ pub struct Case<'a> {
     pub is_watched: bool,
 }
 
+impl Case<'_> {
+    /// Reason why the mode cannot do its job in this case. Its figures would then count work that is left undone.
+    pub fn misconfiguration(&self) -> Option<String> {
+        let scenario = self.mode.read(&self.source).ok()?;
+        let warning = scenario
+            .warnings()
+            .iter()
+            .find(|it| it.is_misconfiguration())?;
+        Some(warning.without_place())
+    }
+}
+
 /// Name of a case without faults.
 pub fn name(mode: &dyn AnyMode, work: LoadLevel, setting: &Variant) -> String {
     format!(
@@ -265,7 +286,7 @@ pub fn of(mode: &dyn AnyMode) -> Vec<Case<'_>> {
 fn at_work<'a>(mode: &'a dyn AnyMode, work: LoadLevel, setting: &Variant) -> Case<'a> {
     let load = mode.load();
     let (clients, rate, keys, window) = match work {
-        LoadLevel::Saturated => (CLIENTS, 1_000_000, 1_000, SATURATED_FOR),
+        LoadLevel::Saturated => (CLIENTS, 1_000_000, 1_000, setting.saturated_for()),
         LoadLevel::Steady | LoadLevel::Watched => (STEADY / 10, STEADY, 50, STEADY_FOR),
     };
     let mix = match work {

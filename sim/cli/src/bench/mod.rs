@@ -24,10 +24,10 @@ pub type Figures = BTreeMap<String, u64>;
 /// Results of all cases by name.
 pub type Results = BTreeMap<String, Figures>;
 
-/// Measures cases in parallel, and calls `done` after each.
+/// Measures cases in parallel, and calls `done` after each. A case with a [misconfiguration](Case::misconfiguration) gets no figures.
 ///
 /// # Errors
-/// If the [`netsplit::BenchProfile`] of a mode makes no scenario.
+/// If the [`netsplit::BenchProfile`] of a mode makes no scenario, or a base case with a misconfiguration.
 pub fn measure(
     cases: &[Case<'_>],
     threads: usize,
@@ -59,6 +59,13 @@ pub fn measure(
 fn figures(case: &Case<'_>) -> Result<Figures, ScenarioError> {
     let scenario = case.mode.read(&case.source)?;
     let mut figures = Figures::new();
+    if let Some(reason) = case.misconfiguration() {
+        // Without figures, `bench --check` would compare nothing.
+        return match case.is_watched {
+            true => Err(ScenarioError::new(&case.source, None, reason)),
+            false => Ok(figures),
+        };
+    }
     let mut note = |name: &str, of: &mut Vec<Span>, percents: &[(&str, usize)]| {
         of.sort_unstable();
         for (percent, rank) in percents {

@@ -32,7 +32,7 @@ pub fn page(modes: &[&dyn AnyMode], results: &Results) -> String {
     );
     part(
         include_str!("steady.md"),
-        "| mode | links | lower bound | latency p50 | p99 | p99.9 | staleness p50 | p99 | p99.9 | messages | flushes |",
+        "| mode | links | writes/s | lower bound | latency p50 | p99 | p99.9 | staleness p50 | p99 | p99.9 | messages | flushes |",
         rows(modes, |mode| steady(mode, results)),
     );
     part(
@@ -43,6 +43,7 @@ pub fn page(modes: &[&dyn AnyMode], results: &Results) -> String {
     for axis in Parameter::ALL {
         text.push_str(&varied(modes, results, axis));
     }
+    text += &not_measured(modes);
     let remarks = include_str!("shipped_modes.md");
     let is_named = |mode: &&dyn AnyMode| remarks.contains(&format!("`{}`", mode.name()));
     let remarks = if modes.iter().any(is_named) {
@@ -52,6 +53,18 @@ pub fn page(modes: &[&dyn AnyMode], results: &Results) -> String {
     };
     let chart = "![Throughput and latency by each parameter](throughput.svg)\n";
     format!("{}{remarks}{chart}{text}", include_str!("opening.md"))
+}
+
+/// Section on the cases without figures; empty without any.
+fn not_measured(modes: &[&dyn AnyMode]) -> String {
+    let cases = modes.iter().flat_map(|mode| matrix::of(*mode));
+    let item =
+        |case: matrix::Case<'_>| Some(format!("- `{}`: {}\n", case.name, case.misconfiguration()?));
+    let items: String = cases.filter_map(item).collect();
+    match items.is_empty() {
+        true => items,
+        false => format!("\n## Not measured\n\n{items}"),
+    }
 }
 
 fn rows(modes: &[&dyn AnyMode], of: impl Fn(&dyn AnyMode) -> Vec<Vec<String>>) -> String {
@@ -81,6 +94,11 @@ fn rate(figures: &Figures) -> Option<f64> {
     Some(*figures.get("ok")? as f64 / window)
 }
 
+fn rate_cell(figures: Option<&Figures>) -> String {
+    let rate = figures.and_then(rate);
+    rate.map_or("-".into(), |rate| format!("{rate:.0}"))
+}
+
 /// Sum of the figures whose names have this ending, for each operation; a dash if none has succeeded.
 fn sum(figures: &Figures, of: &str, decimals: usize) -> String {
     if figures.get("ok").is_none_or(|ok| *ok == 0) {
@@ -98,7 +116,7 @@ fn saturated(mode: &dyn AnyMode, results: &Results) -> Vec<Vec<String>> {
     };
     vec![vec![
         format!("`{}`", mode.name()),
-        rate(figures).map_or("-".into(), |rate| format!("{rate:.0}")),
+        rate_cell(Some(figures)),
         format!("{:.0}", bound(mode, &setting)),
         time(figures, "latency p50"),
         time(figures, "latency p99"),
@@ -133,6 +151,7 @@ fn steady(mode: &dyn AnyMode, results: &Results) -> Vec<Vec<String>> {
         let mut row = vec![
             format!("`{}`", mode.name()),
             link.clone(),
+            rate_cell(Some(figures)),
             words(least.as_nanos() / 1_000),
         ];
         let watched = results.get(&matrix::name(mode, LoadLevel::Watched, setting));
@@ -202,8 +221,7 @@ fn varied(modes: &[&dyn AnyMode], results: &Results, axis: Parameter) -> String 
         let head: Vec<String> = [lead.to_owned()].into_iter().chain(names).collect();
         let cell = |(_, setting): &(String, Variant)| {
             let figures = results.get(&matrix::name(*mode, LoadLevel::Saturated, setting));
-            let rate = figures.and_then(rate);
-            rate.map_or("-".into(), |rate| format!("{rate:.0}"))
+            rate_cell(figures)
         };
         let cells: Vec<String> = points.iter().map(cell).collect();
         let row = format!("| `{}` | {} |\n", mode.name(), cells.join(" | "));

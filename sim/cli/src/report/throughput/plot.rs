@@ -100,7 +100,7 @@ fn draw_into(modes: &[&dyn AnyMode], results: &Results, svg: &mut String) -> Dra
         ),
     ];
     for (panel, (axis, work, title, value)) in panels.iter().zip(of) {
-        let lines: Vec<Vec<(String, f64)>> = modes
+        let lines: Vec<Vec<(String, Option<f64>)>> = modes
             .iter()
             .map(|mode| line(*mode, results, (axis, work), value))
             .collect();
@@ -109,33 +109,38 @@ fn draw_into(modes: &[&dyn AnyMode], results: &Results, svg: &mut String) -> Dra
     root.present()
 }
 
-/// The points of a mode on an axis: their names, and how much.
+/// The points of a mode on an axis: their names, and their values if they were measured.
 fn line(
     mode: &dyn AnyMode,
     results: &Results,
     (axis, work): (Parameter, LoadLevel),
     value: Value,
-) -> Vec<(String, f64)> {
+) -> Vec<(String, Option<f64>)> {
     let point = |(name, setting): (String, Variant)| {
-        let figures = results.get(&matrix::name(mode, work, &setting))?;
-        Some((name, value(figures)?))
+        let figures = results.get(&matrix::name(mode, work, &setting));
+        (name, figures.and_then(value))
     };
     let points = axis.points(mode.load());
-    points.into_iter().filter_map(point).collect()
+    points.into_iter().map(point).collect()
 }
 
 /// One panel.
 fn draw_panel(
     panel: &DrawingArea<SVGBackend<'_>, plotters::coord::Shift>,
     title: &str,
-    lines: &[Vec<(String, f64)>],
+    lines: &[Vec<(String, Option<f64>)>],
 ) -> Drawn {
     let labels: Vec<String> = lines
         .iter()
         .max_by_key(|line| line.len())
         .map(|line| line.iter().map(|(name, _)| name.clone()).collect())
         .unwrap_or_default();
-    let values = || lines.iter().flatten().map(|(_, value)| value.max(1e-3));
+    let values = || {
+        lines
+            .iter()
+            .flatten()
+            .filter_map(|(_, value)| Some((*value)?.max(1e-3)))
+    };
     let least = values().fold(f64::MAX, f64::min);
     let most = values().fold(1e-3, f64::max);
     let last = labels.len().saturating_sub(1) as f64;
@@ -175,7 +180,8 @@ fn draw_panel(
         let points = || {
             (0..)
                 .map(f64::from)
-                .zip(line.iter().map(|(_, value)| value.max(1e-3)))
+                .zip(line)
+                .filter_map(|(x, (_, value))| Some((x, (*value)?.max(1e-3))))
         };
         chart.draw_series(LineSeries::new(points(), colour.stroke_width(2)))?;
         chart.draw_series(points().map(|point| Circle::new(point, 3, colour.filled())))?;
