@@ -7,17 +7,18 @@ use netsplit::{Span, Time};
 use super::observer::ReconnectObserver;
 use crate::run::{cells, read, run, seconds};
 
-/// Time of the crash in seconds.
-const CRASH: u64 = 25;
+/// Time of the crash of seed 0, in seconds. Each further seed adds one, since the heartbeats of the clients are nearly in step.
+const FIRST_CRASH: u64 = 20;
 
 /// A row of the table, for clients that leave their server after `misses` missing heartbeat responses.
 pub(crate) fn row(misses: u32) -> String {
-    let scenario = format!(
-        r#"
+    let scenario = |crash: u64| {
+        format!(
+            r#"
         mode = "sticky_session"
         nodes = {{ balancer = 1, server = 3, database = 2, cache = 1, backup = 3 }}
         seeds = "0..1"
-        duration = "80s"
+        duration = "90s"
         [options]
         heartbeat.misses = {misses}
         [workload]
@@ -25,15 +26,16 @@ pub(crate) fn row(misses: u32) -> String {
         rate = "1/s"
         mix = {{ where = 1 }}
         [[fault]]
-        at = "{CRASH}s"
-        for = "55s"
+        at = "{crash}s"
+        for = "60s"
         power_loss = "s1"
         "#
-    );
-    let scenario = read(scenario);
-    let crash = Time::ZERO + Span::secs(CRASH);
+        )
+    };
     let mut times: Vec<Span> = Vec::new();
     for seed in 0..10 {
+        let scenario = read(scenario(FIRST_CRASH + seed));
+        let crash = Time::ZERO + Span::secs(FIRST_CRASH + seed);
         let mut observer = ReconnectObserver {
             crash,
             reconnects: BTreeMap::new(),
