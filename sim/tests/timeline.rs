@@ -82,8 +82,8 @@ fn script_reads_only_fields_that_the_data_has() {
     let tails = script.split("run.").skip(1);
     let fields =
         tails.filter_map(|tail| tail.split(|c: char| !c.is_alphabetic() && c != '_').next());
-    // Only the pages of a comparison have `differs`.
-    for field in fields.filter(|field| !["", "differs"].contains(field)) {
+    // Only the pages of a comparison have `differs` and `shared_kinds`.
+    for field in fields.filter(|field| !["", "differs", "shared_kinds"].contains(field)) {
         assert!(data.get(field).is_some(), "{field}");
     }
 }
