@@ -25,7 +25,8 @@ pub(super) struct CheckArgs {
     #[arg(long, value_name = "VALUE", allow_hyphen_values = true)]
     initial: Vec<InitialValue>,
     /// The history: `history.edn`, `history.txt` or the log of a Jepsen run; the same events in JSON; or operations of
-    /// Porcupine in JSON. It may be packed by gzip. `-` for standard input.
+    /// Porcupine in JSON. It may be packed by gzip. `-` for standard input. The robustness tests of etcd write a file for each client:
+    /// join them with `cat client-*/operations.json`.
     file: PathBuf,
 }
 

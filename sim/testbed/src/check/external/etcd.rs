@@ -3,15 +3,23 @@
 //! A transaction takes effect at once on several keys. Here each of its parts is an operation of its own, so a violation
 //! that only several keys together show is not found. Revisions and conditions are ignored for the same reason: a
 //! history that etcd's own model rejects may pass. What is reported as a violation is one.
+//!
+//! Reads of an old revision and reads of keys without their values are skipped. A delete that reports `"Deleted": 0` is a read
+//! of an absent key; any other count is ignored. For leases see `revocation`.
 
 use netsplit::{SortedMap, SortedSet};
 use netsplit_format::source::{ScenarioError, Source};
 
 use super::edn::{Form, FormKind};
-use super::history::{KeyEffect, Outcome, PorcupineEntry};
+use super::history::{KeyEffect, Operation, Outcome, PorcupineEntry, RecordedHistory};
+use super::revocation;
 
 /// Notes for the user about the result.
-pub(super) const NOTE: &str = "etcd: each key is checked by itself, and revisions, conditions and keys that a range omits are not";
+const NOTE: &str = "etcd: each key is checked by itself, and revisions, conditions, `Deleted` above 0 and keys that a range omits are not";
+
+/// Note for a history in which a read returns a value that no request puts.
+const PARTIAL_NOTE: &str = "a read returns a value that no request in this file puts. etcd writes a file for each client; \
+    check them together: cat client-*/operations.json | netsplit check - --model kv";
 
 /// The requests that change or read no key.
 const WITHOUT_KEYS: [&str; 3] = ["leaseGrant", "defragment", "compact"];
@@ -20,6 +28,18 @@ const WITHOUT_KEYS: [&str; 3] = ["leaseGrant", "defragment", "compact"];
 #[derive(Default)]
 pub(super) struct Leases<'a> {
     keys: SortedMap<&'a str, SortedMap<&'a str, Form<'a>>>,
+    /// The lease of each put and revocation, by its position in the file.
+    by_position: SortedMap<usize, &'a str>,
+}
+
+/// Returns true if a read returns a value that no operation puts.
+fn is_partial(operations: &[Operation<'_>]) -> bool {
+    let puts = operations.iter().filter(|operation| operation.f == "put");
+    let written: SortedSet<_> = puts.map(|put| put.input.to_string()).collect();
+    operations.iter().any(|operation| {
+        matches!(&operation.end, Outcome::Done(value)
+            if value.kind != FormKind::Nil && !written.contains(&value.to_string()))
+    })
 }
 
 /// Returns true if an input is a request to etcd.
@@ -30,13 +50,20 @@ pub(super) fn is_request(input: &Form<'_>) -> bool {
 }
 
 impl<'a> Leases<'a> {
-    /// Finds the puts under a lease in these operations.
+    /// Finds the revocations and the puts under a lease in these operations.
     pub(super) fn of(forms: &[Form<'a>]) -> Leases<'a> {
         let mut leases = Leases::default();
-        for txn in forms
-            .iter()
-            .filter_map(|form| form.get("input")?.get("txn"))
-        {
+        let requests = |kind| {
+            forms
+                .iter()
+                .filter_map(move |form| form.get("input")?.get(kind))
+        };
+        for revoke in requests("leaseRevoke") {
+            if let Some(lease) = number(revoke.get("leaseId")) {
+                leases.by_position.insert(revoke.at.start, lease);
+            }
+        }
+        for txn in requests("txn") {
             let parts = ["operationsOnSuccess", "operationsOnFailure"].map(|name| txn.get(name));
             for put in parts
                 .into_iter()
@@ -48,10 +75,33 @@ impl<'a> Leases<'a> {
                 if let (Some(lease), Some(key)) = (lease, put.get("key")) {
                     let keys = leases.keys.entry(lease).or_default();
                     keys.insert(key.name().unwrap_or(""), key.clone());
+                    leases.by_position.insert(put.at.start, lease);
                 }
             }
         }
         leases
+    }
+
+    /// Corrects the deletes of revocations and adds the notes, once the history is in the order of invocation.
+    pub(super) fn finish(&self, history: &mut RecordedHistory<'a>) {
+        revocation::resolve(&mut history.operations, |operation| {
+            self.by_position.get(&operation.at.start).copied()
+        });
+        history.notes.push(NOTE.to_owned());
+        if is_partial(&history.operations) {
+            history.notes.push(PARTIAL_NOTE.to_owned());
+        }
+    }
+
+    /// A delete of each key that was ever put under the revoked lease.
+    fn deletes(&self, revoke: &Form<'a>, is_answered: bool) -> Vec<KeyEffect<'a>> {
+        let keys = number(revoke.get("leaseId")).and_then(|lease| self.keys.get(lease));
+        let keys = keys.into_iter().flat_map(SortedMap::values);
+        keys.map(|key| KeyEffect {
+            at: revoke.at.clone(),
+            ..delete(key, is_answered)
+        })
+        .collect()
     }
 
     /// The effects of a request on single keys.
@@ -62,14 +112,9 @@ impl<'a> Leases<'a> {
     ) -> Result<Vec<KeyEffect<'a>>, ScenarioError> {
         let (input, output) = (entry.input, entry.output);
         let text = |form: &Form<'a>, part| form.get(part).and_then(Form::name).unwrap_or("");
-        let is_true = |part| {
-            output
-                .get(part)
-                .is_some_and(|said| said.kind == FormKind::Plain("true"))
-        };
         let is_answered = text(output, "error").is_empty()
-            && !is_true("persisted")
-            && !is_true("partialResponse");
+            && !is_true(output.get("persisted"))
+            && !is_true(output.get("partialResponse"));
         let kind = text(input, "type");
         if !text(output, "clientError").is_empty() || WITHOUT_KEYS.contains(&kind) {
             return Ok(Vec::new());
@@ -84,13 +129,8 @@ impl<'a> Leases<'a> {
                 Ok(transaction(txn, output.get("txn").filter(|_| is_answered)))
             }
             ("leaseRevoke", ..) => {
-                let lease = input
-                    .get("leaseRevoke")
-                    .and_then(|revoke| number(revoke.get("leaseId")));
-                let keys = lease.and_then(|lease| self.keys.get(lease));
-                let keys = keys.into_iter().flat_map(SortedMap::values);
-                // A key that was put again without the lease stays.
-                Ok(keys.map(|key| delete(key, Outcome::Unknown)).collect())
+                let revoke = input.get("leaseRevoke");
+                Ok(revoke.map_or_else(Vec::new, |revoke| self.deletes(revoke, is_answered)))
             }
             _ => {
                 let message = format!("`{kind}` is no known request to etcd");
@@ -109,9 +149,7 @@ fn transaction<'a>(txn: &Form<'a>, answer: Option<&Form<'a>>) -> Vec<KeyEffect<'
         let all = success.iter().chain(failure);
         return all.flat_map(|part| effects_of(part, None)).collect();
     };
-    let has_failed = answer
-        .get("failure")
-        .is_some_and(|said| said.kind == FormKind::Plain("true"));
+    let has_failed = is_true(answer.get("failure"));
     let done = if has_failed { failure } else { success };
     let results = answer.get("results").map_or(&[][..], Form::elements);
     let done = done.iter().zip(results);
@@ -145,22 +183,29 @@ fn effects_of<'a>(part: &Form<'a>, result: Option<&Form<'a>>) -> Vec<KeyEffect<'
             }]
         }
         Some("delete-operation") => {
-            let key = about("delete").map(|(_, key)| key);
-            key.map(|key| delete(key, end(&Form::nil(key.at.clone()))))
-                .into_iter()
-                .collect()
+            let Some((_, key)) = about("delete") else {
+                return Vec::new();
+            };
+            let mut effect = delete(key, result.is_some());
+            if result.is_some_and(|result| number(result.get("deleted")) == Some("0")) {
+                effect.f = "get";
+            }
+            vec![effect]
         }
         _ => Vec::new(),
     }
 }
 
-fn delete<'a>(key: &Form<'a>, end: Outcome<'a>) -> KeyEffect<'a> {
+fn delete<'a>(key: &Form<'a>, is_answered: bool) -> KeyEffect<'a> {
     KeyEffect {
         f: "delete",
         at: key.at.clone(),
         key: Some(key.clone()),
         input: Form::nil(key.at.clone()),
-        end,
+        end: match is_answered {
+            true => Outcome::Done(Form::nil(key.at.clone())),
+            false => Outcome::Unknown,
+        },
     }
 }
 
@@ -177,6 +222,9 @@ fn reads<'a>(range: &Form<'a>, found: &Form<'a>) -> Vec<KeyEffect<'a>> {
     let is_one = range.get("end").is_none_or(|end| end.name() == Some(""));
     if let Some(key) = range.get("start").filter(|_| is_one && pairs.is_empty()) {
         return vec![read(key, Form::nil(range.at.clone()))];
+    }
+    if is_true(range.get("keysOnly")) {
+        return Vec::new();
     }
     let pairs = pairs
         .iter()
@@ -212,4 +260,8 @@ fn number<'a>(form: Option<&Form<'a>>) -> Option<&'a str> {
 
 fn is_positive(form: Option<&Form<'_>>) -> bool {
     number(form).is_some_and(|number| number != "0" && !number.starts_with('-'))
+}
+
+fn is_true(form: Option<&Form<'_>>) -> bool {
+    form.is_some_and(|form| form.kind == FormKind::Plain("true"))
 }

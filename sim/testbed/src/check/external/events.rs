@@ -272,13 +272,14 @@ pub(super) fn from_lines<'a>(
     Ok(events)
 }
 
-/// Refuses a value that is only the first word of its column, in a line with tabs that ends at `line_end`.
+/// Refuses an unquoted string that is only the first word of its column, in a line with tabs that ends at `line_end`.
 fn check_column(source: &Source, value: &Form<'_>, line_end: usize) -> Result<(), ScenarioError> {
     let rest = source.text[value.at.end..line_end]
         .split('\t')
         .next()
         .unwrap_or("");
-    if !source.text[..value.at.start].ends_with('\t') || rest.trim().is_empty() {
+    let is_word = matches!(value.kind, FormKind::Plain(word) if !is_number(word));
+    if !is_word || !source.text[..value.at.start].ends_with('\t') || rest.trim().is_empty() {
         return Ok(());
     }
     let at = value.at.start..value.at.end + rest.len();

@@ -56,7 +56,8 @@
 //! # Modules
 //!
 //! `file` decodes a file, and `edn` parses values and keeps their positions. `events` reads events, and `pairing` pairs
-//! each invocation with its completion, in the order of `timestamp` if need be. `porcupine` and `etcd` read operations.
+//! each invocation with its completion, in the order of `timestamp` if need be. `porcupine` and `etcd` read operations,
+//! and `revocation` resolves the leases of etcd.
 //! `reader` chooses among them, and returns a `history`. `model` has the operations of each model.
 //! For registers, `register` converts the operations to calls for [`linearizable`](super::linearizable), with the help
 //! of `appends` and `order`, and `minimize` drops responses as long as the checker still reports a violation. `initial` has the
@@ -82,6 +83,7 @@ mod register;
 mod register_op;
 mod render;
 mod results;
+mod revocation;
 mod set;
 #[cfg(test)]
 mod tests;

@@ -77,7 +77,7 @@ pub(super) fn read<'a>(
     };
     check_numbering(source, forms)?;
     let nothing = Form::nil(0..0);
-    let (mut operations, mut places, mut notes) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut operations, mut places, mut is_etcd) = (Vec::new(), Vec::new(), false);
     let mut times: Vec<(Timestamp<'a>, bool)> = Vec::new();
     let leases = etcd::Leases::of(forms);
     let is_ok_for_cas = is_ok_only_for_cas(forms);
@@ -87,9 +87,7 @@ pub(super) fn read<'a>(
         let entry = entry(source, form, &nothing, returned.is_some())?;
         let effects = match etcd::is_request(entry.input) {
             true => {
-                if notes.is_empty() {
-                    notes.push(etcd::NOTE.to_owned());
-                }
+                is_etcd = true;
                 leases.effects(source, &entry)?
             }
             false => vec![effect(source, &entry, is_ok_for_cas)?],
@@ -118,7 +116,7 @@ pub(super) fn read<'a>(
             });
         }
     }
-    notes.extend(assumptions(forms, &operations));
+    let notes = assumptions(forms, &operations);
     let mut recorded = RecordedHistory {
         skipped: SortedMap::new(),
         operations,
@@ -129,6 +127,9 @@ pub(super) fn read<'a>(
         is_one_object: true,
     };
     recorded.reorder(&times);
+    if is_etcd {
+        leases.finish(&mut recorded);
+    }
     Ok(recorded)
 }
 

@@ -12,7 +12,7 @@ use crate::check::external::{InitialValue, check_from, decode};
 
 /// The notes on how a file was read.
 #[track_caller]
-fn report(model: Model, text: &str) -> String {
+pub(super) fn report(model: Model, text: &str) -> String {
     let report = check(&Source::new("history", text), model, BUDGET);
     report.expect("it is a history").to_string()
 }
@@ -242,7 +242,7 @@ fn file_is_decoded_by_its_content() {
 }
 
 /// An operation of Porcupine.
-fn operation(client: u32, input: &str, call: u32, output: &str, ends: &str) -> String {
+pub(super) fn operation(client: u32, input: &str, call: u32, output: &str, ends: &str) -> String {
     format!(
         r#"{{"ClientId":{client},"Input":{input},"Call":{call},"Output":{output},"Return":{ends},"Metadata":null}}"#
     )
@@ -346,80 +346,6 @@ fn unreadable_operation_of_porcupine_is_rejected() {
       |
     help: an operation is written {"ClientId": 0, "Input": {"Op": "put", "Key": "k", "Value": 1}, "Call": 10, "Output": {}, "Return": 20}
     "#);
-}
-
-/// A request as etcd's robustness tests write it.
-fn request(kind: &str, part: &str) -> String {
-    let parts = ["LeaseGrant", "LeaseRevoke", "Range", "Txn", "Defragment"];
-    let parts = parts.map(|name| match part.strip_prefix(name) {
-        Some(part) => format!(r#""{name}":{part}"#),
-        None => format!(r#""{name}":null"#),
-    });
-    format!(r#"{{"Type":"{kind}",{}}}"#, parts.join(","))
-}
-
-#[test]
-fn requests_of_etcd_are_operations_on_keys() {
-    let get = request(
-        "range",
-        r#"Range{"Start":"a","End":"","Limit":0,"Revision":0}"#,
-    );
-    let list = request(
-        "range",
-        r#"Range{"Start":"a","End":"b","Limit":0,"Revision":0}"#,
-    );
-    let old = request(
-        "range",
-        r#"Range{"Start":"a","End":"","Limit":0,"Revision":1}"#,
-    );
-    let txn = |part: &str| {
-        request(
-            "txn",
-            &format!(
-                r#"Txn{{"Conditions":null,"OperationsOnSuccess":[{part}],"OperationsOnFailure":null}}"#
-            ),
-        )
-    };
-    let put =
-        txn(r#"{"Type":"put-operation","Put":{"Key":"a","Value":{"Value":"1"},"LeaseID":7}}"#);
-    let delete = txn(r#"{"Type":"delete-operation","Delete":{"Key":"a"}}"#);
-    let revoke = request("leaseRevoke", r#"LeaseRevoke{"LeaseID":7}"#);
-    let done = r#"{"Txn":{"Failure":false,"Results":[{}]},"Revision":2,"Error":""}"#;
-    let failed = r#"{"Txn":{"Failure":true,"Results":[]},"Revision":2,"Error":""}"#;
-    let lost = r#"{"Txn":null,"Revision":0,"Error":"deadline exceeded"}"#;
-    let nothing = r#"{"Range":{"KVs":[],"Count":0},"Revision":2,"Error":""}"#;
-    let found = r#"{"Range":{"KVs":[{"Key":"a","Value":{"Value":"1"},"ModRevision":2}],"Count":1},"Error":""}"#;
-    let history = |steps: &[(&str, &str)]| {
-        let steps = steps.iter().zip(1..);
-        let operations = steps.map(|((input, output), at)| {
-            operation(at, input, 10 * at, output, &(10 * at + 5).to_string())
-        });
-        operations.collect::<Vec<_>>().join("\n")
-    };
-    for steps in [
-        &[(&*put, done), (&*get, found), (&*list, found)][..],
-        &[(&put, done), (&delete, done), (&get, nothing)],
-        &[(&put, done), (&revoke, "{}"), (&get, nothing)],
-        &[(&put, done), (&revoke, "{}"), (&get, found)],
-        &[(&put, failed), (&get, nothing)],
-        &[(&put, lost), (&get, nothing), (&get, found)],
-        &[(&put, done), (&old, nothing), (&get, found)],
-    ] {
-        assert_holds(Model::Kv, &history(steps));
-    }
-    for steps in [
-        &[(&*put, done), (&*get, nothing)][..],
-        &[(&put, done), (&delete, done), (&list, found)],
-        &[(&put, failed), (&get, found)],
-        &[(&put, lost), (&get, found), (&get, nothing)],
-    ] {
-        assert_violated(Model::Kv, &history(steps));
-    }
-    assert_snapshot!(report(Model::Kv, &history(&[(&put, done), (&get, found)])), @"
-    history: 2 operations by 2 processes; as kv
-    note: etcd: each key is checked by itself, and revisions, conditions and keys that a range omits are not
-    holds: linearizable
-    ");
 }
 
 #[test]

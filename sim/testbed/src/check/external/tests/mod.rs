@@ -1,6 +1,7 @@
 //! Valid and invalid histories, malformed files, and random input.
 
 mod ambiguous;
+mod etcd;
 mod formats;
 mod models;
 mod parse;
