@@ -24,6 +24,7 @@ mod mode_declarations;
 mod mode_list;
 mod model_check;
 mod node_classes;
+mod option_warnings;
 mod outputs;
 mod properties;
 mod proptest_config;

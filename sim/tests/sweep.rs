@@ -251,6 +251,15 @@ fn quiet_end_keeps_a_client_down_only_if_the_mode_removes_dead_clients() {
     assert!(has_dead_client(&SessionData) && !has_dead_client(&ZoneSync));
 }
 
+fn shrinker_with_budget(events: u64) -> Shrinker<'static> {
+    Shrinker {
+        modes: &modes::SHIPPED,
+        threads: 1,
+        events,
+        enough: &|| false,
+    }
+}
+
 /// Finds an injected bug, and shrinks the failure.
 fn shrink_bug(bug: &str, threads: usize) -> Source {
     let shrinker = Shrinker {
@@ -378,12 +387,7 @@ fn shrinker_does_not_multiply_repeated_faults() {
     ";
     let source = Source::new("repeated.toml", text);
     for events in (1..=12).map(|step| step * 40_000) {
-        let shrinker = Shrinker {
-            modes: &modes::SHIPPED,
-            threads: 1,
-            events,
-            enough: &|| false,
-        };
+        let shrinker = shrinker_with_budget(events);
         let first = shrinker.first(&source, 1).expect("it can be read");
         let smallest = shrinker.shrink(first.expect("it fails"), |_| {});
         assert!(smallest.faults() <= 4, "{}", smallest.source().text);
@@ -401,12 +405,7 @@ fn shrinker_does_not_trade_a_failover_for_the_first_election() {
         fault = [{ at = '2s', for = '3s', partition = ['leader', 'others'] }]
         expect.unavailable = '300ms'
     ";
-    let shrinker = Shrinker {
-        modes: &modes::SHIPPED,
-        threads: 1,
-        events: 3_000_000,
-        enough: &|| false,
-    };
+    let shrinker = shrinker_with_budget(3_000_000);
     let source = Source::new("outage.toml", text);
     let first = (0..8).find_map(|seed| shrinker.first(&source, seed).expect("it can be read"));
     let smallest = shrinker.shrink(first.expect("it fails"), |_| {});
@@ -430,12 +429,7 @@ fn shrinker_does_not_trade_a_slow_recovery_for_the_start() {
         fault = [{ at = '1s', for = '2s', crash = 'all' }]
         expect.recovers_within = '100ms'
     ";
-    let shrinker = Shrinker {
-        modes: &modes::SHIPPED,
-        threads: 1,
-        events: 1_000_000,
-        enough: &|| false,
-    };
+    let shrinker = shrinker_with_budget(1_000_000);
     let first = shrinker.first(&Source::new("recovery.toml", text), 0);
     let smallest = shrinker.shrink(first.unwrap().expect("it fails"), |_| {});
     assert_eq!(smallest.faults(), 1, "{}", smallest.source().text);
@@ -464,12 +458,7 @@ fn injected_bug_is_expected_although_time_is_up() {
 
 #[test]
 fn shrinker_ignores_passing_scenario() {
-    let shrinker = Shrinker {
-        modes: &modes::SHIPPED,
-        threads: 1,
-        events: 1,
-        enough: &|| false,
-    };
+    let shrinker = shrinker_with_budget(1);
     let source = CasPaxos.draw(0, None).expect("it is drawn");
     assert!(
         shrinker
@@ -510,12 +499,7 @@ fn nearest_passing_run_can_lack_the_faults_outside_of_the_core() {
 }
 
 fn nearest_passing(text: &str, seed: u64) -> (Source, String) {
-    let shrinker = Shrinker {
-        modes: &modes::SHIPPED,
-        threads: 1,
-        events: u64::MAX,
-        enough: &|| false,
-    };
+    let shrinker = shrinker_with_budget(u64::MAX);
     let first = shrinker.first(&Source::new("failure.toml", text), seed);
     let first = first.expect("it can be read").expect("it fails");
     shrinker.nearest(&first).expect("a run passes")
