@@ -30,16 +30,17 @@ printf -v part '%s --shard "$SLURM_ARRAY_TASK_ID/%s" --jobs "${SLURM_CPUS_PER_TA
   "$sweep" "$parts" "$results"
 part="for try in 1 2 3 4 5 6 7 8 9 10; do $part; status=\$?; [ \$status -gt 128 ] || break; done"
 
-# A part that ends with an error leaves a marker. Otherwise the results of an earlier sweep in the folder would pass for its own.
-rm -f "$folder"/part-*.failed
-part+="; [ \$status -le 2 ] || [ \$status -gt 128 ] || touch $results\$SLURM_ARRAY_TASK_ID.failed; exit \$status"
+# A part that ends with an error, or is killed at each try, leaves a marker. Otherwise the results of an earlier sweep in the
+# folder would pass for its own.
+rm -f "$folder"/part-*.failed "$folder/report.txt" "$folder/report.md"
+part+="; [ \$status -le 2 ] || touch $results\$SLURM_ARRAY_TASK_ID.failed; exit \$status"
 printf -v check 'for marker in %s*.failed; do [ ! -e "$marker" ] || { tail -v "${marker%%.failed}.log"; exit 3; }; done' "$results"
 
 array=$(sbatch --parsable --job-name="netsplit-$mode" --array="1-$parts" --requeue \
-  --open-mode=append --output="$folder/part-%a.log" --wrap="$part")
+  --open-mode=append --output="$folder/part-%a.log" --wrap="$part") || exit 3
 
 status=0
 sbatch --wait --job-name="netsplit-$mode-report" --dependency="afterany:${array%%;*}" --output="$folder/report.txt" \
   --wrap="$check; exec $merge $results*.jsonl --summary $report --shrink $failures" > /dev/null || status=$?
-cat "$folder/report.txt"
+cat "$folder/report.txt" || exit 3
 exit "$status"

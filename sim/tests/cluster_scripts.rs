@@ -6,11 +6,12 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::Command;
 
-/// An `sbatch` that runs each job at once.
+/// An `sbatch` that runs each job at once, unless its name is in `REFUSED`.
 const SBATCH: &str = r#"#!/bin/bash
 last=0
 for word; do
   case "$word" in
+    "--job-name=$REFUSED") exit 1 ;;
     --array=1-*) last=${word#--array=1-} ;;
     --output=*) output=${word#--output=} ;;
     --wrap=*) work=${word#--wrap=} ;;
@@ -42,11 +43,14 @@ case "$*" in
 esac
 "#;
 
+fn write_program(file: &Path, text: &str) {
+    fs::write(file, text).expect("a file");
+    fs::set_permissions(file, fs::Permissions::from_mode(0o755)).expect("it can be run");
+}
+
 /// Command that runs `script`, which finds the program `name` with the text `mock` in `folder`.
 fn with_mock(script: &str, folder: &Path, name: &str, mock: &str) -> Command {
-    let file = folder.join(name);
-    fs::write(&file, mock).expect("a file");
-    fs::set_permissions(&file, fs::Permissions::from_mode(0o755)).expect("it can be run");
+    write_program(&folder.join(name), mock);
     #[expect(clippy::disallowed_methods, reason = "the script finds the mock there")]
     let path = std::env::var("PATH").expect("a path");
     let mut command = Command::new("bash");
@@ -81,6 +85,22 @@ fn slurm_script_merges_all_parts_or_prints_the_error_of_one() {
     assert_eq!(output.status.code(), Some(0));
     assert!(results.join("report.md").exists());
     assert_refused("raft", "this is a result of another sweep");
+}
+
+#[test]
+fn slurm_script_ends_with_an_error_if_a_part_always_aborts_or_a_job_is_refused() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let program = folder.path().join("aborts");
+    write_program(&program, "#!/bin/bash\necho stack overflow\nexit 134\n");
+    let mut command = with_mock("slurm.sh", folder.path(), "sbatch", SBATCH);
+    command.arg(folder.path()).args(["1", "raft", "0..10"]);
+    command.env("NETSPLIT", program);
+    for refused in ["", "netsplit-raft-report", "netsplit-raft"] {
+        let output = command.env("REFUSED", refused).output().expect("it runs");
+        let text = String::from_utf8_lossy(&output.stdout);
+        assert_eq!(text.contains("stack overflow"), refused.is_empty());
+        assert_eq!(output.status.code(), Some(3), "{output:?}");
+    }
 }
 
 #[test]
