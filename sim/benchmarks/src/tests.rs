@@ -69,7 +69,7 @@ fn session_data_repair_matches_report() {
 
 #[test]
 fn session_data_notifications_and_idle_traffic_match_report() {
-    assert_reported(SESSION_DATA, &push::row(100));
+    assert_reported(SESSION_DATA, &push::row(10));
     assert_reported(SESSION_DATA, &idle::rows(10));
 }
 

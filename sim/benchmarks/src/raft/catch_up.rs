@@ -2,23 +2,24 @@
 
 use netsplit::{Span, Time};
 
-use super::observer::observe;
+use super::observer::{CatchUpObserver, observe};
 
 /// Bandwidth of a link in bytes per second.
 const BANDWIDTH: u64 = 125_000_000;
 
-/// Catch-up by log entries.
+/// Catch-up by about so many log entries.
 pub(crate) fn log(entries: u64) -> String {
-    row(&format!("{entries} entries"), entries, 1_000, u64::MAX >> 1)
+    let observer = catch_up(entries, 1_000, u64::MAX >> 1);
+    row(&format!("{} entries", observer.goal.0), &observer)
 }
 
 /// Catch-up by a snapshot of about so many keys, and a short log after it.
 pub(crate) fn snapshot(keys: u64) -> String {
-    row(&format!("{keys} keys"), 10 * keys, keys, 100_000)
+    row(&format!("{keys} keys"), &catch_up(10 * keys, keys, 100_000))
 }
 
 /// The third server is partitioned during `writes` writes. Clients send 100,000 writes a second, also after it is back.
-fn row(missing: &str, writes: u64, keys: u64, snapshot_interval: u64) -> String {
+fn catch_up(writes: u64, keys: u64, snapshot_interval: u64) -> CatchUpObserver {
     let partition = Span::millis(1_000 + writes / 100);
     let duration = partition + Span::secs(5);
     let scenario = format!(
@@ -47,7 +48,10 @@ fn row(missing: &str, writes: u64, keys: u64, snapshot_interval: u64) -> String 
         partition = [["n3"], "others"]
         "#
     );
-    let observer = observe(scenario, Time::ZERO + partition);
+    observe(scenario, Time::ZERO + partition)
+}
+
+fn row(missing: &str, observer: &CatchUpObserver) -> String {
     let start = observer.catch_up_start.expect("the leader sends entries");
     let end = observer.caught_up.expect("the replica catches up");
     let took = end.since(start).as_millis_f64();

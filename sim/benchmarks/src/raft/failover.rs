@@ -1,9 +1,11 @@
 //! Time without commits after the loss of a leader.
 
-use netsplit::Span;
-use netsplit::raft::Raft;
+use netsplit::raft::log::Index;
+use netsplit::raft::{Event, Raft, Response, Server};
+use netsplit::{Effect, NodeId, Outcome, Span, Time, kv};
+use netsplit_sim::world::Observer;
 
-use crate::run::{EventRecorder, cells, millis, read, run, successes};
+use crate::run::{cells, millis, read, run};
 
 /// Number of runs. The time depends on the state of the election timers when the leader is lost.
 const SEEDS: u64 = 200;
@@ -22,7 +24,7 @@ pub(crate) fn row((name, fault): (&str, &str)) -> String {
     format!("| {name} | {} |\n", cells(&times, [50, 99, 100], millis))
 }
 
-/// Time from the fault until another leader has committed a write.
+/// Time from the fault until a client has the response to a write that the next leader appended.
 fn failover(fault: &str, seed: u64) -> Span {
     let scenario = format!(
         r#"
@@ -43,12 +45,44 @@ fn failover(fault: &str, seed: u64) -> Span {
         {fault}
         "#
     );
-    let mut recorder = EventRecorder::<Raft>::new();
-    let result = run(&read(scenario), seed, &mut recorder);
+    let mut observer = ElectionObserver::default();
+    let result = run(&read(scenario), seed, &mut observer);
     let lost = result.faults[0].at;
-    let elected = recorder.first("becomes leader", lost);
-    let elected = elected.expect("another leader is elected");
-    let commits = successes(&result, |_| true).map(|(_, end)| end);
-    let first = commits.filter(|end| *end > elected).min();
-    first.expect("the new leader commits a write").since(lost)
+    let election = observer.elections.iter().find(|(at, _)| *at >= lost);
+    let (_, inherited) = election.expect("another leader is elected");
+    // A revision is the index of its entry. Responses to the old leader's entries come at arbitrary times.
+    let operations = result.history.operations().iter();
+    let responses = operations.filter_map(|operation| match &operation.ended {
+        Some((moment, Outcome::Ok(Response::Store(kv::Response::Written(revision)))))
+            if revision.0 > inherited.0 =>
+        {
+            Some(moment.at)
+        }
+        _ => None,
+    });
+    responses
+        .min()
+        .expect("the new leader commits a write")
+        .since(lost)
+}
+
+/// Observer of the elections that are won.
+#[derive(Default)]
+struct ElectionObserver {
+    /// Whether the present step wins an election.
+    has_won: bool,
+    /// Time of each, and the last index of the winner's log.
+    elections: Vec<(Time, Index)>,
+}
+
+impl Observer<Raft> for ElectionObserver {
+    fn on_effect(&mut self, _: Time, _: NodeId, effect: &Effect<Raft>) {
+        self.has_won |= matches!(effect, Effect::Note(Event::BecomesLeader(_)));
+    }
+
+    fn on_step(&mut self, at: Time, _: NodeId, server: &Server) {
+        if std::mem::take(&mut self.has_won) {
+            self.elections.push((at, server.durable.log.last().index));
+        }
+    }
 }

@@ -19,7 +19,7 @@ pub(crate) struct CatchUpObserver {
     /// Time of the first of these messages.
     pub(crate) catch_up_start: Option<Time>,
     /// Last index of the leader's log at that time.
-    goal: Index,
+    pub(crate) goal: Index,
     /// Time at which the lagging follower had applied the log up to `goal`.
     pub(crate) caught_up: Option<Time>,
 }

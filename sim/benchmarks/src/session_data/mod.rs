@@ -22,8 +22,8 @@ pub(crate) fn print(selection: &Selection) {
         }
     }
     if selection.starts("push", "Notification latency", include_str!("push.md")) {
-        for publishers in [100, 1_000, 10_000] {
-            print!("{}", push::row(publishers));
+        for services in [10, 100, 1_000] {
+            print!("{}", push::row(services));
         }
     }
     if selection.starts("idle", "Idle traffic", include_str!("idle.md")) {

@@ -22,6 +22,8 @@ pub(crate) struct RegistryObserver {
     published: BTreeMap<u64, Time>,
     /// Time from publication until a value was first pushed to a subscriber that had been sent its service before.
     pub(crate) notifications: Vec<Span>,
+    /// Registrations at the session servers when the run ends.
+    pub(crate) registrations: u64,
     /// Subscribers, each with a value that was pushed to it.
     pushed_values: BTreeSet<(NodeId, u64)>,
     /// Subscribers, each with a service that was pushed to it.
@@ -73,6 +75,17 @@ pub(crate) fn observe(text: String, traffic_from: Option<Time>) -> RegistryObser
         traffic_from,
         ..RegistryObserver::default()
     };
-    run(&read(text), 0, &mut observer);
+    let result = run(&read(text), 0, &mut observer);
+    observer.registrations = sum_of_sessions(&result.gauges, "registrations");
     observer
+}
+
+/// Sum of a gauge over the session servers.
+pub(crate) fn sum_of_sessions(gauges: &[(NodeId, Vec<(&str, u64)>)], gauge: &str) -> u64 {
+    let sessions = gauges.iter().filter(|(id, _)| id.letter() == 's');
+    let values = sessions.flat_map(|(_, values)| values);
+    values
+        .filter(|(name, _)| *name == gauge)
+        .map(|(_, value)| value)
+        .sum()
 }

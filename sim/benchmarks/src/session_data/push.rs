@@ -5,9 +5,9 @@ use netsplit::Span;
 use super::observer::observe;
 use crate::run::cells;
 
-/// A row of the table. One hundredth of the registrations changes each second.
-pub(crate) fn row(publishers: u32) -> String {
-    let clients = publishers / 20;
+/// A row of the table. For every ten services there are five clients, and one publication a second.
+pub(crate) fn row(services: u32) -> String {
+    let (clients, rate) = (services / 2, services / 5);
     let scenario = format!(
         r#"
         mode = "session_data"
@@ -16,18 +16,20 @@ pub(crate) fn row(publishers: u32) -> String {
         duration = "240s"
         [workload]
         clients = {clients}
-        rate = "{}/s"
-        keys = {}
+        rate = "{rate}/s"
+        keys = {services}
         mix = {{ publish = 1, look = 1 }}
-        "#,
-        publishers / 50,
-        publishers / 10
+        "#
     );
-    let mut sorted = observe(scenario, None).notifications;
+    let observer = observe(scenario, None);
+    let (registrations, mut sorted) = (observer.registrations, observer.notifications);
     sorted.sort_unstable();
     assert!(sorted.last() <= Some(&Span::secs(15)), "S-I16");
     let cells = cells(&sorted, [50, 99, 100], |span| {
         format!("{:.2} s", span.as_millis_f64() / 1000.0)
     });
-    format!("| {publishers} | {} | {cells} |\n", sorted.len())
+    format!(
+        "| {services} | {registrations} | {} | {cells} |\n",
+        sorted.len()
+    )
 }

@@ -15,6 +15,10 @@ use crate::run::{read, seconds};
 /// Number of runs of each scenario.
 const SEEDS: usize = 16;
 
+/// Time by which each run postpones the faults of the run before, since seeds hardly move the periodic timers.
+/// Its multiples are spread over each of their periods: 5, 6, 15, 30 and 180 s.
+const PHASE_STEP: Span = Span::millis(11_460);
+
 fn folder() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../../scenarios/session_data")
 }
@@ -49,10 +53,18 @@ struct Repair {
 impl Repair {
     fn of(path: &Path) -> Repair {
         let text = fs::read_to_string(path).unwrap_or_else(|error| panic!("{path:?}: {error}"));
-        let scenario = read::<SessionData>(text);
         let mut runs = Vec::new();
         let threads = available_parallelism().map_or(1, usize::from);
-        let run = |seed| scenario.run_inline(seed as u64);
+        let run = |seed| {
+            let mut scenario = read::<SessionData>(text.clone());
+            let delay = PHASE_STEP * seed as u64;
+            scenario.length = scenario.length + delay;
+            for fault in &mut scenario.faults {
+                fault.at.min = fault.at.min + delay;
+                fault.at.max = fault.at.max + delay;
+            }
+            scenario.run_inline(seed as u64)
+        };
         in_order(SEEDS, threads, run, |run| {
             runs.push(run);
             ControlFlow::Continue(())
@@ -69,7 +81,7 @@ impl Repair {
             passed: passed.len(),
             violated,
             times,
-            bound: scenario.expect.within,
+            bound: read::<SessionData>(text).expect.within,
         }
     }
 
@@ -107,6 +119,7 @@ pub(crate) fn bound(name: &str) -> String {
     let results = results(&folder(), &format!("within_{name}_"));
     let row = |(loss, repair): &(String, Repair)| {
         let (name, loss) = (name.to_uppercase(), loss.replace('_', " "));
+        assert_eq!(repair.passed, SEEDS, "{loss}: {}", repair.verdict());
         let bound = repair.bound.map_or("none".into(), seconds);
         format!("| S-{name} | {loss} | {} | {bound} |\n", repair.times())
     };

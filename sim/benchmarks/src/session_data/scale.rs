@@ -3,6 +3,7 @@
 use netsplit::session_data::SessionData;
 use netsplit_sim::run::Runnable;
 
+use super::observer::sum_of_sessions;
 use crate::run::{read, seconds, verdict};
 
 /// A row of the table, with as many subscriptions as publishers.
@@ -20,7 +21,7 @@ pub(crate) fn row(publishers: u32) -> String {
         keys = {}
         mix = {{ look = 1, publish = 1 }}
         [[fault]]
-        at = "65s"
+        at = "75s"
         for = "75s"
         partition = [[{}], "others"]
         "#,
@@ -30,13 +31,8 @@ pub(crate) fn row(publishers: u32) -> String {
         partitioned.join(", ")
     );
     let run = read::<SessionData>(scenario).run_inline(0);
-    let sum = |metric: &str| {
-        let sessions = run.gauges.iter().filter(|(id, _)| id.letter() == 's');
-        let metrics = sessions.flat_map(|(_, metrics)| metrics.iter());
-        let values = metrics.filter(|(name, _)| *name == metric);
-        values.map(|(_, value)| *value).sum::<u64>()
-    };
-    let (registrations, subscriptions) = (sum("registrations"), sum("subscriptions"));
+    let [registrations, subscriptions] =
+        ["registrations", "subscriptions"].map(|gauge| sum_of_sessions(&run.gauges, gauge));
     let recovered = run.converged.map_or("never".into(), seconds);
     let (messages, events) = (run.messages as f64 / 1e6, run.events as f64 / 1e6);
     let verdict = verdict(&run);

@@ -57,7 +57,7 @@ pub(crate) fn row(copy_batch: u32) -> String {
     format!(
         "| {copy_batch} | {active:.0} ms | {:.0} ms | {:.0} | {} | {} | {} |\n",
         mean(|run| run.copied),
-        f64::from(RESOURCES) / active * 1e3,
+        f64::from(RESOURCES) / mean(|run| run.copied) * 1e3,
         millis(replay),
         cells(&during, [50, 100], millis),
         cells(&without, [50, 100], millis),

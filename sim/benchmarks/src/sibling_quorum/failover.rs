@@ -1,14 +1,17 @@
 //! Time without accepted updates after the primary crashes or stops.
 
-use netsplit::Span;
+use std::collections::BTreeMap;
+
 use netsplit::sibling_quorum::SiblingQuorum;
+use netsplit::{Outcome, Span, Time};
 use netsplit_sim::world::RunResult;
 
-use super::observer::{ReplicaObserver, is_update, observe};
-use crate::run::successes;
+use super::observer::{ReplicaObserver, observe};
 
 /// Number of runs. The time depends on the state of the timers when the primary is lost.
 const SEEDS: u64 = 32;
+
+const CLIENTS: usize = 20;
 
 /// Sets of timeouts by name, as options.
 pub(crate) const TIMEOUTS: [(&str, &str); 2] = [
@@ -21,13 +24,15 @@ pub(crate) const TIMEOUTS: [(&str, &str); 2] = [
 ];
 
 /// Phases of a failover: until a controller suspects the primary; until its lease has expired and a new epoch is recorded;
-/// until another primary is recorded; until that one serves; until a client has found it and has an update accepted.
+/// until another primary is recorded; until that one serves; until half of the clients have an update accepted.
 type Phases = [Span; 5];
 
 /// Longest latency of a message in microseconds.
 const MESSAGE: u64 = 5_000;
 /// Longest duration of a flush in microseconds.
 const FLUSH: u64 = 1_500;
+/// Mean time between two updates of a client in microseconds.
+const INTERVAL: u64 = 200_000;
 /// Longest backoff of a controller after a conflict with another, in microseconds.
 const BACKOFF: u64 = 20_000;
 
@@ -51,8 +56,8 @@ fn bounds(timeouts: &str, stops: bool) -> [u64; 5] {
     let fence = round_trip + register;
     // Promotion, the new primary's flush, and its first entry at a quorum.
     let promotion = MESSAGE + FLUSH + round_trip;
-    // A client whose request met a node that knows no primary waits for a timeout, and is then redirected.
-    let discovery = request_timeout + 2 * MESSAGE + round_trip;
+    // A client sends its next update to the old primary, waits for a timeout, and is then redirected.
+    let discovery = INTERVAL + request_timeout + 4 * MESSAGE + round_trip;
     [detection, lease, fence, promotion, discovery]
 }
 
@@ -101,7 +106,7 @@ fn failover(timeouts: &str, stops: bool, seed: u64) -> Phases {
         [options]
         {options}
         [workload]
-        clients = 20
+        clients = {CLIENTS}
         rate = "100/s"
         keys = 100
         mix = {{ put = 1 }}
@@ -123,13 +128,28 @@ fn phases(observer: &ReplicaObserver, result: &RunResult<SiblingQuorum>) -> Phas
     };
     let [suspected, started, promoted, serving] =
         ["suspects", "starts failover", "promotes", "serves"].map(first);
-    let accepted = successes(result, is_update).map(|(_, end)| end);
-    let accepted = accepted.filter(|end| *end > serving).min();
-    let accepted = accepted.expect("the new primary accepts an update");
+    let accepted = half_of_clients_served(result, serving);
     let mut previous = lost;
     [suspected, started, promoted, serving, accepted].map(|at| {
         let phase = at.since(previous);
         previous = at;
         phase
     })
+}
+
+/// Time by which half of the clients have had an update accepted after `serving`.
+///
+/// The first client says little: the new primary answers at once the updates that it finds in its log.
+fn half_of_clients_served(result: &RunResult<SiblingQuorum>, serving: Time) -> Time {
+    let mut first = BTreeMap::new();
+    for operation in result.history.operations() {
+        if let Some((moment, Outcome::Ok(_))) = &operation.ended
+            && moment.at > serving
+        {
+            first.entry(operation.client).or_insert(moment.at);
+        }
+    }
+    let mut times: Vec<Time> = first.into_values().collect();
+    times.sort_unstable();
+    times[CLIENTS / 2 - 1]
 }

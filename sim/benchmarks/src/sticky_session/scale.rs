@@ -1,7 +1,6 @@
 //! Recovery of many clients after the crash of a server or of the master.
 
 use netsplit::sticky_session::StickySession;
-use netsplit::sticky_session::request::Request;
 use netsplit::{Outcome, Span, Time};
 
 use crate::run::{NoObserver, read, run, seconds};
@@ -35,25 +34,22 @@ pub(crate) fn row(crashed: &str, clients: u32) -> String {
     scenario.workload.interval = Span::secs(20);
     let result = run(&scenario, 0, &mut NoObserver);
     let crash = Time::ZERO + Span::secs(CRASH);
-    // Successful operations, and all posts, that ended after the crash and took more than two seconds.
-    let (mut last, mut delayed) = (Span::ZERO, 0);
+    // Operations that ended after the crash and took more than two seconds.
+    let (mut last, mut delayed, mut unsuccessful) = (Span::ZERO, 0, 0);
     for operation in result.history.operations() {
         let Some((moment, outcome)) = &operation.ended else {
             continue;
         };
         let latency = moment.at.since(operation.invoked.at);
-        let is_post = matches!(operation.request, Request::Post(..));
-        if moment.at > crash
-            && latency > Span::secs(2)
-            && (is_post || matches!(outcome, Outcome::Ok(_)))
-        {
+        if moment.at > crash && latency > Span::secs(2) {
             delayed += 1;
+            unsuccessful += u32::from(!matches!(outcome, Outcome::Ok(_)));
             last = last.max(moment.at.since(crash));
         }
     }
     let messages: u64 = result.messages.iter().map(|sent| sent.messages).sum();
     format!(
-        "| {clients} | {crashed} | {delayed} | {} | {:.1} M |\n",
+        "| {clients} | {crashed} | {delayed} | {unsuccessful} | {} | {:.1} M |\n",
         seconds(last),
         messages as f64 / 1e6
     )

@@ -34,7 +34,7 @@ pub(crate) fn print(selection: &Selection) {
         print!("\n{}", include_str!("steady.md"));
     }
     let introduction = format!(
-        "Three nodes have the same {RECORDS} records of 53 bytes. One of them is partitioned for 60 s, and updates some of \
+        "Three nodes have the same {RECORDS} records of 53 bytes. One of them is partitioned for 60 to 66 s, and updates some of \
          the records, evenly spread. From the end of the partition until all nodes are equal: mean and maximum of {SEEDS} \
          runs, and the bytes that all nodes sent until then. One copy of the updated records for each of the two other nodes \
          has {:.1} MB for 1 %, and {:.1} MB for 100 %.\n\n\
