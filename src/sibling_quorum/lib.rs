@@ -53,6 +53,7 @@
 //! * progress while the controllers hear the primary but its backups do not;
 //! * a failover after the primary has lost its disk, if `confirmations` is below a majority: a state transfer replaces the copy of a
 //!   lagging backup before the new one is recorded (`copies_are_replaced_before_they_are_recorded`);
+//! * `prompt` if `batch` times `window` is below 32, or far below the number of active clients: updates then queue;
 //! * progress with two backups while one is down, since 51 % of two is two;
 //! * the newest state in reads from backups, nor a notification of each update: a subscriber that hears of none reads the
 //!   present value after a timeout;

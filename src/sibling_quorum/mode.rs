@@ -129,6 +129,9 @@ const FORMER_OPTIONS: &[(&str, &str)] = &[
 /// Resources in a message of a state transfer, from which on a transfer takes no longer than a failover.
 const LARGE_COPY_BATCH: usize = 100;
 
+/// Entries in flight to a backup, below which the updates of a few dozen clients queue for several round trips.
+const LARGE_PIPELINE: usize = 32;
+
 /// Themes of generated scenarios.
 ///
 /// Most events that faults wait for follow another fault. Reads that are too new for their backup occur without one, so that some
@@ -413,8 +416,15 @@ impl Mode for SiblingQuorum {
                 per_operator_request: request_timeout * 2,
                 recovery,
             },
-            Guarantee::prompt(request::linearizable_call, 8, 2, recovery),
         ];
+        if options.batch.saturating_mul(options.window) >= LARGE_PIPELINE {
+            guarantees.push(Guarantee::prompt(
+                request::linearizable_call,
+                8,
+                2,
+                recovery,
+            ));
+        }
         if options.copy_batch >= LARGE_COPY_BATCH {
             guarantees.push(Guarantee::Available {
                 view: request::admin_call,
