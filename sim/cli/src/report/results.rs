@@ -58,9 +58,11 @@ pub fn render(folder: &Path, mode: &str, about: &str, rows: &[Row<'_>]) -> Strin
     let unexpected = unexpected_results(folder, rows);
     let mut text = format!(
         "# Results: `{mode}`\n\n{about}\n\nScenarios outside `must_fail/`, on all seeds; made by `{command}`, the same on every \
-         machine.\n\n{unexpected}## Passing scenarios\n\n*ok* counts successful operations, *p50* and *p99* are their latencies in virtual time, \
-         and *recovery* is the median time from the end of the fault phase until the system had recovered.\n\n\
-         | scenario | what happens | seeds | ok | p50 | p99 | recovery |\n|---|---|---:|---:|---:|---:|---:|\n"
+         machine.\n\n{unexpected}## Passing scenarios\n\n*ok* counts successful operations, and *unknown* those of unknown outcome. \
+         *p50* and *p99* are the latencies of successful operations in virtual time; one that a client answers itself takes 0 ms. \
+         *recovery* is the median time from the end of the fault phase until the system had recovered. It includes the \
+         operations that test the recovery, which take time without faults too.\n\n\
+         | scenario | what happens | seeds | ok | unknown | p50 | p99 | recovery |\n|---|---|---:|---:|---:|---:|---:|---:|\n"
     );
     let (weak, strong): (Vec<Row<'_>>, Vec<Row<'_>>) = rows
         .iter()
@@ -73,11 +75,12 @@ pub fn render(folder: &Path, mode: &str, about: &str, rows: &[Row<'_>]) -> Strin
         };
         let _ = writeln!(
             text,
-            "| {} | {} | {} | {} | {} | {} | {} |",
+            "| {} | {} | {} | {} | {} | {} | {} | {} |",
             link(folder, *scenario),
             first_sentence(scenario.story()),
             summary.seeds,
             summary.ok,
+            summary.open,
             time(percentile(&summary.latencies, 50)),
             time(percentile(&summary.latencies, 99)),
             time(percentile(&summary.converged, 50)),
