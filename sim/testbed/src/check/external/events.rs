@@ -278,7 +278,8 @@ fn check_column(source: &Source, value: &Form<'_>, line_end: usize) -> Result<()
         .split('\t')
         .next()
         .unwrap_or("");
-    let is_word = matches!(value.kind, FormKind::Plain(word) if !is_number(word));
+    let is_word = matches!(value.kind, FormKind::Plain(word)
+        if word.starts_with(char::is_alphabetic) && !matches!(word, "true" | "false"));
     if !is_word || !source.text[..value.at.start].ends_with('\t') || rest.trim().is_empty() {
         return Ok(());
     }

@@ -290,8 +290,9 @@ fn violation_names_a_last_line_that_may_be_cut_off() {
 fn unquoted_words_in_a_column_are_refused() {
     let text = |value| format!("0\t:invoke\t:write\t{value}\n0\t:ok\t:write\t{value}\tslow disk\n");
     assert_holds(Model::Register, &text("\"a b\""));
-    assert_holds(Model::Register, &text("3 after a retry"));
-    assert_holds(Model::Register, &text("\"a\" after a retry"));
+    for line in ["3 retried", "-1.5 retried", "true retried", "\"a\" retried"] {
+        assert_holds(Model::Register, &text(line));
+    }
     assert_refuses(Model::Register, &text("a b"), "several words");
 }
 
