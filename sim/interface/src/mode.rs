@@ -223,7 +223,8 @@ pub trait Mode: Protocol {
         core.len() == config.servers.len()
     }
 
-    /// Recovery timeout: how long after the last fault new operations succeed and replicas have converged.
+    /// Recovery timeout: how long after the last fault new operations succeed and replicas have converged. It is measured on
+    /// the slowest clock that the `drift` of the scenario allows.
     #[doc(alias = "recovery_timeout")]
     fn calm_budget(config: &Config<Self>) -> Span;
 

@@ -111,7 +111,7 @@ impl<'a> Validator<'a> {
     pub(super) fn finish(
         mut self,
         file: File,
-        contract: Contract,
+        mut contract: Contract,
     ) -> Result<(Setup, Option<usize>), ScenarioError> {
         let length = self.duration(&file.duration)?;
         let workload = self.workload(&file.workload, &file.load, length)?;
@@ -141,6 +141,9 @@ impl<'a> Validator<'a> {
         if file.expect.violated.is_none() {
             self.check_round_trips(&file.network, &network, &contract.answer_timeouts);
         }
+        let clock = self.clock(&file.clock)?;
+        // Drift outlasts the fault phase, and a mode derives the timeout from its timers.
+        contract.recovery_timeout = clock.on_slowest(contract.recovery_timeout);
         self.check_recovery_limit(
             file.expect.recovers_within.as_ref(),
             contract.recovery_timeout,
@@ -154,7 +157,7 @@ impl<'a> Validator<'a> {
             network,
             disk: self.disk(&file.disk, &machine)?,
             cpu,
-            clock: self.clock(&file.clock)?,
+            clock,
             workload,
             expect: self.expect(file.expect, &self.mode.violable(&contract))?,
             contract,

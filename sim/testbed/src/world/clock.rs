@@ -13,6 +13,14 @@ pub struct ClockSetup {
     pub drift_ppm: u32,
 }
 
+impl ClockSetup {
+    /// Simulated time in which the slowest possible clock counts `span`. The excess is rounded down to milliseconds.
+    pub(crate) fn on_slowest(self, span: Span) -> Span {
+        let (millis, drift) = (span.as_nanos() / 1_000_000, u64::from(self.drift_ppm));
+        span + Span::millis(millis * drift / (MILLION as u64 - drift))
+    }
+}
+
 /// Largest drift that a scenario can set, in parts per million.
 pub(crate) const MAX_DRIFT_PPM: u32 = 500_000;
 
@@ -252,6 +260,17 @@ mod tests {
             let before = Time::from_nanos(after.as_nanos().saturating_sub(1));
             prop_assert!(after == world || counted(before) < span, "{after:?}");
         }
+    }
+
+    #[test]
+    fn slowest_clock_needs_longer_by_its_drift() {
+        let needs = |drift_ppm| {
+            let offset = Span::secs(1);
+            ClockSetup { offset, drift_ppm }.on_slowest(Span::secs(5))
+        };
+        assert_eq!(needs(0), Span::secs(5));
+        assert_eq!(needs(200), Span::millis(5_001));
+        assert_eq!(needs(MAX_DRIFT_PPM), Span::secs(10));
     }
 
     #[test]
