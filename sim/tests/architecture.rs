@@ -437,3 +437,21 @@ fn names_in_conformance_tables_exist() {
         }
     }
 }
+
+#[test]
+fn conformance_rows_name_what_their_scenarios_violate() {
+    let read = |path: String| fs::read_to_string(root().join(&path)).expect(&path);
+    for mode in modes::SHIPPED {
+        for row in read(format!("src/{}/conformance.md", mode.name())).lines() {
+            for name in quoted(row).filter(|name| name.starts_with("must_fail/")) {
+                let scenario = read(format!("scenarios/{name}.toml"));
+                let (_, violated) = scenario.split_once("\nviolated = ").expect(name);
+                let is_violated = |word| violated.contains(&format!("\"{word}\""));
+                assert!(
+                    quoted(row).any(is_violated),
+                    "{row}: {name} expects {violated}"
+                );
+            }
+        }
+    }
+}

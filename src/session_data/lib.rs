@@ -37,6 +37,7 @@
 //! every loss is repaired; [`options::Options`] computes the bounds (`lag`, `gone`, `recovery`). A subscriber is never
 //! shown a registration that no client made, nor an older state than before, as long as the slot's leader, or a session server
 //! on its list, remembers the newer one (`holder_of_the_newer_value_is_evicted`), and servers are not partitioned.
+//! Version 5 has weaker guarantees ([`v5`]).
 //!
 //! *Not guaranteed:* that a registration is shown at every instant (it may lapse while its session server is unreachable);
 //! that a withdrawn one disappears at once; reads while a slot has no leader, or one that has not compared yet; that a
@@ -60,7 +61,7 @@
 //! # Weaknesses of the real design
 //!
 //! Each weakness that can be switched on is a scenario under `scenarios/weakness/session_data/`, most named by a number: W6.1
-//! to W6.7 and W6.10 by switching a rule off, those of version 5 (W5.1 to W5.3, W5.5) by `generation = "ring"`. Plain
+//! to W6.7 and W6.10 by changing `rules`, those of version 5 (W5.1 to W5.3, W5.5) by `generation = "ring"`. Plain
 //! checksums (W5.4) collide where one checksum covers several clients: in version 6, with `rules.digest = "plain"`.
 //!
 //! Others have no switch:
