@@ -211,14 +211,25 @@ fn invalid_input_replaces_the_reports_of_an_earlier_run() {
 #[cfg(unix)]
 #[test]
 fn interrupted_run_says_so_in_its_reports_and_keeps_the_old_page() {
+    interrupt_second_scenario(&FAILS.replace("bug = \"reads_locally\"\n", ""));
+}
+
+#[cfg(unix)]
+#[test]
+fn expected_violation_does_not_fail_an_interrupted_run() {
+    interrupt_second_scenario(&format!("{FAILS}[expect]\nviolated = \"linearizable\"\n"));
+}
+
+/// Runs a scenario on four seeds and then on many, sends SIGTERM in between, and expects the verdict `UNKNOWN`.
+#[cfg(unix)]
+fn interrupt_second_scenario(passes: &str) {
     use std::io::{BufRead, BufReader};
 
     let folder = tempfile::tempdir().expect("a folder");
     let folder = folder.path();
-    let passes = FAILS.replace("bug = \"reads_locally\"\n", "");
     let long = passes.replace("0..4", "0..100000");
     for (name, text) in [
-        ("a.toml", &*passes),
+        ("a.toml", passes),
         ("b.toml", &long),
         ("caspaxos.md", "old"),
     ] {

@@ -42,7 +42,7 @@ pub(super) struct RunArgs {
     jobs: Option<u16>,
     #[command(flatten)]
     ci: ci::CiArgs,
-    /// Runtime of the nodes. A protocol should pass on each.
+    /// Runtime of the nodes. A protocol should pass on each. `sweep` and `shrink` always use the default.
     #[arg(long, default_value = "world")]
     host: Backend,
 }
@@ -272,7 +272,9 @@ impl Testbed<'_> {
             }
         });
         if runs.len() > first {
-            finish(&runs[first..], first, false);
+            // A violation that the file expects is no failure on a part of its seeds either.
+            let expects_violation = !scenarios[jobs[first].0].violated().is_empty();
+            finish(&runs[first..], first, is_complete && expects_violation);
         }
         bar.finish_and_clear();
         (rows, runs)

@@ -82,7 +82,7 @@ impl Testbed<'_> {
                 _ => format!("seeds {tried:?}"),
             };
             eprintln!(
-                "{}, {seeds}: nothing is violated, so there is no failure to shrink",
+                "{}, {seeds}: nothing is violated, so there is no failure to shrink; one that needs `--host` cannot be shrunk",
                 source.path
             );
             return Ok(INVALID);
