@@ -424,3 +424,10 @@ fn rolling_restart_of_clients_must_fit_into_the_fault_phase() {
     assert_eq!(with("999ms"), "");
     assert!(with("1s").contains("would go down at 5s"));
 }
+
+#[test]
+fn advised_duration_has_room_for_the_latest_and_longest_fault() {
+    let fault = r#"fault = [{ at = "1s..3s", for = "40s..42s", crash = "n1" }]"#;
+    let warning = warnings(&scenario("raft", 3, fault)).expect("it is too long");
+    assert!(warning.contains("write duration = \"45s\""), "{warning}");
+}

@@ -120,7 +120,7 @@ impl Validator<'_> {
             );
             self.warn(self.at(place, message).help(format!(
                 "write duration = \"{}\" to let it last so long, or for = \"{}\" to end it with the fault phase",
-                at.min + lasts.min,
+                at.max + lasts.max,
                 fits.min
             )));
             return;
@@ -134,7 +134,7 @@ impl Validator<'_> {
                 );
                 let help = format!(
                     "write duration = \"{}\", or shorten `for` or `pause_between`",
-                    last + lasts.min
+                    at.max + (lasts.max + gap.max) * earlier + lasts.max
                 );
                 return self.warn(self.at(place, message).help(help));
             }
