@@ -81,3 +81,19 @@ fn unsupported_scenario_is_refused_with_reason() {
     let reason = reason.expect("links have several latencies");
     assert!(reason.contains("one latency for all links"), "{reason}");
 }
+
+#[test]
+fn prompt_allows_for_the_least_latency_of_madsim() {
+    let text = r#"
+        mode = "raft"
+        nodes = 3
+        seeds = "0..1"
+        duration = "10s"
+        workload = { clients = 3, rate = "20/s", keys = 2, mix = { put = 1, get = 1 } }
+        network.latency = "100us"
+    "#;
+    let scenario = modes::read(&modes::SHIPPED, &Source::new("fast.toml", text));
+    let run = scenario.expect("it is valid").run(0, Backend::Madsim);
+    assert_eq!(run.violations, []);
+    assert!(run.unchecked_bounds.iter().all(|it| it.0 != "prompt"));
+}

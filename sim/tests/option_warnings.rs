@@ -1,6 +1,7 @@
 //! Warnings for options that do not fit the rest of their scenario.
 #![cfg(feature = "modes")]
 
+use netsplit_sim::modes;
 use netsplit_sim::scenario::Source;
 
 use crate::ineffective_scenarios::{scenario, warnings};
@@ -190,4 +191,16 @@ fn operator_request_without_a_target_gets_a_warning() {
         with("options.admin_targets = [5]"),
         "line 6: the option `admin_targets` does not fit this scenario; there is no m5: write numbers from 1 to 4"
     );
+}
+
+#[test]
+fn violation_names_flushes_if_two_fill_a_timeout() {
+    let evidence = |flush: &str| {
+        let rest = format!("disk.flush = \"{flush}\"\nnetwork.latency = \"100ms\"");
+        let slow = modes::read(&modes::SHIPPED, &scenario("raft", 3, &rest));
+        let run = slow.expect("it is valid").run_inline(0);
+        run.violations[0].evidence.clone()
+    };
+    assert!(evidence("135ms").ends_with("lower `flush`, or raise `election` under [options]"));
+    assert!(!evidence("134ms").contains("flush"));
 }

@@ -1,5 +1,6 @@
 //! Running a scenario under one seed.
 
+mod hints;
 pub mod in_progress;
 mod measure;
 mod summary;
@@ -20,7 +21,7 @@ use crate::check::usage::GuaranteeUsage;
 use crate::check::{self, Call, CheckResult, CheckerHistories, violation_time};
 use crate::history::{Headers, History, outcomes_of};
 use crate::plural::counted;
-use crate::scenario::{Scenario, ScenarioError, Setup, Source};
+use crate::scenario::{Scenario, ScenarioError, Source};
 use crate::service::Service;
 use crate::world::event_pairs::EventPairs;
 use crate::world::panics;
@@ -272,20 +273,32 @@ impl<M: Mode> Runnable for Scenario<M> {
     fn run(&self, seed: u64, backend: Backend) -> Run {
         let _listed = in_progress::begin(&self.source.path, seed);
         runtime::start(seed, backend, &self.network, |runtime| {
-            check_run(self, seed, World::new(self, seed, runtime).run(), false)
+            check_run(
+                self,
+                seed,
+                backend,
+                World::new(self, seed, runtime).run(),
+                false,
+            )
         })
     }
 
     fn run_and_measure_service(&self, seed: u64, backend: Backend) -> Run {
         let _listed = in_progress::begin(&self.source.path, seed);
         runtime::start(seed, backend, &self.network, |runtime| {
-            check_run(self, seed, World::new(self, seed, runtime).run(), true)
+            check_run(
+                self,
+                seed,
+                backend,
+                World::new(self, seed, runtime).run(),
+                true,
+            )
         })
     }
 
     fn run_inline(&self, seed: u64) -> Run {
         let result = World::new(self, seed, Runtime::plain()).run();
-        check_run(self, seed, result, true)
+        check_run(self, seed, Backend::Plain, result, true)
     }
 
     fn measure(&self, seed: u64, from: Span) -> Measured {
@@ -388,25 +401,11 @@ fn check_guarantees<M: Mode>(
     usage
 }
 
-/// Adds to an unexpected violation that clocks left the fault model. Validation sees one fault at a time, but their errors add up.
-fn note_clocks_apart(setup: &Setup, log: &FaultLog, violations: &mut [Violation]) {
-    let apart = log.clocks_apart;
-    if let Some(most) = setup.contract.fault_model.clocks_apart
-        && apart > most
-        && setup.expect.violated.is_empty()
-        && let Some(first) = violations.first_mut()
-    {
-        let hint = format!(
-            "the wall clocks of servers were up to {apart} apart in this run, and the mode survives up to {most}"
-        );
-        first.evidence.extend(["\n", &hint]);
-    }
-}
-
 /// Checks the guarantees of a finished run, and measures its service if that is asked for.
 fn check_run<M: Mode>(
     scenario: &Scenario<M>,
     seed: u64,
+    backend: Backend,
     result: RunResult<M>,
     measures_service: bool,
 ) -> Run {
@@ -419,7 +418,7 @@ fn check_run<M: Mode>(
         ..
     } = result;
     let interval = Span::nanos(result.ended.as_nanos() / result.delivered.max(1));
-    log.set_usual_delays(scenario.usual_delays(interval));
+    log.set_usual_delays(scenario.usual_delays(interval, backend.least_latency()));
     let missed = unknown.len();
     let checked = (&history, &log, converged.is_some());
     let (mut unchecked, mut usage) = (Vec::new(), GuaranteeUsage::default());
@@ -427,7 +426,7 @@ fn check_run<M: Mode>(
         usage = check_guarantees(scenario, checked, &mut violations, &mut unknown);
         unchecked = unchecked_bounds(&M::promises(&scenario.config), &history, &log);
     });
-    note_clocks_apart(scenario, &log, &mut violations);
+    hints::add(scenario, &log, &mut violations);
     // Views and sequential models are code of the mode, and the service is measured through the same views.
     let measures_service = measures_service && panic.is_none();
     violations.extend(panic.map(|panic| Violation {

@@ -177,7 +177,7 @@ impl Setup {
 
     /// Longest usual delays without faults, if a message is sent in each `interval`; none if work costs time, since requests queue
     /// up then.
-    pub(crate) fn usual_delays(&self, interval: Span) -> Option<UsualDelays> {
+    pub(crate) fn usual_delays(&self, interval: Span, least_latency: Span) -> Option<UsualDelays> {
         let network = &self.network;
         if self.cpu.counts() || network.capacity.is_some() {
             return None;
@@ -186,7 +186,7 @@ impl Setup {
         let latencies = between.chain([&network.latency, &network.client_latency]);
         let usual = latencies.map(|latency| latency.usual_max(interval));
         Some(UsualDelays {
-            message: usual.max().unwrap_or_default(),
+            message: usual.fold(least_latency, Span::max),
             flush: self.disk.flush.max,
         })
     }

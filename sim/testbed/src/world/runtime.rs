@@ -43,6 +43,9 @@ use tracing::dispatcher::{Dispatch, get_default, with_default};
 use super::network::NetworkSetup;
 use super::scheduler::ExternalSimulator;
 
+/// Time that madsim adds to the latency of each message: a millisecond each for sending and receiving.
+const MADSIM_DELAY: Span = Span::millis(2);
+
 /// Backend that executes a run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
 pub enum Backend {
@@ -52,7 +55,7 @@ pub enum Backend {
     /// The same without a madsim runtime in any case.
     #[value(skip)]
     Plain,
-    /// madsim: a node for each server and client, with tasks on madsim's clock and network.
+    /// madsim: a node for each server and client, with tasks on madsim's clock and network. A message takes 2 ms or more.
     #[value(name = "madsim")]
     Madsim,
 }
@@ -68,6 +71,14 @@ impl Backend {
         match self {
             Backend::Default | Backend::Plain => &[],
             Backend::Madsim => &["--host", "madsim"],
+        }
+    }
+
+    /// Time that a message takes even if the scenario sets a lower latency.
+    pub(crate) fn least_latency(self) -> Span {
+        match self {
+            Backend::Default | Backend::Plain => Span::ZERO,
+            Backend::Madsim => MADSIM_DELAY,
         }
     }
 

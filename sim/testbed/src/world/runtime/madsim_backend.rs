@@ -17,6 +17,7 @@ use madsim::time::TimeHandle;
 use netsplit::{Span, Time};
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 
+use super::MADSIM_DELAY;
 use super::guest::Guests;
 use super::task::{PendingEvent, task};
 use crate::world::latency::Latency;
@@ -27,9 +28,6 @@ const PORT: u16 = 700;
 
 /// Number of tasks of a node that receive messages. madsim blocks each of them for a millisecond per message.
 const RECEIVERS: u64 = 16;
-
-/// Time that madsim adds to the latency of each message: a millisecond each for sending and receiving.
-const MADSIM_DELAY: Span = Span::millis(2);
 
 /// madsim configuration for a simulated network.
 ///

@@ -1,0 +1,45 @@
+//! Hints that a setting of the scenario may be the cause of an unexpected violation.
+
+use netsplit::Violation;
+
+use crate::check::fault_log::FaultLog;
+use crate::scenario::Setup;
+
+/// Appends the hints that apply to the evidence of the first violation.
+pub(super) fn add(setup: &Setup, log: &FaultLog, violations: &mut [Violation]) {
+    if setup.expect.violated.is_empty()
+        && let Some(first) = violations.first_mut()
+    {
+        let hints = [clocks_apart(setup, log), slow_flushes(setup, first.broken)];
+        for hint in hints.into_iter().flatten() {
+            first.evidence.extend(["\n", &hint]);
+        }
+    }
+}
+
+/// Clocks left the fault model. Validation sees one fault at a time, but their errors add up.
+fn clocks_apart(setup: &Setup, log: &FaultLog) -> Option<String> {
+    let (apart, most) = (log.clocks_apart, setup.contract.fault_model.clocks_apart?);
+    (apart > most).then(|| format!(
+        "the wall clocks of servers were up to {apart} apart in this run, and the mode survives up to {most}"
+    ))
+}
+
+/// A flush before the request and one before the response fill a timeout. Validation does not know whether servers wait for them.
+fn slow_flushes(setup: &Setup, violated: &str) -> Option<String> {
+    let timeouts = setup.contract.answer_timeouts.iter();
+    let shortest = timeouts
+        .filter(|it| it.answers > 0)
+        .min_by_key(|it| it.round_trip)?;
+    let (flush, round_trip) = (setup.disk.flush.max, shortest.round_trip);
+    if !matches!(violated, "recovers" | "available") || flush * 2 < round_trip {
+        return None;
+    }
+    let remedy = shortest
+        .option
+        .map(|it| format!(", or raise `{it}` under [options]"));
+    Some(format!(
+        "a flush takes up to {flush}, and servers have to answer each other within {round_trip}: lower `flush`{}",
+        remedy.unwrap_or_default()
+    ))
+}
