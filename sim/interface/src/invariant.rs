@@ -29,7 +29,8 @@ impl fmt::Display for Violation {
 /// Durable state of one node.
 #[derive(Clone, Copy, Debug)]
 pub struct DiskView<'a, R> {
-    /// Grows whenever records were replaced instead of appended.
+    /// Grows whenever records were replaced instead of appended. In the model checker it is a digest of the records, so an
+    /// append changes it too.
     pub generation: u32,
     /// Records, oldest first. After a power failure the last one can be torn: the next start does not read it.
     pub records: &'a [Result<R, Damage>],

@@ -8,7 +8,7 @@ use netsplit::{
     Cluster, Config, Damage, Guarantee, Incarnation, Input, Mode, Never, NodeClass, NodeId, Now,
     Operation, Outbox, Process, Protocol, Span,
 };
-use netsplit_sim::small_world::explore;
+use netsplit_sim::small_world::{SearchLimits, explore};
 use serde::{Deserialize, Serialize};
 
 use super::sender::{Message, numbers};
@@ -21,6 +21,12 @@ enum Flusher {
     KeepsHighestId,
     AcknowledgesEarly,
     CountsInStatic,
+    ExpectsEachReport {
+        slow_disks: bool,
+    },
+    FlushesForEver,
+    WritesIds,
+    WritesSeeds,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -32,7 +38,7 @@ struct Server {
 impl Protocol for Flusher {
     type Message = Message;
     type Timer = ();
-    type Record = Never;
+    type Record = u64;
     type Request = u64;
     type Response = u64;
     type Note = Never;
@@ -47,9 +53,14 @@ impl Process for Server {
         _: NodeId,
         _: Incarnation,
         _: Now,
-        _: &[Result<Never, Damage>],
+        disk: &[Result<u64, Damage>],
         out: &mut Outbox<Flusher>,
     ) -> Server {
+        assert!(disk.len() < 2 || disk[0] != disk[1], "a number is reused");
+        if config.options == Flusher::WritesSeeds {
+            let seed = *out.boot_seed();
+            out.write(seed);
+        }
         out.arm((), Span::millis(1));
         Server {
             behaviour: config.options,
@@ -61,16 +72,26 @@ impl Process for Server {
         static COUNT: AtomicU64 = AtomicU64::new(1);
         match input {
             Input::Fired(()) => {
-                out.flush();
-                if self.behaviour == Flusher::AcknowledgesEarly {
-                    out.send(NodeId::server(1), Message::Number(0));
+                let id = out.flush();
+                match self.behaviour {
+                    Flusher::AcknowledgesEarly => out.send(NodeId::server(1), Message::Number(0)),
+                    Flusher::ExpectsEachReport { .. } => self.highest = out.flush().0 - 2,
+                    Flusher::WritesIds => out.write(id.0),
+                    _ => {}
                 }
+            }
+            Input::Flushed(id) if matches!(self.behaviour, Flusher::ExpectsEachReport { .. }) => {
+                self.highest += 1;
+                assert_eq!(id.0, self.highest, "a report is missing");
+            }
+            Input::Flushed(_) if self.behaviour == Flusher::FlushesForEver => {
+                out.flush();
             }
             Input::Flushed(id) => {
                 out.arm((), Span::millis(1));
                 assert!(id.0 > self.highest, "an id is reused");
                 self.highest = match self.behaviour {
-                    Flusher::ForgetsIds => 0,
+                    Flusher::ForgetsIds | Flusher::WritesIds => 0,
                     Flusher::CountsInStatic => u64::MAX - COUNT.fetch_add(1, Ordering::Relaxed),
                     _ => id.0,
                 };
@@ -117,7 +138,14 @@ impl SmallWorld for Flusher {
 
     fn bounds(&self) -> Bounds {
         Bounds {
-            slow_disks: true,
+            slow_disks: match self {
+                Flusher::ExpectsEachReport { slow_disks } => *slow_disks,
+                other => *other != Flusher::FlushesForEver,
+            },
+            crashes: match self {
+                Flusher::WritesIds | Flusher::WritesSeeds => 2,
+                _ => 0,
+            },
             room: usize::MAX,
             ..numbers(&[]).bounds
         }
@@ -159,4 +187,33 @@ fn trace_that_cannot_be_repeated_is_reported_as_nondeterminism() {
         trace.contains("=> no_panic") && trace.contains("=> deterministic"),
         "{trace}"
     );
+}
+
+#[test]
+fn group_commit_reports_only_the_last_flush() {
+    for slow_disks in [false, true] {
+        let trace = violation(&explore(Flusher::ExpectsEachReport { slow_disks }, LIMITS));
+        assert!(trace.contains("a report is missing"), "{trace}");
+        assert_eq!(trace.contains("2 flushes finish together"), slow_disks);
+    }
+}
+
+#[test]
+fn endless_flushes_reach_the_limit() {
+    let result = explore(
+        Flusher::FlushesForEver,
+        SearchLimits {
+            states: 50,
+            ..LIMITS
+        },
+    );
+    assert!(!result.complete && result.violation.is_none(), "{result}");
+}
+
+#[test]
+fn flush_ids_and_boot_seeds_on_disk_are_unique_over_restarts() {
+    for model in [Flusher::WritesIds, Flusher::WritesSeeds] {
+        let result = explore(model, LIMITS);
+        assert!(result.complete, "{model:?}: {result}");
+    }
 }

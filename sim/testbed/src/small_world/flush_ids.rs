@@ -10,10 +10,10 @@ use netsplit::FlushId;
 /// Id before the first flush. It fits into 32 bits.
 pub(super) const INITIAL: FlushId = FlushId(0x5a3c_0000);
 
-/// Whether a server's state has the id of a flush up to `last`, or of the next one.
-pub(super) fn are_kept(server: &impl Hash, last: FlushId) -> bool {
+/// Whether a part of a state has the id of a flush up to `last`, or of the next one.
+pub(super) fn are_kept(part: &impl Hash, last: FlushId) -> bool {
     let mut finder = Finder { last, found: false };
-    server.hash(&mut finder);
+    part.hash(&mut finder);
     finder.found
 }
 

@@ -40,14 +40,16 @@ impl<T: Hash + Eq> Interner<T> {
         }
     }
 
-    /// Interns a value.
+    /// Interns a value. Unequal values get different digests, even if their `Hash` leaves out a field.
     pub(super) fn intern(&self, value: T) -> Interned<T> {
-        let digest = digest(&value);
+        let mut digest = digest(&value);
         let shard = &self.shards[shard(digest)];
         let mut shard = shard.lock().unwrap_or_else(PoisonError::into_inner);
-        let known = |kept: &Interned<T>| kept.digest == digest && *kept.value == value;
-        if let Some(kept) = shard.find(digest, known) {
-            return kept.clone();
+        while let Some(kept) = shard.find(digest, |kept| kept.digest == digest) {
+            if *kept.value == value {
+                return kept.clone();
+            }
+            digest = self::digest(&digest);
         }
         let kept = Interned {
             digest,
@@ -104,5 +106,25 @@ impl<T> Hash for Interned<T> {
 impl<T: fmt::Debug> fmt::Debug for Interned<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.value.fmt(f)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[derive(PartialEq, Eq)]
+    struct Unhashed(u8);
+
+    impl Hash for Unhashed {
+        fn hash<H: Hasher>(&self, _: &mut H) {}
+    }
+
+    #[test]
+    fn digests_are_equal_only_for_equal_values() {
+        let interner = Interner::new();
+        let [a, b, c, again] = [1, 2, 3, 2].map(|it| interner.intern(Unhashed(it)).digest());
+        assert!(a != b && b != c && a != c);
+        assert_eq!(b, again);
     }
 }

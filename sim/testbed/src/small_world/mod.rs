@@ -21,15 +21,19 @@
 //!   its limit, the checker loses one after another, in every possible choice. So losses cost no states and have no
 //!   bound;
 //! * *downtime*: a server that is down does nothing, and no message needs to reach it, so a crash and the restart are one
-//!   action. A server that stops while it boots stays down, which is no violation;
+//!   action. A server that stops while it boots stays down, which is no violation. A restart after `stop` counts as no crash, so
+//!   bound what causes the stop, or the search has no end;
 //! * *flushes*, unless [disks are slow](netsplit::small_world::Bounds::slow_disks): a flush is done by the end of its
 //!   step. Records written before it are durable then; records behind it stay in the cache, and a crash keeps any prefix
-//!   of them. Only slow disks show a crash between a message that leaves before a flush and the end of that flush;
-//! * torn and corrupt records, disk errors, streams, name lookups, and clients as processes: requests come from outside,
-//!   and responses are passed to [`SmallWorld::tells`].
+//!   of them. Only slow disks show a crash between a message that leaves before a flush and the end of that flush, and
+//!   one report for the flushes of several steps (group commit);
+//! * *random numbers*: `boot_seed` has one fixed value for each server and incarnation;
+//! * torn and corrupt records, disk errors, reordered reports of flushes, `Quit`, streams, name lookups, and clients as processes:
+//!   requests come from outside, and messages to any node that is no server of the model are passed to [`SmallWorld::tells`].
 //!
 //! Only panics, `Invariants::after_step` and [`SmallWorld::tells`] are checked: guarantees and recovery need a simulation.
-//! [`SearchResult::events`] shows whether a model reaches the code in question. Ids of flushes do not begin at 1.
+//! [`SearchResult::events`] shows whether a model reaches the code in question. Ids of flushes do not begin at 1. They
+//! start again when the `Hash` of a server, its timers, its records and the messages in flight shows none.
 //!
 //! To check your protocol, implement [`SmallWorld`], call [`explore`] in a test, and assert [`SearchResult::complete`].
 //! `sim/tests/model_check/sender.rs` is a small example.
@@ -55,6 +59,7 @@ use netsplit::{InvariantViolation, Mode};
 pub use model::{Action, Model};
 pub use state::State;
 
+use model::Edge;
 use state::ModelState;
 
 /// Names of release 0.1.0.
@@ -127,10 +132,10 @@ pub fn explore_with_bug<W: SmallWorld>(world: W, bug: &str, limits: SearchLimits
 
 impl<W: SmallWorld> Model<W> {
     /// Describes an action and the events that it causes.
-    fn describe(&self, state: &ModelState<W>, action: Action) -> String {
+    fn describe(&self, state: &ModelState<W>, edge: Edge) -> String {
         let id = |server: u8| self.config.servers[usize::from(server)];
         let packet = |place: u16| &state.packets[usize::from(place)];
-        let mut text = match action {
+        let mut text = match edge.action {
             Action::Receive {
                 packet: place,
                 twice,
@@ -164,7 +169,10 @@ impl<W: SmallWorld> Model<W> {
                 let timer = state.nodes[usize::from(server)].timers[usize::from(timer)];
                 format!("{}: {timer:?} fires", id(server))
             }
-            Action::Flush { server } => format!("{}: a flush finishes", id(server)),
+            Action::Flush { server } => match edge.flushes {
+                1 => format!("{}: a flush finishes", id(server)),
+                count => format!("{}: {count} flushes finish together", id(server)),
+            },
             Action::Restart {
                 server,
                 kept_writes,
@@ -182,7 +190,7 @@ impl<W: SmallWorld> Model<W> {
                 format!("{} {verb}{lost}", id(server))
             }
         };
-        let (_, events) = self.apply(state, action);
+        let (_, events) = self.apply(state, edge);
         let events: Vec<String> = events.iter().map(ToString::to_string).collect();
         if !events.is_empty() {
             text = format!("{text} [{}]", events.join("; "));

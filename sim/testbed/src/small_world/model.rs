@@ -57,6 +57,14 @@ pub enum Action {
     },
 }
 
+/// Edge of the state graph.
+#[derive(Clone, Copy)]
+pub(super) struct Edge {
+    pub(super) action: Action,
+    /// Number of flushes that an [`Action::Flush`] finishes together (group commit).
+    pub(super) flushes: usize,
+}
+
 /// Model, with the events that have occurred so far.
 pub struct Model<W: SmallWorld> {
     pub(super) world: W,
@@ -186,7 +194,7 @@ impl<W: SmallWorld> Model<W> {
     pub(super) fn apply(
         &self,
         before: &ModelState<W>,
-        action: Action,
+        Edge { action, flushes }: Edge,
     ) -> (Option<ModelState<W>>, Vec<ModelEvent<W>>) {
         let mut state = before.clone();
         let (events, changed) = match action {
@@ -212,7 +220,7 @@ impl<W: SmallWorld> Model<W> {
                 })
             }
             Action::Flush { server } => self.transition(&mut state, server.into(), |acting| {
-                acting.flush();
+                acting.flush(flushes);
             }),
             Action::Restart {
                 server,
@@ -320,7 +328,7 @@ impl<W: SmallWorld> Model<W> {
     }
 
     /// Actions that are possible in a state; none if an invariant is violated.
-    pub(super) fn actions(&self, state: &ModelState<W>) -> Vec<Action> {
+    fn actions(&self, state: &ModelState<W>) -> Vec<Action> {
         let mut actions = Vec::new();
         if !state.broken.is_empty() {
             return actions;
@@ -333,13 +341,20 @@ impl<W: SmallWorld> Model<W> {
         actions
     }
 
+    /// Edges that leave a state: one for each action, and for each number of flushes that can finish.
+    pub(super) fn edges(&self, state: &ModelState<W>) -> impl Iterator<Item = Edge> {
+        self.actions(state).into_iter().flat_map(|action| {
+            let most = match action {
+                Action::Flush { server } => state.nodes[usize::from(server)].flushes.len(),
+                _ => 1,
+            };
+            (1..=most).map(move |flushes| Edge { action, flushes })
+        })
+    }
+
     /// Successor by an action. None if the state does not change, or is out of bounds.
-    pub(super) fn successor(
-        &self,
-        before: &ModelState<W>,
-        action: Action,
-    ) -> Option<ModelState<W>> {
-        let (state, events) = self.apply(before, action);
+    pub(super) fn successor(&self, before: &ModelState<W>, edge: Edge) -> Option<ModelState<W>> {
+        let (state, events) = self.apply(before, edge);
         for event in events {
             self.events[event.kind()].store(true, Ordering::Relaxed);
         }

@@ -116,8 +116,8 @@ impl<W: SmallWorld> Search<'_, W> {
     }
 
     fn expand_state(&self, reached: &ReachedState<W>, next: &mut Level<W>) {
-        for action in self.model.actions(&reached.state) {
-            if let Some(state) = self.model.successor(&reached.state, action) {
+        for edge in self.model.edges(&reached.state) {
+            if let Some(state) = self.model.successor(&reached.state, edge) {
                 self.reach(state, reached.fingerprint, next);
             }
         }
@@ -155,17 +155,17 @@ impl<W: SmallWorld> Search<'_, W> {
         let mut state = self.model.initial_state();
         let (mut actions, mut broken) = (Vec::new(), end.state.broken.clone());
         for fingerprint in path.iter().rev().skip(1) {
-            let mut steps = self.model.actions(&state).into_iter().filter_map(|action| {
-                let after = self.model.successor(&state, action)?;
-                (digest(&after) == *fingerprint).then_some((action, after))
+            let mut steps = self.model.edges(&state).filter_map(|edge| {
+                let after = self.model.successor(&state, edge)?;
+                (digest(&after) == *fingerprint).then_some((edge, after))
             });
-            let Some((action, after)) = steps.next() else {
+            let Some((edge, after)) = steps.next() else {
                 let evidence = "the trace ends early, since its next action gave another state when it was repeated; look for a `HashMap`, random numbers or static state";
                 broken.push(InvariantViolation::new("deterministic", evidence.into()));
                 break;
             };
             drop(steps);
-            actions.push(self.model.describe(&state, action));
+            actions.push(self.model.describe(&state, edge));
             state = after;
         }
         Trace { actions, broken }

@@ -10,7 +10,6 @@ use netsplit::{
 };
 use smallvec::SmallVec;
 
-use super::flush_ids;
 use super::interner::{Interned, Interner, digest};
 use crate::sort::SortByNumber;
 
@@ -61,7 +60,7 @@ pub(super) struct Node<M: ModelMode> {
     pub(super) cache: Vec<CachedWrite<M>>,
     /// Running flushes, with the number of unflushed writes that each covers.
     pub(super) flushes: VecDeque<(FlushId, usize)>,
-    /// Last requested flush. The ids start again when no flush is running and the server keeps none.
+    /// Last requested flush. The ids start again when no flush is running and nothing keeps one.
     pub(super) last_flush: FlushId,
     /// Messages that wait for a flush.
     pub(super) held: Vec<(FlushId, NodeId, M::Message)>,
@@ -135,7 +134,6 @@ impl<M: ModelMode> Node<M> {
     pub(super) fn stop(&mut self) {
         self.status = Status::Stopped;
         self.flushes.clear();
-        self.last_flush = flush_ids::INITIAL;
         self.held.clear();
         self.timers.clear();
     }

@@ -14,6 +14,11 @@ use super::state::{
     CachedWrite, Interners, Link, ModelEvent, ModelMessage, Node, State, Status, View,
 };
 use crate::world::panics;
+use crate::world::random::{Key, Purpose};
+
+/// Number of flushes in a row that a fast disk finishes within a transition. Further ones are actions, and count towards the limit
+/// of the search.
+const MAX_CHAINED_FLUSHES: usize = 100;
 
 /// Constant time: states contain none.
 const NOW: Now = Now {
@@ -43,9 +48,7 @@ impl<W: SmallWorld> Transition<'_, W> {
     /// Hands the server an input, and finishes all flushes unless disks are slow.
     pub(super) fn handle(&mut self, input: Input<W::Mode>) {
         self.step(input);
-        if !self.slow_disks {
-            while self.flush() {}
-        }
+        self.finish_fast_flushes();
     }
 
     /// Crashes the server if it is up, and boots it from its durable records and the first `kept_writes` unflushed writes.
@@ -57,6 +60,7 @@ impl<W: SmallWorld> Transition<'_, W> {
         node.make_durable(kept_writes);
         node.cache.clear();
         node.incarnation = Incarnation(node.incarnation.0 + 1);
+        self.reuse_flush_ids();
         self.boot();
     }
 
@@ -69,6 +73,9 @@ impl<W: SmallWorld> Transition<'_, W> {
         }
         let mut out = self.outbox();
         let (id, incarnation, config) = (self.node.id, self.node.incarnation, self.config);
+        let slot = config.servers.iter().take_while(|it| **it != id).count();
+        let draws = Key::new(0, Purpose::Process(slot as u32));
+        *out.boot_seed() = draws.draw(incarnation.0.into()).bits();
         let boot =
             || <W::Mode as Mode>::Server::boot(config, id, incarnation, NOW, &disk, &mut out);
         let Some(server) = self.catch_panic(boot) else {
@@ -80,17 +87,24 @@ impl<W: SmallWorld> Transition<'_, W> {
             self.node.status = Status::Lost;
         }
         self.check_invariants();
-        if !self.slow_disks {
-            while self.flush() {}
+        self.finish_fast_flushes();
+    }
+
+    /// Finishes the flushes of a step together, and those that their report causes, unless disks are slow.
+    fn finish_fast_flushes(&mut self) {
+        for _ in 0..MAX_CHAINED_FLUSHES {
+            if self.slow_disks || self.node.flushes.is_empty() {
+                return;
+            }
+            self.flush(self.node.flushes.len());
         }
     }
 
-    /// Finishes the oldest flush: sends the messages that waited for it, and reports to the server. Returns false if none
-    /// is running.
-    pub(super) fn flush(&mut self) -> bool {
+    /// Finishes the `count` oldest flushes: sends the messages that waited for them, and reports the last one to the server.
+    pub(super) fn flush(&mut self, count: usize) {
         let node = &mut self.node;
-        let Some((done, writes)) = node.flushes.pop_front() else {
-            return false;
+        let Some((done, writes)) = node.flushes.drain(..count).next_back() else {
+            return;
         };
         node.make_durable(writes);
         for (_, covered) in &mut node.flushes {
@@ -103,7 +117,6 @@ impl<W: SmallWorld> Transition<'_, W> {
             self.send(to, message);
         }
         self.step(Input::Flushed(done));
-        true
     }
 
     fn step(&mut self, input: Input<W::Mode>) {
@@ -218,17 +231,24 @@ impl<W: SmallWorld> Transition<'_, W> {
         self.changed = true;
     }
 
+    /// Lets the ids of flushes start again, unless the node or a message in flight keeps one.
+    fn reuse_flush_ids(&mut self) {
+        let (node, last) = (&self.node, self.node.last_flush);
+        let of_node = (&node.status, &node.timers, &node.disk, &node.cache);
+        let mut packets = self.state.packets.iter();
+        if node.flushes.is_empty()
+            && last != flush_ids::INITIAL
+            && !flush_ids::are_kept(&of_node, last)
+            && !packets.any(|packet| flush_ids::are_kept(&*packet.message, last))
+        {
+            self.node.last_flush = flush_ids::INITIAL;
+        }
+    }
+
     /// Puts the server back into the state, in canonical form. Returns its events, and whether the state has changed.
     pub(super) fn finish(mut self, place: usize) -> (Vec<ModelEvent<W>>, bool) {
         if let Status::Up(server) = &mut self.node.status {
             self.world.tidy_server(server);
-            let last = self.node.last_flush;
-            if self.node.flushes.is_empty()
-                && last != flush_ids::INITIAL
-                && !flush_ids::are_kept(server, last)
-            {
-                self.node.last_flush = flush_ids::INITIAL;
-            }
         }
         let whole: Option<Vec<_>> = self
             .node
@@ -240,6 +260,7 @@ impl<W: SmallWorld> Transition<'_, W> {
             self.world.tidy_disk(self.node.id, &mut records);
             self.node.disk = records.into_iter().map(Ok::<_, Damage>).collect();
         }
+        self.reuse_flush_ids();
         self.world.tidy_memory(&mut self.memory);
         let node = self.interners.nodes.intern(self.node);
         let memory = self.interners.memories.intern(self.memory);
