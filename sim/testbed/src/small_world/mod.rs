@@ -2,7 +2,7 @@
 //!
 //! A simulation draws from a seed and shows a sample. The model checker takes every possible action in every state, so an
 //! invariant that holds here holds in all runs of the [`SmallWorld`], and a violation comes with a shortest trace. With
-//! three servers, two terms, one put and one crash, Raft has 12 million states, up to 29 actions deep.
+//! three servers, two terms, one put and one crash, Raft has 15 million states, up to 29 actions deep.
 //!
 //! ```text
 //! state = servers (process, disk, cache, timers) + messages in flight + used budgets + history of the invariants
