@@ -27,6 +27,8 @@ enum Flusher {
     FlushesForEver,
     WritesIds,
     WritesSeeds,
+    /// n1 sends its ids to n2, which keeps the highest.
+    SendsIds,
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -50,7 +52,7 @@ impl Process for Server {
 
     fn boot(
         config: &Arc<Config<Flusher>>,
-        _: NodeId,
+        me: NodeId,
         _: Incarnation,
         _: Now,
         disk: &[Result<u64, Damage>],
@@ -61,7 +63,9 @@ impl Process for Server {
             let seed = *out.boot_seed();
             out.write(seed);
         }
-        out.arm((), Span::millis(1));
+        if me == NodeId::server(1) {
+            out.arm((), Span::millis(1));
+        }
         Server {
             behaviour: config.options,
             highest: 0,
@@ -77,6 +81,7 @@ impl Process for Server {
                     Flusher::AcknowledgesEarly => out.send(NodeId::server(1), Message::Number(0)),
                     Flusher::ExpectsEachReport { .. } => self.highest = out.flush().0 - 2,
                     Flusher::WritesIds => out.write(id.0),
+                    Flusher::SendsIds => out.send(NodeId::server(2), Message::Number(id.0)),
                     _ => {}
                 }
             }
@@ -91,10 +96,14 @@ impl Process for Server {
                 out.arm((), Span::millis(1));
                 assert!(id.0 > self.highest, "an id is reused");
                 self.highest = match self.behaviour {
-                    Flusher::ForgetsIds | Flusher::WritesIds => 0,
+                    Flusher::ForgetsIds | Flusher::WritesIds | Flusher::SendsIds => 0,
                     Flusher::CountsInStatic => u64::MAX - COUNT.fetch_add(1, Ordering::Relaxed),
                     _ => id.0,
                 };
+            }
+            Input::Delivered(_, Message::Number(id @ 1..)) => {
+                assert_ne!(id, self.highest, "an id is reused");
+                self.highest = self.highest.max(id);
             }
             _ => assert!(self.highest > 0, "nothing is flushed"),
         }
@@ -104,7 +113,7 @@ impl Process for Server {
 impl Mode for Flusher {
     const NAME: &'static str = "flusher";
     const ABOUT: &'static str = "flushes";
-    const SERVERS: &'static [NodeClass] = &[NodeClass::alike(1..=1)];
+    const SERVERS: &'static [NodeClass] = &[NodeClass::alike(1..=2)];
     const OPERATIONS: &'static [Operation<Flusher>] = &[];
     const HOLDS_EFFECTS: bool = false;
 
@@ -130,8 +139,9 @@ impl SmallWorld for Flusher {
     type Memory = ();
 
     fn config(&self) -> Config<Flusher> {
+        let count = if *self == Flusher::SendsIds { 2 } else { 1 };
         Config {
-            servers: vec![NodeId::server(1)],
+            servers: (1..=count).map(NodeId::server).collect(),
             options: *self,
         }
     }
@@ -216,4 +226,10 @@ fn flush_ids_and_boot_seeds_on_disk_are_unique_over_restarts() {
         let result = explore(model, LIMITS);
         assert!(result.complete, "{model:?}: {result}");
     }
+}
+
+#[test]
+fn flush_id_that_a_message_or_peer_keeps_is_not_reused() {
+    let result = explore(Flusher::SendsIds, LIMITS);
+    assert!(result.complete, "{result}");
 }

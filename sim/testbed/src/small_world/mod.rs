@@ -33,7 +33,7 @@
 //!
 //! Only panics, `Invariants::after_step` and [`SmallWorld::tells`] are checked: guarantees and recovery need a simulation.
 //! [`SearchResult::events`] shows whether a model reaches the code in question. Ids of flushes do not begin at 1. They
-//! start again when the `Hash` of a server, its timers, its records and the messages in flight shows none.
+//! start again when the `Hash` of the servers, their timers and records, the messages and the invariants shows none.
 //!
 //! To check your protocol, implement [`SmallWorld`], call [`explore`] in a test, and assert [`SearchResult::complete`].
 //! `sim/tests/model_check/sender.rs` is a small example.

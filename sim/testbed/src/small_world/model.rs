@@ -112,7 +112,7 @@ impl<W: SmallWorld> Model<W> {
 
     /// Initial state: all servers have booted in turn from formatted disks.
     pub(super) fn initial_state(&self) -> ModelState<W> {
-        let node = |id: &NodeId| {
+        let node = |(place, id): (usize, &NodeId)| {
             let disk = <W::Mode as Mode>::Server::format(&self.config, *id);
             self.interners.nodes.intern(Node {
                 id: *id,
@@ -121,13 +121,13 @@ impl<W: SmallWorld> Model<W> {
                 disk: disk.into_iter().map(Ok).collect(),
                 cache: Vec::new(),
                 flushes: Default::default(),
-                last_flush: flush_ids::INITIAL,
+                last_flush: flush_ids::initial(place),
                 held: Vec::new(),
                 timers: Vec::new(),
             })
         };
         let mut state = State {
-            nodes: self.config.servers.iter().map(node).collect(),
+            nodes: self.config.servers.iter().enumerate().map(node).collect(),
             packets: Vec::new(),
             used: UsedBudget {
                 crashes: 0,
@@ -152,6 +152,7 @@ impl<W: SmallWorld> Model<W> {
         act: impl FnOnce(&mut Transition<'_, W>),
     ) -> (Vec<ModelEvent<W>>, bool) {
         let mut acting = Transition {
+            place,
             world: &self.world,
             interners: &self.interners,
             config: &self.config,
@@ -166,7 +167,7 @@ impl<W: SmallWorld> Model<W> {
             slow_disks: self.bounds.slow_disks,
         };
         act(&mut acting);
-        let (events, changed) = acting.finish(place);
+        let (events, changed) = acting.finish();
         if changed {
             self.drop_irrelevant(state);
         }

@@ -34,6 +34,8 @@ pub(super) struct Transition<'a, W: SmallWorld> {
     pub(super) bug: Option<&'static InjectedBug<<W::Mode as Mode>::Server>>,
     pub(super) state: &'a mut State<W::Mode, W::Memory>,
     pub(super) node: Node<W::Mode>,
+    /// Index of the node in the state.
+    pub(super) place: usize,
     pub(super) memory: W::Memory,
     pub(super) events: Vec<ModelEvent<W>>,
     /// Messages to clients that the model has not checked yet.
@@ -73,8 +75,7 @@ impl<W: SmallWorld> Transition<'_, W> {
         }
         let mut out = self.outbox();
         let (id, incarnation, config) = (self.node.id, self.node.incarnation, self.config);
-        let slot = config.servers.iter().take_while(|it| **it != id).count();
-        let draws = Key::new(0, Purpose::Process(slot as u32));
+        let draws = Key::new(0, Purpose::Process(self.place as u32));
         *out.boot_seed() = draws.draw(incarnation.0.into()).bits();
         let boot =
             || <W::Mode as Mode>::Server::boot(config, id, incarnation, NOW, &disk, &mut out);
@@ -231,22 +232,33 @@ impl<W: SmallWorld> Transition<'_, W> {
         self.changed = true;
     }
 
-    /// Lets the ids of flushes start again, unless the node or a message in flight keeps one.
+    /// Lets the ids of flushes start again, unless a node, a message in flight or the invariants keep one.
     fn reuse_flush_ids(&mut self) {
-        let (node, last) = (&self.node, self.node.last_flush);
-        let of_node = (&node.status, &node.timers, &node.disk, &node.cache);
-        let mut packets = self.state.packets.iter();
-        if node.flushes.is_empty()
-            && last != flush_ids::INITIAL
-            && !flush_ids::are_kept(&of_node, last)
-            && !packets.any(|packet| flush_ids::are_kept(&*packet.message, last))
-        {
-            self.node.last_flush = flush_ids::INITIAL;
+        let initial = flush_ids::initial(self.place);
+        if !self.node.flushes.is_empty() || self.node.last_flush == initial {
+            return;
+        }
+        let used = initial..=self.node.last_flush;
+        let keeps = |it: &Node<W::Mode>| {
+            let parts = (&it.status, &it.timers, &it.disk, &it.cache, &it.held);
+            flush_ids::are_kept(&parts, &used)
+        };
+        let State { nodes, packets, .. } = &*self.state;
+        // Other nodes can only know ids of earlier transitions.
+        let has_earlier_ids = nodes[self.place].last_flush != initial;
+        let mut others = nodes.iter().filter(|it| it.id != self.node.id);
+        let mut messages = packets.iter().map(|packet| &*packet.message);
+        let is_kept = keeps(&self.node)
+            || (has_earlier_ids && others.any(|other| keeps(other)))
+            || messages.any(|message| flush_ids::are_kept(message, &used))
+            || flush_ids::are_kept(&self.memory, &used);
+        if !is_kept {
+            self.node.last_flush = initial;
         }
     }
 
     /// Puts the server back into the state, in canonical form. Returns its events, and whether the state has changed.
-    pub(super) fn finish(mut self, place: usize) -> (Vec<ModelEvent<W>>, bool) {
+    pub(super) fn finish(mut self) -> (Vec<ModelEvent<W>>, bool) {
         if let Status::Up(server) = &mut self.node.status {
             self.world.tidy_server(server);
         }
@@ -260,8 +272,9 @@ impl<W: SmallWorld> Transition<'_, W> {
             self.world.tidy_disk(self.node.id, &mut records);
             self.node.disk = records.into_iter().map(Ok::<_, Damage>).collect();
         }
-        self.reuse_flush_ids();
         self.world.tidy_memory(&mut self.memory);
+        self.reuse_flush_ids();
+        let place = self.place;
         let node = self.interners.nodes.intern(self.node);
         let memory = self.interners.memories.intern(self.memory);
         let same = node == self.state.nodes[place] && memory == self.state.memory;
