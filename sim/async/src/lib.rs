@@ -87,7 +87,7 @@
 //! # fn main() {}
 //! ```
 //!
-//! **4. Write a scenario** and run it. `scenarios/README.md` is the reference of the format.
+//! **4. Write a scenario** in `src/scenarios/`, and run it. `scenarios/README.md` is the reference of the format.
 //!
 //! ```toml
 #![doc = include_str!("../examples/store/scenarios/crashes.toml")]

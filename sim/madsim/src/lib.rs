@@ -55,7 +55,7 @@
 #![doc = include_str!("../examples/store/adapter.rs")]
 //! ```
 //!
-//! **3. Write a scenario** and run it. `scenarios/README.md` is the reference of the format.
+//! **3. Write a scenario**, as `src/scenarios/crashes.toml`, and run it. `scenarios/README.md` is the reference of the format.
 //!
 //! ```toml
 #![doc = include_str!("../examples/store/scenarios/crashes.toml")]
@@ -75,13 +75,13 @@
 //!
 //! | in a scenario | on madsim |
 //! |---|---|
-//! | `crash`, `power_loss`, `rolling` | The node is killed, which runs the destructors of its tasks, and its `main` starts again later. Writes to it fail at once, also across a partition. A reader gets all that it had sent, and then the end of the stream. No connection stays half-open, so a read that lacks a timeout is not found. |
+//! | `crash`, `power_loss`, `rolling` | The node is killed, which runs the destructors of its tasks, and its `main` starts again a millisecond after the fault. Writes to it fail at once, also across a partition. A reader gets all that it had sent, and then the end of the stream. No connection stays half-open, so a read that lacks a timeout is not found. |
 //! | `stop`, `rolling` with `stop` | The signal of Ctrl+C. A node that does not wait for `tokio::signal::ctrl_c` is killed. |
 //! | `wipe` | As `crash`, and the node has no files afterwards, and another IP address under its name. A service that survives it says so in [`Service::lost_disks`] or [`KeyValue::fault_model`]. |
 //! | `pause` | No task of the node runs. |
-//! | `partition`, `partition_one_way`, `drop`, `clog`, `swizzle` | The links are cut: datagrams are lost, streams wait, and a new connection is refused if the link to its listener is cut. After the end a stream continues within ten seconds. |
+//! | `partition`, `partition_one_way`, `drop`, `clog`, `swizzle` | The links are cut: datagrams are lost, streams wait, and a new connection is refused if the link to its listener is cut. After the end a stream continues within ten seconds. The end of a stream that is dropped passes the cut at once. |
 //! | `slow_link`, `flaky_link` with `loss` | For all links at once. Data that is sent during `slow_link` keeps its delay, and holds up its stream. |
-//! | `latency` and `loss` of `[network]` | A range, for all links. No message takes less than a millisecond. `loss` also refuses that share of new connections, and connecting ignores the latency. |
+//! | `latency` and `loss` of `[network]` | A range, for all links. Each datagram has its own latency, so they overtake each other. `loss` applies within a node too. It also refuses that share of new connections, and connecting ignores the latency. |
 //! | workload, load phases, steps, zones, expectations, `heal = "core"` | As in any mode. |
 //!
 //! # What does not
@@ -90,15 +90,16 @@
 //!
 //! | not simulated | reason |
 //! |---|---|
-//! | disk faults, `corrupt_disk`, `crash_at`, `[disk]` | Files are in memory. A crash keeps every write, synced or not, so a missing sync is not found. |
+//! | disk faults, `corrupt_disk`, `crash_at`, `[disk]` | Files are in memory. A crash keeps every write, synced or not, so a missing sync is not found. Nor is a rewrite in place: file operations never yield, so no crash falls between two of them. |
 //! | `[clock]`, `step_clock`, `freeze_clock` | All nodes share one clock. |
 //! | latencies of single links, or with another distribution than a range | madsim has one range for the whole network. |
-//! | duplicated, reordered or corrupt packets; faults of single streams or kinds of messages | madsim only loses packets. |
-//! | `machine`, `[cpu]`, `slow_cpu`, bandwidth | Neither processing nor transmission takes time. |
+//! | `duplicate`, `reorder`, `corrupt`; faults of single streams or kinds of messages | madsim only loses and delays packets. |
+//! | `machine`, `[cpu]`, `slow_cpu`, bandwidth | The cost is fixed: each send or receive of an `Endpoint`, and each flushed chunk that a stream reads, blocks its task for a millisecond. So one task handles at most 1,000 messages a second. |
 //! | roles as targets, events, invariants | The simulation sees what clients see, and nothing inside a server. |
 //!
 //! The command `bench` is refused too, with exit code 3. A fault of links that affects no message gets no warning. A service has no
-//! injected bugs: plant one behind an option, and set it with `sweep --option`.
+//! injected bugs: plant one behind an option, and set it with `sweep --option`. Only a [`Service`] has options, which derive the traits
+//! of `serde`. The source of its implementation for [`KeyValue`] shows the rest.
 //!
 //! Async code on [`netsplit_async`] has all of these, for a change of its `use` lines.
 //!
@@ -114,13 +115,15 @@
 //! | `tokio::sync::watch` with several receivers | wakes them in an order from the same numbers | one receiver each |
 //! | `tokio::signal::ctrl_c` in several tasks of a node | the same, since madsim builds it on `watch` | one task that waits, and tells the others |
 //! | `rand::thread_rng`, `getrandom` | may ask the operating system | `madsim::rand` |
-//! | `tokio::fs` | panics: it is not simulated | `madsim::fs`, which cannot rename or remove a file |
+//! | `tokio::fs` | panics: it is not simulated | `madsim::fs`, which cannot rename or remove a file, nor open an existing one for writing |
+//! | `std::fs` | uses the real disk, which all nodes and runs share | `madsim::fs` |
 //! | `std::thread::spawn` | panics | `tokio::spawn` |
 //! | `std::process::exit` | ends the whole simulation; on Linux with glibc, as a failure | return from `main` |
-//! | `static` state | all nodes share it, and a restart does not clear it | state of the service |
+//! | `static` state | all nodes and runs share it, and a restart does not clear it | state of the service |
 //! | a loop that never waits: without `await`, or on `yield_now`, a closed channel or an ended stream | the run never ends, and the trace does not name the node | leave the loop at `None`, or at a read of 0 bytes |
 //!
-//! A `TcpStream` sends nothing before `flush`. Ephemeral ports begin at 1, so give a service high ones.
+//! A `TcpStream` sends nothing before `flush`, and `shutdown` does nothing: only a drop ends it.
+//! Ephemeral ports begin at 1, so give a service high ones.
 //! A panic of any task ends the run as a violation of `no_panic`, which has the
 //! place of the panic. madsim also prints a line `context: ...` for it.
 //!

@@ -5,6 +5,7 @@ mod adapter;
 #[path = "../examples/store/service.rs"]
 mod service;
 
+use std::cell::Cell;
 use std::time::Duration;
 
 use netsplit::kv::{self, Request, Response, Revision};
@@ -98,7 +99,7 @@ fn unsupported_part_is_refused_with_its_line() {
         ),
         (
             "[network]\nlatency = \"1ms..2ms\"\nduplicate = 0.1",
-            "line 7: `duplicate` of `network` cannot be simulated: madsim only loses packets; leave it out; madsim simulates `latency` and `loss`",
+            "line 7: `duplicate` of `network` cannot be simulated: madsim only loses and delays packets; leave it out; madsim simulates `latency` and `loss`",
         ),
         (
             "[network]\nlatency = { bimodal = { usual = \"1ms..5ms\", slow = \"30ms..60ms\", share = 0.05 } }",
@@ -255,6 +256,43 @@ fn no_task_outlives_the_crash_of_a_paused_node() {
         fault = [{ at = '1s', for = '2s', pause = 'n1' }, { at = '2s', for = '2s', crash = 'n1' }]";
     let run = read(&Madsim::new(SpawnsOnDrop), &scenario("spawns", lines)).run(0, Backend::Madsim);
     // The clients never succeed, so this is the verdict of a run that reaches its end.
+    assert_eq!(run.violations[0].broken, "recovers", "{:?}", run.violations);
+}
+
+/// A service whose server holds a lock, and ignores Ctrl+C.
+struct HoldsLock;
+
+thread_local! {
+    static IS_LOCKED: Cell<bool> = const { Cell::new(false) };
+}
+
+struct Lock;
+
+impl Drop for Lock {
+    fn drop(&mut self) {
+        IS_LOCKED.set(false);
+    }
+}
+
+impl KeyValue for HoldsLock {
+    const NAME: &'static str = "locks";
+
+    async fn server(_: Node) {
+        assert!(!IS_LOCKED.replace(true), "the last process has the lock");
+        let _lock = Lock;
+        while madsim::signal::ctrl_c().await.is_ok() {}
+    }
+
+    async fn client(_: Node, _operations: Operations<Self>) {
+        std::future::pending().await
+    }
+}
+
+#[test]
+fn destructors_of_a_killed_node_run_before_its_next_main() {
+    let lines = "expect.recovers_within = '100ms'\n\
+        fault = [{ at = '1s', every = '50ms', for = '10ms', stop = 'n1' }]";
+    let run = read(&Madsim::new(HoldsLock), &scenario("locks", lines)).run(0, Backend::Madsim);
     assert_eq!(run.violations[0].broken, "recovers", "{:?}", run.violations);
 }
 

@@ -41,7 +41,7 @@ async fn serve_connection(stream: TcpStream, store: Arc<Mutex<Store>>) -> io::Re
 }
 
 impl Store {
-    /// Reads the newer one of two files. A crash can have cut it short, and then it lacks its last line.
+    /// Reads the newer one of two files. On a real disk a crash can cut it short, and then it lacks its last line.
     async fn load() -> Store {
         let mut newest = Store::default();
         for path in ["store.0", "store.1"] {

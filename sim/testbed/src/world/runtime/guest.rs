@@ -18,6 +18,7 @@ use std::marker::PhantomData;
 use std::net::Ipv4Addr;
 use std::rc::Rc;
 use std::sync::{Arc, Weak};
+use std::time::Duration;
 
 use madsim::net::{Config, NetSim};
 use madsim::runtime::Handle;
@@ -31,6 +32,10 @@ use crate::world::random::Chance;
 
 /// Address before that of the first guest.
 const NETWORK: Ipv4Addr = Ipv4Addr::new(100, 64, 0, 0);
+
+/// Time until the `main` of a restarted guest runs. madsim drops killed tasks at random places among those that are ready, so without
+/// it their destructors could run after the new `main`.
+const RESTART_DELAY: Duration = Duration::from_millis(1);
 
 thread_local! {
     /// Guests of the run on this thread, if madsim executes it. Every run has a thread of its own.
@@ -230,6 +235,7 @@ impl GuestNode {
     ) -> GuestNode {
         let guests = GUESTS.with_borrow(Option::clone);
         let guests = guests.expect("code written for madsim runs on `Backend::Madsim`");
+        let is_restart = guests.nodes.borrow().contains_key(&slot);
         let id = guests.node(slot, name);
         let runtime = guests.runtime.clone();
         runtime.restart(id);
@@ -242,6 +248,9 @@ impl GuestNode {
         let node = runtime.get_node(id).expect("`Guests::node` created it");
         // The future of a `main` need not be `Send`, so it is made on its node.
         node.spawn(task(async move {
+            if is_restart {
+                madsim::time::sleep(RESTART_DELAY).await;
+            }
             madsim::task::spawn_local(main(mailbox));
         }));
         GuestNode { runtime, id }
