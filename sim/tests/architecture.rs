@@ -449,7 +449,7 @@ fn conformance_rows_name_what_their_scenarios_violate() {
                 let is_violated = |word| violated.contains(&format!("\"{word}\""));
                 assert!(
                     quoted(row).any(is_violated),
-                    "{row}: {name} expects {violated}"
+                    "{row}: name in backticks what {name} violates: {violated}"
                 );
             }
         }
