@@ -21,7 +21,7 @@ pub(super) struct Acknowledged {
     /// Answered reads whose state was not yet on the disks of a quorum, with the server that answered and its acceptors.
     reads: Vec<(AnsweredRead, NodeId, Members)>,
     /// For each client and server, the last read that the server has answered with a state that a quorum has on disk. A server
-    /// answers a repeated request again, and the client may have taken any of these answers.
+    /// answers a repeated request again, and the client may have taken any of these answers. It takes none to an earlier read.
     durable_reads: SortedMap<(NodeId, NodeId), (Incarnation, u64)>,
     /// Changes of the acceptors, by the number of their operator.
     changes: Vec<OperatorChanges>,
@@ -150,7 +150,7 @@ impl CasPaxosInvariants {
         for &(read @ AnsweredRead { id, chosen }, by, acceptors) in &reads {
             let is_held = |invariants: &CasPaxosInvariants| {
                 let mut answers = reads.iter();
-                invariants.acknowledged.durable_reads.get(&(id.by, by)) == Some(&id.sequence())
+                invariants.acknowledged.durable_reads.get(&(id.by, by)) >= Some(&id.sequence())
                     || answers.any(|(other, server, acceptors)| {
                         (other.id, *server) == (id, by)
                             && acceptors.is_quorum(holders(invariants, other.chosen).union(lost))
