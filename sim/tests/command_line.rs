@@ -474,6 +474,14 @@ fn log_level_selects_events() {
     let text = String::from_utf8(command.output().expect("the binary runs").stdout).unwrap();
     assert!(text.contains("campaigns, term 1"), "{text}");
     assert!(!text.contains("append term"), "{text}");
+    for (directives, flag) in [
+        ("raft=debug, world=trace", None),
+        ("raft=debug,world=info", Some("--trace")),
+    ] {
+        let output = command.env("NETSPLIT_LOG", directives).args(flag).output();
+        let text = String::from_utf8(output.expect("the binary runs").stdout).unwrap();
+        assert!(text.contains("append term"), "{directives}");
+    }
     command.env("NETSPLIT_LOG", "raft=loud");
     assert_eq!(
         command.output().expect("the binary runs").status.code(),

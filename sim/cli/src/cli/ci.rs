@@ -20,7 +20,7 @@ pub(super) struct CiArgs {
     /// Write a summary in Markdown: unexpected results, and how to reproduce them.
     #[arg(long, value_name = "FILE")]
     summary: Option<PathBuf>,
-    /// Write the scenario, the trace and an HTML page of each failure into this folder. Not with --host.
+    /// Write the scenario, the trace and an HTML page of the first failing seed of each scenario into this folder. Not with --host.
     #[arg(long, value_name = "FOLDER", conflicts_with = "host")]
     artifacts: Option<PathBuf>,
     /// Write a page for each mode into this folder: unexpected results, passing scenarios, and known limitations.

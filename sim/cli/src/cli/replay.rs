@@ -25,7 +25,7 @@ pub(super) struct ReplayArgs {
     #[arg(long, value_parser = |text: &str| text.parse::<u64>().or(Err("write one number, as in 17")))]
     seed: Option<u64>,
     /// Show every event. Default: the events that NETSPLIT_LOG selects, as in `raft=debug,world=trace`. With the name of
-    /// your crate, it also selects your own `tracing` events.
+    /// your crate, it also selects your own `tracing` events. Without --trace, the next four flags narrow that selection, if it is set.
     #[arg(long)]
     trace: bool,
     /// Show every event from this instant on: 2.5s.
@@ -74,6 +74,12 @@ impl ReplayArgs {
         let logged = std::env::var(trace::VARIABLE)
             .ok()
             .filter(|directives| !directives.is_empty());
+        let added = if self.trace {
+            ",world=trace,note=trace"
+        } else {
+            ""
+        };
+        let logged = logged.map(|directives| directives + added);
         let range = self.range();
         let filters =
             self.node.is_some() || self.key.is_some() || range.from.or(range.until).is_some();
@@ -233,7 +239,7 @@ fn missed_rate(scenario: &dyn Runnable, run: &Run) -> Option<String> {
     let asked = u128::from(scenario.rate()) * u128::from(phase.as_nanos()) / 1_000_000_000;
     let (begun, rate) = (run.begun as u128, scenario.rate());
     (begun + 1 < asked - asked / 10).then(|| {
-        format!("  clients began {begun} of the {asked} operations that {rate}/s would be: each has one at a time")
+        format!("  clients began {begun} of the {asked} operations that {rate}/s would be: each has one at a time, and waits before its first")
     })
 }
 

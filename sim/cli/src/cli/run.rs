@@ -28,7 +28,7 @@ pub(super) struct RunArgs {
     /// then among the scenarios built into the program.
     #[arg(required = true)]
     paths: Vec<PathBuf>,
-    /// One seed instead of the file's.
+    /// One seed instead of the file's. A violation that the file expects then fails too.
     #[arg(long, conflicts_with = "seeds", value_parser = one_seed)]
     seed: Option<u64>,
     /// A range of seeds instead of the file's, without the last: 0..1000. A violation that the file expects then fails too.

@@ -21,7 +21,7 @@ pub(super) struct ShrinkArgs {
     /// The scenario file; `-` for standard input.
     file: PathBuf,
     /// A seed that fails. Default: the first one in the file that does, preferring a violation that the file does not expect.
-    #[arg(long, value_parser = super::one_seed)]
+    #[arg(long, value_parser = |text: &str| super::one_seed(text).or(Err("write one number, as in 17")))]
     seed: Option<u64>,
     /// Where to write the smaller scenario. Default: standard output.
     #[arg(long, value_name = "FILE")]

@@ -31,8 +31,8 @@ impl FailureGroups {
         let form = common_words(evidence);
         let mut hasher = FxHasher::default();
         hasher.write(form.as_bytes());
-        for option in &result.options {
-            hasher.write(option.as_bytes());
+        for setting in result.options.iter().chain(&result.bug) {
+            hasher.write(setting.as_bytes());
         }
         let name = format!("{}_{broken}_{:08x}", result.mode, hasher.finish() as u32);
         let group = self.0.entry((broken.clone(), form));
@@ -74,6 +74,19 @@ mod tests {
             violated: vec![(broken.into(), evidence.into())],
             ..SeedResult::new("raft", seed, Verdict::Violated, events)
         }
+    }
+
+    #[test]
+    fn injected_bug_changes_the_name_of_a_group() {
+        let name = |bug: Option<String>| {
+            let mut groups = FailureGroups::default();
+            groups.add(&SeedResult {
+                bug,
+                ..failure(7, 80, "durable", "lost")
+            });
+            groups.iter().map(|group| group.name.clone()).next()
+        };
+        assert_ne!(name(None), name(Some("forgets_vote".into())));
     }
 
     #[test]

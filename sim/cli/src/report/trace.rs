@@ -83,7 +83,7 @@ impl TraceFilter {
                 format!("note={level},{mode}={level}")
             }
             None if directive.trim() == mode => format!("note=trace,{mode}=trace"),
-            _ => directive.to_owned(),
+            _ => directive.trim().to_owned(),
         };
         // Faults are shown, unless the directives name the world or a level for all targets.
         let of_world = |directive: &str| {

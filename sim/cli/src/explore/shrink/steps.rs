@@ -1,6 +1,6 @@
 //! Steps that make a scenario smaller.
 
-use netsplit::{SortedSet, Span, SpanRange};
+use netsplit::{NodeId, SortedSet, Span, SpanRange};
 use netsplit_testbed::run::Run;
 use netsplit_testbed::scenario::cut_to_phase;
 use netsplit_testbed::scenario::document::Document;
@@ -60,22 +60,22 @@ impl Step {
     }
 }
 
-/// The scenario, with faults cut to the end of the fault phase.
+/// The scenario, with faults and phases of load cut to the end of the fault phase.
 fn fitting(document: &Document) -> Document {
     let length = document.at(&["duration"]).and_then(Value::as_str);
     let Some(length) = length.and_then(|length| length.parse::<Span>().ok()) else {
         return document.clone();
     };
-    let mut faults = document.faults();
-    for fault in &mut faults {
-        if let (Some(at), Some(lasts)) = (range(fault, "at"), range(fault, "for")) {
+    let (mut faults, mut phases) = (document.faults(), tables(document, "load"));
+    for table in faults.iter_mut().chain(&mut phases) {
+        if let (Some(at), Some(lasts)) = (range(table, "at"), range(table, "for")) {
             let fits = cut_to_phase(lasts, at, length);
             if fits != lasts {
-                fault.insert("for".into(), Value::String(fits.to_string()));
+                table.insert("for".into(), Value::String(fits.to_string()));
             }
         }
     }
-    document.with_faults(faults)
+    with_tables(&document.with_faults(faults), "load", phases)
 }
 
 /// The scenario with one seed.
@@ -137,15 +137,77 @@ fn smaller_system(document: &Document) -> Vec<Document> {
             let fewer = [1, number / 2, number - 1]
                 .into_iter()
                 .filter(|fewer| (1..*number).contains(fewer));
-            smaller.extend(fewer.map(|fewer| document.with(&path, Some(Value::Integer(fewer)))));
+            smaller.extend(fewer.flat_map(|fewer| with_number(document, &path, fewer)));
         }
     }
-    let rate = document.at(&["workload", "rate"]).and_then(Value::as_str);
+    smaller.extend(lighter_load(document, "workload"));
+    let phases = tables(document, "load");
+    for (place, phase) in phases.iter().enumerate() {
+        let alone = document.with(&["load"], Some(phase.clone().into()));
+        for lighter in lighter_load(&alone, "load") {
+            let mut phases = phases.clone();
+            let phase = lighter.at(&["load"]).and_then(Value::as_table).cloned();
+            phases.splice(place..=place, phase);
+            smaller.push(with_tables(document, "load", phases));
+        }
+    }
+    smaller
+}
+
+/// The scenario with a lower number, and variants in which named zones lack the nodes above it.
+///
+/// Only the mode knows the letter of a class, so each letter is tried.
+fn with_number(document: &Document, path: &[&str], number: i64) -> Vec<Document> {
+    let fewer = document.with(path, Some(number.into()));
+    let Some(Value::Table(zones)) = document.at(&["zones"]) else {
+        return vec![fewer];
+    };
+    let members = |zone: &Value| {
+        zone.as_array()
+            .cloned()
+            .unwrap_or_else(|| vec![zone.clone()])
+    };
+    let letter_above = |node: &Value| {
+        let node: NodeId = node.as_str()?.parse().ok()?;
+        (i64::from(node.number()) > number).then_some(node.letter())
+    };
+    let nodes = zones.values().flat_map(members);
+    let letters: SortedSet<char> = nodes.filter_map(|node| letter_above(&node)).collect();
+    let mut all = vec![fewer.clone()];
+    for letter in letters {
+        let zones = zones.iter().map(|(name, zone)| {
+            let mut rest = members(zone);
+            rest.retain(|node| letter_above(node) != Some(letter));
+            (name.clone(), Value::Array(rest))
+        });
+        all.push(fewer.with(&["zones"], Some(Value::Table(zones.collect()))));
+    }
+    all
+}
+
+/// Tables of an array such as `[[step]]`.
+fn tables(document: &Document, key: &str) -> Vec<Table> {
+    let all = document.at(&[key]).and_then(Value::as_array);
+    all.into_iter()
+        .flatten()
+        .filter_map(Value::as_table)
+        .cloned()
+        .collect()
+}
+
+fn with_tables(document: &Document, key: &str, tables: Vec<Table>) -> Document {
+    document.with(&[key], (!tables.is_empty()).then(|| tables.into()))
+}
+
+/// The scenario with a lower rate or a simpler mix in this table.
+fn lighter_load(document: &Document, table: &str) -> Vec<Document> {
+    let mut smaller = Vec::new();
+    let rate = document.at(&[table, "rate"]).and_then(Value::as_str);
     let lower = rate.and_then(lower_rates).into_iter().flatten();
-    smaller.extend(lower.map(|rate| document.with(&["workload", "rate"], Some(rate.into()))));
-    if let Some(Value::Table(mix)) = document.at(&["workload", "mix"]) {
+    smaller.extend(lower.map(|rate| document.with(&[table, "rate"], Some(rate.into()))));
+    if let Some(Value::Table(mix)) = document.at(&[table, "mix"]) {
         for (name, weight) in mix {
-            let path = ["workload", "mix", name];
+            let path = [table, "mix", name];
             smaller.push(document.with(&path, None));
             if *weight != Value::Integer(1) {
                 smaller.push(document.with(&path, Some(Value::Integer(1))));
@@ -202,6 +264,30 @@ fn range(fault: &Table, key: &str) -> Option<SpanRange> {
     fault.get(key)?.as_str()?.parse().ok()
 }
 
+/// The scenario in which faults, steps and phases of load come earlier. A phase loses its part before the new start.
+fn without_start(document: &Document, earlier: Span) -> Document {
+    let sooner = |span: Span| span - span.min(earlier);
+    let mut moved = document.clone();
+    for key in ["fault", "step", "load"] {
+        let mut all = tables(document, key);
+        all.retain_mut(|table| {
+            let Some(at) = range(table, "at") else {
+                return true;
+            };
+            let start = SpanRange::new(sooner(at.min), sooner(at.max));
+            table.insert("at".into(), start.to_string().into());
+            let Some(lasts) = range(table, "for").filter(|_| key == "load") else {
+                return true;
+            };
+            let rest = sooner(at.min + lasts.min) - start.min;
+            table.insert("for".into(), rest.to_string().into());
+            rest > Span::ZERO
+        });
+        moved = with_tables(&moved, key, all);
+    }
+    moved
+}
+
 fn shorter_run(document: &Document, run: &Run) -> Vec<Document> {
     let length = document.at(&["duration"]).and_then(Value::as_str);
     let Some(length) = length.and_then(|length| length.parse::<Span>().ok()) else {
@@ -212,26 +298,28 @@ fn shorter_run(document: &Document, run: &Run) -> Vec<Document> {
         document.with(&["duration"], Some(length))
     };
     let mut shorter = Vec::new();
-    let faults = document.faults();
-    let begins = |fault: &Table| range(fault, "at").map(|at| at.min);
+    let first_of = |key| {
+        let starts = tables(document, key).into_iter();
+        starts
+            .filter_map(|table| Some(range(&table, "at")?.min))
+            .min()
+    };
     // Everything earlier.
-    let first = faults.iter().filter_map(begins).min().unwrap_or(length);
-    for earlier in [first, first / 2] {
+    let firsts = [
+        first_of("fault").or(Some(length)),
+        first_of("step"),
+        first_of("load"),
+    ];
+    for earlier in firsts
+        .into_iter()
+        .flatten()
+        .flat_map(|first| [first, first / 2])
+    {
         let earlier = two_digits(earlier);
         if earlier < SHORTEST || earlier >= length {
             continue;
         }
-        let moved = faults.iter().map(|fault| {
-            let mut fault = fault.clone();
-            if let Some(at) = range(&fault, "at") {
-                let sooner =
-                    |span: Span| Span::nanos(span.as_nanos().saturating_sub(earlier.as_nanos()));
-                let at = SpanRange::new(sooner(at.min), sooner(at.max));
-                fault.insert("at".into(), Value::String(at.to_string()));
-            }
-            fault
-        });
-        let moved = document.with_faults(moved.collect());
+        let moved = without_start(document, earlier);
         shorter.push(set(
             &moved,
             Span::nanos(length.as_nanos() - earlier.as_nanos()),
@@ -298,7 +386,43 @@ fn simpler_times(document: &Document) -> Vec<Document> {
 
 #[cfg(test)]
 mod tests {
-    use super::lower_rates;
+    use super::*;
+
+    fn document(text: &str) -> Document {
+        Document(text.parse().unwrap())
+    }
+
+    #[test]
+    fn steps_and_load_move_with_the_faults() {
+        let late = "fault = [{ at = '7s', for = '1s' }]\nstep = [{ at = '8s..9s' }]\n\
+                    load = [{ at = '0s', for = '2s' }, { at = '2s', for = '6s' }, { at = '9s', for = '1s' }]";
+        let early = "fault = [{ at = '0s', for = '1s' }]\nstep = [{ at = '1s..2s' }]\n\
+                     load = [{ at = '0s', for = '1s' }, { at = '2s', for = '1s' }]";
+        assert_eq!(
+            without_start(&document(late), Span::secs(7)).0,
+            document(early).0
+        );
+    }
+
+    #[test]
+    fn zones_and_phases_of_load_get_smaller() {
+        for (large, small) in [
+            (
+                "nodes = 3\nzones.a = ['n1', 'n3', 'c3']",
+                "nodes = 2\nzones.a = ['n1', 'c3']",
+            ),
+            ("load = [{ rate = '8/s' }]", "load = [{ rate = '1/s' }]"),
+            (
+                "load = [{ mix = { put = 1, get = 1 } }]",
+                "load = [{ mix = { put = 1 } }]",
+            ),
+        ] {
+            assert!(
+                smaller_system(&document(large)).contains(&document(small)),
+                "{small}"
+            );
+        }
+    }
 
     #[test]
     fn rate_is_lowered_in_its_own_unit() {
