@@ -36,7 +36,7 @@ fn warning(mode: &str, options: &str, fault: &str) -> Option<String> {
 }
 
 /// Summary over the seeds of the file.
-fn summary(source: &Source) -> Summary {
+pub(crate) fn summary(source: &Source) -> Summary {
     let scenario = read(source);
     let runs: Vec<_> = scenario
         .seeds()

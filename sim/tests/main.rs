@@ -39,4 +39,5 @@ mod timeline;
 mod trace_util;
 mod traces;
 mod tracing_is_passive;
+mod unusual_values;
 mod views;

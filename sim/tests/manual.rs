@@ -319,6 +319,8 @@ fn examples_in_manual_are_valid() {
         };
         let text = if table.contains_key("workload") {
             whole += 1;
+            let source = Source::new("example.toml", *block);
+            assert_eq!(crate::ineffective_scenarios::warnings(&source), None);
             (*block).to_owned()
         } else {
             complete(mode, block)

@@ -141,6 +141,7 @@ fn option_that_does_not_fit_is_named_from_the_first_bad_value_on() {
             "200",
             "`request_timeout`",
         ),
+        ("options.leeway = '#ms'", "4999", "5000", "lower `leeway`"),
         ("clock.offset = '#s'", "30", "31", "can be 62s apart"),
         (
             "clock.offset = '25s'\nfault = [{ at = '1s', for = '#s', freeze_clock = 'n1' }]",
@@ -172,8 +173,8 @@ fn fewer_worker_ids_than_servers_get_a_warning() {
         );
         warnings(&Source::new("mine.toml", text)).unwrap_or_default()
     };
-    assert_eq!(with(3, "where") + &with(2, "who"), "");
-    assert!(with(2, "where").contains("without a worker id"));
+    assert_eq!(with(3, "where"), "");
+    assert!(with(2, "who").contains("without a worker id"));
 }
 
 #[test]

@@ -19,9 +19,11 @@ pub struct Options {
     pub backoff: SpanRange,
     /// Time for a server to respond to a client, before the client tries the next server. Default 200ms..400ms.
     pub retry: SpanRange,
-    /// Time after which a client gives up: a read has failed then, the outcome of a write is unknown. Default 5s.
+    /// Time after which a client gives up: a read has failed then, the outcome of a write is unknown. Competing proposers can need
+    /// several times `retry`; a timeout without a fault violates `available`. Default 5s.
     pub operation_timeout: Span,
-    /// Number of servers that are acceptors at first; the others only propose until an operator adds them. Default 0: all.
+    /// Number of servers that are acceptors at first; the others only propose until an operator adds them. A change to fewer is
+    /// refused. Default 0: all.
     pub initial_acceptors: u32,
     /// Number of new records after which a server compacts its disk, once no flush is in progress; at least two for each
     /// key. Default 10000.

@@ -16,7 +16,7 @@ pub enum Event {
     Campaigns(Term),
     /// Grants its vote.
     Votes(Term, NodeId),
-    /// Refuses its vote, since the candidate's log is behind its own.
+    /// Refuses its vote, since the candidate's log is behind its own; pre-votes do not count.
     RefusesStaleLog(Term, NodeId),
     /// Wins an election.
     BecomesLeader(Term),
@@ -28,7 +28,7 @@ pub enum Event {
     LosesElection(Term),
     /// Server does not campaign, since a majority refused in the pre-vote.
     LosesPreVote(Term),
-    /// Ignores a candidate, since it hears a leader.
+    /// Ignores a candidate, since it hears a leader; pre-votes do not count.
     IgnoresCandidate(Term, NodeId),
     /// Leader starts to transfer leadership.
     TransfersLeadership(NodeId),
@@ -44,11 +44,11 @@ pub enum Event {
     SendsSnapshot(Position, NodeId),
     /// Replaces its state and log by a received snapshot.
     InstallsSnapshot(Position),
-    /// Discards a received snapshot with a wrong checksum.
+    /// Discards a received snapshot with a wrong checksum; `corrupt` does not cause it.
     SnapshotDamaged(Position),
     /// Leader ignores a request, since too many bytes are appended and not committed.
     UncommittedLimitReached(NodeId),
-    /// Refuses a request of an expired session.
+    /// Refuses a request of an expired session; not in `ravel`.
     RefusesExpiredSession(NodeId, u64),
     /// Follower removes the entries from this index on, which conflict with the leader's.
     Truncates(Index),
@@ -72,7 +72,7 @@ pub enum Event {
     CommitsMembers(Members),
     /// Receives the first chunk of a snapshot.
     ReceivesSnapshot(Position),
-    /// Starts with a new log, after it has lost its disk and was removed.
+    /// Starts with a new log, after it has lost its disk and was removed; not in `ravel`.
     RejoinsAsNewMember,
     /// Leader refuses a request for this number of voters, of which the second is the least.
     RefusesVoters(usize, usize),

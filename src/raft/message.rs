@@ -106,7 +106,8 @@ pub enum Message {
         /// The chunk's round.
         round: u64,
     },
-    /// Follower to leader: request for the index that the follower must have applied to answer its pending reads.
+    /// Follower to leader: request for the index that the follower must have applied to answer its pending reads; not in
+    /// `ravel`.
     ReadIndex {
         /// The follower's incarnation. `read` starts at 1 in each.
         life: Incarnation,
@@ -122,7 +123,7 @@ pub enum Message {
         /// The leader's commit index when the request arrived.
         index: Index,
     },
-    /// Client to server: an operation on the key-value store.
+    /// Client to server: an operation on the key-value store; `ravel` sends `client_request` and `forward` instead.
     Request {
         /// The client's incarnation. With the client's id it identifies the session.
         life: Incarnation,
@@ -151,14 +152,15 @@ pub enum Message {
         /// The leader, if the server knows one.
         leader: Option<NodeId>,
     },
-    /// Server to client: this group does not serve the key.
+    /// Server to client: this group does not serve the key; only in `ravel`.
     NotServedHere {
         /// Copied from the request.
         life: Incarnation,
         /// Copied from the request.
         seq: u64,
     },
-    /// Server to client: the session has expired, so the group cannot tell whether the request was executed before.
+    /// Server to client: the session has expired, so the group cannot tell whether the request was executed before; not in
+    /// `ravel`.
     SessionExpired {
         /// Copied from the request.
         life: Incarnation,
@@ -167,8 +169,8 @@ pub enum Message {
         /// The server's commit index, for the `after` of the next request.
         index: Index,
     },
-    /// Client to server: an operator's request, repeated until the client gets a response. A server that has lost its disk sends
-    /// one too.
+    /// Client, or in `ravel` an admin, to server: an operator's request, repeated until it has a response.
+    /// A server that has lost its disk sends one too.
     AdminRequest {
         /// The client's incarnation.
         life: Incarnation,
@@ -177,7 +179,7 @@ pub enum Message {
         /// The request.
         request: AdminRequest,
     },
-    /// Server to client: response to [`Message::AdminRequest`].
+    /// Response to [`Message::AdminRequest`].
     AdminResponse {
         /// Copied from the request.
         life: Incarnation,

@@ -197,14 +197,16 @@ impl Mode for Raft {
             Guarantee::Durable(request::view),
         ];
         let options = &config.options;
-        let patience = options.retry.max.max(options.election.max);
+        let timeout = options.retry.max.max(options.election.max);
+        let patience = timeout.max(options.redirect.max);
         // A client that gives up before its retries can fail by a lost packet.
         if options.session_ttl_entries >= ENTRIES_WITHIN_TIMEOUT
             && options.give_up >= options.retry.max * 5
         {
             // With small messages a follower needs as long as the log is long until it has caught up.
-            let has_large_messages =
-                options.window > 1 && options.batch >= 16 && options.batch_bytes >= 64 << 10;
+            let has_large_messages = options.window > 1
+                && options.batch >= 16
+                && options.batch_bytes.min(options.window_bytes) >= 64 << 10;
             let recovery = options.election.max * if has_large_messages { 10 } else { 40 };
             let within = patience * 5;
             let available = |view, per_operator_request| Guarantee::Available {
@@ -215,7 +217,7 @@ impl Mode for Raft {
                 recovery,
             };
             // A client that gives up before the bound can fail by an election, or by redirects among removed servers.
-            let awaits_bound = options.give_up >= within;
+            let awaits_bound = options.give_up >= timeout * 5;
             if awaits_bound {
                 promises.push(available(request::view, patience));
             }

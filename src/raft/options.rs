@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 #[serde(default, deny_unknown_fields)]
 pub struct Options {
     /// Election timeout: how long a follower waits for its leader before it campaigns. A new random value is taken for each
-    /// wait. Default 150ms..300ms, the range of the Raft paper (section 9.3).
+    /// wait; a single value causes split votes for seconds. Default 150ms..300ms, the range of the Raft paper (section 9.3).
     pub election: SpanRange,
     /// Interval of a leader's heartbeats. Default 50ms.
     pub heartbeat: Span,
@@ -26,7 +26,8 @@ pub struct Options {
     pub batch_bytes: usize,
     /// Maximum number of appends in flight to one follower. Entries that arrive meanwhile travel together. Default 4.
     pub window: usize,
-    /// Bytes of entries in flight to one follower after which no further append is sent. Default 16 MiB.
+    /// Bytes of entries in flight to one follower after which no further append is sent. Below 64 KiB, `prompt` is not checked, nor
+    /// `available` for operators; the same holds for such a `batch_bytes`, a `batch` below 16 and a `window` of 1. Default 16 MiB.
     pub window_bytes: usize,
     /// Bytes of entries that a leader has appended and not committed after which it ignores further writes, so that clients
     /// retry. Default 64 MiB.

@@ -38,13 +38,12 @@ pub enum Event {
 /// Kinds of Raft's events; they come first.
 const RAFT: &[&str] = <raft::Event as Kinds>::KINDS;
 
-/// Kinds of all other events. Events of the disk count as Raft's.
-const OWN: [&str; 5] = [
+/// Kinds of all other events. Events of disks and clients count as Raft's.
+const OWN: [&str; 4] = [
     "changes directory",
     "joins cluster",
     "leaves cluster",
     "migrates shards",
-    "request timeout",
 ];
 
 impl Kinds for Event {
@@ -57,11 +56,14 @@ impl Kinds for Event {
             Event::CorruptRecord => return raft::Event::CorruptRecord.kind(),
             Event::DiskEmpty => return raft::Event::DiskIsEmpty.kind(),
             Event::DiskFailed(error) => return raft::Event::DiskFailed(*error).kind(),
+            Event::RequestTimeout(_) => {
+                let kind = RAFT.iter().position(|name| *name == "client timeout");
+                return kind.expect("Raft has that event");
+            }
             Event::ChangesDirectory(_) => 0,
             Event::JoinsCluster(_) => 1,
             Event::LeavesCluster(_) => 2,
             Event::MigratesShards(_) => 3,
-            Event::RequestTimeout(_) => 4,
         };
         RAFT.len() + own
     }
@@ -79,7 +81,7 @@ impl fmt::Display for Event {
             Event::CorruptRecord => raft::Event::CorruptRecord.fmt(f),
             Event::DiskEmpty => raft::Event::DiskIsEmpty.fmt(f),
             Event::DiskFailed(error) => raft::Event::DiskFailed(*error).fmt(f),
-            Event::RequestTimeout(request) => write!(f, "request timeout: {request}"),
+            Event::RequestTimeout(request) => write!(f, "client timeout: {request}"),
         }
     }
 }

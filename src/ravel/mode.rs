@@ -104,7 +104,7 @@ const THEMES: &[Theme] = &[
 ];
 
 /// Names of earlier releases that are not Raft's.
-const OWN_FORMER_NAMES: [(&str, &str); 27] = [
+const OWN_FORMER_NAMES: [(&str, &str); 28] = [
     // Messages.
     ("ask_admin", "client_request"),
     ("pass", "forward"),
@@ -122,7 +122,8 @@ const OWN_FORMER_NAMES: [(&str, &str); 27] = [
     ("enlists", "joins cluster"),
     ("leaves a cluster", "leaves cluster"),
     ("moves shares", "migrates shards"),
-    ("stops waiting", "request timeout"),
+    ("stops waiting", "client timeout"),
+    ("request timeout", "client timeout"),
     // Invariants.
     ("clusters_are_raft_groups", "clusters_satisfy_raft"),
     ("one_cluster_serves_a_share", "one_owner_per_shard"),
@@ -174,7 +175,7 @@ const fn operations() -> [Operation<Ravel>; 8] {
     );
     let dissolve = Operation::new(
         "dissolve",
-        "a cluster moves its keys to others, and is removed",
+        "a random cluster moves its keys to others, and is removed",
         OpKind::Admin,
         request::dissolve,
     );
@@ -335,7 +336,8 @@ impl Mode for Ravel {
 
     fn promises(config: &Config<Ravel>) -> Vec<Guarantee<Ravel>> {
         let options = &config.options;
-        let (retry, takeover) = (options.retry.max, options.takeover_delay);
+        let retry = options.retry.max.max(options.pause.max);
+        let takeover = options.takeover_delay;
         // A request can wait for a reconciliation, and for the announcement of a leader.
         let admins_learn = options.leader_announce_interval + options.reconcile_interval;
         let within = (retry * 5).max(admins_learn * 2);

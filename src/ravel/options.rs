@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Options {
-    /// Number of clusters at first, 0 for as many as the replicas suffice for. Replicas that are left over are spares.
-    /// Default 0.
+    /// Number of clusters at first: at most as many as the replicas suffice for, and so many for 0. Replicas that are left over are
+    /// spares. Default 0.
     pub clusters: u32,
     /// Number of replicas with which a cluster is created, and which it always keeps. If there are fewer, it has all.
     /// Default 3.

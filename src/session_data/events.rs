@@ -14,37 +14,37 @@ use super::request::Request;
 pub enum Event {
     /// A connection that this process opened is established.
     Connects(NodeId),
-    /// A connection was closed or reset.
+    /// A connection was closed or reset, or could not be established.
     LosesConnection(NodeId),
     /// A session server closed a client's session; the number of registrations that it removed.
     ClientOff(StreamId, usize),
     /// A session server ignored a registration, since it knows a newer one.
     Conflict(RegisterId),
-    /// A session server refused a change, since its write queue is full.
+    /// Version 6: a session server refused a change, since its write queue is full.
     WriteQueueFull(Key),
-    /// A session server dropped so many changes of a slot after all retries.
+    /// Version 6: a session server dropped so many changes of a slot, after all retries or from a full queue.
     WriteDropped(SlotId, usize),
-    /// A session server's batch was refused or timed out.
+    /// Version 6: a session server's batch was refused or timed out.
     BatchFailed(SlotId),
     /// A session server could not push a service after all retries.
     PushFailed(Key),
     /// A session server holds other registrations for a client than the client expects.
     ClientMismatch(StreamId),
-    /// A data server became the leader of a slot, under this leader epoch.
+    /// Version 6: a data server became the leader of a slot, under this leader epoch.
     Leads(SlotId, Epoch),
-    /// A leader has compared with every session server and serves the slot.
+    /// Version 6: a leader has compared with every session server and serves the slot.
     Serves(SlotId, Epoch),
-    /// A leader serves the slot without a comparison with the last session server.
+    /// Version 6: a leader serves the slot without a comparison with the last session server.
     ServesWithoutLastSession(SlotId, Epoch),
-    /// A data server dropped a slot that was assigned to others.
+    /// Version 6: a data server dropped a slot that was assigned to others.
     DropsSlot(SlotId),
-    /// A comparison with this process found and repaired so many registrations.
+    /// Version 6: a comparison with this process found and repaired so many registrations.
     Repairs(ProcessId, usize),
-    /// A data server removed so many registrations of a session process whose lease expired.
+    /// Version 6: a data server removed so many registrations of a session process whose lease expired.
     SessionLeaseExpired(ProcessId, usize),
     /// A data server could not notify a session server after all retries.
     NotificationFailed(NodeId),
-    /// A data server gave no version to a changed service, since its clock went back.
+    /// Version 6: a data server gave no version to a changed service, since its clock went back.
     ClockWentBack(Key),
     /// A meta server became the leader for a term.
     BecomesMetaLeader(u32),
@@ -64,7 +64,7 @@ pub enum Event {
     DiskIsEmpty,
     /// A disk operation failed.
     DiskFailed(DiskError),
-    /// Version 5: a session server dropped a write to this data server after all retries.
+    /// Version 5: a session server dropped a write to this data server.
     V5WriteDropped(NodeId),
     /// Version 5: a data server holds other registrations of a connection than the session server.
     RenewalDiffers(StreamId, NodeId),

@@ -27,7 +27,7 @@ pub enum Message {
     Hello(ProcessId),
     /// Over a connection, from the side that opened it: keep-alive. A client adds a digest of its registrations.
     Ping(Option<Sum>),
-    /// Response to `Ping`.
+    /// Response to [`Self::Ping`].
     Pong,
 
     /// Client to session server: publish, withdraw or subscribe.
@@ -39,7 +39,7 @@ pub enum Message {
         /// Requests, each with the client's version for the service.
         requests: Arc<[ClientRequest]>,
     },
-    /// Response to `Register`.
+    /// Response to [`Self::Register`].
     Registered {
         /// Connection that the requests belong to.
         connection: StreamId,
@@ -62,7 +62,7 @@ pub enum Message {
         /// Content of the service.
         datum: Arc<Datum>,
     },
-    /// Response to `Push`.
+    /// Response to [`Self::Push`].
     PushAck(CallId),
 
     /// Session server to data server: changes of a slot, in order.
@@ -76,9 +76,9 @@ pub enum Message {
         /// Changes.
         items: Arc<[BatchItem]>,
     },
-    /// Response to `Batch`.
+    /// Response to [`Self::Batch`].
     BatchAck(CallId, SlotStatus),
-    /// Session server to data server: requests the content of a service.
+    /// Session server, or in version 5 another owner, to data server: requests the content of a service.
     Fetch {
         /// Id of the call.
         call: CallId,
@@ -87,7 +87,7 @@ pub enum Message {
         /// Service to fetch.
         service: Key,
     },
-    /// Response to `Fetch`.
+    /// Response to [`Self::Fetch`].
     Fetched(CallId, Result<Arc<Datum>, SlotStatus>),
     /// Session server to data server: versions that it knows of a slot's services.
     Scan {
@@ -98,7 +98,7 @@ pub enum Message {
         /// Known versions.
         known: Arc<[(Key, Version)]>,
     },
-    /// Response to `Scan`: services whose version differs.
+    /// Response to [`Self::Scan`]: services whose version differs.
     Scanned(CallId, Result<ChangedServices, SlotStatus>),
     /// Session server to data server: digest of the slot versions up to which it knows all services that its clients
     /// subscribe to.
@@ -110,11 +110,11 @@ pub enum Message {
         /// Digest of the slot versions.
         sum: Sum,
     },
-    /// Response to `SlotVersions`: empty if the digests are equal, else the version of each slot.
+    /// Response to [`Self::SlotVersions`]: empty if the digests are equal, else the version of each slot.
     NewerSlots(CallId, Arc<[(SlotId, Version)]>),
     /// Data server to session server: services that changed, with their new versions.
     Changed(CallId, Arc<[(Key, Version)]>),
-    /// Response to `Changed`.
+    /// Response to [`Self::Changed`].
     ChangedAck(CallId),
 
     /// Data server to session server: one digest of all registrations of the session process, in all slots.
@@ -126,7 +126,7 @@ pub enum Message {
         /// Digest of what the data server holds.
         sum: Sum,
     },
-    /// Response to `Compare`.
+    /// Response to [`Self::Compare`].
     Compared {
         /// Id of the call.
         call: CallId,
@@ -150,7 +150,7 @@ pub enum Message {
         /// Digest of each service.
         service_sums: Arc<[(Key, Sum)]>,
     },
-    /// Response to `Digests`.
+    /// Response to [`Self::Digests`].
     Differing {
         /// Id of the call.
         call: CallId,
@@ -180,7 +180,7 @@ pub enum Message {
         /// Whether the response is to have tombstones, as for `Digests`.
         with_tombstones: bool,
     },
-    /// Response to `Summaries`.
+    /// Response to [`Self::Summaries`].
     Publishers {
         /// Id of the call.
         call: CallId,
@@ -197,7 +197,7 @@ pub enum Message {
         /// Last registration that was compared, if more follow.
         more: Option<RegisterId>,
     },
-    /// Response to a follower: this server does not lead the slot. Response to a data server: another one leads it.
+    /// Data server to follower: this server does not lead the slot; session server to data server: another one leads it.
     NotLeader(CallId),
     /// Data server to session server: newer states of these registrations exist.
     Outdated {
@@ -209,7 +209,7 @@ pub enum Message {
 
     /// Session or data server to meta server.
     Heartbeat(Heartbeat),
-    /// Response of the meta leader to `Heartbeat`.
+    /// Response of the meta leader to [`Self::Heartbeat`].
     HeartbeatAck {
         /// Incarnation that has sent the heartbeat. A later one could not tell that the table and the list are outdated.
         to: Incarnation,

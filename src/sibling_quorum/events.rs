@@ -26,7 +26,7 @@ pub enum Event {
     BecomesPrimary(Epoch),
     /// The no-op entry of a new primary is accepted: it serves.
     Serves(Epoch),
-    /// A primary has learned of a newer epoch, and is a backup from then on.
+    /// A primary has learned of a newer epoch or was asked to stop, and is a backup from then on.
     Deposed(Epoch),
     /// A former primary tells the controllers that it does not serve.
     StepsDown(Epoch),

@@ -57,8 +57,8 @@ pub enum Payload {
     StaleReplica(RequestId),
     /// Controller to any node: the recorded configuration of the group.
     Config(Box<GroupConfig>),
-    /// Client to controller: the primary of this epoch does not respond. The controller responds with the configuration. A
-    /// primary sends it too, if no controller responds to its heartbeats.
+    /// Client to controller: the primary of this epoch does not respond; a primary sends it too, if no controller responds to its
+    /// heartbeats. The controller responds with the configuration.
     ReportPrimary(Epoch),
 
     /// Primary to backup: log entries that follow `prev`. Without entries it is a heartbeat.

@@ -443,7 +443,12 @@ impl Mode for SiblingQuorum {
         let groups = (0..config.options.groups).map(GroupId);
         let spare_backups = |group| {
             let group_config = GroupConfig::initial(config, group);
-            group_config.accept_quorum().saturating_sub(1)
+            // One copy must survive after operators have removed all backups that they can.
+            let is_target = |id: &&NodeId| config.options.admin_targets.contains(&id.number());
+            let members = group_config.backups.iter().chain(&group_config.primary);
+            let removable = members.filter(is_target).count();
+            let fewest = group_config.backups.len().saturating_sub(removable).max(1);
+            group_config.accept_quorum().saturating_sub(1).min(fewest)
         };
         let nodes = groups.map(spare_backups).min().unwrap_or(0);
         let locations = (0..location_count(config)).map(Location);

@@ -23,11 +23,29 @@ pub(super) fn answer_timeouts(config: &Config<SiblingQuorum>) -> Vec<AnswerTimeo
     (0..location_count(config)).flat_map(of_location).collect()
 }
 
+/// Key of an option, with the cause and the remedy.
+type Warning = (&'static str, String);
+
+pub(super) fn of_options(config: &Config<SiblingQuorum>, conditions: &Conditions) -> Vec<Warning> {
+    let warnings = [
+        missing_targets(config, conditions),
+        long_watch(config, conditions),
+    ];
+    warnings.into_iter().flatten().collect()
+}
+
+/// Warns of subscribers that give up before they read the present value.
+fn long_watch(config: &Config<SiblingQuorum>, conditions: &Conditions) -> Option<Warning> {
+    let watch = config.options.watch;
+    let help = format!(
+        "a `watch` of a key that does not change takes {watch}, and times out: raise it, or lower `watch`"
+    );
+    let times_out = watch >= config.options.operation_timeout;
+    (times_out && conditions.operations.contains(&"watch")).then_some(("operation_timeout", help))
+}
+
 /// Warns of operators' requests that concern no node.
-pub(super) fn of_options(
-    config: &Config<SiblingQuorum>,
-    conditions: &Conditions,
-) -> Vec<(&'static str, String)> {
+fn missing_targets(config: &Config<SiblingQuorum>, conditions: &Conditions) -> Option<Warning> {
     let (targets, last) = (
         &config.options.admin_targets,
         managing(config).count() as u32,
@@ -42,7 +60,7 @@ pub(super) fn of_options(
                 "it is empty, so every `{name}` is refused: write admin_targets = [{last}] for m{last}"
             )
         }
-        (None, _) => return Vec::new(),
+        (None, _) => return None,
     };
-    vec![("admin_targets", help)]
+    Some(("admin_targets", help))
 }

@@ -49,7 +49,7 @@ pub enum Event {
     ReplicaInSync(NodeId),
     /// The master goes on without the replica.
     ReplicaDropped(NodeId),
-    /// A replica replaces entries that are not in the master's log.
+    /// A replica replaces entries by those of the master, since the logs differ or it is too far behind.
     RollsBack(LogPosition),
     /// A database installs a backup.
     Restores(LogPosition),
@@ -59,7 +59,7 @@ pub enum Event {
     FillRefused(kv::Key),
     /// A server may generate ids with this worker id.
     WorkerIdGranted(u16),
-    /// A server has no valid worker id, or has used up its ids.
+    /// A server cannot answer a `where`: it has no valid worker id, or has used up its ids.
     NoWorkerId,
     /// The last record on disk was torn at a restart.
     TornTail,

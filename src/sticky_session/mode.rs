@@ -320,18 +320,15 @@ impl Mode for StickySession {
 
     fn option_warnings(
         config: &Config<StickySession>,
-        conditions: &Conditions,
+        _: &Conditions,
     ) -> Vec<(&'static str, String)> {
         let servers = config
             .servers
             .iter()
             .filter(|id| id.letter() == SERVER)
             .count();
-        let needs_ids = conditions
-            .operations
-            .iter()
-            .any(|name| matches!(*name, "where" | "post"));
-        if !needs_ids || usize::from(config.options.ids.worker_ids) >= servers {
+        // The recovery phase has a `where` with any mix.
+        if usize::from(config.options.ids.worker_ids) >= servers {
             return Vec::new();
         }
         let help = format!(

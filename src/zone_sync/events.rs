@@ -13,7 +13,7 @@ use super::request::Request;
 pub enum Event {
     /// The connection to a peer is established.
     Connects(NodeId),
-    /// The connection to a peer is closed.
+    /// The connection to a peer is reset, or closed by the peer; the node's own timeouts are other events.
     Disconnects(NodeId, CloseReason),
     /// A peer took nothing for too long.
     WriteTimeout(NodeId),
@@ -37,7 +37,7 @@ pub enum Event {
     Expires(usize),
     /// A frame from a peer concerned an unknown zone, or another version of its module.
     UnknownZone(NodeId),
-    /// A frame from a peer was invalid, and its stream was closed.
+    /// A frame from a peer was invalid, and its stream was closed; `corrupt` does not cause it.
     UndecodableFrame(NodeId),
     /// The state file was loaded: the number of records.
     StateLoaded(usize),

@@ -398,7 +398,7 @@ impl Mode for ZoneSync {
         }
         guarantees.push(Guarantee::prompt(request::served_call, 4, 0, recovery));
         // Nodes with different versions of the module do not share the limit.
-        if options.limit.overrides.on.is_empty() {
+        if options.limit.overrides.share_all(options.limit.capacity) {
             guarantees.push(Guarantee::Limited {
                 view: request::limit_calls,
                 rate: options.limit.rate.into(),
@@ -417,7 +417,7 @@ impl Mode for ZoneSync {
             });
         }
         // A node without the zone, or with a smaller one, does not know all sessions.
-        if options.sticky.overrides.on.is_empty() {
+        if options.sticky.overrides.share_all(options.sticky.capacity) {
             guarantees.push(Guarantee::SessionAffinity {
                 view: request::session_calls,
                 lag,
@@ -457,13 +457,14 @@ impl Mode for ZoneSync {
         !core.is_empty()
     }
 
-    /// Time for all nodes to reconnect, for each to compare its records with all peers in turn, and for a client to repeat an
-    /// operation that timed out. Comparisons may have to wait for a node whose clock is behind: it keeps a newer record with a short
+    /// Time for all nodes to find each other and reconnect,
+    /// for each to compare its records with all peers in turn, and for a client to repeat an operation that timed out.
+    /// Comparisons may have to wait for a node whose clock is behind: it keeps a newer record with a short
     /// time to live for longer, and takes an older one only after that.
     fn calm_budget(config: &Config<ZoneSync>) -> Span {
         let options = &config.options;
         let comparisons = options.anti_entropy_interval * (config.servers.len() as u64 + 1).max(4);
-        options.recovery() * 2 + comparisons + options.operation_timeout
+        options.discovery_delay() + options.recovery() * 2 + comparisons + options.operation_timeout
     }
 
     fn settled(cluster: &impl Cluster<ZoneSync>) -> Result<(), String> {

@@ -148,7 +148,8 @@ pub struct LimitOptions {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Overrides {
-    /// The nodes that differ. Default none.
+    /// The nodes that differ. Unless their zone is only larger, overrides of `limit` turn off the checks `rate_limit` and
+    /// `no_needless_refusals`, and those of `sticky` turn off `session_affinity`. Default none.
     pub on: Vec<NodeId>,
     /// Whether they lack the zone. Default false.
     pub absent: bool,
@@ -156,6 +157,14 @@ pub struct Overrides {
     pub version: bool,
     /// Their limit of records; 0 if it is the same. Default 0.
     pub capacity: usize,
+}
+
+impl Overrides {
+    /// Whether every node takes all records of a zone with this capacity.
+    pub(super) fn share_all(&self, capacity: usize) -> bool {
+        let is_smaller = (1..capacity).contains(&self.capacity);
+        self.on.is_empty() || !(self.absent || self.version || is_smaller)
+    }
 }
 
 impl Default for Options {
@@ -290,11 +299,15 @@ impl Options {
     /// Time from the start of all nodes until they are connected and have exchanged their first records. A node that is
     /// missing in the first list of the name service is found in the next one.
     pub fn startup(&self) -> Span {
-        let found = match self.discovery {
+        self.discovery_delay() + self.retry * 2 + self.lag()
+    }
+
+    /// Time until a node knows the present list of its peers.
+    pub(super) fn discovery_delay(&self) -> Span {
+        match self.discovery {
             Discovery::Static => Span::ZERO,
             Discovery::Names => self.valid,
-        };
-        found + self.retry * 2 + self.lag()
+        }
     }
 
     /// Time from the end of a network fault or a restart until all nodes are connected and have compared their records.

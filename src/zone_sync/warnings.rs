@@ -23,8 +23,9 @@ pub(super) fn of_options(config: &Config<ZoneSync>, conditions: &Conditions) -> 
         .into_iter()
         .filter_map(|(option, overrides)| Some((option, ineffective(overrides, &config.servers)?)));
     let others = [
-        large_records(options, conditions),
+        large_records(options, conditions).or_else(|| small_window(conditions)),
         early_resends(options, conditions),
+        long_leeway(options),
     ];
     ineffective.chain(others.into_iter().flatten()).collect()
 }
@@ -78,6 +79,14 @@ fn large_records(options: &Options, conditions: &Conditions) -> Option<Warning> 
     Some(("buffer_size", help))
 }
 
+/// Warns of streams that cannot take a frame.
+fn small_window(conditions: &Conditions) -> Option<Warning> {
+    let help = format!(
+        "a frame can have {MIN_BUFFER_SIZE} bytes with any buffer, and is never sent then: raise `window` under [network] to that"
+    );
+    ((conditions.stream_window as usize) < MIN_BUFFER_SIZE).then_some(("buffer_size", help))
+}
+
 /// Warns of a timeout that ends before any response can arrive.
 fn early_resends(options: &Options, conditions: &Conditions) -> Option<Warning> {
     let round_trip = conditions.client_round_trip;
@@ -85,4 +94,13 @@ fn early_resends(options: &Options, conditions: &Conditions) -> Option<Warning> 
         "a round trip of a client takes {round_trip} or more, so every request is resent, and no delete or visit has a known outcome: raise it"
     );
     (round_trip >= options.request_timeout.max).then_some(("request_timeout", help))
+}
+
+/// Warns of lookups that time out while they wait for a record. The recovery phase has some with any mix.
+fn long_leeway(options: &Options) -> Option<Warning> {
+    let leeway = options.leeway;
+    let help = format!(
+        "a `find` of an absent key takes {leeway}, and times out: raise it, or lower `leeway`"
+    );
+    (leeway >= options.operation_timeout).then_some(("operation_timeout", help))
 }

@@ -62,7 +62,8 @@ pub struct FaultFile {
     #[schemars(extend("x-kind" = "network"))]
     #[schemars(with = "Option<LinksFile>", extend("examples" = [{ "message": "append_ok" }, { "from": "leader", "to": "any" }]))]
     pub drop: Option<Spanned<LinksFile>>,
-    /// Messages are held back until the fault ends, and then all sent at once. Where it overlaps a `drop`, the earlier fault applies.
+    /// Messages are held back until the fault ends, and then all sent at once. A `drop` loses them if it began earlier, or is active
+    /// at that end. A link with a bandwidth holds back as much as fits into its `queue`.
     #[schemars(extend("x-kind" = "network"))]
     #[schemars(with = "Option<LinksFile>", extend("examples" = [{ "from": "leader" }]))]
     pub clog: Option<Spanned<LinksFile>>,
@@ -176,7 +177,8 @@ pub struct FaultFile {
     #[schemars(extend("x-kind" = "dns"))]
     #[schemars(extend("examples" = [{ "on": "all", "answer": "nothing" }]))]
     pub dns_fault: Option<ResolverFile>,
-    /// Items of an in-memory queue are lost, at once and without notice. While the queue is empty, it tries again every 5ms.
+    /// Items of an in-memory queue are lost, at once and without notice. It strikes the nodes that have items; while none has
+    /// any, it tries again every 5ms.
     #[schemars(extend("x-kind" = "queue"))]
     #[schemars(extend("examples" = [{ "on": "leader", "queue": "reads", "share": 0.5 }]))]
     pub drop_queue: Option<DropQueueFile>,
@@ -275,7 +277,7 @@ pub struct NoiseFile {
     /// Probability that a message is lost.
     #[schemars(with = "Option<Probability>")]
     pub loss: Option<Spanned<f64>>,
-    /// Probability that it arrives twice.
+    /// Probability that it arrives twice. Streams deliver no copies, neither these nor late ones.
     #[schemars(with = "Option<Probability>")]
     pub duplicate: Option<Spanned<f64>>,
     /// Probability that a copy of it arrives long after: after up to 1024 times the latency.

@@ -130,7 +130,7 @@ pub struct NetworkFile {
     /// are not checked.
     #[schemars(with = "Option<Probability>")]
     pub loss: Option<Spanned<f64>>,
-    /// Probability that a message arrives twice.
+    /// Probability that a message arrives twice. Streams deliver no copies, neither these nor late ones.
     #[schemars(with = "Option<Probability>")]
     pub duplicate: Option<Spanned<f64>>,
     /// Probability that a copy of a message arrives long after it: after up to 1024 times the latency.
@@ -148,7 +148,7 @@ pub struct NetworkFile {
     /// Bytes that a stream accepts before its receiver has read any; for async code at most 64KiB. Default 64KiB.
     #[schemars(with = "Option<Size>")]
     pub window: Option<Spanned<String>>,
-    /// Size of a link's queue; a message that does not fit is dropped, unless the link is idle. Default 4MiB where there is a bandwidth.
+    /// Size of a link's queue, which streams do not use; a message that does not fit is dropped, unless the link is idle. Default 4MiB where there is a bandwidth.
     #[schemars(with = "Option<Size>")]
     pub queue: Option<Spanned<String>>,
 }
@@ -200,7 +200,8 @@ pub struct WorkloadFile {
     /// Number of clients, named `c1`, `c2` and so on; each has one operation at a time.
     #[schemars(with = "Count")]
     pub clients: Spanned<u32>,
-    /// Operations a second over all clients. A client that is late does not catch up.
+    /// Operations a second over all clients. A client that is late does not catch up. Each also waits before its first operation,
+    /// which costs a third of an operation.
     #[schemars(with = "Rate")]
     pub rate: Spanned<String>,
     /// Number of keys, named `k0`, `k1` and so on. Default 10.

@@ -11,12 +11,12 @@ pub fn describe(names: &[&str], sources: &[&str]) -> Vec<String> {
     let about = |name: &str| {
         let about = match variant_of(name, sources) {
             Some(variant) => all.get(&variant),
-            // Kinds that are written by hand.
-            None => {
-                let mut all = all.iter();
-                all.find(|((_, variant), _)| snake_case(variant) == name.replace(' ', "_"))
-                    .map(|(_, about)| about)
-            }
+            // Kinds that are written by hand. A part of a message can have a variant of the same name.
+            None => all
+                .iter()
+                .filter(|((_, variant), _)| snake_case(variant) == name.replace(' ', "_"))
+                .min_by_key(|((of, _), _)| !of.ends_with("Message"))
+                .map(|(_, about)| about),
         };
         about.map(String::as_str)
     };

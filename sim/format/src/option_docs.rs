@@ -100,14 +100,23 @@ pub fn describe(schema: &mut Value, source: &str) {
     add(schema, "Options", &members(source));
 }
 
-/// Options with their defaults as lines of TOML, each behind its description.
+/// Options with their defaults as lines of TOML, each behind the first sentence of its description.
 pub fn lines(table: &str, schema: &Value) -> Vec<String> {
+    commented_lines(table, schema, &|about| first_sentence(about).to_owned())
+}
+
+/// Options with their defaults as lines of TOML, each behind the lines that `comment` makes of its description.
+pub fn commented_lines(
+    table: &str,
+    schema: &Value,
+    comment: &dyn Fn(&str) -> String,
+) -> Vec<String> {
     let keys = || schema["properties"].as_object().into_iter().flatten();
     let mut lines = vec![format!("[{table}]")];
     let is_table = |option: &Value| option.get("properties").is_some();
     for (key, option) in keys().filter(|(_, option)| !is_table(option)) {
         if let Some(about) = option["description"].as_str() {
-            lines.push(format!("# {}", first_sentence(about)));
+            lines.extend(comment(about).lines().map(|line| format!("# {line}")));
         }
         if let Some(words) = option["enum"].as_array() {
             let words: Vec<String> = words.iter().map(toml).collect();
@@ -120,7 +129,7 @@ pub fn lines(table: &str, schema: &Value) -> Vec<String> {
     }
     for (key, option) in keys().filter(|(_, option)| is_table(option)) {
         lines.push(String::new());
-        lines.extend(self::lines(&format!("{table}.{key}"), option));
+        lines.extend(commented_lines(&format!("{table}.{key}"), option, comment));
     }
     lines
 }

@@ -67,19 +67,19 @@ forms! {
     Size "Size" |_| text(
         "SIZE",
         "a size in B, KiB or MiB: `\"16B\"`, `\"4KiB\"`",
-        r"^ *\d+ *(B|KiB|MiB)$",
+        r"^ *\d+(\.\d*)? *(B|KiB|MiB)$",
     );
     Bandwidth "Bandwidth" |_| text(
         "BANDWIDTH",
         "bits a second, in bit/s, kbit/s, Mbit/s or Gbit/s: `\"100Mbit/s\"`",
-        r"^ *\d+ *(k|M|G)?bit/s$",
+        r"^ *\d+(\.\d*)? *(k|M|G)?bit/s$",
     );
     Throughput "Throughput" |_| text(
         "THROUGHPUT",
         "bytes a second, in B/s, KiB/s or MiB/s: `\"120MiB/s\"`",
-        r"^ *\d+ *(B|KiB|MiB)/s$",
+        r"^ *\d+(\.\d*)? *(B|KiB|MiB)/s$",
     );
-    Drift "Drift" |_| text("DRIFT", "parts per million: `\"200ppm\"`", r"^ *\d+ *ppm$");
+    Drift "Drift" |_| text("DRIFT", "parts per million: `\"200ppm\"`", r"^ *\d+(\.\d*)? *ppm$");
 
     Calms "Calm" |_| word(&words::HEAL);
     Machines "Machine" |_| word(&words::MACHINES);

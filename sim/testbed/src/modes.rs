@@ -252,7 +252,9 @@ pub fn usual<M: Mode>() -> Config<M> {
 /// Faults that a mode survives with its default options.
 fn survives(mode: &ModeInfo) -> Vec<String> {
     let lost = [3, 5, 7].map(|number| {
-        let servers = default_servers(mode.servers, number).len();
+        let classes = mode.servers.chunks(1);
+        let sizes = classes.map(|class| default_servers(class, number).len().to_string());
+        let servers = sizes.collect::<Vec<_>>().join("+");
         let fault_model = (mode.contract)(number).fault_model;
         format!("{} of {servers}", fault_model.lost_servers)
     });

@@ -482,3 +482,13 @@ fn slow_cpu_requires_processing_cost() {
     assert_eq!(error("cpu.kib = '1ns'", &[slow]), None);
     assert_eq!(error("machine = 'aws_m5_large'", &[slow]), None);
 }
+
+#[test]
+fn rolling_restart_without_downtime_takes_one_server_at_a_time() {
+    let fault = "at = '105ms', for = '0s', rolling = { on = 'all' }";
+    let trace = simulate(0, "nodes = 3", &[fault]);
+    let steps = ["goes down", "starts, incarnation 1"];
+    let lines = trace.lines.iter();
+    let order = lines.filter_map(|line| steps.iter().position(|step| line.text.contains(step)));
+    assert_eq!(order.collect::<Vec<_>>(), [0, 1, 0, 1, 0, 1]);
+}

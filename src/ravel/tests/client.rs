@@ -55,13 +55,13 @@ fn client_timeout_fails_read_and_leaves_write_unknown() {
     let mut client = client();
     invoke(&mut client, 5, kv::Request::Get(Key(7)));
     client.fire(Timer::OperationTimeout).assert_effects(
-        "note request timeout: get k7
+        "note client timeout: get k7
          disarm Retry
          respond #5 failed",
     );
     invoke(&mut client, 6, kv::Request::Delete(Key(7)));
     client.fire(Timer::OperationTimeout).assert_effects(
-        "note request timeout: delete k7
+        "note client timeout: delete k7
          disarm Retry
          respond #6 unknown",
     );

@@ -12,13 +12,13 @@ use super::super::ids::{CallId, Epoch, ProcessId, RegisterId, Stamp, Version};
 /// Message between session and data servers of version 5.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum V5Message {
-    /// Session to data server, over a connection: the client connections of a session process.
+    /// Version 5, session to data server, over a connection: the client connections of a session process.
     Connections(ProcessId, Arc<[StreamId]>),
-    /// Session server to first owner: registration.
+    /// Version 5, session server to first owner: registration.
     Publish(CallId, ProcessId, Publisher),
-    /// Session server to first owner: withdrawal.
+    /// Version 5, session server to first owner: withdrawal.
     Unpublish(CallId, ProcessId, Unpublish),
-    /// Session server to all data servers: a client connection was closed.
+    /// Session server to data servers: a client connection was closed; in version 6, each `batch` that reports one has this name.
     ClientOff {
         /// Id of the call.
         call: CallId,
@@ -27,7 +27,7 @@ pub enum V5Message {
         /// Wall clock of the session server in nanoseconds, taken anew at each attempt (W5.2).
         time: u64,
     },
-    /// Session server to each first owner: digest of a connection's registrations that the receiver owns.
+    /// Version 5, session server to each first owner: digest of a connection's registrations that the receiver owns.
     Renew {
         /// Id of the call.
         call: CallId,
@@ -38,7 +38,7 @@ pub enum V5Message {
         /// Digest of the registrations.
         sum: Sum,
     },
-    /// Session server to a first owner whose digest differed: all registrations of a connection that the receiver owns.
+    /// Version 5, session server to a first owner whose digest differed: all registrations of a connection that the receiver owns.
     Snapshot {
         /// Id of the call.
         call: CallId,
@@ -49,16 +49,16 @@ pub enum V5Message {
         /// Registrations.
         publishers: Arc<[Publisher]>,
     },
-    /// Response to all of the above.
+    /// Version 5, response to `publish`, `unpublish`, `client_off`, `renew` and `snapshot`.
     Answer(CallId, Answer),
 
-    /// First owner to other owners: new versions of changed services.
+    /// Version 5, first owner to other owners: new versions of changed services.
     Newer(CallId, Arc<[(Key, Version)]>),
-    /// Owner to another owner: requests the changes of a service since a version.
+    /// Version 5, owner to another owner: requests the changes of a service since a version.
     Pull(CallId, Key, Version),
-    /// Response to `Pull`: the current version and the changes.
+    /// Version 5, response to [`Self::Pull`]: the current version and the changes.
     Pulled(CallId, Version, ServiceCopy),
-    /// Data server to data server, after a new list of servers: services that the receiver owns now and did not before.
+    /// Version 5, data server to data server, after a new list of servers: services that the receiver owns now and did not before.
     Report {
         /// Id of the call.
         call: CallId,
@@ -69,7 +69,7 @@ pub enum V5Message {
         /// Services with their versions.
         services: Arc<[(Key, Version)]>,
     },
-    /// Response to `Report`: the receiver has fetched the services.
+    /// Version 5, response to [`Self::Report`]: the receiver has fetched the services.
     Reported(CallId),
 }
 

@@ -88,6 +88,8 @@ impl ZoneSyncInvariants {
             };
             let old = seen.records.insert(*key, *record);
             if old.as_ref() == Some(record) {
+                // Without a hybrid clock, two deletes within one unit write the same tombstone.
+                has_changed |= !node.config.options.hybrid_clock && record.stamp.writer == id;
                 continue;
             }
             has_changed = true;

@@ -274,7 +274,9 @@ fn capitalized(heading: &str) -> String {
 
 /// The options of a mode with their descriptions and defaults, as a part of a scenario.
 fn options(mode: &dyn AnyMode) -> String {
-    let lines = option_docs::lines("options", &mode.schema()["Options"]);
+    let layout = textwrap::Options::new(120).word_splitter(textwrap::WordSplitter::NoHyphenation);
+    let comment = |about: &str| textwrap::fill(about, &layout);
+    let lines = option_docs::commented_lines("options", &mode.schema()["Options"], &comment);
     format!(
         "```toml\nmode = \"{}\"\n\n{}\n```",
         mode.name(),

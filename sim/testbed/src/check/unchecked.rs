@@ -21,7 +21,7 @@ pub enum Requirement {
     DeadClient(Span),
     /// So much time without a fault of a server.
     FaultFree(Span),
-    /// Links and processors in front of which nothing queues.
+    /// Links, disks and processors in front of which nothing queues.
     NoQueues,
 }
 

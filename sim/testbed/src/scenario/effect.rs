@@ -90,12 +90,33 @@ impl Validator<'_> {
     }
 
     /// Warns of a server's clock that stands still for too long, unless the offsets alone get that warning.
-    fn check_freeze(&self, place: Range<usize>, on: &Group, lasts: Span) {
+    ///
+    /// The shortest of the `limits` ends a freeze. The error of a step does not depend on them: `faults` compares it with the fault model.
+    pub(super) fn check_freeze<'a>(
+        &self,
+        at: SpanRange,
+        limits: impl Iterator<Item = &'a Spanned<SpanRange>>,
+        fault: &Fault,
+    ) {
         let FaultLimits {
-            apart, fault_model, ..
+            apart,
+            fault_model,
+            length,
+            ..
         } = self.within;
-        if fault_model.clocks_apart >= Some(apart) && !has_only_clients(on) {
-            self.check_clocks_apart(place, apart + lasts);
+        let on = match fault {
+            Fault::Clock { on, fault } => match fault {
+                ClockFault::Freeze => on,
+                ClockFault::Step(_) => return,
+            },
+            _ => return,
+        };
+        if fault_model.clocks_apart >= Some(apart)
+            && !has_only_clients(on)
+            && let Some(limit) = limits.min_by_key(|it| it.get_ref().max)
+        {
+            let lasts = limit.get_ref().max.min(length - at.min);
+            self.check_clocks_apart(limit.span(), apart + lasts);
         }
     }
 
@@ -103,15 +124,6 @@ impl Validator<'_> {
     pub(super) fn check_duration(&self, at: SpanRange, lasts: &Spanned<SpanRange>, fault: &Fault) {
         let (place, lasts) = (lasts.span(), *lasts.get_ref());
         let length = self.within.length;
-        if let Fault::Clock { on, fault } = fault {
-            match fault {
-                ClockFault::Freeze => {
-                    self.check_freeze(place.clone(), on, lasts.max.min(length - at.min))
-                }
-                // The error of a step does not depend on its duration: `faults` compares it with the fault model.
-                ClockFault::Step(_) => {}
-            }
-        }
         let fits = cut_to_phase(lasts, at, length);
         if fits != lasts {
             let message = format!(

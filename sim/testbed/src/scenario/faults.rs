@@ -72,6 +72,7 @@ impl Validator<'_> {
             }
             Some(lasts) => {
                 self.check_duration(*at.get_ref(), &lasts, &what);
+                self.check_freeze(*at.get_ref(), flap.iter().chain([&lasts]), &what);
                 lasts.into_inner()
             }
             None if what.is_instant() => Span::ZERO.into(),
@@ -269,10 +270,11 @@ impl Validator<'_> {
         ];
         for (names, trouble) in troubles {
             if let Some(names) = names {
-                if trouble == DiskFault::LyingFsync && !self.within.fault_model.lying_flushes {
+                let on = self.group(names)?;
+                let lies = trouble == DiskFault::LyingFsync && !has_only_clients(&on);
+                if lies && !self.within.fault_model.lying_flushes {
                     return Err(self.beyond_fault_model(names.span(), "a lying fsync"));
                 }
-                let on = self.group(names)?;
                 faults.push(Fault::Disk { on, fault: trouble });
             }
         }

@@ -91,10 +91,9 @@ impl Validator<'_> {
                 let help = "write the phases in the order of time, without an overlap";
                 return Err(self.at(place, message).help(help));
             }
-            let is_quiet = |rate: &str| rate.split('/').next().is_some_and(|it| it.trim() == "0");
             let interval = match &file.rate {
                 None => LoadInterval::Usual,
-                Some(rate) if is_quiet(rate.get_ref()) => LoadInterval::Quiet,
+                Some(rate) if is_zero(rate.get_ref()) => LoadInterval::Quiet,
                 Some(rate) => LoadInterval::Mean(self.interval(rate, clients)?),
             };
             let mix = file.mix.as_ref().map(|mix| self.mix(mix)).transpose()?;
@@ -111,6 +110,13 @@ impl Validator<'_> {
     /// Time from one operation of a client to its next, from the rate over all clients.
     fn interval(&self, rate: &Spanned<String>, clients: u32) -> Result<Span, ScenarioError> {
         let text = rate.get_ref();
+        if is_zero(text) {
+            let help =
+                "write a rate such as \"200/s\"; for a silence, add a [[load]] with rate = \"0/s\"";
+            return Err(self
+                .at(rate.span(), "a workload without operations")
+                .help(help));
+        }
         let read = || {
             let (number, unit) = text.split_once('/')?;
             let seconds = match unit.trim() {
@@ -133,4 +139,10 @@ impl Validator<'_> {
             self.at(rate.span(), format!("`{text}` is not a rate")).help(help)
         })
     }
+}
+
+/// Whether a rate is zero, in any unit.
+fn is_zero(rate: &str) -> bool {
+    let number = rate.split_once('/').map_or(rate, |(number, _)| number);
+    number.trim().parse() == Ok(0.0)
 }

@@ -179,7 +179,7 @@ impl Setup {
     /// up then.
     pub(crate) fn usual_delays(&self, interval: Span, least_latency: Span) -> Option<UsualDelays> {
         let network = &self.network;
-        if self.cpu.counts() || network.capacity.is_some() {
+        if self.cpu.counts() || network.capacity.is_some() || self.disk.bandwidth.is_some() {
             return None;
         }
         let between = network.between.iter().map(|(.., latency)| latency);

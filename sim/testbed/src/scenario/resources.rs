@@ -211,7 +211,7 @@ impl Validator<'_> {
             ("kbit/s", 1_000),
             ("bit/s", 1),
         ];
-        let help = "write \"1Gbit/s\", \"100Mbit/s\" or \"64kbit/s\"; up to 1000Gbit/s";
+        let help = "write \"1Gbit/s\", \"100Mbit/s\" or \"64kbit/s\"; from 1kbit/s to 1000Gbit/s";
         self.quantity(text, "bandwidth", &units, 1_000..=1_000_000_000_000, help)
     }
 
@@ -222,9 +222,10 @@ impl Validator<'_> {
     ) -> Result<DiskSetup, ScenarioError> {
         let units = [("KiB/s", 1 << 10), ("MiB/s", 1 << 20), ("B/s", 1)];
         let most = u64::from(u32::MAX);
+        let help = "write \"120MiB/s\"; from 1B/s to 4095MiB/s";
         let bandwidth = file.bandwidth.as_ref();
-        let bandwidth = bandwidth
-            .map(|text| self.quantity(text, "throughput", &units, 1..=most, "write \"120MiB/s\""));
+        let bandwidth =
+            bandwidth.map(|text| self.quantity(text, "throughput", &units, 1..=most, help));
         let bandwidth = bandwidth.transpose()?.or(machine.disk.bandwidth);
         Ok(DiskSetup {
             flush: file.flush.unwrap_or(machine.disk.flush),
@@ -298,7 +299,7 @@ impl Validator<'_> {
                     for member in &members.get_ref().0 {
                         let id = self.node(member, members.span())?;
                         if all.members.insert(id, number).is_some() {
-                            let message = format!("{id} stands in two zones");
+                            let message = format!("{id} is named twice under `zones`");
                             return Err(self.at(members.span(), message).help("name it once"));
                         }
                     }
@@ -345,7 +346,7 @@ impl Validator<'_> {
     pub(super) fn clock(&self, file: &ClockFile) -> Result<ClockSetup, ScenarioError> {
         let mut drift_ppm = 0;
         if let Some(drift) = &file.drift {
-            let help = "write parts per million, up to half: \"200ppm\"";
+            let help = "write whole parts per million, up to half: \"200ppm\"";
             drift_ppm = self.quantity(
                 drift,
                 "drift",
@@ -384,6 +385,11 @@ impl Validator<'_> {
                 .at(chance.span(), message)
                 .help("a probability is a number from 0 to 1, as in 0.05"));
         }
+        if value > 0.0 && value < 1e-6 {
+            let warning = self.at(chance.span(), "a probability is a multiple of 0.000001");
+            self.warn(warning.help("this one is rounded up: write 0.000001"));
+            return Ok(Chance(1));
+        }
         Ok(Chance((value * 1e6).round() as u32))
     }
 
@@ -405,12 +411,12 @@ impl Validator<'_> {
 
     pub(super) fn bytes(&self, size: &Spanned<String>) -> Result<u32, ScenarioError> {
         let units = [("KiB", 1 << 10), ("MiB", 1 << 20), ("B", 1)];
-        let help = "write \"16B\", \"4KiB\" or \"1MiB\"";
+        let help = "write \"16B\", \"4KiB\" or \"1MiB\"; whole bytes, up to 4095MiB";
         let bytes = self.quantity(size, "size", &units, 0..=u64::from(u32::MAX), help)?;
         Ok(bytes as u32)
     }
 
-    /// A whole number with its unit, converted to the smallest unit.
+    /// A decimal number with its unit, converted to a whole number of the smallest unit.
     pub(super) fn quantity(
         &self,
         text: &Spanned<String>,
@@ -420,8 +426,13 @@ impl Validator<'_> {
         help: &str,
     ) -> Result<u64, ScenarioError> {
         let number = |(unit, times): &(&str, u64)| {
-            let number: u64 = text.get_ref().strip_suffix(unit)?.trim().parse().ok()?;
-            number.checked_mul(*times)
+            let number = text.get_ref().strip_suffix(unit)?.trim();
+            let (whole, part) = number.split_once('.').unwrap_or((number, ""));
+            whole.parse::<u64>().ok()?;
+            let digits: u64 = format!("{whole}{part}").parse().ok()?;
+            let scale = 10_u64.checked_pow(part.len() as u32)?;
+            let scaled = digits.checked_mul(*times)?;
+            scaled.is_multiple_of(scale).then(|| scaled / scale)
         };
         let number = units.iter().find_map(number);
         number

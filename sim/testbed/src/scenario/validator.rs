@@ -314,6 +314,16 @@ impl<'a> Validator<'a> {
 
     fn expect(&self, file: ExpectFile, names: &[&'static str]) -> Result<Expect, ScenarioError> {
         let ignored = file.invariants.filter(|checked| !checked.get_ref());
+        if let Some(empty) = file
+            .violated
+            .as_ref()
+            .filter(|it| it.get_ref().0.is_empty())
+        {
+            let message =
+                "`violated` names nothing, but permits faults that the mode does not survive";
+            let warning = self.at(empty.span(), message).help("leave it out");
+            self.warn(warning.misconfiguration());
+        }
         let violated = self.among(file.violated, names, "guarantee or invariant")?;
         let unchecked = violated
             .iter()

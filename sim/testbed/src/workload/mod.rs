@@ -159,7 +159,14 @@ impl Workload {
             };
             if let Some(interval) = interval {
                 let draw = self.clients[client].next_draw();
-                let next = from + Span::nanos(draw.below(2 * interval.as_nanos() + 1));
+                let limit = 2 * interval.as_nanos() + 1;
+                let mut wait = draw.below(limit);
+                if from > now {
+                    // The rest of a uniform wait, seen from any instant, is distributed as the shorter of two. A whole wait would
+                    // halve the rate after each change.
+                    wait = wait.min(draw.also(1).below(limit));
+                }
+                let next = from + Span::nanos(wait);
                 if next < change {
                     return next;
                 }
@@ -352,6 +359,21 @@ mod tests {
 
     fn at(secs: u64) -> Time {
         Time::ZERO + Span::secs(secs)
+    }
+
+    #[test]
+    fn changes_of_the_load_keep_the_rate() {
+        let phase = |second| LoadPhase {
+            from: at(second),
+            until: at(second + 1),
+            interval: LoadInterval::Usual,
+            mix: None,
+        };
+        let phases = (0..2000).map(phase).collect();
+        let mut workload = Workload::new(1, &WorkloadConfig { phases, ..config() });
+        let times = std::iter::successors(Some(at(0)), |now| Some(workload.next_time(0, *now)));
+        let count = times.take_while(|now| *now < at(2000)).count();
+        assert!((1900..2100).contains(&count), "{count}");
     }
 
     /// Times at which a client asks before the hundredth second, and the operations.

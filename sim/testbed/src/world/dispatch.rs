@@ -135,6 +135,7 @@ impl<M: Mode> Nodes<'_, M> {
         self.start_flush(env, slot);
         self.dispatch(env, slot, Input::Flushed(flush_id));
         if let Some(late) = late.filter(|_| env.machines[slot].up) {
+            trace!(target: "world", at = %env.now, node = %env.machines[slot].id, part = "disk", "the previous flush is reported again");
             self.dispatch(env, slot, Input::Flushed(late));
         }
     }

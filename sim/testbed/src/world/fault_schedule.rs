@@ -226,14 +226,7 @@ impl Environment<'_> {
     fn begin_bound(&mut self, nodes: &mut dyn Processes, fault: usize, groups: Vec<Vec<usize>>) {
         let spec = self.schedule.faults[fault].spec;
         self.schedule.waiting.remove(&spec);
-        if self
-            .schedule
-            .faults
-            .iter()
-            .all(|fault| fault.parts.is_empty())
-        {
-            self.stats.notes_before_faults.clone_from(&self.stats.notes);
-        }
+        self.count_events_before_faults();
         let times = self.divide(fault, groups);
         let this = &mut self.schedule.faults[fault];
         // A crash point takes effect only when a process reaches it.
@@ -251,7 +244,9 @@ impl Environment<'_> {
                 from,
                 until,
             });
-            if from == now {
+            // Also without downtime, a rolling restart takes one node at a time.
+            let waits = part > 0 && matches!(this.kind, Fault::RollingRestart { .. });
+            if from == now && !waits {
                 begin.push(part);
             } else if from < Time::NEVER {
                 nodes.schedule(from, part_event(fault, part, true));
@@ -266,6 +261,13 @@ impl Environment<'_> {
             self.toggle_part(nodes, fault, part, true);
         }
         self.set_crash_triggers(fault);
+    }
+
+    /// Keeps the numbers of events so far, unless a fault has taken effect.
+    fn count_events_before_faults(&mut self) {
+        if !self.schedule.faults.iter().any(|fault| fault.took_effect) {
+            self.stats.notes_before_faults.clone_from(&self.stats.notes);
+        }
     }
 
     /// Schedules the faults that waited for an event of this kind.

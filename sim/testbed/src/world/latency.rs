@@ -45,7 +45,9 @@ impl Latency {
         match self {
             Latency::Uniform(range) => range.max,
             Latency::Exponential { least, mean } => *least + *mean * 3,
-            Latency::Bimodal { slow, share, .. } if is_usual(slow, share) => slow.max,
+            Latency::Bimodal { usual, slow, share } if is_usual(slow, share) => {
+                slow.max.max(usual.max)
+            }
             Latency::Bimodal { usual, .. } => usual.max,
         }
     }

@@ -137,6 +137,14 @@ pub enum LinkFault {
 }
 
 impl LinkFault {
+    /// Whether the fault can affect a stream, which delivers no copies.
+    fn affects_streams(self) -> bool {
+        match self {
+            LinkFault::PacketFaults(it) => [it.loss, it.reorder, it.corrupt] != [Chance(0); 3],
+            LinkFault::Drop | LinkFault::Clog | LinkFault::Slow(_) => true,
+        }
+    }
+
     /// Whether the fault delays messages. After it ends, new messages may overtake the delayed ones.
     fn delays(self) -> bool {
         match self {
@@ -286,7 +294,7 @@ impl Network {
         }
         let (mut packet_faults, mut slow, mut is_for_one_kind) = (self.packet_faults, 1, false);
         if !self.rules.is_empty() {
-            for rule in self.rules_for(from, to, kind) {
+            for rule in self.rules_for(from, to, kind, |_| true) {
                 match rule.effect {
                     LinkFault::Drop => return Delivery::Lost,
                     LinkFault::Clog => return Delivery::Clogged,
@@ -350,7 +358,7 @@ impl Network {
         }
         let (mut reorder, mut slow) = (self.packet_faults.reorder, 1);
         if !self.rules.is_empty() {
-            for rule in self.rules_for(from, to, kind) {
+            for rule in self.rules_for(from, to, kind, LinkFault::affects_streams) {
                 match rule.effect {
                     LinkFault::Drop => return Err(Blocked::Lost),
                     LinkFault::Clog => return Err(Blocked::Held),
@@ -385,7 +393,7 @@ impl Network {
     fn faults_lose_segment(&mut self, from: usize, to: usize, kind: Option<usize>) -> bool {
         let kind = kind.unwrap_or(self.control);
         let mut packet_faults = self.packet_faults;
-        for rule in self.rules_for(from, to, kind) {
+        for rule in self.rules_for(from, to, kind, LinkFault::affects_streams) {
             if let LinkFault::PacketFaults(other) = rule.effect {
                 packet_faults = packet_faults.and(other);
             }
@@ -423,10 +431,19 @@ impl Network {
         healed(from) && healed(to)
     }
 
+    /// Rules for a message whose effect `matters`. They count as applied.
     #[inline]
-    fn rules_for(&self, from: usize, to: usize, kind: usize) -> impl Iterator<Item = &LinkRule> {
+    fn rules_for(
+        &self,
+        from: usize,
+        to: usize,
+        kind: usize,
+        matters: impl Fn(LinkFault) -> bool,
+    ) -> impl Iterator<Item = &LinkRule> {
         let healed = self.is_healed(from, to);
-        let applies = move |active: &&ActiveRule| !healed && active.rule.is_for(from, to, kind);
+        let applies = move |active: &&ActiveRule| {
+            !healed && active.rule.is_for(from, to, kind) && matters(active.rule.effect)
+        };
         self.rules.iter().filter(applies).map(|active| {
             active.applied.set(true);
             &active.rule
@@ -444,8 +461,9 @@ impl Network {
     /// Whether a link holds messages of this kind back.
     #[inline]
     pub fn is_clogged(&self, from: usize, to: usize, kind: usize) -> bool {
-        self.rules_for(from, to, kind)
-            .any(|rule| rule.effect == LinkFault::Clog)
+        self.rules_for(from, to, kind, |it| it == LinkFault::Clog)
+            .next()
+            .is_some()
     }
 
     /// Whether `bytes` fit into a queue that holds `waiting` bytes, headers included.

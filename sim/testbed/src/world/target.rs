@@ -156,6 +156,13 @@ impl Candidates<'_> {
         let inside = |slot: &usize| self.zones[*slot] == Some(zone);
         (0..self.zones.len()).filter(inside).collect()
     }
+
+    /// Whether a zone has servers, and all of them are taken.
+    fn is_zone_taken(&self, zone: u16, taken: &[bool]) -> bool {
+        let slots = self.zone(zone);
+        let mut servers = slots.iter().filter_map(|slot| taken.get(*slot)).peekable();
+        servers.peek().is_some() && servers.all(|is_taken| *is_taken)
+    }
 }
 
 impl Target {
@@ -218,7 +225,12 @@ impl Target {
             Target::ThatNode => candidates.that_node.into_iter().collect(),
             Target::Zone(zone, _) => candidates.zone(*zone),
             Target::AnyZone(zones) => {
-                candidates.zone(draws.next_draw().below(u64::from(*zones)) as u16)
+                let mut open: Few<u16> = (0..*zones).collect();
+                open.retain(|zone| !candidates.is_zone_taken(*zone, taken));
+                if open.is_empty() {
+                    open.extend(0..*zones);
+                }
+                candidates.zone(open[draws.next_draw().below(open.len() as u64) as usize])
             }
         }
     }

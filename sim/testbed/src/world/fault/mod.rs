@@ -399,6 +399,8 @@ impl Fault {
                     .all(|group| !group.is_empty())
                     .then_some(groups)
             }
+            Fault::OneWayPartition { .. } => bind(&self.groups(), candidates, draws)
+                .filter(|groups| groups[0].len() > 1 || groups[0] != groups[1]),
             _ => bind(&self.groups(), candidates, draws),
         }
     }

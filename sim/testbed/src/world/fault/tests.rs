@@ -186,3 +186,19 @@ fn halves_partition_puts_any_server_in_either_half() {
         (0..20).map(|ordinal| hears_of(ordinal)[0].len()).collect();
     assert_eq!(with_first.len(), 2);
 }
+
+#[test]
+fn one_way_partition_needs_two_nodes() {
+    let to = |number| Fault::OneWayPartition {
+        from: vec![Target::Role("leader")],
+        to: vec![Target::Node(NodeId::server(number))],
+    };
+    assert_eq!(bind(&to(2), 0), None);
+    assert_eq!(bind(&to(3), 0), Some(vec![vec![1], vec![2]]));
+}
+
+#[test]
+fn random_zones_of_a_fault_differ() {
+    let fault = Fault::Partition(vec![vec![Target::AnyZone(2)]; 2]);
+    assert!((0..16).all(|ordinal| bind(&fault, ordinal).is_some()));
+}

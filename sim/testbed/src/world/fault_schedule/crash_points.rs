@@ -66,6 +66,7 @@ impl Environment<'_> {
         slot: usize,
         (fault, part): (usize, usize),
     ) {
+        self.count_events_before_faults();
         let this = &mut self.schedule.faults[fault];
         this.took_effect = true;
         let until = self.now + this.draws.next_draw().within(this.duration);

@@ -141,7 +141,9 @@ impl ScheduledFault {
                 (Fault::Crash { .. }, true) => {
                     "more disks would be lost than the mode survives, which needs `violated` under [expect]"
                 }
-                (Fault::DropQueue { .. }, true) => "the queue was empty at every attempt",
+                (Fault::DropQueue { .. }, true) => {
+                    "the queue was empty at every attempt, or these nodes do not have it with these options"
+                }
                 (Fault::ResetStreams { .. } | Fault::StallStreams { .. }, true) => {
                     "no stream was open between its targets"
                 }
