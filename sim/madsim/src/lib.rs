@@ -81,7 +81,7 @@
 //! | `pause` | No task of the node runs. |
 //! | `partition`, `partition_one_way`, `drop`, `clog`, `swizzle` | The links are cut: datagrams are lost, streams wait, and a new connection is refused if the link to its listener is cut. After the end a stream continues within ten seconds. The end of a stream that is dropped passes the cut at once. |
 //! | `slow_link`, `flaky_link` with `loss` | For all links at once. Data that is sent during `slow_link` keeps its delay, and holds up its stream. |
-//! | `latency` and `loss` of `[network]` | A range, for all links. Each datagram has its own latency, so they overtake each other. `loss` applies within a node too. It also refuses that share of new connections, and connecting ignores the latency. |
+//! | `latency` and `loss` of `[network]` | A range, for all links. No message takes less than a millisecond. Each datagram has its own latency, so they overtake each other. `loss` applies within a node too. It also refuses that share of new connections, and connecting ignores the latency. |
 //! | workload, load phases, steps, zones, expectations, `heal = "core"` | As in any mode. |
 //!
 //! # What does not
