@@ -166,6 +166,44 @@ fn removal_of_a_client_is_unchecked_if_it_restarts_too_soon() {
         matches!(short, Some(Requirement::DeadClient(_))),
         "{short:?}"
     );
+    let unread = "fault = [{ at = '9s', for = '380s', crash = 'c1' }]\nload = [{ at = '9s', for = '390s', mix = { post = 1 } }]";
+    assert_eq!(needed(unread), short);
+}
+
+#[test]
+fn limits_and_sessions_are_unchecked_if_every_operation_is_excused() {
+    let bounds = |rest: &str| {
+        let text = format!(
+            "mode = 'zone_sync'\nnodes = 3\nseeds = '0..1'\nduration = '90s'\n\
+             workload = {{ clients = 3, rate = '6/s', keys = 1, mix = {{ call = 3, visit = 1 }} }}\n{rest}"
+        );
+        summary(&Source::new("mine.toml", text)).unchecked_bounds
+    };
+    assert_eq!(bounds(""), []);
+    for (rest, expected) in [
+        (
+            "load = [{ at = '20s', for = '70s', mix = { get = 1 } }]",
+            ("rate_limit", Requirement::Operation),
+        ),
+        (
+            "fault = [{ at = '0s', for = '90s', partition = ['c1', 'all'] }]",
+            ("no_needless_refusals", Requirement::UndisturbedKey),
+        ),
+        (
+            "fault = [{ at = '1s', for = '1s', every = '20s', crash = 'all' }]",
+            ("session_affinity", Requirement::Operation),
+        ),
+        (
+            "options.sticky.ttl = '2s'",
+            ("session_affinity", Requirement::LongerTtl),
+        ),
+    ] {
+        assert!(
+            bounds(rest).contains(&expected),
+            "{rest}: {:?}",
+            bounds(rest)
+        );
+    }
 }
 
 #[test]

@@ -382,7 +382,7 @@ fn trials() -> Vec<Trial> {
             expect_violation("unknown_receiver", "sends `beat` to n6, but there is no n6")
         }),
         Trial::test("timer_with_zero_delay_is_a_livelock", || {
-            expect_violation("zero_delay", "armed again with a delay of zero")
+            expect_violation("zero_delay", "a delay of zero; the last is a timer of n")
         }),
         Trial::test("shrink_warns_only_of_a_nondeterministic_failure", || {
             let warning = "seed 0: NOT DETERMINISTIC";

@@ -142,6 +142,12 @@ fn option_that_does_not_fit_is_named_from_the_first_bad_value_on() {
             "`request_timeout`",
         ),
         ("options.leeway = '#ms'", "4999", "5000", "lower `leeway`"),
+        (
+            "options.limit.ttl = '#ms'\nload = [{ at = '1s', for = '9s', mix = { call = 1 } }]",
+            "2500",
+            "2499",
+            "twice or never",
+        ),
         ("clock.offset = '#s'", "30", "31", "can be 62s apart"),
         (
             "clock.offset = '25s'\nfault = [{ at = '1s', for = '#s', freeze_clock = 'n1' }]",

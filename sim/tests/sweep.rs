@@ -181,7 +181,7 @@ fn generator_options_are_valid() {
     let _ = map_modes!(assert_generator_is_valid);
 }
 
-/// The files in `cases/` are generated scenarios that have failed by a fault of a protocol or of an invariant.
+/// The files in `cases/` are scenarios that have failed by a fault of a protocol, an invariant or a checker.
 #[test]
 fn mended_scenarios_pass() {
     let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/cases");

@@ -68,6 +68,11 @@ struct RecentAdmissions {
 /// Number of slices in one `lag`.
 const SLICES: usize = 4;
 
+/// Longest time for which an admission counts as recent.
+pub(super) fn recent_span(lag: Span) -> Span {
+    lag + lag / SLICES as u64
+}
+
 impl Bucket {
     fn level_at(self, rate: u32, now: Time) -> u64 {
         let leaked = u64::from(rate).saturating_mul(now.since(self.at).as_nanos());

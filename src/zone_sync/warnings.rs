@@ -7,6 +7,7 @@ use super::ZoneSync;
 use super::frame::{FrameKind, Header};
 use super::module::Module;
 use super::options::{MIN_BUFFER_SIZE, Options, Overrides};
+use super::rate_limit::recent_span;
 use super::record::{Content, Record};
 
 /// Key of an option, with the cause and what would be right.
@@ -26,6 +27,7 @@ pub(super) fn of_options(config: &Config<ZoneSync>, conditions: &Conditions) -> 
         large_records(options, conditions).or_else(|| small_window(conditions)),
         early_resends(options, conditions),
         long_leeway(options),
+        short_counters(config, conditions),
     ];
     ineffective.chain(others.into_iter().flatten()).collect()
 }
@@ -103,4 +105,17 @@ fn long_leeway(options: &Options) -> Option<Warning> {
         "a `find` of an absent key takes {leeway}, and times out: raise it, or lower `leeway`"
     );
     (leeway >= options.operation_timeout).then_some(("operation_timeout", help))
+}
+
+/// Warns of counters that expire while their admissions are recent.
+fn short_counters(config: &Config<ZoneSync>, conditions: &Conditions) -> Option<Warning> {
+    let limit = &config.options.limit;
+    let needed = recent_span(config.options.lag());
+    let is_shared = config.servers.len() > 1
+        && limit.per_node_counters
+        && conditions.operations.contains(&"call");
+    let help = format!(
+        "a counter can expire before its next update arrives, so other nodes count its requests twice or never: raise it to {needed}"
+    );
+    (is_shared && limit.ttl < needed).then_some(("limit.ttl", help))
 }

@@ -188,7 +188,7 @@ pub enum Guarantee<P: Protocol> {
         view: LogView<P>,
         /// Largest delay until a cache shows an acknowledged value, whatever faults are active.
         cached: Span,
-        /// Largest delay until a client is notified of an acknowledged value, while no fault is active.
+        /// Largest delay until caches and the copies of clients show an acknowledged value, while no fault is active.
         told: Span,
         /// Time without faults, so that connections are made again. The start of the run counts as a fault.
         recovery: Span,

@@ -407,7 +407,8 @@ fn unchecked_guarantees<M: Mode>(
     log: &FaultLog,
 ) -> Vec<(&'static str, Requirement)> {
     let disabled = &scenario.contract.disabled_guarantees;
-    unchecked_bounds(&M::promises(&scenario.config), disabled, history, log)
+    let (guarantees, phase_end) = (M::promises(&scenario.config), Time::ZERO + scenario.length);
+    unchecked_bounds(&guarantees, disabled, history, log, phase_end)
 }
 
 /// Checks the guarantees of a finished run, and measures its service if that is asked for.
@@ -500,13 +501,12 @@ fn outages_of_clients<M: Mode>(
 ) -> Outages {
     let is_admin = |operation: u8| M::OPERATIONS[usize::from(operation)].does == OpKind::Admin;
     let only_admin = history.headers().all(|it| is_admin(it.operation));
-    let mut operations = history
-        .headers()
-        .filter(|it| only_admin || !is_admin(it.operation));
+    let counts = |operation| only_admin || !is_admin(operation);
+    let mut operations = history.headers().filter(|it| counts(it.operation));
     let mut outages = Outages::among(
         &mut operations,
         log,
-        &scenario.workload.silences(),
+        &scenario.workload.silences(&counts),
         scenario.length,
         latencies,
         scenario.expect.unavailable,

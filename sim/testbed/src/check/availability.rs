@@ -82,7 +82,7 @@ pub fn check(
         let until = request.given_up_at.map_or(due, |at| at.min(due));
         !is_answered_by(due)
             && was_awaited
-            && due <= faults.run_end()
+            && until <= faults.run_end()
             && fault_free.is_undisturbed(request.client, from, until)
             && !faults.has_crashed(request.client, from, until)
     };
@@ -279,5 +279,19 @@ mod tests {
             let result = check(&[request(200, None)], &[], &faults, BOUNDS);
             assert_eq!(matches!(result, CheckResult::Violated(_)), expected);
         }
+    }
+
+    #[test]
+    fn failure_counts_although_the_run_ends_within_the_bound() {
+        let open = request(950, None);
+        assert!(!is_violated(open, None));
+        let given_up_at = Some(ms(960));
+        assert!(is_violated(
+            ServedRequest {
+                given_up_at,
+                ..open
+            },
+            None
+        ));
     }
 }

@@ -5,11 +5,12 @@
 //! a read does not return is lost. Four rules follow:
 //!
 //! 1. *No loss without a failover.* A read of the timeline in which an append was acknowledged, or of an older one,
-//!    returns it.
+//!    returns it. So does a read of a newer timeline, once another read has returned it there.
 //! 2. *A lost append was recent.* The replica that takes over is at most `window` behind. So the rule is violated if
 //!    there was no fault from the invocation of the append until `window` after it was acknowledged. It is also
 //!    violated if another append, invoked more than `window` after that, was acknowledged in a timeline that still held
-//!    the lost one: the primary then went on without its replica.
+//!    the lost one: the primary then went on without its replica. Where no append follows, a read that still returned the value
+//!    after a later `window` without faults violates it.
 //! 3. *A loss is reported.* The next response that the client receives in the same incarnation, in a timeline in which
 //!    its append is lost, reports the loss, whatever the request was.
 //! 4. *A reported loss is final.* No read that is invoked after the report returns the value, in the timeline of the report and in those
@@ -141,7 +142,10 @@ impl<'a> LossChecker<'a> {
         let losses = || losses.iter();
         [
             appends()
-                .filter_map(|it| self.lost_without_failover(it))
+                .filter_map(|it| {
+                    self.lost_without_failover(it)
+                        .or_else(|| self.lost_after_survival(it))
+                })
                 .collect(),
             losses().filter_map(|it| self.lost_too_old(it)).collect(),
             losses().filter_map(|it| self.unreported(it)).collect(),
@@ -159,6 +163,23 @@ impl<'a> LossChecker<'a> {
              without a failover",
             read.timeline
         ))
+    }
+
+    /// Rule 1 for the timelines that have taken over an append.
+    fn lost_after_survival(&self, append: &LogAppend) -> Option<String> {
+        let (_, timeline) = append.acknowledged()?;
+        let (_, newer) = self.branches.split(append.key, timeline);
+        let mut newer = timelines(newer).take_while(|it| !it[0].is_stable(append.value));
+        newer.find_map(|branches| {
+            let timeline = branches[0].timeline();
+            let found = self.branches.survival(append, timeline)?;
+            let read = read_without(branches, append, found, Span::ZERO)?;
+            Some(format!(
+                "{append}, which the source returned in timeline {timeline} at {}, but then {read} and did not find it there: it was \
+                 lost without a failover",
+                found.at
+            ))
+        })
     }
 
     /// The loss of an append in a failover, if it was lost.
@@ -200,12 +221,26 @@ impl<'a> LossChecker<'a> {
         let latest = latest.max_by_key(|append| append.invoked.order);
         let why = if self.fault_free.contains(invoked, replicated) {
             format!("although there was no fault until {window} after it was acknowledged")
-        } else {
-            let later = latest.filter(|append| append.invoked.at > replicated)?;
+        } else if let Some(later) = latest.filter(|append| append.invoked.at > replicated) {
             let age = later.invoked.at.since(loss.acknowledged.at);
             format!("although {age} later {later}, which was acknowledged before the failover")
+        } else {
+            let read = self.read_after_replication(loss)?;
+            format!("although {read} and still found it after {window} without a fault")
         };
         Some(format!("{loss}, {why}"))
+    }
+
+    /// A read that returned a lost append after the replica had a fault-free `window` to receive it.
+    fn read_after_replication(&self, loss: &Loss) -> Option<&'a LogRead> {
+        let replicated = self
+            .fault_free
+            .end_of_first(self.bounds.window, loss.acknowledged.at)?;
+        let newest = self.branches.in_timeline(loss.append.key, loss.present.1);
+        let mut reads = newest
+            .iter()
+            .filter_map(|it| it.last_read_with(loss.append.value));
+        reads.find(|read| read.invoked.at > replicated)
     }
 
     /// Rule 3: the next response to the client of a lost append reports the loss.

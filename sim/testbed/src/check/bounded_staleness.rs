@@ -71,12 +71,7 @@ fn violations(history: &LogHistory, faults: &FaultLog, bounds: Bounds) -> [Vec<S
     });
     let own: Vec<LogRead> = own.collect();
     let source = LazyCell::new(|| Branches::of(reads_of(ReadFrom::Source)));
-    let survival = |append: &LogAppend, timeline| {
-        let (acknowledged, _) = append.acknowledged()?;
-        let branches = source.in_timeline(append.key, timeline).iter();
-        let reads = branches.filter_map(|it| it.read_with(append.value, acknowledged));
-        Some(reads.min_by_key(|read| read.invoked.order)?.returned)
-    };
+    let survival = |append: &LogAppend, timeline| source.survival(append, timeline);
     let stale = |reads, delay| stale_reads(&history.appends, reads, delay, &survival);
     let mut cached = stale(&invalidated, bounds.told.min(bounds.cached));
     cached.extend(stale(&expiring, bounds.cached));

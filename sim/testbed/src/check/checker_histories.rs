@@ -187,6 +187,7 @@ fn limited_requests(operations: Headers<'_>, view: Viewed<'_, LimitCall>) -> Vec
         let (op, returned) = (operation.op, operation.returned());
         let call = view(op)?;
         Some(LimitedRequest {
+            client: operation.client,
             op,
             key: call.key,
             invoked_at: operation.invoked.at,

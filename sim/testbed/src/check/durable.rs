@@ -9,8 +9,8 @@
 //! since a request that is sent twice may be executed again under a newer revision.
 //!
 //! A store without revisions gives revision 0 to every write. There a write is lost if all writes of the value that the last read
-//! found had returned before it began. The same rule holds for a store that names revision 0 in all reads of values, or in all reads of
-//! absent keys. There a write is also lost if all writes of the value found have older revisions.
+//! found had returned before it began. A store may also name revision 0 only in all reads of values, or in all reads of absent keys.
+//! There the writes of the value found are compared by their revisions, and by that rule where those are equal.
 
 use std::cell::LazyCell;
 
@@ -18,6 +18,9 @@ use netsplit::kv::{Key, Response, Revision, Value};
 use netsplit::{SortedMap, SortedSet};
 
 use super::{Call, CheckResult};
+
+/// Revision of a write that no response names.
+const UNKNOWN: Revision = Revision(u64::MAX);
 
 /// Checks a history in which every key was read in the recovery phase.
 pub fn check(calls: &[Call]) -> CheckResult {
@@ -49,8 +52,10 @@ pub fn check(calls: &[Call]) -> CheckResult {
         let is_missing = if written == Revision(0) || !names_revisions[usize::from(found.is_some())]
         {
             let source = sources.get(&(call.request.key(), *found));
-            source
-                .is_none_or(|(returned, revision)| *returned < call.invoked || *revision < written)
+            source.is_none_or(|(returned, revision)| {
+                let is_tied = written == Revision(0) || [written, UNKNOWN].contains(revision);
+                *revision < written || is_tied && *returned < call.invoked
+            })
         } else if *seen > written {
             found.is_none() && !removable.contains(&call.request.key())
         } else {
@@ -85,8 +90,10 @@ fn last_writes(calls: &[Call]) -> SortedMap<(Key, Option<Value>), (u64, Revision
     let mut writes = SortedMap::new();
     for call in calls {
         let value = call.value_to_write();
-        if (value.is_some() || call.is_delete()) && call.read_revision().is_none() {
-            let revision = call.written_revision().unwrap_or(Revision(u64::MAX));
+        // An earlier attempt of a compare-and-swap has succeeded if it finds its own value.
+        let found_itself = value.is_some() && call.read_value() == value;
+        if found_itself || (value.is_some() || call.is_delete()) && call.read_revision().is_none() {
+            let revision = call.written_revision().unwrap_or(UNKNOWN);
             let last = writes.entry((call.request.key(), value));
             let (returned, newest) = last.or_insert((0, revision));
             (*returned, *newest) = (call.returned.max(*returned), revision.max(*newest));
@@ -232,5 +239,23 @@ mod tests {
             ..put
         };
         assert!(!is_violated(&[unknown, get(3, None, 0)]));
+    }
+
+    #[test]
+    fn earlier_delete_without_a_tombstone_wins_by_a_newer_revision() {
+        let calls = |revision| [delete(1, revision), put(2, 7, 5), get(3, None, 0)];
+        assert!(!is_violated(&calls(6)));
+        assert!(is_violated(&calls(5)));
+    }
+
+    #[test]
+    fn rejected_swap_has_written_if_it_finds_its_own_value() {
+        let calls = |found| {
+            let swap = Request::Cas(KEY, Some(value(7)), value(8));
+            let rejected = Response::Found(Some(value(found)), Revision(0));
+            [put(1, 7, 0), call(2, swap, rejected), get(3, Some(8), 0)]
+        };
+        assert!(!is_violated(&calls(8)));
+        assert!(is_violated(&calls(6)));
     }
 }

@@ -1,6 +1,6 @@
 //! Exactly-once appends: a log holds every append at most once and in order, and all reads agree.
 //!
-//! Five rules follow. Each holds under any fault, and for every copy of a log:
+//! Six rules follow. Each holds under any fault, and for every copy of a log:
 //!
 //! 1. *No phantom values.* Every value returned was appended to that log, by an operation invoked before the read
 //!    returned, and the append did not fail.
@@ -9,6 +9,8 @@
 //! 4. *Order.* The appends of one incarnation of a client stand in the order of their invocation.
 //! 5. *Monotonic reads.* In one incarnation, a client never reads an older timeline than before, nor fewer values of
 //!    the same one, whichever copies it reads.
+//! 6. *A failover keeps the order.* Values that were acknowledged before the longest read of a timeline stand in the same order in
+//!    the next one, unless they are lost. Clients may send the others again.
 //!
 //! An operation invoked at the instant of its client's crash belongs to no incarnation.
 
@@ -31,7 +33,7 @@ pub fn check(history: &LogHistory, faults: &FaultLog) -> CheckResult {
 }
 
 /// The violations of each rule.
-fn violations(history: &LogHistory, faults: &FaultLog) -> [Vec<String>; 5] {
+fn violations(history: &LogHistory, faults: &FaultLog) -> [Vec<String>; 6] {
     let appends = history.appends.iter();
     let appends: SortedMap<Value, &LogAppend> =
         appends.map(|append| (append.value, append)).collect();
@@ -48,6 +50,11 @@ fn violations(history: &LogHistory, faults: &FaultLog) -> [Vec<String>; 5] {
             .flat_map(|log| reordered_appends(log, &appends, faults))
             .collect(),
         non_monotonic_reads(&history.reads, faults),
+        branches
+            .logs()
+            .flat_map(|log| log.windows(2))
+            .filter_map(|pair| reordered_by_failover(&pair[0], &pair[1], &appends))
+            .collect(),
     ]
 }
 
@@ -178,6 +185,32 @@ fn check_session(reads: &[&LogRead]) -> Vec<String> {
         }
     }
     violations
+}
+
+/// Rule 6: acknowledged values keep their order from one timeline to the next.
+fn reordered_by_failover(
+    old: &Branch,
+    new: &Branch,
+    appends: &SortedMap<Value, &LogAppend>,
+) -> Option<String> {
+    if old.timeline() == new.timeline() {
+        return None;
+    }
+    let kept = new.new_entries().filter_map(|((position, value), read)| {
+        let (at, timeline) = appends.get(&value)?.acknowledged()?;
+        let is_fixed = timeline <= old.timeline() && at.order < old.longest.invoked.order;
+        let is_first = new.position(value) == Some(position);
+        (is_fixed && is_first).then_some((old.position(value)?, value, read))
+    });
+    let kept: Vec<_> = kept.collect();
+    let pair = kept.windows(2).find(|pair| pair[0].0 > pair[1].0)?;
+    let ((_, second, _), (_, first, read)) = (pair[0], pair[1]);
+    Some(format!(
+        "{} and found {first} before {second} in timeline {}, but {read} and found {second} before {first} in timeline {}",
+        old.longest,
+        old.timeline(),
+        new.timeline()
+    ))
 }
 
 /// As in `12 values of timeline 1`.

@@ -32,6 +32,14 @@ impl<'a> FaultFree<'a> {
         span.is_some_and(|(begins, _)| *begins <= since)
     }
 
+    /// End of the first span of a length, from `since` on, in which no server had a fault.
+    pub(super) fn end_of_first(&self, length: Span, since: Time) -> Option<Time> {
+        self.spans.iter().find_map(|(begins, ends)| {
+            let end = since.max(*begins) + length;
+            (end <= *ends).then_some(end)
+        })
+    }
+
     /// Returns true if a client or one of its links had a fault.
     pub(super) fn client_had_fault(&self, client: NodeId, since: Time, until: Time) -> bool {
         let from = earlier(since, self.recovery);

@@ -52,6 +52,8 @@ pub struct FaultLog {
     clock_skews: ClockSkews,
     /// Largest difference between the wall clocks of two servers.
     pub(crate) clocks_apart: Span,
+    /// Largest drift that a clock can have, in parts per million.
+    pub(crate) drift_ppm: u32,
     pub(crate) queue_drops: QueueDrops,
     usual_delays: Option<UsualDelays>,
     run_end: Time,
@@ -344,7 +346,7 @@ impl FaultLog {
     }
 
     /// Periods in which a client was down, in order.
-    pub(super) fn downtimes(&self, client: NodeId) -> impl Iterator<Item = (Time, Time)> {
+    fn downtimes(&self, client: NodeId) -> impl Iterator<Item = (Time, Time)> {
         let restarts = self
             .client_restarts
             .get(&client)
@@ -454,6 +456,13 @@ impl FaultLog {
             scope => self.windows.get(&scope),
         };
         windows.is_some_and(|windows| windows.overlap(from, until))
+    }
+
+    /// End of the last fault that a client had in a span.
+    pub(super) fn client_fault_end(&self, client: NodeId, from: Time, until: Time) -> Option<Time> {
+        let windows = self.client_windows.get(&client)?.ending_since(from);
+        let begun = windows.partition_point(|(begins, _)| *begins <= until);
+        windows[..begun].last().map(|(_, ends)| *ends)
     }
 
     /// Returns true if none of these servers had a fault in a span, nor a link between two of them.

@@ -12,7 +12,9 @@ use super::fault_log::FaultLog;
 pub(super) fn by_key(calls: &[Call]) -> SortedMap<Key, KeyCalls<'_>> {
     let mut keys: SortedMap<Key, KeyCalls<'_>> = SortedMap::new();
     for call in calls {
-        keys.entry(call.request.key()).or_default().calls.push(call);
+        let key = keys.entry(call.request.key()).or_default();
+        key.calls.push(call);
+        key.is_removable |= call.is_delete() || call.life.is_some();
     }
     keys
 }
@@ -22,6 +24,8 @@ pub(super) fn by_key(calls: &[Call]) -> SortedMap<Key, KeyCalls<'_>> {
 pub(super) struct KeyCalls<'a> {
     /// In the order given.
     pub(super) calls: Vec<&'a Call>,
+    /// Whether any call deletes the key, or writes a value that expires.
+    is_removable: bool,
     /// The newest revision under which each value was read. Only a suspected violation needs it.
     newest_read: OnceCell<SortedMap<Value, Revision>>,
 }
@@ -97,6 +101,27 @@ impl Call {
 }
 
 impl KeyCalls<'_> {
+    /// [`Call::observed`], except that the absence of a key which nothing removes is older than every write, whatever revision it names.
+    pub(super) fn observed(&self, call: &Call) -> Option<(Option<Value>, Revision)> {
+        match call.observed()? {
+            (None, _) if !self.is_removable => Some((None, Revision(0))),
+            observed => Some(observed),
+        }
+    }
+
+    /// Returns true if a call may have written `revision` or a newer one. That holds for a write of unknown outcome, and for one that
+    /// several servers may have done, or one server twice.
+    fn may_reach(&self, call: &Call, revision: Option<Revision>, faults: &FaultLog) -> bool {
+        match call.response {
+            None => !call.request.is_read(),
+            Some(_) => {
+                self.newest_revision(call) >= revision
+                    || call.server.is_none() && call.written_revision().is_some()
+                    || call.may_be_written_twice(faults)
+            }
+        }
+    }
+
     /// All calls, beginning with the latest before a read returned: the explanation of a read is mostly recent.
     fn back_from(&self, read: &Call) -> impl Iterator<Item = &&Call> {
         let place = self
@@ -122,21 +147,13 @@ impl KeyCalls<'_> {
     /// Returns true if a read may find nothing although it must have seen `write`.
     ///
     /// A delete that may be newer than the write explains that, and so does a newer write that may have expired, or the
-    /// write itself. A call of unknown outcome may be newer than any other, and so may a write that several servers may
-    /// have done, or one server twice.
+    /// write itself.
     pub(super) fn explains_absence(&self, read: &Call, write: &Call, faults: &FaultLog) -> bool {
         let at = read.returned_at.unwrap_or(Time::NEVER);
         // A server that had a newer delete would not name an older revision.
         let is_older = |seen| seen > Revision(0) && Some(seen) < write.written_revision();
         let is_behind = read.read_revision().is_some_and(is_older);
-        let may_be_newer = |other: &Call| match other.response {
-            None => !other.request.is_read(),
-            Some(_) => {
-                self.newest_revision(other) >= write.written_revision()
-                    || other.server.is_none() && other.written_revision().is_some()
-                    || other.may_be_written_twice(faults)
-            }
-        };
+        let may_be_newer = |other: &Call| self.may_reach(other, write.written_revision(), faults);
         self.back_from(read).any(|other| {
             let is_before = other.invoked < read.returned && other.op != read.op;
             let removes = (other.is_delete() && !is_behind) || other.may_have_expired(at, faults);
@@ -164,12 +181,7 @@ impl KeyCalls<'_> {
         let source = self.back_from(read).find(writes_it);
         let ttl = source.and_then(|it| it.life);
         let written_at = source.map_or(Time::ZERO, |it| it.invoked_at);
-        let is_newer = |other: &Call| match other.response {
-            None => true,
-            Some(_) => {
-                self.newest_revision(other) >= Some(revision) || other.may_be_written_twice(faults)
-            }
-        };
+        let is_newer = |other: &Call| self.may_reach(other, Some(revision), faults);
         self.back_from(read).any(|other| {
             let skew = faults.clock_skew_in(written_at.min(other.invoked_at), at);
             let ends_before = |newer| ttl.is_none_or(|older| newer < older + skew * 2);

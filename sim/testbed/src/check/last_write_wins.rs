@@ -4,7 +4,8 @@
 //! have received. If it finds nothing, the newest of these writes must be a delete or have expired. Gets read, and so
 //! do puts-if-absent: one that returned a value read it, and one that wrote read that the key was absent.
 //!
-//! Only revisions are compared: a read that names the right revision passes with any value.
+//! Only revisions are compared: a read that names the right revision passes with any value. It may find nothing only if the key has a
+//! delete or a time to live.
 //!
 //! # Writes that a server must have received
 //!
@@ -32,12 +33,12 @@ use super::fault_log::{Connectivity, FaultLog};
 use super::kv_calls::{KeyCalls, by_key};
 use super::{Call, CheckResult};
 
-/// Checks a history in which every key was read in the recovery phase.
+/// Checks a history in which every key was read in the recovery phase. Reads that name no server are left out.
 pub fn check(calls: &[Call], faults: &FaultLog, settles: Span) -> CheckResult {
     let healthy: Vec<NodeId> = faults.healthy_at_end().into_iter().collect();
     let check_key = |key_calls: &KeyCalls<'_>| {
         let reads = key_calls.calls.iter();
-        let reads = reads.filter(|call| call.observed().is_some());
+        let reads = reads.filter(|call| call.observed().is_some() && call.server.is_some());
         let read = *reads.max_by_key(|call| call.invoked)?;
         let invoked = read.invoked_at;
         let before = Time::from_nanos(invoked.as_nanos().saturating_sub(settles.as_nanos()));
@@ -70,7 +71,7 @@ struct FinalRead<'a> {
 
 impl FinalRead<'_> {
     fn check(&self, key_calls: &KeyCalls<'_>) -> Option<String> {
-        let (found, seen) = self.read.observed()?;
+        let (found, seen) = key_calls.observed(self.read)?;
         let returned_at = self.read.returned_at?;
         let is_newer = |write: &&Call| write.written_revision().is_some_and(|it| it > seen);
         let mut newer: Vec<&Call> = key_calls.calls.iter().copied().filter(is_newer).collect();
@@ -353,5 +354,23 @@ mod tests {
         apart.crashed(n(1), ms(2_100));
         apart.run_ended(ms(10_000));
         assert!(!is_violated(&calls, &apart), "no server was connected");
+    }
+
+    #[test]
+    fn retried_read_does_not_hide_the_read_before_it() {
+        let [old, new, read] = lost(5_000);
+        let retried = get(2, (6_000, 6_001), Some(6), 4).retried();
+        assert!(is_violated(&[old, new, read, retried], &no_faults()));
+        assert!(!is_violated(&[old, new, retried], &no_faults()));
+    }
+
+    #[test]
+    fn absence_at_a_newer_revision_needs_a_delete() {
+        let (write, read) = (put(1, (10, 20), 7, 5), get(1, (50, 60), None, 9));
+        assert!(is_violated(&[write, read], &no_faults()));
+        assert!(!is_violated(
+            &[write, delete(1, (30, 40), 9), read],
+            &no_faults()
+        ));
     }
 }

@@ -11,7 +11,8 @@
 //! * A fault excuses a server from every bound until `recovery` after its end, since connections have to be made again. The
 //!   start of a run counts as a fault.
 //! * Congestion excuses nothing, not even when a full queue drops messages.
-//! * Clock skew counts twice, since the writer's clock can be ahead and the reader's behind.
+//! * Clock skew counts twice, since the writer's clock can be ahead and the reader's behind. The clocks of clients count too, since a
+//!   client may stamp its writes.
 //!
 //! For every checker, an operation with unknown outcome may have taken effect at any time, or never.
 

@@ -74,7 +74,14 @@ fn check_incarnation(
         }
         let is_write = call.written_revision().is_some();
         let revision = revision_of(call);
-        let same = newest_value.filter(|before| is_write && revision == revision_of(before));
+        // A delete of a deleted key changes nothing, and needs no new revision.
+        let replaced = if call.is_delete() {
+            newest_value
+        } else {
+            newest
+        };
+        let same = replaced.filter(|before| is_write && revision == revision_of(before));
+        let same = same.filter(|before| has_value(before) || revision > Revision(0));
         let older = newest.filter(|before| revision < revision_of(before));
         if (is_write || call.read_value().is_some())
             && let Some(before) = older.or(same)
@@ -256,5 +263,28 @@ mod tests {
             .map(|n| put(1, (10 * n, 10 * n + 25), n, n + 1))
             .collect();
         assert_holds(&calls);
+    }
+
+    #[test]
+    fn only_a_delete_may_repeat_the_revision_of_a_delete() {
+        let deleted = delete(1, (1, 2), 5);
+        assert_holds(&[deleted, delete(1, (3, 4), 5)]);
+        assert_holds(&[deleted, put(1, (3, 4), 7, 6)]);
+        assert_violated(&[deleted, put(1, (3, 4), 7, 5)], "is not newer");
+    }
+
+    #[test]
+    fn retried_write_may_have_expired_under_a_newer_revision() {
+        let brief = put(2, (10, 11), 8, 4).with_ttl(100);
+        let calls = |brief| {
+            [
+                put(2, (1, 2), 6, 3),
+                brief,
+                put(1, (20, 21), 7, 5),
+                get(1, (500, 501), Some(6), 3),
+            ]
+        };
+        assert_holds(&calls(brief.retried()));
+        assert_violated(&calls(brief), "returned an older value");
     }
 }

@@ -19,10 +19,10 @@
 //! The distance between clocks counts as further delay, twice, because a slow clock also slows the leak.
 //!
 //! A request that took long may have been sent, and admitted, several times: once in each `resend`. One whose response was
-//! lost may be admitted later, and excuses the refusals of its key for `recovery`.
+//! lost may be admitted later, and a fault of its client may duplicate or delay a request. Either counts as a fault for its key.
 
 use netsplit::kv::Key;
-use netsplit::{OpId, SortedMap, Span, Time};
+use netsplit::{NodeId, OpId, SortedMap, Span, Time};
 
 use super::CheckResult;
 use super::fault_free::earlier;
@@ -31,6 +31,8 @@ use super::fault_log::FaultLog;
 /// A request under a limit.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct LimitedRequest {
+    /// The client.
+    pub client: NodeId,
     /// The operation of the history.
     pub op: OpId,
     /// The key whose rate is limited.
@@ -63,33 +65,109 @@ const ONE: u128 = 1_000_000_000;
 
 /// Checks a history.
 pub fn check(requests: &[LimitedRequest], faults: &FaultLog, limit: Limit) -> CheckResult {
-    let mut keys: SortedMap<Key, Vec<&LimitedRequest>> = SortedMap::new();
-    for request in requests {
-        keys.entry(request.key).or_default().push(request);
-    }
+    let keys = by_key(requests);
     let violations = keys
         .values()
         .flat_map(|requests| check_key(requests, faults, limit));
     CheckResult::from_violations(violations.collect())
 }
 
+/// Returns true if the refusal of any of these requests would be judged.
+pub(super) fn judges_any(
+    requests: &[LimitedRequest],
+    faults: &FaultLog,
+    startup: Span,
+    recovery: Span,
+) -> bool {
+    by_key(requests).values().any(|requests| {
+        let excuses = Excuses::of(requests, faults, startup, recovery);
+        requests.iter().any(|request| !excuses.cover(request))
+    })
+}
+
+fn by_key(requests: &[LimitedRequest]) -> SortedMap<Key, Vec<&LimitedRequest>> {
+    let mut keys: SortedMap<Key, Vec<&LimitedRequest>> = SortedMap::new();
+    for request in requests {
+        keys.entry(request.key).or_default().push(request);
+    }
+    keys
+}
+
+/// Faults that excuse the refusals of one key.
+struct Excuses<'a> {
+    faults: &'a FaultLog,
+    startup: Span,
+    recovery: Span,
+    /// Periods in which servers may have admitted requests that no response shows. They are in order, and do not overlap.
+    uncounted: Vec<(Time, Time)>,
+}
+
+impl<'a> Excuses<'a> {
+    fn of(
+        requests: &[&LimitedRequest],
+        faults: &'a FaultLog,
+        startup: Span,
+        recovery: Span,
+    ) -> Excuses<'a> {
+        let periods = requests.iter().filter_map(|request| {
+            let from = request.invoked_at;
+            let until = request.returned.map_or(from + recovery, |(at, _)| at);
+            let fault_end = faults.client_fault_end(request.client, from, until);
+            Some((
+                from,
+                fault_end.or(request.returned.is_none().then_some(from))?,
+            ))
+        });
+        let mut uncounted: Vec<(Time, Time)> = periods.collect();
+        uncounted.sort_unstable();
+        uncounted.dedup_by(|next, last| {
+            let overlaps = next.0 <= last.1;
+            if overlaps {
+                last.1 = last.1.max(next.1);
+            }
+            overlaps
+        });
+        Excuses {
+            faults,
+            startup,
+            recovery,
+            uncounted,
+        }
+    }
+
+    fn cover(&self, request: &LimitedRequest) -> bool {
+        let since = earlier(request.invoked_at, self.recovery);
+        let until = request.returned.map_or(Time::NEVER, |(at, _)| at);
+        let over = self.uncounted.partition_point(|(_, ends)| *ends < since);
+        request.invoked_at <= Time::ZERO + self.startup
+            || self.faults.was_disturbed(since, until)
+            || self
+                .uncounted
+                .get(over)
+                .is_some_and(|(begins, _)| *begins <= until)
+    }
+
+    /// The end of each fault and of what it has delayed.
+    fn ends(&self) -> impl Iterator<Item = Time> {
+        let uncounted = self.uncounted.iter().map(|(_, ends)| *ends);
+        let ends = self.faults.disturbance_ends().chain(uncounted);
+        ends.map(|end| end + self.recovery)
+    }
+}
+
 /// The needless refusals of one key.
 fn check_key(requests: &[&LimitedRequest], faults: &FaultLog, limit: Limit) -> Vec<String> {
-    let admissions = Admissions::of(requests, faults, limit);
-    let lost = requests.iter().filter(|request| request.returned.is_none());
-    let lost: Vec<Time> = lost.map(|request| request.invoked_at).collect();
+    let excuses = Excuses::of(requests, faults, limit.startup, limit.recovery);
+    let admissions = Admissions::of(requests, &excuses, limit);
     let mut violations = Vec::new();
     for request in requests {
         let Some((returned_at, false)) = request.returned else {
             continue;
         };
-        let since = earlier(request.invoked_at, limit.recovery);
-        let is_excused = request.invoked_at <= Time::ZERO + limit.startup
-            || faults.was_disturbed(since, returned_at)
-            || lost.iter().any(|at| (since..=returned_at).contains(at));
-        if is_excused {
+        if excuses.cover(request) {
             continue;
         }
+        let since = earlier(request.invoked_at, limit.recovery);
         let lag = limit.lag + faults.clock_skew_in(since, returned_at) * 2;
         let before = earlier(request.invoked_at, lag);
         let level = admissions.level_with_lag(before, returned_at, limit.rate);
@@ -125,7 +203,8 @@ struct Admissions {
 }
 
 impl Admissions {
-    fn of(requests: &[&LimitedRequest], faults: &FaultLog, limit: Limit) -> Admissions {
+    fn of(requests: &[&LimitedRequest], excuses: &Excuses, limit: Limit) -> Admissions {
+        let faults = excuses.faults;
         let admitted = requests.iter().filter_map(|request| {
             let (at, is_admitted) = request.returned?;
             let took = at.since(request.invoked_at).as_nanos();
@@ -134,9 +213,8 @@ impl Admissions {
             let times = u128::from(resent) + u128::from(is_admitted);
             (times > 0).then_some((at, times, request.invoked_at))
         });
-        // No admission, but the end of a fault and what it has delayed.
-        let ends = faults.disturbance_ends().map(|end| end + limit.recovery);
-        let recovered = ends.map(|at| (at, 0, at));
+        // An entry without admissions fills the bucket.
+        let recovered = excuses.ends().map(|at| (at, 0, at));
         let mut admitted: Vec<(Time, u128, Time)> = admitted.chain(recovered).collect();
         admitted.sort_unstable();
         let (mut level, mut before) = (0, Time::ZERO);
@@ -199,7 +277,7 @@ fn drained(level: u128, span: Span, rate: u64) -> u128 {
 mod tests {
     use super::super::fault_log::Scope;
     use super::super::test_util::{
-        KEY, evidence, ms, n, no_faults, with_clock_skew, with_crash, with_fault,
+        KEY, c, evidence, ms, n, no_faults, with_clock_skew, with_crash, with_fault,
     };
     use super::*;
 
@@ -215,6 +293,7 @@ mod tests {
 
     fn request(invoked: u64, returned: Option<(u64, bool)>) -> LimitedRequest {
         LimitedRequest {
+            client: c(1),
             op: OpId(invoked as u32),
             key: KEY,
             invoked_at: ms(invoked),
@@ -333,7 +412,7 @@ mod tests {
 
     #[test]
     fn lost_response_excuses_refusals_for_a_while() {
-        for (invoked, excused) in [(3_999, false), (4_000, true)] {
+        for (invoked, excused) in [(3_700, false), (3_701, true)] {
             let all = [vec![request(invoked, None)], refused_after(&[])].concat();
             assert_eq!(holds(&all, &no_faults()), excused, "{invoked}");
         }
@@ -344,5 +423,21 @@ mod tests {
         let refused = |at| [request(at, Some((at, false)))];
         assert!(holds(&refused(500), &no_faults()));
         assert!(!holds(&refused(501), &no_faults()));
+    }
+
+    #[test]
+    fn fault_of_a_client_is_an_excuse_if_it_met_a_request_for_the_key() {
+        for (sent, ends, excused) in [
+            (2_000, 3_701, true),
+            (2_000, 3_700, false),
+            (1_999, 3_701, false),
+        ] {
+            let faults = with_fault(Scope::Node(c(1)), 2_000, ends);
+            assert_eq!(
+                holds(&refused_after(&[sent]), &faults),
+                excused,
+                "{sent} {ends}"
+            );
+        }
     }
 }

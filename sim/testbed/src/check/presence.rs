@@ -75,6 +75,19 @@ pub fn check(responses: &[PresenceResponse], faults: &FaultLog, bounds: Bounds) 
     CheckResult::from_rules(PresenceChecker::new(responses, faults, bounds).violations())
 }
 
+/// Returns true if rule 3 forbids any read to list a crashed client.
+pub(super) fn checks_removal(
+    responses: &[PresenceResponse],
+    faults: &FaultLog,
+    bounds: Bounds,
+) -> bool {
+    let checker = PresenceChecker::new(responses, faults, bounds);
+    faults.crashed_clients().any(|client| {
+        let mut reads = checker.reads.iter();
+        reads.any(|(read, _)| checker.crash_to_reflect(read, client).is_some())
+    })
+}
+
 /// A history, indexed for the rules.
 struct PresenceChecker<'a> {
     faults: &'a FaultLog,

@@ -12,7 +12,8 @@
 //! The first term drains during the window. The second is what all servers admit at once if their levels are zero and
 //! none has heard of another's admissions. The third drains at the other servers before this one hears of it. The bound
 //! holds only while all servers are connected: partitioned servers each admit a rate of their own, and a crashed one
-//! starts again from zero. So only windows without a fault in them or shortly before them are checked.
+//! starts again from zero. So only windows without a fault in them or shortly before them are checked. The rate is that of the
+//! fastest clock that the scenario allows.
 //!
 //! A request is admitted somewhere between its invocation and its return. Admissions are taken in the order of their
 //! returns, and the bound is raised by what drains during the longest request, so that no window counts as shorter than
@@ -69,22 +70,21 @@ pub fn check(requests: &[AdmittedRequest], faults: &FaultLog, limit: RateLimit) 
             window.push(*request);
         }
     }
-    let servers = faults.servers().len() as u64;
     let windows = windows.into_values();
-    let violations = windows.filter_map(|window| check_window(window, servers, limit));
+    let violations = windows.filter_map(|window| check_window(window, faults, limit));
     CheckResult::from_violations(violations.collect())
 }
 
 /// Checks the requests for a key in a fault-free window: all of them, and then ever faster ones.
 fn check_window(
     mut window: Vec<AdmittedRequest>,
-    servers: u64,
+    faults: &FaultLog,
     limit: RateLimit,
 ) -> Option<String> {
     window.sort_unstable_by_key(|request| (request.returned_at, request.op));
     let duration = |request: &AdmittedRequest| request.returned_at.since(request.invoked_at);
     while let Some(longest) = window.iter().map(duration).max() {
-        let violation = check_bucket(&window, longest, servers, limit);
+        let violation = check_bucket(&window, longest, faults, limit);
         if violation.is_some() {
             return violation;
         }
@@ -97,10 +97,14 @@ fn check_window(
 fn check_bucket(
     window: &[AdmittedRequest],
     longest: Span,
-    servers: u64,
+    faults: &FaultLog,
     limit: RateLimit,
 ) -> Option<String> {
-    let drains = |span: Span| u128::from(limit.rate) * u128::from(span.as_nanos());
+    let servers = faults.servers().len() as u64;
+    let drains = |span: Span| {
+        let exact = u128::from(limit.rate) * u128::from(span.as_nanos());
+        exact + (exact * u128::from(faults.drift_ppm)).div_ceil(1_000_000)
+    };
     let at_once = u128::from(servers) * (u128::from(limit.burst) + 1) * ONE;
     let unheard = u128::from(servers.saturating_sub(1)) * drains(limit.lag);
     let bound = at_once + unheard + drains(longest);
@@ -206,5 +210,14 @@ mod tests {
     fn start_of_the_run_counts_as_a_fault() {
         assert!(holds(&requests(0, [1_000; 15]), &no_faults()));
         assert!(!holds(&requests(0, [1_001; 15]), &no_faults()));
+    }
+
+    #[test]
+    fn fast_clock_raises_the_rate() {
+        let mut faults = no_faults();
+        faults.drift_ppm = 250_000;
+        let every = |millis: usize| requests(0, (5_000..100_000).step_by(millis));
+        assert!(holds(&every(80), &faults));
+        assert!(!holds(&every(78), &faults));
     }
 }

@@ -6,7 +6,8 @@
 //! write until the read returned: connections take time to be opened again after a fault. The start of the run counts
 //! as a fault, and a crash of either server excuses everything.
 //!
-//! Only revisions are compared: a read that names the right revision passes with any value.
+//! Only revisions are compared: a read that names the right revision passes with any value. It may find nothing only if the key has a
+//! delete or a time to live.
 //!
 //! Gets read, and so do puts-if-absent: one that returned a value read it, and one that wrote read that the key was
 //! absent.
@@ -15,7 +16,7 @@
 //! expired: a server that never received that still replicates the older value.
 //!
 //! A read that waits for a missing value ([`KvCall::waits`](netsplit::kv::KvCall::waits)) must never find that no
-//! server has heard of the key, however shortly before it the write was acknowledged.
+//! server has heard of the key, however shortly before it a directly connected server acknowledged the write.
 
 use netsplit::kv::Revision;
 use netsplit::{NodeId, SortedMap, Span, Time};
@@ -49,7 +50,7 @@ pub fn check(calls: &[Call], faults: &FaultLog, bounds: Bounds) -> CheckResult {
         let mut by_server: SortedMap<NodeId, Vec<Write<'_>>> = SortedMap::new();
         let mut newest = Revision(0);
         for call in in_order {
-            if let Some(read) = Read::of(call).filter(|read| read.revision < newest) {
+            if let Some(read) = Read::of(call, key_calls).filter(|read| read.revision < newest) {
                 let mut explained = Revision(0);
                 let missed = by_server.values().filter_map(|writes| {
                     let mut overdue = read.overdue(writes, faults, bounds).take(MAX_EXCUSED);
@@ -87,8 +88,8 @@ struct Read<'a> {
 }
 
 impl Read<'_> {
-    fn of(call: &Call) -> Option<Read<'_>> {
-        let (found, revision) = call.observed()?;
+    fn of<'a>(call: &'a Call, key_calls: &KeyCalls<'_>) -> Option<Read<'a>> {
+        let (found, revision) = key_calls.observed(call)?;
         Some(Read {
             call,
             server: call.server?,

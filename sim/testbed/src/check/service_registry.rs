@@ -17,7 +17,7 @@
 //!    returns its value, or nothing of that incarnation if it withdrew. Or it returns the result of a later update.
 //! 4. *Crashed clients are removed.* A read that is invoked `gone` after a client crashed, or later, returns nothing
 //!    that the crashed incarnation published.
-//! 5. *No resurrection.* A value that a watcher has read, and then found absent, does not reappear in its next read.
+//! 5. *No resurrection.* A value that a watcher has read does not reappear right after a read that lists nothing of its publisher.
 //!
 //! A client that restarts is a new publisher, and for a while a read may return values of both incarnations.
 //!

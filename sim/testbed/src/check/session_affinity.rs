@@ -60,6 +60,17 @@ pub fn check(calls: &[Call], faults: &FaultLog, bounds: Bounds) -> CheckResult {
     CheckResult::from_violations(violations)
 }
 
+/// For each use that reached all servers, whether its session certainly lived until then. Only such a use can forbid a creation.
+pub(super) fn outlive_replication(
+    calls: &[Call],
+    faults: &FaultLog,
+    bounds: Bounds,
+) -> impl Iterator<Item = bool> {
+    let rule = Rule { faults, bounds };
+    let uses = calls.iter().filter(|call| is_use(call));
+    uses.filter_map(move |call| Some(rule.is_alive(call, rule.known_at(call)?)))
+}
+
 /// Returns true if the call found or created a session.
 fn is_use(call: &Call) -> bool {
     call.server.is_some()
@@ -88,14 +99,17 @@ impl Rule<'_> {
         let Some(created_at) = creation.returned_at else {
             return false;
         };
-        let skew = self.faults.clock_skew_in(known.invoked_at, created_at) * 2 + TICK;
-        let is_alive = known
-            .life
-            .is_none_or(|ttl| created_at + skew < known.invoked_at + ttl);
-        is_alive
+        self.is_alive(known, created_at)
             && self.is_undisturbed(creation.invoked_at, created_at)
             // The server may stop while its response is on the way.
             && self.survives(known.invoked_at, created_at)
+    }
+
+    /// Returns true if a use keeps its session alive until an instant, by every clock.
+    fn is_alive(&self, call: &Call, at: Time) -> bool {
+        let skew = self.faults.clock_skew_in(call.invoked_at, at) * 2 + TICK;
+        call.life
+            .is_none_or(|ttl| at + skew < call.invoked_at + ttl)
     }
 
     /// Returns true if there was no fault but crashes in a span and before it, and the servers were connected at the start.

@@ -100,7 +100,7 @@ fn revoked_revisions(calls: &[Call], linearizable: &[Call]) -> Vec<String> {
         let all = all.get(&key).map_or(&[][..], |it| &it.calls);
         for (before, call) in regressions(all, &key_calls.calls) {
             let what = match call.written_revision() {
-                Some(_) => format!("a write of {key} is not newer than a revision read before"),
+                Some(_) => format!("a write of {key} is not newer than a revision returned before"),
                 None => format!("a revision of {key} was returned and then revoked"),
             };
             violations.push(format!("{what}: {before}, then {call}"));

@@ -108,6 +108,12 @@ impl Call {
         }
     }
 
+    /// The same call, which was sent to another server before.
+    pub(super) fn retried(mut self) -> Call {
+        self.exchange.server = None;
+        self
+    }
+
     pub(crate) fn with_ttl(self, millis: u64) -> Call {
         Call {
             exchange: KvCall {

@@ -8,7 +8,7 @@
 //!
 //! A put that is returned under a newer revision than it was acknowledged with was executed a second time: the client
 //! had sent it to another server before, which received it late. The instant of that execution is not known, so such a
-//! value is not checked either. The network's duplicate of a put-if-absent counts as a renewal of unknown outcome, and
+//! value is not checked either. A put-if-absent that was duplicated or sent to several servers counts as a renewal of unknown outcome, and
 //! may write its value again. A store without revisions shows no second execution, so there no duplicated put is checked.
 
 use netsplit::kv::{Key, Request, Revision, Value};
@@ -26,12 +26,14 @@ pub fn check(calls: &[Call], faults: &FaultLog) -> CheckResult {
     let mut writes: SortedMap<Value, &Call> = SortedMap::new();
     let mut renewals: SortedMap<Value, Vec<(u64, Time)>> = SortedMap::new();
     let mut unknown: SortedMap<Key, Vec<u64>> = SortedMap::new();
+    let names_servers = calls.iter().any(|call| call.server.is_some());
     for call in calls {
         let mut is_duplicated =
             call.written_revision() == Some(Revision(0)) && call.may_be_written_twice(faults);
         if let Request::Cas(key, ..) = call.request {
             let until = call.returned_at.unwrap_or(Time::NEVER);
-            is_duplicated = faults.has_duplicated(call.client, call.invoked_at, until);
+            is_duplicated = names_servers && call.server.is_none()
+                || faults.has_duplicated(call.client, call.invoked_at, until);
             if let (Some(value), Some(at)) = (call.read_value(), call.returned_at) {
                 renewals.entry(value).or_default().push((call.invoked, at));
             }
@@ -219,5 +221,19 @@ mod tests {
         );
         let unknown = put(1, (10, 20), 7, 1).with_ttl(100).unanswered();
         assert_eq!(check(&[unknown, late], &no_faults()), CheckResult::Holds);
+    }
+
+    #[test]
+    fn retried_put_if_absent_may_write_or_renew_later() {
+        let write = create(1, (10, 20), 7, 1).with_ttl(100);
+        let (access, read) = (renew(1, (60, 70), 7, 1), get(2, (200, 201), Some(7), 1));
+        let holds = |calls: [Call; 3]| check(&calls, &no_faults()) == CheckResult::Holds;
+        assert!(!holds([write, access, read]));
+        assert!(holds([write.retried(), access, read]));
+        assert!(holds([write, access.retried(), read]));
+        assert!(
+            !holds([write, access, read].map(Call::retried)),
+            "the view names no servers"
+        );
     }
 }

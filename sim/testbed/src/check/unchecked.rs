@@ -8,6 +8,7 @@ use super::availability::ServedRequest;
 use super::fault_free::{FaultFree, earlier, lacks_time, time_needed};
 use super::fault_log::FaultLog;
 use super::promptness::{self, FEWEST};
+use super::{needless_refusals, presence, session_affinity};
 use crate::history::History;
 
 /// What a run lacked to check a bound. The greater of two has to be provided first.
@@ -17,7 +18,11 @@ pub enum Requirement {
     Operation,
     /// Enough such operations for a median, while no operator is at work.
     Sample,
-    /// A crashed client that stays down so long, at a time without faults of servers.
+    /// A key of which no request is lost or disturbed for a while.
+    UndisturbedKey,
+    /// Sessions that do not expire before all servers know them.
+    LongerTtl,
+    /// A read after a crashed client was down so long, at a time without faults.
     DeadClient(Span),
     /// So much time without a fault of a server.
     FaultFree(Span),
@@ -32,7 +37,9 @@ impl fmt::Display for Requirement {
         match self {
             Self::Operation => f.write_str("an operation long enough after the start and after faults, also those of its client"),
             Self::Sample => write!(f, "{FEWEST} operations undisturbed by the start, by operators and by faults, also those of clients"),
-            Self::DeadClient(span) => write!(f, "a crashed client that stays down for {span}, long enough after the start and after faults"),
+            Self::UndisturbedKey => f.write_str("a request long enough after the start, after timeouts of its key and after faults, also those of other clients of the key"),
+            Self::LongerTtl => f.write_str("a time to live above the replication delay plus twice the largest error of a clock"),
+            Self::DeadClient(span) => write!(f, "a read after a crashed client was down for {span}, long enough after the start and after faults, also those of the two clients"),
             Self::FaultFree(span) => write!(f, "{span} without faults, and no loss, duplication, reordering or corruption under [network]"),
             Self::NoQueues => f.write_str("unlimited bandwidth and no processing costs"),
             Self::Options => f.write_str("other values under [options]"),
@@ -40,17 +47,17 @@ impl fmt::Display for Requirement {
     }
 }
 
-/// Guarantees that are disabled, or have a bound that a run did not check. Of several with one name, the greatest requirement is given.
+/// Guarantees that are disabled, or have a bound that a run did not check. Of several bounds with one name, the greatest requirement is given.
 pub(crate) fn unchecked_bounds<P: Protocol>(
     guarantees: &[Guarantee<P>],
     disabled: &[&'static str],
     history: &History<P>,
     faults: &FaultLog,
+    phase_end: Time,
 ) -> Vec<(&'static str, Requirement)> {
-    let disabled = disabled.iter().map(|name| (*name, Requirement::Options));
-    let mut unchecked: Vec<_> = disabled.collect();
+    let mut unchecked: Vec<(_, Requirement)> = Vec::new();
     for guarantee in guarantees {
-        let Some(needed) = requirement(guarantee, history, faults) else {
+        let Some(needed) = requirement(guarantee, history, faults, phase_end) else {
             continue;
         };
         match unchecked
@@ -61,7 +68,8 @@ pub(crate) fn unchecked_bounds<P: Protocol>(
             None => unchecked.push((guarantee.name(), needed)),
         }
     }
-    unchecked
+    let disabled = disabled.iter().map(|name| (*name, Requirement::Options));
+    disabled.chain(unchecked).collect()
 }
 
 /// Operations that the workload never asks for are not missed.
@@ -69,6 +77,7 @@ fn requirement<P: Protocol>(
     guarantee: &Guarantee<P>,
     history: &History<P>,
     faults: &FaultLog,
+    phase_end: Time,
 ) -> Option<Requirement> {
     let time =
         lacks_time(guarantee, faults).then(|| Requirement::FaultFree(time_needed(guarantee)));
@@ -105,14 +114,79 @@ fn requirement<P: Protocol>(
             let is_missed = !requests.is_empty() && sample.len() < FEWEST;
             is_missed.then(|| time.unwrap_or(Requirement::Sample))
         }
-        Guarantee::Presence { gone, recovery, .. }
-            if are_crashes_too_short(faults, gone, recovery) =>
-        {
-            time.or(Some(Requirement::DeadClient(gone)))
+        _ => time
+            .or_else(|| missing_operation(guarantee, history, faults, phase_end))
+            .or_else(|| {
+                are_all_reads_disturbed(guarantee, history, faults)
+                    .then_some(Requirement::Operation)
+            }),
+    }
+}
+
+/// The requirement of a checker that had enough time without faults, but no operation to judge in it.
+fn missing_operation<P: Protocol>(
+    guarantee: &Guarantee<P>,
+    history: &History<P>,
+    faults: &FaultLog,
+    phase_end: Time,
+) -> Option<Requirement> {
+    match *guarantee {
+        Guarantee::Limited { view, recovery, .. } => {
+            let mut requests = history.admitted_requests(view);
+            // The few requests of the recovery phase cannot exceed a limit.
+            requests.retain(|it| it.invoked_at < phase_end);
+            let fault_free = FaultFree::new(faults, recovery);
+            let is_checked = requests
+                .iter()
+                .any(|it| fault_free.contains(it.invoked_at, it.returned_at));
+            (!requests.is_empty() && !is_checked).then_some(Requirement::Operation)
         }
-        _ => time.or_else(|| {
-            are_all_reads_disturbed(guarantee, history, faults).then_some(Requirement::Operation)
-        }),
+        Guarantee::NoNeedlessRefusals {
+            view,
+            startup,
+            recovery,
+            ..
+        } => {
+            let requests = history.limited_requests(view);
+            let is_checked = needless_refusals::judges_any(&requests, faults, startup, recovery);
+            (!requests.is_empty() && !is_checked).then_some(Requirement::UndisturbedKey)
+        }
+        Guarantee::SessionAffinity {
+            view,
+            lag,
+            startup,
+            recovery,
+        } => {
+            let calls = history.calls(view);
+            let bounds = session_affinity::Bounds {
+                lag,
+                startup,
+                recovery,
+            };
+            let mut alive =
+                session_affinity::outlive_replication(&calls, faults, bounds).peekable();
+            match alive.peek() {
+                None => (!calls.is_empty()).then_some(Requirement::Operation),
+                Some(_) => (!alive.any(|it| it)).then_some(Requirement::LongerTtl),
+            }
+        }
+        Guarantee::Presence {
+            view,
+            lag,
+            gone,
+            recovery,
+        } => {
+            faults.crashed_clients().next()?;
+            let bounds = presence::Bounds {
+                lag,
+                gone,
+                recovery,
+            };
+            let is_checked =
+                presence::checks_removal(&history.presence_responses(view), faults, bounds);
+            (!is_checked).then_some(Requirement::DeadClient(gone))
+        }
+        _ => None,
     }
 }
 
@@ -151,16 +225,4 @@ fn are_all_reads_disturbed<P: Protocol>(
     });
     let mut undisturbed = undisturbed.peekable();
     undisturbed.peek().is_some() && !undisturbed.any(|it| it)
-}
-
-/// Whether clients crashed, and none was down for `gone` in a time without faults of servers.
-fn are_crashes_too_short(faults: &FaultLog, gone: Span, recovery: Span) -> bool {
-    let spans = faults.fault_free_spans(recovery);
-    let is_long_enough = |(crash, restart): (Time, Time)| {
-        let mut spans = spans.iter();
-        spans.any(|(from, until)| crash.max(*from) + gone < restart.min(*until))
-    };
-    let clients = faults.crashed_clients();
-    let mut downtimes = clients.flat_map(|it| faults.downtimes(it)).peekable();
-    downtimes.peek().is_some() && !downtimes.any(is_long_enough)
 }

@@ -76,11 +76,16 @@ pub struct Summary {
 
 fn bounds_that_no_run_checked(runs: &[Run]) -> Vec<(&'static str, Requirement)> {
     let of_first = runs.iter().take(1).flat_map(|run| &run.unchecked_bounds);
-    let passed_without = |run: &Run, name| {
+    let kind =
+        |(name, needed): &(&'static str, Requirement)| (*name, *needed == Requirement::Options);
+    let passed_without = |run: &Run, bound| {
         run.verdict() == Verdict::Holds
-            && run.unchecked_bounds.iter().any(|(other, _)| *other == name)
+            && run
+                .unchecked_bounds
+                .iter()
+                .any(|other| kind(other) == kind(bound))
     };
-    let unchecked = of_first.filter(|(name, _)| runs.iter().all(|run| passed_without(run, *name)));
+    let unchecked = of_first.filter(|bound| runs.iter().all(|run| passed_without(run, *bound)));
     unchecked.copied().collect()
 }
 

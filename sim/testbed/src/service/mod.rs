@@ -68,10 +68,14 @@ fn partial_outages(
     whole: Outages,
 ) -> Vec<(String, Outage)> {
     let whole = whole.longest.map_or(Span::ZERO, |outage| outage.lasted);
-    let silences = &setup.workload.silences();
     let mut found = Vec::new();
-    let mut measure = |name: String, belongs: &dyn Fn(&Header) -> bool| {
-        let mut group = operations.clone().filter(belongs);
+    let mut measure = |name: String,
+                       counts: &dyn Fn(u8) -> bool,
+                       belongs: &dyn Fn(&Header) -> bool| {
+        let silences = &setup.workload.silences(counts);
+        let mut group = operations
+            .clone()
+            .filter(|it| counts(it.operation) && belongs(it));
         let (latencies, ..) = outcomes_of(&mut group.clone());
         let longest =
             Outages::among(&mut group, faults, silences, setup.length, &latencies, None).longest;
@@ -81,11 +85,13 @@ fn partial_outages(
     };
     for (index, operation) in mode.operations.iter().enumerate() {
         let name = format!("`{}`", operation.name);
-        measure(name, &|it| usize::from(it.operation) == index);
+        measure(name, &|it| usize::from(it) == index, &|_| true);
     }
     for (zone, index) in setup.zones.names.iter().zip(0..) {
         let name = format!("operation of a client in {zone}");
-        measure(name, &|it| setup.zones.of(it.client) == Some(index));
+        measure(name, &|_| true, &|it| {
+            setup.zones.of(it.client) == Some(index)
+        });
     }
     found
 }

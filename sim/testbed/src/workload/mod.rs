@@ -29,9 +29,16 @@ pub struct WorkloadConfig {
 }
 
 impl WorkloadConfig {
-    /// Times in which clients begin no operation, in order.
-    pub(crate) fn silences(&self) -> Vec<std::ops::Range<Time>> {
-        let is_quiet = |phase: &&LoadPhase| phase.interval == LoadInterval::Quiet;
+    /// Times in which clients begin no operation that counts, in order. `counts` takes the index of an operation.
+    pub(crate) fn silences(&self, counts: &dyn Fn(u8) -> bool) -> Vec<std::ops::Range<Time>> {
+        let has_none = |mix: &Vec<u32>| {
+            (0..=u8::MAX)
+                .zip(mix)
+                .all(|(it, weight)| *weight == 0 || !counts(it))
+        };
+        let is_quiet = |phase: &&LoadPhase| {
+            phase.interval == LoadInterval::Quiet || phase.mix.as_ref().is_some_and(has_none)
+        };
         let quiet = self.phases.iter().filter(is_quiet);
         quiet.map(|phase| phase.from..phase.until).collect()
     }

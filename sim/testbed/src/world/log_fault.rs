@@ -119,6 +119,7 @@ impl Environment<'_> {
         let skews = self.machines.iter().map(|it| it.clock.is_off(self.now));
         let largest = skews.max().unwrap_or_default();
         self.log.clocks_measured(self.now, largest);
+        self.log.drift_ppm = self.setup.clock.drift_ppm;
         let servers = self.machines[..self.servers].iter();
         let readings = servers.map(|it| it.clock.read(self.now).wall);
         if let Some((first, last)) = readings.clone().min().zip(readings.max()) {

@@ -120,6 +120,25 @@ enum Event<P: Protocol> {
     Env(EnvEvent),
 }
 
+impl<P: Protocol> Event<P> {
+    /// Evidence of a livelock that ends with this event.
+    #[cold]
+    fn livelock(self, ids: &[NodeId]) -> String {
+        let id = |slot: u32| ids[slot as usize];
+        let last = match self {
+            Event::Timer { host, .. } => format!("; the last is a timer of {}", id(host)),
+            Event::Flushed { host, .. } => format!("; the last is a flush of {}", id(host)),
+            Event::Deliver { from, to, .. } => {
+                format!("; the last is a message from {} to {}", id(from), id(to))
+            }
+            Event::Segment(_) | Event::Env(_) => String::new(),
+        };
+        format!(
+            "more than {MAX_EVENTS_AT_ONE_TIME} events at one instant, as from a timer that is armed again with a delay of zero{last}"
+        )
+    }
+}
+
 /// Metrics of a process ([`netsplit::Process::gauges`]).
 pub type Gauges = Vec<(&'static str, u64)>;
 
@@ -342,10 +361,7 @@ impl<'a, M: Mode> World<'a, M> {
             at_this_time += 1;
             *event_count += 1;
             if at_this_time > MAX_EVENTS_AT_ONE_TIME {
-                let evidence = format!(
-                    "more than {MAX_EVENTS_AT_ONE_TIME} events at one instant, as from a timer that is armed again with a delay of zero"
-                );
-                env.violate("no_livelock", "", evidence);
+                env.violate("no_livelock", "", event.livelock(&env.ids));
                 return;
             }
             match event {

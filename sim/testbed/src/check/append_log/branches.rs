@@ -98,6 +98,14 @@ impl<'a> Branches<'a> {
         &up_to[up_to.partition_point(|branch| branch.last_invoked < after.order)..]
     }
 
+    /// Return of the first read that finds an acknowledged append in a timeline.
+    pub(crate) fn survival(&self, append: &LogAppend, timeline: u32) -> Option<Moment> {
+        let (acknowledged, _) = append.acknowledged()?;
+        let branches = self.in_timeline(append.key, timeline).iter();
+        let reads = branches.filter_map(|it| it.read_with(append.value, acknowledged));
+        Some(reads.min_by_key(|read| read.invoked.order)?.returned)
+    }
+
     /// The branches of a log in which a read returned a value.
     pub(crate) fn containing(&self, key: Key, value: Value) -> impl Iterator<Item = &Branch<'a>> {
         self.0.get(&key).into_iter().flat_map(move |log| {
@@ -260,6 +268,15 @@ impl<'a> Branch<'a> {
             .iter()
             .copied()
             .find(|read| position < read.values.len())
+    }
+
+    /// The read with a value that was invoked last.
+    pub(crate) fn last_read_with(&self, value: Value) -> Option<&'a LogRead> {
+        let position = self.position(value)?;
+        self.reads
+            .iter()
+            .copied()
+            .rfind(|read| position < read.values.len())
     }
 
     /// Returns true if any read returned a value.

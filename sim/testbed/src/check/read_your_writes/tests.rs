@@ -228,7 +228,8 @@ fn waiting_read_never_misses_an_acknowledged_write() {
     assert_violated(&[write, find((2_011, 2_030), 0)], &no_faults(), "1ms after");
     assert_holds(&[write, get(2, (2_011, 2_030), None, 0)], &no_faults());
     // The key was deleted before, and this server knows the delete.
-    assert_holds(&[write, find((2_011, 2_030), 4)], &no_faults());
+    let old = delete(2, (1_000, 1_010), 4);
+    assert_holds(&[old, write, find((2_011, 2_030), 4)], &no_faults());
     let gone = delete(3, (2_000, 2_020), 6);
     assert_holds(&[write, gone, find((2_011, 2_030), 0)], &no_faults());
 }
@@ -253,7 +254,7 @@ proptest! {
         let write = |(server, at, took, ahead)| put(server, (at, at + took), at, at + ahead);
         let mut calls: Vec<Call> = writes.into_iter().map(write).collect();
         let call = get(2, (2_100, 2_101), Some(1), seen);
-        let read = Read::of(&call).unwrap();
+        let read = Read::of(&call, &KeyCalls::default()).unwrap();
         let faults = with_fault(scope, 500, ends);
         let bounds = Bounds { through: Span::millis(through), ..BOUNDS };
         let is_violated = calls.iter().filter(|it| read.is_behind(it)).any(|write| {
@@ -290,4 +291,11 @@ fn long_histories_are_checked_fast() {
         faults.instant_fault(Scope::link(n(1), n(3)), at, Span::ZERO);
     }
     assert_holds(&calls, &faults);
+}
+
+#[test]
+fn absence_at_the_revision_of_a_put_needs_an_expiry() {
+    let (write, read) = (put(1, (10, 20), 7, 5), get(1, (50, 60), None, 5));
+    assert_violated(&[write, read], &no_faults(), "found nothing");
+    assert_holds(&[write.with_ttl(10), read], &no_faults());
 }

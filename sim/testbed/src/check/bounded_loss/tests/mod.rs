@@ -327,3 +327,30 @@ fn evidence_has_one_line_for_each_rule() {
     let found = found(history, &no_faults()).unwrap();
     assert_eq!(found.lines().count(), 4, "{found}");
 }
+
+#[test]
+fn append_to_an_idle_log_is_replicated_after_the_fault() {
+    let lost = |last_found| {
+        missing(ms(9_000), 2)
+            .into_iter()
+            .chain([read(2, ms(last_found), &[7])])
+    };
+    assert_holds(lost(4_100), &failover());
+    assert_violated(
+        lost(4_101),
+        &failover(),
+        "still found it after 100ms without a fault",
+    );
+}
+
+#[test]
+fn append_that_survived_a_failover_stays_in_the_new_timeline() {
+    let lost = |at, timeline| {
+        missing(ms(at), timeline)
+            .into_iter()
+            .chain([read(3, ms(3_500), &[7]).in_timeline(2)])
+    };
+    assert_holds(lost(3_501, 2), &failover());
+    assert_holds(lost(3_502, 3), &failover());
+    assert_violated(lost(3_502, 2), &failover(), "lost without a failover");
+}

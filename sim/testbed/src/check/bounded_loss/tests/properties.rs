@@ -26,8 +26,19 @@ fn misses(read: &LogRead, append: &LogAppend) -> bool {
 
 fn is_missing(history: &LogHistory, append: &LogAppend) -> bool {
     let timeline = append.acknowledged().map(|(_, timeline)| timeline);
-    let mut reads = history.reads.iter();
-    reads.any(|read| misses(read, append) && Some(read.timeline) <= timeline)
+    let was_found_before = |read: &LogRead| {
+        let with_value = history.reads.iter().filter(|it| {
+            (it.source, it.key, it.timeline) == (read.source, read.key, read.timeline)
+                && it.values.contains(&append.value)
+                && append
+                    .acknowledged()
+                    .is_some_and(|(at, _)| at.order < it.invoked.order)
+        });
+        let first = with_value.min_by_key(|it| it.invoked.order);
+        first.is_some_and(|it| it.returned.order < read.invoked.order)
+    };
+    let mut reads = history.reads.iter().filter(|read| misses(read, append));
+    reads.any(|read| Some(read.timeline) <= timeline || was_found_before(read))
 }
 
 /// The first timeline in which an append is certainly lost by a failover.
@@ -58,7 +69,16 @@ fn is_old(history: &LogHistory, faults: &FaultLog, append: &LogAppend) -> bool {
     };
     let there = history.reads.iter().filter(shows).map(|read| read.timeline);
     let there = there.max().unwrap_or(timeline);
+    let follows_replication = |read: &LogRead| {
+        let mut spans = faults.fault_free_spans(SMALL.recovery).into_iter();
+        read.timeline == there
+            && spans.any(|(from, until)| {
+                let replicated = from.max(at.at) + SMALL.window;
+                replicated <= until && replicated < read.invoked.at
+            })
+    };
     had_its_time
+        || history.reads.iter().filter(shows).any(follows_replication)
         || history.appends.iter().any(|later| {
             let went_on = |(_, other)| (timeline..=there).contains(&other);
             later.invoked.at > grown && later.acknowledged().is_some_and(went_on)

@@ -102,7 +102,7 @@ fn reads_of_one_timeline_agree() {
     for (one, other) in [(&[7, 8][..], &[7, 8][..]), (&[7, 8], &[7]), (&[], &[8, 7])] {
         assert_holds(both(one, other, 1), &no_faults());
     }
-    assert_holds(both(&[7, 8], &[8, 7], 2), &no_faults());
+    assert_holds(both(&[7, 8], &[8], 2), &no_faults());
     assert_violated(
         both(&[7, 8], &[8], 1),
         &no_faults(),
@@ -271,4 +271,23 @@ fn forks_beyond_the_limit_are_not_examined() {
         let [_, _, forks, ..] = violations(&history, &no_faults());
         assert_eq!(forks.len(), expected);
     }
+}
+
+#[test]
+fn failover_keeps_the_order_of_acknowledged_values() {
+    let swapped = |acknowledged, timeline| {
+        [
+            append(1, (10, 20), 7),
+            append(3, (10, acknowledged), 8).in_timeline(timeline),
+            read(2, ms(30), &[7, 8]),
+            read(2, ms(50), &[8, 7]).in_timeline(2),
+        ]
+    };
+    assert_violated(
+        swapped(29, 1),
+        &no_faults(),
+        "found v7 before v8 in timeline 1, but c2 read k1 at 0.050000s",
+    );
+    assert_holds(swapped(30, 1), &no_faults());
+    assert_holds(swapped(29, 2), &no_faults());
 }

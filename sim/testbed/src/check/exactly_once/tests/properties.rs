@@ -72,6 +72,14 @@ fn is_non_monotonic(faults: &FaultLog, before: &LogRead, read: &LogRead) -> bool
             || read.timeline == before.timeline && read.values.len() < before.values.len())
 }
 
+fn swaps_values(old: &LogRead, new: &LogRead) -> bool {
+    let kept = new
+        .values
+        .iter()
+        .filter_map(|value| old.values.iter().position(|it| it == value));
+    old.key == new.key && old.timeline < new.timeline && !kept.is_sorted()
+}
+
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(3_000))]
 
@@ -96,6 +104,7 @@ proptest! {
             one(&|read| is_out_of_order(&history, &faults, read)),
             two(&|before, read| is_non_monotonic(&faults, before, read)),
         ];
-        prop_assert_eq!(said, expected);
+        prop_assert_eq!(&said[..5], &expected);
+        prop_assert!(!said[5] || two(&swaps_values));
     }
 }

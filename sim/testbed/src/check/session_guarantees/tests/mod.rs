@@ -129,7 +129,7 @@ fn only_responses_before_the_invocation_bind_an_operation() {
     assert_holds(&[shown, put(1, (3, 9), 6, 4)]);
     assert_violated(
         &[shown, put(1, (4, 9), 6, 4)],
-        "is not newer than a revision read before",
+        "is not newer than a revision returned before",
     );
 }
 
@@ -214,7 +214,7 @@ fn linearizable_write_is_newer_than_every_revision_read_before() {
     for write in [4, 5].map(|revision| delete(1, (3, 4), revision)) {
         assert_violated(
             &[shown, write],
-            "a write of k1 is not newer than a revision read before",
+            "a write of k1 is not newer than a revision returned before",
         );
     }
     assert_holds(&[shown, delete(1, (3, 4), 6)]);
