@@ -131,9 +131,13 @@ impl Progress {
     ///
     /// `matched` never changes here: the follower's hint says where the logs could match, not that they do.
     pub(super) fn reject(&mut self, prev: Index, last_possible_match: Index) -> bool {
+        // Unless this is outdated, the follower has lost acknowledged entries, and would reject each repetition too.
+        if prev <= self.matched {
+            return false;
+        }
         let current = match self.state {
             ReplicationState::Probe { .. } => prev == self.next.before(),
-            ReplicationState::Replicate(_) => prev > self.matched,
+            ReplicationState::Replicate(_) => true,
             ReplicationState::Snapshot(_) => false,
         };
         if current {

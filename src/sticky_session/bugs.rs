@@ -40,7 +40,6 @@ use self::shared::{In, Out, app_server, database, options};
 use super::message::{ClientMessage, Message, Reply};
 use super::options::OnWrite;
 use super::server::Server;
-use super::snowflake::Generator;
 use super::store::ClientOp;
 
 /// All bugs.
@@ -424,7 +423,7 @@ impl Bug<Server> for IdsRepeatAfterClockStep {
         if let Some(server) = app_server(server) {
             let clock = server.config.options.ids.millisecond(now);
             if let Some((ids, _)) = server.ids.as_mut().filter(|_| clock < self.last) {
-                *ids = Generator::new(ids.lease());
+                ids.rewind(clock);
             }
             self.last = clock;
         }

@@ -115,6 +115,11 @@ impl Generator {
         self.next
     }
 
+    /// Goes back to the first id of a millisecond, or of the lease. Only an injected bug does that.
+    pub(super) fn rewind(&mut self, millisecond: u64) {
+        self.next = self.next.min((millisecond.max(self.lease.from), 0));
+    }
+
     /// The leased worker id.
     pub fn worker_id(&self) -> u16 {
         self.lease.worker_id

@@ -241,14 +241,15 @@ pub(super) fn conf_change_before_own_commit(
     input: In,
     out: &mut Out,
 ) {
+    server.step(now, input, out);
     let config = Arc::clone(&server.config);
     // The option also makes an established leader ask its voters, which stays as it is.
     if matches!(&server.role, Role::Leader(leader) if server.commit < leader.noop) {
         Arc::make_mut(&mut server.config)
             .options
             .conf_change_after_own_commit = false;
+        server.advance_admin_requests(out);
     }
-    server.step(now, input, out);
     server.config = config;
 }
 

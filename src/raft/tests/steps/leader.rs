@@ -196,6 +196,10 @@ fn leader_ignores_stale_rejection() {
         .assert_effects(
             "send n2 past flush: append term 2, after 3@2: c1/1 put k7=v70, commit 0, round 1",
         );
+    // A follower that has lost index 3 rejects this probe as often as it is sent.
+    leader
+        .deliver(n(2), append_rejected(2, 3, at(1, 1), 1))
+        .assert_effects("");
 }
 
 #[test]
