@@ -157,7 +157,7 @@ pub(super) static ALL: &[InjectedBug<Server>] = &[
     ),
     InjectedBug::new(
         "truncates_at_every_append",
-        "a follower removes all entries after those of an append, even if it is delayed",
+        "a follower removes all entries after those of an append, even if it is delayed, and the leader repeats each rejected probe",
         || Box::new(truncates_at_every_append),
     ),
     InjectedBug::new(
