@@ -133,9 +133,9 @@ pub(crate) fn try_system<R>(call: impl FnOnce(&mut System) -> R) -> Option<R> {
 #[track_caller]
 #[inline]
 pub(crate) fn system<R>(call: impl FnOnce(&mut System) -> R) -> R {
-    try_system(call).unwrap_or_else(|| panic!("{NO_PROCESS}"))
+    try_system(call).expect(NO_PROCESS)
 }
 
 /// Message for calls from outside of a process.
 pub(crate) const NO_PROCESS: &str = "there is no simulated process on this thread: call this from the futures of a \
-     `netsplit_async::Service`, or from tasks that they spawn";
+     `netsplit_async::Service`, or from tasks that they spawn; `after_step`, `settled` and `role` are not among them";

@@ -15,23 +15,27 @@ use crate::service::{Async, Service};
 /// Shows a value to [`Service::after_step`] and [`Service::settled`], which find it with [`AsyncProcess::exposed`]. It replaces
 /// the one before. Handles that share their state, such as an `Rc<RefCell<_>>` or a `watch::Receiver`, always show the present one.
 ///
+/// These checks run outside of any process, where `Instant::now` and `elapsed` panic.
+///
 /// # Panics
 /// Outside of a simulated process.
 #[track_caller]
 pub fn expose<T: 'static>(value: T) {
-    let context = current().unwrap_or_else(|| panic!("{NO_PROCESS}"));
+    let context = current().expect(NO_PROCESS);
     context.exposed.replace(Some(Rc::new(value)));
 }
 
 impl<S: Service> AsyncProcess<S> {
-    /// The value that this process has shown with [`expose`]; `None` if there is none of this type.
+    /// The value that this process has shown with [`expose`]; `None` if there is none of this type, and from the step on in which
+    /// the process ends. An ended process counts as up until its files are written back.
     ///
     /// # Panics
     /// If the value is an `Rc<T>` or an `Arc<T>`: an invariant that asks for `T` would silently check nothing.
     #[track_caller]
     #[must_use]
     pub fn exposed<T: 'static>(&self) -> Option<Rc<T>> {
-        let value = self.context.exposed.borrow().clone()?;
+        let value = self.context.exposed.borrow().clone();
+        let value = value.filter(|_| self.ended.is_none())?;
         assert!(
             !value.is::<Rc<T>>() && !value.is::<Arc<T>>(),
             "the server exposes an `Rc` or `Arc` of `{}`: ask for that type, as in `exposed::<Rc<_>>()`",

@@ -48,7 +48,7 @@ pub struct AsyncProcess<S: Service> {
     /// Deadline for which a timer is armed.
     armed: Option<Time>,
     /// Whether the main future has returned, or a signal has ended the process.
-    ended: Option<&'static str>,
+    pub(crate) ended: Option<&'static str>,
     /// Hash of all effects. The digest of a run contains it, and so every byte that the process has sent or written.
     trace: FxHasher,
 }
@@ -118,7 +118,7 @@ impl<S: Service> Process for AsyncProcess<S> {
     }
 
     fn role(&self) -> Option<Role> {
-        S::role(self)
+        self.ended.is_none().then(|| S::role(self))?
     }
 }
 

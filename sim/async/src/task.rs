@@ -108,7 +108,7 @@ where
     F: Future + 'static,
     F::Output: 'static,
 {
-    let context = current().unwrap_or_else(|| panic!("{NO_PROCESS}"));
+    let context = current().expect(NO_PROCESS);
     let (state, result) = (SharedState::default(), Arc::new(Mutex::new(None)));
     let (ended, output) = (EndGuard(state.clone()), Arc::clone(&result));
     let task = Box::pin(async move {

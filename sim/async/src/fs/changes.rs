@@ -1,39 +1,12 @@
-//! Changes that wait for the disk, such as renaming and removing a file.
+//! Renaming and removing of files.
 
-use std::future::poll_fn;
 use std::io::{self, ErrorKind};
 use std::path::Path;
 
 use super::disk::Disk;
-use super::record::{Batch, Record};
-use super::stat::{
-    below, check_new_name, check_parent, is_directory, no_file, resolved, yield_on_error,
-};
-use crate::context::{System, system};
-
-/// Waits until the disk has accepted the changes of a batch.
-pub(super) async fn written(batch: Batch) -> io::Result<()> {
-    poll_fn(|cx| system(|system| system.disk.poll_written(batch, cx.waker()))).await
-}
-
-/// Waits for the writes of this step, which return early. Their error belongs to their handles, and must not fail the next call.
-pub(super) async fn earlier_writes_ended() {
-    if let Some(batch) = system(|system| system.disk.batch_that_needs_space()) {
-        let _ = written(batch).await;
-    }
-}
-
-/// Makes a change, and waits until the disk has accepted it.
-pub(super) async fn change(
-    record: impl FnOnce(&mut System) -> io::Result<Record>,
-) -> io::Result<()> {
-    earlier_writes_ended().await;
-    let batch = system(|system| {
-        let record = record(system)?;
-        io::Result::Ok(system.disk.change(record))
-    });
-    written(yield_on_error(batch).await?).await
-}
+use super::record::Record;
+use super::stat::{below, check_new_name, check_parent, is_directory, no_file, resolved};
+use super::wait::change;
 
 /// Checks a rename in the order of Linux.
 fn check_rename(disk: &Disk, from: &Path, to: &Path) -> io::Result<()> {
@@ -65,7 +38,10 @@ pub async fn rename(from: impl AsRef<Path>, to: impl AsRef<Path>) -> io::Result<
     let (from, to) = (resolved(from.as_ref())?, resolved(to.as_ref())?);
     change(|system| {
         check_rename(&system.disk, &from, &to)?;
-        Ok(Record::Rename { from, to })
+        Ok(Record::Rename {
+            from: from.clone(),
+            to: to.clone(),
+        })
     })
     .await
 }
@@ -80,7 +56,7 @@ pub async fn remove_file(path: impl AsRef<Path>) -> io::Result<()> {
         if !system.disk.names.contains_key(&path) {
             return Err(no_file(&system.disk, &path));
         }
-        Ok(Record::Remove { path })
+        Ok(Record::Remove { path: path.clone() })
     })
     .await
 }

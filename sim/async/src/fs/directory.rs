@@ -3,13 +3,13 @@
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
-use super::changes::{change, remove_file, written};
+use super::changes::remove_file;
 use super::disk::normalized;
 use super::record::Record;
 use super::stat::{
-    FileType, Metadata, below, check_directory, check_parent, is_directory, metadata, on_thread,
-    resolved,
+    FileType, Metadata, below, check_directory, check_parent, is_directory, metadata, resolved,
 };
+use super::wait::{change, on_thread};
 use crate::context::system;
 use crate::splitmix::Random;
 
@@ -25,7 +25,7 @@ pub async fn create_dir(path: impl AsRef<Path>) -> io::Result<()> {
             return Err(ErrorKind::AlreadyExists.into());
         }
         check_parent(disk, &path)?;
-        Ok(Record::CreateDirectory { path })
+        Ok(Record::CreateDirectory { path: path.clone() })
     })
     .await
 }
@@ -41,12 +41,7 @@ pub async fn create_dir_all(path: impl AsRef<Path>) -> io::Result<()> {
         // A parent that is a file gives its error with the next name.
         let may_exist = || next != path || system(|system| is_directory(&system.disk, &next));
         match create_dir(&next).await {
-            Err(error) if error.kind() == ErrorKind::AlreadyExists && may_exist() => {
-                // Another task may have created it in this step, which the disk can still reject.
-                if let Some(batch) = system(|system| system.disk.batch_that_creates(&next)) {
-                    written(batch).await?;
-                }
-            }
+            Err(error) if error.kind() == ErrorKind::AlreadyExists && may_exist() => {}
             result => result?,
         }
     }
@@ -64,7 +59,7 @@ pub async fn remove_dir(path: impl AsRef<Path>) -> io::Result<()> {
         if below(&system.disk, &path).next().is_some() {
             return Err(ErrorKind::DirectoryNotEmpty.into());
         }
-        Ok(Record::Remove { path })
+        Ok(Record::Remove { path: path.clone() })
     })
     .await
 }

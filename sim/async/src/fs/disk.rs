@@ -24,6 +24,7 @@ pub(crate) struct FileContent {
     pub(crate) handles: u32,
     /// Whether a record that may belong to it cannot be read.
     is_damaged: bool,
+    last_failed_sync: Batch,
 }
 
 /// Changes of one step, as the disk gets them.
@@ -86,7 +87,7 @@ pub(crate) struct Disk {
     has_tried_repair: bool,
 }
 
-fn io_error(error: DiskError) -> io::Error {
+pub(super) fn io_error(error: DiskError) -> io::Error {
     match error {
         DiskError::Full => ErrorKind::StorageFull.into(),
         DiskError::Write | DiskError::Flush(_) => io::Error::other("input/output error"),
@@ -412,11 +413,21 @@ impl Disk {
         needs_space.then_some(self.batch)
     }
 
-    /// The present batch, if it creates this directory.
-    pub(crate) fn batch_that_creates(&self, directory: &Path) -> Option<Batch> {
-        let creates =
-            |it: &Record| matches!(it, Record::CreateDirectory { path } if path == directory);
-        self.records.iter().any(creates).then_some(self.batch)
+    /// The present batch, if it has changes that the disk can still reject.
+    pub(crate) fn unconfirmed_batch(&self) -> Option<Batch> {
+        (!self.records.is_empty()).then_some(self.batch)
+    }
+
+    /// The present batch, if it changes the content of this file.
+    pub(crate) fn batch_that_changes(&self, file: FileId) -> Option<Batch> {
+        let changes =
+            |it: &Undo| matches!(it, Undo::Content(id, ..) | Undo::Damaged(id, _) if *id == file);
+        self.undo.iter().any(changes).then_some(self.batch)
+    }
+
+    /// Batch of the last sync of a file that has failed; 0 if none has.
+    pub(crate) fn last_failed_sync(&self, file: FileId) -> Batch {
+        self.files.get(&file).map_or(0, |it| it.last_failed_sync)
     }
 
     /// Hands over the changes of this step, if there are any.
@@ -514,7 +525,11 @@ impl Disk {
     pub(crate) fn fail(&mut self, error: DiskError) {
         if let DiskError::Flush(id) = error {
             self.confirm();
-            self.journal.on_failed_flush();
+            for (batch, file) in self.journal.on_failed_flush() {
+                if let Some(content) = self.files.get_mut(&file) {
+                    content.last_failed_sync = batch;
+                }
+            }
             let is_failed = |(flush, _): &(FlushId, Batch)| *flush <= id;
             let failed = self.flushes.iter().filter(|flush| is_failed(flush));
             self.failed_syncs.extend(failed.map(|(_, batch)| *batch));

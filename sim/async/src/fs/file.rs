@@ -8,13 +8,13 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, ready};
 
+use netsplit::DiskError;
 use tokio::io::{AsyncRead, AsyncSeek, AsyncWrite, ReadBuf};
 
-use super::changes::{earlier_writes_ended, written};
+use super::disk::{Disk, io_error};
 use super::record::{Batch, FileId, Record};
-use super::stat::{
-    FileType, Metadata, check_new_name, is_directory, no_file, on_thread, resolved, yield_on_error,
-};
+use super::stat::{FileType, Metadata, check_new_name, is_directory, no_file, resolved};
+use super::wait::{earlier_writes_ended, on_thread, view_is_confirmed, written};
 use crate::context::{system, try_system};
 use crate::vectored::vectored_writes;
 
@@ -59,6 +59,8 @@ pub struct File {
     file: FileId,
     /// Position of the next read or write, which clones share.
     cursor: Arc<AtomicU64>,
+    /// Batch up to which this handle and its clones need not report failed syncs.
+    reported: Arc<AtomicU64>,
     options: OpenOptions,
     last_write: Mutex<LastWrite>,
     /// Whether a read has let other tasks run, as it does while a thread reads.
@@ -140,45 +142,47 @@ impl OpenOptions {
                         need `write(true)`";
             return Err(io::Error::new(ErrorKind::InvalidInput, text));
         }
-        let opened = system(|system| {
-            let disk = &mut system.disk;
-            let (file, change) = match disk.names.get(&path).copied() {
-                Some(_) if options.create_new => return Err(ErrorKind::AlreadyExists.into()),
-                Some(file) if options.truncate => {
-                    let length = 0;
-                    (file, Some(Record::SetLength { file, length }))
-                }
-                Some(file) => (file, None),
-                None if is_directory(disk, &path) => match writes {
-                    true if options.create_new => return Err(ErrorKind::AlreadyExists.into()),
-                    true => return Err(ErrorKind::IsADirectory.into()),
-                    false => return Ok((DIRECTORY, None)),
-                },
-                None if options.create || options.create_new => {
-                    check_new_name(disk, &path)?;
-                    let file = disk.new_file();
-                    (file, Some(Record::Create { path, file }))
-                }
-                None => return Err(no_file(disk, &path)),
-            };
-            let change = change.map(|record| disk.change(record));
+        loop {
+            match system(|system| options.open_now(&mut system.disk, &path)) {
+                Ok((file, Some(change))) => return written(change).await.map(|()| file),
+                result if view_is_confirmed().await => return result.map(|(file, _)| file),
+                _ => {}
+            }
+        }
+    }
+
+    /// Opens a file. Also returns the batch that creates or truncates it.
+    fn open_now(self, disk: &mut Disk, path: &Path) -> io::Result<(File, Option<Batch>)> {
+        let (file, change) = match disk.names.get(path).copied() {
+            Some(_) if self.create_new => return Err(ErrorKind::AlreadyExists.into()),
+            Some(file) if self.truncate => (file, Some(Record::SetLength { file, length: 0 })),
+            Some(file) => (file, None),
+            None if is_directory(disk, path) => match self.write || self.append {
+                true if self.create_new => return Err(ErrorKind::AlreadyExists.into()),
+                true => return Err(ErrorKind::IsADirectory.into()),
+                false => (DIRECTORY, None),
+            },
+            None if self.create || self.create_new => {
+                check_new_name(disk, path)?;
+                let (path, file) = (path.to_path_buf(), disk.new_file());
+                (file, Some(Record::Create { path, file }))
+            }
+            None => return Err(no_file(disk, path)),
+        };
+        let change = change.map(|record| disk.change(record));
+        if file != DIRECTORY {
             disk.files.entry(file).or_default().handles += 1;
-            Ok((file, change))
-        });
-        let (file, change) = yield_on_error(opened).await?;
+        }
         let file = File {
             file,
             cursor: Arc::default(),
-            options,
+            reported: Arc::new(disk.last_failed_sync(file).into()),
+            options: self,
             last_write: Mutex::default(),
             has_yielded: false,
             is_seeking: false,
         };
-        match change {
-            Some(change) => written(change).await?,
-            None => crate::task::yield_now().await,
-        }
-        Ok(file)
+        Ok((file, change))
     }
 }
 
@@ -198,6 +202,16 @@ impl File {
     pub async fn create(path: impl AsRef<Path>) -> io::Result<File> {
         let mut options = OpenOptions::new();
         options.write(true).create(true).truncate(true);
+        options.open(path).await
+    }
+
+    /// Creates a file for reading and writing, and fails if there is one.
+    ///
+    /// # Errors
+    /// As [`OpenOptions::open`].
+    pub async fn create_new(path: impl AsRef<Path>) -> io::Result<File> {
+        let mut options = OpenOptions::new();
+        options.read(true).write(true).create_new(true);
         options.open(path).await
     }
 
@@ -221,6 +235,7 @@ impl File {
         });
         Ok(File {
             cursor: Arc::clone(&self.cursor),
+            reported: Arc::clone(&self.reported),
             last_write: Mutex::default(),
             has_yielded: false,
             is_seeking: false,
@@ -255,6 +270,14 @@ impl File {
         Poll::Ready(())
     }
 
+    /// Polls until the content has no change that the disk can still reject.
+    fn poll_content_confirmed(&self, cx: &Context<'_>) -> Poll<()> {
+        system(|system| match system.disk.batch_that_changes(self.file) {
+            Some(batch) => system.disk.poll_written(batch, cx.waker()).map(drop),
+            None => Poll::Ready(()),
+        })
+    }
+
     async fn write_ended(&self) {
         poll_fn(|cx| self.poll_write_ended(cx)).await;
     }
@@ -271,12 +294,23 @@ impl File {
     /// Makes durable all successful writes to this file. Call `flush` first: as in tokio, a sync succeeds after a failed write.
     ///
     /// # Errors
-    /// If the sync fails. What was written to this file before a failed sync can be lost, even if a later one succeeds.
+    /// If the sync fails, or one of another handle has failed since the last one. What was written to this file before a failed sync
+    /// can be lost, even if a later one succeeds.
     pub async fn sync_data(&self) -> io::Result<()> {
         self.write_ended().await;
         earlier_writes_ended().await;
         let batch: Batch = system(|system| system.disk.sync(self.file));
-        poll_fn(|cx| system(|system| system.disk.poll_synced(batch, cx.waker()))).await
+        // The error of a cancelled sync is lost, as that of tokio's thread is.
+        let reported = self.reported.fetch_max(batch, Ordering::Relaxed);
+        let result =
+            poll_fn(|cx| system(|system| system.disk.poll_synced(batch, cx.waker()))).await;
+        let failed = system(|system| system.disk.last_failed_sync(self.file));
+        self.reported.fetch_max(failed, Ordering::Relaxed);
+        result?;
+        if failed > reported {
+            return Err(io_error(DiskError::Write));
+        }
+        Ok(())
     }
 
     /// Makes durable all successful writes to this file; the same as [`File::sync_data`].
@@ -338,6 +372,7 @@ impl AsyncRead for File {
         if self.file == DIRECTORY {
             return Poll::Ready(Err(ErrorKind::IsADirectory.into()));
         }
+        ready!(self.poll_content_confirmed(cx));
         self.has_yielded = !self.has_yielded;
         if self.has_yielded {
             cx.waker().wake_by_ref();

@@ -103,8 +103,8 @@ impl Journal {
     }
 
     /// Drops a random suffix of the unflushed data of the files whose sync has failed. Linux reports a failed write-back for each
-    /// file that it affects, so other files and all names lose nothing.
-    pub(super) fn on_failed_flush(&mut self) {
+    /// file that it affects, so other files and all names lose nothing. Returns these syncs.
+    pub(super) fn on_failed_flush(&mut self) -> VecDeque<(Batch, FileId)> {
         let syncs = std::mem::take(&mut self.syncs);
         let is_kept = |(_, record): &(Batch, Record)| match record {
             Record::Write { file, .. } | Record::WriteBack { file, .. } => {
@@ -116,5 +116,6 @@ impl Journal {
         let rest = self.unflushed.split_off(written);
         self.unflushed.extend(rest.into_iter().filter(is_kept));
         self.has_gap = true;
+        syncs
     }
 }

@@ -12,13 +12,15 @@
 //! write or `flush` of that handle. A sync does not report it. So a durable write is `write_all`, `flush`, `sync_data`.
 //! Under `disk_full` writes of data fail, and other changes of the same step with them. Otherwise files can still be created, cut, synced,
 //! renamed and removed. Under `fail_writes` every change fails.
-//! A failed sync can lose the unsynced data of its own file. If later writes succeed, the lost part reads as zeros.
+//! A failed sync can lose the unsynced data of its own file. If later writes succeed, the lost part reads as zeros. As on Linux,
+//! the next sync of each other open handle of the file fails too; clones count as one handle.
 //! After `corrupt_disk` each file of that time fails to be read until it is
-//! emptied, and one change of a name can be lost, so a file can be missing.
+//! emptied, and its length can be wrong, even 0. One change of a name can be lost, so a file can be missing.
 //!
 //! # Limits
 //!
 //! Files are kept in memory, their holes too. Growing a file beyond 1 GiB gives `FileTooLarge`.
+//! Links, permissions, times of files, `canonicalize` and `DirBuilder` are missing.
 //!
 //! These mistakes pass here, and can fail with tokio on Linux:
 //!
@@ -45,6 +47,7 @@ mod journal;
 mod page_cache;
 pub(crate) mod record;
 mod stat;
+mod wait;
 
 use std::future::poll_fn;
 use std::io::{self, ErrorKind};
@@ -58,7 +61,8 @@ pub use self::file::{File, OpenOptions};
 pub use self::record::{DirtyId, FileId, Record};
 pub use self::stat::{FileType, Metadata, metadata, try_exists};
 
-use self::stat::{no_file, on_thread, resolved};
+use self::stat::{no_file, resolved};
+use self::wait::on_thread;
 use crate::context::system;
 
 /// Reads a whole file.

@@ -4,8 +4,8 @@ use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
 use super::disk::{Disk, normalized};
+use super::wait::on_thread;
 use crate::context::system;
-use crate::task::yield_now;
 
 /// Metadata of a file or directory.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -73,22 +73,6 @@ impl FileType {
 pub async fn metadata(path: impl AsRef<Path>) -> io::Result<Metadata> {
     let path = resolved(path.as_ref())?;
     on_thread(|| metadata_now(&path)).await
-}
-
-/// Runs a call as a thread of tokio does: other tasks run before it, and before its result is returned.
-pub(super) async fn on_thread<T>(call: impl FnOnce() -> T) -> T {
-    yield_now().await;
-    let result = call();
-    yield_now().await;
-    result
-}
-
-/// Lets other tasks run before an error is returned, so that it can be outdated.
-pub(super) async fn yield_on_error<T>(result: io::Result<T>) -> io::Result<T> {
-    if result.is_err() {
-        yield_now().await;
-    }
-    result
 }
 
 fn metadata_now(path: &Path) -> io::Result<Metadata> {

@@ -63,6 +63,23 @@ fn fault_hits_the_leader() {
 }
 
 #[test]
+fn ended_process_does_not_lead_while_its_files_are_written_back() {
+    static RESTARTED: Count = Count::new();
+    let crash = "disk.flush = '2s'\nfault = [{ at = '1s', for = '1s', crash = 'leader' }]";
+    simulate!(2, 1, crash, async |node: Node| {
+        let (is_first, exits) = (node.restarts == 0, node.name == "n1");
+        if is_first {
+            expose(Rc::new(Cell::new(1 + u64::from(exits))));
+            netsplit_async::fs::write("log", "x").await.unwrap();
+        } else if !exits {
+            RESTARTED.add();
+        }
+        is_first && exits
+    });
+    assert_eq!(RESTARTED.get(), 1);
+}
+
+#[test]
 #[should_panic(expected = "ask for that type")]
 fn invariant_that_asks_for_the_content_of_an_exposed_handle_fails() {
     simulate!(1, 1, "", async |_: Node| {
