@@ -76,7 +76,7 @@ impl fmt::Display for Event {
             Event::ChangesDirectory(directory) => write!(f, "changes directory: {directory}"),
             Event::JoinsCluster(cluster) => write!(f, "joins {cluster}"),
             Event::LeavesCluster(cluster) => write!(f, "leaves {cluster}, which is dissolved"),
-            Event::MigratesShards(command) => write!(f, "{command}: done"),
+            Event::MigratesShards(command) => write!(f, "migrates shards: {command}"),
             Event::TornTail => raft::Event::FindsTornTail.fmt(f),
             Event::CorruptRecord => raft::Event::CorruptRecord.fmt(f),
             Event::DiskEmpty => raft::Event::DiskIsEmpty.fmt(f),

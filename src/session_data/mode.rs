@@ -7,8 +7,8 @@ use netsplit::process::{Config, Protocol};
 use netsplit::real_bug::RealBug;
 use netsplit::recovery::majority;
 use netsplit::{
-    AnswerTimeout, BenchProfile, Cluster, FaultModel, GeneratorConfig, Guarantee, Invariants, Mode,
-    NodeClass, NodeId, OpKind, Operation, Span,
+    AnswerTimeout, BenchProfile, Cluster, Conditions, FaultModel, GeneratorConfig, Guarantee,
+    Invariants, Mode, NodeClass, NodeId, OpKind, Operation, Span,
 };
 
 use super::bugs;
@@ -285,6 +285,19 @@ impl Mode for SessionData {
                 voters.copied(),
             ),
         ]
+    }
+
+    fn option_warnings(
+        config: &Config<SessionData>,
+        _: &Conditions,
+    ) -> Vec<(&'static str, String)> {
+        let other = match config.options.generation {
+            Generation::V6 => "ring",
+            Generation::V5 => "slots",
+        };
+        let help = format!("it has an effect only with `generation = \"{other}\"`");
+        let ignored = config.options.ignored_rules().into_iter();
+        ignored.map(|rule| (rule, help.clone())).collect()
     }
 
     /// Time to reconnect, elect leaders and serve all slots, expire dead clients, repair losses by comparison, and run one

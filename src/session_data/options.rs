@@ -17,7 +17,8 @@ pub struct Options {
     /// Design to run: "slots" is version 6 of SOFARegistry, "ring" is version 5. Version 5 ignores the rules `order_by_connection`,
     /// `compare_sessions`, `session_tombstones`, `tombstone_unknown`, `migrate`, `clean_before_serving`, `fence`, `in_order`,
     /// `digest_first`, `forget_outdated` and `serve_without_last_session`. Only the invariants of meta servers and those marked
-    /// "version 5" apply to it. Default "slots".
+    /// "version 5" apply to it. Under faults it violates `service_registry`, unless `rules.repeat_newest_only` and
+    /// `rules.keep_newest_seen` are set. Default "slots".
     pub generation: Generation,
     /// Number of slots that services are partitioned into, from 1 to 65536. Default 256.
     pub slots: u32,
@@ -407,6 +408,33 @@ impl Options {
         );
         let spare = u128::from(lock.saturating_sub(trust)) * 1_000_000;
         u32::try_from(spare / u128::from(lock + trust).max(1)).unwrap_or(u32::MAX)
+    }
+
+    /// Keys of the rules that differ from their defaults, although the chosen generation ignores them.
+    pub(crate) fn ignored_rules(&self) -> Vec<&'static str> {
+        let (rules, usual) = (&self.rules, Rules::default());
+        macro_rules! changed {
+            ($($rule:ident),*) => {
+                vec![$((rules.$rule != usual.$rule).then_some(concat!("rules.", stringify!($rule)))),*]
+            };
+        }
+        let changed = match self.generation {
+            Generation::V6 => changed!(repeat_newest_only, keep_newest_seen),
+            Generation::V5 => changed!(
+                order_by_connection,
+                compare_sessions,
+                session_tombstones,
+                tombstone_unknown,
+                migrate,
+                clean_before_serving,
+                fence,
+                in_order,
+                digest_first,
+                forget_outdated,
+                serve_without_last_session
+            ),
+        };
+        changed.into_iter().flatten().collect()
     }
 
     /// Checks the bounds that the types do not express.

@@ -509,8 +509,10 @@ fn check_restart(step: &Step<'_>, found: &mut Vec<InvariantViolation>) {
 
 /// Violation by two primaries of one epoch.
 pub(super) fn two_primaries(one: NodeId, other: NodeId, epoch: Epoch) -> InvariantViolation {
-    InvariantViolation::new(
-        "at_most_one_primary_per_epoch",
-        format!("{one} and {other} both become the primary of epoch {epoch}"),
-    )
+    let evidence = if one == other {
+        format!("{one} becomes the primary of epoch {epoch} a second time")
+    } else {
+        format!("{one} and {other} both become the primary of epoch {epoch}")
+    };
+    InvariantViolation::new("at_most_one_primary_per_epoch", evidence)
 }

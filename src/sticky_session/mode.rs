@@ -241,7 +241,7 @@ impl Mode for StickySession {
             with_client: 2,
             among_servers: 5,
             flushes: 1,
-            at_the_door: 4,
+            at_the_door: 2,
         },
         // With values of 64 KiB the replica needs almost 8 s to get in sync.
         warm_up: 10,

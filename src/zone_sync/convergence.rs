@@ -115,7 +115,11 @@ fn compare(module: Module, reference: ZoneCopy<'_>, copy: ZoneCopy<'_>) -> Resul
         } else if theirs.is_some_and(|theirs| copy.hides(theirs, expired_until)) {
             theirs = expected.next();
         } else {
-            let shown = |record: Option<&Record>| record.map_or("none".into(), Record::to_string);
+            let key = record.into_iter().chain(theirs).map(|it| it.key).min();
+            let shown = |record: Option<&Record>| {
+                let of_key = record.filter(|it| Some(it.key) == key);
+                of_key.map_or("missing".into(), Record::to_string)
+            };
             return Err(format!(
                 "{}: the first record that differs is {} at {}, and {} at {}{}",
                 module.zone(),

@@ -37,6 +37,7 @@ mod relays;
 mod replication;
 mod sessions;
 mod state_file;
+mod zone_history;
 
 use netsplit::invariant::{Cluster, InvariantViolation, Invariants};
 use netsplit::{Incarnation, NodeId, SortedMap, SortedSet};

@@ -37,6 +37,52 @@ const RESULTS: usize = 256;
 /// Result of a request: the session, and the value and revision of the key.
 type ResultOfEntry = (Option<SessionEntry>, Option<Response>);
 
+fn describe_result((session, key): ResultOfEntry) -> String {
+    let key = key.map_or("a key of another group".into(), |it| {
+        format!("a key that reads `{it}`")
+    });
+    format!("{key} and {}", describe_session(session))
+}
+
+fn describe_session(session: Option<SessionEntry>) -> String {
+    session.map_or("no session".into(), |it| {
+        format!(
+            "the response `{}` to request {} of entry {}",
+            it.response, it.seq, it.index
+        )
+    })
+}
+
+/// The first item in which a state differs from the expected one.
+fn first_difference(
+    mut items: impl Iterator<Item = SnapshotItem>,
+    expected: &StateMachine,
+) -> Option<String> {
+    let describe = |item| match item {
+        Some(SnapshotItem::Pair(key, Some(value), revision)) => format!("{key}={value} {revision}"),
+        Some(SnapshotItem::Pair(key, None, revision)) => format!("{key} deleted {revision}"),
+        Some(SnapshotItem::Session(session, last)) => {
+            format!("{} for {}", describe_session(Some(last)), session.client)
+        }
+        Some(SnapshotItem::Shard(shard, record)) => format!(
+            "shard {} {:?} in epoch {}",
+            shard.0, record.state, record.epoch
+        ),
+        None => "no further item".into(),
+    };
+    let mut pairs = expected
+        .items()
+        .map(Some)
+        .chain([None])
+        .map(|expected| (items.next(), expected));
+    let (item, expected) = pairs.find(|(item, expected)| item != expected)?;
+    Some(format!(
+        "{} where the committed log gives {}",
+        describe(item),
+        describe(expected)
+    ))
+}
+
 impl AppliedLog {
     /// Checks a server whose commit index has changed.
     pub(super) fn check_commit(
@@ -111,8 +157,9 @@ impl AppliedLog {
         // A request for a key of another group is refused.
         if !is_recorded && state.get(request.key()).is_some() {
             let evidence = format!(
-                "{node} has applied request {}/{seq} of entry {index}, but its session has {recorded:?}: a retry can be executed again",
-                session.client
+                "{node} has applied request {}/{seq} of entry {index}, but has {}: a retry can be executed again",
+                session.client,
+                describe_session(recorded)
             );
             report(found, "requests_execute_once", evidence);
         }
@@ -124,7 +171,9 @@ impl AppliedLog {
                 let has_both = expected.0.is_some() && result.0.is_some();
                 if expected.1 != result.1 || has_both && expected.0 != result.0 {
                     let evidence = format!(
-                        "after entry {index}, {first} had {expected:?}, but {node} has {result:?}"
+                        "after entry {index}, {first} had {}, but {node} has {}",
+                        describe_result(*expected),
+                        describe_result(result)
                     );
                     report(found, "replicas_apply_alike", evidence);
                 }
@@ -151,15 +200,21 @@ impl AppliedLog {
         check_sessions(node, snapshot, session_ttl, found);
         let expected = self.state_at(group, last.index, session_ttl);
         let state = &server.state_machine;
-        let differs = server.commit == last.index && state != expected;
-        if differs || !expected.items().eq(snapshot.items.iter().copied()) {
-            let evidence = format!(
-                "{node} has a snapshot at {last} of {} items, but the committed log up to there gives another state, of {} items",
-                snapshot.items.len(),
-                expected.items().count()
-            );
-            report(found, "snapshot_matches_committed_log", evidence);
-        }
+        let evidence = if let Some(difference) =
+            first_difference(snapshot.items.iter().copied(), expected)
+        {
+            format!("{node} has a snapshot at {last} with {difference}")
+        } else if server.commit == last.index && state != expected {
+            let difference = first_difference(state.items(), expected);
+            let difference =
+                difference.unwrap_or("another state than the committed log gives".into());
+            format!(
+                "{node} has a correct snapshot at {last}, but its state machine has {difference}"
+            )
+        } else {
+            return;
+        };
+        report(found, "snapshot_matches_committed_log", evidence);
     }
 
     /// State after the committed entries up to an index.

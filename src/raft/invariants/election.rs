@@ -84,10 +84,12 @@ impl CountedVotes {
         let wins_with = |last: NodeId| members.is_quorum(granted.with(node).with(last));
         let wins = asked == term && members.all_voters().iter().any(wins_with);
         if !wins && !members.is_quorum(ServerSet::default().with(node)) {
-            let evidence = format!(
-                "{node} campaigns in term {term}, but its last pre-vote was for term {asked}, and has the votes of {}",
-                count_voters(&members, granted)
-            );
+            let evidence = if asked == term {
+                let voters = count_voters(&members, granted);
+                format!("{node} campaigns in term {term} with the pre-votes of {voters}")
+            } else {
+                format!("{node} campaigns in term {term} without a pre-vote for that term")
+            };
             report(found, "candidates_win_pre_vote", evidence);
         }
     }

@@ -127,12 +127,17 @@ pub(super) fn check_newest(node: NodeId, log: &Log, found: &mut Vec<InvariantVio
 
 /// `n1 only (1 of 5 voters, 3 needed)`. A joint membership has two such counts.
 pub(super) fn count_voters(members: &Members, servers: ServerSet) -> String {
-    let halves = [members.voters, members.outgoing];
-    let halves = halves.iter().filter(|half| !half.is_empty());
-    let counts = halves.map(|half| {
+    let new = if members.outgoing.is_empty() {
+        ""
+    } else {
+        "new "
+    };
+    let halves = [(members.voters, new), (members.outgoing, "old ")];
+    let halves = halves.iter().filter(|(half, _)| !half.is_empty());
+    let counts = halves.map(|(half, which)| {
         let (all, missing) = (half.len(), half.difference(servers).len());
         let needed = majority(all);
-        format!("{} of {all} voters, {needed} needed", all - missing)
+        format!("{} of {all} {which}voters, {needed} needed", all - missing)
     });
     let counts = counts.collect::<Vec<_>>().join("; ");
     if servers.is_empty() {

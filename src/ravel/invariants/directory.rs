@@ -264,7 +264,9 @@ fn check_requests(before: &Directory, after: &Directory) -> Result<(), String> {
     if after.operator_requests == before.operator_requests
         && let Some((cluster, _)) = after.clusters.iter().find(|entry| is_changed(*entry))
     {
-        return Err(format!("{cluster} has changed without a new request"));
+        return Err(format!(
+            "{cluster} has changed, but no new request is recorded"
+        ));
     }
     Ok(())
 }

@@ -121,7 +121,8 @@ impl MetaLeaders {
             .filter(|list| list.epoch > own.epoch)
             .unwrap_or(own);
         let connected = data.connected.values().filter_map(|(process, _)| *process);
-        newest.processes().chain(connected).collect()
+        let unlisted = connected.filter(|process| !newest.lists(*process));
+        newest.processes().chain(unlisted).collect()
     }
 
     /// `deposed_meta_leaders_stop`: a meta leader does not count on its lease once a later term has begun. Otherwise two would
@@ -150,7 +151,9 @@ impl MetaLeaders {
 fn list_is_current(id: NodeId, leader: &LeaderTerm, found: &mut Vec<InvariantViolation>) {
     if !leader.lists_live_servers() {
         let list = &leader.server_list;
-        let evidence = format!("{id} receives heartbeats of other servers than those on {list}");
+        let evidence = format!(
+            "{id} receives heartbeats of other servers, or of later incarnations, than those on {list}"
+        );
         found.push(InvariantViolation::new("list_is_current", evidence));
     }
 }

@@ -131,7 +131,7 @@ pub(super) fn check_counters(
     }
     if sum.msgs_in > sum.msgs_out || sum.bytes_in > sum.bytes_out {
         let evidence = format!(
-            "the nodes received {} frames of {} bytes, but sent only {} of {}",
+            "the nodes received {} frames and {} bytes, but sent {} frames and {} bytes",
             sum.msgs_in, sum.bytes_in, sum.msgs_out, sum.bytes_out
         );
         found.push(InvariantViolation::new("counters_add_up", evidence));

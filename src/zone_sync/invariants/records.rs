@@ -14,7 +14,7 @@ use super::super::record::{Content, Record, Stamp};
 use super::super::request::Request;
 use super::ZoneSyncInvariants;
 use super::relays::SeenReports;
-use super::replication::ZoneHistory;
+use super::zone_history::ZoneHistory;
 
 /// Records as their writers held them, by module and key, in the order of their stamps. One stamp can have several: a node that lost
 /// its latest stamps in a crash may issue them again.
@@ -209,7 +209,7 @@ fn short_tombstone(
         return None;
     }
     let evidence = format!(
-        "{id} deleted {old} by {tombstone}, which must live longer by {margin}, the difference between clocks"
+        "{id} replaced {old} with the tombstone {tombstone}, which must live longer by {margin}, the difference between clocks"
     );
     Some(("tombstones_outlive_pairs", evidence))
 }

@@ -4,12 +4,8 @@
 //! wrote before its last interval, or has held a newer one: nothing else will send it, until all records are compared again. A
 //! client notices a missing record only if it happens to read it in that time.
 
-use std::collections::VecDeque;
-
 use netsplit::invariant::{Cluster, InvariantViolation};
-use netsplit::kv::Key;
 use netsplit::{NodeId, SortedSet, StreamId};
-use netsplit_common::key_map::KeyMap;
 
 use super::super::ZoneSync;
 use super::super::encode::{EncodeError, zone_frame};
@@ -17,62 +13,12 @@ use super::super::frame::FrameKind;
 use super::super::module::SharedZone;
 use super::super::node::Node;
 use super::super::peer::{Peer, PeerReplication};
-use super::super::record::{Record, Stamp};
+use super::super::record::Record;
+use super::zone_history::ZoneHistory;
 use super::{ByNode, Seen, SeenZone, ZoneSyncInvariants};
 
 /// Largest system whose nodes are compared: the number of pairs grows with the square.
 const MAX_NODES: usize = 20;
-
-/// Changes of a zone at one node since its start, in their order.
-#[derive(Default)]
-pub(super) struct ZoneHistory {
-    /// Number of changes.
-    changes: u64,
-    keys: KeyMap<KeyHistory>,
-    /// Writes of the node itself that some peer may not have, each with its change.
-    writes: VecDeque<(u64, Key, Stamp)>,
-    /// Whether the zone has been full, so that records may have been evicted or dropped.
-    pub(super) was_full: bool,
-    /// Number of faults that had removed changes from the log at the last interval.
-    losses: u64,
-    /// Number of changes at the last interval.
-    at_interval: u64,
-}
-
-struct KeyHistory {
-    /// The newest stamp that the key has had.
-    newest: Stamp,
-    /// Change that stored its present record.
-    changed: u64,
-    /// Whether the key has been stored without a break since before the zone was full, so that each of its records had room.
-    always_had_room: bool,
-}
-
-impl ZoneHistory {
-    /// Notes that a key has no record.
-    pub(super) fn on_removed(&mut self, key: Key) {
-        if let Some(history) = self.keys.get_mut(key) {
-            history.always_had_room = false;
-        }
-    }
-
-    /// Notes a new record.
-    pub(super) fn on_stored(&mut self, record: &Record, is_write: bool) {
-        self.changes += 1;
-        let changed = self.changes;
-        let new = KeyHistory {
-            newest: record.stamp,
-            changed,
-            always_had_room: !self.was_full,
-        };
-        let history = self.keys.get_or_insert_with(record.key, || new);
-        history.newest = history.newest.max(record.stamp);
-        history.changed = changed;
-        if is_write {
-            self.writes.push_back((changed, record.key, record.stamp));
-        }
-    }
-}
 
 /// Replication from a node to a peer over one stream, as of the last interval of the node.
 pub(super) struct Link {
@@ -107,15 +53,12 @@ pub(super) fn check_shutdown(id: NodeId, node: &Node, found: &mut Vec<InvariantV
         for (cursor, shared) in cursors.zip(&node.shared) {
             let pending = shared.zone.pending(cursor.sent);
             if cursor.scan.is_some() || pending > 0 {
-                let evidence = format!(
-                    "{id} has closed its streams to stop, but {peer} is still to be sent {pending} changes of {}, and their comparison is {}",
-                    shared.module.zone(),
-                    if cursor.scan.is_some() {
-                        "in progress"
-                    } else {
-                        "complete"
-                    }
-                );
+                let zone = shared.module.zone();
+                let left = match pending {
+                    0 => format!("its comparison of {zone} with {peer} is in progress"),
+                    _ => format!("its queue of {zone} for {peer} has length {pending}"),
+                };
+                let evidence = format!("{id} has closed its streams to stop, but {left}");
                 found.push(InvariantViolation::new(
                     "quits_with_nothing_to_send",
                     evidence,
