@@ -136,6 +136,11 @@
 //! | `no_message_storm` | such a timer that also sends; messages that each cause several more |
 //! | `recovers` | a lost message that is never sent again; retries that fill a slow link; a [`calm_budget`](netsplit::Mode::calm_budget) that is too short |
 //!
+//! # Discovery by DNS
+//!
+//! Return true from [`uses_dns`](netsplit::Mode::uses_dns), and call [`Outbox::resolve`](netsplit::Outbox::resolve). The answer,
+//! `Input::Resolved`, lists the servers of all classes; [`NodeId::letter`](netsplit::NodeId::letter) tells them apart.
+//!
 //! # Limited bandwidth
 //!
 //! Sweeps use slow links and disks only if the mode declares [`BANDWIDTH_LIMITS`](netsplit::Mode::BANDWIDTH_LIMITS). Every ninth

@@ -125,6 +125,25 @@ fn served_operator_ends_no_outage() {
 }
 
 #[test]
+fn outage_ends_with_a_phase_after_which_only_operators_ask() {
+    let system = "mode = 'raft'\nnodes = 3\nduration = '60s'\n\
+        workload = { clients = 2, rate = '10/s', mix = { lead = 1 } }\n\
+        load = [{ at = '2s', for = '2s', mix = { put = 1 } }, { at = '50s', for = '2s', mix = { put = 1 } }]";
+    let crash = "{ at = '3s', for = '8s', crash = 'all' }";
+    assert!(exceeds(system, crash, "4s"));
+    assert!(!exceeds(system, crash, "10s"));
+}
+
+#[test]
+fn latencies_leave_out_the_final_reads() {
+    let system = "mode = 'raft'\nnodes = 3\nduration = '3s'\ndisk.flush = '20ms'\n\
+        workload = { clients = 2, rate = '10/s', keys = 200, mix = { put = 1 } }";
+    let run = run(&scenario(system, "", ""));
+    assert_eq!(run.latencies.len(), run.begun);
+    assert!(run.latencies.iter().min() >= Some(&Span::millis(20)));
+}
+
+#[test]
 fn forbidden_event_has_time_and_node_of_its_first_occurrence() {
     let run = run(&scenario(RAFT, "", "never = 'becomes leader'"));
     let violation = &run.violations[0];

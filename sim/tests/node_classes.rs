@@ -269,7 +269,7 @@ fn invalid_nodes_are_rejected_with_suggestion() {
     refused(
         "{ front = 5, store = 2 }",
         crash,
-        "5 fronts cannot run fronted: it runs with 1 to 4",
+        "fronted cannot run with `front = 5`: it runs with 1 to 4",
     );
     refused(
         "{ front = 2, stores = 3 }",

@@ -211,3 +211,25 @@ fn violation_names_flushes_if_two_fill_a_timeout() {
     assert!(evidence("135ms").ends_with("lower `flush`, or raise `election` under [options]"));
     assert!(!evidence("134ms").contains("flush"));
 }
+
+#[test]
+fn rule_of_the_other_generation_gives_warning() {
+    for (rule, own, other) in [
+        ("fence = false", "slots", "ring"),
+        ("keep_newest_seen = true", "ring", "slots"),
+    ] {
+        let with = |generation| {
+            let text = format!(
+                "mode = 'session_data'\nnodes = {{ session = 2, data = 2, meta = 1 }}\nduration = '60s'\n\
+                 options = {{ generation = '{generation}', rules.{rule} }}"
+            );
+            warnings(&Source::new("mine.toml", text))
+        };
+        assert_eq!(with(own), None);
+        let warning = with(other).expect("the rule is ignored");
+        assert!(
+            warning.contains(&format!("only with `generation = \"{own}\"`")),
+            "{warning}"
+        );
+    }
+}

@@ -26,6 +26,7 @@ use super::values::{
 )]
 pub struct FaultFile {
     /// Start, from the beginning of the run. With `after`, the fault waits for its event from then on. Default 0s there.
+    /// Processes start before a fault at 0s, so a `drop` or `dns_fault` misses the messages and lookups of that first step.
     #[schemars(with = "Option<Lengths>")]
     pub at: Option<Spanned<SpanRange>>,
     /// Event that the fault waits for: see `netsplit list MODE`. The target `that_node` is the node where it happened.
@@ -96,7 +97,8 @@ pub struct FaultFile {
     pub crash: Option<Spanned<Names>>,
     /// The machines of the processes lose power, all at the same instant; each has its own downtime from `for`. Messages that
     /// are clogged on their way out are lost too, and the peers of their streams get no reset: they notice when a segment of
-    /// theirs reaches the restarted machine. Messages in the queue of a link with a `bandwidth` still arrive.
+    /// theirs reaches the restarted machine. Messages in the queue of a link with a `bandwidth` still arrive. A machine stays
+    /// off for as long as another fault keeps its process down.
     #[schemars(extend("x-kind" = "process"))]
     #[schemars(with = "Option<Group>", extend("examples" = ["leader", "any_zone"]))]
     pub power_loss: Option<Spanned<Names>>,

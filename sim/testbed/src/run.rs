@@ -86,7 +86,7 @@ pub struct Run {
     pub failed: usize,
     /// Operations with unknown outcome.
     pub open: usize,
-    /// Latencies of the operations that succeeded.
+    /// Latencies of the operations that began in the fault phase and succeeded.
     pub latencies: Vec<Span>,
     /// Times in which no operation succeeded though clients asked.
     pub outages: Outages,
@@ -475,7 +475,7 @@ fn check_run<M: Mode>(
         ok,
         failed,
         open,
-        latencies,
+        latencies: latencies_before(history.headers(), phase_end),
         outages,
         service: service.unwrap_or_default(),
         converged,
@@ -542,6 +542,11 @@ fn late_convergence(converged: Option<Span>, limit: Option<Span>) -> Option<Stri
 /// Number of operations that clients began before an instant.
 fn begun_before(operations: Headers<'_>, end: Time) -> usize {
     operations.filter(|it| it.invoked.at < end).count()
+}
+
+/// Latencies of the successful operations that began before an instant. The final reads can outnumber those of the workload.
+fn latencies_before(operations: Headers<'_>, end: Time) -> Vec<Span> {
+    outcomes_of(&mut operations.filter(|it| it.invoked.at < end)).0
 }
 
 /// Number of operations that succeeded before an instant.

@@ -194,3 +194,38 @@ fn simultaneous_crash_of_both_ends_leaves_no_stream() {
         assert_eq!(trace.first("n1", "opened n1/2"), Some(405_000), "{how}");
     }
 }
+
+/// Number of items that n2 receives from 500 to 1500 ms, after a link has lost all segments from 200 to 500 ms.
+fn retransmitted_items(seed: u64, fault: &str) -> usize {
+    let loss = "at = '200ms', for = '300ms', flaky_link = { from = 'n1', to = 'n2', loss = 1.0 }";
+    let trace = simulate(
+        seed,
+        &format!("{SLOW_LINK}\nduration = '3s'"),
+        &[loss, fault],
+    );
+    trace.items("n2", "n1/1", 500_000..1_500_000).len()
+}
+
+#[test]
+fn random_loss_is_not_repaired_by_a_machine_without_power() {
+    for seed in 0..16 {
+        let items =
+            |at| retransmitted_items(seed, &format!("at = '{at}', for = '2s', power_loss = 'n1'"));
+        assert_eq!([items("195ms"), items("450ms")], [0, 0]);
+        assert!(items("900ms") > 0);
+    }
+}
+
+#[test]
+fn random_loss_is_not_repaired_through_a_drop_or_clog() {
+    for how in ["drop", "clog"] {
+        let items = |lasts| {
+            retransmitted_items(
+                0,
+                &format!("at = '450ms', for = '{lasts}', {how} = {{ from = 'n1', to = 'n2' }}"),
+            )
+        };
+        assert_eq!(items("2s"), 0, "{how}");
+        assert!(items("100ms") > 0, "{how}");
+    }
+}

@@ -47,7 +47,9 @@ pub fn measure(
                 ControlFlow::Continue(())
             }
             (Err(problem), _) => {
-                results = Err(problem.within("a case made from `Mode::BENCH`"));
+                results =
+                    Err(problem
+                        .within("a case made from `Mode::BENCH`, with `nodes` from its `sizes`"));
                 ControlFlow::Break(())
             }
             (Ok(_), Err(_)) => ControlFlow::Break(()),

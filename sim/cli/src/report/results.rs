@@ -59,7 +59,7 @@ pub fn render(folder: &Path, mode: &str, about: &str, rows: &[Row<'_>]) -> Strin
     let mut text = format!(
         "# Results: `{mode}`\n\n{about}\n\nScenarios outside `must_fail/`, on all seeds; made by `{command}`, the same on every \
          machine.\n\n{unexpected}## Passing scenarios\n\n*ok* counts successful operations, and *unknown* those of unknown outcome. \
-         *p50* and *p99* are the latencies of successful operations in virtual time; one that a client answers itself takes 0 ms. \
+         *p50* and *p99* are the latencies of successful operations that began in the fault phase, in virtual time; one that a client answers itself takes 0 ms. \
          *recovery* is the median time from the end of the fault phase until the system had recovered. It includes the \
          operations that test the recovery, which take time without faults too.\n\n\
          | scenario | what happens | seeds | ok | unknown | p50 | p99 | recovery |\n|---|---|---:|---:|---:|---:|---:|---:|\n"

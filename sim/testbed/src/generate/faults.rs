@@ -262,7 +262,7 @@ impl<'a> FaultGenerator<'a> {
             }
             "dns_fault" => {
                 let answer = self.rng.one(&["nothing", "stale", "never"]);
-                format!("{{ on = \"all\", answer = \"{answer}\" }}")
+                format!("{{ on = [\"all\", \"clients\"], answer = \"{answer}\" }}")
             }
             "drop_queue" => {
                 let queue = quoted(self.rng.one(self.mode.queues));

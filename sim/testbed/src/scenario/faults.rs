@@ -322,7 +322,7 @@ impl Validator<'_> {
 
     fn beyond_fault_model(&self, place: Range<usize>, what: &str) -> ScenarioError {
         self.at(place, format!("{} does not survive {what}", self.mode.name))
-            .help("name under [expect] what it violates: violated = \"...\"; or, if the mode is yours, widen its fault model")
+            .help("name under [expect] what it violates: violated = \"...\"; or, if the mode is yours, widen its `fault_model`")
     }
 
     /// A kind of message: its index and name.

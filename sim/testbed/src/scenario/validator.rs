@@ -12,6 +12,7 @@ use toml::Spanned;
 
 use super::mode_info::{Contract, ModeInfo};
 use super::{Expect, RecoveryScope, ScenarioError, Setup, Source};
+use crate::plural::counted;
 use crate::world::fault::FaultSpec;
 use crate::world::target::Zones;
 
@@ -210,12 +211,11 @@ impl<'a> Validator<'a> {
                 return Ok(class.names(number));
             }
             let (least, most) = (class.number.start(), class.number.end());
-            let what = if self.mode.servers.len() == 1 {
-                "node"
-            } else {
-                class.name
+            let (mode, name) = (self.mode.name, class.name);
+            let message = match self.mode.servers {
+                [_] => format!("{} cannot run {mode}", counted(number.into(), "node")),
+                _ => format!("{mode} cannot run with `{name} = {number}`"),
             };
-            let message = format!("{number} {what}s cannot run {}", self.mode.name);
             let help = match least == most {
                 true => format!("it runs with {least}"),
                 false => format!("it runs with {least} to {most}"),

@@ -6,12 +6,12 @@
 use std::borrow::Cow;
 
 use hashbrown::HashMap;
-use netsplit::kv::{Key, Request, Value, ValueList};
+use netsplit::kv::{Key, Request, Value};
 use netsplit::{Guarantee, Mode, NodeId, SortedMap, Span, Time};
 use rustc_hash::FxBuildHasher;
 
 use crate::check::Call;
-use crate::check::append_log::{AppendOutcome, LogHistory};
+use crate::check::append_log::{AppendOutcome, LogHistory, LogRead};
 use crate::check::fault_log::FaultLog;
 use crate::check::service_registry::{RegistryHistory, RegistryRead};
 use crate::history::History;
@@ -172,7 +172,11 @@ impl Removals {
             if matches!(call.request, Request::Get(_)) || call.read_revision().is_some() {
                 continue;
             }
-            let life = call.value_to_write().and(call.life).unwrap_or_default();
+            let life = match (call.value_to_write(), call.life) {
+                (Some(_), Some(life)) => life,
+                (Some(_), None) => continue,
+                (None, _) => Span::ZERO,
+            };
             let at = call.invoked_at + (life - skew);
             let revision = call.written_revision().map_or(u64::MAX, |it| it.0);
             keys.entry(call.request.key())
@@ -264,21 +268,24 @@ fn of_registry(history: &RegistryHistory, faults: &FaultLog) -> Vec<KeyHistory> 
     publishers.map(|(history, _)| history).collect()
 }
 
-/// Nothing is lost without faults, so each list that was read is a prefix of the longest one.
+/// Positions are those in the longest list of the newest timeline, so an append that a failover has lost makes no read stale.
 fn of_logs(history: &LogHistory) -> Vec<KeyHistory> {
-    let mut longest: SortedMap<Key, ValueList> = SortedMap::new();
+    let mut newest: SortedMap<Key, &LogRead> = SortedMap::new();
+    for read in &history.reads {
+        let known = newest.entry(read.key).or_insert(read);
+        if (read.timeline, read.values.len()) > (known.timeline, known.values.len()) {
+            *known = read;
+        }
+    }
     let mut histories: SortedMap<Key, KeyHistory> = SortedMap::new();
     for read in &history.reads {
-        let known = longest.entry(read.key).or_default();
-        if read.values.len() > known.len() {
-            *known = read.values.clone();
-        }
+        let shown = read.values.common_prefix_len(&newest[&read.key].values);
         let history_of_key = histories.entry(read.key).or_default();
-        history_of_key.add_read(read.invoked.at, read.values.len() as u64);
+        history_of_key.add_read(read.invoked.at, shown as u64);
     }
-    let places: SortedMap<Value, u64> = longest
+    let places: SortedMap<Value, u64> = newest
         .values()
-        .flat_map(|shown| shown.iter().copied().zip(1..))
+        .flat_map(|read| read.values.iter().copied().zip(1..))
         .collect();
     for append in &history.appends {
         if let (AppendOutcome::Acknowledged { at, .. }, Some(place)) =
@@ -296,7 +303,7 @@ mod tests {
     use netsplit::OpId;
 
     use super::*;
-    use crate::check::fault_log::FaultLog;
+    use crate::check::append_log::LogAppend;
     use crate::check::service_registry::RegistryUpdate;
     use crate::check::test_util::{delete, get, put};
     use crate::history::Moment;
@@ -320,11 +327,50 @@ mod tests {
         assert_eq!(age(50, 0, &[delete(1, (1, 2), 4)]), Some(Span::millis(30)));
         assert_eq!(age(50, 0, &[delete(1, (30, 40), 6)]), None);
         assert_eq!(age(50, 0, &[delete(1, (1, 2), 4).unanswered()]), None);
+        let permanent = put(1, (30, 40), 8, 6);
+        assert_eq!(age(110, 0, &[permanent]), Some(Span::millis(70)));
     }
 
     fn second(order: u64) -> Moment {
         let at = Time::ZERO + Span::secs(order);
         Moment { at, order }
+    }
+
+    #[test]
+    fn read_of_a_log_is_stale_only_without_an_append_that_survives() {
+        let (client, op, key) = (NodeId::new('c', 1), OpId(1), Key(0));
+        let value = |name| Value { name, bytes: 16 };
+        let append = |name| LogAppend {
+            client,
+            op,
+            key,
+            value: value(name),
+            invoked: second(name),
+            outcome: AppendOutcome::Acknowledged {
+                at: second(name),
+                timeline: 0,
+            },
+        };
+        let read = |at, timeline, length| LogRead {
+            client,
+            op,
+            key,
+            source: netsplit::ReadFrom::Source,
+            timeline,
+            values: (1..=length).map(value).collect(),
+            invoked: second(at),
+            returned: second(at),
+        };
+        let age = |timeline| {
+            let history = LogHistory {
+                appends: vec![append(1), append(2)],
+                reads: vec![read(3, 0, 2), read(9, timeline, 1)],
+                responses: Vec::new(),
+            };
+            Some(of_logs(&history).pop()?.oldest_answer()?.age)
+        };
+        assert_eq!(age(0), Some(Span::secs(7)));
+        assert_eq!(age(1), None);
     }
 
     /// Staleness of a read that finds nothing at 20 s, after updates that are acknowledged at 2 s, 4 s and so on.

@@ -36,11 +36,18 @@ impl WorkloadConfig {
                 .zip(mix)
                 .all(|(it, weight)| *weight == 0 || !counts(it))
         };
-        let is_quiet = |phase: &&LoadPhase| {
-            phase.interval == LoadInterval::Quiet || phase.mix.as_ref().is_some_and(has_none)
-        };
-        let quiet = self.phases.iter().filter(is_quiet);
-        quiet.map(|phase| phase.from..phase.until).collect()
+        let mut silences: Vec<std::ops::Range<Time>> = Vec::new();
+        let mut from = Time::ZERO;
+        while from < Time::NEVER {
+            let (phase, until) = self.phase(from);
+            let mix = phase.and_then(|it| it.mix.as_ref()).unwrap_or(&self.mix);
+            if has_none(mix) || phase.is_some_and(|it| it.interval == LoadInterval::Quiet) {
+                let adjacent = silences.pop_if(|last| last.end == from);
+                silences.push(adjacent.map_or(from, |it| it.start)..until);
+            }
+            from = until;
+        }
+        silences
     }
 
     /// The phase at an instant, and the next instant at which the load changes.

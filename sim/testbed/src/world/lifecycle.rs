@@ -101,7 +101,8 @@ impl Environment<'_> {
         self.crash(nodes, slot, false);
     }
 
-    /// Whether the disk of a process is damaged, or any node has had a fault or a step since the process started.
+    /// Whether the disk of a process is damaged, or any node has had a fault since the process started. Steps, instant faults and
+    /// `crash_at` have no end, so they explain each later stop.
     fn fault_explains_stop(&self, slot: usize) -> bool {
         let machine = &self.machines[slot];
         machine.disk_ever_damaged

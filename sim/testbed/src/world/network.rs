@@ -383,6 +383,26 @@ impl Network {
         Ok(arrival)
     }
 
+    /// Applies the present rules to a segment that is sent again after random loss. It keeps the latency of its first transmission.
+    ///
+    /// # Errors
+    /// If the segment is blocked now.
+    #[cold]
+    pub fn check_retransmission(
+        &self,
+        from: usize,
+        to: usize,
+        kind: Option<usize>,
+    ) -> Result<(), Blocked> {
+        let kind = kind.unwrap_or(self.control);
+        let mut rules = self.rules_for(from, to, kind, LinkFault::affects_streams);
+        rules.try_for_each(|rule| match rule.effect {
+            LinkFault::Drop => Err(Blocked::Lost),
+            LinkFault::Clog => Err(Blocked::Held),
+            LinkFault::Slow(_) | LinkFault::PacketFaults(_) => Ok(()),
+        })
+    }
+
     /// Whether random packet faults lose or corrupt a segment that arrives now.
     #[inline]
     pub fn loses_segment(&mut self, from: usize, to: usize, kind: Option<usize>) -> bool {

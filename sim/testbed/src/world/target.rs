@@ -123,6 +123,7 @@ pub fn bind(
 ) -> Option<Vec<Vec<usize>>> {
     let mut bound: Vec<Vec<usize>> = Vec::new();
     let mut taken: Few<bool> = smallvec![false; candidates.servers.len()];
+    let mut taken_without_classes = taken.clone();
     let mut has_all = false;
     for pass in 0..3 {
         if has_all && pass == Target::Others.pass() {
@@ -131,6 +132,13 @@ pub fn bind(
         for (number, group) in groups.iter().enumerate() {
             for target in group.iter().filter(|target| target.pass() == pass) {
                 let mut found = target.slots(candidates, &taken, draws);
+                // As in `from = "managing", to = "primary"`.
+                if found.is_empty()
+                    && matches!(target, Target::Role(_))
+                    && taken != taken_without_classes
+                {
+                    found = target.slots(candidates, &taken_without_classes, draws);
+                }
                 if found.is_empty() {
                     return None;
                 }
@@ -139,6 +147,7 @@ pub fn bind(
                 for slot in found.iter().filter(|_| *target != Target::All) {
                     if let Some(taken) = taken.get_mut(*slot) {
                         *taken = true;
+                        taken_without_classes[*slot] |= !matches!(target, Target::Class(..));
                     }
                 }
                 bound.resize_with(groups.len(), Vec::new);

@@ -310,12 +310,7 @@ fn shorter_run(document: &Document, run: &Run) -> Vec<Document> {
         first_of("step"),
         first_of("load"),
     ];
-    for earlier in firsts
-        .into_iter()
-        .flatten()
-        .flat_map(|first| [first, first / 2])
-    {
-        let earlier = two_digits(earlier);
+    for earlier in firsts.into_iter().flatten().flat_map(shifts) {
         if earlier < SHORTEST || earlier >= length {
             continue;
         }
@@ -340,6 +335,13 @@ fn shorter_run(document: &Document, run: &Run) -> Vec<Document> {
         }
     }
     shorter
+}
+
+/// Times by which a first event can move to the start. Whole seconds keep its distance to most periodic timers.
+fn shifts(first: Span) -> [Span; 3] {
+    let seconds = first.as_nanos() / Span::secs(1).as_nanos();
+    let to_second_one = Span::secs(seconds.saturating_sub(1));
+    [two_digits(first), two_digits(first / 2), to_second_one]
 }
 
 /// The span with at most two digits that are not zero, rounded up.

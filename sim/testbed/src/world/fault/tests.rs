@@ -46,6 +46,22 @@ fn others_target_is_bound_last_in_any_position() {
 }
 
 #[test]
+fn class_leaves_its_servers_to_a_role_except_in_a_partition() {
+    let (from, to) = (
+        vec![Target::Class('n', "node")],
+        vec![Target::Role("leader")],
+    );
+    assert_eq!(
+        bind(&Fault::Partition(vec![from.clone(), to.clone()]), 0),
+        None
+    );
+    assert_eq!(
+        bind(&Fault::OneWayPartition { from, to }, 0).unwrap()[1],
+        [1]
+    );
+}
+
+#[test]
 fn unclaimed_role_binds_no_node() {
     assert_eq!(
         bind(&Fault::Pause(vec![Target::Role("candidate")]), 0),

@@ -147,6 +147,9 @@ impl ScheduledFault {
                 (Fault::ResetStreams { .. } | Fault::StallStreams { .. }, true) => {
                     "no stream was open between its targets"
                 }
+                (Fault::Partition(_), _) => {
+                    "no node matched its target, or earlier groups took all nodes of a later one"
+                }
                 _ => "no node matched its target",
             }
         };

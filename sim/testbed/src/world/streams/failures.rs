@@ -5,7 +5,7 @@ use crate::world::network::Blocked;
 
 impl Environment<'_> {
     /// Ends the streams of a process that crashed. A random prefix of its segments in flight arrives. Then its system
-    /// resets the stream, unless the machine is off as well. Lost segments are not sent again.
+    /// resets the stream, unless the machine is off as well. A system that is on repeats segments after random loss, and no others.
     pub(in crate::world) fn end_streams(
         &mut self,
         nodes: &mut dyn Processes,
@@ -23,6 +23,9 @@ impl Environment<'_> {
                 continue;
             }
             stream.directions[end].sender_dead = true;
+            if power_loss {
+                stream.directions[end].lose_power();
+            }
             self.lose_suffix(id, end, draw.also(100 + u64::from(id.number)));
             if !power_loss {
                 self.enqueue(nodes, id, end, self.now, Segment::End(CloseReason::Reset));
@@ -43,8 +46,7 @@ impl Environment<'_> {
             for end in (0..2).filter(|end| stream.ends[*end] == slot) {
                 let this = &mut stream.directions[end];
                 if !stream.open[end] && !this.segments.is_empty() {
-                    this.sender_dead = true;
-                    this.truncate(this.in_flight);
+                    this.lose_power();
                     affected.push((id, end));
                 }
             }

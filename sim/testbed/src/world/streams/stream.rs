@@ -76,7 +76,7 @@ pub(super) struct QueuedSegment {
     sent_at: Time,
     /// Time of arrival. If random loss affects the segment, the arrival of its next transmission.
     pub(super) at: Time,
-    /// Time from that transmission to the one after it.
+    /// Time from that transmission to the one after it; zero if none can follow.
     pub(super) timeout: Span,
     pub(super) segment: Segment,
 }
@@ -91,6 +91,40 @@ impl QueuedSegment {
             segment,
         }
     }
+
+    /// Whether random loss has taken a transmission.
+    #[inline]
+    fn was_lost(&self) -> bool {
+        self.timeout > MIN_RTO
+    }
+
+    /// Postpones a segment that is due for each transmission that random loss takes; returns whether it arrives now.
+    ///
+    /// # Errors
+    /// If a fault blocks its retransmission, or none can follow.
+    #[inline]
+    fn arrives(
+        &mut self,
+        transport: &mut Transport<'_>,
+        from: usize,
+        to: usize,
+    ) -> Result<bool, Blocked> {
+        let (kind, network) = (self.segment.kind(), &mut *transport.network);
+        while self.at <= transport.now {
+            if self.was_lost() {
+                network.check_retransmission(from, to, kind)?;
+            }
+            if !network.loses_segment(from, to, kind) {
+                return Ok(true);
+            }
+            if self.timeout == Span::ZERO {
+                return Err(Blocked::Lost);
+            }
+            self.at += self.timeout;
+            self.timeout = (self.timeout * 2).min(MAX_RTO);
+        }
+        Ok(false)
+    }
 }
 
 /// One direction of a stream.
@@ -101,7 +135,7 @@ pub(super) struct Direction {
     pub(super) in_flight: usize,
     /// Reason why the others wait.
     pub(super) blocked: Option<Blocked>,
-    /// Whether the sender is dead, so that lost segments are not sent again.
+    /// Whether the sender is dead, so that segments are not sent again after a cut or a `drop`.
     pub(super) sender_dead: bool,
     /// Time at which the last packet was sent; it contains all segments that were ready by then.
     last_sent: Time,
@@ -148,6 +182,21 @@ impl Direction {
             self.version += 1;
             self.rto = MIN_RTO;
         }
+    }
+
+    /// Loses all that a machine without power would still have to send: waiting segments, and retransmissions.
+    pub(super) fn lose_power(&mut self) {
+        self.sender_dead = true;
+        let was_lost = self.segments.front().is_some_and(QueuedSegment::was_lost);
+        self.truncate(if was_lost { 0 } else { self.in_flight });
+        for queued in &mut self.segments {
+            queued.timeout = Span::ZERO;
+        }
+    }
+
+    /// Makes all segments wait, since the first one does not arrive.
+    fn block(&mut self, reason: Blocked) {
+        (self.in_flight, self.blocked) = (0, Some(reason));
     }
 
     /// Takes the first segment, which has arrived. `streams` is the number of all streams.
@@ -281,19 +330,15 @@ impl Stream {
         let this = &mut self.directions[direction];
         let is_stalled = transport.is_stalled(self.ends, direction);
         if is_receiver_dead || is_stalled || transport.network.is_cut(from, to) {
-            this.in_flight = 0;
-            this.blocked = Some(match is_stalled {
+            this.block(match is_stalled {
                 true => Blocked::Held,
                 false => Blocked::Lost,
             });
         } else if let Some(first) = this.segments.front_mut() {
-            let (kind, now) = (first.segment.kind(), transport.now);
-            while first.at <= now && transport.network.loses_segment(from, to, kind) {
-                first.at += first.timeout;
-                first.timeout = (first.timeout * 2).min(MAX_RTO);
-            }
-            if first.at <= now {
-                return true;
+            match first.arrives(transport, from, to) {
+                Ok(true) => return true,
+                Ok(false) => {}
+                Err(reason) => this.block(reason),
             }
         } else {
             return false;
