@@ -138,7 +138,7 @@ fn outage_ends_with_a_phase_after_which_only_operators_ask() {
 fn latencies_leave_out_the_final_reads() {
     let system = "mode = 'raft'\nnodes = 3\nduration = '3s'\ndisk.flush = '20ms'\n\
         workload = { clients = 2, rate = '10/s', keys = 200, mix = { put = 1 } }";
-    let run = run(&scenario(system, "", ""));
+    let run = run(&scenario(system, "", "unavailable = '3s'"));
     assert_eq!(run.latencies.len(), run.begun);
     assert!(run.latencies.iter().min() >= Some(&Span::millis(20)));
 }

@@ -1,0 +1,96 @@
+//! Segments of streams on a link: their arrival, and the faults that lose or hold them.
+
+use netsplit::Time;
+
+use super::{Blocked, Chance, HEADERS, LinkFault, Network, PacketFaults, reorder_delay};
+
+impl Network {
+    /// Determines the arrival of a stream's segment that is sent now, if no random loss occurs.
+    ///
+    /// # Errors
+    /// If the segment is blocked now.
+    #[inline]
+    pub fn segment(
+        &mut self,
+        now: Time,
+        from: usize,
+        to: usize,
+        kind: Option<usize>,
+        bytes: u64,
+    ) -> Result<Time, Blocked> {
+        let kind = kind.unwrap_or(self.control);
+        let index = self.links.index(from, to);
+        let draw = self.links.draw(index, kind);
+        if self.is_cut(from, to) {
+            return Err(Blocked::Lost);
+        }
+        let (mut reorder, mut slow) = (self.packet_faults.reorder, 1);
+        if !self.rules.is_empty() {
+            for rule in self.rules_for(from, to, kind, LinkFault::affects_streams) {
+                match rule.effect {
+                    LinkFault::Drop => return Err(Blocked::Lost),
+                    LinkFault::Clog => return Err(Blocked::Held),
+                    LinkFault::Slow(factor) => slow = factor.max(slow),
+                    LinkFault::PacketFaults(other) => reorder = reorder.max(other.reorder),
+                }
+            }
+        }
+        let mut departs = now;
+        if let Some(capacity) = self.capacity {
+            // The window of a stream serves as its queue.
+            let idle_at = &mut self.links.all[index].idle_at;
+            *idle_at = now.max(*idle_at) + capacity.transmission_time(bytes + HEADERS);
+            departs = *idle_at;
+        }
+        let distribution = &self.distributions[self.links.all[index].distribution as usize];
+        let mut arrival =
+            departs + distribution.draw(draw) * (u64::from(slow) - u64::from(self.external));
+        if reorder > Chance::default() && draw.also(2).hits(reorder) {
+            arrival += reorder_delay(distribution, draw);
+        }
+        Ok(arrival)
+    }
+
+    /// Applies the present rules to a segment that is sent again after random loss. It keeps the latency of its first transmission.
+    ///
+    /// # Errors
+    /// If the segment is blocked now.
+    #[cold]
+    pub fn check_retransmission(
+        &self,
+        from: usize,
+        to: usize,
+        kind: Option<usize>,
+    ) -> Result<(), Blocked> {
+        let kind = kind.unwrap_or(self.control);
+        let mut rules = self.rules_for(from, to, kind, LinkFault::affects_streams);
+        rules.try_for_each(|rule| match rule.effect {
+            LinkFault::Drop => Err(Blocked::Lost),
+            LinkFault::Clog => Err(Blocked::Held),
+            LinkFault::Slow(_) | LinkFault::PacketFaults(_) => Ok(()),
+        })
+    }
+
+    /// Whether random packet faults lose or corrupt a segment that arrives now.
+    #[inline]
+    pub fn loses_segment(&mut self, from: usize, to: usize, kind: Option<usize>) -> bool {
+        let has_faults = !self.rules.is_empty() || self.packet_faults != PacketFaults::default();
+        has_faults && self.faults_lose_segment(from, to, kind)
+    }
+
+    fn faults_lose_segment(&mut self, from: usize, to: usize, kind: Option<usize>) -> bool {
+        let kind = kind.unwrap_or(self.control);
+        let mut packet_faults = self.packet_faults;
+        for rule in self.rules_for(from, to, kind, LinkFault::affects_streams) {
+            if let LinkFault::PacketFaults(other) = rule.effect {
+                packet_faults = packet_faults.and(other);
+            }
+        }
+        if packet_faults == PacketFaults::default() {
+            return false;
+        }
+        let index = self.links.index(from, to);
+        let draw = self.links.draw(index, kind);
+        draw.also(1).hits(packet_faults.loss) || draw.also(7).hits(packet_faults.corrupt)
+    }
+}
