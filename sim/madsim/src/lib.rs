@@ -64,7 +64,7 @@
 //! ```text
 //! $ cargo run
 //!  scenario  result   seeds       ok    ok/s  unknown  p50 ms   p99 ms  recovery ms     outage  msg/op  first failing
-//!  crashes   pass        16    13239      81       40    14.1     21.9         76.6  726ms 20%     3.2              -
+//!  crashes   pass        16    13224      80       37    14.0     22.0         72.2  723ms 20%     3.2              -
 //! ```
 //!
 //! All commands but `bench` work: `sweep store` generates scenarios and names those that fail, `shrink` makes a failing one minimal, and
