@@ -221,6 +221,7 @@ fn rule_of_the_other_generation_gives_warning() {
         let with = |generation| {
             let text = format!(
                 "mode = 'session_data'\nnodes = {{ session = 2, data = 2, meta = 1 }}\nseeds = '0..1'\nduration = '60s'\n\
+                 workload = {{ clients = 2, rate = '5/s', mix = {{ publish = 1, look = 1 }} }}\n\
                  options = {{ generation = '{generation}', rules.{rule} }}"
             );
             warnings(&Source::new("mine.toml", text))
