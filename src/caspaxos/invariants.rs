@@ -296,7 +296,7 @@ impl CasPaxosInvariants {
         }
         let promised = promised(self);
         let evidence = format!(
-            "{node} proposes {key} {ballot}, but only {promised} have promised it on disk, of the acceptors {acceptors}"
+            "{node} proposes {key} {ballot}, but no quorum of the acceptors {acceptors} has promised it on disk (found: {promised})"
         );
         found.push(InvariantViolation::new(
             "proposers_hold_durable_promises",
@@ -369,7 +369,7 @@ impl CasPaxosInvariants {
         }
         let holders = holders(self);
         let evidence = format!(
-            "{node} answers with {key} {ballot}, but only {holders} have accepted it on disk, of the acceptors {acceptors}"
+            "{node} answers with {key} {ballot}, but no quorum of the acceptors {acceptors} has accepted it on disk (found: {holders})"
         );
         found.push(InvariantViolation::new("answered_is_chosen", evidence));
     }

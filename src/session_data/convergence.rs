@@ -137,11 +137,11 @@ fn waiting_changes(cluster: &impl Cluster<SessionData>) -> Result<(), String> {
         let (waiting, failed) = (waiting.count(), session.retry_queue.waiting());
         if counted != waiting {
             return Err(format!(
-                "{id} counts {counted} waiting changes, but has {waiting}"
+                "{id} miscounts its waiting changes ({counted} counted, {waiting} found)"
             ));
         }
         if failed > 0 {
-            return Err(format!("{failed} failed batches wait at {id}"));
+            return Err(format!("a failed batch waits at {id} ({failed} in all)"));
         }
     }
     v5::convergence::waiting_changes(cluster)
@@ -243,7 +243,10 @@ fn leaders(
         return Ok(());
     }
     if (served.len() as u32) < slots {
-        return Err(format!("{} of {slots} slots are served", served.len()));
+        return Err(format!(
+            "the number of served slots is {} (expected: {slots})",
+            served.len()
+        ));
     }
     match missing.first_key_value() {
         None => Ok(()),
@@ -302,7 +305,7 @@ fn subscribers(
                 None => return Err(format!("{id} was never shown {service}")),
                 Some(datum) if *datum.registered != *registered => {
                     return Err(format!(
-                        "{id} was shown {datum}, but {} registrations exist",
+                        "{id} was shown {datum}, which differs from the existing registrations ({} in all)",
                         registered.len()
                     ));
                 }

@@ -544,7 +544,7 @@ fn check_queue(
     found: &mut Vec<InvariantViolation>,
 ) {
     if waiting > bound {
-        let evidence = format!("the queue {name} of {id} holds {waiting} items ({bound} allowed)");
+        let evidence = format!("the queue {name} of {id} has length {waiting} ({bound} allowed)");
         found.push(InvariantViolation::new("queues_are_bounded", evidence));
     }
 }
@@ -555,7 +555,9 @@ fn check_message(
     found: &mut Vec<InvariantViolation>,
 ) {
     if number > most {
-        let evidence = format!("{message} of {id} has {number} registrations ({most} allowed)");
+        let evidence = format!(
+            "{message} of {id} has too many registrations ({number} found, {most} allowed)"
+        );
         found.push(InvariantViolation::new("messages_are_bounded", evidence));
     }
 }

@@ -86,7 +86,7 @@ impl ExpectedResource {
     }
 }
 
-/// `v12 @7, touched 3 times, last at 1.500000s, response "written @7" to c1/4 and those of 2 clients`.
+/// `v12 @7, touch count 3, last at 1.500000s, response "written @7" to c1/4 and those of 2 clients`.
 impl fmt::Display for ExpectedResource {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.value {
@@ -94,11 +94,16 @@ impl fmt::Display for ExpectedResource {
             None => f.write_str("no value")?,
         }
         let (changed, touches, touched) = (self.changed, self.touches, self.touched);
-        write!(f, " @{changed}, touched {touches} times, last at {touched}")?;
+        write!(f, " @{changed}, touch count {touches}, last at {touched}")?;
         match self.answered {
             Some((id, response)) => write!(f, ", response \"{response}\" to {id}")?,
             None => f.write_str(", no response")?,
         }
-        write!(f, " and those of {} clients", self.clients)
+        let clients = if self.clients == 1 {
+            "client"
+        } else {
+            "clients"
+        };
+        write!(f, " and those of {} {clients}", self.clients)
     }
 }

@@ -4,6 +4,7 @@
 use netsplit::{InvariantViolation, NodeId};
 
 use super::disk_model::Step;
+use super::invariants::node_list;
 use super::primary::PrimaryState;
 use super::progress::MemberState;
 
@@ -45,8 +46,9 @@ impl MembershipHistory {
                 && self.version == Some(state.members_version)
             {
                 report(format!(
-                    "{} gives up a change of {node}, but the controllers may have recorded the backups {backups:?}",
-                    replica.me
+                    "{} gives up a change of {node}, but the controllers may have recorded it (backups: {})",
+                    replica.me,
+                    node_list(backups)
                 ));
             }
             self.requested = requested.map(|change| (change.node, change.backups.clone()));
@@ -60,8 +62,10 @@ impl MembershipHistory {
             && (&config.backups, &config.copies) != (&state.backups, &state.copies)
         {
             report(format!(
-                "{} has the backups {:?}, but the controllers have recorded {:?} under the same version, or other copies",
-                replica.me, state.backups, config.backups
+                "{} has other backups or copies than the controllers have recorded under the same version (its backups: {}; recorded: {})",
+                replica.me,
+                node_list(&state.backups),
+                node_list(&config.backups)
             ));
         }
         self.version = Some(state.members_version);

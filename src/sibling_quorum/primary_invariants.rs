@@ -161,7 +161,7 @@ impl PrimaryHistory {
             return;
         };
         let evidence = format!(
-            "{} responds to {} reads as the primary of epoch {}, before {missing}",
+            "{} responds to a read ({} in all) as the primary of epoch {}, before {missing}",
             replica.me,
             before - self.reads,
             state.epoch

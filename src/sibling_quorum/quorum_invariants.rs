@@ -4,6 +4,7 @@ use netsplit::{InvariantViolation, NodeId};
 
 use super::disk_model::{DiskModel, Step};
 use super::group_config::GroupConfig;
+use super::invariants::node_list;
 use super::log::{Epoch, Position};
 use super::message::GroupId;
 use super::options::Rules;
@@ -55,8 +56,11 @@ pub(super) fn check_recorded(
     let (old, new) = (members(before), members(config));
     if config.members_version == before.members_version && old != new {
         let evidence = format!(
-            "the members of {group} were {old:?} in epoch {}, and are {new:?} in epoch {}, but no operator has changed them",
-            before.epoch, config.epoch
+            "the members of {group} were {} in epoch {}, and are {} in epoch {}, but no operator has changed them",
+            node_list(&old),
+            before.epoch,
+            node_list(&new),
+            config.epoch
         );
         found.push(InvariantViolation::new("failover_keeps_members", evidence));
     }
@@ -68,7 +72,7 @@ pub(super) fn check_recorded(
     let (all, quorum) = (config.backups.len(), config.accept_quorum());
     if holders < quorum {
         let evidence = format!(
-            "{config} is recorded, but only {holders} of {all} backups have the accepted entry {newest} on disk ({quorum} needed)"
+            "{config} is recorded, but too few backups have the accepted entry {newest} on disk ({holders} of {all}, {quorum} needed)"
         );
         found.push(InvariantViolation::new(
             "accepted_is_held_by_a_quorum",
@@ -119,7 +123,7 @@ pub(super) fn missing_promises(
     let is_missing = promises < quorum && !has_promised(&&config.last_primary);
     is_missing.then(|| {
         let all = backups.len();
-        format!("only {promises} of {all} backups have promised it on disk ({quorum} needed)")
+        format!("too few backups have promised it on disk ({promises} of {all}, {quorum} needed)")
     })
 }
 
@@ -179,7 +183,7 @@ pub(super) fn missing_quorum(
         format!("{primary} accepts {newest}, but does not have it on its own disk")
     } else if holders < quorum {
         format!(
-            "{primary} accepts {newest}, but only {holders} of {all} backups have it on disk ({quorum} needed)"
+            "{primary} accepts {newest}, but too few backups have it on disk ({holders} of {all}, {quorum} needed)"
         )
     } else {
         return None;

@@ -100,7 +100,7 @@ pub(super) fn check(cluster: &impl Cluster<StickySession>) -> Result<(), String>
             if *posts != expected {
                 let (has, expected) = (posts.len(), expected.len());
                 return Err(format!(
-                    "{id} was notified of {has} posts in {room}, which has {expected}"
+                    "{id} was notified of other posts than {room} has ({has} notified, {expected} posted)"
                 ));
             }
         }
@@ -110,7 +110,7 @@ pub(super) fn check(cluster: &impl Cluster<StickySession>) -> Result<(), String>
     let up = up.count();
     if connected != up {
         return Err(format!(
-            "the master {master} has {connected} connected clients, but {up} are up"
+            "the master {master} has a wrong number of clients ({connected} connected, {up} up)"
         ));
     }
     check_balancers(cluster)

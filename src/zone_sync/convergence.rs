@@ -82,7 +82,7 @@ fn lack_of_room(module: Module, copies: [ZoneCopy<'_>; 2]) -> String {
         Module::Limit => "`limit.capacity`",
     };
     let total = zone.total();
-    format!("; the zone of {id} is full with {total} records: raise {option}")
+    format!("; the zone of {id} is full at a record count of {total}: raise {option}")
 }
 
 impl ZoneCopy<'_> {

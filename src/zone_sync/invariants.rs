@@ -269,8 +269,17 @@ fn check_capacity(
     let capacity = module.capacity(&node.config.options, id);
     if total > capacity || pending > total {
         let evidence = format!(
-            "{id} holds {total} records in {name}, whose capacity is {capacity}, and {pending} of them are pending"
+            "{id} has too many held or pending records in {name} ({total} held, {pending} pending, capacity {capacity})"
         );
         found.push(InvariantViolation::new("capacity_respected", evidence));
     }
+}
+
+/// Nodes as a violation names them: `n1 n2`, or `none`.
+fn node_list(nodes: &SortedSet<NodeId>) -> String {
+    if nodes.is_empty() {
+        return "none".into();
+    }
+    let names: Vec<String> = nodes.iter().map(ToString::to_string).collect();
+    names.join(" ")
 }

@@ -174,7 +174,7 @@ impl CasPaxosInvariants {
                 Ordering::Equal => {
                     let ChosenBallot { key, ballot } = chosen;
                     let evidence = format!(
-                        "{} has read {key} {ballot}, but only {} have it on disk, of the acceptors {acceptors}",
+                        "{} has read {key} {ballot}, but no quorum of the acceptors {acceptors} has it on disk (found: {})",
                         id.by,
                         holders(self, chosen)
                     );

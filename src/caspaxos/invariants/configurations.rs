@@ -96,8 +96,8 @@ impl CasPaxosInvariants {
         if let Some((key, ballot, holders)) = missing(self) {
             let Configuration { epoch, acceptors } = new;
             let evidence = format!(
-                "in epoch {epoch} the acceptors are {acceptors}, but of all servers only {holders} have accepted {key} {ballot}, which \
-                 was chosen before, or a later state"
+                "in epoch {epoch} the acceptors are {acceptors}, but no quorum of them has accepted {key} {ballot}, which \
+                 was chosen before, or a later state (found among all servers: {holders})"
             );
             found.push(InvariantViolation::new(
                 "new_acceptors_have_chosen_states",

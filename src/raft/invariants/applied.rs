@@ -8,7 +8,7 @@ use netsplit::{NodeId, SortedMap};
 
 use super::super::log::{Command, Entry, Index, Session};
 use super::super::server::Server;
-use super::super::shard_ownership::MigrationStep;
+use super::super::shard_ownership::{MigrationStep, ShardState};
 use super::super::snapshot::{Snapshot, SnapshotItem};
 use super::super::state_machine::{SessionEntry, StateMachine};
 use super::bounds::check_sessions;
@@ -53,6 +53,15 @@ fn describe_session(session: Option<SessionEntry>) -> String {
     })
 }
 
+fn describe_shard_state(state: ShardState) -> &'static str {
+    match state {
+        ShardState::Importing => "being imported",
+        ShardState::Serving => "served",
+        ShardState::Frozen => "frozen",
+        ShardState::Dropped => "dropped",
+    }
+}
+
 /// The first item in which a state differs from the expected one.
 fn first_difference(
     mut items: impl Iterator<Item = SnapshotItem>,
@@ -65,8 +74,10 @@ fn first_difference(
             format!("{} for {}", describe_session(Some(last)), session.client)
         }
         Some(SnapshotItem::Shard(shard, record)) => format!(
-            "shard {} {:?} in epoch {}",
-            shard.0, record.state, record.epoch
+            "shard {} {} in epoch {}",
+            shard.0,
+            describe_shard_state(record.state),
+            record.epoch
         ),
         None => "no further item".into(),
     };

@@ -42,7 +42,7 @@ fn excess_of_log(server: &Server, led_until: Index) -> Option<String> {
     let (base, commit) = (server.durable.log.base().index, server.commit);
     if commit.0 >= covered.0 + options.snapshot_interval {
         return Some(format!(
-            "has applied entry {commit}, but its last snapshot is at {covered} (expected: one every {} entries)",
+            "has applied entry {commit}, but its last snapshot is at {covered} (expected: snapshots at an index distance of {})",
             options.snapshot_interval
         ));
     }
@@ -52,7 +52,7 @@ fn excess_of_log(server: &Server, led_until: Index) -> Option<String> {
     let is_compacted = base.0 + most >= covered.0;
     (!is_compacted).then(|| {
         format!(
-            "has a snapshot at {covered}, but its log begins after {base} (expected: at most {most} entries before a snapshot)"
+            "has a snapshot at {covered}, but its log begins after {base} (expected: an index at most {most} below the snapshot)"
         )
     })
 }
@@ -64,7 +64,7 @@ fn excess_of_leader(server: &Server, leader: &LeaderState) -> Option<String> {
     if rounds.started.len() as u64 != open {
         let kept = rounds.started.len();
         return Some(format!(
-            "keeps the start of {kept} rounds, but {open} are not confirmed"
+            "does not keep one start time for each unconfirmed round ({kept} kept, {open} unconfirmed)"
         ));
     }
     if let Some(read) = leader.reads.front()
@@ -113,7 +113,7 @@ pub(super) fn check_sessions(
     });
     if let Some((client, index)) = oldest {
         let evidence = format!(
-            "{node} has a session of {client} in its snapshot at {last}, but its last request is entry {index} (expected: it expires after {session_ttl} entries)"
+            "{node} has a session of {client} in its snapshot at {last}, but its last request is entry {index} (expected: it expires at an index distance of {session_ttl})"
         );
         report(found, "memory_is_bounded", evidence);
     }

@@ -284,10 +284,16 @@ impl LeaderHistory {
         {
             confirmed = Some(start);
         }
-        if confirmed.is_some() && rounds.lease_start != confirmed {
+        if let Some(confirmed) = confirmed
+            && rounds.lease_start != Some(confirmed)
+        {
+            let lease = match rounds.lease_start {
+                Some(start) => format!("counts its lease from {start}"),
+                None => "has not started its lease".into(),
+            };
             let evidence = format!(
-                "{node} counts its lease from {:?}, but the last confirmed round, {}, started at {confirmed:?}",
-                rounds.lease_start, rounds.confirmed
+                "{node} {lease}, but the last confirmed round, {}, started at {confirmed}",
+                rounds.confirmed
             );
             report(found, "lease_excludes_newer_leader", evidence);
         }
@@ -399,7 +405,7 @@ fn check_followers(
     let (term, last) = (server.durable.term, leader.rounds.last);
     if let Some(follower) = followers.iter().find(|follower| follower.round > last) {
         let evidence = format!(
-            "{node} has a response of {} to round {} of term {term}, but has started {last} rounds only",
+            "{node} has a response of {} to round {} of term {term}, but has started no round after round {last}",
             follower.id, follower.round
         );
         report(found, "confirmed_leader_is_newest", evidence);
@@ -422,7 +428,7 @@ fn check_uncommitted_bytes(
     let bytes: usize = uncommitted.iter().map(Size::size).sum();
     if leader.uncommitted_bytes != bytes {
         let evidence = format!(
-            "{node} counts {} bytes as uncommitted, but its entries from {first} on have {bytes}",
+            "{node} counts {} B as uncommitted, but its entries from {first} on have {bytes} B",
             leader.uncommitted_bytes
         );
         report(found, "uncommitted_bytes_match_log", evidence);

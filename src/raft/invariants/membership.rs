@@ -106,8 +106,12 @@ impl CommittedMembers {
         if let Some((at, committed)) = until_there.next()
             && *committed != members
         {
+            let source = match at {
+                Index(0) => "the initial membership".into(),
+                _ => format!("that of the committed entry {at}"),
+            };
             let evidence = format!(
-                "{node} has the membership {members} at index {index}, where {place}, but entry {at} has committed {committed}"
+                "{node} has the membership {members} at index {index}, where {place}, but {source} is {committed}"
             );
             found.push(InvariantViolation::new("config_matches_log", evidence));
         }
@@ -137,7 +141,11 @@ pub(super) fn count_voters(members: &Members, servers: ServerSet) -> String {
     let counts = halves.map(|(half, which)| {
         let (all, missing) = (half.len(), half.difference(servers).len());
         let needed = majority(all);
-        format!("{} of {all} {which}voters, {needed} needed", all - missing)
+        let voters = if all == 1 { "voter" } else { "voters" };
+        format!(
+            "{} of {all} {which}{voters}, {needed} needed",
+            all - missing
+        )
     });
     let counts = counts.collect::<Vec<_>>().join("; ");
     if servers.is_empty() {

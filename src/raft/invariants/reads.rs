@@ -70,7 +70,7 @@ pub(super) fn check_progress(
         _ => return,
     };
     let evidence = format!(
-        "{node} keeps {} reads waiting, although {waits}",
+        "{node} keeps a read waiting ({} in all), although {waits}",
         reads.len()
     );
     report(found, "reads_are_not_held_up", evidence);

@@ -189,7 +189,7 @@ impl TimeoutHistory {
                 (ServerSet::default(), (leader.rounds.last, server.now));
         } else if silent > in_timeout * PATIENCE && waited > options.election.max * PATIENCE {
             let evidence = format!(
-                "{node} leads term {}, although it has started {silent} rounds since a quorum of {} responded (expected: it steps down after an election timeout, {in_timeout} heartbeats)",
+                "{node} leads term {}, although it has started {silent} rounds since a quorum of {} responded (expected: it steps down after an election timeout, at heartbeat {in_timeout})",
                 server.durable.term,
                 server.members()
             );

@@ -320,7 +320,9 @@ fn check_consistency(directory: &Directory, size: usize) -> Result<(), String> {
     for (cluster, spec) in clusters {
         if spec.members.len() < size {
             let members = spec.members;
-            return Err(format!("{cluster} has only the members {members}"));
+            return Err(format!(
+                "{cluster} has too few members: {members} ({size} needed)"
+            ));
         }
         for member in spec.members.iter() {
             if let Some(other) = members.insert(member, *cluster) {

@@ -46,7 +46,9 @@ pub(super) fn check_loads(directory: &Directory, max_load_percent: u32) -> Resul
     let most = (u64::from(SHARDS) * u64::from(max_load_percent)).div_ceil(all);
     let loads = Loads::of(&directory.owners);
     match loads.iter().find(|(_, load)| *load > most) {
-        Some((cluster, load)) => Err(format!("{cluster} has {load} shards, of at most {most}")),
+        Some((cluster, load)) => Err(format!(
+            "{cluster} has a shard count of {load} (expected: at most {most})"
+        )),
         None => Ok(()),
     }
 }

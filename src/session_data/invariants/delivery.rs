@@ -68,7 +68,7 @@ impl Calls {
             *sent += 1;
             if *sent > most {
                 let evidence = format!(
-                    "{} sent the notification of call {} for the {sent}th time ({most} allowed)",
+                    "{} sent the notification of call {} {sent} times ({most} allowed)",
                     data.me, call.0
                 );
                 found.push(InvariantViolation::new("notifications_end", evidence));
@@ -99,7 +99,7 @@ pub(super) fn live_connections_kept(
             && misses <= allowed
         {
             let evidence = format!(
-                "{opener} gave up {stream} with {misses} unanswered pings ({allowed} allowed)"
+                "{opener} gave up {stream} with its count of unanswered pings at {misses} ({allowed} allowed)"
             );
             found.push(InvariantViolation::new("live_connections_kept", evidence));
         }

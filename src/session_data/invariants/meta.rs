@@ -211,9 +211,13 @@ fn slots_have_replicas(
             .map_or("nobody".into(), |leader| leader.to_string());
         let followers: Vec<String> = held.followers.iter().map(ToString::to_string).collect();
         let evidence = format!(
-            "{id} published {}, in which {leads} leads {slot} and its followers are [{}] ({most} of {} data servers needed)",
+            "{id} published {}, in which {leads} leads {slot} and is followed by {} (data servers: {most} needed, {} listed)",
             leader.table,
-            followers.join(", "),
+            if followers.is_empty() {
+                "none".into()
+            } else {
+                followers.join(" ")
+            },
             listed.len()
         );
         found.push(InvariantViolation::new("slots_have_replicas", evidence));
@@ -302,7 +306,7 @@ fn live_leaders_keep_slots(
         let (lost, allowed) = (lost.count(), led.saturating_sub(average));
         if data.me.incarnation == *incarnation && lost > allowed {
             let evidence = format!(
-                "{id} published {table}, which takes {lost} of {led} slots from {node}, although it serves them ({allowed} allowed)"
+                "{id} published {table}, which takes slots from {node}, although it serves them ({lost} of {led} taken, {allowed} allowed)"
             );
             found.push(InvariantViolation::new("live_leaders_keep_slots", evidence));
         }

@@ -21,7 +21,7 @@ pub(super) fn missing_writes(client: &Client, timeline: u32, state: &State) -> O
     let done = state.done(process);
     if done < acknowledged {
         return Some(format!(
-            "{done} operations of {node}, but {acknowledged} were acknowledged"
+            "too few operations of {node} ({done} found, {acknowledged} acknowledged)"
         ));
     }
     let shown = client.shown().iter();
@@ -29,7 +29,7 @@ pub(super) fn missing_writes(client: &Client, timeline: u32, state: &State) -> O
         let posts = state.rooms.get(key).map_or(0, |room| room.posts.len());
         if posts < *shown {
             return Some(format!(
-                "{posts} posts in {key}, but {node} has read {shown}"
+                "too few posts in {key} ({posts} found, {shown} read by {node})"
             ));
         }
     }
@@ -39,7 +39,7 @@ pub(super) fn missing_writes(client: &Client, timeline: u32, state: &State) -> O
     let sent = known.map(|known| known.notified + known.notifications.len() as u64);
     let sent = sent.filter(|sent| *sent < received)?;
     Some(format!(
-        "{sent} notifications of {node}, but it has received {received}"
+        "too few notifications of {node} ({sent} found, {received} received)"
     ))
 }
 
@@ -85,7 +85,7 @@ impl ExecutedOperations {
         let durable = durable_position(cluster, me.node);
         if durable < position {
             let evidence = format!(
-                "{me} has acknowledged {done} operations of {client}, the last one at {position}, but its disk has the log up to {durable}"
+                "{me} has acknowledged operation {done} of {client} at {position}, but its disk has the log up to {durable}"
             );
             found.push(InvariantViolation::new(DURABLE, evidence));
         }
@@ -122,7 +122,7 @@ pub(super) fn check_unread(
         };
         if known == *session && timeline == database.log.state.timeline && received < *up_to {
             let evidence = format!(
-                "{me} drops {up_to} notifications of {session}, which has received {received}"
+                "{me} drops the notifications of {session} up to number {up_to}, but that session has received {received}"
             );
             found.push(InvariantViolation::new(UNREAD_KEPT, evidence));
         }

@@ -93,7 +93,7 @@ pub(super) fn check_disk_size(
     }
     if records > most.saturating_add(AT_ONCE) {
         let evidence =
-            format!("{me} has {records} records on disk, but a snapshot replaces {most} entries");
+            format!("{me} has {records} records on disk, but a snapshot is due at {most}");
         found.push(InvariantViolation::new(NOTHING_OVERDUE, evidence));
     }
 }

@@ -97,7 +97,7 @@ fn missing_backup(
     let (having, needed) = (stores.iter().filter(has).count(), majority(stores.len()));
     (having < needed).then(|| {
         format!(
-            "{me} counts the backup of {counted} as durable, but only {having} of {} backup stores have it on disk ({needed} needed)",
+            "{me} counts the backup of {counted} as durable, but too few backup stores have it on disk ({having} of {}, {needed} needed)",
             stores.len()
         )
     })

@@ -364,7 +364,7 @@ impl ReplayedRoom {
     }
 }
 
-/// As in `c1.0/1#2 at s3.0 with 4 operations and 2 of 3 notifications`.
+/// As in `c1.0/1#2 at s3.0 after operation 4 and notification 3 (2 acknowledged)`.
 impl fmt::Display for ReplayedSession {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.connection)?;
@@ -378,7 +378,7 @@ impl fmt::Display for ReplayedSession {
         } = self;
         write!(
             f,
-            " with {done} operations and {acked} of {sent} notifications"
+            " after operation {done} and notification {sent} ({acked} acknowledged)"
         )
     }
 }
@@ -386,7 +386,8 @@ impl fmt::Display for ReplayedSession {
 /// As in `12 posts to v7 and members c1 c2`.
 impl fmt::Display for ReplayedRoom {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} posts", self.posts)?;
+        let posts = if self.posts == 1 { "post" } else { "posts" };
+        write!(f, "{} {posts}", self.posts)?;
         if let Some(last) = self.last {
             write!(f, " to {last}")?;
         }

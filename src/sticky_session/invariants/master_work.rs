@@ -248,7 +248,7 @@ fn check_notifications(
         let due = all.min(acked + most);
         if sent < due {
             let evidence = format!(
-                "{me} has sent {client} only {sent} of {all} notifications, though {acked} are acknowledged and {most} fit into its window"
+                "{me} has sent {client} too few notifications ({sent} of {all}), with {acked} acknowledged and a window of {most}"
             );
             return found.push(InvariantViolation::new(NOTIFICATIONS_SENT, evidence));
         }

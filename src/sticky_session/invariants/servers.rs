@@ -81,7 +81,7 @@ pub(super) fn check_client_counts(
         let connections = connections.filter(|entry| entry.server == *server).count();
         if health.clients as usize != connections {
             let evidence = format!(
-                "{me} counts {} clients at {server}, but sends packets of {connections} there",
+                "{me} has a client count of {} for {server}, but sends packets of {connections} there",
                 health.clients
             );
             found.push(InvariantViolation::new(CLIENT_COUNTS, evidence));

@@ -81,7 +81,7 @@ pub(super) fn check(id: NodeId, node: &Node, found: &mut Vec<InvariantViolation>
         if pending > left {
             let zone = shared.module.zone();
             let evidence = format!(
-                "{id} has {pending} changes in the log of {zone}, but {left} that a connected peer was not sent"
+                "{id} keeps changes in the log of {zone} that all connected peers were sent ({pending} kept, {left} still to send)"
             );
             found.push(InvariantViolation::new("change_log_trimmed", evidence));
         }
@@ -131,7 +131,7 @@ pub(super) fn check_counters(
     }
     if sum.msgs_in > sum.msgs_out || sum.bytes_in > sum.bytes_out {
         let evidence = format!(
-            "the nodes received {} frames and {} bytes, but sent {} frames and {} bytes",
+            "the nodes received more (frames: {}, bytes: {}) than they sent (frames: {}, bytes: {})",
             sum.msgs_in, sum.bytes_in, sum.msgs_out, sum.bytes_out
         );
         found.push(InvariantViolation::new("counters_add_up", evidence));

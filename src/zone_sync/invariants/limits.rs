@@ -34,7 +34,7 @@ impl SeenBuckets {
             let idle = options.interval * intervals;
             if idle > leaks + options.lag() * 3 / 2 + options.interval {
                 let evidence = format!(
-                    "{id} has a bucket of {key} with {level} requests, which was not used for {idle}, but leaks in {leaks}"
+                    "{id} has a bucket of {key} at level {level}, which was not used for {idle}, but leaks in {leaks}"
                 );
                 found.push(InvariantViolation::new("idle_buckets_removed", evidence));
             }
@@ -52,7 +52,7 @@ impl SeenBuckets {
             let idle = node.now.0.mono.since(removed.last_use);
             if idle < leaks {
                 let evidence = format!(
-                    "{id} has removed its bucket of {key} after {idle}, but its {level} requests leak in {leaks}"
+                    "{id} has removed its bucket of {key} after {idle}, but its level of {level} leaks in {leaks}"
                 );
                 found.push(InvariantViolation::new("idle_buckets_removed", evidence));
             }

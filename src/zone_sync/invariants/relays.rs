@@ -7,6 +7,7 @@ use super::super::node::Node;
 use super::super::peer::Peer;
 use super::super::record::Record;
 use super::super::zone::Zone;
+use super::node_list;
 
 /// For each peer of a node, the nodes that it had reported as unreachable at the last check.
 #[derive(Default)]
@@ -115,7 +116,8 @@ impl SeenSilence {
             let outdated = reported.iter().find(|id| !self.0.contains_key(*id));
             if let Some(other) = overdue.or(outdated.copied()) {
                 let evidence = format!(
-                    "{id} has reported {reported:?} as unreachable to {to}, which is wrong or outdated for {other}"
+                    "{id} has reported {} as unreachable to {to}, which is wrong or outdated for {other}",
+                    node_list(reported)
                 );
                 found.push(InvariantViolation::new("sent_records_arrive", evidence));
             }

@@ -15,7 +15,7 @@ use super::super::node::Node;
 use super::super::peer::{Peer, PeerReplication};
 use super::super::record::Record;
 use super::zone_history::ZoneHistory;
-use super::{ByNode, Seen, SeenZone, ZoneSyncInvariants};
+use super::{ByNode, Seen, SeenZone, ZoneSyncInvariants, node_list};
 
 /// Largest system whose nodes are compared: the number of pairs grows with the square.
 const MAX_NODES: usize = 20;
@@ -212,7 +212,9 @@ impl ZoneSyncInvariants {
             let (reported, known) = (&peer.reported_unreachable, &state.unreachable);
             if reported != known {
                 let evidence = format!(
-                    "{from} has reported {reported:?} as unreachable to {id}, which knows of {known:?}"
+                    "{from} has reported {} as unreachable to {id}, which knows of {}",
+                    node_list(reported),
+                    node_list(known)
                 );
                 found.push(InvariantViolation::new("sent_records_arrive", evidence));
             }

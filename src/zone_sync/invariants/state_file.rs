@@ -122,7 +122,7 @@ impl SeenStateFile {
         let pending = node.state_file.changes().saturating_sub(durable);
         if self.at_start == Some(durable) && is_overdue {
             let evidence = format!(
-                "{id} has appended {pending} changes to its state file for {waits}, and none of them is durable"
+                "{id} has appended to its state file for {waits}, and no change is durable ({pending} pending)"
             );
             found.push(InvariantViolation::new("state_file_is_current", evidence));
             return;
@@ -132,7 +132,7 @@ impl SeenStateFile {
         let missing = zone.iter().filter(differs).count();
         if let Some(first) = zone.iter().find(differs).filter(|_| missing > pending) {
             let evidence = format!(
-                "{id} holds {missing} pairs that its state file has not, such as {first}, but only {pending} changes wait for a flush"
+                "{id} holds pairs that its state file lacks, such as {first} ({missing} missing, only {pending} waiting for a flush)"
             );
             found.push(InvariantViolation::new("state_file_is_current", evidence));
         }
