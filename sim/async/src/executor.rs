@@ -264,7 +264,7 @@ impl Executor {
         ready: &mut Vec<TaskId>,
         draw_below: &mut impl FnMut(usize) -> usize,
     ) -> Option<TaskId> {
-        if self.order == TaskOrder::Random || ready.is_empty() {
+        if self.order == TaskOrder::Random && !self.woken.is_empty() || ready.is_empty() {
             self.woken.move_to(ready);
             // Descending, so that the oldest one is taken from the end.
             ready.sort_unstable_by(|one, other| other.cmp(one));

@@ -36,7 +36,6 @@ use std::future::poll_fn;
 use std::io;
 use std::panic::Location;
 use std::pin::Pin;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, Waker};
 
@@ -48,8 +47,7 @@ use crate::executor::TaskId;
 /// Whether a task has ended, and the task that waits for it.
 #[derive(Default)]
 struct State {
-    /// Rank in the order in which tasks end; `None` while the task runs.
-    end: Option<u64>,
+    has_ended: bool,
     /// Whether the task stands for a thread, which an abort cannot stop.
     is_blocking: bool,
     is_joined: bool,
@@ -71,10 +69,8 @@ struct EndGuard(SharedState);
 
 impl Drop for EndGuard {
     fn drop(&mut self) {
-        // Ranks are only compared, so the runs on other threads change no result.
-        static ENDED: AtomicU64 = AtomicU64::new(0);
         let mut state = self.0.lock();
-        state.end = Some(ENDED.fetch_add(1, Ordering::Relaxed));
+        state.has_ended = true;
         state.waiting.take().inspect(Waker::wake_by_ref);
     }
 }
@@ -169,7 +165,7 @@ impl<T> JoinHandle<T> {
     /// Whether the task has ended.
     #[must_use]
     pub fn is_finished(&self) -> bool {
-        self.state.lock().end.is_some()
+        self.state.lock().has_ended
     }
 
     /// A handle that can only end the task.
@@ -195,7 +191,7 @@ impl AbortHandle {
     /// Whether the task has ended.
     #[must_use]
     pub fn is_finished(&self) -> bool {
-        self.state.lock().end.is_some()
+        self.state.lock().has_ended
     }
 }
 
@@ -204,7 +200,7 @@ impl<T> Future for JoinHandle<T> {
 
     fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
         let mut state = self.state.lock();
-        if state.end.is_none() {
+        if !state.has_ended {
             state.waiting = Some(cx.waker().clone());
             return Poll::Pending;
         }

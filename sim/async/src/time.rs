@@ -226,7 +226,9 @@ impl Future for Sleep {
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<()> {
         self.is_started = true;
-        let (deadline, timer) = (self.deadline.reading(), self.timer);
+        let timer = self.timer;
+        // The timer of an overdue sleep was postponed.
+        let deadline = timer.map_or(self.deadline.reading(), |(due, _)| due);
         self.timer = system(|system| {
             let now = system.time();
             if deadline <= now {

@@ -459,7 +459,9 @@ impl AsyncSeek for File {
             cx.waker().wake_by_ref();
             return Poll::Pending;
         }
-        self.poll_write_ended(cx).map(|()| Ok(self.cursor()))
+        ready!(self.poll_write_ended(cx));
+        // tokio's `seek` also calls this before `start_seek`, which may use the length.
+        self.poll_content_confirmed(cx).map(|()| Ok(self.cursor()))
     }
 }
 

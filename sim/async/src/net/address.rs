@@ -3,7 +3,7 @@
 //! A node's address is made from its name: `n2` has `10.13.0.2`, since `n` is letter 13 of the alphabet, from 0.
 
 use std::io;
-use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, SocketAddrV4};
+use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, SocketAddrV4, SocketAddrV6};
 
 use netsplit::NodeId;
 
@@ -170,6 +170,7 @@ macro_rules! addresses {
 addresses!(
     SocketAddr,
     SocketAddrV4,
+    SocketAddrV6,
     (IpAddr, u16),
     (Ipv4Addr, u16),
     (Ipv6Addr, u16)
@@ -178,7 +179,7 @@ addresses!(
 /// Looks up addresses by name. It takes no time; the name service of the simulation is for processes without async code.
 ///
 /// # Errors
-/// If the name is unknown.
+/// If it is no possible name of a node. One such as `n99` resolves, even if the scenario lacks that node.
 pub async fn lookup_host<T: ToSocketAddrs>(
     host: T,
 ) -> io::Result<impl Iterator<Item = SocketAddr>> {

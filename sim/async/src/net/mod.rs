@@ -26,7 +26,7 @@
 //! | no handling of `WouldBlock` after `readable` or `writable`, or from `try_send_to` | readiness is never spurious, and a datagram can always be sent |
 //! | no handling of `ConnectionRefused` on a connected UDP socket, or of `TimedOut` on a stream | there is no ICMP, and no timeout of the kernel |
 //! | taking a successful `connect` for a sign of health | a paused process does not answer the handshake, where the kernel of Linux does |
-//! | leaked sockets, no handling of errors of `accept` | descriptors and ports never run out |
+//! | leaked sockets, no handling of errors of `accept` | descriptors never run out, and ports only after 16,384 sockets |
 //! | relying on queues in a burst | a listener holds 4,096 connections (tokio asks for 128), a UDP socket 1,024 datagrams of any size; a paused process loses none |
 //! | no `set_nodelay` or `set_reuseaddr` | there is no Nagle's algorithm and no `TIME_WAIT` |
 //! | resolving a name only once, or without a timeout | lookups take no time, and addresses never change |

@@ -1,6 +1,6 @@
 //! All sockets of a process.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io::{self, ErrorKind};
 use std::net::{IpAddr, SocketAddr};
 use std::task::Waker;
@@ -76,6 +76,8 @@ pub(crate) struct Network {
     streams: HashMap<StreamId, ConnectionId, FxBuildHasher>,
     pub(crate) listeners: BTreeMap<u16, Listener>,
     pub(crate) datagrams: BTreeMap<u16, Datagrams>,
+    /// Own port and remote address of each connection that this process has started.
+    outgoing: BTreeSet<(u16, SocketAddr)>,
     last_port: u16,
     pub(crate) calls: Vec<Call>,
 }
@@ -95,19 +97,29 @@ impl Network {
             streams: HashMap::default(),
             listeners: BTreeMap::new(),
             datagrams: BTreeMap::new(),
+            outgoing: BTreeSet::new(),
             last_port: FIRST_FREE_PORT + seed as u16 % (u16::MAX - FIRST_FREE_PORT),
             calls: Vec::new(),
         }
     }
 
-    pub(crate) fn free_port(&mut self) -> u16 {
-        loop {
+    /// Next ephemeral port that no socket is bound to, and that no connection to `peer` has.
+    fn free_port(&mut self, peer: Option<SocketAddr>) -> io::Result<u16> {
+        for _ in FIRST_FREE_PORT..=u16::MAX {
             self.last_port = self.last_port.checked_add(1).unwrap_or(FIRST_FREE_PORT);
             let port = self.last_port;
-            if !self.listeners.contains_key(&port) && !self.datagrams.contains_key(&port) {
-                return port;
+            if !self.listeners.contains_key(&port)
+                && !self.datagrams.contains_key(&port)
+                && peer.is_none_or(|peer| !self.outgoing.contains(&(port, peer)))
+            {
+                return Ok(port);
             }
         }
+        let kind = peer.map_or(ErrorKind::AddrInUse, |_| ErrorKind::AddrNotAvailable);
+        Err(error(
+            kind,
+            format!("all ports from {FIRST_FREE_PORT} on are in use"),
+        ))
     }
 
     /// Address for a socket that is bound to `wanted`.
@@ -122,10 +134,20 @@ impl Network {
             return Err(error(ErrorKind::AddrNotAvailable, text));
         }
         let port = match wanted.port() {
-            0 => self.free_port(),
+            0 => self.free_port(None)?,
             port => port,
         };
         Ok(SocketAddr::new(ip, port))
+    }
+
+    /// Address for a TCP socket that is bound to `wanted`.
+    pub(crate) fn bind_tcp(&mut self, wanted: SocketAddr) -> io::Result<SocketAddr> {
+        let address = self.bind(wanted)?;
+        if self.listeners.contains_key(&address.port()) {
+            let text = format!("port {} has a listener", address.port());
+            return Err(error(ErrorKind::AddrInUse, text));
+        }
+        Ok(address)
     }
 
     /// Node at an address.
@@ -171,9 +193,14 @@ impl Network {
     /// Starts a connection.
     pub(crate) fn connect(&mut self, to: SocketAddr) -> io::Result<ConnectionId> {
         let node = self.node(to)?;
-        let port = self.free_port();
+        let to = if node == self.me { destination(to) } else { to };
+        let port = self.free_port(Some(to))?;
+        if node == self.me && self.listener(to).is_none() {
+            return Err(ErrorKind::ConnectionRefused.into());
+        }
+        self.outgoing.insert((port, to));
         if node == self.me {
-            return self.connect_locally(destination(to), port);
+            return Ok(self.connect_locally(to, port));
         }
         let local = SocketAddr::new(address_of(self.me), port);
         let peer = Peer::Remote(node, None);
@@ -184,10 +211,7 @@ impl Network {
         Ok(id)
     }
 
-    fn connect_locally(&mut self, to: SocketAddr, port: u16) -> io::Result<ConnectionId> {
-        if self.listener(to).is_none() {
-            return Err(ErrorKind::ConnectionRefused.into());
-        }
+    fn connect_locally(&mut self, to: SocketAddr, port: u16) -> ConnectionId {
         let local = SocketAddr::new(local_source(to.ip()), port);
         let mut near = Connection::new(Peer::None, Phase::Open, local, to);
         let mut far = Connection::new(Peer::None, Phase::Open, to, local);
@@ -199,17 +223,17 @@ impl Network {
             }
         }
         self.queue_for_accept(far, to);
-        Ok(near)
+        near
     }
 
-    /// Queues a new connection at the listener of its address; without one it is closed.
+    /// Queues a new connection at the listener of its address; without one it is reset.
     fn queue_for_accept(&mut self, id: ConnectionId, to: SocketAddr) {
         match self.listener(to) {
             Some(listener) if listener.backlog.len() < MAX_BACKLOG => {
                 listener.backlog.push_back(id);
                 listener.waiting.drain(..).for_each(Waker::wake);
             }
-            _ => self.close(id),
+            _ => self.remove(id),
         }
     }
 
@@ -272,6 +296,8 @@ impl Network {
         let Some(connection) = self.connections.remove(id) else {
             return;
         };
+        self.outgoing
+            .remove(&(connection.local.port(), connection.remote));
         match connection.peer {
             Peer::Remote(_, Some(stream)) => {
                 self.streams.remove(&stream);
@@ -347,6 +373,10 @@ impl Network {
             }
             Message::Window(bytes) => {
                 connection.peer_room += bytes;
+                // No network returns the credit of a connection within the process.
+                if let Peer::Local(_) = connection.peer {
+                    connection.credit += bytes;
+                }
                 connection.writer.wake();
             }
             Message::Listening(ports) => {

@@ -53,9 +53,9 @@ impl TcpSocket {
     /// Sets the address on which the socket will listen.
     ///
     /// # Errors
-    /// `AddrNotAvailable` if the address belongs to another node; `InvalidInput` if the socket has an address already.
+    /// As [`TcpListener::bind`]; `InvalidInput` if the socket has an address already.
     pub fn bind(&self, address: SocketAddr) -> io::Result<()> {
-        let address = system(|system| system.network.bind(address))?;
+        let address = system(|system| system.network.bind_tcp(address))?;
         let bound = self.address.set(address);
         bound.map_err(|_| io::Error::new(ErrorKind::InvalidInput, "the socket is bound already"))
     }

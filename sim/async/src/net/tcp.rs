@@ -157,7 +157,8 @@ impl TcpStream {
     /// Connects to a node, as in `TcpStream::connect("n2:8080")`.
     ///
     /// # Errors
-    /// `ConnectionRefused` if no process listens there; `NotFound` and `InvalidInput` for a wrong address.
+    /// `ConnectionRefused` if no process listens there; `HostUnreachable` if the scenario has no such node; `NotFound` and `InvalidInput`
+    /// for a wrong address; `AddrNotAvailable` if no port is free.
     pub async fn connect<A: ToSocketAddrs>(address: A) -> io::Result<TcpStream> {
         let mut last = io::Error::new(ErrorKind::InvalidInput, "there is no address");
         for address in address.to_addresses()? {
@@ -174,7 +175,8 @@ impl TcpStream {
         let stream = TcpStream::new(id);
         poll_fn(|cx| {
             stream.handle.with_connection(|connection| {
-                if let Some(kind) = connection.error {
+                // A peer may have written and closed before this poll.
+                if let Some(kind) = connection.error.filter(|it| *it != ErrorKind::BrokenPipe) {
                     return Poll::Ready(Err(io::Error::from(kind)));
                 }
                 if connection.phase == Phase::Open {
@@ -294,14 +296,10 @@ impl TcpListener {
 
     pub(super) fn listen(wanted: SocketAddr, nodelay: bool) -> io::Result<TcpListener> {
         let address = system(|system| {
-            let address = system.network.bind(wanted)?;
-            if system.network.listeners.contains_key(&address.port()) {
-                let text = format!("port {} has a listener", address.port());
-                return Err(io::Error::new(ErrorKind::AddrInUse, text));
-            }
+            let address = system.network.bind_tcp(wanted)?;
             let listeners = &mut system.network.listeners;
             listeners.insert(address.port(), Listener::new(address.ip()));
-            Ok(address)
+            io::Result::Ok(address)
         })?;
         Ok(TcpListener { address, nodelay })
     }

@@ -1,20 +1,61 @@
 //! Tasks that are joined in the order in which they end.
 
+use std::collections::{BTreeMap, VecDeque};
+use std::fmt;
 use std::future::poll_fn;
 use std::pin::Pin;
-use std::task::{Context, Poll, Waker};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::task::{Context, Poll, Wake, Waker};
 
 use super::{AbortHandle, JoinError, JoinHandle, spawn, spawn_blocking};
+use crate::waiter::Waiter;
 
 /// Tasks that are joined in the order in which they end, and aborted when the set is dropped.
-#[derive(Debug)]
 pub struct JoinSet<T> {
-    tasks: Vec<JoinHandle<T>>,
+    /// Tasks by their number in the set.
+    tasks: BTreeMap<u64, JoinHandle<T>>,
+    spawned: u64,
+    ended: Arc<Mutex<Ended>>,
+}
+
+/// Tasks that have ended, and the task that joins them.
+#[derive(Default)]
+struct Ended {
+    numbers: VecDeque<u64>,
+    joiner: Waiter,
+}
+
+fn lock(ended: &Mutex<Ended>) -> MutexGuard<'_, Ended> {
+    ended.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Waker by which a task reports its end to its set.
+struct Member {
+    number: u64,
+    ended: Arc<Mutex<Ended>>,
+}
+
+impl Wake for Member {
+    fn wake(self: Arc<Self>) {
+        let mut ended = lock(&self.ended);
+        ended.numbers.push_back(self.number);
+        ended.joiner.wake();
+    }
 }
 
 impl<T> Default for JoinSet<T> {
     fn default() -> JoinSet<T> {
-        JoinSet { tasks: Vec::new() }
+        JoinSet {
+            tasks: BTreeMap::new(),
+            spawned: 0,
+            ended: Arc::default(),
+        }
+    }
+}
+
+impl<T> fmt::Debug for JoinSet<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("JoinSet").field("len", &self.len()).finish()
     }
 }
 
@@ -39,7 +80,7 @@ impl<T> JoinSet<T> {
 
     /// Aborts all tasks. They are still joined.
     pub fn abort_all(&mut self) {
-        self.tasks.iter().for_each(JoinHandle::abort);
+        self.tasks.values().for_each(JoinHandle::abort);
     }
 
     /// Lets all tasks go on without the set.
@@ -60,19 +101,17 @@ impl<T> JoinSet<T> {
         if let Some(result) = self.try_join_next() {
             return Poll::Ready(Some(result));
         }
-        for task in &self.tasks {
-            task.state.lock().waiting = Some(cx.waker().clone());
-        }
+        lock(&self.ended).joiner.wait(cx.waker());
         Poll::Pending
     }
 
     /// Result of a task that has ended; `None` if none has.
     pub fn try_join_next(&mut self) -> Option<Result<T, JoinError>> {
-        let tasks = self.tasks.iter().enumerate();
-        let ended = tasks.filter_map(|(place, task)| Some((task.state.lock().end?, place)));
-        let (_, place) = ended.min()?;
+        // A detached task reports its end too.
+        let mut numbers = std::iter::from_fn(|| lock(&self.ended).numbers.pop_front());
+        let mut task = numbers.find_map(|number| self.tasks.remove(&number))?;
         let mut cx = Context::from_waker(Waker::noop());
-        match Pin::new(&mut self.tasks.remove(place)).poll(&mut cx) {
+        match Pin::new(&mut task).poll(&mut cx) {
             Poll::Ready(result) => Some(result),
             Poll::Pending => None,
         }
@@ -109,7 +148,10 @@ impl<T: 'static> JoinSet<T> {
 
     fn insert(&mut self, task: JoinHandle<T>) -> AbortHandle {
         let handle = task.abort_handle();
-        self.tasks.push(task);
+        self.spawned += 1;
+        let (number, ended) = (self.spawned, Arc::clone(&self.ended));
+        task.state.lock().waiting = Some(Arc::new(Member { number, ended }).into());
+        self.tasks.insert(number, task);
         handle
     }
 
@@ -128,14 +170,16 @@ impl<T: 'static> JoinSet<T> {
 
 impl<T: 'static, F: Future<Output = T> + 'static> FromIterator<F> for JoinSet<T> {
     fn from_iter<I: IntoIterator<Item = F>>(futures: I) -> JoinSet<T> {
-        JoinSet {
-            tasks: futures.into_iter().map(spawn).collect(),
+        let mut set = JoinSet::new();
+        for future in futures {
+            set.spawn(future);
         }
+        set
     }
 }
 
 impl<T> Drop for JoinSet<T> {
     fn drop(&mut self) {
-        self.tasks.iter().for_each(JoinHandle::abort);
+        self.tasks.values().for_each(JoinHandle::abort);
     }
 }

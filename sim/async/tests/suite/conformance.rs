@@ -324,3 +324,78 @@ fn entry_keeps_its_type_after_its_removal() {
     });
     assert_eq!(ended, 1);
 }
+
+#[test]
+fn task_that_enters_a_polled_set_wakes_its_joiner() {
+    let ended = simulate!(1, 2, "", async |_| {
+        let (start, mut set) = (Instant::now(), JoinSet::new());
+        set.spawn(async {});
+        set.detach_all();
+        set.spawn(sleep(5 * PAUSE));
+        let mut short = Some(sleep(PAUSE));
+        poll_fn(|cx| {
+            let poll = set.poll_join_next(cx);
+            if let Some(short) = short.take() {
+                set.spawn(short);
+            }
+            poll
+        })
+        .await;
+        assert!((PAUSE..2 * PAUSE).contains(&start.elapsed()));
+    });
+    assert_eq!(ended, 2);
+}
+
+#[test]
+fn overdue_sleeps_let_time_pass_although_they_are_polled_twice() {
+    let ended = simulate!(1, 2, "", async |_| {
+        let start = Instant::now();
+        while start.elapsed() < PAUSE {
+            tokio::join!(sleep(Duration::ZERO), netsplit_async::task::yield_now());
+        }
+    });
+    assert_eq!(ended, 2);
+}
+
+#[test]
+fn socket_cannot_be_bound_to_the_port_of_a_listener() {
+    let ended = simulate!(1, 1, "", async |_| {
+        let listener = TcpListener::bind(LOOPBACK).await.unwrap();
+        let (socket, address) = (TcpSocket::new_v4().unwrap(), listener.local_addr().unwrap());
+        assert_eq!(kind(socket.bind(address)), ErrorKind::AddrInUse);
+        drop(listener);
+        socket.bind(address).unwrap();
+    });
+    assert_eq!(ended, 1);
+}
+
+#[test]
+fn last_free_port_serves_one_connection_at_a_time() {
+    let ended = simulate!(1, 1, "", async |_| {
+        let _listener = TcpListener::bind("127.0.0.1:80").await.unwrap();
+        let mut sockets = Vec::new();
+        for _ in 0..16_384 {
+            sockets.push(UdpSocket::bind(LOOPBACK).await.unwrap());
+        }
+        assert_eq!(kind(UdpSocket::bind(LOOPBACK).await), ErrorKind::AddrInUse);
+        sockets.pop();
+        let connect = || TcpStream::connect("127.0.0.1:80");
+        let first = connect().await.unwrap();
+        assert_eq!(kind(connect().await), ErrorKind::AddrNotAvailable);
+        drop(first);
+        connect().await.unwrap();
+    });
+    assert_eq!(ended, 1);
+}
+
+#[test]
+fn loopback_stream_carries_more_than_four_gibibytes() {
+    let ended = simulate!(1, 1, "", async |_| {
+        let ((mut near, mut far), mut data) = (pair().await, vec![0; 1 << 15]);
+        for _ in 0..=1 << 17 {
+            near.write_all(&data).await.unwrap();
+            far.read_exact(&mut data).await.unwrap();
+        }
+    });
+    assert_eq!(ended, 1);
+}

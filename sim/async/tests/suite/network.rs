@@ -289,3 +289,40 @@ fn two_writes_arrive_cut_apart_or_joined() {
         "{counts:?}"
     );
 }
+
+#[test]
+fn connect_that_is_polled_after_the_peer_has_closed_gets_its_data() {
+    let ended = simulate!(2, 2, "", async |node: Node| {
+        if node.name == "n1" {
+            let listener = TcpListener::bind("0.0.0.0:80").await.unwrap();
+            let (mut stream, _) = listener.accept().await.unwrap();
+            stream.write_u8(7).await.unwrap();
+        } else {
+            let mut connect = std::pin::pin!(TcpStream::connect("n1:80"));
+            timeout(Duration::ZERO, &mut connect).await.unwrap_err();
+            sleep(Duration::from_secs(1)).await;
+            assert_eq!(connect.await.unwrap().read_u8().await.unwrap(), 7);
+        }
+    });
+    assert_eq!(ended, 4);
+}
+
+#[test]
+fn connection_is_reset_if_its_listener_closes_during_the_handshake() {
+    let ended = simulate!(
+        2,
+        2,
+        "network = { latency = '100ms' }",
+        async |node: Node| {
+            if node.name == "n1" {
+                let _listener = TcpListener::bind("0.0.0.0:80").await.unwrap();
+                sleep(Duration::from_millis(200)).await;
+            } else {
+                let mut stream = TcpStream::connect("n1:80").await.unwrap();
+                let error = stream.read_u8().await.unwrap_err();
+                assert_eq!(error.kind(), ErrorKind::ConnectionReset);
+            }
+        }
+    );
+    assert_eq!(ended, 4);
+}

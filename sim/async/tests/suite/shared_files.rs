@@ -1,11 +1,11 @@
 //! Files that several tasks or handles use while the disk fails.
 
-use std::io::ErrorKind;
+use std::io::{ErrorKind, SeekFrom};
 
 use netsplit_async::Node;
 use netsplit_async::fs::{self, File};
 use netsplit_async::time::{Duration, sleep};
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::io::{AsyncReadExt, AsyncSeekExt, AsyncWriteExt};
 
 use crate::simulate;
 
@@ -39,6 +39,9 @@ fn rejected_write_is_never_read() {
         let mut buffer = [0; 16];
         let (whole, length) = tokio::join!(fs::read("log"), reader.read(&mut buffer));
         assert_eq!((whole.unwrap().len(), length.unwrap()), (4, 4));
+        writer.flush().await.unwrap_err();
+        writer.write_all(b" lost").await.unwrap();
+        assert_eq!(reader.seek(SeekFrom::End(0)).await.unwrap(), 4);
     });
     assert_eq!(ended, 4);
 }
