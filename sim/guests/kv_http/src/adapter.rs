@@ -20,11 +20,11 @@ impl KeyValue for KvHttp {
 
     async fn server(node: Node) {
         let is_primary = node.name == node.servers[0];
-        let backups = node.peers().filter(|_| is_primary).map(address);
+        let backups = node.peers().map(address);
         let settings = Settings {
             address: "0.0.0.0:8080".into(),
             folder: "data".into(),
-            backups: backups.collect(),
+            backups: is_primary.then(|| backups.collect()),
         };
         // A process that fails is started again.
         let _ = service::run(settings, |_| {}).await;

@@ -1,7 +1,7 @@
 //! The service on tokio, and its client.
 //!
 //! ```text
-//! kv_http serve 127.0.0.1:8081 data/b                       # a backup
+//! kv_http backup 127.0.0.1:8081 data/b
 //! kv_http serve 127.0.0.1:8080 data/a 127.0.0.1:8081        # the primary, with its backups
 //! kv_http call 127.0.0.1:8080 put greeting hello
 //! kv_http call 127.0.0.1:8080 get greeting
@@ -20,6 +20,7 @@ use std::process::ExitCode;
 use service::{Command, Reply, Settings, client};
 
 const USAGE: &str = "usage: kv_http serve ADDRESS FOLDER [BACKUP]...
+       kv_http backup ADDRESS FOLDER
        kv_http call ADDRESS get KEY
        kv_http call ADDRESS put KEY VALUE
        kv_http call ADDRESS delete KEY
@@ -30,7 +31,8 @@ async fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
     let result = match arguments[..] {
-        ["serve", address, folder, ref backups @ ..] => serve(address, folder, backups).await,
+        ["serve", address, folder, ref backups @ ..] => serve(address, folder, Some(backups)).await,
+        ["backup", address, folder] => serve(address, folder, None).await,
         ["call", address, ref words @ ..] => call(address, words).await,
         _ => Err(io::Error::new(ErrorKind::InvalidInput, USAGE)),
     };
@@ -43,11 +45,11 @@ async fn main() -> ExitCode {
     }
 }
 
-async fn serve(address: &str, folder: &str, backups: &[&str]) -> io::Result<()> {
+async fn serve(address: &str, folder: &str, backups: Option<&[&str]>) -> io::Result<()> {
     let settings = Settings {
         address: address.into(),
         folder: folder.into(),
-        backups: backups.iter().map(ToString::to_string).collect(),
+        backups: backups.map(|all| all.iter().map(ToString::to_string).collect()),
     };
     service::run(settings, |address| println!("listens on {address}")).await
 }

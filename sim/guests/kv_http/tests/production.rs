@@ -12,9 +12,9 @@ struct Server {
 }
 
 impl Server {
-    fn start(folder: &Path, backups: &[&Server]) -> io::Result<Server> {
+    fn start(command: &str, folder: &Path, backups: &[&Server]) -> io::Result<Server> {
         let process = Command::new(env!("CARGO_BIN_EXE_kv_http"))
-            .args(["serve", "127.0.0.1:0"])
+            .args([command, "127.0.0.1:0"])
             .arg(folder)
             .args(backups.iter().map(|backup| &backup.address))
             .stdout(Stdio::piped())
@@ -50,9 +50,9 @@ impl Drop for Server {
 
 /// Starts a primary with two backups.
 fn start_all(folder: &Path) -> io::Result<[Server; 3]> {
-    let second = Server::start(&folder.join("b"), &[])?;
-    let third = Server::start(&folder.join("c"), &[])?;
-    let primary = Server::start(&folder.join("a"), &[&second, &third])?;
+    let second = Server::start("backup", &folder.join("b"), &[])?;
+    let third = Server::start("backup", &folder.join("c"), &[])?;
+    let primary = Server::start("serve", &folder.join("a"), &[&second, &third])?;
     Ok([primary, second, third])
 }
 
@@ -73,7 +73,7 @@ fn write_survives_restart_of_all_servers() {
 #[test]
 fn server_speaks_plain_http() {
     let folder = tempfile::tempdir().unwrap();
-    let server = Server::start(folder.path(), &[]).unwrap();
+    let server = Server::start("serve", folder.path(), &[]).unwrap();
     let mut stream = TcpStream::connect(&server.address).unwrap();
     let request = "PUT /keys/a HTTP/1.1\r\nhost: test\r\nconnection: close\r\n\
                    content-length: 9\r\n\r\ntwo words";
@@ -84,4 +84,24 @@ fn server_speaks_plain_http() {
         response.starts_with("HTTP/1.1 400 Bad Request\r\n"),
         "{response}"
     );
+}
+
+#[test]
+fn backup_refuses_clients() {
+    let folder = tempfile::tempdir().unwrap();
+    let backup = Server::start("backup", folder.path(), &[]).unwrap();
+    assert_eq!(
+        backup.call("put a 1").unwrap(),
+        "this is a backup: call the primary\n"
+    );
+}
+
+#[test]
+fn unusual_characters_change_no_other_value() {
+    let folder = tempfile::tempdir().unwrap();
+    // The last line is cut inside a character.
+    std::fs::write(folder.path().join("log"), b"put a 1\nput a \xc3").unwrap();
+    let server = Server::start("serve", folder.path(), &[]).unwrap();
+    assert!(server.call("put a?x 2").unwrap().contains("cannot contain"));
+    assert_eq!(server.call("cas a =é 3").unwrap(), "1, from revision 1\n");
 }

@@ -10,6 +10,10 @@ use super::server::{EXPECTS, REVISION};
 
 /// Does a command at the primary, or reads a key.
 pub(crate) async fn call(primary: &str, key: &str, command: Option<Command>) -> io::Result<Reply> {
+    if key.contains(['?', '#']) {
+        let text = "a key cannot contain `?` or `#`, which end the path of a URI";
+        return Err(io::Error::new(ErrorKind::InvalidInput, text));
+    }
     let mut connection = Connection::open(primary).await?;
     let (method, expected, body) = match command {
         None => (Method::GET, None, String::new()),
@@ -30,7 +34,7 @@ pub(crate) async fn call(primary: &str, key: &str, command: Option<Command>) -> 
         .await?;
     let revision = response.headers().get(REVISION);
     let revision = revision.and_then(|revision| revision.to_str().ok()?.parse().ok());
-    let revision = revision.ok_or(ErrorKind::InvalidData)?;
+    let revision = revision.ok_or_else(|| io::Error::other(response.body().trim_end()))?;
     let is_read = method == Method::GET;
     match response.status() {
         StatusCode::OK if !is_read => Ok(Reply::Written(revision)),

@@ -39,7 +39,7 @@ impl Connection {
         let request = Request::builder().method(method).uri(path);
         let request = request.header(HOST, &self.address);
         let request = headers.iter().fold(request, |request, (name, value)| {
-            request.header(*name, *value)
+            request.header(*name, value.as_bytes())
         });
         let request = request.body(Full::from(body)).map_err(io::Error::other)?;
         let response = self

@@ -25,14 +25,18 @@ impl Log {
             .append(true)
             .open(&path)
             .await?;
-        let text = fs::read_to_string(&path).await?;
-        let complete = text.rfind('\n').map_or(0, |end| end + 1);
+        let bytes = fs::read(&path).await?;
+        let complete = bytes
+            .iter()
+            .rposition(|byte| *byte == b'\n')
+            .map_or(0, |end| end + 1);
+        let text = std::str::from_utf8(&bytes[..complete]).map_err(io::Error::other)?;
         file.set_len(complete as u64).await?;
         // What was read may not be on disk yet, nor the name of a new log.
         file.sync_data().await?;
         let directory = File::open(path.with_file_name(".")).await?;
         directory.sync_all().await?;
-        let entries: Result<Vec<Command>, _> = text[..complete].lines().map(str::parse).collect();
+        let entries: Result<Vec<Command>, _> = text.lines().map(str::parse).collect();
         let entries = entries.map_err(|error| io::Error::new(ErrorKind::InvalidData, error))?;
         let failure = Arc::default();
         Ok(Log {

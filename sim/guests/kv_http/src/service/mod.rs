@@ -34,8 +34,8 @@ pub(crate) struct Settings {
     pub(crate) address: String,
     /// Folder of its log.
     pub(crate) folder: PathBuf,
-    /// Addresses of the backups; none at a backup.
-    pub(crate) backups: Vec<String>,
+    /// Addresses of the backups; `None` at a backup.
+    pub(crate) backups: Option<Vec<String>>,
 }
 
 /// Serves until it is asked to stop, or the disk fails.
@@ -45,9 +45,10 @@ pub(crate) async fn run(settings: Settings, listens: impl FnOnce(SocketAddr)) ->
     let listener = TcpListener::bind(settings.address.as_str()).await?;
     listens(listener.local_addr()?);
     let disk_failure = log.failure();
-    let primary = Primary::start(log, settings.backups);
+    let is_backup = settings.backups.is_none();
+    let primary = Primary::start(log, settings.backups.unwrap_or_default());
     rt::select! {
-        result = server::serve(listener, primary) => result,
+        result = server::serve(listener, primary, is_backup) => result,
         result = rt::signal::ctrl_c() => result,
         () = disk_failure => Err(io::Error::other("the log cannot be written")),
     }

@@ -23,13 +23,17 @@ pub(crate) const REVISION: &str = "x-revision";
 pub(crate) const EXPECTS: &str = "x-expects";
 
 /// Serves all connections.
-pub(crate) async fn serve(listener: TcpListener, primary: Arc<Primary>) -> io::Result<()> {
+pub(crate) async fn serve(
+    listener: TcpListener,
+    primary: Arc<Primary>,
+    is_backup: bool,
+) -> io::Result<()> {
     loop {
         let (stream, _) = listener.accept().await?;
         let primary = Arc::clone(&primary);
         let service = service_fn(move |request| {
             let primary = Arc::clone(&primary);
-            async move { Ok::<_, Infallible>(respond(primary, request).await) }
+            async move { Ok::<_, Infallible>(respond(handle(primary, is_backup, request).await)) }
         });
         let mut http = http1::Builder::new();
         // The `date` header would be the only part of a response that tells when it was made.
@@ -38,8 +42,8 @@ pub(crate) async fn serve(listener: TcpListener, primary: Arc<Primary>) -> io::R
     }
 }
 
-async fn respond(primary: Arc<Primary>, request: Request<Incoming>) -> Response<Full<Bytes>> {
-    match handle(primary, request).await {
+fn respond(result: io::Result<Response<Full<Bytes>>>) -> Response<Full<Bytes>> {
+    match result {
         Ok(response) => response,
         Err(error) => {
             let mut response = Response::new(Full::from(format!("{error}\n")));
@@ -58,13 +62,16 @@ fn bad_request(text: impl ToString) -> io::Error {
 
 async fn handle(
     primary: Arc<Primary>,
+    is_backup: bool,
     request: Request<Incoming>,
 ) -> io::Result<Response<Full<Bytes>>> {
     let (head, body) = request.into_parts();
     let body = body.collect().await.map_err(io::Error::other)?.to_bytes();
     let body = std::str::from_utf8(&body).map_err(bad_request)?;
     let path = head.uri.path();
-    if let Some(index) = path.strip_prefix("/log/") {
+    if is_backup {
+        let index = path.strip_prefix("/log/");
+        let index = index.ok_or_else(|| bad_request("this is a backup: call the primary"))?;
         let index = index.parse().map_err(bad_request)?;
         let commands: Result<Vec<Command>, _> = body.lines().map(str::parse).collect();
         let commands = commands.map_err(bad_request)?;
@@ -76,7 +83,8 @@ async fn handle(
     let expected = head
         .headers
         .get(EXPECTS)
-        .and_then(|value| value.to_str().ok());
+        .map(|value| std::str::from_utf8(value.as_bytes()));
+    let expected = expected.transpose().map_err(bad_request)?;
     let line = match (&head.method, expected) {
         (&Method::GET, _) => return Ok(render(primary.read(key).await, true)),
         (&Method::DELETE, _) => format!("delete {key}"),
