@@ -52,7 +52,7 @@ pub const GUARANTEES: [(&str, &str); 12] = [
 ];
 
 /// Renames former keys in a file and the tables below, each at its place.
-pub(super) fn update(file: &mut DeTable<'_>) {
+pub fn update(file: &mut DeTable<'_>) {
     update_table("", file);
 }
 

@@ -125,7 +125,7 @@ impl<S: Service> AnyMode for Madsim<S> {
 struct OnMadsim<S: Service>(Scenario<Guest<S>>);
 
 /// Corrects what the simulation cannot tell about messages, since madsim transmits them: their number, and whether a link fault has
-/// affected any.
+/// affected any. The number is a gauge of the servers, and so zero if all are down at the end.
 fn with_messages(run: Run) -> Run {
     let gauges = run.gauges.first().map(|(_, gauges)| gauges);
     let messages = gauges.and_then(|all| all.iter().find(|(name, _)| *name == MESSAGES));

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use netsplit_format::former_keys;
 use netsplit_sim::Source;
 use netsplit_sim::scenario::ScenarioError;
 use netsplit_sim::scenario::document::Document;
@@ -120,9 +121,10 @@ pub(crate) fn faults() -> Vec<String> {
 /// The first part that it cannot simulate, with its line.
 pub(crate) fn check(source: &Source) -> Result<(), ScenarioError> {
     // The reader of the scenario reports a file that is not TOML.
-    let found = DeTable::parse(&source.text)
-        .ok()
-        .and_then(|file| find(file.get_ref(), ""));
+    let found = DeTable::parse(&source.text).ok().and_then(|mut file| {
+        former_keys::update(file.get_mut());
+        find(file.get_ref(), "")
+    });
     let Some((place, path, reason)) = found else {
         return Ok(());
     };

@@ -94,6 +94,10 @@ fn unsupported_part_is_refused_with_its_line() {
             "line 8: `from` of `slow_link` cannot be simulated: madsim has one latency and one loss for all links; leave it out",
         ),
         (
+            "[[fault]]\nat = \"1s\"\nfor = \"1s\"\nfill_disk = \"all\"",
+            "line 8: `disk_full` cannot be simulated",
+        ),
+        (
             "[clock]\ndrift = \"50ppm\"",
             "line 5: `clock` cannot be simulated: madsim has one clock for all nodes; leave it out",
         ),
