@@ -555,9 +555,7 @@ fn check_message(
     found: &mut Vec<InvariantViolation>,
 ) {
     if number > most {
-        let evidence = format!(
-            "{message} of {id} has too many registrations ({number} found, {most} allowed)"
-        );
+        let evidence = format!("{message} of {id} has {number} registrations ({most} allowed)");
         found.push(InvariantViolation::new("messages_are_bounded", evidence));
     }
 }

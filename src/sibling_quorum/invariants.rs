@@ -516,12 +516,3 @@ pub(super) fn two_primaries(one: NodeId, other: NodeId, epoch: Epoch) -> Invaria
     };
     InvariantViolation::new("at_most_one_primary_per_epoch", evidence)
 }
-
-/// Nodes as a violation names them: `n1 n2`, or `none`.
-pub(super) fn node_list(nodes: &[NodeId]) -> String {
-    if nodes.is_empty() {
-        return "none".into();
-    }
-    let names: Vec<String> = nodes.iter().map(ToString::to_string).collect();
-    names.join(" ")
-}

@@ -2,9 +2,9 @@
 //! afterwards.
 
 use netsplit::{InvariantViolation, NodeId};
+use netsplit_common::node_list::node_list;
 
 use super::disk_model::Step;
-use super::invariants::node_list;
 use super::primary::PrimaryState;
 use super::progress::MemberState;
 

@@ -1,10 +1,10 @@
 //! Invariants about quorums: which disks have a promise, and which have the accepted entries.
 
 use netsplit::{InvariantViolation, NodeId};
+use netsplit_common::node_list::node_list;
 
 use super::disk_model::{DiskModel, Step};
 use super::group_config::GroupConfig;
-use super::invariants::node_list;
 use super::log::{Epoch, Position};
 use super::message::GroupId;
 use super::options::Rules;

@@ -274,12 +274,3 @@ fn check_capacity(
         found.push(InvariantViolation::new("capacity_respected", evidence));
     }
 }
-
-/// Nodes as a violation names them: `n1 n2`, or `none`.
-fn node_list(nodes: &SortedSet<NodeId>) -> String {
-    if nodes.is_empty() {
-        return "none".into();
-    }
-    let names: Vec<String> = nodes.iter().map(ToString::to_string).collect();
-    names.join(" ")
-}

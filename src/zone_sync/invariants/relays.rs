@@ -2,12 +2,12 @@
 
 use netsplit::invariant::InvariantViolation;
 use netsplit::{NodeId, SortedMap, SortedSet, Time};
+use netsplit_common::node_list::node_list;
 
 use super::super::node::Node;
 use super::super::peer::Peer;
 use super::super::record::Record;
 use super::super::zone::Zone;
-use super::node_list;
 
 /// For each peer of a node, the nodes that it had reported as unreachable at the last check.
 #[derive(Default)]

@@ -6,6 +6,7 @@
 
 use netsplit::invariant::{Cluster, InvariantViolation};
 use netsplit::{NodeId, SortedSet, StreamId};
+use netsplit_common::node_list::node_list;
 
 use super::super::ZoneSync;
 use super::super::encode::{EncodeError, zone_frame};
@@ -15,7 +16,7 @@ use super::super::node::Node;
 use super::super::peer::{Peer, PeerReplication};
 use super::super::record::Record;
 use super::zone_history::ZoneHistory;
-use super::{ByNode, Seen, SeenZone, ZoneSyncInvariants, node_list};
+use super::{ByNode, Seen, SeenZone, ZoneSyncInvariants};
 
 /// Largest system whose nodes are compared: the number of pairs grows with the square.
 const MAX_NODES: usize = 20;
