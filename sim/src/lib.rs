@@ -91,6 +91,15 @@
 //! }
 //! ```
 //!
+//! # Eventual consistency
+//!
+//! For a CRDT or a store that gossips, compare the replicas in [`Mode::settled`](netsplit::Mode::settled). That finds no lost write:
+//! replicas that drop every write agree too. A key-value store adds [`Guarantee::Durable`](netsplit::Guarantee::Durable), with a
+//! [`Mode::final_reads_delay`](netsplit::Mode::final_reads_delay) of zero.
+//!
+//! No checker knows other replicated types, such as sets or counters, and `SequentialModel` demands linearizability. Write a client that
+//! keeps its acknowledged updates, and let `settled` look for them in the replicas ([`Cluster::client`](netsplit::Cluster::client)).
+//!
 //! # Several classes of servers, and streams
 //!
 //! [`Mode::SERVERS`](netsplit::Mode::SERVERS) names the classes, such as gateways and shards. `Mode::Server` is then an enum, and
