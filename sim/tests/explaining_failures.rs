@@ -1,6 +1,7 @@
 //! Commands that keep and explain a failure: `shrink`, `replay` and `explore --out`.
 #![cfg(feature = "modes")]
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
@@ -59,7 +60,9 @@ fn shrink_removes_an_injected_bug_that_is_not_the_cause() {
 
 #[test]
 fn shrink_takes_no_step_to_options_that_do_not_fit() {
-    let text = OUTAGE.replace("raft", "zone_sync")
+    let text = OUTAGE
+        .replace("raft", "zone_sync")
+        .replace("unavailable = '15s'", "recovers_within = '1ms'")
         + "options.keyval.overrides = { on = ['n3'], absent = true }";
     let shrinker = Shrinker {
         modes: &modes::SHIPPED,
@@ -115,6 +118,33 @@ fn shrink_follows_an_unexpected_violation_behind_an_expected_one() {
         story.any(|line| line.contains("read_your_writes")),
         "{shrunk}"
     );
+    let result = printed(folder.path(), &shrunk, "run a.toml");
+    assert!(result.contains("FAIL"), "{shrunk}{result}");
+}
+
+#[test]
+fn shrink_loses_no_more_disks_than_the_protocol_tolerates() {
+    let shrinker = Shrinker {
+        modes: &modes::SHIPPED,
+        threads: 2,
+        events: 2_000_000,
+        enough: &|| false,
+    };
+    let scenario = RAFT.replace("nodes = 5", "nodes = 3")
+        + "bug = 'forgets_that_it_was_wiped'\n\
+           fault = [{ at = '150ms', every = '150ms', for = '20ms', wipe = 'any' }]\n";
+    let source = Source::new("a.toml", scenario);
+    let first = (0..100).find_map(|seed| shrinker.first(&source, seed).expect("it is valid"));
+    let text = shrinker
+        .shrink(first.expect("it fails"), |_| {})
+        .source()
+        .text;
+    let wiped: BTreeSet<_> = text
+        .lines()
+        .filter(|it| it.starts_with("wipe = \"n"))
+        .collect();
+    assert_eq!(wiped.len(), 1, "{text}");
+    assert!(text.contains("violated = "), "{text}");
 }
 
 #[test]

@@ -413,6 +413,7 @@ fn shrinker_does_not_trade_a_failover_for_the_first_election() {
     let scenario = modes::read(&modes::SHIPPED, &source).expect("it can be read");
     let run = scenario.run(scenario.seeds().start, Backend::Default);
     let outage = run.outages.longest.expect("it fails");
+    assert!(source.text.contains("nodes = 3"), "{}", source.text);
     // No election ends earlier.
     assert!(outage.from.as_nanos() > 150_000_000, "{}", source.text);
     assert_eq!(smallest.faults(), 1, "{}", source.text);

@@ -61,7 +61,8 @@ impl Testbed<'_> {
             modes: self.modes,
             threads: threads(args.jobs),
             events: bug_detection::EVENTS,
-            enough: &|| false,
+            // `--learn` prints no shrunk scenario.
+            enough: &|| args.learn,
         };
         let seeds = args.first_seed..args.first_seed.saturating_add(args.seeds);
         let mut missed = 0;

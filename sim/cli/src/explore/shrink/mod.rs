@@ -5,13 +5,15 @@
 //! `leader` also fits a smaller system. Then targets and times are replaced by those of the run, and reduced further. That makes
 //! a fault of each repetition; if too many of them stay, the scenario with the faults as written is the result.
 //!
-//! A step must keep the cause. With an injected bug the scenario must still pass without it. Otherwise the step may neither add a
-//! warning of a misconfiguration, nor leave a fault without a target.
+//! A step must keep the cause. With an injected bug the scenario must still pass without it, and stay within the fault model.
+//! Otherwise the step may neither add a warning of a misconfiguration, nor leave a fault without a target, nor remove servers from a
+//! scenario with a long outage under faults.
 //!
 //! Removing a part changes the random choices after it, so a step that does not fail under its seed is tried with a few
 //! others.
 
 mod nearest;
+mod renumber;
 mod resolve;
 pub(super) mod steps;
 mod story;
@@ -25,7 +27,7 @@ use netsplit_testbed::scenario::document::Document;
 use netsplit_testbed::scenario::{ScenarioError, Source};
 use netsplit_testbed::world::runtime::Backend;
 use netsplit_testbed::world::{RECOVERS, SHORT_OUTAGES};
-use toml::Value;
+use toml::{Table, Value};
 
 use self::steps::Step;
 use super::in_order;
@@ -70,6 +72,11 @@ impl Failure {
         self.document.at(&["bug"]).is_some()
     }
 
+    /// Whether the file expects other violations, and has to fail until the cause of this one is fixed.
+    fn is_unexpected(&self) -> bool {
+        !self.expected.is_empty() && !self.is_injected
+    }
+
     /// Whether it is a better result than the one of an earlier step.
     fn replaces(&self, earlier: &Failure) -> bool {
         self.faults() <= earlier.faults().max(FEW_FAULTS)
@@ -89,6 +96,7 @@ impl Failure {
     /// The scenario with a description of the failure at the top, ready to be kept.
     pub fn source(&self) -> Source {
         let document = match self.document.at(&["expect", "violated"]) {
+            Some(_) if self.is_unexpected() => self.document.clone(),
             Some(_) => steps::expecting(&self.document, &self.run),
             // After the fix the run must still reach the events that led to the failure, or the scenario tests nothing.
             None => {
@@ -155,12 +163,26 @@ impl Shrinker<'_> {
     /// Whether a step keeps the cause of a failure, so that its scenario passes once that is fixed.
     fn keeps_cause(&self, failure: &Failure, document: &Document, run: &Run) -> bool {
         if failure.is_injected {
-            return self.passes_without_bug(document);
+            return self.passes_without_bug(document)
+                && (self.is_within_fault_model(document, run)
+                    || !self.is_within_fault_model(&failure.document, &failure.run));
         }
         // After the fix, a fault without a target would make the result `UNKNOWN`.
         run.blocked_faults <= failure.run.blocked_faults
             && self.misconfigurations(document) <= self.misconfigurations(&failure.document)
             && self.keeps_outage(failure, document, run)
+    }
+
+    /// Whether a run loses no more disks than the protocol tolerates. `violated` lifts that limit.
+    fn is_within_fault_model(&self, document: &Document, run: &Run) -> bool {
+        let loses_disk =
+            |fault: &Table| fault.contains_key("wipe") || fault.contains_key("corrupt_disk");
+        if !document.faults().iter().any(loses_disk) {
+            return true;
+        }
+        let source = Source::new("without.toml", document.without_expectations().write(""));
+        modes::read(self.modes, &source)
+            .is_ok_and(|it| it.run(run.seed, Backend::Default).digest == run.digest)
     }
 
     /// Whether a step keeps the kind of a long outage or a slow recovery. The first election could replace a failover, since it needs no fault.
@@ -177,7 +199,10 @@ impl Shrinker<'_> {
         };
         match broken(run) {
             Some(SHORT_OUTAGES) => {
-                run.outages.interrupts_service == failure.run.outages.interrupts_service
+                // With fewer servers the same fault can leave no quorum, which no protocol survives.
+                let keeps_servers = document.at(&["nodes"]) == failure.document.at(&["nodes"]);
+                (keeps_servers || document.faults().is_empty())
+                    && run.outages.interrupts_service == failure.run.outages.interrupts_service
                     && keeps_need()
             }
             // A fault could also just delay the start.
@@ -290,19 +315,7 @@ impl Shrinker<'_> {
         events: &mut u64,
         mut on_progress: impl FnMut(&Failure),
     ) -> Failure {
-        let mut best = self.without_needless_bug(first);
-        // With an injected bug the file expects the violation, and can be kept as it is.
-        if best.has_bug() {
-            let expecting = steps::expecting(&best.document, &best.run);
-            // Also if time is up already.
-            let untimed = Shrinker {
-                enough: &|| false,
-                ..*self
-            };
-            best = untimed
-                .first_with_same_failure(&best, &[expecting], events)
-                .unwrap_or(best);
-        }
+        let mut best = self.expecting_bug(self.without_needless_bug(first), events);
         let mut result = best.clone();
         for seeds in passes {
             let mut before = None;
@@ -326,7 +339,35 @@ impl Shrinker<'_> {
                 }
             }
         }
-        result
+        if result.is_unexpected() {
+            let is_expected = |name: &&str| result.expected.contains(name);
+            let expecting = steps::expecting_only(&result.document, &result.run, is_expected);
+            result = self.with_expectations(result, expecting, events);
+        }
+        // At first, a repeated loss of disks may have needed the limit of the fault model.
+        match result.document.at(&["expect", "violated"]) {
+            Some(_) => result,
+            None => self.expecting_bug(result, events),
+        }
+    }
+
+    /// With an injected bug the file expects the violation, and can be kept as it is.
+    fn expecting_bug(&self, failure: Failure, events: &mut u64) -> Failure {
+        if !failure.has_bug() {
+            return failure;
+        }
+        let expecting = steps::expecting(&failure.document, &failure.run);
+        self.with_expectations(failure, expecting, events)
+    }
+
+    /// The failure of a scenario that differs in what it expects, if it is the same. This step is also taken when time is up.
+    fn with_expectations(&self, failure: Failure, document: Document, events: &mut u64) -> Failure {
+        let untimed = Shrinker {
+            enough: &|| false,
+            ..*self
+        };
+        let same = untimed.first_with_same_failure(&failure, &[document], events);
+        same.unwrap_or(failure)
     }
 
     /// Tries a step; `None` if the failure is gone.

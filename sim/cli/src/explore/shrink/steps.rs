@@ -1,11 +1,12 @@
 //! Steps that make a scenario smaller.
 
-use netsplit::{NodeId, SortedSet, Span, SpanRange};
+use netsplit::{SortedSet, Span, SpanRange};
 use netsplit_testbed::run::Run;
 use netsplit_testbed::scenario::cut_to_phase;
 use netsplit_testbed::scenario::document::Document;
 use toml::{Table, Value};
 
+use super::renumber::without_nodes_above;
 use super::resolve::resolve;
 
 /// A part that can be removed or reduced.
@@ -86,15 +87,24 @@ pub(in crate::explore) fn of_seed(document: &Document, seed: u64) -> Document {
 
 /// The scenario, expecting the violations of this run.
 pub(super) fn expecting(document: &Document, run: &Run) -> Document {
+    expecting_only(document, run, |_| true)
+}
+
+/// The scenario, expecting some of the violations of this run.
+pub(super) fn expecting_only(
+    document: &Document,
+    run: &Run,
+    is_expected: impl Fn(&&str) -> bool,
+) -> Document {
     let all: SortedSet<&str> = run.violations.iter().map(|found| found.broken).collect();
-    let all: Vec<&str> = all.into_iter().collect();
-    let name = |name: &&str| Value::String((*name).to_owned());
-    let broken = match &all[..] {
-        [one] => name(one),
-        all => Value::Array(all.iter().map(name).collect()),
+    let all: Vec<&str> = all.into_iter().filter(is_expected).collect();
+    let broken = match all[..] {
+        [] => None,
+        [one] => Some(one.into()),
+        _ => Some(all.into()),
     };
     let document = document.without_expectations();
-    document.with(&["expect", "violated"], Some(broken))
+    document.with(&["expect", "violated"], broken)
 }
 
 /// The scenario with each of its faults alone, which happens once.
@@ -154,34 +164,14 @@ fn smaller_system(document: &Document) -> Vec<Document> {
     smaller
 }
 
-/// The scenario with a lower number, and variants in which named zones lack the nodes above it.
-///
-/// Only the mode knows the letter of a class, so each letter is tried.
+/// The scenario with a lower number, and variants that name no node above it.
 fn with_number(document: &Document, path: &[&str], number: i64) -> Vec<Document> {
     let fewer = document.with(path, Some(number.into()));
-    let Some(Value::Table(zones)) = document.at(&["zones"]) else {
-        return vec![fewer];
+    let mut all = match path {
+        ["workload", "keys"] => Vec::new(),
+        _ => without_nodes_above(&fewer, number),
     };
-    let members = |zone: &Value| {
-        zone.as_array()
-            .cloned()
-            .unwrap_or_else(|| vec![zone.clone()])
-    };
-    let letter_above = |node: &Value| {
-        let node: NodeId = node.as_str()?.parse().ok()?;
-        (i64::from(node.number()) > number).then_some(node.letter())
-    };
-    let nodes = zones.values().flat_map(members);
-    let letters: SortedSet<char> = nodes.filter_map(|node| letter_above(&node)).collect();
-    let mut all = vec![fewer.clone()];
-    for letter in letters {
-        let zones = zones.iter().map(|(name, zone)| {
-            let mut rest = members(zone);
-            rest.retain(|node| letter_above(node) != Some(letter));
-            (name.clone(), Value::Array(rest))
-        });
-        all.push(fewer.with(&["zones"], Some(Value::Table(zones.collect()))));
-    }
+    all.insert(0, fewer);
     all
 }
 
@@ -407,8 +397,16 @@ mod tests {
     }
 
     #[test]
-    fn zones_and_phases_of_load_get_smaller() {
+    fn zones_targets_and_phases_of_load_get_smaller() {
         for (large, small) in [
+            (
+                "nodes = 4\nfault = [{ crash = 'n1' }, { wipe = 'n4' }, { drop.to = 'n4' }]",
+                "nodes = 2\nfault = [{ crash = 'n1' }, { wipe = 'n2' }, { drop.to = 'n2' }]",
+            ),
+            (
+                "nodes = 3\nfault = [{ partition = [['n1'], ['n2', 'n3']] }]",
+                "nodes = 2\nfault = [{ partition = [['n1'], ['n2']] }]",
+            ),
             (
                 "nodes = 3\nzones.a = ['n1', 'n3', 'c3']",
                 "nodes = 2\nzones.a = ['n1', 'c3']",
@@ -424,6 +422,11 @@ mod tests {
                 "{small}"
             );
         }
+    }
+
+    #[test]
+    fn first_fault_can_move_by_whole_seconds() {
+        assert!(shifts(Span::millis(18_130)).contains(&Span::secs(17)));
     }
 
     #[test]
