@@ -15,6 +15,7 @@ mod failing_clients;
 mod fault_tolerance;
 mod faults;
 mod fuzz_regressions;
+mod generated_faults;
 mod ineffective_scenarios;
 mod invariant_coverage;
 mod machine_presets;

@@ -144,6 +144,12 @@ impl<'a> FaultGenerator<'a> {
     fn fault(&mut self, kind: &'static str) -> String {
         let duration = self.scenario.length;
         let effect = self.effect(kind);
+        // A stale list is wrong only if a server is removed meanwhile. Each fault draws its own times, so these two get exact ones.
+        let is_stale = kind == "dns_fault" && effect.contains("stale");
+        let shared = |range: SpanRange| match is_stale {
+            true => SpanRange::exactly(range.max),
+            false => range,
+        };
         let mut lines = vec!["\n[[fault]]".to_owned()];
         // Repetitions can overlap, and those of a clock fault then add up.
         let again = self.repeats && self.rng.often(60) && self.margin_for(kind).is_none();
@@ -153,12 +159,12 @@ impl<'a> FaultGenerator<'a> {
         } else {
             duration - duration / 8
         };
-        let at = self.rng.range(upto / 16, upto);
+        let at = shared(self.rng.range(upto / 16, upto));
         lines.push(format!("at = \"{at}\""));
         if let Some(after) = self.after {
             lines.push(format!("after = {}", quoted(after)));
             if self.rng.often(60) {
-                let delay = self.rng.range(Span::micros(100), Span::secs(1));
+                let delay = shared(self.rng.range(Span::micros(100), Span::secs(1)));
                 lines.push(format!("delay = \"{delay}\""));
             }
         }
@@ -166,7 +172,7 @@ impl<'a> FaultGenerator<'a> {
             let every = self
                 .rng
                 .range(duration / self.mode.generator.often, duration / 2);
-            lines.push(format!("every = \"{every}\""));
+            lines.push(format!("every = \"{}\"", shared(every)));
         }
         if !matches!(kind, "drop_queue" | "reset_streams") {
             let lasts = cut_to_phase(self.duration_of(kind), at, duration);
@@ -184,8 +190,6 @@ impl<'a> FaultGenerator<'a> {
             let flap = self.rng.range(Span::millis(10), Span::secs(1));
             lines.push(format!("flap = \"{flap}\""));
         }
-        // A stale list is wrong only if servers are removed or added meanwhile.
-        let is_stale = kind == "dns_fault" && effect.contains("stale");
         let changes = (is_stale && !is_excluded(self.mode, "dns_remove")).then(|| {
             let when = lines[1..].join("\n");
             format!("\n[[fault]]\n{when}\ndns_remove = \"any\"\n")
@@ -276,8 +280,27 @@ impl<'a> FaultGenerator<'a> {
             {
                 quoted(self.rng.one(&["c1", "clients"]))
             }
+            "wipe" | "corrupt_disk" => self.target_of_disk_loss(),
             _ => self.target(),
         }
+    }
+
+    /// A target that is not known to have more servers than may lose their disks, since such a fault never strikes.
+    fn target_of_disk_loss(&mut self) -> String {
+        let (target, servers) = (self.target(), &self.scenario.servers);
+        let mut classes = self.mode.servers.iter();
+        let size = match classes.find(|class| quoted(class.name) == target) {
+            Some(class) => servers
+                .iter()
+                .filter(|id| id.letter() == class.letter)
+                .count(),
+            None if target == quoted("minority") => (servers.len() - 1) / 2,
+            None => 1,
+        };
+        if size > self.scenario.contract.fault_model.lost_servers as usize {
+            return quoted("any");
+        }
+        target
     }
 
     /// One server, or those of a role or class.
@@ -330,10 +353,20 @@ impl<'a> FaultGenerator<'a> {
     fn links(&mut self) -> String {
         let kinds = self.mode.messages;
         let message = format!("message = {}", quoted(self.rng.one(kinds)));
-        let from = format!("from = {}", self.target());
-        let to = format!("to = {}", self.target());
+        let (from, to) = (self.target(), self.target());
         let count = self.rng.between(1, 2) as usize;
-        self.rng.some(vec![message, from, to], count).join(", ")
+        let all = vec![
+            message.clone(),
+            format!("from = {from}"),
+            format!("to = {to}"),
+        ];
+        let mut keys = self.rng.some(all, count);
+        // No link leads from a node to itself.
+        let mut single = ["that_node"].into_iter().chain(self.mode.generator.target);
+        if from == to && !keys.contains(&message) && single.any(|it| quoted(it) == from) {
+            keys.truncate(1);
+        }
+        keys.join(", ")
     }
 
     fn flaky_link(&mut self) -> String {

@@ -54,7 +54,7 @@ impl Rng {
     }
 
     /// A length of time with two digits. Each power of two is as likely as the others, so short ones are as frequent as long
-    /// ones. If the bounds contradict each other, `most` holds.
+    /// ones. A draw above `most` becomes `most`, which makes that bound frequent. If the bounds contradict each other, `most` holds.
     pub(super) fn span(&mut self, least: Span, most: Span) -> Span {
         let (least, most) = (least.min(most).as_nanos().max(1), most.as_nanos().max(1));
         let octaves = (most / least).max(1).ilog2() as usize + 1;
