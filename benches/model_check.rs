@@ -1,6 +1,6 @@
 //! Speed of the model checker on complete state spaces of small Raft and sibling quorum systems.
 //!
-//! `cargo bench --bench small_worlds` takes about half an hour and up to 3 GiB of memory. An argument after `--` selects models by
+//! `cargo bench --bench small_worlds` takes half an hour or more and up to 3 GiB of memory. An argument after `--` selects models by
 //! the start of their names. `--test` selects models that take a second.
 
 use std::process::ExitCode;

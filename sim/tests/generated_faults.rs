@@ -10,8 +10,18 @@ use toml::{Table, Value};
 /// Faults of the scenarios of 400 seeds, in order.
 fn faults_of(mode: &dyn AnyMode) -> Vec<Table> {
     let of_seed = |seed| {
-        let mut scenario: Table = mode.draw(seed, None).unwrap().text.parse().unwrap();
-        Some(scenario.remove("fault")?.try_into::<Vec<Table>>().unwrap())
+        let mut scenario: Table = mode
+            .draw(seed, None)
+            .expect("it is drawn")
+            .text
+            .parse()
+            .expect("it is TOML");
+        Some(
+            scenario
+                .remove("fault")?
+                .try_into::<Vec<Table>>()
+                .expect("tables"),
+        )
     };
     (0..400).filter_map(of_seed).flatten().collect()
 }
