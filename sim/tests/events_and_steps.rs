@@ -76,6 +76,15 @@ fn waiting_steps_begin_in_the_order_of_their_times() {
 }
 
 #[test]
+fn waiting_step_begins_when_its_client_becomes_free() {
+    let tables = "network.latency = '10us'\ndisk.flush = '10us'\n\
+                  step = [{ at = '2s', do = 'put k1', client = 'c1' }, { at = '2s', do = 'get k1', client = 'c1' }]";
+    let run = run(tables).expect("valid");
+    let waited = run.faults[1].at.since(run.faults[0].at);
+    assert!(waited < netsplit::Span::micros(100), "{waited}");
+}
+
+#[test]
 fn frequent_steps_do_not_displace_the_workload() {
     // One for each client, and due again long before its response.
     let steps = "[[step]]\nat = '0s'\nevery = '10ms'\ndo = 'get k1'\n".repeat(3);

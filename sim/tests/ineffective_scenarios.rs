@@ -469,3 +469,25 @@ fn advised_duration_has_room_for_the_latest_and_longest_fault() {
     let warning = warnings(&scenario("raft", 3, fault)).expect("it is too long");
     assert!(warning.contains("write duration = \"45s\""), "{warning}");
 }
+
+#[test]
+fn load_without_effect_gets_a_warning() {
+    let warns = |keys| {
+        warnings(&scenario(
+            "raft",
+            3,
+            &format!("load = [{{ at = '1s', {keys} }}]"),
+        ))
+        .is_some()
+    };
+    for (right, wrong) in [
+        ("for = '1ms', rate = '9/s'", "for = '0s', rate = '9/s'"),
+        ("for = '1s', mix.cas = 1", "for = '1s'"),
+        (
+            "for = '1s', rate = '0/s'",
+            "for = '1s', rate = '0/s', mix.cas = 1",
+        ),
+    ] {
+        assert!(!warns(right) && warns(wrong), "{wrong}");
+    }
+}

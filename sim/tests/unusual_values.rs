@@ -112,6 +112,8 @@ fn rate_is_read_to_its_end() {
     for (right, wrong) in [("0/min", "0/mile"), ("3.33333/s", "3.333x3/s")] {
         assert!(with(right).is_some() && with(wrong).is_none(), "{wrong}");
     }
+    assert!(with("0.0005/s").is_some());
+    assert_eq!(with("10.0005/s"), with("600.03/min"));
 }
 
 #[test]

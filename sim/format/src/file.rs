@@ -298,7 +298,7 @@ pub struct StepFile {
     #[serde(rename = "do")]
     #[schemars(with = "Action", extend("examples" = ["put k3", "lead n2"]))]
     pub action: Spanned<String>,
-    /// Client that asks. Default: any that is up and has no other operation open. The step waits for one.
+    /// Client that asks. Default: the first that is up and has no other operation open. The step waits for one.
     #[schemars(with = "Option<Group>", extend("examples" = ["c1"]))]
     pub client: Option<Spanned<Names>>,
 }

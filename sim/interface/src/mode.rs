@@ -412,7 +412,7 @@ pub struct OpArgs {
     pub key: kv::Key,
     /// Value; unique among the writes of a run.
     pub value: kv::Value,
-    /// Value that this client last saw at the key, for operations that compare.
+    /// Value that any client last saw at the key, for operations that compare.
     pub known: Option<kv::Value>,
 }
 

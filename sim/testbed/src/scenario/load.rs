@@ -98,12 +98,16 @@ impl Validator<'_> {
                 Some(rate) => LoadInterval::Mean(self.interval(rate, clients)?),
             };
             let mix = file.mix.as_ref().map(|mix| self.mix(mix)).transpose()?;
-            phases.push(LoadPhase {
+            let phase = LoadPhase {
                 from,
                 until,
                 interval,
                 mix,
-            });
+            };
+            if let Some((message, help)) = ineffective(&phase) {
+                self.warn(self.at(place, message).help(help));
+            }
+            phases.push(phase);
         }
         Ok(phases)
     }
@@ -120,9 +124,10 @@ impl Validator<'_> {
         }
         let read = || {
             let ((digits, scale), seconds) = parse_rate(text)?;
-            let thousandths = digits.checked_mul(1000)? / scale;
-            let nanos = u128::from(clients) * seconds * 1_000_000_000_000;
-            let interval = nanos.checked_div(thousandths)?;
+            // Further decimal places could overflow.
+            let excess = (scale / 1_000_000_000_000).max(1);
+            let nanos = u128::from(clients) * seconds * 1_000_000_000 * (scale / excess);
+            let interval = nanos.checked_div(digits / excess)?;
             let at_most = u128::from(clients) * 1000;
             u64::try_from(interval).ok().filter(|_| interval >= at_most)
         };
@@ -130,6 +135,24 @@ impl Validator<'_> {
             let help = "operations a second over all clients, up to a million: \"200/s\"; or a minute: \"30/min\"";
             self.at(rate.span(), format!("`{text}` is not a rate")).help(help)
         })
+    }
+}
+
+/// Warning and help for a phase, if a part of it has no effect.
+fn ineffective(phase: &LoadPhase) -> Option<(&'static str, &'static str)> {
+    match (phase.interval, &phase.mix) {
+        _ if phase.from == phase.until => {
+            Some(("load that lasts no time has no effect", "make `for` longer"))
+        }
+        (LoadInterval::Usual, None) => Some((
+            "this load is that of `[workload]`",
+            "add a `rate` or a `mix`",
+        )),
+        (LoadInterval::Quiet, Some(_)) => Some((
+            "`mix` has no effect at a rate of zero",
+            "raise `rate`, or leave `mix` out",
+        )),
+        _ => None,
     }
 }
 

@@ -81,7 +81,7 @@ impl Validator<'_> {
                 return refuse(
                     format!("`{word}` is no key, and servers cannot be named for `{name}`"),
                     format!(
-                        "write \"{name}\" or \"{name} k0\": {}",
+                        "write \"{name}\", or \"{name} k0\" if it is for a key: {}",
                         self.mode.operations[operation].about
                     ),
                 );

@@ -208,10 +208,15 @@ impl Workload {
 
     /// The operation of a step, which a client invokes beside those of the workload.
     pub fn op_of_step(&mut self, client: usize, action: &StepAction) -> GeneratedOp {
-        let random = self.clients[client].next_draw();
-        let random = || Key(random.below(u64::from(self.config.keys)) as u32);
+        let draw = self.clients[client].next_draw();
+        let random = || Key(draw.below(u64::from(self.config.keys)) as u32);
         let key = action.key.unwrap_or_else(random);
-        self.generate(action.operation.0, key)
+        let mut op = self.generate(action.operation.0, key);
+        if self.config.kinds[op.operation] == OpKind::Admin {
+            // Modes select servers by the value, and the number of values before a step can be the same for all seeds.
+            op.args.value.name = draw.also(1).bits();
+        }
+        op
     }
 
     fn generate(&mut self, operation: usize, key: Key) -> GeneratedOp {
@@ -324,7 +329,9 @@ impl Workload {
                 recovery.pending[client].push_back(op);
             }
         }
-        let op = recovery.pending[client].pop_front()?;
+        let mut op = recovery.pending[client].pop_front()?;
+        // Earlier rounds have written the key, and a comparison with its older value would never write.
+        op.args.known = self.known[op.args.key.0 as usize];
         recovery.pending_count -= 1;
         recovery.open += 1;
         Some(op)
@@ -461,6 +468,29 @@ mod tests {
             (workload.unfinished(), workload.has_recovery_op()),
             (None, false)
         );
+    }
+
+    #[test]
+    fn recovery_compares_with_the_newest_value() {
+        let mut workload = Workload::new(1, &config());
+        workload.begin_recovery(&[0], false);
+        let newest = Some(Value { name: 7, bytes: 8 });
+        workload.observe(Key(0), newest);
+        let op = workload.next_recovery_op(0).expect("the first round");
+        assert_eq!((op.args.key, op.args.known), (Key(0), newest));
+    }
+
+    #[test]
+    fn step_of_an_operator_differs_between_seeds() {
+        let kinds = vec![OpKind::Read, OpKind::Admin];
+        let config = WorkloadConfig { kinds, ..config() };
+        let lead = StepAction {
+            operation: (1, "lead"),
+            key: None,
+            servers: Vec::new(),
+        };
+        let value = |seed| Workload::new(seed, &config).op_of_step(0, &lead).args.value;
+        assert_ne!(value(0), value(1));
     }
 
     #[test]

@@ -99,7 +99,7 @@ impl Environment<'_> {
         self.clients.overdue[client] = false;
         if self.clients.open[client].is_none()
             && !std::mem::take(&mut self.clients.has_yielded[client])
-            && self.schedule.has_waiting()
+            && self.schedule.has_waiting_steps()
         {
             self.begin_waiting_steps(nodes);
             self.clients.has_yielded[client] = self.clients.open[client].is_some();
@@ -127,7 +127,7 @@ impl Environment<'_> {
         }
     }
 
-    /// Continues a client whose operation ended: with the recovery, or with an overdue operation.
+    /// Continues a client whose operation ended: with the recovery, an overdue operation or a waiting step.
     pub(super) fn operation_ended(
         &mut self,
         nodes: &mut dyn Processes,
@@ -158,6 +158,8 @@ impl Environment<'_> {
         } else if clients.overdue[client] {
             let client = client as u32;
             nodes.schedule(self.now, EnvEvent::Invoke { client });
+        } else if self.schedule.has_waiting_steps() {
+            nodes.schedule(self.now, EnvEvent::WaitingSteps);
         }
     }
 

@@ -46,6 +46,8 @@ pub(super) enum EnvEvent {
     CpuFree { host: u32 },
     /// A scheduled fault is due.
     Fault(usize),
+    /// A client has become free while steps wait.
+    WaitingSteps,
     /// A part of a fault begins or ends.
     FaultPart { fault: u32, part: u32, on: bool },
     /// The warm-up ends: counters are reset.
@@ -311,6 +313,8 @@ impl<'a> Environment<'a> {
             EnvEvent::DnsResponse(response) => self.deliver_dns_response(nodes, *response),
             EnvEvent::CpuFree { host } => self.cpu_free(nodes, host as usize),
             EnvEvent::Fault(fault) => self.begin_fault(nodes, fault),
+            EnvEvent::WaitingSteps if self.schedule.over => {}
+            EnvEvent::WaitingSteps => self.begin_waiting_steps(nodes),
             EnvEvent::FaultPart { fault, part, on } => {
                 self.toggle_part(nodes, fault as usize, part as usize, on);
             }

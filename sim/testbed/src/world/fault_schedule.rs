@@ -156,10 +156,16 @@ impl FaultSchedule {
         !self.triggers.is_empty()
     }
 
-    /// Whether a fault waits for an event or for a target, and can still begin.
+    /// Steps that wait for a free client.
+    fn waiting_steps(&self) -> impl Iterator<Item = usize> {
+        let is_due = |fault: &ScheduledFault| fault.is_step() && fault.obstacle.is_some();
+        (self.waiting.values().copied()).filter(move |fault| is_due(&self.faults[*fault]))
+    }
+
+    /// Whether a step waits for a free client, and can still begin.
     #[inline]
-    pub(super) fn has_waiting(&self) -> bool {
-        !self.waiting.is_empty() && !self.over
+    pub(super) fn has_waiting_steps(&self) -> bool {
+        !self.over && self.waiting_steps().next().is_some()
     }
 
     /// Whether an earlier fault of the same specification still waits for its event or for a target. In that case this one is
@@ -209,12 +215,8 @@ impl Environment<'_> {
     /// Begins the steps that wait for a free client. A saturated client is free only for an instant, which their retries miss.
     #[cold]
     pub(super) fn begin_waiting_steps(&mut self, nodes: &mut dyn Processes) {
-        let FaultSchedule {
-            waiting, faults, ..
-        } = &self.schedule;
-        let is_due = |fault: &usize| faults[*fault].is_step() && faults[*fault].obstacle.is_some();
-        let mut due: Vec<usize> = waiting.values().copied().filter(is_due).collect();
-        due.sort_by_key(|fault| faults[*fault].due);
+        let mut due: Vec<usize> = self.schedule.waiting_steps().collect();
+        due.sort_by_key(|fault| self.schedule.faults[*fault].due);
         for fault in due {
             if let Some(groups) = self.bind(nodes, fault) {
                 self.begin_bound(nodes, fault, groups);
