@@ -172,8 +172,7 @@ fn testbed_names_no_mode() {
 }
 
 /// Modules of the testbed and the command line, from the bottom up.
-const LAYERS: [&str; 18] = [
-    "plural",
+const LAYERS: [&str; 17] = [
     "sort",
     "history",
     "random",

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use netsplit::Incarnation;
 use netsplit::kv::{Key, Request, Response};
+use netsplit::plural::counted;
 use netsplit::process::{Kinds, Size};
 use netsplit_common::membership::{Members, ServerSet};
 use netsplit_common::register::{self, ProposerEvent, RegisterHost};
@@ -222,7 +223,7 @@ impl fmt::Display for Message {
                 write!(f, "confirmed {seq}")
             }
             Message::Confirmed { seq, keys, .. } => {
-                write!(f, "confirmed {seq}, {} keys", keys.len())
+                write!(f, "confirmed {seq}, {}", counted(keys.len(), "key"))
             }
             Message::Configuration(configuration) => write!(f, "configuration {configuration}"),
             Message::AdminRequest { seq, acceptors, .. } => {

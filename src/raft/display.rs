@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use netsplit::plural::counted;
 use netsplit::process::{Kinds, Size};
 
 use super::log::{Entry, Index};
@@ -91,7 +92,11 @@ impl fmt::Display for Message {
                 last,
                 received,
                 round,
-            } => write!(f, " term {term}, {received} items of {last}, round {round}"),
+            } => write!(
+                f,
+                " term {term}, {} of {last}, round {round}",
+                counted(received, "item")
+            ),
             Message::ReadIndex { read, .. } => write!(f, " for read {read}"),
             Message::ReadIndexResponse { read, index, .. } => {
                 write!(f, " {index} for read {read}")

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use netsplit::NodeId;
+use netsplit::plural::counted;
 use netsplit::process::{DiskError, Kinds};
 
 use super::log::{Index, Position, Term};
@@ -153,7 +154,8 @@ impl fmt::Display for Event {
             Event::RefusesVoters(asked, least) => {
                 write!(
                     f,
-                    "{name}: {asked} voters, {least} to {MAX_VOTERS} are allowed"
+                    "{name}: {}, {least} to {MAX_VOTERS} are allowed",
+                    counted(asked, "voter")
                 )
             }
             Event::ReadsOverflow(client) => write!(f, "{name}, read of {client} dropped"),

@@ -19,6 +19,7 @@ use std::fmt;
 use netsplit::SortedMap;
 use netsplit::hash::mix;
 use netsplit::kv::Key;
+use netsplit::plural::counted;
 
 use super::state_machine::SnapshotItem;
 
@@ -198,7 +199,7 @@ impl fmt::Display for Epoch {
 /// `12 shards`.
 impl fmt::Display for ShardSet {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} shards", self.len())
+        write!(f, "{}", counted(self.len(), "shard"))
     }
 }
 

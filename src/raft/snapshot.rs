@@ -4,6 +4,7 @@ use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
+use netsplit::plural::counted;
 use netsplit::process::Size;
 
 use super::log::Position;
@@ -179,7 +180,12 @@ impl Size for SnapshotChunk {
 /// `snapshot at 7@2 of 12 items`.
 impl fmt::Display for Snapshot {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "snapshot at {} of {} items", self.last, self.items.len())
+        write!(
+            f,
+            "snapshot at {} of {}",
+            self.last,
+            counted(self.items.len(), "item")
+        )
     }
 }
 
@@ -196,7 +202,8 @@ impl fmt::Display for SnapshotChunk {
         let items = items.len();
         write!(
             f,
-            "snapshot at {last}, {items} of {total} items from offset {offset}"
+            "snapshot at {last}, {items} of {} from offset {offset}",
+            counted(total, "item")
         )
     }
 }

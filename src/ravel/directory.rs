@@ -6,6 +6,7 @@
 use std::fmt;
 
 use netsplit::kv::Key;
+use netsplit::plural::counted;
 use netsplit::process::Size;
 use netsplit::{Incarnation, NodeId, SortedMap};
 use raft::membership::{MAX_VOTERS, ServerSet};
@@ -273,7 +274,12 @@ impl fmt::Display for Directory {
 
 impl fmt::Display for Migration {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "migration {}: {} shards", self.epoch, self.shards.len())?;
+        write!(
+            f,
+            "migration {}: {}",
+            self.epoch,
+            counted(self.shards.len(), "shard")
+        )?;
         if let Some(from) = self.from {
             write!(f, " from {from}")?;
         }

@@ -4,6 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use netsplit::kv;
+use netsplit::plural::counted;
 use netsplit::process::{Kinds, Size};
 use netsplit::{Incarnation, NodeId};
 use netsplit_common::register::{self, Version};
@@ -313,6 +314,10 @@ impl fmt::Display for MigrationCommand {
             ShardState::Dropped => "drop",
         };
         let count = shards.len();
-        write!(f, "{cluster}: migration {epoch}, {verb} {count} shards")
+        write!(
+            f,
+            "{cluster}: migration {epoch}, {verb} {}",
+            counted(count, "shard")
+        )
     }
 }

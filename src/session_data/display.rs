@@ -3,6 +3,7 @@
 use std::fmt;
 
 use netsplit::kv::Key;
+use netsplit::plural::counted;
 use netsplit::process::Kinds;
 
 use super::ids::{CallId, Version};
@@ -132,7 +133,7 @@ impl fmt::Display for Message {
             Message::RegisterAgain { connection, held } => {
                 write!(f, "{kind} {connection}, ")?;
                 match held {
-                    Some(held) => write!(f, "{} registrations held", held.len()),
+                    Some(held) => write!(f, "{} held", counted(held.len(), "registration")),
                     None => f.write_str("unknown connection"),
                 }
             }
@@ -176,18 +177,18 @@ impl fmt::Display for Message {
                 versions(f, known)
             }
             Message::SlotVersions { call, slots, sum } => {
-                write!(f, "{kind} {call} {} slots, {sum}", slots.len())
+                write!(f, "{kind} {call} {}, {sum}", counted(slots.len(), "slot"))
             }
             Message::NewerSlots(call, versions) => match versions.len() {
                 0 => write!(f, "{kind} {call} none"),
-                slots => write!(f, "{kind} {call} among {slots} slots"),
+                slots => write!(f, "{kind} {call} among {}", counted(slots, "slot")),
             },
             Message::Compare { call, slots, sum } => {
-                write!(f, "compare {call} {} slots, {sum}", slots.len())
+                write!(f, "compare {call} {}, {sum}", counted(slots.len(), "slot"))
             }
             Message::Compared { call, sums, .. } => match sums.len() {
                 0 => write!(f, "compared {call} equal"),
-                slots => write!(f, "compared {call} different, {slots} slots"),
+                slots => write!(f, "compared {call} different, {}", counted(slots, "slot")),
             },
             Message::Digests {
                 call,
@@ -195,7 +196,11 @@ impl fmt::Display for Message {
                 service_sums,
                 ..
             } => {
-                write!(f, "digests {call} {slot}, {} services", service_sums.len())
+                write!(
+                    f,
+                    "digests {call} {slot}, {}",
+                    counted(service_sums.len(), "service")
+                )
             }
             Message::Differing { call, services, .. } => {
                 write!(f, "differing {call}:")?;
@@ -209,7 +214,11 @@ impl fmt::Display for Message {
                 ..
             } => {
                 let (services, known) = (services.len(), known.len());
-                write!(f, "summaries {call} {slot}, {known} of {services} services")
+                write!(
+                    f,
+                    "summaries {call} {slot}, {known} of {}",
+                    counted(services, "service")
+                )
             }
             Message::Publishers {
                 call,

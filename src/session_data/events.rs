@@ -3,6 +3,7 @@
 use std::fmt;
 
 use netsplit::kv::Key;
+use netsplit::plural::counted;
 use netsplit::process::{DiskError, Kinds};
 use netsplit::{NodeId, StreamId};
 
@@ -123,14 +124,20 @@ impl fmt::Display for Event {
             | Event::V5WriteDropped(node) => write!(f, "{name} to {node}"),
             Event::Evicts(node) => write!(f, "{name} {node}"),
             Event::ClientOff(connection, number) => {
-                write!(f, "{name}: {connection}, {number} registrations removed")
+                write!(
+                    f,
+                    "{name}: {connection}, {} removed",
+                    counted(number, "registration")
+                )
             }
             Event::Conflict(id) => write!(f, "{name}: {id}"),
             Event::WriteQueueFull(service)
             | Event::PushFailed(service)
             | Event::ClockWentBack(service)
             | Event::DropsService(service) => write!(f, "{name}: {service}"),
-            Event::WriteDropped(slot, number) => write!(f, "{name}: {number} changes of {slot}"),
+            Event::WriteDropped(slot, number) => {
+                write!(f, "{name}: {} of {slot}", counted(number, "change"))
+            }
             Event::BatchFailed(slot) | Event::DropsSlot(slot) => write!(f, "{name}: {slot}"),
             Event::ClientMismatch(connection) | Event::EvictsConnection(connection) => {
                 write!(f, "{name}: {connection}")
@@ -141,10 +148,14 @@ impl fmt::Display for Event {
                 write!(f, "{name}: {slot}, leader epoch {epoch}")
             }
             Event::Repairs(process, number) => {
-                write!(f, "{name} {number} registrations of {process}")
+                write!(f, "{name} {} of {process}", counted(number, "registration"))
             }
             Event::SessionLeaseExpired(process, number) => {
-                write!(f, "{name}: {process}, {number} registrations removed")
+                write!(
+                    f,
+                    "{name}: {process}, {} removed",
+                    counted(number, "registration")
+                )
             }
             Event::BecomesMetaLeader(term) | Event::LosesMetaLeadership(term) => {
                 write!(f, "{name}, term {term}")

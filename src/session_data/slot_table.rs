@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use netsplit::plural::counted;
 use netsplit::process::Size;
 use netsplit::{Incarnation, NodeId, SortedMap};
 
@@ -93,13 +94,23 @@ impl Size for ServerList {
 impl fmt::Display for SlotTable {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let led = self.slots.iter().filter(|slot| slot.leader.is_some());
-        write!(f, "table {}, {} slots led", self.epoch, led.count())
+        write!(
+            f,
+            "table {}, {} led",
+            self.epoch,
+            counted(led.count(), "slot")
+        )
     }
 }
 
 impl fmt::Display for ServerList {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (sessions, data) = (self.sessions.len(), self.data.len());
-        write!(f, "list {}, {sessions} sessions, {data} data", self.epoch)
+        write!(
+            f,
+            "list {}, {}, {data} data",
+            self.epoch,
+            counted(sessions, "session")
+        )
     }
 }

@@ -3,6 +3,7 @@
 use std::fmt;
 
 use netsplit::NodeId;
+use netsplit::plural::counted;
 use netsplit::process::{DiskError, Kinds};
 use netsplit::recovery::RecoveryError;
 
@@ -139,7 +140,7 @@ impl fmt::Display for Event {
             Event::RemovesBackup(node) | Event::ReportsPrimary(node) | Event::Redirects(node) => {
                 write!(f, " {node}")
             }
-            Event::CountsAcksOf(backups) => write!(f, " {backups} backups"),
+            Event::CountsAcksOf(backups) => write!(f, " {}", counted(backups, "backup")),
             Event::AnswersRetry(client, number) => write!(f, " of {client}/{number}"),
             Event::ClientTimeout(request) => write!(f, ": {request}"),
             Event::DiskFailed(error) => write!(f, ": {error}"),

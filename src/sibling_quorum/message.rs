@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use netsplit::plural::counted;
 use netsplit::process::{Kinds, Size};
 use netsplit::{Incarnation, NodeId};
 use netsplit_common::register;
@@ -399,10 +400,18 @@ impl fmt::Display for Payload {
                 resources,
                 upto,
                 ..
-            } => write!(f, " {part}: {} resources as of {upto}", resources.len()),
+            } => write!(
+                f,
+                " {part}: {} as of {upto}",
+                counted(resources.len(), "resource")
+            ),
             Payload::StateTransferAck { part, .. } => write!(f, " {part}"),
             Payload::TransferProbe { .. } => f.write_str(" probe"),
-            Payload::TransferProbed { result, .. } => write!(f, " probe: {result:?}"),
+            Payload::TransferProbed { result, .. } => f.write_str(match result {
+                ProbeResult::Received => " probe: received",
+                ProbeResult::Missing => " probe: missing",
+                ProbeResult::CannotContinue => " probe: cannot continue",
+            }),
             Payload::Replay { prev, entries, .. } => write!(f, " after {prev}: {entries}"),
             Payload::Replayed { upto, .. } => write!(f, " up to {upto}"),
             Payload::Activate { at, .. } | Payload::Active { at, .. } => write!(f, " at {at}"),

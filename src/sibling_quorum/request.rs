@@ -5,6 +5,7 @@ use std::fmt;
 use netsplit::Incarnation;
 use netsplit::kv::{self, Key, KvCall, Revision, Value};
 use netsplit::mode::{OpKind, Operation};
+use netsplit::plural::counted;
 use netsplit::process::Size;
 
 use super::SiblingQuorum;
@@ -245,7 +246,7 @@ impl fmt::Display for Response {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Response::Store(response) => write!(f, "{response}"),
-            Response::Touched(count, at) => write!(f, "touched {count} times @{at}"),
+            Response::Touched(count, at) => write!(f, "touched {} @{at}", counted(count, "time")),
             Response::Recorded => f.write_str("recorded"),
             Response::Refused => f.write_str("refused"),
         }

@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use netsplit::plural::counted;
 use netsplit::process::{Damage, Size};
 use netsplit::recovery::{RecoveryError, readable};
 use netsplit::{NodeId, SortedMap};
@@ -191,7 +192,11 @@ impl fmt::Display for Record {
                 group,
                 at,
                 resources,
-            } => write!(f, "{group} {} resources as of {at}", resources.len()),
+            } => write!(
+                f,
+                "{group} {} as of {at}",
+                counted(resources.len(), "resource")
+            ),
             Record::Entries {
                 group,
                 first,

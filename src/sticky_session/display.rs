@@ -2,6 +2,7 @@
 
 use std::fmt::{self, Display, Formatter};
 
+use netsplit::plural::counted;
 use netsplit::process::Kinds;
 
 use super::message::{ClientMessage, FillLease, Message, Query, QueryId, Reply};
@@ -18,7 +19,7 @@ impl Display for Message {
                 write!(f, "{name} {connection} {reply}, epoch {}", meta.epoch)?;
                 for (room, posts) in meta.changed.iter() {
                     if let Some(posts) = posts {
-                        write!(f, ", {room} with {} posts", posts.len())?;
+                        write!(f, ", {room} with {}", counted(posts.len(), "post"))?;
                     }
                 }
                 Ok(())
@@ -29,8 +30,9 @@ impl Display for Message {
                 ..
             } => write!(
                 f,
-                "{name}, incarnation {}, {} connections",
-                incarnation.0, connections.count
+                "{name}, incarnation {}, {}",
+                incarnation.0,
+                counted(connections.count, "connection")
             ),
             Message::MasterAnnounce {
                 epoch,
@@ -67,14 +69,20 @@ impl Message {
             Message::Get(query, room, epoch) => {
                 write!(f, "{name} {room} for {query}, epoch {epoch}")
             }
-            Message::Hit(query, _, posts) => write!(f, "{name} for {query}, {} posts", posts.len()),
+            Message::Hit(query, _, posts) => {
+                write!(f, "{name} for {query}, {}", counted(posts.len(), "post"))
+            }
             Message::Miss(query, room, Some(lease)) => {
                 write!(f, "{name} {room} for {query}, {lease}")
             }
             Message::Miss(query, room, None) => write!(f, "{name} {room} for {query}"),
             Message::Fill {
                 room, epoch, posts, ..
-            } => write!(f, "{name} {room} with {} posts, epoch {epoch}", posts.len()),
+            } => write!(
+                f,
+                "{name} {room} with {}, epoch {epoch}",
+                counted(posts.len(), "post")
+            ),
             Message::Delete(room, epoch) => write!(f, "{name} {room}, epoch {epoch}"),
             Message::ReplicaPosition {
                 position,
@@ -114,7 +122,11 @@ impl Display for ClientMessage {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
         match self {
             ClientMessage::Hello { timeline, notified } => {
-                write!(f, "hello, timeline {timeline}, {notified} notifications")
+                write!(
+                    f,
+                    "hello, timeline {timeline}, {}",
+                    counted(notified, "notification")
+                )
             }
             ClientMessage::Submit { after, ops, .. } => {
                 write!(f, "submit after {after}:")?;

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use netsplit::NodeId;
 use netsplit::kv::{self, Key, KvCall, Value, ValueList};
 use netsplit::mode::{GeneratedId, LogCall, LogOp, PresenceCall, ReadFrom};
+use netsplit::plural::counted;
 
 use super::snowflake::Id;
 
@@ -148,7 +149,7 @@ impl fmt::Display for ResponseBody {
         match self {
             ResponseBody::Posted => f.write_str("posted"),
             ResponseBody::Room(posts) => {
-                write!(f, "{} posts", posts.len())?;
+                write!(f, "{}", counted(posts.len(), "post"))?;
                 match posts.last() {
                     Some(last) => write!(f, " to {last}"),
                     None => Ok(()),

@@ -7,6 +7,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use netsplit::kv::{Key, Value, ValueList};
+use netsplit::plural::counted;
 use netsplit::process::Size;
 use netsplit::{NodeId, SortedMap, SortedSet};
 
@@ -406,7 +407,9 @@ impl fmt::Display for ClientOp {
 impl fmt::Display for Notification {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Notification::Joined(room, posts) => write!(f, "{room} with {} posts", posts.len()),
+            Notification::Joined(room, posts) => {
+                write!(f, "{room} with {}", counted(posts.len(), "post"))
+            }
             Notification::Posted(room, post) => write!(f, "{room}+{post}"),
         }
     }
@@ -433,7 +436,7 @@ impl fmt::Display for Entry {
                 write_list(f, ops.iter())
             }
             Change::AckNotifications(acks) => {
-                write!(f, " notifications_ack of {} clients", acks.len())
+                write!(f, " notifications_ack of {}", counted(acks.len(), "client"))
             }
             Change::Disconnect(connections) => {
                 f.write_str(" disconnect")?;

@@ -6,6 +6,7 @@ use std::fmt;
 
 use netsplit::NodeId;
 use netsplit::kv::{Key, Value};
+use netsplit::plural::counted;
 
 use super::frame::{FIXED, FrameKind, Header, PROTOCOL, is_range};
 use super::range_digest::{MAX_KEY, RangeDigest};
@@ -306,22 +307,36 @@ impl fmt::Display for DecodeErrorKind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Truncated { needs, has } => {
-                write!(f, "truncated: {needs} bytes needed, {has} left")
+                write!(
+                    f,
+                    "truncated: {} needed, {has} left",
+                    counted(needs, "byte")
+                )
             }
             Self::Length { field, size } => {
-                write!(f, "length field says {field} bytes, the frame has {size}")
+                write!(
+                    f,
+                    "length field says {}, the frame has {size}",
+                    counted(field, "byte")
+                )
             }
             Self::Protocol(version) => write!(f, "unknown protocol version {version}"),
             Self::ZoneName => f.write_str("zone name is not UTF-8"),
             Self::FrameKind(kind) => write!(f, "unknown frame kind {kind}"),
             Self::ContentKind(kind) => write!(f, "unknown content kind {kind}"),
             Self::NodeId(code) => write!(f, "invalid node id {code:#010x}"),
-            Self::Tombstone(bytes) => write!(f, "tombstone of {bytes} bytes instead of 0"),
-            Self::Usage(bytes) => write!(f, "usage of {bytes} bytes instead of 24"),
+            Self::Tombstone(bytes) => {
+                write!(f, "tombstone of {} instead of 0", counted(bytes, "byte"))
+            }
+            Self::Usage(bytes) => write!(f, "usage of {} instead of 24", counted(bytes, "byte")),
             Self::Padding => f.write_str("padding of a value is not zero"),
             Self::RangeStart(start) => write!(f, "unknown start of a range {start}"),
             Self::EmptyRange(upto) => write!(f, "empty range up to {upto}"),
-            Self::Trailing(bytes) => write!(f, "{bytes} bytes behind a frame without a body"),
+            Self::Trailing(bytes) => write!(
+                f,
+                "{} behind a frame without a body",
+                counted(bytes, "byte")
+            ),
         }
     }
 }

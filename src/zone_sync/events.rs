@@ -4,6 +4,7 @@ use std::fmt;
 
 use netsplit::NodeId;
 use netsplit::kv::Key;
+use netsplit::plural::counted;
 use netsplit::process::{CloseReason, DiskError, Kinds};
 
 use super::request::Request;
@@ -107,7 +108,11 @@ impl fmt::Display for Event {
             | Event::PeerRemoved(peer) => write!(f, ": {peer}"),
             Event::Disconnects(peer, reason) => write!(f, ": {peer}, {reason}"),
             Event::SentSnapshot(peer, zone, sent, total) => {
-                write!(f, " of {zone} to {peer}: {sent} of {total} records")
+                write!(
+                    f,
+                    " of {zone} to {peer}: {sent} of {}",
+                    counted(total, "record")
+                )
             }
             Event::Relays(key, peer) => write!(f, ": {key} to {peer}"),
             Event::TooLarge(key)
@@ -120,7 +125,7 @@ impl fmt::Display for Event {
             Event::Expires(records)
             | Event::StateLoaded(records)
             | Event::StateRewritten(records) => {
-                write!(f, ": {records} records")
+                write!(f, ": {}", counted(records, "record"))
             }
             Event::Discovers(nodes) => write!(f, ": {nodes} other nodes"),
             Event::Quits | Event::QuitsEarly | Event::SessionsComplete => Ok(()),

@@ -13,6 +13,8 @@ pub mod kv;
 pub mod lossy_queue;
 pub mod mode;
 pub mod outbox;
+#[doc(hidden)]
+pub mod plural;
 pub mod process;
 pub mod real_bug;
 pub mod recovery;

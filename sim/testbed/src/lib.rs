@@ -15,7 +15,6 @@ pub mod history;
 #[cfg(test)]
 mod kv_mode;
 pub mod modes;
-pub mod plural;
 pub mod random;
 pub mod run;
 pub mod scenario;

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use netsplit::plural::counted;
 use netsplit::{Guarantee, Kinds, Mode, NodeId, OpKind, Span, Time, Violation};
 
 pub use self::measure::{Measured, measure};
@@ -20,7 +21,6 @@ use crate::check::unchecked::{Requirement, unchecked_bounds};
 use crate::check::usage::GuaranteeUsage;
 use crate::check::{self, Call, CheckResult, CheckerHistories, violation_time};
 use crate::history::{Headers, History, outcomes_of};
-use crate::plural::counted;
 use crate::scenario::{Scenario, ScenarioError, Source};
 use crate::service::Service;
 use crate::world::event_pairs::EventPairs;

@@ -4,6 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use netsplit::kv::{Key, Value};
+use netsplit::plural::counted;
 use netsplit::{NodeId, StreamId};
 
 use super::super::digest::Sum;
@@ -245,7 +246,7 @@ impl fmt::Display for Answer {
 impl fmt::Display for ServiceCopy {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            ServiceCopy::Changes(all) => write!(f, "{} changes", all.len()),
+            ServiceCopy::Changes(all) => write!(f, "{}", counted(all.len(), "change")),
             ServiceCopy::Whole(all) => write!(f, "all {}", all.len()),
         }
     }
@@ -255,7 +256,7 @@ impl fmt::Display for V5Message {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             V5Message::Connections(process, all) => {
-                write!(f, "{} connections of {process}", all.len())
+                write!(f, "{} of {process}", counted(all.len(), "connection"))
             }
             V5Message::Publish(call, _, publisher) => write!(f, "publish {call} {publisher}"),
             V5Message::Unpublish(call, _, unpublish) => write!(f, "unpublish {call} {unpublish}"),
@@ -277,10 +278,16 @@ impl fmt::Display for V5Message {
                 ..
             } => {
                 let number = publishers.len();
-                write!(f, "snapshot {call} {connection}, {number} registrations")
+                write!(
+                    f,
+                    "snapshot {call} {connection}, {}",
+                    counted(number, "registration")
+                )
             }
             V5Message::Answer(call, answer) => write!(f, "answer {call} {answer}"),
-            V5Message::Newer(call, all) => write!(f, "newer {call}, {} services", all.len()),
+            V5Message::Newer(call, all) => {
+                write!(f, "newer {call}, {}", counted(all.len(), "service"))
+            }
             V5Message::Pull(call, service, version) => {
                 write!(f, "pull {call} {service} since {version}")
             }
@@ -297,7 +304,11 @@ impl fmt::Display for V5Message {
                     "starts"
                 };
                 let number = services.len();
-                write!(f, "report {call} list {list}, {state}, {number} services")
+                write!(
+                    f,
+                    "report {call} list {list}, {state}, {}",
+                    counted(number, "service")
+                )
             }
             V5Message::Reported(call) => write!(f, "reported {call}"),
         }

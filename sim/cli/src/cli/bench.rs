@@ -85,7 +85,7 @@ impl Testbed<'_> {
 
     fn compare(&self, path: &Path, committed: &Results, results: &Results) -> u8 {
         let changed = baseline::compare(committed, results);
-        let cases = counted(results.len() as u64, "case");
+        let cases = counted(results.len(), "case");
         if changed.is_empty() {
             print(&format!("{cases}: as committed\n"));
             return SUCCESS;

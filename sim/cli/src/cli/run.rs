@@ -75,7 +75,7 @@ impl Testbed<'_> {
         if cut > 0 {
             print(&format!(
                 "\n{} ran on the first seeds only; `{} run PATH` runs all\n",
-                counted(cut as u64, "scenario"),
+                counted(cut, "scenario"),
                 self.program
             ));
         }

@@ -122,8 +122,8 @@ impl Testbed<'_> {
             return Ok(None);
         };
         let size = |failure: &Failure| {
-            let faults = counted(failure.faults() as u64, "fault");
-            let nodes = counted(failure.nodes as u64, "node");
+            let faults = counted(failure.faults(), "fault");
+            let nodes = counted(failure.nodes, "node");
             let events = counted(failure.run.events, "event");
             format!("{faults}, {nodes} including clients, {events}")
         };

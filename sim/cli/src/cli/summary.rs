@@ -138,7 +138,7 @@ impl SweepSummary {
         }
         for ((name, steps), (reached, furthest)) in goals.iter().zip(&self.goals) {
             lines.push(if *reached == 0 {
-                let events = counted(*steps as u64, "event");
+                let events = counted(*steps, "event");
                 format!("  never covered: {name} (at most {furthest} of {events} in order)")
             } else {
                 format!("  covered in {reached}: {name}")

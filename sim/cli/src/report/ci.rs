@@ -226,9 +226,9 @@ pub fn summary(rows: &[(&dyn Runnable, Summary)], program: &str, backend: Backen
     let mut text = format!(
         "## netsplit\n\n{} of {} {}, in {}.\n",
         rows.len() - wrong.len(),
-        counted(rows.len() as u64, "scenario"),
+        counted(rows.len(), "scenario"),
         if rows.len() == 1 { "passes" } else { "pass" },
-        counted(seeds as u64, "run")
+        counted(seeds, "run")
     );
     for (scenario, summary) in wrong {
         let verdict = match summary.verdict {

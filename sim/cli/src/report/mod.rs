@@ -13,9 +13,9 @@ pub mod trace;
 pub mod verdict;
 
 use netsplit::Time;
+pub use netsplit::plural::counted;
 pub use netsplit_format::diagnostic;
 pub use netsplit_testbed::modes::schema;
-pub use netsplit_testbed::plural::counted;
 
 /// Path of release 0.1.0.
 #[doc(hidden)]

@@ -290,7 +290,7 @@ pub(crate) static BUILD: LazyLock<u64> = LazyLock::new(|| {
 pub fn service(scenario: &dyn Runnable, run: &Run) -> Vec<String> {
     let mut lines = vec![format!(
         "{} ok ({:.1}/s in the fault phase), {} failed, {} unknown; {}; ended at {}",
-        counted(run.ok as u64, "operation"),
+        counted(run.ok, "operation"),
         served_per_second(scenario, std::slice::from_ref(run)),
         run.failed,
         run.open,

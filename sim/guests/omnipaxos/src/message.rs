@@ -3,6 +3,7 @@
 use std::fmt;
 
 use netsplit::kv::{Request, Response};
+use netsplit::plural::counted;
 use netsplit::{Kinds, NodeId, OpId, Size};
 use omnipaxos::messages::Message as Inner;
 use omnipaxos::messages::ballot_leader_election::HeartbeatMsg;
@@ -167,7 +168,12 @@ impl fmt::Display for PeerMessage {
             }
         };
         let sync = |f: &mut fmt::Formatter<'_>, sync: &LogSync<Command>| {
-            write!(f, ", {} entries from {}", sync.suffix.len(), sync.sync_idx)
+            write!(
+                f,
+                ", {} from {}",
+                counted(sync.suffix.len(), "entry"),
+                sync.sync_idx
+            )
         };
         match &message.msg {
             PaxosMsg::PrepareReq(request) => write!(f, " {}", Round(request.n)),
@@ -193,8 +199,9 @@ impl fmt::Display for PeerMessage {
                 let (entries, decided) = (accept.entries.len(), accept.decided_idx);
                 write!(
                     f,
-                    " {}, {entries} entries, decided {decided}",
-                    Round(accept.n)
+                    " {}, {}, decided {decided}",
+                    Round(accept.n),
+                    counted(entries, "entry")
                 )
             }
             PaxosMsg::Accepted(accepted) => {
@@ -204,7 +211,9 @@ impl fmt::Display for PeerMessage {
             PaxosMsg::Decide(decide) => {
                 write!(f, " {}, up to {}", Round(decide.n), decide.decided_idx)
             }
-            PaxosMsg::ProposalForward(entries) => write!(f, ", {} entries", entries.len()),
+            PaxosMsg::ProposalForward(entries) => {
+                write!(f, ", {}", counted(entries.len(), "entry"))
+            }
             PaxosMsg::Compaction(_)
             | PaxosMsg::AcceptStopSign(_)
             | PaxosMsg::ForwardStopSign(_) => write!(f, ": {:?}", message.msg),

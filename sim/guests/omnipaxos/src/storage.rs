@@ -11,6 +11,7 @@ use std::hash::{Hash, Hasher};
 use std::rc::Rc;
 
 use netsplit::kv::Request;
+use netsplit::plural::counted;
 use netsplit::recovery::{RecoveryError, readable};
 use netsplit::{Damage, NodeId, OpId, Size};
 use omnipaxos::ballot_leader_election::Ballot;
@@ -106,9 +107,9 @@ impl Size for Record {
 impl fmt::Display for Change {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Change::Append(entries) => write!(f, "append {} entries", entries.len()),
+            Change::Append(entries) => write!(f, "append {}", counted(entries.len(), "entry")),
             Change::Replace(from, entries) => {
-                write!(f, "{} entries from {from} on", entries.len())
+                write!(f, "{} from {from} on", counted(entries.len(), "entry"))
             }
             Change::Promise(round) => write!(f, "promise {round}"),
             Change::AcceptedRound(round) => write!(f, "accepted round {round}"),

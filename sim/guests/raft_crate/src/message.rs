@@ -4,6 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use ::raft::eraftpb::{self, MessageType};
+use netsplit::plural::counted;
 use netsplit::raft;
 use netsplit::raft::snapshot::Snapshot;
 use netsplit::{Kinds, Size};
@@ -95,7 +96,7 @@ impl fmt::Display for PeerMessage {
         } = &self.inner;
         write!(f, "{msg_type:?} term {term}, ")?;
         if !entries.is_empty() {
-            write!(f, "{} entries after ", entries.len())?;
+            write!(f, "{} after ", counted(entries.len(), "entry"))?;
         }
         write!(f, "{index}@{log_term}, commit {commit}")?;
         if *reject {

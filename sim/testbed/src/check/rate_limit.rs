@@ -21,11 +21,11 @@
 //! late response does not raise the bound for the whole window.
 
 use netsplit::kv::Key;
+use netsplit::plural::counted;
 use netsplit::{OpId, SortedMap, Span, Time};
 
 use super::CheckResult;
 use super::fault_log::FaultLog;
-use crate::plural::counted;
 
 /// A request that the limiter admitted.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

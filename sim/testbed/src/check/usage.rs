@@ -2,10 +2,10 @@
 
 use std::iter::Sum;
 
+use netsplit::plural::counted;
 use netsplit::{Guarantee, LogOp, Protocol, ReadFrom, RegistryCall, SortedMap};
 
 use super::CheckerHistories;
-use crate::plural::counted;
 
 /// For each guarantee, the number of runs without an operation for it; `None` once a run has one.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

@@ -2,6 +2,7 @@
 
 use std::ops::{Range, RangeInclusive};
 
+use netsplit::plural::counted;
 use netsplit::{NodeId, Span, SpanRange};
 use netsplit_format::alternatives::MOST_ZONES;
 use netsplit_format::alternatives::{LatencyFile, LawFile, ZonesFile};
@@ -10,7 +11,6 @@ use toml::Spanned;
 
 use super::ScenarioError;
 use super::validator::Validator;
-use crate::plural::counted;
 use crate::random::Chance;
 use crate::world::clock::{ClockSetup, MAX_DRIFT_PPM};
 use crate::world::disk::DiskSetup;
@@ -314,7 +314,7 @@ impl Validator<'_> {
         let servers = self.servers.len() as u32;
         let most = MOST_ZONES.min(servers);
         if count == 0 || count > most {
-            let message = format!("{count} zones of {}", counted(servers.into(), "server"));
+            let message = format!("{count} zones of {}", counted(servers, "server"));
             return Err(self.at(place, message).help(format!("from 1 to {most}")));
         }
         let servers = self.servers.iter().copied();

@@ -3,6 +3,7 @@
 use std::cell::RefCell;
 use std::ops::Range;
 
+use netsplit::plural::counted;
 use netsplit::{FaultModel, NodeClass, NodeId, Span};
 use netsplit_format::alternatives::{Names, NodesFile};
 use netsplit_format::file::{self, ExpectFile, File};
@@ -12,7 +13,6 @@ use toml::Spanned;
 
 use super::mode_info::{Contract, ModeInfo};
 use super::{Expect, RecoveryScope, ScenarioError, Setup, Source};
-use crate::plural::counted;
 use crate::world::fault::FaultSpec;
 use crate::world::target::Zones;
 
@@ -213,7 +213,7 @@ impl<'a> Validator<'a> {
             let (least, most) = (class.number.start(), class.number.end());
             let (mode, name) = (self.mode.name, class.name);
             let message = match self.mode.servers {
-                [_] => format!("{} cannot run {mode}", counted(number.into(), "node")),
+                [_] => format!("{} cannot run {mode}", counted(number, "node")),
                 _ => format!("{mode} cannot run with `{name} = {number}`"),
             };
             let help = match least == most {

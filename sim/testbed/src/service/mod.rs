@@ -4,6 +4,7 @@ pub(crate) mod staleness;
 
 use std::fmt;
 
+use netsplit::plural::counted;
 use netsplit::{Guarantee, Mode, Span};
 
 pub use self::staleness::StaleAnswer;
@@ -11,7 +12,6 @@ use crate::check::bounded_loss::{self, LostAppends};
 use crate::check::fault_log::FaultLog;
 use crate::check::outage::{Outage, Outages};
 use crate::history::{Header, Headers, History, outcomes_of};
-use crate::plural::counted;
 use crate::scenario::{ModeInfo, Scenario, Setup};
 
 /// Service of one run.
@@ -123,7 +123,7 @@ impl fmt::Display for Service {
 
 impl fmt::Display for LostAppends {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let writes = counted(self.count as u64, "acknowledged write");
+        let writes = counted(self.count, "acknowledged write");
         let window = in_millis(self.window);
         write!(f, "failovers lost {writes}, from up to {window} before")
     }

@@ -315,9 +315,8 @@ fn summary(
         processes.number(operation.process);
     }
     notes.extend(note);
-    let plural = |number: usize| if number == 1 { "" } else { "s" };
-    let number = operations.len();
-    let mut summary = format!("{}: {number} operation{}", source.path, plural(number));
+    let number = netsplit::plural::counted(operations.len(), "operation");
+    let mut summary = format!("{}: {number}", source.path);
     if keys > 1 {
         summary += &format!(" on {keys} keys");
     }

@@ -1,0 +1,13 @@
+//! Plurals in texts for users.
+
+use std::fmt::Display;
+
+/// Number with its noun: `1 fault`, `2 faults`, `2 entries`.
+pub fn counted(number: impl Display, noun: &str) -> String {
+    let number = number.to_string();
+    match noun.strip_suffix("ry") {
+        _ if number == "1" => format!("1 {noun}"),
+        Some(stem) => format!("{number} {stem}ries"),
+        None => format!("{number} {noun}s"),
+    }
+}
