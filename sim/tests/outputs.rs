@@ -329,6 +329,17 @@ fn report_of_an_error_does_not_overwrite_the_invalid_scenario() {
 }
 
 #[test]
+fn scenario_is_recognized_however_it_was_saved() {
+    for text in [
+        &b"\xef\xbb\xbfmode = 'raft'"[..],
+        b"\"mode\" = 'raft'",
+        b"# caf\xe9\nmode = 'raft'",
+    ] {
+        assert_refused("run raft/bridge --junit a.toml", text, "holds a scenario");
+    }
+}
+
+#[test]
 fn inputs_are_recognized_by_their_content() {
     assert_refused("replay a --html a", FAILS.as_bytes(), "a holds a scenario");
     assert_refused(

@@ -200,3 +200,24 @@ fn help_fits_the_mode() {
         assert!(help.ends_with(end), "{line}: {help}");
     }
 }
+
+#[test]
+fn slips_of_syntax_get_their_correction() {
+    for (line, part) in [
+        ("[step]", "write [[step]]"),
+        ("[ fault ]", "write [[fault]]"),
+        ("[[options]]", "write [options]"),
+        ("network.latency = 1ms..5ms", "write \"1ms..5ms\""),
+        ("network.latency = {}", "a range such as"),
+        ("network.loss = 0\u{a0}", "U+00A0"),
+        ("load = [{ at = '1s', duration = '1s' }]", "write `for`"),
+        ("load = [{ at = '1s..2s', for = '1s' }]", "not a range"),
+        (
+            "fault = [{ slow_disk = { nodes = 'n1' } }]",
+            "known here: on",
+        ),
+    ] {
+        let error = refused(line, "");
+        assert!(error.contains(part), "{error}");
+    }
+}

@@ -107,11 +107,14 @@ either! {
         range.parse().map(LatencyFile::Uniform).map_err(E::custom)
     }
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<LatencyFile, A::Error> {
+        if map.size_hint() == Some(0) {
+            return Err(de::Error::invalid_length(0, &self));
+        }
         let law = LawFile::deserialize(MapAccessDeserializer::new(&mut map))?;
         match map.next_key::<String>()? {
             None => Ok(LatencyFile::Law(law)),
             Some(more) => Err(de::Error::custom(format!(
-                "a latency has one distribution, and `{more}` is another"
+                "a latency has one distribution: leave `{more}` out, or if it is a parameter, write it within the inner braces"
             ))),
         }
     }
@@ -130,7 +133,7 @@ either! {
     fn visit_i64<E: de::Error>(self, number: i64) -> Result<NodesFile, E> {
         u32::try_from(number)
             .map(NodesFile::Number)
-            .map_err(|_| E::custom(format!("{number} nodes")))
+            .map_err(|_| E::custom(format!("{number} is not a number of nodes: write one such as 3")))
     }
     fn visit_map<A: MapAccess<'de>>(self, table: A) -> Result<NodesFile, A::Error> {
         BTreeMap::deserialize(MapAccessDeserializer::new(table)).map(NodesFile::ByClass)

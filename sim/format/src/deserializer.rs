@@ -182,6 +182,13 @@ impl<'de> MapAccess<'de> for Entries<'de> {
             Entries::Spanned(parts) => parts.next_value_seed(seed),
         }
     }
+
+    fn size_hint(&self) -> Option<usize> {
+        match self {
+            Entries::Table(cursor) => Some(cursor.rest.len()),
+            Entries::Spanned(_) => None,
+        }
+    }
 }
 
 impl<'de> Deserializer<'de> for Written<'de> {

@@ -71,6 +71,12 @@ fn place(
     let said = label.label().map(str::to_owned);
     let line = line_around(&text, place.start);
     if line.len() <= LONGEST_LINE {
+        let mut covered =
+            text[line.start..line_around(&text, place.end).end.max(line.start)].lines();
+        let place = match covered.any(|line| line.len() > LONGEST_LINE) {
+            true => place.start..line.end.max(place.start),
+            false => place,
+        };
         let annotation = AnnotationKind::Primary.span(place).label(said);
         let snippet = Snippet::source(text).path(path).line_start(first);
         return Some((snippet.annotation(annotation).into(), None));

@@ -10,14 +10,16 @@ impl ScenarioError {
     /// An error of the TOML parser.
     pub fn toml(source: &Source, error: &toml::de::Error) -> ScenarioError {
         let place = error.span();
-        let begins = place
-            .as_ref()
-            .and_then(|place| source.text.get(place.start..));
-        match begins
-            .and_then(|rest| rest.chars().next())
-            .and_then(lookalike)
-        {
-            Some((message, help)) => ScenarioError::new(source, place, message).help(help),
+        let rest = (place.as_ref()).and_then(|place| source.text.get(place.start..));
+        let word = (place.as_ref()).and_then(|place| bare_value(&source.text, place.start));
+        let first = rest.and_then(|rest| rest.chars().next());
+        let mut suspects = first.into_iter().chain(word.unwrap_or_default().chars());
+        if let Some((message, help)) = suspects.find_map(lookalike) {
+            return ScenarioError::new(source, place, message).help(help);
+        }
+        match word.filter(|word| word.contains("..")) {
+            Some(range) => ScenarioError::new(source, place, "a range without quotes")
+                .help(format!("write \"{range}\"")),
             None => ScenarioError::from_deserialiser(source, error.message(), place),
         }
     }
@@ -43,15 +45,9 @@ impl ScenarioError {
                 known.iter().map(String::as_str),
             );
         }
-        let begins = |text| {
-            let rest = place
-                .as_ref()
-                .and_then(|place| source.text.get(place.start..));
-            rest.is_some_and(|rest: &str| rest.starts_with(text))
-        };
-        if begins("[fault]") {
-            let message = "a scenario has a list of faults, and this is a single table";
-            return ScenarioError::new(source, place, message).help("write [[fault]]");
+        let brackets = |place: &Range<usize>| wrong_brackets(&source.text, place.start, message);
+        if let Some((message, help)) = place.as_ref().and_then(brackets) {
+            return ScenarioError::new(source, place, message).help(help);
         }
         if let Some(field) = message
             .strip_prefix("missing field `")
@@ -78,6 +74,33 @@ impl ScenarioError {
             Some((key, about)) => problem.help(format!("`{key}` is {about}")),
             None => problem,
         }
+    }
+}
+
+/// Value without quotes or brackets around a position.
+fn bare_value(text: &str, place: usize) -> Option<&str> {
+    let ends = |c: char| c.is_ascii_whitespace() || "=,#[]{}\"'".contains(c);
+    let before = text.get(..place)?.trim_end_matches(|c| !ends(c));
+    let word = text[before.len()..].split(ends).next()?;
+    before.trim_end().ends_with('=').then_some(word)
+}
+
+/// Message and correction for a type error at `[name]` in place of `[[name]]`, or the reverse.
+fn wrong_brackets(text: &str, place: usize, error: &str) -> Option<(String, String)> {
+    let (before, rest) = text.split_at_checked(place)?;
+    let (header, _) = rest.strip_prefix('[')?.split_once(']')?;
+    let name = header.trim_start_matches('[').trim();
+    let is_header = before.trim_end_matches([' ', '\t']).ends_with('\n');
+    match header.starts_with('[') {
+        false if is_header && error == "invalid type: map, expected a sequence" => Some((
+            format!("`{name}` is a list, and this is a single table"),
+            format!("write [[{name}]]"),
+        )),
+        true if is_header && error.starts_with("invalid type: array, expected struct") => Some((
+            format!("`{name}` is a single table, and this is a list"),
+            format!("write [{name}]"),
+        )),
+        _ => None,
     }
 }
 
@@ -146,8 +169,11 @@ fn misplaced(name: &str, known_here: &[String]) -> Option<String> {
         ),
         _ if is_here || !is_of_file => None,
         "duration" if is_fault => Some("the duration of a fault is `for`".into()),
+        "duration" if known_here.iter().any(|known| known == "for") => Some("write `for`".into()),
+        _ if known_here.is_empty() => Some(format!("write `{name}` above the first [table]")),
         _ => Some(format!(
-            "`{name}` belongs to the whole file: write it above the first [table]"
+            "known here: {}. If `{name}` is for the whole file, write it above the first [table]",
+            known_here.join(", ")
         )),
     }
 }

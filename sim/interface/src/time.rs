@@ -218,6 +218,9 @@ impl FromStr for Span {
         let text = text.trim();
         let wrong = |why: String| BadSpan(format!("`{text}` is not a length of time: {why}"));
         let too_long = || BadSpan(format!("`{text}` is over 584 years"));
+        if text.contains("..") {
+            return Err(wrong("write a single one here, not a range".into()));
+        }
         let (mut rest, mut total, mut last) = (text, 0_u64, u64::MAX);
         while !rest.is_empty() || last == u64::MAX {
             let split = rest.find(char::is_alphabetic).unwrap_or(rest.len());

@@ -206,9 +206,10 @@ fn would_overwrite(path: &Path, content: &str) -> Report {
 }
 
 fn is_scenario(path: &Path) -> bool {
+    let is_around_key = |c: char| c.is_whitespace() || "\u{feff}\"'".contains(c);
     let sets_mode = |line: &str| {
         line.split_once('=')
-            .is_some_and(|(key, _)| key.trim() == "mode")
+            .is_some_and(|(key, _)| key.trim_matches(is_around_key) == "mode")
     };
     let is_small = path
         .metadata()
@@ -217,7 +218,9 @@ fn is_scenario(path: &Path) -> bool {
     let has_scenario = |text: &str| {
         text.lines().any(sets_mode) && (is_toml(path) || text.parse::<toml::Table>().is_ok())
     };
-    (is_toml(path) || is_small) && file(path).is_ok_and(|source| has_scenario(&source.text))
+    // A TOML file that cannot be read is no earlier output.
+    (is_toml(path) || is_small)
+        && file(path).map_or(is_toml(path), |source| has_scenario(&source.text))
 }
 
 /// Creates a folder, and tries whether files can be written into it.
