@@ -3,6 +3,7 @@
 mod architecture;
 mod bench_results;
 mod budget;
+mod ci_reports;
 mod cluster_scripts;
 mod command_line;
 mod determinism;

@@ -268,6 +268,16 @@ pub enum ProbeResult {
     CannotContinue,
 }
 
+impl fmt::Display for ProbeResult {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            ProbeResult::Received => "received",
+            ProbeResult::Missing => "missing",
+            ProbeResult::CannotContinue => "cannot continue",
+        })
+    }
+}
+
 netsplit::kinds! { Payload {
     "request" => Self::Request { .. },
     "response" => Self::Response { .. },
@@ -407,11 +417,7 @@ impl fmt::Display for Payload {
             ),
             Payload::StateTransferAck { part, .. } => write!(f, " {part}"),
             Payload::TransferProbe { .. } => f.write_str(" probe"),
-            Payload::TransferProbed { result, .. } => f.write_str(match result {
-                ProbeResult::Received => " probe: received",
-                ProbeResult::Missing => " probe: missing",
-                ProbeResult::CannotContinue => " probe: cannot continue",
-            }),
+            Payload::TransferProbed { result, .. } => write!(f, " probe: {result}"),
             Payload::Replay { prev, entries, .. } => write!(f, " after {prev}: {entries}"),
             Payload::Replayed { upto, .. } => write!(f, " up to {upto}"),
             Payload::Activate { at, .. } | Payload::Active { at, .. } => write!(f, " at {at}"),

@@ -1,7 +1,7 @@
 //! Folders of `--artifacts`: the scenario, the trace and the page of a failure. Scripts open them by name.
 
 use std::fs;
-use std::io::{self, BufWriter};
+use std::io;
 use std::path::Path;
 
 use miette::Report;
@@ -49,7 +49,7 @@ impl Testbed<'_> {
         let part = whole.with_added_extension("part");
         self.write_artifacts(&part, &whole, scenario, seed)?;
         replace(&part, &whole).map_err(|error| wrong(&whole, &error))?;
-        if !name.starts_with('.') {
+        if visible_name(name) == name {
             return Ok(());
         }
         let hidden = folder.join(name);
@@ -113,11 +113,10 @@ impl Testbed<'_> {
     ) -> Result<(), Report> {
         let source = scenario.source();
         write(&part.join(SCENARIO), &source.text)?;
-        let trace =
-            fs::File::create(part.join("trace.txt")).map_err(|error| wrong(whole, &error))?;
-        trace::of(TraceFilter::everything(), BufWriter::new(trace), || {
-            scenario.run_inline(seed)
-        });
+        let run = || drop(scenario.run_inline(seed));
+        fs::File::create(part.join("trace.txt"))
+            .and_then(|file| trace::save(TraceFilter::everything(), file, run))
+            .map_err(|error| wrong(whole, &error))?;
         // The commands on the page need a file, and a generated scenario has none but this copy.
         let path = match Path::new(&source.path).exists() {
             true => source.path.clone(),
@@ -133,9 +132,13 @@ fn title(scenario: &dyn Runnable) -> String {
     verdict::title(scenario.source()).replace('/', "-")
 }
 
-/// Name without a leading dot, since uploads of artifacts leave out hidden folders. `./a` and `../a` get different names.
+/// Name without a leading dot, since uploads of artifacts leave out hidden folders, and without the dash of
+/// standard input, which commands take for an option. `./a` and `../a` get different names.
 fn visible_name(name: &str) -> String {
     let name = name.trim_start_matches(".-");
+    if let Some(rest) = name.strip_prefix("--seed") {
+        return format!("stdin-seed{rest}");
+    }
     let rest = name.trim_start_matches('.');
     "_".repeat(name.len() - rest.len()) + rest
 }

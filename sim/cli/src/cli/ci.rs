@@ -28,16 +28,15 @@ pub(super) struct CiArgs {
     report_dir: Option<PathBuf>,
 }
 
-impl CiArgs {
-    /// Tries whether all files can be written.
-    pub(super) fn try_targets(&self) -> Result<(), Report> {
-        super::try_reports(self.junit.iter().chain(&self.summary))?;
-        let mut folders = self.artifacts.iter().chain(&self.report_dir);
+impl Testbed<'_> {
+    /// Tries whether all files can be written, and marks the reports as unfinished.
+    pub(super) fn prepare_reports(&self, args: &CiArgs) -> Result<(), Report> {
+        super::try_reports(args.junit.iter().chain(&args.summary))?;
+        self.write_unfinished(args)?;
+        let mut folders = args.artifacts.iter().chain(&args.report_dir);
         folders.try_for_each(|folder| super::try_folder(folder))
     }
-}
 
-impl Testbed<'_> {
     /// Writes errors in the input into the requested reports, so that a CI does not show those of an earlier run.
     pub(super) fn write_errors(&self, args: &CiArgs, errors: &[Report]) -> Result<(), Report> {
         let mut targets = args.junit.iter().chain(&args.summary);
@@ -58,12 +57,16 @@ impl Testbed<'_> {
     }
 
     /// Marks the reports as unfinished, so that a program that aborts leaves no passing ones of an earlier run.
-    pub(super) fn write_unfinished(&self, args: &CiArgs) -> Result<(), Report> {
+    fn write_unfinished(&self, args: &CiArgs) -> Result<(), Report> {
         let text = "the runs have not finished: see the output of the command";
         // A stream could not take the mark back.
         let is_replaced = |path: &&PathBuf| replaced_file(path).is_some();
         if let Some(path) = args.junit.as_ref().filter(is_replaced) {
-            let xml = ci::junit_so_far(&[], &self.program, Backend::Default, Some(text));
+            let missing = ci::Missing {
+                interruption: Some(text),
+                skipped: &[],
+            };
+            let xml = ci::junit_so_far(&[], &self.program, Backend::Default, missing);
             write(path, &xml.map_err(no_xml)?)?;
         }
         if let Some(path) = args.summary.as_ref().filter(is_replaced) {
@@ -72,25 +75,23 @@ impl Testbed<'_> {
         Ok(())
     }
 
-    /// Writes the requested files. After an `interruption` they name it, and the pages of modes stay as they were.
+    /// Writes the requested files. After an interruption they name it, and the pages of modes stay as they were.
     pub(super) fn write_reports(
         &self,
         args: &CiArgs,
         rows: &[(&dyn Runnable, Summary)],
         backend: Backend,
-        interruption: Option<&str>,
+        missing: ci::Missing<'_>,
     ) -> Result<(), Report> {
         if let Some(path) = &args.junit {
-            let xml =
-                ci::junit_so_far(rows, &self.program, backend, interruption).map_err(no_xml)?;
+            let xml = ci::junit_so_far(rows, &self.program, backend, missing).map_err(no_xml)?;
             write(path, &xml)?;
         }
         if let Some(path) = &args.summary {
-            let mut summary = ci::summary(rows, &self.program, backend);
-            summary.extend(interruption.map(|text| format!("\n### {text}\n")));
-            write(path, &summary)?;
+            let summary = ci::summary(rows, &self.program, backend);
+            write(path, &(summary + &missing.summary()))?;
         }
-        if let (Some(folder), None) = (&args.report_dir, interruption) {
+        if let (Some(folder), None) = (&args.report_dir, missing.interruption) {
             if !rows.iter().any(|row| results::is_told(row.0)) {
                 eprintln!("no page is written: --report-dir leaves out scenarios below must_fail/");
             }

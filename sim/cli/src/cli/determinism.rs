@@ -27,7 +27,7 @@ pub(super) struct Divergence {
 }
 
 /// Repeats every run in a process of its own, and returns those that differ, in the order of `jobs`.
-/// An error stands for each run whose process did not start, or ended without a result.
+/// An error stands for each run whose process did not start, or ended without a result. A signal ends the work early.
 pub(super) fn check(
     scenarios: &[Box<dyn Runnable>],
     jobs: &[Job],
@@ -52,7 +52,10 @@ pub(super) fn check(
     };
     in_order(jobs.len(), threads, make, |again| {
         found.extend(again);
-        ControlFlow::Continue(())
+        match super::interrupt::has_come() {
+            true => ControlFlow::Break(()),
+            false => ControlFlow::Continue(()),
+        }
     });
     found
 }

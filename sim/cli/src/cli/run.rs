@@ -14,6 +14,7 @@ use super::exit_code::{INVALID, code};
 use super::files::FOLDER;
 use super::{Testbed, ci, determinism, interrupt, one_seed, print, progress, threads};
 use crate::explore;
+use crate::report::ci::{Missing, Skipped};
 use crate::report::{counted, diagnostic, verdict};
 
 /// Budget of events for all shipped scenarios: a minute and a half on two slow cores at 250,000 events a second each.
@@ -116,18 +117,18 @@ impl Testbed<'_> {
                 return self.write_errors(&args.ci, &errors).map(|()| INVALID);
             }
         };
-        let code = self.run_scenarios(&scenarios, args)?;
+        let code = self.run_scenarios(&scenarios, &refused, args)?;
         if !refused.is_empty() {
-            print(&format!("\n{}\n", refused.join("\n")));
+            print(&format!("\n{}\n", Skipped::lines(&refused)));
         }
         Ok(code)
     }
 
-    /// Reads the scenarios that the runtime accepts, and adds a line to `refused` for each other one.
+    /// Reads the scenarios that the runtime accepts, and adds each other one to `refused`.
     fn runnable(
         &self,
         args: &RunArgs,
-        refused: &mut Vec<String>,
+        refused: &mut Vec<Skipped>,
     ) -> Result<Vec<Box<dyn Runnable>>, Vec<Report>> {
         let sources = self.sources(&args.paths).map_err(|error| vec![error])?;
         let mut scenarios = self.read(&sources)?;
@@ -135,14 +136,12 @@ impl Testbed<'_> {
             let Some(why) = scenario.refuses(args.host) else {
                 return true;
             };
-            refused.push(format!(
-                "{} is skipped: {why}",
-                verdict::title(scenario.source())
-            ));
+            let (source, why) = (scenario.source().clone(), why.to_string());
+            refused.push(Skipped { source, why });
             false
         });
         if scenarios.is_empty() {
-            return Err(vec![miette::miette!("{}", refused.join("\n"))]);
+            return Err(vec![miette::miette!("{}", Skipped::lines(refused))]);
         }
         Ok(scenarios)
     }
@@ -164,7 +163,12 @@ impl Testbed<'_> {
     }
 
     /// Runs scenarios on the requested seeds or their own, and prints the table.
-    fn run_scenarios(&self, scenarios: &[Box<dyn Runnable>], args: &RunArgs) -> Result<u8, Report> {
+    fn run_scenarios(
+        &self,
+        scenarios: &[Box<dyn Runnable>],
+        skipped: &[Skipped],
+        args: &RunArgs,
+    ) -> Result<u8, Report> {
         let one = args.seed.map(|seed| seed..seed.saturating_add(1));
         let seeds = one.or_else(|| args.seeds.clone());
         let (twice, backend) = (args.check_determinism, args.host);
@@ -174,8 +178,7 @@ impl Testbed<'_> {
             .flat_map(|(place, scenario)| of(&**scenario).map(move |seed| (place, seed)))
             .collect();
         let threads = threads(args.jobs);
-        args.ci.try_targets()?;
-        self.write_unfinished(&args.ci)?;
+        self.prepare_reports(&args.ci)?;
         let (mut rows, runs) = self.rows(scenarios, &jobs, seeds.is_none(), backend, threads);
         let (made, all) = (runs.len(), jobs.len());
         let is_whole = made == all;
@@ -196,6 +199,9 @@ impl Testbed<'_> {
                     }
                 }
             }
+            if interrupt::asked() {
+                interruption = Some("interrupted: not all runs were repeated".to_owned());
+            }
         }
         if let Some(interruption) = &interruption {
             print(&format!("\n{interruption}\n"));
@@ -203,17 +209,12 @@ impl Testbed<'_> {
         print(&verdict::losses(&rows));
         print(&verdict::unchecked_guarantees(&rows));
         print(&verdict::failures(&rows, &self.program, backend));
-        for divergence in &divergences {
-            let (place, seed) = divergence.job;
-            let (scenario, summary) = &mut rows[place];
-            let why = format!(
-                "seed {seed}: NOT DETERMINISTIC, - here, + in a fresh process\n{}",
-                divergence.story
-            );
-            print(&format!("\n{}, {why}\n", verdict::title(scenario.source())));
-            summary.add_finding(Verdict::Violated, why);
-        }
-        self.write_reports(&args.ci, &rows, backend, interruption.as_deref())?;
+        report_divergences(&divergences, &mut rows);
+        let missing = Missing {
+            interruption: interruption.as_deref(),
+            skipped,
+        };
+        self.write_reports(&args.ci, &rows, backend, missing)?;
         if twice && interruption.is_none() && divergences.is_empty() {
             let which = match all {
                 1 => "the run".to_owned(),
@@ -278,6 +279,23 @@ impl Testbed<'_> {
         }
         bar.finish_and_clear();
         (rows, runs)
+    }
+}
+
+/// Prints the runs that differed in a fresh process, and fails their scenarios.
+fn report_divergences(
+    divergences: &[determinism::Divergence],
+    rows: &mut [(&dyn Runnable, Summary)],
+) {
+    for divergence in divergences {
+        let (place, seed) = divergence.job;
+        let (scenario, summary) = &mut rows[place];
+        let why = format!(
+            "seed {seed}: NOT DETERMINISTIC, - here, + in a fresh process\n{}",
+            divergence.story
+        );
+        print(&format!("\n{}, {why}\n", verdict::title(scenario.source())));
+        summary.add_finding(Verdict::Violated, why);
     }
 }
 

@@ -5,10 +5,44 @@ use std::fmt::{self, Write as _};
 
 use anstream::adapter::strip_str;
 use netsplit_testbed::run::{Runnable, Summary, Verdict, percentile};
+use netsplit_testbed::scenario::Source;
 use netsplit_testbed::world::runtime::Backend;
 
 use super::counted;
 use super::verdict::{command, identity, replay, title, unchecked_guarantees};
+
+/// A scenario that the runtime cannot run.
+pub(crate) struct Skipped {
+    pub(crate) source: Source,
+    pub(crate) why: String,
+}
+
+impl Skipped {
+    /// A line for each scenario.
+    pub(crate) fn lines(all: &[Skipped]) -> String {
+        let line = |it: &Skipped| format!("{} is skipped: {}", title(&it.source), it.why);
+        all.iter().map(line).collect::<Vec<_>>().join("\n")
+    }
+}
+
+/// Runs that a command was asked for and has not made.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Missing<'a> {
+    pub(crate) interruption: Option<&'a str>,
+    pub(crate) skipped: &'a [Skipped],
+}
+
+impl Missing<'_> {
+    /// Last sections of a [`summary`].
+    pub(crate) fn summary(self) -> String {
+        let (mut text, mut heading) = (String::new(), "\n### Skipped\n\n");
+        for line in Skipped::lines(self.skipped).lines() {
+            let _ = writeln!(text, "{}    {line}", std::mem::take(&mut heading));
+        }
+        text.extend(self.interruption.map(|it| format!("\n### {it}\n")));
+        text
+    }
+}
 
 /// A scenario as a JUnit test case.
 struct Case {
@@ -16,7 +50,7 @@ struct Case {
     seconds: f64,
     /// Properties with their values.
     properties: Vec<(&'static str, String)>,
-    /// Element `failure` or `error` with its text, unless the case passed.
+    /// Element `failure`, `error` or `skipped` with its text, unless the case passed.
     fault: Option<(&'static str, String)>,
     /// Part of that text whose first line viewers show as the message; by default its beginning.
     cause: Option<String>,
@@ -25,13 +59,13 @@ struct Case {
 }
 
 impl Case {
-    /// A case for an error that kept scenarios from running.
-    fn error(name: &str, text: &str) -> Case {
+    /// A case without runs.
+    fn not_run(element: &'static str, name: &str, text: &str) -> Case {
         Case {
             name: name.to_owned(),
             seconds: 0.0,
             properties: Vec::new(),
-            fault: Some(("error", text.to_owned())),
+            fault: Some((element, text.to_owned())),
             cause: None,
             warnings: Vec::new(),
         }
@@ -47,30 +81,53 @@ pub fn junit(
     program: &str,
     backend: Backend,
 ) -> Result<String, fmt::Error> {
-    junit_so_far(rows, program, backend, None)
+    junit_so_far(rows, program, backend, Missing::default())
 }
 
-/// The same as [`junit`], with an interruption as one more case that has an error.
+/// The same as [`junit`], with a case for each skipped scenario and an error for an interruption.
 pub(crate) fn junit_so_far(
     rows: &[(&dyn Runnable, Summary)],
     program: &str,
     backend: Backend,
-    interruption: Option<&str>,
+    missing: Missing<'_>,
 ) -> Result<String, fmt::Error> {
     let mut suites: BTreeMap<String, Vec<Case>> = BTreeMap::new();
-    if let Some(text) = interruption {
-        suites.insert(program.to_owned(), vec![Case::error("interrupted", text)]);
+    if let Some(text) = missing.interruption {
+        suites.insert(
+            program.to_owned(),
+            vec![Case::not_run("error", "interrupted", text)],
+        );
+    }
+    let skipped = missing.skipped.iter().map(|it| &it.source);
+    let mut files_by_title: BTreeMap<String, usize> = BTreeMap::new();
+    for source in rows.iter().map(|row| row.0.source()).chain(skipped) {
+        *files_by_title.entry(title(source)).or_default() += 1;
+    }
+    // The crates of a workspace can each have a `scenarios/a.toml`, and viewers merge cases with one name.
+    let folder_and_name = |source: &Source| {
+        let title = title(source);
+        let unique = if files_by_title[&title] == 1 {
+            &title
+        } else {
+            &source.path
+        };
+        let (folder, name) = unique.rsplit_once('/').unwrap_or((program, unique));
+        (folder.to_owned(), name.to_owned())
+    };
+    for Skipped { source, why } in missing.skipped {
+        let (folder, name) = folder_and_name(source);
+        let case = Case::not_run("skipped", &name, why);
+        suites.entry(folder).or_default().push(case);
     }
     for (scenario, summary) in rows {
-        let title = title(scenario.source());
-        let (folder, name) = title.rsplit_once('/').unwrap_or((program, &title));
+        let (folder, name) = folder_and_name(scenario.source());
         let element = match summary.verdict {
             Verdict::Holds => None,
             Verdict::Violated => Some("failure"),
             Verdict::Unknown => Some("error"),
         };
-        suites.entry(folder.to_owned()).or_default().push(Case {
-            name: name.to_owned(),
+        suites.entry(folder).or_default().push(Case {
+            name,
             seconds: summary.took.as_secs_f64(),
             properties: properties(summary),
             fault: element.map(|element| (element, why(*scenario, summary, program, backend))),
@@ -84,7 +141,8 @@ pub(crate) fn junit_so_far(
 /// JUnit XML of a command that ran nothing: a case for each error in its input.
 pub(crate) fn junit_of_errors(errors: &[String], program: &str) -> Result<String, fmt::Error> {
     let cases = (1..).zip(errors);
-    let cases = cases.map(|(number, text)| Case::error(&format!("invalid input {number}"), text));
+    let cases = cases
+        .map(|(number, text)| Case::not_run("error", &format!("invalid input {number}"), text));
     write_suites(program, &[(program.to_owned(), cases.collect())].into())
 }
 
@@ -172,8 +230,8 @@ fn count<'a>(cases: impl IntoIterator<Item = &'a Case>) -> String {
         tests += 1;
         match case.fault {
             Some(("failure", _)) => failures += 1,
-            Some(_) => errors += 1,
-            None => {}
+            Some(("error", _)) => errors += 1,
+            _ => {}
         }
     }
     format!(r#"tests="{tests}" failures="{failures}" errors="{errors}""#)

@@ -1,7 +1,7 @@
 //! Selection of the events of a trace that belong to one key.
 //!
 //! Most of them name the key. The others follow from earlier events: those of a client that waits for the response to a request
-//! for the key, and the flushes of a node that has written it.
+//! for the key, and the flushes or the crash of a node that has written it.
 
 use std::collections::BTreeSet;
 
@@ -34,6 +34,8 @@ pub(super) enum Kind {
 #[derive(Debug)]
 pub(super) struct KeyFilter {
     key: String,
+    /// The key as timers print it: `Key(7)`.
+    debug_form: Option<String>,
     /// Clients that wait for the response to a request for the key.
     waiting: BTreeSet<String>,
     /// Nodes with a write of the key that is not flushed.
@@ -45,6 +47,7 @@ impl KeyFilter {
     pub(super) fn of(key: &str) -> KeyFilter {
         KeyFilter {
             key: key.to_owned(),
+            debug_form: key.strip_prefix('k').map(|number| format!("Key({number})")),
             waiting: BTreeSet::new(),
             unflushed: BTreeSet::new(),
         }
@@ -58,7 +61,8 @@ impl KeyFilter {
             text,
             kind,
         } = *event;
-        let names_key = words(text).any(|word| word == self.key);
+        let names_key = words(text).any(|word| word == self.key)
+            || self.debug_form.as_ref().is_some_and(|it| text.contains(it));
         match kind {
             Kind::Invoke if names_key => _ = self.waiting.insert(node.to_owned()),
             Kind::Invoke => _ = self.waiting.remove(node),
@@ -71,7 +75,7 @@ impl KeyFilter {
             || is_waiting(node)
             || is_waiting(peer)
             || peer.is_empty() && words(text).any(is_waiting)
-            || matches!(kind, Kind::Flush(_)) && self.unflushed.contains(node);
+            || matches!(kind, Kind::Flush(_) | Kind::Crash) && self.unflushed.contains(node);
         if matches!(kind, Kind::Crash | Kind::Response) {
             self.waiting.remove(node);
         }
@@ -147,6 +151,18 @@ mod tests {
             ("n1", "", Kind::Flush(0), "e"),
         ];
         assert_eq!(accepted(&events), ["writes c1/1 put k7=v1", "c", "d"]);
+    }
+
+    #[test]
+    fn key_filter_keeps_timers_and_the_crash_that_loses_a_write() {
+        let events = [
+            ("n1", "", Kind::Other, "fires Fetch(Key(7))"),
+            ("n1", "", Kind::Other, "fires Fetch(Key(70))"),
+            ("n1", "", Kind::Write, "writes k7"),
+            ("n1", "", Kind::Crash, "a"),
+            ("n1", "", Kind::Crash, "b"),
+        ];
+        assert_eq!(accepted(&events), ["fires Fetch(Key(7))", "writes k7", "a"]);
     }
 
     #[test]

@@ -5,7 +5,8 @@
 //! latter. Directives can also select the events of the code under test, by the name of its crate.
 
 use std::fmt::{self, Write as _};
-use std::io::Write;
+use std::fs::File;
+use std::io::{self, BufWriter, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, LazyLock, Mutex, PoisonError};
 
@@ -90,8 +91,9 @@ impl TraceFilter {
             let target = directive.trim();
             target.starts_with("world") || target.parse::<LevelFilter>().is_ok()
         };
-        let faults = (!directives.split(',').any(of_world)).then(|| "world=info".to_owned());
-        let directives: Vec<String> = directives.split(',').map(note).chain(faults).collect();
+        let directives = directives.split(',').filter(|it| !it.trim().is_empty());
+        let faults = (!directives.clone().any(of_world)).then(|| "world=info".to_owned());
+        let directives: Vec<String> = directives.map(note).chain(faults).collect();
         let targets = directives.join(",").parse().map_err(|error| {
             format!(
                 "{VARIABLE} is invalid: {error}; write `{mode}=debug` or `{mode}=debug,world=trace`"
@@ -195,6 +197,21 @@ pub(crate) fn write<R>(
     (result, has_node_event.load(Ordering::Relaxed))
 }
 
+/// Writes the trace of `work` on this thread into a file, and returns the first error.
+pub(crate) fn save(filter: TraceFilter, file: File, work: impl FnOnce()) -> io::Result<()> {
+    let state = Arc::new(Mutex::new((BufWriter::new(file), Ok(()))));
+    let shared = Arc::clone(&state);
+    let write = move |entry: Entry| {
+        let (file, result) = &mut *shared.lock().unwrap_or_else(PoisonError::into_inner);
+        if result.is_ok() {
+            *result = writeln!(file, "{entry}");
+        }
+    };
+    each(filter, write, work);
+    let (file, result) = &mut *state.lock().unwrap_or_else(PoisonError::into_inner);
+    std::mem::replace(result, Ok(())).and_then(|()| file.flush())
+}
+
 /// Returns the events of `work` on this thread.
 pub fn entries<R>(filter: TraceFilter, work: impl FnOnce() -> R) -> (R, Vec<Entry>) {
     let all = Arc::new(Mutex::new(Vec::new()));
@@ -215,8 +232,10 @@ fn each<R>(
     take: impl FnMut(Entry) + Send + 'static,
     work: impl FnOnce() -> R,
 ) -> R {
+    // The filter for a key needs all events of the world, also those that are not shown.
+    let for_key = filter.key.as_ref().map(|_| ("world", LevelFilter::TRACE));
+    let targets = filter.targets.clone().with_targets(for_key);
     // These events are for the timeline only.
-    let targets = filter.targets.clone();
     let targets = targets.with_targets([NODE_STATE, CLOG].map(|target| (target, LevelFilter::OFF)));
     let of_key = filter.key.as_deref().map(KeyFilter::of);
     let layer = Entries {
@@ -336,6 +355,10 @@ impl<S: Subscriber> Layer<S> for Entries {
             if is_other_key || self.filter.node.as_ref().is_some_and(is_elsewhere) {
                 return;
             }
+        }
+        let (target, level) = (event.metadata().target(), event.metadata().level());
+        if of_key.is_some() && !self.filter.targets.would_enable(target, level) {
+            return;
         }
         let range = self.filter.range;
         if range != TimeRange::default() && entry.time().is_some_and(|at| !range.contains(at)) {

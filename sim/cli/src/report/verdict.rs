@@ -272,8 +272,13 @@ pub fn identity(source: &Source) -> String {
     let mut hasher = rustc_hash::FxHasher::default();
     hasher.write(source.text.as_bytes());
     let (version, build) = (env!("CARGO_PKG_VERSION"), *BUILD);
+    let input = if source.path == "-" {
+        " on standard input"
+    } else {
+        ""
+    };
     format!(
-        "netsplit {version}, build {build:08x}, file {:08x}",
+        "netsplit {version}, build {build:08x}, file {:08x}{input}",
         hasher.finish() >> 32
     )
 }
