@@ -31,6 +31,21 @@ pub(crate) const ALL: &[InjectedBug<Server>] = &[
         "ticks go on while a received snapshot is not flushed",
         || Box::new(ticks_while_it_installs),
     ),
+    InjectedBug::new(
+        "passes_duplicate_reads",
+        "the crate gets each copy of a forwarded request for a read index",
+        || Box::new(passes_duplicate_reads),
+    ),
+    InjectedBug::new(
+        "only_voter_leads_at_once",
+        "an only voter appends and sends entries before its term is flushed, as `Ready::messages` permits",
+        || Box::new(only_voter_leads_at_once),
+    ),
+    InjectedBug::new(
+        "only_voter_ticks_while_it_flushes",
+        "ticks go on while an only voter that does not lead has unflushed entries",
+        || Box::new(only_voter_ticks_while_it_flushes),
+    ),
 ];
 
 fn sends_before_it_persists(
@@ -109,6 +124,43 @@ fn reads_without_an_index(
             },
             out,
         );
+    }
+    server.step(now, input, out);
+}
+
+fn passes_duplicate_reads(
+    server: &mut Server,
+    now: Now,
+    input: Input<RaftCrate>,
+    out: &mut Outbox<RaftCrate>,
+) {
+    server.reads.forwarded.clear();
+    server.step(now, input, out);
+}
+
+fn only_voter_leads_at_once(
+    server: &mut Server,
+    now: Now,
+    input: Input<RaftCrate>,
+    out: &mut Outbox<RaftCrate>,
+) {
+    server.step(now, input, out);
+    if server.term_flush.take().is_some() {
+        server.step(now, Input::Fired(Timer::Tick), out);
+    }
+}
+
+fn only_voter_ticks_while_it_flushes(
+    server: &mut Server,
+    now: Now,
+    input: Input<RaftCrate>,
+    out: &mut Outbox<RaftCrate>,
+) {
+    if matches!(input, Input::Fired(Timer::Tick))
+        && server.would_lead_with_unflushed_log()
+        && !server.is_installing_snapshot()
+    {
+        server.node.tick();
     }
     server.step(now, input, out);
 }

@@ -79,6 +79,22 @@ const CRATE_ONLY: &[(&str, &str)] = &[
         include_str!("../scenarios/must_fail/ticks_while_it_installs.toml"),
     ),
     (
+        "must_fail/passes_duplicate_reads.toml",
+        include_str!("../scenarios/must_fail/passes_duplicate_reads.toml"),
+    ),
+    (
+        "must_fail/only_voter_leads_at_once.toml",
+        include_str!("../scenarios/must_fail/only_voter_leads_at_once.toml"),
+    ),
+    (
+        "must_fail/only_voter_ticks_while_it_flushes.toml",
+        include_str!("../scenarios/must_fail/only_voter_ticks_while_it_flushes.toml"),
+    ),
+    (
+        "regressions/single_voters_lose_power.toml",
+        include_str!("../scenarios/regressions/single_voters_lose_power.toml"),
+    ),
+    (
         "regressions/voters_that_just_broke.toml",
         include_str!("../scenarios/regressions/voters_that_just_broke.toml"),
     ),

@@ -1,5 +1,8 @@
 //! Pending reads, which wait for a read index (`read_index`).
 
+use std::collections::BTreeMap;
+
+use ::raft::eraftpb::{Message, MessageType};
 use ::raft::{RawNode, ReadState};
 use netsplit::kv::Key;
 use netsplit::raft::log::{Index, Session};
@@ -16,6 +19,8 @@ pub(crate) struct PendingReads {
     /// The newest read with a known read index, and that index. It is valid for all earlier reads.
     known: (u64, Index),
     pub(crate) waiting: Queue<Read>,
+    /// Highest context that each server has forwarded to this one.
+    pub(crate) forwarded: BTreeMap<u64, Vec<u8>>,
 }
 
 /// A pending read.
@@ -35,6 +40,7 @@ impl PendingReads {
             count: 0,
             known: (0, Index(0)),
             waiting: Queue::new(capacity),
+            forwarded: BTreeMap::new(),
         }
     }
 
@@ -70,7 +76,23 @@ impl PendingReads {
         }
     }
 
-    /// Unique context of a request. The crate treats requests with equal contexts as one.
+    /// Whether a message forwards a request that is no newer than an earlier one of its server. The crate would queue a finished
+    /// context again, and an old response to a heartbeat would confirm it and all reads before it.
+    pub(crate) fn is_repeated(&mut self, message: &Message) -> bool {
+        let (MessageType::MsgReadIndex, [request]) =
+            (message.get_msg_type(), message.get_entries())
+        else {
+            return false;
+        };
+        let highest = self.forwarded.entry(message.from).or_default();
+        let is_new = request.data[..] > highest[..];
+        if is_new {
+            *highest = request.data.to_vec();
+        }
+        !is_new
+    }
+
+    /// Unique context of a request, which grows. The crate treats requests with equal contexts as one.
     fn context(&self, number: u64) -> Vec<u8> {
         let (me, life) = (self.me.number().to_be_bytes(), self.life.0.to_be_bytes());
         [&me[..], &life, &number.to_be_bytes()].concat()

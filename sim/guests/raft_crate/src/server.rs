@@ -52,6 +52,8 @@ pub(crate) struct Server {
     pub(crate) applied: Index,
     /// Pending flushes, each with the number of the `Ready` that it makes durable.
     flushes: VecDeque<(FlushId, u64)>,
+    /// Flush of the term of an only voter, which the crate has made the leader without it.
+    pub(crate) term_flush: Option<FlushId>,
     pub(crate) reads: PendingReads,
     /// Snapshot that came with the message that is being processed.
     received_snapshot: Option<Arc<Snapshot>>,
@@ -114,6 +116,7 @@ impl Process for Server {
             transfer: None,
             applied,
             flushes: VecDeque::new(),
+            term_flush: None,
             reads: PendingReads::new(me, life, config.options.max_pending_reads),
             received_snapshot: None,
             snapshots_in_flight: Vec::new(),
@@ -130,7 +133,7 @@ impl Process for Server {
         self.now = now.mono;
         let before = self.status();
         match input {
-            Input::Delivered(_, Message::Peer(message)) if !self.is_installing_snapshot() => {
+            Input::Delivered(_, Message::Peer(message)) if self.takes_ticks_and_messages() => {
                 self.on_peer_message(message, out);
             }
             Input::Delivered(client, Message::Client(message)) => {
@@ -183,6 +186,9 @@ impl Server {
     }
 
     fn on_peer_message(&mut self, message: PeerMessage, out: &mut Outbox<RaftCrate>) {
+        if self.reads.is_repeated(&message.inner) {
+            return;
+        }
         let is_new = |snapshot: &&Arc<Snapshot>| self.applied < snapshot.last.index;
         if let Some(snapshot) = message.snapshot.as_ref().filter(is_new) {
             out.note(Event::ReceivesSnapshot(snapshot.last));
@@ -194,7 +200,7 @@ impl Server {
 
     fn on_tick(&mut self, out: &mut Outbox<RaftCrate>) {
         out.arm(Timer::Tick, self.clock.range());
-        if !self.is_installing_snapshot() {
+        if self.takes_ticks_and_messages() {
             self.node.tick();
         }
         let timeout = self.config.options.election.max;
@@ -209,6 +215,7 @@ impl Server {
     }
 
     fn on_flushed(&mut self, flush: FlushId) {
+        self.term_flush.take_if(|requested| *requested <= flush);
         while let Some((_, ready)) = self
             .flushes
             .pop_front_if(|(requested, _)| *requested <= flush)
@@ -220,6 +227,10 @@ impl Server {
 
     /// Processes each `Ready` of the crate until there is none. Returns the last request for votes that was sent.
     fn handle_ready(&mut self, out: &mut Outbox<RaftCrate>) -> Option<(MessageType, Term)> {
+        self.flush_term_of_only_voter(out);
+        if self.term_flush.is_some() {
+            return None;
+        }
         let mut campaign = None;
         self.advance_conf_change(out);
         while self.node.has_ready() {
@@ -261,6 +272,33 @@ impl Server {
         self.received_snapshot = None;
         self.answer_reads(out);
         campaign
+    }
+
+    /// Flushes the term of an only voter that has just become the leader. Its first `Ready` waits for that, since the messages in it
+    /// leave at once: after a crash the server could lead in the same term again, with other entries.
+    fn flush_term_of_only_voter(&mut self, out: &mut Outbox<RaftCrate>) {
+        let (term, vote) = (Term(self.node.raft.term), Some(self.me));
+        if self.is_leader() && self.durable().term < term {
+            let durable = &mut self.node.mut_store().0;
+            (durable.term, durable.vote) = (term, vote);
+            out.write(Record::HardState { term, vote });
+            self.term_flush = Some(out.flush());
+        }
+    }
+
+    /// Whether the crate may get ticks and messages, which can begin an election.
+    fn takes_ticks_and_messages(&self) -> bool {
+        self.term_flush.is_none()
+            && !self.is_installing_snapshot()
+            && !self.would_lead_with_unflushed_log()
+    }
+
+    /// Whether this server is the only voter, does not lead, and has unflushed entries. The crate would panic as it wins an election.
+    pub(crate) fn would_lead_with_unflushed_log(&self) -> bool {
+        let raft = &self.node.raft;
+        raft.state != StateRole::Leader
+            && raft.raft_log.persisted < raft.raft_log.last_index()
+            && self.members().is_quorum([self.me].into_iter().collect())
     }
 
     /// Whether a received snapshot is not flushed yet. The crate must not campaign until then, neither after a tick nor as
@@ -374,14 +412,13 @@ impl Server {
     }
 
     /// Takes a snapshot and compacts the log, if enough entries were applied since the last one, or if the membership has
-    /// changed: a new server ignores a snapshot whose membership does not include it.
+    /// changed: a new server ignores a snapshot whose membership does not include it, and a restarted one needs the commit index of the change.
     fn take_snapshot(&mut self, out: &mut Outbox<RaftCrate>) {
         let (me, applied) = (self.me, self.applied);
         let options = &self.config.options;
         let store = self.node.mut_store();
         let members = store.0.log.members_at(applied);
-        let snapshot = store.0.snapshot.as_ref();
-        let is_old = snapshot.is_some_and(|snapshot| snapshot.members != members);
+        let is_old = store.0.log.members_at(store.applied()) != members;
         if applied.0 < store.applied().0 + options.snapshot_interval && !is_old {
             return;
         }
@@ -450,7 +487,7 @@ impl InspectReplica for Server {
     }
 
     fn is_leader(&self) -> bool {
-        self.node.raft.state == StateRole::Leader
+        self.node.raft.state == StateRole::Leader && self.term_flush.is_none()
     }
 
     fn members(&self) -> Members {

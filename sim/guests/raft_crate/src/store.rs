@@ -113,10 +113,9 @@ impl Store {
         snapshot.map_or(Index(0), |snapshot| snapshot.last.index)
     }
 
-    /// Lower bound of the commit index. The commit index is not persistent, since a leader sends it again. But a restarted
-    /// server must not return to an earlier membership, for which the crate wants the commit index stored with the entries
-    /// that follow. The log has enough information: a leader appends a membership change only after it has applied the
-    /// previous one.
+    /// Lower bound of the commit index. It is stored only by snapshots, of which one follows each applied change of members. A
+    /// restarted server must not be two changes behind its log, even if it had no time for that. The log has enough information: a
+    /// leader appends a change only after it has applied the previous one.
     fn committed(&self) -> Index {
         let changes = self.0.log.all_members().iter().rev();
         let last_but_one = changes.map(|(index, _)| *index).nth(1);

@@ -47,3 +47,30 @@ fn scenarios_have_expected_verdicts() {
     });
     assert_eq!(failed, [""; 0]);
 }
+
+#[test]
+fn adapter_avoids_the_traps_of_the_crate() {
+    for name in [
+        "passes_duplicate_reads",
+        "only_voter_leads_at_once",
+        "only_voter_ticks_while_it_flushes",
+    ] {
+        let bug = format!("bug = \"{name}\"");
+        let mut sources = crate::scenarios().into_iter();
+        let mut source = sources.find(|it| it.text.contains(&bug)).unwrap();
+        source.text = source
+            .text
+            .split_once("[expect]")
+            .unwrap()
+            .0
+            .replace(&bug, "");
+        let scenario = modes::read(&[&RaftCrate], &source).unwrap();
+        for seed in 0..8 {
+            assert_eq!(
+                scenario.run(seed, Backend::Default).violations,
+                [],
+                "{name}, seed {seed}"
+            );
+        }
+    }
+}
