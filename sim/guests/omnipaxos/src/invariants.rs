@@ -11,7 +11,16 @@ use crate::storage::Command;
 #[derive(Default)]
 pub(crate) struct DecidedLog {
     entries: Vec<Command>,
-    compared: BTreeMap<NodeId, (Incarnation, usize)>,
+    compared: BTreeMap<NodeId, Compared>,
+}
+
+/// Progress of the comparison in one incarnation of a server.
+#[derive(Default)]
+struct Compared {
+    life: Incarnation,
+    entries: usize,
+    /// Number of times that the end of the log was replaced. Replaced entries are compared again.
+    replacements: usize,
 }
 
 impl Invariants<OmniPaxos> for DecidedLog {
@@ -28,18 +37,24 @@ impl Invariants<OmniPaxos> for DecidedLog {
         };
         let life = cluster.life(id);
         let compared = self.compared.entry(id).or_default();
-        if compared.0 != life {
-            *compared = (life, 0);
+        if compared.life != life {
+            *compared = Compared {
+                life,
+                ..Compared::default()
+            };
         }
+        let replaced = server.storage.replacements(compared.replacements);
+        compared.replacements += replaced.len();
+        let unchanged = replaced.into_iter().fold(compared.entries, usize::min);
         server.storage.read(|state| {
-            let (decided, length) = (state.decided, state.log.len());
+            let (decided, length) = (state.decided.max(compared.entries), state.log.len());
             if length < decided {
                 let evidence = format!(
                     "{id} has decided {decided} entries, but its log ends after {length}"
                 );
                 return found.push(InvariantViolation::new(Self::NAMES[1], evidence));
             }
-            for index in compared.1..decided {
+            for index in unchanged..decided {
                 let entry = state.log[index];
                 match self.entries.get(index) {
                     None => self.entries.push(entry),
@@ -52,7 +67,7 @@ impl Invariants<OmniPaxos> for DecidedLog {
                     }
                 }
             }
-            compared.1 = decided.max(compared.1);
+            compared.entries = decided;
         });
     }
 }

@@ -175,17 +175,26 @@ pub(crate) struct SharedStorage(Rc<RefCell<Inner>>);
 struct Inner {
     state: PersistentState,
     unwritten: Vec<Record>,
+    /// Index from which the log was replaced, for each time since the start.
+    replaced_from: Vec<usize>,
 }
 
 impl SharedStorage {
     pub(crate) fn new(state: PersistentState) -> SharedStorage {
-        let unwritten = Vec::new();
-        SharedStorage(Rc::new(RefCell::new(Inner { state, unwritten })))
+        SharedStorage(Rc::new(RefCell::new(Inner {
+            state,
+            ..Inner::default()
+        })))
     }
 
     /// Takes the records of all changes since the last call.
     pub(crate) fn take_unwritten(&self) -> Vec<Record> {
         std::mem::take(&mut self.0.borrow_mut().unwritten)
+    }
+
+    /// Indexes from which the log was replaced, without the first `known` ones.
+    pub(crate) fn replacements(&self, known: usize) -> Vec<usize> {
+        self.0.borrow().replaced_from[known..].to_vec()
     }
 
     /// Reads the state.
@@ -195,7 +204,12 @@ impl SharedStorage {
 
     fn change(&self, changes: Vec<Change>) -> StorageResult<()> {
         let mut inner = self.0.borrow_mut();
-        changes.iter().for_each(|change| inner.state.apply(change));
+        for change in &changes {
+            inner.state.apply(change);
+            if let Change::Replace(from, _) = change {
+                inner.replaced_from.push(*from);
+            }
+        }
         inner.unwritten.push(Record::Changes(changes));
         Ok(())
     }
