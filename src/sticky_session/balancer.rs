@@ -135,6 +135,9 @@ impl Balancer {
         out: &mut Outbox<StickySession>,
     ) {
         let is_first = matches!(message, ClientMessage::Hello { .. });
+        if !is_first {
+            self.forget_late_hello(client, connection, route);
+        }
         let known = self.connections.get_mut(&client);
         if known
             .as_ref()
@@ -167,6 +170,19 @@ impl Balancer {
         }
         self.remember(now, client, (connection, !is_first), server);
         out.send(server, Message::Upstream(connection, route, message));
+    }
+
+    /// Removes the entry of a connection that is open at another server, as its cookie shows. After a restart, a late copy of the
+    /// first packet looks like a new connection.
+    fn forget_late_hello(&mut self, client: NodeId, connection: ConnectionId, route: Route) {
+        if self.config.options.routing == Routing::Cookie
+            && let Some(entry) = self.connections.get(&client)
+            && entry.connection == connection
+            && !entry.is_established
+            && route.cookie.is_some_and(|server| server != entry.server)
+        {
+            self.remove(client);
+        }
     }
 
     pub(super) fn remember(

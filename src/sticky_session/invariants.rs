@@ -82,8 +82,8 @@ pub struct StickyInvariants {
     entries: SortedMap<LogPosition, (LogPosition, Change)>,
     /// Position up to which each database's log was checked.
     checked: SortedMap<NodeId, LogPosition>,
-    /// The server of each connection.
-    connections: SortedMap<ConnectionId, ProcessId>,
+    /// The server of each connection, and the newest entry that names it.
+    connections: SortedMap<ConnectionId, (ProcessId, LogPosition)>,
     /// Connections that their server has closed. A late copy of a `hello` opens one again, and the master may learn of the close after that.
     closed: SortedSet<ConnectionId>,
     /// The servers of each client.
@@ -277,11 +277,7 @@ impl StickyInvariants {
                 connection, server, ..
             } = &entry.change
             {
-                let at = self.connections.entry(*connection).or_insert(*server);
-                if at != server {
-                    let moved = format!("connection {connection} moved from {at} to {server}");
-                    found.push(InvariantViolation::new(STICKY, moved));
-                }
+                found.extend(self.check_connect(*connection, *server, entry.position));
             }
             let newest_epoch = self.masters.iter().next_back().map(|(epoch, _)| *epoch);
             self.executed
@@ -292,6 +288,28 @@ impl StickyInvariants {
             }
             after = entry.position;
         }
+    }
+
+    /// A log has a connection at one server. An entry that a crash or a failover has lost does not count.
+    fn check_connect(
+        &mut self,
+        connection: ConnectionId,
+        server: ProcessId,
+        position: LogPosition,
+    ) -> Option<InvariantViolation> {
+        let known = self
+            .connections
+            .entry(connection)
+            .or_insert((server, position));
+        if position <= known.1 {
+            return None;
+        }
+        let (at, since) = std::mem::replace(known, (server, position));
+        let mut log = std::iter::successors(Some(position), |it| Some(self.entries.get(it)?.0));
+        (at != server && log.find(|it| *it <= since) == Some(since)).then(|| {
+            let moved = format!("connection {connection} moved from {at} to {server}");
+            InvariantViolation::new(STICKY, moved)
+        })
     }
 
     /// A master closes a connection only if its server has closed it, was silent for too long, or has restarted.
@@ -307,7 +325,7 @@ impl StickyInvariants {
         };
         for connection in closed.iter() {
             let at = self.connections.get(connection);
-            let Some(at) = at.filter(|_| !self.closed.contains(connection)) else {
+            let Some((at, _)) = at.filter(|_| !self.closed.contains(connection)) else {
                 continue;
             };
             let Some(Server::AppServer(server)) = cluster.server(at.node) else {
