@@ -5,6 +5,7 @@ use std::rc::Rc;
 use netsplit::{Cluster, NodeId};
 use netsplit_async::Async;
 
+use crate::invariants::joint;
 use crate::mode::OpenRaft;
 use crate::replica::Replica;
 
@@ -29,8 +30,9 @@ pub(crate) fn check(cluster: &impl Cluster<Async<OpenRaft>>) -> Result<(), Strin
     };
     let leading = replica.metrics();
     let members = &leading.membership_config;
-    if members.membership().get_joint_config().len() > 1 {
-        return Err(format!("the membership is still joint: {members}"));
+    let voters = members.membership().get_joint_config();
+    if voters.len() > 1 {
+        return Err(format!("the voters are still {}", joint(voters)));
     }
     let end = leading.last_log_index;
     let servers = cluster.servers().iter();

@@ -57,7 +57,8 @@ impl RaftInvariants {
         found.extend(self.check_members(id, replica));
     }
 
-    /// A majority of the voters has a committed entry on disk. While the voters change, those before or behind the change will do.
+    /// A majority of the voters has a committed entry on disk. A change of members needs one of each set of voters that it
+    /// names. For other entries any set will do, since the next change may already have been in effect at the leader.
     fn check_committed(
         &mut self,
         id: NodeId,
@@ -75,12 +76,17 @@ impl RaftInvariants {
         };
         let has_majority =
             |voters: &BTreeSet<u64>| voters.iter().filter(is_durable).count() > voters.len() / 2;
-        if self.voters.iter().chain(newest).any(has_majority) {
+        let has_quorum = match entry.payload {
+            EntryPayload::Membership(_) => self.voters.iter().all(has_majority),
+            _ => self.voters.iter().chain(newest).any(has_majority),
+        };
+        if has_quorum {
             return None;
         }
-        let durable: Vec<_> = self.replicas.keys().filter(is_durable).collect();
+        let durable = names(self.replicas.keys().filter(is_durable));
+        let voters = joint(&self.voters);
         let evidence = format!(
-            "{id} applies {entry}, but it is on disk at the servers {durable:?} only; voters are {newest:?}"
+            "{id} applies {entry}, but it is on disk only at {durable}; the voters are {voters}"
         );
         Some(InvariantViolation::new("committed_is_durable", evidence))
     }
@@ -145,11 +151,23 @@ impl RaftInvariants {
         let committed = self.committed.get(&from.index)?;
         (committed.log_id != from).then(|| {
             let evidence = format!(
-                "{id} has the voters {:?} of entry {from}, but {} is committed at this index",
-                members.membership().get_joint_config(),
+                "{id} has the voters {} of entry {from}, but {} is committed at this index",
+                joint(members.membership().get_joint_config()),
                 committed.log_id
             );
             InvariantViolation::new("config_matches_log", evidence)
         })
     }
+}
+
+/// For example `{n1, n2}`.
+fn names<'a>(numbers: impl IntoIterator<Item = &'a u64>) -> String {
+    let names: Vec<String> = numbers.into_iter().map(|it| format!("n{it}")).collect();
+    format!("{{{}}}", names.join(", "))
+}
+
+/// For example `{n1, n2} joint with {n2, n3}`.
+pub(crate) fn joint(sets: &[BTreeSet<u64>]) -> String {
+    let sets: Vec<String> = sets.iter().map(names).collect();
+    sets.join(" joint with ")
 }

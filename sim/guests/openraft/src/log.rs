@@ -118,6 +118,11 @@ impl Log {
         self.content.borrow().purged
     }
 
+    /// Whether a write to the disk has failed.
+    pub(crate) fn has_failed(&self) -> bool {
+        self.writes.is_closed()
+    }
+
     /// Id of the entry at an index.
     pub(crate) fn id_at(&self, index: u64) -> Option<LogId> {
         let content = self.content.borrow();

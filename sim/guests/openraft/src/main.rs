@@ -62,6 +62,7 @@ fn scenarios() -> Vec<Source> {
         "partitions.toml",
         "power_failures.toml",
         "quorum.toml",
+        "short_timeout.toml",
         "slow_link.toml",
         "snapshots.toml",
         "stale_members.toml",

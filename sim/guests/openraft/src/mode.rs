@@ -39,6 +39,8 @@ impl Service for OpenRaft {
             &["", "transfer_interval = \"700ms\""],
             &["", "", "report_delay = \"5ms\""],
             &["", "pre_vote = true"],
+            // An append has 50 ms then. Generated round trips take up to 40, which is too long for the default: `short_timeout.toml`.
+            &["heartbeat_interval = \"67ms\""],
         ],
         // At most fifty election timeouts.
         storm: SpanRange::new(Span::secs(5), Span::secs(15)),

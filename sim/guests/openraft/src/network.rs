@@ -35,7 +35,7 @@ impl Connection {
         request: Request,
         option: &RPCOption,
     ) -> Result<R, RPCError<Types>> {
-        let response = timeout(option.hard_ttl(), self.call(&request)).await;
+        let response = timeout(option.soft_ttl(), self.call(&request)).await;
         if response.is_err() {
             // The time of the next call may be too short for a handshake and a round trip together.
             self.begin_connecting();

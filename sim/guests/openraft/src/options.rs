@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Options {
-    /// Interval of heartbeats, which is also the timeout of an append. Elections start after three to six times as long. Default 50ms.
+    /// Interval of heartbeats. An append times out after three quarters of it, and elections start after three to six times as long.
+    /// Default 50ms.
     pub(crate) heartbeat_interval: Span,
     /// Number of applied entries from one snapshot to the next. Default 8192.
     pub(crate) snapshot_interval: u64,

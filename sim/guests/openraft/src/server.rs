@@ -8,6 +8,7 @@ use netsplit::kv;
 use netsplit_async::net::{TcpListener, TcpStream};
 use netsplit_async::{Node, expose, select, spawn};
 use openraft::async_runtime::WatchReceiver;
+use openraft::error::Fatal;
 use openraft::{BasicNode, Config, ReadPolicy, SnapshotPolicy};
 
 use crate::log::Log;
@@ -18,7 +19,7 @@ use crate::options::Options;
 use crate::replica::Replica;
 use crate::state_machine::{Raft, StateMachine};
 use crate::store::Command;
-use crate::types::Snapshot;
+use crate::types::{Snapshot, Types};
 
 /// Serves until storage fails: a restart reads what is on disk.
 pub(crate) async fn serve(node: Node<Options>) -> io::Result<()> {
@@ -41,12 +42,20 @@ pub(crate) async fn serve(node: Node<Options>) -> io::Result<()> {
     let config = Arc::new(config.validate().map_err(refused)?);
     let log = Log::open(node.options.report_delay).await?;
     let machine = StateMachine::open().await?;
+    // A restart would hide a fatal error that is openraft's own.
+    let fatal = |error: Fatal<Types>| {
+        assert!(
+            log.has_failed() || machine.has_failed(),
+            "openraft has stopped without a failure of the disk: {error}"
+        );
+        refused(error)
+    };
     let raft = Raft::new(me, config, Network, log.clone(), machine.clone())
         .await
-        .map_err(refused)?;
-    expose(Replica::new(&raft, log, machine.clone()));
+        .map_err(fatal)?;
+    expose(Replica::new(&raft, log.clone(), machine.clone()));
     let listener = TcpListener::bind(("0.0.0.0", PORT)).await?;
-    if !raft.is_initialized().await.map_err(refused)? {
+    if !raft.is_initialized().await.map_err(fatal)? {
         // Every server proposes the same first configuration. It fails where a leader's entries came first.
         let _ = raft.initialize(members.clone()).await;
     }
@@ -60,7 +69,7 @@ pub(crate) async fn serve(node: Node<Options>) -> io::Result<()> {
         }
     };
     select! {
-        _ = stopped => Ok(()),
+        _ = stopped => raft.metrics().borrow_watched().running_state.clone().map_err(fatal),
         error = accept => error,
     }
 }

@@ -44,6 +44,7 @@ struct State {
     membership: StoredMembership,
     store: Store,
     snapshot: Option<Saved>,
+    has_failed: bool,
 }
 
 /// The state machine. Clones share it.
@@ -72,6 +73,11 @@ impl StateMachine {
 
     pub(crate) fn applied(&self) -> Option<LogId> {
         self.state.borrow().applied
+    }
+
+    /// Whether a write to the disk has failed.
+    pub(crate) fn has_failed(&self) -> bool {
+        self.state.borrow().has_failed
     }
 
     /// Last entry in the snapshot on disk.
@@ -104,15 +110,21 @@ impl StateMachine {
         if newest > saved.meta.last_log_id {
             return Ok(());
         }
-        let mut file = File::create(NEW_PATH).await?;
-        file.write_all(&serde_json::to_vec(saved)?).await?;
-        file.flush().await?;
-        file.sync_all().await?;
-        fs::rename(NEW_PATH, PATH).await?;
-        file.sync_all().await?;
+        let written = write(saved).await;
+        written.inspect_err(|_| self.state.borrow_mut().has_failed = true)?;
         self.state.borrow_mut().snapshot = Some(saved.clone());
         Ok(())
     }
+}
+
+/// Replaces the file of the snapshot atomically.
+async fn write(saved: &Saved) -> io::Result<()> {
+    let mut file = File::create(NEW_PATH).await?;
+    file.write_all(&serde_json::to_vec(saved)?).await?;
+    file.flush().await?;
+    file.sync_all().await?;
+    fs::rename(NEW_PATH, PATH).await?;
+    file.sync_all().await
 }
 
 fn snapshot(saved: Saved) -> Snapshot {
@@ -122,32 +134,26 @@ fn snapshot(saved: Saved) -> Snapshot {
     }
 }
 
-impl RaftSnapshotBuilder<Types> for StateMachine {
+/// Copy of the state for a snapshot, which later entries do not change.
+pub(crate) struct SnapshotBuilder {
+    machine: StateMachine,
+    saved: Saved,
+}
+
+impl RaftSnapshotBuilder<Types> for SnapshotBuilder {
     #[cfg(not(feature = "alpha_28"))]
     type SnapshotData = Store;
 
     async fn build_snapshot(&mut self) -> io::Result<Snapshot> {
-        let saved = {
-            let state = self.state.borrow();
-            Saved {
-                meta: SnapshotMeta {
-                    last_log_id: state.applied,
-                    last_membership: state.membership.clone(),
-                    #[cfg(feature = "alpha_29")]
-                    snapshot_id: format!("{:?}", state.applied),
-                },
-                store: state.store.clone(),
-            }
-        };
-        self.save(&saved).await?;
-        Ok(snapshot(saved))
+        self.machine.save(&self.saved).await?;
+        Ok(snapshot(self.saved.clone()))
     }
 }
 
 impl RaftStateMachine<Types> for StateMachine {
     #[cfg(not(feature = "alpha_28"))]
     type SnapshotData = Store;
-    type SnapshotBuilder = StateMachine;
+    type SnapshotBuilder = SnapshotBuilder;
 
     async fn applied_state(&mut self) -> io::Result<(Option<LogId>, StoredMembership)> {
         let state = self.state.borrow();
@@ -184,8 +190,19 @@ impl RaftStateMachine<Types> for StateMachine {
         Ok(())
     }
 
-    async fn get_snapshot_builder(&mut self) -> StateMachine {
-        self.clone()
+    async fn get_snapshot_builder(&mut self) -> SnapshotBuilder {
+        let state = self.state.borrow();
+        let meta = SnapshotMeta {
+            last_log_id: state.applied,
+            last_membership: state.membership.clone(),
+            #[cfg(feature = "alpha_29")]
+            snapshot_id: format!("{:?}", state.applied),
+        };
+        let store = state.store.clone();
+        SnapshotBuilder {
+            machine: self.clone(),
+            saved: Saved { meta, store },
+        }
     }
 
     #[cfg(feature = "alpha_29")]
