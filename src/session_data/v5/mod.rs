@@ -33,7 +33,8 @@
 //! an hour). Both bounds count from the connection's last write to that owner, if that is later: a connection that writes every
 //! `ring.silence` is never compared (`busy_connection_is_never_renewed`). Copies elsewhere are dropped after the next list of servers.
 //! `service_registry` allows a withdrawn registration only the shorter bound, and reports one that stays until a sweep
-//! (`lost_withdrawal_stays_until_the_sweep`).
+//! (`lost_withdrawal_stays_until_the_sweep`). Likewise it reports that of a dead client, if a late message has renewed its lease and
+//! `ring.ttl` is long (`late_publish_outlives_its_client`).
 //!
 //! *Not guaranteed:* the properties of version 6. The known weaknesses:
 //!
