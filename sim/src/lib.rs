@@ -99,6 +99,7 @@
 //!
 //! No checker knows other replicated types, such as sets or counters, and `SequentialModel` demands linearizability. Write a client that
 //! keeps its acknowledged updates, and let `settled` look for them in the replicas ([`Cluster::client`](netsplit::Cluster::client)).
+//! `sim/tests/grow_only_set.rs` does so. A client that crashes forgets its updates, and their loss goes unnoticed.
 //!
 //! # Several classes of servers, and streams
 //!

@@ -17,6 +17,7 @@ mod fault_tolerance;
 mod faults;
 mod fuzz_regressions;
 mod generated_faults;
+mod grow_only_set;
 mod ineffective_scenarios;
 mod invariant_coverage;
 mod machine_presets;
