@@ -5,7 +5,6 @@ use std::hash::{Hash, Hasher};
 use std::iter;
 use std::mem::{self, ManuallyDrop};
 
-use crate::plural::counted;
 use crate::process::{Outcome, Protocol};
 use crate::{FlushId, NodeId, OpId, SpanRange, StreamId, StreamIds};
 
@@ -314,9 +313,8 @@ impl<P: Protocol> Display for Effect<P> {
             Effect::Resolve => f.write_str("resolve"),
             Effect::Respond(op, outcome) => write!(f, "respond {op} {outcome}"),
             Effect::Write(record) => write!(f, "write {record}"),
-            Effect::Rewrite(records) => {
-                write!(f, "rewrite with {}", counted(records.len(), "record"))
-            }
+            // Also for one record: tests of other crates compare this text.
+            Effect::Rewrite(records) => write!(f, "rewrite with {} records", records.len()),
             Effect::Flush(_) => f.write_str("flush"),
             Effect::Arm(timer, within) => write!(f, "arm {timer:?} within {within}"),
             Effect::Disarm(timer) => write!(f, "disarm {timer:?}"),

@@ -117,8 +117,8 @@ fn cluster_serves_shard_from_import_until_freeze() {
         .assert_effects("send c1 past flush: wait 1");
     replica.deliver(a(1), migrate(1, ShardState::Serving));
     replica.flushed(99).assert_effects(
-        "note migrates shards: cluster 1: migration 1, serve 1 shards
-         send a1 past flush: cluster 1: migration 1, serve 1 shards: done",
+        "note migrates shards: cluster 1: migration 1, serve 1 shard
+         send a1 past flush: cluster 1: migration 1, serve 1 shard: done",
     );
     replica.deliver(a(1), forward(1, put));
     replica
@@ -126,8 +126,8 @@ fn cluster_serves_shard_from_import_until_freeze() {
         .assert_effects("send c1 past flush: cluster 1: response 1: written @4294967299");
     replica.deliver(a(1), migrate(2, ShardState::Frozen));
     replica.flushed(99).assert_effects(
-        "note migrates shards: cluster 1: migration 2, freeze 1 shards
-         send a1 past flush: cluster 1: migration 2, freeze 1 shards: done, with 2 items",
+        "note migrates shards: cluster 1: migration 2, freeze 1 shard
+         send a1 past flush: cluster 1: migration 2, freeze 1 shard: done, with 2 items",
     );
     replica
         .deliver(a(1), forward(2, get))
@@ -136,15 +136,15 @@ fn cluster_serves_shard_from_import_until_freeze() {
     replica
         .deliver(a(1), migrate(2, ShardState::Frozen))
         .assert_effects(
-            "note migrates shards: cluster 1: migration 2, freeze 1 shards
-         send a1 past flush: cluster 1: migration 2, freeze 1 shards: done, with 2 items",
+            "note migrates shards: cluster 1: migration 2, freeze 1 shard
+         send a1 past flush: cluster 1: migration 2, freeze 1 shard: done, with 2 items",
         );
     // A command of an earlier migration has no effect.
     replica
         .deliver(a(1), migrate(1, ShardState::Serving))
         .assert_effects(
-            "note migrates shards: cluster 1: migration 1, serve 1 shards
-         send a1 past flush: cluster 1: migration 1, serve 1 shards: done",
+            "note migrates shards: cluster 1: migration 1, serve 1 shard
+         send a1 past flush: cluster 1: migration 1, serve 1 shard: done",
         );
     replica
         .deliver(a(1), forward(2, get))

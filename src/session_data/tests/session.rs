@@ -117,7 +117,7 @@ fn failed_batch_is_retried_five_times_at_the_current_leader() {
         let Some(timer) = retry_timer(&failed) else {
             assert_eq!(retry, 5);
             failed.assert_effects(
-                "note batch failed: slot 0\nnote write dropped: 1 changes of slot 0",
+                "note batch failed: slot 0\nnote write dropped: 1 change of slot 0",
             );
             return;
         };

@@ -90,8 +90,8 @@ fn server_reads_the_master_after_a_cache_miss_and_fills_the_cache() {
     server
         .deliver(D1, Message::ForwardResponse(connection, result, meta))
         .assert_effects(
-            "send m1: fill k1 with 1 posts, epoch 1
-             send c1: c1.0/1#1 query_result #4: 1 posts to v7",
+            "send m1: fill k1 with 1 post, epoch 1
+             send c1: c1.0/1#1 query_result #4: 1 post to v7",
         );
 }
 

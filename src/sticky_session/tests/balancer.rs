@@ -10,7 +10,7 @@ fn balancer_sends_all_packets_of_a_connection_to_one_server() {
     balancer
         .deliver(C1, upstream(connection(C1, 1), None, HELLO))
         .assert_effects("send s1: c1.0/1#1 hello, timeline 0, 0 notifications");
-    // The next client goes to the server with fewer clients. The cookie does not matter for an open connection.
+    // The next client goes to the server with fewer clients. The cookie does not matter for an established connection.
     balancer
         .deliver(C2, upstream(connection(C2, 1), None, HELLO))
         .assert_effects("send s2: c2.0/1#1 hello, timeline 0, 0 notifications");
@@ -21,14 +21,28 @@ fn balancer_sends_all_packets_of_a_connection_to_one_server() {
             ClientMessage::Heartbeat,
         )
     };
+    balancer.deliver(C1, heartbeat(1, S1));
     balancer
         .deliver(C1, heartbeat(1, S2))
         .assert_effects("send s1: c1.0/1#1 heartbeat");
     // The same holds for the client's next connection, to the same server.
     balancer.deliver(C1, upstream(connection(C1, 2), Some(S1), HELLO));
+    balancer.deliver(C1, heartbeat(2, S1));
     balancer
         .deliver(C1, heartbeat(2, S2))
         .assert_effects("send s1: c1.0/1#2 heartbeat");
+}
+
+#[test]
+fn balancer_follows_the_cookie_after_a_late_hello() {
+    let mut balancer = boot(L1, |_| {});
+    balancer
+        .deliver(C1, upstream(connection(C1, 1), None, HELLO))
+        .assert_effects("send s1: c1.0/1#1 hello, timeline 0, 0 notifications");
+    let heartbeat = upstream(connection(C1, 1), Some(S2), ClientMessage::Heartbeat);
+    balancer
+        .deliver(C1, heartbeat)
+        .assert_effects("send s2: c1.0/1#1 heartbeat");
 }
 
 #[test]

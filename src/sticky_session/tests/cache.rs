@@ -31,7 +31,7 @@ fn cache_leases_a_missing_room_to_one_server_at_a_time() {
     cache.deliver(S1, fill(&[7], 1, Some(1))).assert_effects("");
     cache
         .deliver(S2, get(3, 1))
-        .assert_effects("send s2: hit for c1.0/1#1#3, 1 posts");
+        .assert_effects("send s2: hit for c1.0/1#1#3, 1 post");
 }
 
 #[test]
@@ -69,7 +69,7 @@ fn cache_drops_a_room_after_its_ttl() {
     cache
         .advance(Span::millis(9_999))
         .deliver(S1, get(2, 1))
-        .assert_effects("send s1: hit for c1.0/1#1#2, 1 posts");
+        .assert_effects("send s1: hit for c1.0/1#1#2, 1 post");
     cache
         .advance(Span::millis(1))
         .deliver(S1, get(3, 1))

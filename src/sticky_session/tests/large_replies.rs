@@ -39,7 +39,7 @@ fn ack(master: &mut TestNode<Server>, marker: u64, millis: u64) -> Output {
 /// Effects of sending the large room.
 fn result(client: NodeId, op: u32, marker: u64) -> String {
     format!(
-        "send s1: forward_response {client}.0/1#1 query_result #{op}: 1 posts to v7, epoch 1
+        "send s1: forward_response {client}.0/1#1 query_result #{op}: 1 post to v7, epoch 1
          send s1: marker {marker}\n"
     )
 }
@@ -136,7 +136,7 @@ fn slow_link_holds_neither_small_replies_nor_those_to_another_server() {
     master
         .deliver(S2, forward(connection(C1, 2), query(1, ROOM)))
         .assert_effects(
-            "send s2: forward_response c1.0/1#2 query_result #1: 1 posts to v7, epoch 1
+            "send s2: forward_response c1.0/1#2 query_result #1: 1 post to v7, epoch 1
              send s2: marker 2",
         );
 }
@@ -148,7 +148,7 @@ fn held_notifications_are_replaced_neither_by_later_ones_nor_by_a_query_result()
     read(&mut master, C2, 2).assert_effects("");
     execute(&mut master, C1, 1, large_post(8));
     ack(&mut master, 1, 1_000).assert_effects(
-        "send s1: forward_response c2.0/1#1 notifications from 1: k1 with 1 posts k1+v8, epoch 1
+        "send s1: forward_response c2.0/1#1 notifications from 1: k1 with 1 post k1+v8, epoch 1
          send s1: marker 2",
     );
     ack(&mut master, 2, 1_000).assert_effects(&result(C2, 2, 3));

@@ -233,7 +233,7 @@ fn frames_without_a_body_reject_trailing_bytes() {
         bytes.push(0);
         assert_eq!(
             decode_error(bytes, 0, &[18]),
-            "1 bytes behind a frame without a body, at byte 17"
+            "1 byte behind a frame without a body, at byte 17"
         );
     }
 }

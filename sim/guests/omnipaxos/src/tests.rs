@@ -92,7 +92,7 @@ fn message_larger_than_the_window_goes_in_parts() {
     for expected in [
         "part of 50 bytes",
         "part of 50 bytes",
-        "proposal_forward, 1 entries",
+        "proposal_forward, 1 entry",
     ] {
         let output = server.add_credit(stream(1), 50);
         output.assert_effects(&format!("push n1/1: {expected}"));

@@ -145,7 +145,7 @@ fn follower_receives_chunks_in_order_and_installs_snapshot() {
     follower.deliver(n(2), install(chunk(0))).assert_effects(
         "arm Election within 150ms..300ms
          note receives a snapshot at 4@1
-         send n2 past flush: snapshot_ack term 1, 1 items of 4@1, round 1",
+         send n2 past flush: snapshot_ack term 1, 1 item of 4@1, round 1",
     );
     // Chunks out of order and duplicates are ignored.
     for (offset, has) in [(2, 1), (0, 1), (1, 2), (2, 3)] {

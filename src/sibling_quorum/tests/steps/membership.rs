@@ -105,7 +105,7 @@ fn state_transfer_sends_parts_and_then_the_logged_updates() {
     assert_eq!(primary.accepted(), 2);
     primary
         .receive(m(4), acknowledge(1, 0))
-        .assert_effects("send m4: g0 state_transfer 1: 1 resources as of 2");
+        .assert_effects("send m4: g0 state_transfer 1: 1 resource as of 2");
     // Acknowledgements of another transfer and of an earlier part.
     primary.receive(m(4), acknowledge(2, 1)).assert_effects("");
     primary.receive(m(4), acknowledge(1, 0)).assert_effects("");
@@ -298,7 +298,7 @@ fn removed_backup_counts_until_the_removal_is_recorded() {
     primary
         .receive(l(1), members_recorded(1, &[2], &[]))
         .assert_effects(
-            "note counts acks of 1 backups
+            "note counts acks of 1 backup
          note removes backup m3
          disarm Resend(GroupId(0), m3)
          send m3: g0 removed epoch 1

@@ -252,7 +252,7 @@ fn backup_with_another_hash_gets_a_state_transfer_and_does_not_count() {
     primary.receive(m(2), payload).assert_effects(
         "note replica diverged: m2
          note state transfer to m2
-         send m2: g0 state_transfer 0: 1 resources as of 2",
+         send m2: g0 state_transfer 0: 1 resource as of 2",
     );
     assert_eq!(primary.accepted(), 2);
 }

@@ -41,7 +41,7 @@ fn loaded_records_keep_their_stamps_and_are_not_pending() {
     ];
     let (node, output) = TestNode::<Node>::boot(n(1), 1, Options::default(), &disk);
     output.assert_effects(
-        "note state loaded: 1 records
+        "note state loaded: 1 record
          arm Interval within 0s..1s
          arm AntiEntropy within 15s..30s",
     );
@@ -140,7 +140,7 @@ fn outdated_state_file_is_rewritten_once() {
     node.fire(Timer::Interval).assert_effects(
         "arm Interval within 1s
          rewrite with 1 records
-         note state rewritten: 1 records
+         note state rewritten: 1 record
          flush",
     );
     node.fire(Timer::Interval)
@@ -161,7 +161,7 @@ fn outdated_state_file_is_rewritten_with_the_next_change() {
     node.fire(Timer::Interval).assert_effects(
         "arm Interval within 1s
          rewrite with 1 records
-         note state rewritten: 1 records
+         note state rewritten: 1 record
          flush",
     );
 }
@@ -209,7 +209,7 @@ fn state_file_counts_appended_changes() {
     node.fire(Timer::Interval).assert_effects(
         "arm Interval within 1s
          rewrite with 1 records
-         note state rewritten: 1 records
+         note state rewritten: 1 record
          flush",
     );
 }

@@ -111,7 +111,7 @@ fn interval_removes_records_from_their_deadline_on() {
         .fire(Timer::Interval)
         .assert_effects(
             "arm Interval within 1s
-         note expires: 1 records",
+         note expires: 1 record",
         );
     node.request(get(7))
         .assert_effects("send c1 past flush: response 1: n1 found nothing");
