@@ -5,7 +5,7 @@ use std::sync::Arc;
 use netsplit::kv::Key;
 use netsplit::lossy_queue::LossyQueue;
 use netsplit::process::{Config, Input};
-use netsplit::{NodeId, Now, Outbox, SortedMap, StreamId, Time};
+use netsplit::{Incarnation, NodeId, Now, Outbox, SortedMap, StreamId, Time};
 
 use super::SessionData;
 use super::anti_entropy::request::PendingComparison;
@@ -35,6 +35,9 @@ pub struct Data {
     pub(super) leases: SortedMap<ProcessId, Time>,
     /// Last call of each session process at the last comparison of all slots.
     pub(super) last_calls: SortedMap<ProcessId, CallId>,
+    /// First process of each session server that has proved to be alive since this server's start: it has opened a connection, or
+    /// responded to a comparison.
+    first_alive: SortedMap<NodeId, Incarnation>,
     pub(super) notify_queue: NotifyQueue,
     pub(super) notifications: SortedMap<CallId, Notification>,
     /// Milliseconds of the last version that came from the wall clock.
@@ -92,6 +95,7 @@ impl Data {
             connected: SortedMap::new(),
             leases: SortedMap::new(),
             last_calls: SortedMap::new(),
+            first_alive: SortedMap::new(),
             notify_queue: NotifyQueue::new(options.data.notify_queue),
             notifications: SortedMap::new(),
             clock: 0,
@@ -265,10 +269,28 @@ impl Data {
         };
         *heard = now.mono;
         match message {
-            Message::Hello(sender) => *process = Some(*sender),
+            Message::Hello(sender) => {
+                *process = Some(*sender);
+                self.record_alive(*sender);
+            }
             Message::Ping(_) => out.push(stream, Message::Pong),
             _ => {}
         }
+    }
+
+    /// Records that a session process has been alive since this server's start.
+    pub(super) fn record_alive(&mut self, process: ProcessId) {
+        self.first_alive
+            .entry(process.node)
+            .or_insert(process.incarnation);
+    }
+
+    /// Whether a session process may have ended before this server restarted. No server knows the order of its batches then, and
+    /// the leader epoch in them is still valid. The real system loses such batches with their connection.
+    fn may_predate_restart(&self, process: ProcessId) -> bool {
+        let first = self.first_alive.get(&process.node);
+        self.me.incarnation > Incarnation(0)
+            && first.is_none_or(|first| process.incarnation < *first)
     }
 
     /// Applies a batch in order, before it is acknowledged. A leader accepts batches whether or not it serves reads yet.
@@ -283,6 +305,10 @@ impl Data {
         let status = self.slot_status(address);
         if matches!(status, SlotStatus::Moved | SlotStatus::MisMatch) {
             return status;
+        }
+        if self.config.options.rules.in_order && self.may_predate_restart(process) {
+            // A process that is alive sends the changes again, or its first comparison brings them.
+            return SlotStatus::MisMatch;
         }
         if let Some(replica) = self.slots.get_mut(&address.slot) {
             let last = replica

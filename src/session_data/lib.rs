@@ -71,9 +71,8 @@
 //!   measure how long they last.
 //! - Tombstones must outlast `data.timeout` and the delay of a batch. Only the batches of one session process are ordered: that of a client's former
 //!   session server can undo a withdrawal whose tombstone has expired (`batch_of_a_former_session_outlives_the_tombstones`).
-//! - Nothing is on disk. If a client's session server and the slot's leader both crash, a late batch can bring back an older value until
-//!   the client registers again (`late_batch_outlives_both_servers`). If the client crashes too, so can its half-open connection at
-//!   another session server (`all_holders_of_the_newer_value_crash`). An
+//! - Nothing is on disk. If a client, its session server and the slot's leader all crash, the client's half-open connection at
+//!   another session server can bring back an older value (`all_holders_of_the_newer_value_crash`). An
 //!   expired lease leaves no tombstones either, since its session server may only be cut off.
 //! - Slots move whatever the age of their followers' copies (not W6.11), since a leader compares before it serves.
 //! - A session server with a full queue refuses a registration and does not store it (not W6.12).

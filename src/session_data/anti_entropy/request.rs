@@ -198,6 +198,7 @@ impl Data {
             } if self.calls.complete(call, from, out).is_some() => {
                 self.leases.insert(process, now.mono);
                 self.last_calls.insert(process, last);
+                self.record_alive(process);
                 self.compare_differing_slots(process, &sums, out);
             }
             Message::Differing {
@@ -212,6 +213,7 @@ impl Data {
                     && self.is_current(&comparison)
                 {
                     comparison.services = services;
+                    self.record_alive(process);
                     if let Some(replica) = self.slots.get_mut(&comparison.slot) {
                         replica.record_calls(process, last);
                     }
