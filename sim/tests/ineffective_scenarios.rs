@@ -491,3 +491,22 @@ fn load_without_effect_gets_a_warning() {
         assert!(!warns(right) && warns(wrong), "{wrong}");
     }
 }
+
+#[test]
+fn step_with_a_key_that_its_operation_ignores_gets_a_warning() {
+    let of = |action| {
+        let mut source = scenario(
+            "ravel",
+            0,
+            &format!("step = [{{ at = '1s', do = '{action}' }}]"),
+        );
+        source.text = source
+            .text
+            .replace("nodes = 0", "nodes = { admin = 1, replica = 6 }");
+        warnings(&source).is_some_and(|it| it.contains("`k0` has no effect"))
+    };
+    assert_eq!(
+        ["dissolve k0", "dissolve", "put k0"].map(of),
+        [true, false, false]
+    );
+}

@@ -180,6 +180,20 @@ fn characters_that_look_like_others_are_named() {
 }
 
 #[test]
+fn wrong_brackets_and_bare_ranges_get_a_correction() {
+    for (line, help) in [
+        ("[[network]]", "write [network]"),
+        ("[[options]]", "write [options]"),
+        ("[step]", "write [[step]]"),
+        ("disk.flush = 1ms..2ms", "write \"1ms..2ms\""),
+        ("zones = 0..=5", "write a range such as"),
+    ] {
+        let error = refused(line, "");
+        assert!(error.contains(help), "{error}");
+    }
+}
+
+#[test]
 fn help_fits_the_mode() {
     let top = "mode = 'sibling_quorum'\nnodes = { managing = 4, controllers = 3 }\nseeds = '0..1'\nduration = '5s'";
     for (line, end) in [

@@ -72,7 +72,11 @@ fn large_records(options: &Options, conditions: &Conditions) -> Option<Warning> 
     let remedy = match (needed > options.buffer_size, needed > by_window) {
         (false, false) => return None,
         (true, false) => format!("raise it to {needed}"),
-        (_, true) => {
+        (false, true) => format!(
+            "a frame takes at most half of `window` under [network], so raise that to {}",
+            2 * needed
+        ),
+        (true, true) => {
             format!("it must be {needed} or more, and `window` under [network] twice that")
         }
     };

@@ -18,8 +18,13 @@ impl ScenarioError {
             return ScenarioError::new(source, place, message).help(help);
         }
         match word.filter(|word| word.contains("..")) {
-            Some(range) => ScenarioError::new(source, place, "a range without quotes")
-                .help(format!("write \"{range}\"")),
+            Some(range) => {
+                let help = match range.ends_with("..") {
+                    true => "write a range such as \"0..16\"".to_owned(),
+                    false => format!("write \"{range}\""),
+                };
+                ScenarioError::new(source, place, "a range without quotes").help(help)
+            }
             None => ScenarioError::from_deserialiser(source, error.message(), place),
         }
     }
@@ -96,7 +101,7 @@ fn wrong_brackets(text: &str, place: usize, error: &str) -> Option<(String, Stri
             format!("`{name}` is a list, and this is a single table"),
             format!("write [[{name}]]"),
         )),
-        true if is_header && error.starts_with("invalid type: array, expected struct") => Some((
+        true if is_header && error.starts_with("invalid type: array") => Some((
             format!("`{name}` is a single table, and this is a list"),
             format!("write [{name}]"),
         )),

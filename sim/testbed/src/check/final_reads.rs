@@ -3,8 +3,8 @@
 use netsplit::kv::{Key, Value};
 use netsplit::{Config, Guarantee, LogOp, Mode, OpArgs, OpKind, Protocol, ReadFrom};
 
-/// Arguments of the requests on which views are tried.
-const SAMPLE: OpArgs = OpArgs {
+/// Arguments of requests that are only inspected, and never sent.
+pub(crate) const SAMPLE: OpArgs = OpArgs {
     key: Key(0),
     value: Value { name: 0, bytes: 0 },
     known: None,

@@ -136,7 +136,8 @@ impl<M: Mode> Scenario<M> {
             servers: checks.servers.clone(),
             options: options::read::<M>(options.as_mut())?,
         };
-        let (mut setup, bug) = checks.finish(file, Contract::of(&config))?;
+        let uses_key = |operation, keys| steps::uses_key(&config, operation, keys);
+        let (mut setup, bug) = checks.finish(file, Contract::of(&config), &uses_key)?;
         let warnings = M::option_warnings(&config, &effect::conditions(&setup, &mode));
         effect::warn_of_options(&mut setup, options.as_ref(), warnings);
         Ok(Scenario {

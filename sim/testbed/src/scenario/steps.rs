@@ -1,24 +1,50 @@
 //! Steps: operations that a scenario asks for at a time, or behind an event.
 
-use netsplit::Span;
 use netsplit::kv::Key;
+use netsplit::{Config, Mode, OpArgs, Span};
 use netsplit_format::file::StepFile;
 use toml::Spanned;
 
 use super::ScenarioError;
 use super::validator::Validator;
+use crate::check::final_reads::SAMPLE;
 use crate::workload::StepAction;
 use crate::world::fault::{Fault, FaultSpec};
+use crate::world::panics;
 use crate::world::target::Target;
 
+/// [`uses_key`] for the mode and the configuration of a scenario.
+pub(super) type UsesKey<'a> = &'a dyn Fn(usize, u32) -> bool;
+
+/// Whether the requests of an operation differ among that many keys.
+pub(super) fn uses_key<M: Mode>(config: &Config<M>, operation: usize, keys: u32) -> bool {
+    let request = |key| (M::OPERATIONS[operation].request)(config, OpArgs { key, ..SAMPLE });
+    let mut differ = true;
+    // The run reports a panic of the mode.
+    panics::of(&mut || differ = (1..keys.max(2)).any(|key| request(Key(key)) != request(Key(0))));
+    differ
+}
+
 impl Validator<'_> {
-    pub(super) fn step(&self, step: Spanned<StepFile>) -> Result<FaultSpec, ScenarioError> {
+    pub(super) fn step(
+        &self,
+        step: Spanned<StepFile>,
+        uses_key: UsesKey,
+    ) -> Result<FaultSpec, ScenarioError> {
         let place = step.span();
         let file = step.into_inner();
         let line = self.line(&place);
         let (at, after) = self.start(place, &file.at, &file.after, &file.delay)?;
         self.check_start(&at, file.every.as_ref())?;
         let action = self.action(&file.action)?;
+        let (operation, name) = action.operation;
+        if let Some(key) = action.key.filter(|_| !uses_key(operation, self.keys)) {
+            let message = format!("`{name}` is not for a key, so `{key}` has no effect");
+            self.warn(
+                self.at(file.action.span(), message)
+                    .help(format!("write \"{name}\"")),
+            );
+        }
         let by = match &file.client {
             None => vec![Target::Clients],
             Some(names) => {

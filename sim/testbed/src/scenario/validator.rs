@@ -114,6 +114,7 @@ impl<'a> Validator<'a> {
         mut self,
         file: File,
         mut contract: Contract,
+        uses_key: super::steps::UsesKey,
     ) -> Result<(Setup, Option<usize>), ScenarioError> {
         let length = self.duration(&file.duration)?;
         let workload = self.workload(&file.workload, &file.load, length)?;
@@ -136,7 +137,7 @@ impl<'a> Validator<'a> {
         };
         let stale_answers = Validator::stale_answers(&file.fault);
         let faults = file.fault.into_iter().map(|fault| self.fault(fault));
-        let steps = file.step.into_iter().map(|step| self.step(step));
+        let steps = file.step.into_iter().map(|step| self.step(step, uses_key));
         let faults: Vec<FaultSpec> = faults.chain(steps).collect::<Result<_, _>>()?;
         self.check_stale_answers(&faults, &stale_answers);
         let network = self.network(&file.network, &machine)?;
