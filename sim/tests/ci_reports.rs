@@ -43,6 +43,7 @@ fn scenario_that_the_runtime_refuses_is_listed_as_skipped() {
         "{xml}"
     );
     assert_eq!(xml.matches("<skipped ").count(), 1, "{xml}");
+    assert!(xml.contains(r#" skipped="1">"#), "{xml}");
     assert!(summary.contains("a is skipped: "), "{summary}");
 }
 

@@ -47,7 +47,8 @@ impl Testbed<'_> {
     ) -> Result<(), Report> {
         let whole = folder.join(visible);
         let part = whole.with_added_extension("part");
-        self.write_artifacts(&part, &whole, scenario, seed)?;
+        self.write_artifacts(&part, &whole, scenario, seed)
+            .inspect_err(|_| drop(remove(&part)))?;
         replace(&part, &whole).map_err(|error| wrong(&whole, &error))?;
         if visible_name(name) == name {
             return Ok(());
@@ -84,7 +85,8 @@ impl Testbed<'_> {
         };
         let (usual, part) = (candidate(0), candidate(1).with_added_extension("part"));
         for whole in (0..).map(candidate).filter(|path| !is_taken(path)) {
-            self.write_artifacts(&part, &whole, scenario, seed)?;
+            self.write_artifacts(&part, &whole, scenario, seed)
+                .inspect_err(|_| drop(remove(&part)))?;
             if fs::rename(&part, &whole).is_err() {
                 // A concurrent sweep with another bug can take the name meanwhile.
                 if is_taken(&whole) {

@@ -111,6 +111,9 @@ pub(super) fn write(path: &Path, text: &str) -> Result<(), Report> {
         let _ = fs::set_permissions(&part, before.permissions());
     }
     let written = written.and_then(|()| fs::rename(&part, &target));
+    if written.is_err() {
+        let _ = fs::remove_file(&part);
+    }
     written.map_err(|error| wrong(path, &error))
 }
 

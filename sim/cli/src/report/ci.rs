@@ -153,9 +153,11 @@ fn write_suites(name: &str, suites: &BTreeMap<String, Vec<Case>>) -> Result<Stri
     writeln!(xml, r#"<testsuites name="{name}" {counts}>"#)?;
     for (folder, cases) in suites {
         let (folder, counts) = (escaped(folder), count(cases));
+        let is_skipped = |case: &&Case| matches!(case.fault, Some(("skipped", _)));
+        let skipped = cases.iter().filter(is_skipped).count();
         writeln!(
             xml,
-            r#"    <testsuite name="{folder}" {counts} disabled="0">"#
+            r#"    <testsuite name="{folder}" {counts} disabled="0" skipped="{skipped}">"#
         )?;
         for case in cases {
             let Case {
@@ -365,7 +367,7 @@ mod tests {
         assert_snapshot!(write_suites("netsplit", &suites).unwrap(), @r#"
         <?xml version="1.0" encoding="UTF-8"?>
         <testsuites name="netsplit" tests="3" failures="1" errors="1">
-            <testsuite name="raft" tests="3" failures="1" errors="1" disabled="0">
+            <testsuite name="raft" tests="3" failures="1" errors="1" disabled="0" skipped="0">
                 <testcase classname="raft" name="holds" time="0.250">
                     <properties>
                         <property name="operations_ok" value="7"/>

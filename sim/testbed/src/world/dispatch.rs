@@ -130,7 +130,10 @@ impl<M: Mode> Nodes<'_, M> {
         } else {
             node.disk.finish()
         };
-        trace!(target: "world", at = %env.now, node = %machine.id, part = "disk", unflushed = node.disk.unflushed() as u64, "flushed, {} writes wait", node.disk.unflushed());
+        trace!(target: "world", at = %env.now, node = %machine.id, part = "disk", unflushed = node.disk.unflushed() as u64, "flushed, {}", match node.disk.unflushed() {
+            1 => "1 write waits".to_owned(),
+            writes => format!("{writes} writes wait"),
+        });
         let before = machine.reported_flush.replace(flush_id);
         let late = before.filter(|_| machine.disk_faults.reordered_flushes > 0);
         env.add_to_digest(digest_tag::FLUSH, slot as u32, flush_id.0 as u32);

@@ -5,6 +5,7 @@
 use std::fmt::Display;
 use std::hash::{Hash, Hasher};
 
+use netsplit::plural::counted;
 use netsplit::{
     DiskError, Effect, FlushId, Input, Invariants, Kinds, Mode, NodeId, Size, StreamId, Time,
 };
@@ -162,7 +163,7 @@ impl<M: Mode> Nodes<'_, M> {
             Effect::Rewrite(records) => {
                 let needs_space = records.is_empty() || records.iter().any(M::needs_disk_space);
                 machine.begin_write(env.now, &"records in place of all", needs_space)?;
-                trace!(target: "world", at = %env.now, node = %machine.id, part = "disk", wrote = true, "writes {} records in place of all", records.len());
+                trace!(target: "world", at = %env.now, node = %machine.id, part = "disk", wrote = true, "writes {} in place of all", counted(records.len(), "record"));
                 node.disk.rewrite(records);
                 self.after_write(env, slot);
             }

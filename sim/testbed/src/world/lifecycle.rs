@@ -1,5 +1,6 @@
 //! Life cycle of a process: boot, stop, crash and restart.
 
+use netsplit::plural::counted;
 use netsplit::{NodeId, Now, SortedSet, Span, Time};
 use tracing::{debug, info, trace};
 
@@ -54,7 +55,7 @@ impl Environment<'_> {
         records: usize,
     ) -> Now {
         let machine = &mut self.machines[slot];
-        debug!(target: "world", at = %self.now, node = %machine.id, "starts, incarnation {}, {records} records", machine.incarnation.0);
+        debug!(target: "world", at = %self.now, node = %machine.id, "starts, incarnation {}, {}", machine.incarnation.0, counted(records, "record"));
         if machine.incarnation.0 == 0 || machine.powered_off {
             let up = Key::new(self.seed, Purpose::Uptime(slot as u32))
                 .draw(machine.incarnation.0.into());
@@ -146,7 +147,7 @@ impl Environment<'_> {
         machine.disk_ordinal += 1;
         let draw = machine.disk_draws.draw(machine.disk_ordinal);
         let unflushed = nodes.crash(slot, draw);
-        debug!(target: "world", at = %self.now, node = %machine.id, crashed = true, "goes down, {unflushed} writes not flushed");
+        debug!(target: "world", at = %self.now, node = %machine.id, crashed = true, "goes down, {} not flushed", counted(unflushed, "write"));
         machine.cpu.next_input_at = None;
         machine.cpu.busy_until = Time::ZERO;
         machine.closing.clear();
