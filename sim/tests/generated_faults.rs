@@ -1,23 +1,24 @@
 //! Generated faults are able to take effect.
 #![cfg(feature = "modes")]
 
+use std::collections::BTreeSet;
+
 use netsplit::raft::Raft;
 use netsplit::sibling_quorum::SiblingQuorum;
 use netsplit::zone_sync::ZoneSync;
 use netsplit_sim::AnyMode;
 use toml::{Table, Value};
 
+fn scenario_of(mode: &dyn AnyMode, seed: u64) -> Table {
+    let source = mode.draw(seed, None).expect("it is drawn");
+    source.text.parse().expect("it is TOML")
+}
+
 /// Faults of the scenarios of 400 seeds, in order.
 fn faults_of(mode: &dyn AnyMode) -> Vec<Table> {
     let of_seed = |seed| {
-        let mut scenario: Table = mode
-            .draw(seed, None)
-            .expect("it is drawn")
-            .text
-            .parse()
-            .expect("it is TOML");
         Some(
-            scenario
+            scenario_of(mode, seed)
                 .remove("fault")?
                 .try_into::<Vec<Table>>()
                 .expect("tables"),
@@ -62,6 +63,36 @@ fn stale_dns_reaches_clients_and_begins_with_the_removal_of_a_server() {
             assert_eq!(stale.get(key), removal.get(key));
             let time = stale.get(key).and_then(Value::as_str);
             assert!(time.is_none_or(|it| !it.contains("..")), "{stale:?}");
+        }
+    }
+}
+
+#[test]
+fn clusters_have_every_size_from_a_single_server() {
+    let size = |seed| scenario_of(&Raft, seed)["nodes"].as_integer();
+    let sizes: BTreeSet<i64> = (0..400).filter_map(size).collect();
+    assert_eq!(sizes, (1..=7).collect());
+}
+
+#[test]
+fn servers_restart_within_a_round_trip() {
+    let restarts = faults_of(&Raft)
+        .into_iter()
+        .filter(|it| it.contains_key("power_loss"));
+    let instant = restarts.filter(|it| it["for"].as_str() == Some("1ms"));
+    let waits: BTreeSet<bool> = instant.map(|it| it.contains_key("after")).collect();
+    assert_eq!(waits, [false, true].into());
+}
+
+#[test]
+fn isolated_leader_loses_both_directions_at_one_time() {
+    let mut faults = faults_of(&Raft);
+    faults.retain(|it| it.get("flaky_link").and_then(|link| link.get("loss")) == Some(&1.0.into()));
+    assert!(!faults.is_empty());
+    for pair in faults.chunks(2) {
+        assert_eq!(pair[0]["flaky_link"]["from"], pair[1]["flaky_link"]["to"]);
+        for key in ["at", "every", "for"] {
+            assert_eq!(pair[0][key], pair[1][key]);
         }
     }
 }

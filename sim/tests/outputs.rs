@@ -427,12 +427,12 @@ pub(crate) fn run_line(folder: &Path, line: &str) -> (Option<i32>, String, Strin
 #[test]
 fn sweep_artifacts_keep_their_name_unless_it_holds_another_scenario() {
     let folder = tempfile::tempdir().expect("a folder");
-    let sweep = "sweep caspaxos --mistake looks_alone --seeds 0..1 --artifacts .";
+    let sweep = "sweep caspaxos --mistake looks_alone --seeds 1..2 --artifacts .";
     for (taken, infix) in ["", "-reads_locally", "-reads_locally-2"]
         .iter()
         .enumerate()
     {
-        let name = format!("caspaxos-0{infix}-seed-0");
+        let name = format!("caspaxos-1{infix}-seed-1");
         for _ in 0..2 {
             let (_, text, _) = run_line(folder.path(), sweep);
             assert_eq!(text.contains(&name), taken > 0, "{text}");
@@ -485,7 +485,7 @@ fn artifacts_of_two_files_with_one_name_are_both_kept() {
 #[test]
 fn explore_prints_or_writes_failing_scenarios() {
     let folder = tempfile::tempdir().expect("a folder");
-    let explore = "explore caspaxos --minutes 0 --bug reads_locally";
+    let explore = "explore caspaxos --minutes 0 --bug loses_promise_flush";
     run_line(folder.path(), &format!("{explore} --out found"));
     let scenario = fs::read_to_string(folder.path().join("found/caspaxos-0.toml"));
     let (_, text, _) = run_line(folder.path(), explore);

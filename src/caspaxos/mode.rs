@@ -30,6 +30,11 @@ use super::storage::{Record, recover};
 /// Themes of generated scenarios.
 const THEMES: &[Theme] = &[
     Theme {
+        name: "smallest clusters",
+        nodes: &["1", "2", "2"],
+        ..Theme::DEFAULT
+    },
+    Theme {
         name: "repeated messages and slow disks",
         options: &[],
         operations: &[("put", 50), ("get", 20)],

@@ -300,6 +300,14 @@ const ENTRIES_WITHIN_TIMEOUT: u64 = 500;
 /// Steps that harm only in company: of short terms, small snapshots, changes of members or late responses.
 const THEMES: &[Theme] = &[
     Theme {
+        name: "smallest clusters",
+        nodes: &["1", "2", "2", "3"],
+        options: &["initial_voters = 1", "follower_reads = true"],
+        operations: &[("put", 50), ("members", 5)],
+        after: &["becomes leader", "changes members"],
+        ..Theme::DEFAULT
+    },
+    Theme {
         name: "members change while leaders do",
         options: &[
             "initial_voters = 3",

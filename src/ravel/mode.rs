@@ -32,6 +32,16 @@ const MIGRATION_TIME: Span = Span::millis(200);
 /// Themes of generated scenarios.
 const THEMES: &[Theme] = &[
     Theme {
+        name: "smallest clusters",
+        nodes: &[
+            "{ admin = 1, replica = 1 }",
+            "{ admin = 1, replica = 2 }",
+            "{ admin = 2, replica = 3 }",
+        ],
+        options: &["replication_factor = 1"],
+        ..Theme::DEFAULT
+    },
+    Theme {
         name: "shards migrate while leaders fail",
         options: &[
             "clusters = 2",

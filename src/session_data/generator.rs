@@ -95,6 +95,16 @@ pub(super) const GENERATOR: GeneratorConfig = GeneratorConfig {
 /// Themes of generated scenarios.
 pub(super) const THEMES: &[Theme] = &[
     Theme {
+        name: "smallest clusters",
+        nodes: &[
+            "{ session = 1, data = 1, meta = 1 }",
+            "{ session = 2, data = 1, meta = 1 }",
+            "{ session = 1, data = 2, meta = 2 }",
+        ],
+        options: &[SHORT_TERMS, "slots = 1"],
+        ..Theme::DEFAULT
+    },
+    Theme {
         name: "slots get new leaders",
         options: &[SHORT_TERMS, SMALL_BATCHES, "slots = 8"],
         operations: &[("publish", 20), ("withdraw", 10)],
@@ -192,6 +202,7 @@ pub(super) const THEMES: &[Theme] = &[
             "renewal differs",
             "session disconnected",
         ],
+        ..Theme::DEFAULT
     },
     Theme {
         name: "owners of version 5 change",
@@ -215,5 +226,6 @@ pub(super) const THEMES: &[Theme] = &[
             "drops a service",
             "renewal differs",
         ],
+        ..Theme::DEFAULT
     },
 ];

@@ -137,6 +137,16 @@ const LARGE_PIPELINE: usize = 32;
 /// Most events that faults wait for follow another fault. Reads that are too new for their backup occur without one, so that some
 /// fault is the first.
 const THEMES: &[Theme] = &[
+    Theme {
+        name: "smallest clusters",
+        nodes: &[
+            "{ managing = 1, controllers = 1 }",
+            "{ managing = 2, controllers = 1 }",
+            "{ managing = 2, controllers = 3 }",
+            "{ managing = 3, controllers = 2 }",
+        ],
+        ..Theme::DEFAULT
+    },
     // A primary is cut off with updates that are never accepted, and the next one crashes. So logs differ, and the newest
     // epoch decides.
     Theme {

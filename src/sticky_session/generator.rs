@@ -97,6 +97,15 @@ pub(super) const BANDWIDTH_LIMITS: &[BandwidthLimit] = &[
 /// Themes of generated scenarios.
 pub(super) const THEMES: &[Theme] = &[
     Theme {
+        name: "smallest clusters",
+        nodes: &[
+            "{ balancer = 1, server = 1, database = 2, cache = 1, backup = 1 }",
+            "{ balancer = 1, server = 2, database = 2, cache = 1, backup = 1 }",
+            "{ balancer = 1, server = 1, database = 2, cache = 1, backup = 2 }",
+        ],
+        ..Theme::DEFAULT
+    },
+    Theme {
         name: "failovers and replication",
         options: &["database.compact = 20", SHORTER_LEASES, IMPATIENT_MASTER],
         operations: &[("post", 20), ("look", 5), ("read", 5)],

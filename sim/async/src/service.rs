@@ -5,7 +5,7 @@ use std::hash::{Hash, Hasher};
 use std::marker::PhantomData;
 use std::ops::RangeInclusive;
 
-use netsplit::generator::BandwidthLimit;
+use netsplit::generator::{BandwidthLimit, Theme};
 use netsplit::{
     Cluster, Config, FaultModel, GeneratorConfig, Guarantee, Incarnation, InjectedBug,
     InvariantViolation, Mode, Never, NodeClass, NodeId, Protocol, Role, Span, kv,
@@ -45,6 +45,8 @@ pub trait Service: Sized + 'static {
     const FINAL_READS_DELAY: Option<Span> = None;
     /// Limits of generated scenarios.
     const GENERATOR: GeneratorConfig = GeneratorConfig::DEFAULT;
+    /// Choices of generated scenarios that belong together, as in [`Mode::THEMES`].
+    const THEMES: &'static [Theme] = &[];
     /// Slow links and disks, as in [`Mode::BANDWIDTH_LIMITS`].
     const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = &[];
     /// All roles that [`Service::role`] reports. Faults can target them.
@@ -138,6 +140,8 @@ pub trait KeyValue: Sized + 'static {
     const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = &[];
     /// Limits of generated scenarios. `netsplit-madsim` replaces the latencies by uniform ones.
     const GENERATOR: GeneratorConfig = GeneratorConfig::DEFAULT;
+    /// Choices of generated scenarios that belong together, as in [`Mode::THEMES`].
+    const THEMES: &'static [Theme] = &[];
 
     /// The `main` of a server.
     fn server(node: Node) -> impl Future<Output = ()> + 'static;
@@ -161,6 +165,7 @@ impl<K: KeyValue> Service for K {
     const ABOUT: &'static str = K::ABOUT;
     const SERVERS: RangeInclusive<u32> = K::SERVERS;
     const EXCLUDED_FAULTS: &'static [&'static str] = K::EXCLUDED_FAULTS;
+    const THEMES: &'static [Theme] = K::THEMES;
     const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = K::BANDWIDTH_LIMITS;
     const GENERATOR: GeneratorConfig = K::GENERATOR;
     const OPERATIONS: &'static [netsplit::Operation<Async<K>>] = &kv::operations();
@@ -287,6 +292,7 @@ impl<S: Service> Mode for Async<S> {
     const STREAMS: bool = true;
     const HOLDS_EFFECTS: bool = false;
     const EXCLUDED_FAULTS: &'static [&'static str] = S::EXCLUDED_FAULTS;
+    const THEMES: &'static [Theme] = S::THEMES;
     const GENERATOR: GeneratorConfig = S::GENERATOR;
     const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = S::BANDWIDTH_LIMITS;
     const BUGS: &'static [InjectedBug<AsyncProcess<S>>] = &[InjectedBug::new(

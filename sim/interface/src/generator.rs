@@ -76,6 +76,9 @@ pub struct GeneratorConfig {
 pub struct Theme {
     /// Name, for the first line of the scenario.
     pub name: &'static str,
+    /// Cluster sizes, in place of [`GeneratorConfig::nodes`]. The smallest ones deserve a theme: a server that is a quorum by
+    /// itself takes paths that no larger cluster does.
+    pub nodes: &'static [&'static str],
     /// Lines of `[options]`. Each takes the place of a random line with the same key, in three of four scenarios. The lines of one
     /// string are set together or not at all.
     pub options: &'static [&'static str],
@@ -117,6 +120,7 @@ impl Theme {
     /// A theme in which everything is random.
     pub const DEFAULT: Theme = Theme {
         name: "",
+        nodes: &[],
         options: &[],
         required_options: &[],
         operations: &[],

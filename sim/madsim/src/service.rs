@@ -5,6 +5,7 @@ use std::hash::{Hash, Hasher};
 use std::marker::PhantomData;
 use std::ops::RangeInclusive;
 
+use netsplit::generator::Theme;
 use netsplit::{
     Cluster, Config, FaultModel, GeneratorConfig, Guarantee, Mode, Never, NodeClass, NodeId,
     Protocol, Span, kv,
@@ -40,6 +41,8 @@ pub trait Service: Sized + 'static {
     const FINAL_READS_DELAY: Option<Span> = None;
     /// Limits of generated scenarios. Latencies have to be uniform.
     const GENERATOR: GeneratorConfig = GENERATOR;
+    /// Choices of generated scenarios that belong together, as in [`Mode::THEMES`].
+    const THEMES: &'static [Theme] = &[];
 
     /// Request of a client.
     type Request: Clone + Eq + Hash + Debug + Display + Send + Sync;
@@ -101,6 +104,7 @@ impl<K: KeyValue> Service for K {
     const ABOUT: &'static str = K::ABOUT;
     const SERVERS: RangeInclusive<u32> = K::SERVERS;
     const EXCLUDED_FAULTS: &'static [&'static str] = K::EXCLUDED_FAULTS;
+    const THEMES: &'static [Theme] = K::THEMES;
     const GENERATOR: GeneratorConfig = GeneratorConfig {
         latencies: GENERATOR.latencies,
         ..K::GENERATOR

@@ -1,5 +1,6 @@
 //! The crate as a system under test.
 
+use netsplit::generator::Theme;
 use netsplit::kv::{self, Key, Request, Response, Value};
 use netsplit::recovery::majority;
 use netsplit::{
@@ -62,6 +63,14 @@ impl Mode for OmniPaxos {
         values: &["16B", "16B", "16B", "200B", "1KiB"],
         ..GeneratorConfig::DEFAULT
     };
+    const THEMES: &'static [Theme] = &[
+        Theme::DEFAULT,
+        Theme {
+            name: "smallest clusters",
+            nodes: &["2"],
+            ..Theme::DEFAULT
+        },
+    ];
 
     type Server = Server;
     type Client = Client;

@@ -2,6 +2,7 @@
 
 use std::rc::Rc;
 
+use netsplit::generator::Theme;
 use netsplit::{
     Cluster, GeneratorConfig, Guarantee, InvariantViolation, NodeId, Operation, Role, Span,
     SpanRange, kv,
@@ -47,6 +48,16 @@ impl Service for OpenRaft {
         target: Some("leader"),
         ..GeneratorConfig::DEFAULT
     };
+    const THEMES: &'static [Theme] = &[
+        Theme::DEFAULT,
+        Theme {
+            name: "smallest clusters",
+            nodes: &["1", "2", "2"],
+            // No transfers, after which an only voter takes no writes: `only_voter.toml`.
+            required_options: &["transfer_interval = \"1h\""],
+            ..Theme::DEFAULT
+        },
+    ];
 
     type Request = kv::Request;
     type Response = kv::Response;

@@ -7,37 +7,109 @@ use super::fault_kinds::{ZONE_POWER_LOSS, is_excluded, is_possible};
 use super::rng::Rng;
 use crate::scenario::{ModeInfo, Setup};
 
-/// Percentage of scenarios with a theme that have combined faults.
-const SHARE: usize = 40;
-
-/// Percentage of the other scenarios with a theme that have [`crashes_during_flushes`].
-const DISK_SHARE: usize = 20;
-
-/// One combination of faults for a scenario with a theme, or none.
-pub(super) fn generate(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> String {
+/// One combination of faults for a scenario with a theme, or none. Faults can wait for the `events`.
+pub(super) fn generate(
+    rng: &mut Rng,
+    mode: &ModeInfo,
+    scenario: &Setup,
+    events: &[&str],
+) -> String {
     // Most combinations repeat.
     if mode.generator.often == 1 {
         return String::new();
     }
-    if !rng.often(SHARE) {
-        return if rng.often(DISK_SHARE) {
-            crashes_during_flushes(rng, mode, scenario)
-        } else {
-            String::new()
-        };
+    match rng.below(100) {
+        0..10 => minority_with_clients(rng, mode, scenario),
+        10..20 => messages_of_earlier_incarnation(rng, mode, scenario),
+        20..30 => late_copies(rng, mode, scenario),
+        30..40 => successive_leaders(rng, mode, scenario),
+        40..50 => crashes_during_flushes(rng, mode, scenario),
+        50..62 => instant_restarts(rng, mode, scenario, events),
+        62..68 => isolation_with_late_copies(rng, mode, scenario),
+        68..73 => clients_lose_a_server(rng, mode, scenario),
+        _ => String::new(),
     }
-    let all: [fn(&mut Rng, &ModeInfo, &Setup) -> String; 4] = [
-        minority_with_clients,
-        messages_of_earlier_incarnation,
-        late_copies,
-        successive_leaders,
-    ];
-    let combine = rng.one(&all);
-    combine(rng, mode, scenario)
 }
 
 fn allows_flaky_link(mode: &ModeInfo, packet_fault: &str) -> bool {
     !is_excluded(mode, "flaky_link") && !is_excluded(mode, packet_fault)
+}
+
+/// A `[[fault]]` that lasts for the whole fault phase.
+fn lasting(scenario: &Setup, fault: &str) -> String {
+    let length = scenario.length;
+    format!("\n[[fault]]\nat = \"0s\"\nfor = \"{length}\"\n{fault}\n")
+}
+
+/// All flushes take longer than round trips.
+fn slow_disks(rng: &mut Rng, scenario: &Setup) -> String {
+    let flush = rng.span(Span::millis(40), Span::millis(150));
+    let factor = flush.as_nanos() / scenario.disk.flush.max.as_nanos();
+    lasting(
+        scenario,
+        &format!("slow_disk = {{ on = \"all\", factor = {factor} }}"),
+    )
+}
+
+/// Messages of all kinds have late copies.
+fn late_duplicates(rng: &mut Rng, scenario: &Setup) -> String {
+    let share = rng.between(10, 50);
+    lasting(
+        scenario,
+        &format!("flaky_link = {{ late_duplicate = 0.{share} }}"),
+    )
+}
+
+/// Servers restart within a round trip, some of them again soon after an event. No peer notices, and the new incarnation gets
+/// the responses to the requests of the old one.
+fn instant_restarts(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup, events: &[&str]) -> String {
+    let end = rng.one(&["crash", "power_loss"]);
+    if !is_possible(mode, scenario, end) {
+        return String::new();
+    }
+    let mut text = String::new();
+    if rng.often(50) && allows_flaky_link(mode, "late_duplicate") {
+        text += &late_duplicates(rng, scenario);
+    }
+    if rng.often(50) && is_possible(mode, scenario, "slow_disk") {
+        text += &slow_disks(rng, scenario);
+    }
+    let target = rng.one(&["any", mode.generator.target.unwrap_or("any")]);
+    let mut restarts = vec![format!("{end} = {}", quoted(target))];
+    if !events.is_empty() {
+        let event = quoted(rng.one(events));
+        let delay = rng.span(Span::millis(10), Span::millis(200));
+        restarts.push(format!(
+            "after = {event}\ndelay = \"0s..{delay}\"\n{end} = \"that_node\""
+        ));
+    }
+    let length = scenario.length;
+    for restart in restarts {
+        let (at, every) = (length / 8, rng.range(length / 64, length / 8));
+        text +=
+            &format!("\n[[fault]]\nat = \"{at}\"\nevery = \"{every}\"\nfor = \"1ms\"\n{restart}\n");
+    }
+    text
+}
+
+/// A server is cut off from its peers, and still gets copies of their earlier messages, which can pass for new confirmations.
+/// Its links lose every new message, since a partition would also drop those copies.
+fn isolation_with_late_copies(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> String {
+    let allows = |key| allows_flaky_link(mode, key);
+    if !allows("late_duplicate") || !allows("loss") || !is_possible(mode, scenario, "partition") {
+        return String::new();
+    }
+    let server = rng.one(&scenario.servers).to_string();
+    let server = quoted(mode.generator.target.unwrap_or(&server));
+    let period = rng.span(scenario.length / 16, scenario.length / 4);
+    let links = [("from", "to"), ("to", "from")].map(|(own, other)| {
+        format!(
+            "\n[[fault]]\nat = \"{period}\"\nevery = \"{period}\"\nfor = \"{}\"\n\
+             flaky_link = {{ {own} = {server}, {other} = \"all\", loss = 1.0 }}\n",
+            period / 2,
+        )
+    });
+    late_duplicates(rng, scenario) + &links.concat()
 }
 
 /// Flushes take longer than round trips, and servers crash again and again. So most crashes lose writes, after clients and peers
@@ -47,8 +119,7 @@ fn crashes_during_flushes(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> S
     if !allows("slow_disk") || !allows("crash") {
         return String::new();
     }
-    let flush = rng.span(Span::millis(40), Span::millis(150));
-    let factor = flush.as_nanos() / scenario.disk.flush.max.as_nanos();
+    let slow_disks = slow_disks(rng, scenario);
     // A protocol that keeps its data in memory excludes the loss of all servers.
     let target = if rng.often(60) && allows(ZONE_POWER_LOSS) {
         "all"
@@ -57,8 +128,7 @@ fn crashes_during_flushes(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> S
     };
     let length = scenario.length;
     format!(
-        "\n[[fault]]\nat = \"0s\"\nfor = \"{length}\"\nslow_disk = {{ on = \"all\", factor = {factor} }}\n\
-         \n[[fault]]\nat = \"{}\"\nevery = \"{}\"\nfor = \"10ms..100ms\"\ncrash = {}\n",
+        "{slow_disks}\n[[fault]]\nat = \"{}\"\nevery = \"{}\"\nfor = \"10ms..100ms\"\ncrash = {}\n",
         length / 8,
         rng.range(length / 32, length / 8),
         quoted(target),
@@ -72,9 +142,9 @@ fn late_copies(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> String {
         return String::new();
     }
     let (message, share) = (quoted(rng.one(mode.messages)), rng.between(10, 60));
-    format!(
-        "\n[[fault]]\nat = \"0s\"\nfor = \"{}\"\nflaky_link = {{ message = {message}, late_duplicate = 0.{share} }}\n",
-        scenario.length,
+    lasting(
+        scenario,
+        &format!("flaky_link = {{ message = {message}, late_duplicate = 0.{share} }}"),
     )
 }
 
@@ -95,6 +165,22 @@ fn minority_with_clients(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> St
         rng.range(length / 10, length / 3),
         rng.range(length / 40, length / 10),
         clients[0],
+    )
+}
+
+/// Some clients cannot reach a server for half of the fault phase. Its peers can, so it keeps its role and its state of these clients.
+fn clients_lose_a_server(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> String {
+    if !is_possible(mode, scenario, "partition") {
+        return String::new();
+    }
+    let clients = scenario.nodes().split_off(scenario.servers.len());
+    let clients = clients.iter().step_by(2).map(|it| format!("\"{it}\""));
+    let clients = clients.collect::<Vec<_>>().join(", ");
+    let (server, length) = (rng.one(&scenario.servers), scenario.length);
+    format!(
+        "\n[[fault]]\nat = \"{}\"\nfor = \"{}\"\npartition = [[{clients}], \"{server}\"]\n",
+        rng.range(length / 8, length / 2),
+        length / 2,
     )
 }
 

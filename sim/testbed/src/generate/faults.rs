@@ -61,7 +61,7 @@ pub(super) fn generate_themed(themed: &mut Themed, mode: &ModeInfo, scenario: &S
         events => events,
     };
     let faults = generator.faults(kinds, events).concat();
-    faults + &combined::generate(rng, mode, scenario)
+    faults + &combined::generate(rng, mode, scenario, events)
 }
 
 /// Faults that neither repeat nor wait for an event, so that all end soon after the duration of `scenario`.

@@ -180,7 +180,8 @@ impl Outline {
         let mut themed = themed.filter(|it| !overrides.contradict(it.theme.required_options));
         let narrowed = themed.as_ref().and_then(|themed| themed.narrow(mode));
         let mode = narrowed.as_ref().unwrap_or(mode);
-        let nodes = nodes(mode, &mut rng);
+        let of_theme = themed.as_mut().and_then(Themed::nodes);
+        let nodes = of_theme.map_or_else(|| nodes(mode, &mut rng), str::to_owned);
         let title = themed.as_ref().map_or(String::new(), Themed::title);
         let mut text = format!(
             "# Generated from seed {seed}{title}.\nmode = {}\nnodes = {nodes}\nseeds = \"{seed}..{}\"\nduration = \"{duration}\"\n",

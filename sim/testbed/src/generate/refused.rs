@@ -102,6 +102,9 @@ fn declared(mode: &ModeInfo) -> Vec<Choice> {
         .chain(fault_at_target(mode))
         .for_each(|lines| add("GENERATOR", &lines));
     for theme in mode.themes {
+        for nodes in theme.nodes {
+            add("THEMES", &format!("nodes = {nodes}"));
+        }
         add(
             "THEMES",
             &[theme.options, theme.required_options].concat().join("\n"),

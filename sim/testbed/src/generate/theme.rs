@@ -61,6 +61,11 @@ impl Themed {
         }
     }
 
+    /// Cluster size, if the theme has its own.
+    pub(super) fn nodes(&mut self) -> Option<&'static str> {
+        (!self.theme.nodes.is_empty()).then(|| self.rng.one(self.theme.nodes))
+    }
+
     /// Replaces lines of `[options]` by those of the theme with the same key.
     pub(super) fn set_options(&mut self, lines: &mut Vec<&'static str>) {
         for group in self.theme.options {
