@@ -46,6 +46,11 @@ pub(crate) const ALL: &[InjectedBug<Server>] = &[
         "ticks go on while an only voter that does not lead has unflushed entries",
         || Box::new(only_voter_ticks_while_it_flushes),
     ),
+    InjectedBug::new(
+        "ignores_stale_candidates",
+        "a request for a vote in an earlier term gets no response, as from the crate",
+        || Box::new(ignores_stale_candidates),
+    ),
 ];
 
 fn sends_before_it_persists(
@@ -163,4 +168,16 @@ fn only_voter_ticks_while_it_flushes(
         server.node.tick();
     }
     server.step(now, input, out);
+}
+
+fn ignores_stale_candidates(
+    server: &mut Server,
+    now: Now,
+    input: Input<RaftCrate>,
+    out: &mut Outbox<RaftCrate>,
+) {
+    match &input {
+        Input::Delivered(_, Message::Peer(peer)) if server.is_stale_vote_request(&peer.inner) => {}
+        _ => server.step(now, input, out),
+    }
 }

@@ -91,6 +91,10 @@ const CRATE_ONLY: &[(&str, &str)] = &[
         include_str!("../scenarios/must_fail/only_voter_ticks_while_it_flushes.toml"),
     ),
     (
+        "must_fail/ignores_stale_candidates.toml",
+        include_str!("../scenarios/must_fail/ignores_stale_candidates.toml"),
+    ),
+    (
         "regressions/single_voters_lose_power.toml",
         include_str!("../scenarios/regressions/single_voters_lose_power.toml"),
     ),

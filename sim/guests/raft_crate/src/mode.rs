@@ -1,5 +1,6 @@
 //! The crate as a system under test. Most of it is shared with this project's own Raft.
 
+use netsplit::generator::Theme;
 use netsplit::kv::{self, Key, Value};
 use netsplit::raft::inspect::InspectReplica;
 use netsplit::raft::log::Index;
@@ -96,8 +97,20 @@ impl Mode for RaftCrate {
             &["", "", "", "session_ttl_entries = 500"],
             &["", "", "pre_vote = false"],
         ],
+        target: Some("leader"),
         ..GeneratorConfig::DEFAULT
     };
+    const THEMES: &'static [Theme] = &[
+        Theme::DEFAULT,
+        Theme {
+            name: "smallest clusters",
+            nodes: &["1", "2", "2", "3"],
+            options: &["initial_voters = 1", "follower_reads = true"],
+            operations: &[("put", 50), ("members", 5)],
+            after: &["becomes leader", "changes members"],
+            ..Theme::DEFAULT
+        },
+    ];
 
     type Server = Server;
     type Client = Client;

@@ -189,6 +189,9 @@ impl Server {
         if self.reads.is_repeated(&message.inner) {
             return;
         }
+        if self.is_stale_vote_request(&message.inner) {
+            return self.reject_vote(message.inner.from, out);
+        }
         let is_new = |snapshot: &&Arc<Snapshot>| self.applied < snapshot.last.index;
         if let Some(snapshot) = message.snapshot.as_ref().filter(is_new) {
             out.note(Event::ReceivesSnapshot(snapshot.last));
@@ -196,6 +199,21 @@ impl Server {
         self.received_snapshot = message.snapshot;
         // The crate refuses messages of unknown servers, which has no consequence.
         let _ = self.node.step(message.inner);
+    }
+
+    /// Whether a candidate asks for a vote in an earlier term. The crate would not respond.
+    pub(crate) fn is_stale_vote_request(&self, message: &eraftpb::Message) -> bool {
+        message.get_msg_type() == MessageType::MsgRequestVote && message.term < self.node.raft.term
+    }
+
+    /// Tells a candidate the current term (Raft, figure 2). A server that cannot campaign itself has no other way to do that.
+    fn reject_vote(&mut self, candidate: u64, out: &mut Outbox<RaftCrate>) {
+        let mut response = eraftpb::Message::default();
+        response.set_msg_type(MessageType::MsgRequestVoteResponse);
+        (response.from, response.to) = (self.node.raft.id, candidate);
+        (response.term, response.reject) = (self.node.raft.term, true);
+        let (to, message) = self.wrap(response, out);
+        out.send(to, message);
     }
 
     fn on_tick(&mut self, out: &mut Outbox<RaftCrate>) {

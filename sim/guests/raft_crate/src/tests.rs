@@ -54,6 +54,7 @@ fn adapter_avoids_the_traps_of_the_crate() {
         "passes_duplicate_reads",
         "only_voter_leads_at_once",
         "only_voter_ticks_while_it_flushes",
+        "ignores_stale_candidates",
     ] {
         let bug = format!("bug = \"{name}\"");
         let mut sources = crate::scenarios().into_iter();
@@ -65,7 +66,7 @@ fn adapter_avoids_the_traps_of_the_crate() {
             .0
             .replace(&bug, "");
         let scenario = modes::read(&[&RaftCrate], &source).unwrap();
-        for seed in 0..8 {
+        for seed in scenario.seeds().take(8) {
             assert_eq!(
                 scenario.run(seed, Backend::Default).violations,
                 [],
