@@ -201,6 +201,7 @@ impl<S: Service> Mode for Guest<S> {
     const EXCLUDED_FAULTS: &'static [&'static str] =
         &unsupported::generated_and(S::EXCLUDED_FAULTS);
     const GENERATOR: GeneratorConfig = S::GENERATOR;
+    const THEMES: &'static [Theme] = S::THEMES;
 
     type Server = GuestProcess<S>;
     type Client = GuestProcess<S>;
