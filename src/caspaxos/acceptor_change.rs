@@ -19,13 +19,6 @@ use super::mode::CasPaxos;
 use super::request::ChangeError;
 use super::server::Server;
 
-/// Number of rounds in which a coordinator tries to read all keys. If it takes much longer, other servers take it for dead and
-/// read them too, and all preempt each other.
-const COPY_ROUNDS: usize = 8;
-
-/// Least and largest number of keys that a coordinator reads at once. Each read preempts the proposals of its key.
-const KEYS_AT_ONCE: (usize, usize) = (8, 128);
-
 /// Number of times that a coordinator asks future acceptors before it gives a change up.
 const PROBES: u32 = 5;
 
@@ -49,7 +42,7 @@ pub(super) struct ChangeState {
     /// Step of the change that this server coordinates.
     pub(super) step: Option<ChangeStep>,
     /// Last sequence number of its questions and reads.
-    seq: u64,
+    pub(super) seq: u64,
 }
 
 /// Request of an operator.
@@ -296,15 +289,7 @@ impl Server {
                 None => self.begin_step(false, out),
             }
         } else if quorum.is_joint() {
-            out.note(Event::CopiesKeys(keys.len()));
-            let (least, most) = KEYS_AT_ONCE;
-            self.change.step = Some(ChangeStep::Copying {
-                window: keys.len().div_ceil(COPY_ROUNDS).clamp(least, most),
-                left: keys.into_iter().collect(),
-                reading: SortedSet::new(),
-            });
-            out.disarm(Timer::AcceptorChange);
-            self.copy_next(out);
+            self.begin_copy(keys, out);
         } else if let Some(request) = self.unrecorded_request(quorum.voters) {
             self.propose(request, asked, quorum, out);
         } else {
@@ -336,46 +321,13 @@ impl Server {
         (!self.has_fixed_acceptors()).then_some(*request)
     }
 
-    /// Reads the next keys. The read of a key proposes its state again, unless a quorum of the joint configuration, and so a
-    /// majority of the new acceptors, has it already (the CASPaxos paper, section 2.3).
-    fn copy_next(&mut self, out: &mut Outbox<CasPaxos>) {
-        while let ChangeState { step, seq, .. } = &mut self.change.0
-            && let Some(ChangeStep::Copying {
-                left,
-                window,
-                reading,
-            }) = step
-            && reading.len() < *window
-            && let Some(key) = left.pop()
-        {
-            *seq += 1;
-            reading.insert(*seq);
-            let id = self.own_id();
-            let actions = self.register(key).ask(id, Change::Read);
-            self.carry_out(key, actions, out);
-        }
-        if let Some(ChangeStep::Copying { left, reading, .. }) = &self.change.step
-            && left.is_empty()
-            && reading.is_empty()
-        {
-            self.change.seq += 1;
-            let next = self.acceptors().leave_joint().ok();
-            self.decide(self.own_id(), next, out);
-        }
-    }
-
-    /// Handles the answer to a read of this server.
-    pub(super) fn on_copied(&mut self, id: ChangeId, out: &mut Outbox<CasPaxos>) {
-        if let Some(ChangeStep::Copying { reading, .. }) = &mut self.change.step
-            && id.life == self.life
-            && reading.remove(&id.seq)
-        {
-            self.copy_next(out);
-        }
-    }
-
     /// Asks the configuration register for the next configuration, or for the present one.
-    fn decide(&mut self, id: ChangeId, next: Option<Members>, out: &mut Outbox<CasPaxos>) {
+    pub(super) fn decide(
+        &mut self,
+        id: ChangeId,
+        next: Option<Members>,
+        out: &mut Outbox<CasPaxos>,
+    ) {
         let from = self.epoch();
         self.change.step = Some(ChangeStep::Deciding { id, next });
         out.disarm(Timer::AcceptorChange);
@@ -514,7 +466,7 @@ impl Server {
     }
 
     /// Identifier of the latest change or read that this server is the author of.
-    fn own_id(&self) -> ChangeId {
+    pub(super) fn own_id(&self) -> ChangeId {
         ChangeId {
             by: self.me,
             life: self.life,

@@ -34,7 +34,7 @@
 //! paper (section 6) in between: so any number of acceptors can change at once.
 //!
 //! In reading order: [`request`], [`message`], [`events`], [`configuration`], [`storage`], [`server`], `overdue`, `acceptor_change`,
-//! `configuration_sync`, [`client`], [`options`], [`invariants`], `bugs`, [`mode`].
+//! `key_copy`, `configuration_sync`, [`client`], [`options`], [`invariants`], `bugs`, [`mode`].
 //!
 //! # Changes of the acceptors
 //!
@@ -50,6 +50,7 @@
 //!  |                   |---- confirm --------->| old and new: a quorum of both has it on disk
 //!  |                   |<--- confirmed, keys --|
 //!  |                   |== each key: read ====>| old and new: a quorum of both has the state
+//!  |                   |---- copy_progress --->| all servers: the coordinator is alive
 //!  |                   |== register: new =====>| old and new: the new configuration is decided
 //!  |                   |---- confirm --------->| new: a majority has it on disk
 //!  |<- admin_response -|                       | the old ones can be switched off
@@ -72,7 +73,7 @@
 //! another server does not make the change again. Where the acceptors can change, a request for the present ones takes an epoch too,
 //! and restarts open proposals. A change that is proposed but not decided then loses, or it wins and the request is refused.
 //!
-//! If the coordinator crashes, a server that has seen the joint configuration reads the register after a while and goes on from
+//! If the coordinator reports no progress, a server that has seen the joint configuration reads the register after a while and goes on from
 //! there. A server drops a request that it has not proposed within `operation_timeout` of its arrival. A retry can arrive just
 //! before its operator gives up, so the change can still follow the request of another operator.
 //!
@@ -87,6 +88,7 @@ pub mod configuration;
 mod configuration_sync;
 pub mod events;
 pub mod invariants;
+mod key_copy;
 pub mod message;
 pub mod mode;
 pub mod options;

@@ -60,6 +60,13 @@ pub enum Message {
         /// Keys with a register at this server, if they were asked for.
         keys: Vec<Key>,
     },
+    /// Coordinator of a change to servers: it has copied more keys, so no other server has to take the change over.
+    CopyProgress {
+        /// Configuration of the sender.
+        configuration: SenderConfiguration,
+        /// Number of keys that it has not copied yet.
+        left: usize,
+    },
     /// Server to server: a newer configuration than the receiver has.
     Configuration(Arc<Configuration>),
     /// Operator to server: make these servers the acceptors.
@@ -89,7 +96,8 @@ impl Message {
             Message::Register(configuration, ..)
             | Message::ConfigurationRegister(configuration, _)
             | Message::Confirm { configuration, .. }
-            | Message::Confirmed { configuration, .. } => Some(configuration),
+            | Message::Confirmed { configuration, .. }
+            | Message::CopyProgress { configuration, .. } => Some(configuration),
             _ => None,
         }
     }
@@ -174,6 +182,7 @@ impl Kinds for Message {
         "configuration",
         "admin_request",
         "admin_response",
+        "copy_progress",
     ];
 
     fn kind(&self) -> usize {
@@ -187,6 +196,7 @@ impl Kinds for Message {
             Message::Configuration(_) => 9,
             Message::AdminRequest { .. } => 10,
             Message::AdminResponse { .. } => 11,
+            Message::CopyProgress { .. } => 12,
         }
     }
 }
@@ -202,6 +212,7 @@ impl Size for Message {
                 Message::ConfigurationRegister(_, message) => message.size(),
                 Message::Confirm { .. } => 9,
                 Message::Confirmed { keys, .. } => 8 + 4 * keys.len(),
+                Message::CopyProgress { .. } => 4,
                 Message::Configuration(configuration) => configuration.size(),
                 Message::AdminRequest { .. } => 14,
                 Message::AdminResponse { .. } => 13,
@@ -224,6 +235,9 @@ impl fmt::Display for Message {
             }
             Message::Confirmed { seq, keys, .. } => {
                 write!(f, "confirmed {seq}, {}", counted(keys.len(), "key"))
+            }
+            Message::CopyProgress { left, .. } => {
+                write!(f, "copy progress, {} left", counted(*left, "key"))
             }
             Message::Configuration(configuration) => write!(f, "configuration {configuration}"),
             Message::AdminRequest { seq, acceptors, .. } => {

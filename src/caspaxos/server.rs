@@ -262,6 +262,7 @@ impl Server {
             }
             Message::Confirm { seq, keys, .. } => self.on_confirm(from, seq, keys, out),
             Message::Confirmed { seq, keys, .. } => self.on_confirmed(from, seq, keys, out),
+            Message::CopyProgress { left, .. } => self.on_copy_progress(from, left, out),
             Message::Configuration(configuration) => {
                 self.has_same_configuration(from, &Some(configuration), out);
             }

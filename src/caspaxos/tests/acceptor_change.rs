@@ -10,7 +10,7 @@ use super::super::{Client, Timer};
 use super::*;
 
 /// Configuration with these acceptors, and the old ones during a change.
-fn configuration(epoch: u64, acceptors: &[u32], old: &[u32]) -> Arc<Configuration> {
+pub(super) fn configuration(epoch: u64, acceptors: &[u32], old: &[u32]) -> Arc<Configuration> {
     let acceptors = Members {
         outgoing: set(old),
         ..Members::of(acceptors.iter().copied().map(n))
@@ -24,7 +24,7 @@ fn set(servers: &[u32]) -> ServerSet {
 }
 
 /// A server of four, of which the first three are acceptors.
-fn server_of_four(me: u32, disk: &[Result<Record, Damage>]) -> TestNode<Server> {
+pub(super) fn server_of_four(me: u32, disk: &[Result<Record, Damage>]) -> TestNode<Server> {
     let options = Options {
         initial_acceptors: 3,
         ..Options::default()
@@ -45,7 +45,11 @@ fn admin_response(seq: u64, error: Option<ChangeError>) -> Message {
     Message::AdminResponse { life, seq, error }
 }
 
-fn confirmed(configuration: Option<&Arc<Configuration>>, seq: u64, keys: &[Key]) -> Message {
+pub(super) fn confirmed(
+    configuration: Option<&Arc<Configuration>>,
+    seq: u64,
+    keys: &[Key],
+) -> Message {
     Message::Confirmed {
         configuration: configuration.cloned(),
         seq,
@@ -132,7 +136,7 @@ fn restarted_server_uses_the_newest_acceptors_for_keys_that_are_older() {
 }
 
 /// `n1` that coordinates the change from `n1 n2 n3` to `n1 n2 n4`, with the joint configuration, and one key.
-fn coordinator() -> (TestNode<Server>, Arc<Configuration>) {
+pub(super) fn coordinator() -> (TestNode<Server>, Arc<Configuration>) {
     let disk = [Ok(accepted_record(ballot(4, 3), &held(2, 5)))];
     let mut server = server_of_four(1, &disk);
     server.deliver(c(1), admin_request(1, &[1, 2, 4]));
