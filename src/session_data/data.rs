@@ -285,12 +285,18 @@ impl Data {
             .or_insert(process.incarnation);
     }
 
-    /// Whether a session process may have ended before this server restarted. No server knows the order of its batches then, and
-    /// the leader epoch in them is still valid. The real system loses such batches with their connection.
+    /// Whether a session process may have sent batches before this server restarted. Their leader epoch is still valid, and only a
+    /// comparison tells them from new ones. The real system loses such batches with their connection.
+    ///
+    /// Without periodic comparisons a process may never be compared, so a sign of life has to be enough.
     fn may_predate_restart(&self, process: ProcessId) -> bool {
-        let first = self.first_alive.get(&process.node);
+        let is_compared = self.config.options.rules.compare_sessions;
+        let predates = |first: &Incarnation| match is_compared {
+            true => process.incarnation <= *first,
+            false => process.incarnation < *first,
+        };
         self.me.incarnation > Incarnation(0)
-            && first.is_none_or(|first| process.incarnation < *first)
+            && self.first_alive.get(&process.node).is_none_or(predates)
     }
 
     /// Applies a batch in order, before it is acknowledged. A leader accepts batches whether or not it serves reads yet.
@@ -306,17 +312,15 @@ impl Data {
         if matches!(status, SlotStatus::Moved | SlotStatus::MisMatch) {
             return status;
         }
-        if self.config.options.rules.in_order && self.may_predate_restart(process) {
-            // A process that is alive sends the changes again, or its first comparison brings them.
-            return SlotStatus::MisMatch;
-        }
+        let may_predate_restart = self.may_predate_restart(process);
         if let Some(replica) = self.slots.get_mut(&address.slot) {
             let last = replica
                 .batches
                 .get(&process)
                 .max(self.last_calls.get(&process));
-            if last.is_some_and(|last| call < *last) && self.config.options.rules.in_order {
-                // The session server has sent these changes again since, or will.
+            let may_be_late = last.map_or(may_predate_restart, |last| call < *last);
+            if may_be_late && self.config.options.rules.in_order {
+                // The session server has sent these changes again since, or will, or its first comparison brings them.
                 return SlotStatus::MisMatch;
             }
             replica.record_calls(process, call);

@@ -215,7 +215,7 @@ pub struct Rules {
     /// previous leader can serve newer content than the new one starts with. Default true.
     pub fence: bool,
     /// A data server applies the batches of a session process in the order of sending, and none that is older than the last
-    /// comparison. After a restart it applies only those of processes that it knows to have been alive since.
+    /// comparison. After a restart it applies those of an older process only once it has compared the slot with it.
     /// Without: a batch that arrives after the tombstones expired undoes a withdrawal. Default true.
     pub in_order: bool,
     /// A new leader that lacks the comparison with a single session server serves without it after a while (W6.7). Default
