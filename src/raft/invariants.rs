@@ -448,6 +448,7 @@ fn report(found: &mut Vec<InvariantViolation>, invariant: &'static str, evidence
 }
 
 /// Records an entry of a log. Returns a description of the conflict if another log has a different entry in its place.
+#[inline]
 fn record_entry(
     appended: &mut SortedMap<Term, TermEntries>,
     index: Index,
@@ -461,8 +462,8 @@ fn record_entry(
     let place = index.0.checked_sub(of_term.first.0);
     match place.map(|place| place as usize) {
         Some(place) if place < of_term.entries.len() => {
-            let (other_before, other) = of_term.entries[place];
-            let differs = (other_before, other) != (term_before, *entry);
+            let (other_before, other) = &of_term.entries[place];
+            let differs = *other_before != term_before || other != entry;
             differs.then(|| {
                 let command = other.command;
                 format!("in another log it is {command}, after an entry of term {other_before}")

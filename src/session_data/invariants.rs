@@ -538,6 +538,7 @@ fn check_bounds(id: NodeId, data: &Data, found: &mut Vec<InvariantViolation>) {
     );
 }
 
+#[inline(always)]
 fn check_queue(
     id: NodeId,
     (name, waiting, bound): (&str, usize, usize),
@@ -549,6 +550,7 @@ fn check_queue(
     }
 }
 
+#[inline(always)]
 fn check_message(
     id: NodeId,
     (message, number, most): (&str, usize, usize),

@@ -4,6 +4,7 @@
 //! changes no latency. The generator is SplitMix64 (Steele, Lea and Flood, 2014) in counter mode: each draw is the first
 //! output for a state of its own.
 
+use netsplit::hash::mix;
 use netsplit::{Span, SpanRange};
 use rand::{Rng, SeedableRng};
 use rand_xoshiro::SplitMix64;
@@ -61,6 +62,7 @@ pub struct Stream {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub struct Chance(pub u32);
 
+/// First output of the generator with this state. Draws use [`mix`], which gives the same without a call into another crate.
 #[inline]
 fn scramble(state: u64) -> u64 {
     SplitMix64::from_seed(state.to_le_bytes()).next_u64()
@@ -93,7 +95,7 @@ impl Key {
     /// Draw with this ordinal.
     #[inline]
     pub fn draw(self, ordinal: u64) -> Draw {
-        Draw(scramble(self.0 ^ ordinal))
+        Draw(mix(self.0 ^ ordinal))
     }
 
     /// Stream of all draws, from the first ordinal.
@@ -133,7 +135,7 @@ impl Draw {
     /// Independent draw for another decision about the same thing.
     #[inline]
     pub fn also(self, decision: u64) -> Draw {
-        Draw(scramble(self.0 ^ decision))
+        Draw(mix(self.0 ^ decision))
     }
 
     /// Draw with these bits.
@@ -174,6 +176,13 @@ impl Draw {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn draw_is_first_output_of_the_generator() {
+        for state in [0, 1, 0x0123_4567_89AB_CDEF, u64::MAX] {
+            assert_eq!(Key(state).draw(0).bits(), scramble(state));
+        }
+    }
 
     #[test]
     fn draw_within_range_reaches_both_ends() {

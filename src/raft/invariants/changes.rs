@@ -62,8 +62,8 @@ impl Changes {
         }
         let before = &mut self.last[number - 1];
         let changed = Changed {
-            election: before.election != election,
-            log: before.log != log,
+            election: differ(before.election, election),
+            log: differ(before.log, log),
             disk: before.disk != disk,
         };
         if changed.any() {
@@ -75,4 +75,10 @@ impl Changes {
         }
         changed
     }
+}
+
+/// Whether two lists of numbers differ. `!=` would store both and call `memcmp`.
+#[inline]
+fn differ<const N: usize>(one: [u64; N], other: [u64; N]) -> bool {
+    (0..N).fold(0, |bits, place| bits | (one[place] ^ other[place])) != 0
 }

@@ -34,6 +34,11 @@ impl RaftInvariants {
             checked = (log.committed_prefix(&self.committed) as u64).clamp(checked, base);
         }
         for index in (checked + 1)..=commit.0 {
+            // The common case, without a copy of the entry.
+            let present = server.durable().log.get(Index(index));
+            if present.is_some() && present == self.committed(Index(index)) {
+                continue;
+            }
             // An entry that is compacted away and was never observed was committed by another server before.
             let Some(entry) = self.entry(node, server, Index(index)) else {
                 continue;

@@ -66,6 +66,7 @@ impl SpotChecks {
 
 /// `acknowledged_registrations_kept`: a client relies on acknowledgements over its present connection only. The session server that
 /// it is connected to knows nothing of earlier ones.
+#[inline]
 fn check_connection(client: &Client, found: &mut Vec<InvariantViolation>) {
     if let (Some(heard), Some(connection)) = (client.heard, client.connection.up())
         && heard != connection

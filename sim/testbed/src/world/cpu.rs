@@ -39,11 +39,16 @@ pub(super) fn order_after_pause(draws: Key, inputs: &[PausedInput]) -> Vec<usize
 
 impl Environment<'_> {
     /// Occupies a processor with a message, if messages take time; returns when the work is done.
-    #[inline]
+    #[inline(always)]
     pub(super) fn work(&mut self, slot: usize, bytes: usize) -> Time {
-        if !self.cpu_costs {
-            return self.now;
+        match self.cpu_costs {
+            true => self.occupy_cpu(slot, bytes),
+            false => self.now,
         }
+    }
+
+    #[inline(never)]
+    fn occupy_cpu(&mut self, slot: usize, bytes: usize) -> Time {
         let cpu = &mut self.machines[slot].cpu;
         cpu.busy_until = cpu.done_at(cpu.busy_until.max(self.now), self.setup.cpu.takes(bytes));
         cpu.busy_until

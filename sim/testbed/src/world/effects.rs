@@ -29,7 +29,7 @@ const MAX_FAILED_WRITES: u8 = 16;
 
 impl<M: Mode> Nodes<'_, M> {
     /// Executes the effects of a step in order, and then checks the invariants.
-    #[inline]
+    #[inline(always)]
     pub(super) fn execute_effects(&mut self, env: &mut Environment, slot: usize) {
         let machine = &mut env.machines[slot];
         machine.last_flush = *self.out.last_flush();
@@ -59,12 +59,14 @@ impl<M: Mode> Nodes<'_, M> {
     fn execute_outbox(&mut self, env: &mut Environment, slot: usize) -> Result<(), DiskError> {
         let mut effects = std::mem::take(self.out.effects_mut());
         let mut failed = None;
-        for effect in effects.drain(..) {
-            if !env.machines[slot].up || failed.is_some() {
-                break;
-            }
+        let mut left = effects.drain(..);
+        while env.machines[slot].up
+            && failed.is_none()
+            && let Some(effect) = left.next()
+        {
             failed = self.execute_effect(env, slot, effect).err();
         }
+        drop(left);
         std::mem::swap(self.out.effects_mut(), &mut effects);
         self.start_flush(env, slot);
         failed.map_or(Ok(()), Err)
@@ -80,7 +82,7 @@ impl<M: Mode> Nodes<'_, M> {
         self.failed_writes -= 1;
     }
 
-    #[inline]
+    #[inline(never)]
     fn check_invariants(&mut self, env: &mut Environment, slot: usize) {
         let view = View {
             nodes: &self.all,
@@ -307,6 +309,46 @@ impl<M: Mode> Nodes<'_, M> {
         let delivery = env
             .network
             .send(sent_at, sender, receiver, kind, || bytes as u64);
+        match delivery {
+            // The common case: it copies the message less often than `execute_delivery` does.
+            Delivery::Arrives(at, None) if !env.traced => {
+                self.schedule_delivery(at, (sender, receiver), bytes, message);
+            }
+            _ => {
+                let (link, kind_and_size) = ((sender, receiver), (kind, bytes));
+                self.execute_delivery(env, (sent_at, delivery), link, kind_and_size, message);
+            }
+        }
+    }
+
+    #[inline(always)]
+    fn schedule_delivery(
+        &mut self,
+        at: Time,
+        (sender, receiver): (usize, usize),
+        bytes: usize,
+        message: M::Message,
+    ) {
+        let (from, to) = (sender as u32, receiver as u32);
+        let event = move || Event::Deliver {
+            from,
+            to,
+            bytes,
+            message,
+        };
+        self.events.transmit(sender, receiver, at, event);
+    }
+
+    /// Traces a message, and queues, holds or drops it as the network has decided.
+    #[inline(never)]
+    fn execute_delivery(
+        &mut self,
+        env: &mut Environment,
+        (sent_at, delivery): (Time, Delivery),
+        (sender, receiver): (usize, usize),
+        (kind, bytes): (usize, usize),
+        message: M::Message,
+    ) {
         if env.traced {
             env.trace_delivery(
                 sender,
@@ -321,22 +363,9 @@ impl<M: Mode> Nodes<'_, M> {
             Delivery::Arrives(at, again) => {
                 if let Some(again) = again {
                     env.log.message_duplicated(env.ids[sender], env.now);
-                    let message = message.clone();
-                    let event = || Event::Deliver {
-                        from,
-                        to,
-                        bytes,
-                        message,
-                    };
-                    self.events.transmit(sender, receiver, again, event);
+                    self.schedule_delivery(again, (sender, receiver), bytes, message.clone());
                 }
-                let event = || Event::Deliver {
-                    from,
-                    to,
-                    bytes,
-                    message,
-                };
-                self.events.transmit(sender, receiver, at, event);
+                self.schedule_delivery(at, (sender, receiver), bytes, message);
             }
             Delivery::Corrupt(at) => {
                 let event = || Event::Env(EnvEvent::CorruptMessage { from, to });
@@ -358,6 +387,7 @@ impl<M: Mode> Nodes<'_, M> {
         }
     }
 
+    #[inline]
     pub(super) fn start_flush(&mut self, env: &mut Environment, slot: usize) {
         if self.all[slot].disk.start() {
             let machine = &mut env.machines[slot];
@@ -407,7 +437,12 @@ fn count_note(stats: &mut RunStats, note: (usize, Time, NodeId), kinds: &[&str])
 #[inline]
 fn counter<'a, C>(counts: &'a mut [C], kind: usize, known: &[&str]) -> &'a mut C {
     let counter = counts.get_mut(kind);
-    counter.unwrap_or_else(|| panic!("`Kinds::kind` is {kind}, and `KINDS` are {known:?}"))
+    counter.unwrap_or_else(|| unknown_kind(kind, known))
+}
+
+#[cold]
+fn unknown_kind(kind: usize, known: &[&str]) -> ! {
+    panic!("`Kinds::kind` is {kind}, and `KINDS` are {known:?}")
 }
 
 impl Environment<'_> {

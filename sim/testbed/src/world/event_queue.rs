@@ -105,13 +105,13 @@ impl<E> EventQueue<E> {
     ///
     /// # Panics
     /// If `at` is before the time of the last event taken.
-    #[inline]
+    #[inline(always)]
     pub fn push(&mut self, at: Time, event: E) {
         self.push_with(at, || event);
     }
 
     /// Queues an event that is built in its slot.
-    #[inline]
+    #[inline(always)]
     pub(super) fn push_with(&mut self, at: Time, event: impl FnOnce() -> E) {
         let slot = self.reserve(at);
         self.events[slot as usize].get_or_insert_with(event);

@@ -476,7 +476,7 @@ fn reorder_delay(distribution: &Latency, draw: Draw) -> Span {
 }
 
 /// Delivery of a message under random packet faults.
-#[inline]
+#[inline(always)]
 fn with_packet_faults(
     last: &mut Time,
     distribution: &Latency,

@@ -83,7 +83,7 @@ impl<P: Protocol> Scheduler<P> {
 
     /// Queues an event that one host sends to another. For the event queue, `at` is the time of arrival. An external
     /// network takes it for the time of sending, and adds its own latency.
-    #[inline]
+    #[inline(always)]
     pub(super) fn transmit(
         &mut self,
         from: usize,

@@ -13,6 +13,9 @@ use super::random::Key;
 /// otherwise keep them all.
 const REUSE_FROM: usize = 1024;
 
+/// Largest number of timers that are compared one by one, which takes less time than a hash.
+const MAX_SCANNED: usize = 8;
+
 /// Timers of a process. Each has at most one queued event, at or before its due time. So a timer that is set again and
 /// again, as an election timeout is, adds no events to the queue.
 pub(super) struct Timers<T> {
@@ -84,6 +87,9 @@ impl<T: Copy + Eq + Hash> Timers<T> {
 
     #[inline]
     fn index(&self, timer: T) -> Option<usize> {
+        if self.timers.len() <= MAX_SCANNED {
+            return self.timers.iter().position(|it| it.timer == timer);
+        }
         let is_it = |index: &u32| self.timers[*index as usize].timer == timer;
         let index = self.indices.find(hash(&timer), is_it)?;
         Some(*index as usize)

@@ -111,18 +111,23 @@ impl Links {
         2 * (client * self.placement.servers + server) + usize::from(from < to)
     }
 
-    #[inline]
+    #[inline(always)]
     fn find(&self, from: usize, to: usize) -> Option<usize> {
         match (from < self.placement.servers, to < self.placement.servers) {
             (true, true) => Some(from * self.placement.servers + to),
-            (false, false) => self.among_clients.get(&(from, to)).copied(),
+            (false, false) => self.find_among_clients(from, to),
             _ => Some(self.client_links[self.client_link(from, to)] as usize)
                 .filter(|index| *index > 0),
         }
     }
 
+    #[cold]
+    fn find_among_clients(&self, from: usize, to: usize) -> Option<usize> {
+        self.among_clients.get(&(from, to)).copied()
+    }
+
     /// Index of a link, which is created if needed.
-    #[inline]
+    #[inline(always)]
     pub(super) fn index(&mut self, from: usize, to: usize) -> usize {
         match self.find(from, to) {
             Some(index) => index,
