@@ -34,6 +34,8 @@ pub struct SlotComparison {
     leader_epoch: Epoch,
     /// Session process whose registrations are compared; `None` for a follower, which compares all of them with its leader.
     owner: Option<ProcessId>,
+    /// Process that has named the services that differ.
+    responder: Option<ProcessId>,
     /// Services that differ, in order, once they are known.
     services: Arc<[Key]>,
     /// Last registration that was compared.
@@ -160,6 +162,7 @@ impl Data {
             slot,
             leader_epoch,
             owner,
+            responder: None,
             services: Arc::default(),
             after: None,
             up_to: None,
@@ -212,7 +215,7 @@ impl Data {
                     self.calls.complete(call, from, out)
                     && self.is_current(&comparison)
                 {
-                    comparison.services = services;
+                    (comparison.responder, comparison.services) = (Some(process), services);
                     self.record_alive(process);
                     if let Some(replica) = self.slots.get_mut(&comparison.slot) {
                         replica.record_calls(process, last);
@@ -435,6 +438,10 @@ impl Data {
     ) {
         if comparison.repaired > 0 {
             out.note(Event::Repairs(process, comparison.repaired));
+        }
+        // The other side has restarted meanwhile, and its new process may differ in other services.
+        if comparison.responder != Some(process) {
+            return;
         }
         let Some(replica) = self.slots.get_mut(&comparison.slot) else {
             return;

@@ -292,6 +292,21 @@ fn comparison_keeps_registration_of_other_process() {
 }
 
 #[test]
+fn comparison_that_another_process_began_does_not_count() {
+    let (old, new) = (process(S1, 0), process(S1, 1));
+    let (mut server, requests) = new_leader(&[new], |_| {});
+    let differs = differing(call(&requests[0]), old, &[SERVICE], &[]);
+    let summaries = server.deliver(S1, differs).answer();
+    server.deliver(S1, publishers(call(&summaries), new, &[], &[]));
+    assert!(!data(&server).slots[&SLOT].serves());
+    let requests = to(&server.fire(Timer::Tick), S1);
+    let mut requests = requests.iter();
+    let again = requests.find(|it| matches!(it, Message::Digests { .. }));
+    server.deliver(S1, differing(call(again.unwrap()), new, &[], &[]));
+    assert!(data(&server).slots[&SLOT].serves());
+}
+
+#[test]
 fn comparison_keeps_registration_changed_since_the_request() {
     let mut server = serving(|_| {});
     register(&mut server, 1, 1);
