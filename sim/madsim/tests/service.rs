@@ -8,6 +8,7 @@ mod service;
 use std::cell::Cell;
 use std::time::Duration;
 
+use netsplit::generator::Theme;
 use netsplit::kv::{self, Request, Response, Revision};
 use netsplit::{Guarantee, Operation, Span};
 use netsplit_madsim::{Guest, KeyValue, Madsim, Node, Operations, Service};
@@ -151,6 +152,13 @@ fn generated_scenarios_leave_out_what_the_service_excludes() {
 }
 
 #[test]
+fn generated_scenarios_have_the_themes_of_the_service() {
+    let mode = Madsim::new(Ends::<false>);
+    let mut texts = (0..100).map(|seed| mode.draw(seed, None).unwrap().text);
+    assert!(texts.any(|text| text.contains("theme: long pauses")));
+}
+
+#[test]
 fn seed_decides_the_run() {
     let mode = Madsim::new(Store);
     let fault = "[[fault]]\nat = \"1s..2s\"\nfor = \"100ms\"\ncrash = \"all\"";
@@ -166,6 +174,11 @@ struct Ends<const PANICS: bool>;
 impl<const PANICS: bool> KeyValue for Ends<PANICS> {
     const NAME: &'static str = "ends";
     const EXCLUDED_FAULTS: &'static [&'static str] = if PANICS { &["crash"] } else { &[] };
+    const THEMES: &'static [Theme] = &[Theme {
+        name: "long pauses",
+        faults: &["pause"],
+        ..Theme::DEFAULT
+    }];
 
     async fn server(_: Node) {
         let task = tokio::spawn(async {
