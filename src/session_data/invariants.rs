@@ -37,6 +37,7 @@
 //! | `scanned_services_are_known` | a session server counts a slot as known only if it knows, or fetches, all subscribed services |
 //! | `leader_epochs_never_decrease` | no slot of a published table has a lower leader epoch than in an earlier table |
 
+mod bounds;
 mod clients;
 mod delivery;
 mod meta;
@@ -54,6 +55,7 @@ use netsplit::lossy_queue::LossyQueue;
 use netsplit::{Incarnation, NodeId, SortedMap};
 use netsplit_common::round_robin::RoundRobin;
 
+use self::bounds::{check_bounds, check_message, check_queue};
 use self::clients::SpotChecks;
 use self::delivery::{Calls, live_connections_kept};
 use self::meta::MetaLeaders;
@@ -517,47 +519,5 @@ fn live_registrations_kept(
             before.stamp
         );
         found.push(InvariantViolation::new("live_registrations_kept", evidence));
-    }
-}
-
-/// Checks the sizes of the queue and of the last messages of a data server.
-fn check_bounds(id: NodeId, data: &Data, found: &mut Vec<InvariantViolation>) {
-    let options = &data.config.options.data;
-    let changes = ("changes", data.notify_queue.waiting(), options.notify_queue);
-    check_queue(id, changes, found);
-    let (request, response) = data.batch_sizes;
-    check_message(
-        id,
-        ("a comparison request", request, options.compare_batch),
-        found,
-    );
-    check_message(
-        id,
-        ("a comparison response", response, options.reply_batch),
-        found,
-    );
-}
-
-#[inline(always)]
-fn check_queue(
-    id: NodeId,
-    (name, waiting, bound): (&str, usize, usize),
-    found: &mut Vec<InvariantViolation>,
-) {
-    if waiting > bound {
-        let evidence = format!("the queue {name} of {id} has length {waiting} ({bound} allowed)");
-        found.push(InvariantViolation::new("queues_are_bounded", evidence));
-    }
-}
-
-#[inline(always)]
-fn check_message(
-    id: NodeId,
-    (message, number, most): (&str, usize, usize),
-    found: &mut Vec<InvariantViolation>,
-) {
-    if number > most {
-        let evidence = format!("{message} of {id} has {number} registrations ({most} allowed)");
-        found.push(InvariantViolation::new("messages_are_bounded", evidence));
     }
 }
