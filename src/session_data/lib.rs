@@ -74,6 +74,8 @@
 //! - Nothing is on disk. If a client, its session server and the slot's leader all crash, the client's half-open connection at
 //!   another session server can bring back an older value (`all_holders_of_the_newer_value_crash`). An
 //!   expired lease leaves no tombstones either, since its session server may only be cut off.
+//! - Without `rules.compare_sessions`, a restarted data server accepts the batches of a session process that has connected to it, so
+//!   a late batch can bring back an older value.
 //! - Slots move whatever the age of their followers' copies (not W6.11), since a leader compares before it serves.
 //! - A session server with a full queue refuses a registration and does not store it (not W6.12).
 //! - Programming errors of the real code (W5.6, W5.7) are not part of the design and are left out.
