@@ -3,8 +3,9 @@
 //! Each function returns the reason why a history cannot be checked, and stops at the first call that meets its assumption.
 
 use netsplit::kv::Revision;
-use netsplit::{Guarantee, LogOp, Protocol, RegistryCall, View};
+use netsplit::{LogOp, Protocol, RegistryCall, View};
 
+use super::profile::{Profile, Property, Subject};
 use super::{Call, CheckerHistories};
 use crate::history::History;
 
@@ -16,70 +17,44 @@ const SAMPLE: usize = 100;
 
 /// The reason why the checker of a guarantee cannot judge the calls of its view.
 pub(super) fn unmet<P: Protocol>(
-    guarantee: &Guarantee<P>,
+    profile: &Profile<P>,
     histories: &mut CheckerHistories<'_, P>,
 ) -> Option<&'static str> {
-    match *guarantee {
-        Guarantee::Monotonic(view)
-        | Guarantee::NewestWins { view, .. }
-        | Guarantee::ReadYourWrites { view, .. } => {
-            let calls = histories.calls(view);
-            missing_revisions(calls).or_else(|| missing_servers(calls))
+    match profile.subject {
+        Subject::Store(view, _) => {
+            let mut unmet = |property, missing: fn(&[Call]) -> _| {
+                profile
+                    .has(property)
+                    .then(|| missing(histories.calls(view)))?
+            };
+            unmet(Property::NeedsRevisions, missing_revisions)
+                .or_else(|| unmet(Property::NeedsServers, missing_servers))
         }
-        Guarantee::SessionOrder { view, .. } => missing_revisions(histories.calls(view)),
-        Guarantee::SessionAffinity { view, .. } => missing_servers(histories.calls(view)),
-        Guarantee::Available { view, .. } | Guarantee::Prompt { view, .. } => {
-            missing_requests(histories.history, view)
-        }
-        Guarantee::Linearizable(_)
-        | Guarantee::Sequential(_)
-        | Guarantee::Durable(_)
-        | Guarantee::Genuine(_)
-        | Guarantee::Expires(_)
-        | Guarantee::Limited { .. }
-        | Guarantee::NoNeedlessRefusals { .. }
-        | Guarantee::Registry { .. }
-        | Guarantee::ExactlyOnce(_)
-        | Guarantee::BoundedLoss { .. }
-        | Guarantee::Fresh { .. }
-        | Guarantee::Presence { .. }
-        | Guarantee::UniqueIds(_) => None,
+        Subject::ResponseTimes(view) => missing_requests(histories.history, view),
+        _ => None,
     }
 }
 
 /// A sentence about a view that translates writes only with their response, if a write has none. The checker then takes its value
 /// for one that no operation wrote.
 pub(super) fn ignored_writes<P: Protocol>(
-    guarantee: &Guarantee<P>,
+    profile: &Profile<P>,
     history: &History<P>,
 ) -> Option<String> {
-    let is_write = |request, response| match *guarantee {
-        Guarantee::Linearizable(view)
-        | Guarantee::Durable(view)
-        | Guarantee::Genuine(view)
-        | Guarantee::NewestWins { view, .. }
-        | Guarantee::SessionOrder { view, .. } => {
+    if !profile.has(Property::NeedsUnansweredWrites) {
+        return None;
+    }
+    let is_write = |request, response| match profile.subject {
+        Subject::Store(view, _) => {
             view(request, response).is_some_and(|call| !call.request.is_read())
         }
-        Guarantee::Registry { view, .. } => {
+        Subject::Registry(view) => {
             view(request, response).is_some_and(|call| !matches!(call, RegistryCall::Sees { .. }))
         }
-        Guarantee::ExactlyOnce(view) => {
+        Subject::Log(view, _) => {
             view(request, response).is_some_and(|call| matches!(call.deed, LogOp::Appends(_)))
         }
-        Guarantee::Sequential(_)
-        | Guarantee::Monotonic(_)
-        | Guarantee::Expires(_)
-        | Guarantee::UniqueIds(_)
-        | Guarantee::ReadYourWrites { .. }
-        | Guarantee::Limited { .. }
-        | Guarantee::NoNeedlessRefusals { .. }
-        | Guarantee::SessionAffinity { .. }
-        | Guarantee::BoundedLoss { .. }
-        | Guarantee::Fresh { .. }
-        | Guarantee::Presence { .. }
-        | Guarantee::Available { .. }
-        | Guarantee::Prompt { .. } => false,
+        _ => false,
     };
     let operations = history.operations();
     let needs_responses = operations

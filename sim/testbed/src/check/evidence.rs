@@ -1,7 +1,37 @@
-//! Evidence of a violated guarantee.
+//! Result of a checker, and the evidence of a violated guarantee.
 
 use std::fmt;
 use std::ops::Deref;
+
+/// Result of a checker.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum CheckResult {
+    /// The history satisfies the guarantee.
+    Holds,
+    /// The history violates the guarantee.
+    Violated(Evidence),
+    /// The checker could not decide; with the reason.
+    Unknown(String),
+}
+
+impl CheckResult {
+    /// The result for one violation.
+    pub(super) fn violated(evidence: String) -> CheckResult {
+        CheckResult::Violated(evidence.into())
+    }
+
+    /// The result of one rule: its first violation in full, and the number of the others.
+    pub(super) fn from_violations(violations: Vec<String>) -> CheckResult {
+        CheckResult::from_rules([violations])
+    }
+
+    /// The result of several rules, each with its violations: one line for each rule that is violated.
+    pub(super) fn from_rules(rules: impl IntoIterator<Item = Vec<String>>) -> CheckResult {
+        let violated = rules.into_iter().filter_map(Evidence::of_rule);
+        let evidence = violated.reduce(Evidence::and);
+        evidence.map_or(CheckResult::Holds, CheckResult::Violated)
+    }
+}
 
 /// Text that shows one or more violations of a guarantee, in a sentence or a few lines.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -6,6 +6,7 @@
 use netsplit::{Guarantee, NodeId, Protocol, Span, Time};
 
 use super::fault_log::{FaultLog, Scope};
+use super::profile::Profile;
 
 /// Fault-free times of a run.
 pub(super) struct FaultFree<'a> {
@@ -65,62 +66,7 @@ impl<'a> FaultFree<'a> {
 
 /// Time without a fault of any server after which all rules of a guarantee are checked.
 pub(crate) fn time_needed<P: Protocol>(guarantee: &Guarantee<P>) -> Span {
-    match *guarantee {
-        Guarantee::Registry {
-            lag,
-            gone,
-            recovery,
-            ..
-        }
-        | Guarantee::Presence {
-            lag,
-            gone,
-            recovery,
-            ..
-        } => recovery + lag.max(gone),
-        Guarantee::Fresh {
-            cached,
-            told,
-            recovery,
-            ..
-        } => recovery + cached + told,
-        Guarantee::BoundedLoss {
-            window, recovery, ..
-        } => recovery + window,
-        Guarantee::Available {
-            within, recovery, ..
-        } => recovery + within,
-        Guarantee::ReadYourWrites {
-            direct: lag,
-            recovery,
-            ..
-        }
-        | Guarantee::Limited { lag, recovery, .. } => recovery + lag,
-        Guarantee::SessionAffinity {
-            lag,
-            startup,
-            recovery,
-            ..
-        }
-        | Guarantee::NoNeedlessRefusals {
-            lag,
-            startup,
-            recovery,
-            ..
-        } => startup.max(recovery) + lag,
-        Guarantee::NewestWins { settles, .. } => settles,
-        Guarantee::Prompt { recovery, .. } => recovery,
-        // The others hold under faults.
-        Guarantee::Linearizable(_)
-        | Guarantee::Sequential(_)
-        | Guarantee::Durable(_)
-        | Guarantee::Genuine(_)
-        | Guarantee::Monotonic(_)
-        | Guarantee::SessionOrder { .. }
-        | Guarantee::Expires(_)
-        | Guarantee::ExactlyOnce(_)
-        | Guarantee::UniqueIds(_) => Span::ZERO,
-    }
+    Profile::of(guarantee).fault_free_time
 }
 
 /// Returns true if a run was never long enough without faults for some rule of a guarantee.

@@ -1,7 +1,9 @@
 //! Choice of the operations that read every key at the end of a run.
 
 use netsplit::kv::{Key, Value};
-use netsplit::{Config, Guarantee, LogOp, Mode, OpArgs, OpKind, Protocol, ReadFrom};
+use netsplit::{Config, Guarantee, LogOp, Mode, OpArgs, OpKind};
+
+use super::profile::{Profile, Property, Subject};
 
 /// Arguments of requests that are only inspected, and never sent.
 pub(crate) const SAMPLE: OpArgs = OpArgs {
@@ -30,43 +32,19 @@ pub(crate) fn choose<M: Mode>(config: &Config<M>, guarantees: &[Guarantee<M>]) -
     chosen
 }
 
-/// Whether a guarantee is about the last value of each key. It is then checked only in complete runs, and the recovery must not
-/// hide a loss by overwriting every key.
-pub(crate) fn judges_final_state<P: Protocol>(guarantee: &Guarantee<P>) -> bool {
-    matches!(
-        guarantee,
-        Guarantee::Durable(_) | Guarantee::NewestWins { .. }
-    )
-}
-
 /// Whether the response to a read shows all that a guarantee needs of the final state of its key.
 fn is_enough<M: Mode>(guarantee: &Guarantee<M>, read: impl Fn() -> M::Request) -> bool {
-    match *guarantee {
-        Guarantee::Durable(view) | Guarantee::NewestWins { view, .. } => {
-            view(&read(), None).is_some()
-        }
-        Guarantee::BoundedLoss { view, .. } => match view(&read(), None).map(|call| call.deed) {
-            Some(LogOp::Reads { from, .. } | LogOp::Looks { at: from, .. }) => {
-                from == ReadFrom::Source
-            }
+    let profile = Profile::of(guarantee);
+    if !profile.has(Property::NeedsFinalReads) {
+        return true;
+    }
+    match profile.subject {
+        Subject::Store(view, _) => view(&read(), None).is_some(),
+        Subject::Log(view, is_judged) => match view(&read(), None).map(|call| call.deed) {
+            Some(LogOp::Reads { from, .. } | LogOp::Looks { at: from, .. }) => is_judged(from),
             Some(LogOp::Appends(_)) | None => false,
         },
-        Guarantee::Linearizable(_)
-        | Guarantee::Sequential(_)
-        | Guarantee::Genuine(_)
-        | Guarantee::Monotonic(_)
-        | Guarantee::ReadYourWrites { .. }
-        | Guarantee::SessionOrder { .. }
-        | Guarantee::SessionAffinity { .. }
-        | Guarantee::Expires(_)
-        | Guarantee::Limited { .. }
-        | Guarantee::NoNeedlessRefusals { .. }
-        | Guarantee::Registry { .. }
-        | Guarantee::ExactlyOnce(_)
-        | Guarantee::Fresh { .. }
-        | Guarantee::Presence { .. }
-        | Guarantee::UniqueIds(_)
-        | Guarantee::Available { .. }
-        | Guarantee::Prompt { .. } => true,
+        // All reads are chosen.
+        _ => false,
     }
 }

@@ -1,7 +1,8 @@
 //! Checkers of guarantees: they see the history of the clients and the log of faults, and nothing else.
 //!
 //! [`check`] selects the checker of a [`Guarantee`]. The guarantee names a *view*, the function that translates the requests
-//! and responses of a protocol into those of the checker, and [`CheckerHistories`] applies it.
+//! and responses of a protocol into those of the checker, and [`CheckerHistories`] applies it. `profile.rs` describes each checker to the
+//! rest of the testbed.
 //!
 //! Guarantees of an eventually consistent store depend on time and faults. So the [`FaultLog`] holds which nodes and links
 //! had faults and when, which nodes crashed, and how far clocks were apart, but no state of a process. No fault excuses a
@@ -21,6 +22,7 @@ mod assumptions;
 pub mod availability;
 pub mod bounded_loss;
 pub mod bounded_staleness;
+mod call;
 mod checker_histories;
 mod clock_skew;
 pub mod durable;
@@ -38,6 +40,7 @@ pub mod needless_refusals;
 pub mod no_phantom_reads;
 pub mod outage;
 pub mod presence;
+pub(crate) mod profile;
 pub mod promptness;
 mod queue_drops;
 pub mod rate_limit;
@@ -58,93 +61,18 @@ mod value_sizes;
 pub mod violation_time;
 mod waiting_clients;
 
-use std::fmt;
-use std::ops::Deref;
+use netsplit::{Guarantee, Protocol, SequentialResult};
 
-use netsplit::kv::KvCall;
-use netsplit::{Guarantee, NodeId, OpId, Protocol, SequentialResult, Time};
-
+pub use self::call::Call;
 pub use self::checker_histories::CheckerHistories;
-pub use self::evidence::Evidence;
+pub use self::evidence::{CheckResult, Evidence};
 use self::fault_log::FaultLog;
+use self::profile::{Profile, Property};
 use self::rate_limit::RateLimit;
 
 /// Names of release 0.1.0.
 #[doc(hidden)]
 pub use self::released::{Finding, genuine, recorded};
-
-/// One operation on a key-value store. Histories leave out operations that certainly failed.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Call {
-    /// The client that invoked it.
-    pub client: NodeId,
-    /// The operation of the history.
-    pub op: OpId,
-    /// The request, and the response; no response if the outcome is unknown.
-    pub exchange: KvCall,
-    /// Its position in the order of all invocations and returns of the history; no two share one.
-    pub invoked: u64,
-    /// The position of its return; `u64::MAX` if the outcome is unknown: it may take effect at any later time, or
-    /// never.
-    pub returned: u64,
-    /// Time of invocation, in world time.
-    pub invoked_at: Time,
-    /// Time of the response, in world time; none if the outcome is unknown.
-    pub returned_at: Option<Time>,
-}
-
-impl Deref for Call {
-    type Target = KvCall;
-
-    fn deref(&self) -> &KvCall {
-        &self.exchange
-    }
-}
-
-/// As in `c2 get k3 -> found v7 @12 (#41)`, or `c2 get k3 -> found v7 @12 from n1 (#41)`.
-impl fmt::Display for Call {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} {} -> ", self.client, self.request)?;
-        match self.response {
-            Some(response) => write!(f, "{response}")?,
-            None => f.write_str("no response")?,
-        }
-        if let Some(server) = self.server {
-            write!(f, " from {server}")?;
-        }
-        write!(f, " ({})", self.op)
-    }
-}
-
-/// Result of a checker.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum CheckResult {
-    /// The history satisfies the guarantee.
-    Holds,
-    /// The history violates the guarantee.
-    Violated(Evidence),
-    /// The checker could not decide; with the reason.
-    Unknown(String),
-}
-
-impl CheckResult {
-    /// The result for one violation.
-    fn violated(evidence: String) -> CheckResult {
-        CheckResult::Violated(evidence.into())
-    }
-
-    /// The result of one rule: its first violation in full, and the number of the others.
-    fn from_violations(violations: Vec<String>) -> CheckResult {
-        CheckResult::from_rules([violations])
-    }
-
-    /// The result of several rules, each with its violations: one line for each rule that is violated.
-    fn from_rules(rules: impl IntoIterator<Item = Vec<String>>) -> CheckResult {
-        let violated = rules.into_iter().filter_map(Evidence::of_rule);
-        let evidence = violated.reduce(Evidence::and);
-        evidence.map_or(CheckResult::Holds, CheckResult::Violated)
-    }
-}
 
 /// Default limit of the states that a search for a linearization visits before its result is [`CheckResult::Unknown`].
 pub const BUDGET: u64 = 2_000_000;
@@ -157,16 +85,21 @@ pub fn check<P: Protocol>(
     faults: &FaultLog,
     complete: bool,
 ) -> CheckResult {
-    if let Some(reason) = assumptions::unmet(guarantee, histories) {
+    let profile = Profile::of(guarantee);
+    if let Some(reason) = assumptions::unmet(&profile, histories) {
         return CheckResult::Unknown(reason.into());
     }
-    let result = run_checker(guarantee, histories, faults, complete);
+    // Without the final reads, the state at the end is not known.
+    if !complete && profile.has(Property::JudgesFinalState) {
+        return CheckResult::Holds;
+    }
+    let result = run_checker(guarantee, histories, faults);
     let CheckResult::Violated(evidence) = result else {
         return result;
     };
     let causes = [
-        value_sizes::first_changed(guarantee, histories),
-        assumptions::ignored_writes(guarantee, histories.history),
+        value_sizes::first_changed(&profile, histories),
+        assumptions::ignored_writes(&profile, histories.history),
     ];
     CheckResult::Violated(causes.into_iter().flatten().fold(evidence, Evidence::and))
 }
@@ -176,7 +109,6 @@ fn run_checker<P: Protocol>(
     guarantee: &Guarantee<P>,
     histories: &mut CheckerHistories<'_, P>,
     faults: &FaultLog,
-    complete: bool,
 ) -> CheckResult {
     match *guarantee {
         Guarantee::Linearizable(view) => linearizable::check(histories.calls(view), BUDGET),
@@ -189,8 +121,6 @@ fn run_checker<P: Protocol>(
                 ),
             }
         }
-        // Without the final reads, the state at the end is not known.
-        _ if !complete && final_reads::judges_final_state(guarantee) => CheckResult::Holds,
         Guarantee::Durable(view) => durable::check(histories.calls(view)),
         Guarantee::Genuine(view) => no_phantom_reads::check(histories.calls(view)),
         Guarantee::Monotonic(view) => monotonic::check(histories.calls(view), faults),

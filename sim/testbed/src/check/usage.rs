@@ -3,9 +3,10 @@
 use std::iter::Sum;
 
 use netsplit::plural::counted;
-use netsplit::{Guarantee, LogOp, Protocol, ReadFrom, RegistryCall, SortedMap};
+use netsplit::{Guarantee, LogOp, Protocol, RegistryCall, SortedMap};
 
 use super::CheckerHistories;
+use super::profile::{Profile, Subject};
 
 /// For each guarantee, the number of runs without an operation for it; `None` once a run has one.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -30,8 +31,7 @@ impl GuaranteeUsage {
 
     /// Whether any of these guarantees has judged an operation. Those that only time the responses count if there are no others.
     pub(crate) fn is_any_used<P: Protocol>(&self, guarantees: &[Guarantee<P>]) -> bool {
-        let is_timing =
-            |it: &_| matches!(it, Guarantee::Available { .. } | Guarantee::Prompt { .. });
+        let is_timing = |it: &_| matches!(Profile::of(it).subject, Subject::ResponseTimes(_));
         let only_timing = guarantees.iter().all(is_timing);
         let mut counting = guarantees.iter().filter(|it| only_timing || !is_timing(it));
         counting.any(|guarantee| self.0.get(&guarantee.name()) == Some(&None))
@@ -76,57 +76,33 @@ impl<P: Protocol> CheckerHistories<'_, P> {
     pub fn has_operations_for(&mut self, guarantee: &Guarantee<P>) -> bool {
         let operations = self.history.operations().iter();
         let mut answered = operations.filter_map(|it| Some((&it.request, Some(it.response()?))));
-        match *guarantee {
-            Guarantee::Durable(view) | Guarantee::Genuine(view) => self
-                .calls(view)
-                .iter()
-                .any(|it| it.read_revision().is_some()),
-            Guarantee::NewestWins { view, .. } => {
-                self.calls(view).iter().any(|it| it.observed().is_some())
-            }
-            Guarantee::Linearizable(view)
-            | Guarantee::Monotonic(view)
-            | Guarantee::ReadYourWrites { view, .. }
-            | Guarantee::SessionOrder { view, .. }
-            | Guarantee::SessionAffinity { view, .. } => {
-                self.calls(view).iter().any(|it| it.response.is_some())
-            }
-            Guarantee::Expires(view) => {
-                let mut calls = self.calls(view).iter();
-                calls.any(|it| it.life.is_some() && it.written_revision().is_some())
-            }
-            Guarantee::Limited { view, .. } | Guarantee::NoNeedlessRefusals { view, .. } => {
+        match Profile::of(guarantee).subject {
+            Subject::Store(view, is_judged) => self.calls(view).iter().any(is_judged),
+            Subject::Limiter(view) => {
                 let mut calls = answered.filter_map(|(request, response)| view(request, response));
                 calls.any(|call| call.admitted)
             }
-            Guarantee::Registry { view, .. } => {
+            Subject::Registry(view) => {
                 let mut calls = answered.filter_map(|(request, response)| view(request, response));
                 calls.any(|call| matches!(call, RegistryCall::Sees { shown: Some(_), .. }))
             }
-            Guarantee::ExactlyOnce(view)
-            | Guarantee::BoundedLoss { view, .. }
-            | Guarantee::Fresh { view, .. } => {
+            Subject::Log(view, is_judged) => {
                 let mut calls = answered.filter_map(|(request, response)| view(request, response));
-                let fits = |from| match guarantee {
-                    Guarantee::BoundedLoss { .. } => from == ReadFrom::Source,
-                    Guarantee::Fresh { .. } => from != ReadFrom::Source,
-                    _ => true,
-                };
                 calls.any(|call| match call.deed {
-                    LogOp::Reads { from, values } => fits(from) && values.is_some(),
-                    LogOp::Looks { at, shown } => fits(at) && shown.is_some(),
+                    LogOp::Reads { from, values } => is_judged(from) && values.is_some(),
+                    LogOp::Looks { at, shown } => is_judged(at) && shown.is_some(),
                     LogOp::Appends(_) => false,
                 })
             }
-            Guarantee::Presence { view, .. } => {
+            Subject::Presence(view) => {
                 let mut calls = answered.filter_map(|(request, response)| view(request, response));
                 calls.any(|call| call.shown.is_some())
             }
-            Guarantee::UniqueIds(view) => {
+            Subject::Ids(view) => {
                 answered.any(|(request, response)| view(request, response).is_some())
             }
-            Guarantee::Sequential(checker) => answered.any(|(it, _)| checker.concerns(it)),
-            Guarantee::Available { view, .. } | Guarantee::Prompt { view, .. } => {
+            Subject::Objects(checker) => answered.any(|(it, _)| checker.concerns(it)),
+            Subject::ResponseTimes(view) => {
                 answered.any(|(request, _)| view(request, None).is_some())
             }
         }

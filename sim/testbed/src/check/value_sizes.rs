@@ -2,38 +2,26 @@
 //! a checker would show two different values alike.
 
 use netsplit::kv::{Request, Value};
-use netsplit::{Guarantee, Protocol, SortedMap};
+use netsplit::{Protocol, SortedMap};
 
 use super::append_log::LogHistory;
+use super::profile::{Profile, Property, Subject};
 use super::service_registry::RegistryHistory;
 use super::{Call, CheckerHistories};
 
 /// A sentence about the first such value among the operations that a guarantee is about.
 pub(super) fn first_changed<P: Protocol>(
-    guarantee: &Guarantee<P>,
+    profile: &Profile<P>,
     histories: &mut CheckerHistories<'_, P>,
 ) -> Option<String> {
-    match *guarantee {
-        Guarantee::Linearizable(view)
-        | Guarantee::Durable(view)
-        | Guarantee::Genuine(view)
-        | Guarantee::Monotonic(view)
-        | Guarantee::NewestWins { view, .. }
-        | Guarantee::ReadYourWrites { view, .. }
-        | Guarantee::SessionOrder { view, .. }
-        | Guarantee::Expires(view) => in_calls(histories.calls(view)),
-        Guarantee::Registry { view, .. } => in_registry(&histories.history.registry_history(view)),
-        Guarantee::ExactlyOnce(view) => in_logs(&histories.history.log_history(view)),
-        Guarantee::Sequential(_)
-        | Guarantee::Limited { .. }
-        | Guarantee::NoNeedlessRefusals { .. }
-        | Guarantee::SessionAffinity { .. }
-        | Guarantee::BoundedLoss { .. }
-        | Guarantee::Fresh { .. }
-        | Guarantee::Presence { .. }
-        | Guarantee::UniqueIds(_)
-        | Guarantee::Available { .. }
-        | Guarantee::Prompt { .. } => None,
+    if !profile.has(Property::ComparesValues) {
+        return None;
+    }
+    match profile.subject {
+        Subject::Store(view, _) => in_calls(histories.calls(view)),
+        Subject::Registry(view) => in_registry(&histories.history.registry_history(view)),
+        Subject::Log(view, _) => in_logs(&histories.history.log_history(view)),
+        _ => None,
     }
 }
 

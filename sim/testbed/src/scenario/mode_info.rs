@@ -10,6 +10,7 @@ use serde_json::Value;
 use super::{Scenario, ScenarioError, Setup, Source};
 use crate::check::fault_free::time_needed;
 use crate::check::final_reads;
+use crate::check::profile::{Profile, Property};
 use crate::world::guarantees::WORLD_GUARANTEES;
 use crate::world::panics;
 
@@ -131,12 +132,7 @@ impl Contract {
                 guarantees.push(described);
             }
         }
-        let removes_clients = |guarantee: &_| {
-            matches!(
-                guarantee,
-                Guarantee::Registry { .. } | Guarantee::Presence { .. }
-            )
-        };
+        let any_has = |property| promises.iter().any(|it| Profile::of(it).has(property));
         let is_linearizable = |it: &_| matches!(it, Guarantee::Linearizable(_));
         // A run that comes to a request or a view that panics reports it.
         let mut final_reads = final_reads::choose(config, &[]);
@@ -148,9 +144,9 @@ impl Contract {
             disabled_guarantees: disabled_guarantees(config, &promises),
             fault_free_time: promises.iter().map(time_needed).fold(Span::ZERO, Span::max),
             recovery_timeout: M::calm_budget(config),
-            removes_dead_clients: promises.iter().any(removes_clients),
+            removes_dead_clients: any_has(Property::NeedsDeadClient),
             final_reads,
-            spares_keys: promises.iter().any(final_reads::judges_final_state)
+            spares_keys: any_has(Property::JudgesFinalState)
                 && !promises.iter().any(is_linearizable),
             final_reads_delay: M::final_reads_delay(config),
             uses_dns: M::uses_dns(config),

@@ -6,15 +6,12 @@ use netsplit_format::file::StepFile;
 use toml::Spanned;
 
 use super::ScenarioError;
-use super::validator::Validator;
+use super::validator::{UsesKey, Validator};
 use crate::check::final_reads::SAMPLE;
 use crate::workload::StepAction;
 use crate::world::fault::{Fault, FaultSpec};
 use crate::world::panics;
 use crate::world::target::Target;
-
-/// [`uses_key`] for the mode and the configuration of a scenario.
-pub(super) type UsesKey<'a> = &'a dyn Fn(usize, u32) -> bool;
 
 /// Whether the requests of an operation differ among that many keys.
 pub(super) fn uses_key<M: Mode>(config: &Config<M>, operation: usize, keys: u32) -> bool {

@@ -73,6 +73,9 @@ fn story(text: &str) -> String {
         .join("\n")
 }
 
+/// [`uses_key`](super::steps::uses_key) for the mode and the configuration of a scenario.
+pub(super) type UsesKey<'a> = &'a dyn Fn(usize, u32) -> bool;
+
 /// Context for the validation of single values.
 pub(super) struct Validator<'a> {
     pub(super) source: &'a Source,
@@ -114,7 +117,7 @@ impl<'a> Validator<'a> {
         mut self,
         file: File,
         mut contract: Contract,
-        uses_key: super::steps::UsesKey,
+        uses_key: UsesKey,
     ) -> Result<(Setup, Option<usize>), ScenarioError> {
         let length = self.duration(&file.duration)?;
         let workload = self.workload(&file.workload, &file.load, length)?;

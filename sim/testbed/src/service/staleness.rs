@@ -13,6 +13,7 @@ use rustc_hash::FxBuildHasher;
 use crate::check::Call;
 use crate::check::append_log::{AppendOutcome, LogHistory, LogRead};
 use crate::check::fault_log::FaultLog;
+use crate::check::profile::{Profile, Property, Subject};
 use crate::check::service_registry::{RegistryHistory, RegistryRead};
 use crate::history::History;
 use crate::scenario::Scenario;
@@ -67,33 +68,20 @@ fn of_weak_reads<M: Mode>(
     faults: &FaultLog,
     values_expire: bool,
 ) -> Option<Vec<KeyHistory>> {
-    match *guarantee {
-        Guarantee::SessionOrder { view, .. } | Guarantee::ReadYourWrites { view, .. } => {
+    let profile = Profile::of(guarantee);
+    if !profile.has(Property::AllowsStaleReads) {
+        return None;
+    }
+    match profile.subject {
+        Subject::Store(view, _) => {
             let calls = history.calls(view);
             let skew = || faults.clock_skew_in(Time::ZERO, Time::NEVER) * 2;
             let removals = values_expire.then(|| Removals::of(&calls, skew()));
             Some(of_calls(&calls, removals.as_ref()))
         }
-        Guarantee::Registry { view, .. } => {
-            Some(of_registry(&history.registry_history(view), faults))
-        }
-        Guarantee::Fresh { view, .. } => Some(of_logs(&history.log_history(view))),
-        Guarantee::Linearizable(_)
-        | Guarantee::Sequential(_)
-        | Guarantee::Durable(_)
-        | Guarantee::Genuine(_)
-        | Guarantee::Monotonic(_)
-        | Guarantee::NewestWins { .. }
-        | Guarantee::Expires(_)
-        | Guarantee::Limited { .. }
-        | Guarantee::NoNeedlessRefusals { .. }
-        | Guarantee::SessionAffinity { .. }
-        | Guarantee::ExactlyOnce(_)
-        | Guarantee::BoundedLoss { .. }
-        | Guarantee::Presence { .. }
-        | Guarantee::UniqueIds(_)
-        | Guarantee::Available { .. }
-        | Guarantee::Prompt { .. } => None,
+        Subject::Registry(view) => Some(of_registry(&history.registry_history(view), faults)),
+        Subject::Log(view, _) => Some(of_logs(&history.log_history(view))),
+        _ => None,
     }
 }
 

@@ -3,12 +3,12 @@
 use netsplit::{DiskError, Incarnation, Input, Kinds, Mode, Size, Time};
 use tracing::{debug, trace};
 
-use super::Event;
 use super::digest_tag;
 use super::environment::Environment;
 use super::fault::CrashPoint;
 use super::node::QueuedInput;
 use super::nodes::Nodes;
+use super::scheduler::Event;
 use super::streams::FirstSegment;
 use super::timers::TimerEvent;
 

@@ -16,13 +16,13 @@ use super::clog::HeldMessage;
 use super::cluster_view::View;
 use super::current_step;
 use super::digest_tag;
-use super::environment::{EnvEvent, Environment, RunStats};
+use super::environment::{EnvEvent, Environment, RunStats, Traffic};
 use super::fault::CrashPoint;
 use super::network::Delivery;
 use super::node::OutwardEffect;
 use super::nodes::Nodes;
 use super::participant::Participant;
-use super::{Event, Traffic};
+use super::scheduler::Event;
 
 /// Most failed writes that are reported in a row. No time passes between them, so a retry cannot succeed.
 const MAX_FAILED_WRITES: u8 = 16;

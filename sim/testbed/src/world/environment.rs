@@ -25,7 +25,6 @@ use super::node_index::NodeIndex;
 use super::random::{Chance, Draw};
 use super::scheduler::ExternalSimulator;
 use super::streams::{FirstSegment, Streams};
-use super::{Gauges, Traffic};
 use crate::check::fault_log::FaultLog;
 use crate::scenario::Setup;
 use crate::workload::GeneratedOp;
@@ -140,6 +139,18 @@ pub(super) trait Processes {
     fn backlog(&self, env: &Environment) -> u64;
     /// Checks the invariants that hold after recovery.
     fn check_recovered(&mut self, env: &mut Environment);
+}
+
+/// Metrics of a process ([`netsplit::Process::gauges`]).
+pub type Gauges = Vec<(&'static str, u64)>;
+
+/// Traffic of one kind of message.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Traffic {
+    /// Number of messages.
+    pub messages: u64,
+    /// Total number of bytes.
+    pub bytes: u64,
 }
 
 /// Statistics of a run: counters, reached goals and the digest.

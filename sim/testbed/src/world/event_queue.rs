@@ -12,7 +12,7 @@ mod radix_heap;
 
 use netsplit::Time;
 
-use self::radix_heap::RadixHeap;
+use self::radix_heap::{RadixHeap, Slot};
 
 /// Binary logarithm of the nanoseconds that a cell covers: 16 us, and 67 ms for the whole wheel.
 const CELL_BITS: u32 = 14;
@@ -31,9 +31,6 @@ pub struct EventQueue<E> {
     events: Vec<Option<E>>,
     empty: Vec<Slot>,
 }
-
-/// Place of an event in the queue's memory.
-type Slot = u32;
 
 /// Events of the next [`WIDTH`] groups of cells, the present group included.
 #[derive(Debug)]

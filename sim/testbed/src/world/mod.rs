@@ -54,11 +54,12 @@ mod timers;
 
 use std::hash::{Hash, Hasher};
 
-use netsplit::{Incarnation, Kinds, Mode, NodeId, Outbox, Protocol, Span, Time, Violation};
+use netsplit::{Kinds, Mode, NodeId, Outbox, Protocol, Span, Time, Violation};
 use rustc_hash::FxHasher;
 
 use self::any_message::Boxes;
 use self::environment::{EnvEvent, Environment, Processes};
+pub use self::environment::{Gauges, Traffic};
 pub use self::fault_schedule::{FaultPart, FaultRecord};
 pub use self::guarantees::{FORBIDDEN_EVENT, RECOVERS, SHORT_OUTAGES, WORLD_GUARANTEES};
 pub use self::lifecycle::{GracefulStops, StoppedProcess};
@@ -66,8 +67,7 @@ use self::node::Node;
 use self::nodes::Nodes;
 pub use self::nodes::Observer;
 use self::runtime::Runtime;
-use self::scheduler::Scheduler;
-use self::streams::FirstSegment;
+use self::scheduler::{Event, Scheduler};
 use crate::check::fault_log::FaultLog;
 use crate::history::History;
 pub use crate::random;
@@ -97,29 +97,6 @@ const MAX_QUEUED_PER_HOST: usize = 1000;
 /// limit, while a process that opens streams without end exceeds it.
 const MAX_QUEUED_PER_PEER: usize = 8;
 
-/// Simulation event. The variants are the most frequent events and those that depend on the protocol.
-enum Event<P: Protocol> {
-    Deliver {
-        from: u32,
-        to: u32,
-        /// Size of the message, which can take long to add up.
-        bytes: usize,
-        message: P::Message,
-    },
-    /// A segment of a stream arrives.
-    Segment(FirstSegment),
-    Timer {
-        host: u32,
-        index: u32,
-        incarnation: Incarnation,
-    },
-    Flushed {
-        host: u32,
-        flush: u64,
-    },
-    Env(EnvEvent),
-}
-
 impl<P: Protocol> Event<P> {
     /// Evidence of a livelock that ends with this event.
     #[cold]
@@ -137,18 +114,6 @@ impl<P: Protocol> Event<P> {
             "more than {MAX_EVENTS_AT_ONE_TIME} events at one instant, as from a timer that is armed again with a delay of zero{last}"
         )
     }
-}
-
-/// Metrics of a process ([`netsplit::Process::gauges`]).
-pub type Gauges = Vec<(&'static str, u64)>;
-
-/// Traffic of one kind of message.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct Traffic {
-    /// Number of messages.
-    pub messages: u64,
-    /// Total number of bytes.
-    pub bytes: u64,
 }
 
 /// Result of a run.

@@ -7,7 +7,7 @@ use netsplit::{
     Bug, Damage, Incarnation, Input, LossyQueue, Mode, NodeId, Now, Outbox, Process, Role,
 };
 
-use super::Gauges;
+use super::environment::Gauges;
 
 /// Process of a run.
 #[derive(Hash)]

@@ -2,12 +2,35 @@
 
 use std::any::Any;
 
-use netsplit::{Protocol, Time};
+use netsplit::{Incarnation, Protocol, Time};
 
-use super::Event;
 use super::environment::EnvEvent;
 use super::event_queue::EventQueue;
 use super::network::LinkRule;
+use super::streams::FirstSegment;
+
+/// Simulation event. The variants are the most frequent events and those that depend on the protocol.
+pub(super) enum Event<P: Protocol> {
+    Deliver {
+        from: u32,
+        to: u32,
+        /// Size of the message, which can take long to add up.
+        bytes: usize,
+        message: P::Message,
+    },
+    /// A segment of a stream arrives.
+    Segment(FirstSegment),
+    Timer {
+        host: u32,
+        index: u32,
+        incarnation: Incarnation,
+    },
+    Flushed {
+        host: u32,
+        flush: u64,
+    },
+    Env(EnvEvent),
+}
 
 /// Events of a run that are still to come.
 #[expect(

@@ -20,24 +20,13 @@ use tracing::{debug, trace};
 
 pub(super) use self::stream::FirstSegment;
 use self::stream::{Direction, QueuedSegment, Segment, Stream, Transport};
-pub use self::stream::{INITIAL_RTO, MAX_RTO, MIN_RTO};
+pub use self::stream::{INITIAL_RTO, MAX_RTO, MIN_RTO, StreamStall};
 use super::any_message::AnyMessage;
 use super::digest_tag;
 use super::environment::{EnvInput, Environment, Processes};
 use super::node_index::NodeIndex;
 use super::random::Draw;
 use super::stream_table::StreamTable;
-
-/// Fault that stalls the streams from one group of nodes to another.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct StreamStall {
-    /// Slots of the openers.
-    pub from: Vec<usize>,
-    /// Slots of the peers.
-    pub to: Vec<usize>,
-    /// Whether the direction from the opener stalls, and the direction to the opener.
-    pub directions: [bool; 2],
-}
 
 /// Streams of a run.
 pub(super) struct Streams {

@@ -5,8 +5,33 @@ use hashbrown::hash_map::Entry;
 use netsplit::kv::{Request, Response, Value};
 use rustc_hash::FxBuildHasher;
 
-use super::Calls;
 use crate::check::Call;
+
+/// The calls of a history: stored, or converted when they are needed, since a million of them take 136 MB.
+#[derive(Clone, Copy)]
+pub(in crate::check) enum Calls<'a> {
+    /// All of them.
+    Stored(&'a [Call]),
+    /// Their number, and the call at each index.
+    Converted(usize, &'a dyn Fn(usize) -> Call),
+}
+
+impl Calls<'_> {
+    pub(super) fn len(self) -> usize {
+        match self {
+            Calls::Stored(calls) => calls.len(),
+            Calls::Converted(len, _) => len,
+        }
+    }
+
+    #[inline]
+    pub(super) fn get(self, index: u32) -> Call {
+        match self {
+            Calls::Stored(calls) => calls[index as usize],
+            Calls::Converted(_, call) => call(index as usize),
+        }
+    }
+}
 
 /// A proof that the operations on a key are not linearizable, as text.
 pub(super) type KeyEvidence = String;

@@ -59,6 +59,7 @@ use netsplit::kv::Key;
 use rustc_hash::FxBuildHasher;
 
 use super::{Call, CheckResult, Evidence};
+pub(super) use history::Calls;
 use history::{KeyEvidence, KeyHistory};
 
 /// The number of violations that the evidence shows in full.
@@ -81,32 +82,6 @@ pub fn check(calls: &[Call], budget: u64) -> CheckResult {
 #[doc(hidden)]
 pub fn judge(calls: &[Call], budget: u64) -> super::Finding {
     check(calls, budget).into()
-}
-
-/// The calls of a history: stored, or converted when they are needed, since a million of them take 136 MB.
-#[derive(Clone, Copy)]
-pub(super) enum Calls<'a> {
-    /// All of them.
-    Stored(&'a [Call]),
-    /// Their number, and the call at each index.
-    Converted(usize, &'a dyn Fn(usize) -> Call),
-}
-
-impl Calls<'_> {
-    fn len(self) -> usize {
-        match self {
-            Calls::Stored(calls) => calls.len(),
-            Calls::Converted(len, _) => len,
-        }
-    }
-
-    #[inline]
-    fn get(self, index: u32) -> Call {
-        match self {
-            Calls::Stored(calls) => calls[index as usize],
-            Calls::Converted(_, call) => call(index as usize),
-        }
-    }
 }
 
 /// Checks calls as [`check`] does.

@@ -8,7 +8,8 @@ use std::collections::VecDeque;
 
 use netsplit::Time;
 
-use super::Slot;
+/// Place of an event in the queue's memory.
+pub(super) type Slot = u32;
 
 const DIGIT_BITS: u32 = 6;
 const DIGITS: usize = 1 << DIGIT_BITS;

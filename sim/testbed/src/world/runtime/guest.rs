@@ -26,9 +26,9 @@ use netsplit::{NodeId, Protocol};
 use tokio::sync::mpsc::UnboundedSender;
 
 use super::task::{PendingEvent, task};
-use crate::world::Event;
 use crate::world::network::LinkFault;
 use crate::world::random::Chance;
+use crate::world::scheduler::Event;
 
 /// Address before that of the first guest.
 const NETWORK: Ipv4Addr = Ipv4Addr::new(100, 64, 0, 0);

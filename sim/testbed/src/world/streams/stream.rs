@@ -4,7 +4,6 @@ use std::collections::VecDeque;
 
 use netsplit::{CloseReason, Span, StreamId, Time};
 
-use super::StreamStall;
 use crate::world::any_message::AnyMessage;
 use crate::world::environment::{EnvEvent, Processes};
 use crate::world::network::{Blocked, Network};
@@ -235,6 +234,17 @@ pub(super) struct Stream {
     /// Whether the opener knows that the stream is open.
     pub(super) accepted: bool,
     pub(super) directions: [Direction; 2],
+}
+
+/// Fault that stalls the streams from one group of nodes to another.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct StreamStall {
+    /// Slots of the openers.
+    pub from: Vec<usize>,
+    /// Slots of the peers.
+    pub to: Vec<usize>,
+    /// Whether the direction from the opener stalls, and the direction to the opener.
+    pub directions: [bool; 2],
 }
 
 /// Means of a stream to send its segments.
