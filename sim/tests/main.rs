@@ -13,6 +13,7 @@ mod expectations;
 mod explaining_failures;
 mod external_histories;
 mod failing_clients;
+mod fault_lists;
 mod fault_tolerance;
 mod faults;
 mod fuzz_regressions;

@@ -8,9 +8,9 @@ use netsplit_sim::scenario::Source;
 use netsplit_sim::world::runtime::Backend;
 use proptest::prelude::*;
 
-use crate::proptest_config;
+use crate::{fault_lists, proptest_config};
 
-/// Every fault that Raft survives. It uses no name service. WHOM is a target, FACTOR a number of two digits.
+/// Faults of Raft, which [`fault_lists::complete`] extends. WHOM is a target, FACTOR a number of two digits.
 const RAFT_FAULTS: &[&str] = &[
     r#"partition = ["minority", "others"]"#,
     r#"partition = ["leader", "others"]"#,
@@ -49,6 +49,16 @@ const RAFT_FAULTS: &[&str] = &[
     r#"disk_full = "WHOM""#,
     r#"failed_fsync = "WHOM""#,
     r#"step_clock = { on = "WHOM", by = "-FACTORs" }"#,
+    r#"drop_queue = { on = "WHOM", queue = "reads" }"#,
+];
+
+/// Raft does not survive a lying fsync, and uses neither streams nor the name service.
+const NOT_FOR_RAFT: [&str; 5] = [
+    "lying_fsync",
+    "reset_streams",
+    "stall_streams",
+    "dns_remove",
+    "dns_fault",
 ];
 
 /// Targets.
@@ -62,7 +72,7 @@ const RAFT_WHOM: [&str; 7] = [
     "candidate",
 ];
 
-/// Every fault except those of the name service. zone_sync survives all.
+/// Faults of zone_sync, without those of the name service. It survives all.
 const ZONE_SYNC_FAULTS: &[&str] = &[
     r#"partition = ["minority", "others"]"#,
     r#"partition = ["any_zone", "others"]"#,
@@ -126,7 +136,7 @@ const ZONE_SYNC_WHOM: [&str; 6] = ["any", "n1", "n2", "minority", "majority", "a
 
 /// A repeated fault of this list with a random target, which starts before a time in milliseconds.
 fn fault(
-    faults: &'static [&'static str],
+    faults: Vec<String>,
     targets: &'static [&'static str],
     until: u32,
 ) -> impl Strategy<Value = String> {
@@ -157,7 +167,8 @@ fn raft() -> impl Strategy<Value = String> {
     let sizes = (4..8_u32, 1..7_u32, 10..400_u32, 1..6_u32);
     let options = (1..2000_u32, 1..5_u32, prop::bool::ANY);
     let link_options = (1..40_u32, 1..20_u32, 0..5000_u32, 0..6_usize);
-    (sizes, options, link_options, prop::collection::vec(fault(RAFT_FAULTS, &RAFT_WHOM, 4000), 0..5)).prop_map(
+    let faults = fault_lists::complete(RAFT_FAULTS, &NOT_FOR_RAFT, "WHOM");
+    (sizes, options, link_options, prop::collection::vec(fault(faults, &RAFT_WHOM, 4000), 0..5)).prop_map(
         |(
             (nodes, clients, rate, keys),
             (batch, window, check_quorum),
@@ -196,12 +207,21 @@ fn zone_sync() -> impl Strategy<Value = String> {
     let world = (1..40_u32, 0..4_usize, 0..2000_u32, 0..500_u32);
     let mix = prop::collection::vec(0..4_u32, 8);
     let switches = (prop::bool::ANY, prop::bool::ANY);
+    let faults = fault_lists::complete(
+        ZONE_SYNC_FAULTS,
+        &NAME_FAULTS.map(fault_lists::key_of),
+        "WHOM",
+    );
     let faults = prop_oneof![
-        prop::collection::vec(fault(ZONE_SYNC_FAULTS, &ZONE_SYNC_WHOM, 25_000), 0..5),
+        prop::collection::vec(fault(faults.clone(), &ZONE_SYNC_WHOM, 25_000), 0..5),
         prop::collection::vec(
             prop_oneof![
-                fault(ZONE_SYNC_FAULTS, &ZONE_SYNC_WHOM, 25_000),
-                fault(&NAME_FAULTS, &ZONE_SYNC_WHOM, 25_000)
+                fault(faults, &ZONE_SYNC_WHOM, 25_000),
+                fault(
+                    NAME_FAULTS.map(String::from).into(),
+                    &ZONE_SYNC_WHOM,
+                    25_000
+                )
             ],
             0..5
         ),

@@ -198,8 +198,7 @@ impl<S: Service> Mode for Guest<S> {
     const SERVERS: &'static [NodeClass] = &[NodeClass::alike(S::SERVERS)];
     const OPERATIONS: &'static [netsplit::Operation<Self>] = S::OPERATIONS;
     const HOLDS_EFFECTS: bool = false;
-    const EXCLUDED_FAULTS: &'static [&'static str] =
-        &unsupported::generated_and(S::EXCLUDED_FAULTS);
+    const EXCLUDED_FAULTS: &'static [&'static str] = &unsupported::refused_and(S::EXCLUDED_FAULTS);
     const GENERATOR: GeneratorConfig = S::GENERATOR;
     const THEMES: &'static [Theme] = S::THEMES;
 

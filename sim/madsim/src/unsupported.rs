@@ -33,52 +33,42 @@ const KEYS: &[(&str, &str)] = &[
     ("fault.slow_link.to", LINK),
     ("fault.flaky_link.from", LINK),
     ("fault.flaky_link.to", LINK),
-    ("fault.flaky_link.duplicate", PACKET),
-    ("fault.flaky_link.late_duplicate", PACKET),
-    ("fault.flaky_link.reorder", PACKET),
-    ("fault.flaky_link.corrupt", PACKET),
-    ("fault.reset_streams", STREAM),
-    ("fault.stall_streams", STREAM),
-    ("fault.corrupt_disk", DISK),
-    ("fault.crash_at", DISK),
-    ("fault.slow_cpu", PROCESSOR),
-    ("fault.slow_disk", DISK),
-    ("fault.stall_disk", DISK),
-    ("fault.fail_writes", DISK),
-    ("fault.disk_full", DISK),
-    ("fault.failed_fsync", DISK),
-    ("fault.lying_fsync", DISK),
-    ("fault.reorder_flushes", DISK),
-    ("fault.step_clock", CLOCK),
-    ("fault.freeze_clock", CLOCK),
-    ("fault.dns_remove", NAMES),
-    ("fault.dns_fault", NAMES),
 ];
 
-/// Faults that generated scenarios leave out.
-const GENERATED: &[&str] = &[
-    "duplicate",
-    "reorder",
-    "late_duplicate",
-    "corrupt",
-    "corrupt_disk",
-    "slow_cpu",
-    "crash_at",
-    "slow_disk",
-    "stall_disk",
-    "fail_writes",
-    "disk_full",
-    "failed_fsync",
-    "reorder_flushes",
-    "step_clock",
-    "freeze_clock",
+/// Kinds of faults, and the reason.
+const KINDS: &[(&str, &str)] = &[
+    ("reset_streams", STREAM),
+    ("stall_streams", STREAM),
+    ("corrupt_disk", DISK),
+    ("crash_at", DISK),
+    ("slow_cpu", PROCESSOR),
+    ("slow_disk", DISK),
+    ("stall_disk", DISK),
+    ("fail_writes", DISK),
+    ("disk_full", DISK),
+    ("failed_fsync", DISK),
+    ("lying_fsync", DISK),
+    ("reorder_flushes", DISK),
+    ("step_clock", CLOCK),
+    ("freeze_clock", CLOCK),
+    ("dns_remove", NAMES),
+    ("dns_fault", NAMES),
 ];
 
-/// [`GENERATED`] and the faults that a service excludes. A constant cannot choose its length, so the first name fills the rest.
-pub(crate) const fn generated_and(own: &[&'static str]) -> [&'static str; 64] {
-    let mut all = [GENERATED[0]; 64];
-    let (generated, rest) = all.split_at_mut(GENERATED.len());
-    generated.copy_from_slice(GENERATED);
+/// Keys of `flaky_link` that are refused with [`PACKET`].
+const PACKET_FAULTS: &[&str] = &["duplicate", "late_duplicate", "reorder", "corrupt"];
+
+/// The refused faults, and those that a service excludes. A constant cannot choose its length, so the first name fills the rest.
+pub(crate) const fn refused_and(own: &[&'static str]) -> [&'static str; 96] {
+    let mut all = [KINDS[0].0; 96];
+    let mut index = 0;
+    while index < KINDS.len() {
+        all[index] = KINDS[index].0;
+        index += 1;
+    }
+    let rest = all.split_at_mut(index).1;
+    let (packets, rest) = rest.split_at_mut(PACKET_FAULTS.len());
+    packets.copy_from_slice(PACKET_FAULTS);
     rest.split_at_mut(own.len()).0.copy_from_slice(own);
     all
 }
@@ -98,17 +88,28 @@ const FAULTS: &str = "leave it out; madsim simulates crash, power_loss, wipe, st
     clog, swizzle, slow_link = { factor = 10 } and flaky_link = { loss = 0.1 }";
 const OTHERS: &str = "leave it out; madsim simulates `latency` and `loss` of the [network]";
 
+/// All refused keys, written as in [`KEYS`], and the reason.
+fn refused() -> impl Iterator<Item = (String, &'static str)> {
+    let keys = KEYS.iter().map(|(key, why)| ((*key).to_owned(), *why));
+    let packets = PACKET_FAULTS
+        .iter()
+        .map(|key| (format!("fault.flaky_link.{key}"), PACKET));
+    let kinds = KINDS
+        .iter()
+        .map(|(key, why)| (format!("fault.{key}"), *why));
+    keys.chain(packets).chain(kinds)
+}
+
 fn reason(path: &str) -> Option<&'static str> {
-    let found = KEYS.iter().find(|(key, _)| *key == path);
-    found.map(|(_, reason)| *reason)
+    refused().find_map(|(key, reason)| (key == path).then_some(reason))
 }
 
 /// Refused keys of faults, with a line for each reason.
 pub(crate) fn faults() -> Vec<String> {
-    let mut by_reason: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-    for (path, reason) in KEYS {
+    let mut by_reason: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+    for (path, reason) in refused() {
         if let Some(key) = path.strip_prefix("fault.") {
-            by_reason.entry(reason).or_default().push(key);
+            by_reason.entry(reason).or_default().push(key.to_owned());
         }
     }
     let line = |(reason, keys): (_, Vec<_>)| format!("{}: {reason}", keys.join(", "));

@@ -4,10 +4,11 @@ use std::collections::BTreeSet;
 
 use netsplit_sim::scenario::schema_docs::SchemaDocs;
 
-use super::trace::{Trace, servers, simulate};
+use super::trace::{Trace, error, servers, simulate};
+use crate::fault_lists::{self, key_of};
 
-/// Every fault with a duration, such that no server can work around it. Delayed messages must arrive within 30ms of the fault phase's end.
-const ALL: &[&str] = &[
+/// Faults with a duration, such that no server can work around it. Delayed messages must arrive within 30ms of the fault phase's end.
+const LISTED: &[&str] = &[
     "partition = ['n1', 'n2', 'n3']",
     "partition = 'one'",
     "partition = 'halves'",
@@ -49,18 +50,31 @@ const CLOCKS: [&str; 2] = [
 /// A fault phase of 300ms and a recovery phase of 100ms. Messages cost almost no processor time.
 const SHORT: &str = "duration = '300ms'\noptions = { answers = '100ms' }\ncpu.message = '1ns'";
 
-#[test]
-fn lists_have_every_fault_with_a_duration() {
+/// Every fault with a duration, except those of clocks. `streams/recovery.rs` tests `stall_streams`, with a mode that opens streams.
+fn lasting_faults() -> Vec<String> {
     let docs = SchemaDocs::common();
-    let faults = docs.faults().into_iter().filter(|fault| !fault.is_instant);
-    let is_listed = |key: &str| {
-        let mut listed = ALL.iter().chain(&CLOCKS);
-        listed.any(|effect| effect.starts_with(&format!("{key} = ")))
-    };
-    let keys = faults.map(|fault| fault.key.name);
-    let missing: Vec<&str> = keys.filter(|key| !is_listed(key)).collect();
-    // `streams/recovery.rs` tests it, with a mode that opens streams.
-    assert_eq!(missing, ["stall_streams"]);
+    let instant = docs.faults().into_iter().filter(|fault| fault.is_instant);
+    let mut excluded: Vec<&str> = instant.map(|fault| fault.key.name).collect();
+    excluded.extend(CLOCKS.map(key_of));
+    excluded.push("stall_streams");
+    fault_lists::complete(LISTED, &excluded, "all")
+}
+
+/// Whether the validator accepts the fault with `flap`.
+fn can_flap(effect: &str) -> bool {
+    let fault = format!("at = '105ms', for = '10s', flap = '10ms', {effect}");
+    error(SHORT, &[&fault]).is_none()
+}
+
+#[test]
+fn description_of_flap_names_each_fault_that_cannot_flap() {
+    let docs = SchemaDocs::common();
+    let keys = docs.of_every_fault();
+    let flap = keys.iter().find(|key| key.name == "flap").expect("a key");
+    for effect in lasting_faults().iter().map(String::as_str).chain(CLOCKS) {
+        let is_named = flap.about.contains(&format!("`{}`", key_of(effect)));
+        assert_eq!(is_named, !can_flap(effect), "{effect}");
+    }
 }
 
 #[test]
@@ -78,13 +92,9 @@ fn process_resumes_after_all_other_faults_have_ended() {
 
 #[test]
 fn recovery_phase_ends_every_fault() {
-    for effect in ALL.iter().copied().chain(CLOCKS) {
+    for effect in lasting_faults().iter().map(String::as_str).chain(CLOCKS) {
         for flap in ["", "flap = '10ms..30ms', "] {
-            let flaps = [
-                "part", "drop", "clog", "slow_", "flaky", "pause", "stall", "step", "freeze",
-                "dns_",
-            ];
-            if !flap.is_empty() && !flaps.iter().any(|what| effect.starts_with(what)) {
+            if !flap.is_empty() && !can_flap(effect) {
                 continue;
             }
             let trace = simulate(
@@ -191,7 +201,7 @@ fn assert_core_is_connected(trace: &Trace, core: &[String]) {
 #[test]
 fn any_sufficient_core_is_chosen_and_healed_of_every_fault() {
     let mut cores = BTreeSet::new();
-    for (seed, effect) in (0..).zip(ALL) {
+    for (seed, effect) in (0..).zip(lasting_faults()) {
         // `slow_cpu` needs processing costs, and servers without disks cannot form a core.
         if effect.starts_with("wipe")
             || effect.starts_with("corrupt_disk")

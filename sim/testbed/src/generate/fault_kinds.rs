@@ -6,40 +6,60 @@ use crate::scenario::{ModeInfo, ScenarioError, Setup};
 /// `power_loss` at a whole zone, or at all nodes of a scenario without zones: it finds bugs that single crashes do not.
 pub(super) const ZONE_POWER_LOSS: &str = "power_loss of a zone";
 
+/// Keys for the duration that a generated fault gets.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Timing {
+    /// None.
+    Instant,
+    /// `for`.
+    Lasting,
+    /// `for`, and sometimes `flap`.
+    Flapping,
+}
+
 /// Kinds of faults by their key in scenario files.
-pub(super) const KINDS: [&str; 31] = [
-    "partition",
-    "partition_one_way",
-    "drop",
-    "clog",
-    "slow_link",
-    "flaky_link",
-    "swizzle",
-    "reset_streams",
-    "stall_streams",
-    "crash",
-    "power_loss",
-    ZONE_POWER_LOSS,
-    "wipe",
-    "corrupt_disk",
-    "stop",
-    "rolling",
-    "crash_at",
-    "pause",
-    "slow_cpu",
-    "slow_disk",
-    "stall_disk",
-    "fail_writes",
-    "disk_full",
-    "failed_fsync",
-    "lying_fsync",
-    "reorder_flushes",
-    "step_clock",
-    "freeze_clock",
-    "dns_remove",
-    "dns_fault",
-    "drop_queue",
+const KINDS: &[(&str, Timing)] = &[
+    ("partition", Timing::Flapping),
+    ("partition_one_way", Timing::Flapping),
+    ("drop", Timing::Flapping),
+    ("clog", Timing::Flapping),
+    ("slow_link", Timing::Lasting),
+    ("flaky_link", Timing::Lasting),
+    ("swizzle", Timing::Lasting),
+    ("reset_streams", Timing::Instant),
+    ("stall_streams", Timing::Lasting),
+    ("crash", Timing::Lasting),
+    ("power_loss", Timing::Lasting),
+    (ZONE_POWER_LOSS, Timing::Lasting),
+    ("wipe", Timing::Lasting),
+    ("corrupt_disk", Timing::Lasting),
+    ("stop", Timing::Lasting),
+    ("rolling", Timing::Lasting),
+    ("crash_at", Timing::Lasting),
+    ("pause", Timing::Flapping),
+    ("slow_cpu", Timing::Lasting),
+    ("slow_disk", Timing::Lasting),
+    ("stall_disk", Timing::Flapping),
+    ("fail_writes", Timing::Lasting),
+    ("disk_full", Timing::Lasting),
+    ("failed_fsync", Timing::Lasting),
+    ("lying_fsync", Timing::Lasting),
+    ("reorder_flushes", Timing::Lasting),
+    ("step_clock", Timing::Lasting),
+    ("freeze_clock", Timing::Lasting),
+    ("dns_remove", Timing::Lasting),
+    ("dns_fault", Timing::Lasting),
+    ("drop_queue", Timing::Instant),
 ];
+
+/// All kinds of faults.
+pub(super) fn kinds() -> impl Iterator<Item = &'static str> {
+    KINDS.iter().map(|(kind, _)| *kind)
+}
+
+pub(super) fn has_timing(kind: &str, timing: Timing) -> bool {
+    KINDS.contains(&(kind, timing))
+}
 
 /// Packet faults of a flaky link.
 pub(super) const PACKET_FAULTS: [&str; 5] =
@@ -55,7 +75,7 @@ pub(super) fn key_of(kind: &str) -> &str {
 
 /// Checks the names of faults in [`netsplit::Mode::EXCLUDED_FAULTS`] and [`netsplit::Mode::THEMES`].
 pub(super) fn check_names(mode: &ModeInfo) -> Result<(), ScenarioError> {
-    let known: Vec<&str> = KINDS.into_iter().chain(PACKET_FAULTS).map(key_of).collect();
+    let known: Vec<&str> = kinds().chain(PACKET_FAULTS).map(key_of).collect();
     let excluded = mode.excluded_faults.iter().copied();
     mode.check_names("EXCLUDED_FAULTS", "fault", excluded, &known)?;
     let of_themes = mode.themes.iter();
@@ -97,7 +117,7 @@ pub(super) fn is_possible(mode: &ModeInfo, scenario: &Setup, kind: &str) -> bool
 
 #[cfg(test)]
 mod tests {
-    use super::{KINDS, PACKET_FAULTS, check_names, key_of};
+    use super::{PACKET_FAULTS, Timing, check_names, has_timing, key_of, kinds};
     use crate::generate::{Overrides, candidate};
     use crate::kv_mode::KvMode;
     use crate::scenario::ModeInfo;
@@ -107,11 +127,15 @@ mod tests {
     fn generator_covers_every_kind_of_fault() {
         let form = SchemaDocs::common();
         let mut known: Vec<&str> = form.faults().iter().map(|fault| fault.key.name).collect();
-        let mut generated = KINDS.map(key_of).to_vec();
+        let mut generated: Vec<&str> = kinds().map(key_of).collect();
         known.sort_unstable();
         generated.sort_unstable();
         generated.dedup();
         assert_eq!(generated, known);
+        for fault in form.faults() {
+            let key = fault.key.name;
+            assert_eq!(has_timing(key, Timing::Instant), fault.is_instant, "{key}");
+        }
     }
 
     /// The texts of 300 scenarios, for a mode with messages and a name service.
@@ -138,7 +162,7 @@ mod tests {
         for key in ["slow_link", "flaky_link", "dns_remove", "rolling", "heal"] {
             assert!(has(&all, key), "{key}");
         }
-        for key in KINDS.map(key_of).into_iter().chain(PACKET_FAULTS) {
+        for key in kinds().map(key_of).chain(PACKET_FAULTS) {
             assert!(!has(&generated_without(&[key]), key), "{key}");
         }
         assert!(!has(&generated_without(&["crash", "stop"]), "rolling"));

@@ -5,7 +5,9 @@ use netsplit_format::source::quoted;
 
 use super::clocks::{self, SMALLEST_FAULT};
 use super::combined;
-use super::fault_kinds::{KINDS, PACKET_FAULTS, ZONE_POWER_LOSS, is_excluded, is_possible, key_of};
+use super::fault_kinds::{
+    self, PACKET_FAULTS, Timing, ZONE_POWER_LOSS, has_timing, is_excluded, is_possible, key_of,
+};
 use super::rng::Rng;
 use super::theme::Themed;
 use crate::scenario::{ModeInfo, Setup, cut_to_phase};
@@ -31,8 +33,7 @@ const TRIGGERED: (usize, usize) = (70, 50);
 
 /// Faults for a scenario that has none yet.
 pub(super) fn generate(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> String {
-    let possible: Vec<&'static str> = KINDS
-        .into_iter()
+    let possible: Vec<&'static str> = fault_kinds::kinds()
         .filter(|kind| is_possible(mode, scenario, kind))
         .collect();
     // Checkers excuse servers that have a fault, so a second kind of fault can hide a violation that the first one causes.
@@ -84,9 +85,7 @@ fn some_kinds(
     scenario: &Setup,
     keys: &[&str],
 ) -> Vec<&'static str> {
-    let possible = KINDS
-        .into_iter()
-        .filter(|kind| is_possible(mode, scenario, kind));
+    let possible = fault_kinds::kinds().filter(|kind| is_possible(mode, scenario, kind));
     let (named, others): (Vec<_>, Vec<_>) = possible.partition(|kind| keys.contains(&key_of(kind)));
     let count = rng.between(1, 4) as usize;
     rng.some(if named.is_empty() { others } else { named }, count)
@@ -174,19 +173,11 @@ impl<'a> FaultGenerator<'a> {
                 .range(duration / self.mode.generator.often, duration / 2);
             lines.push(format!("every = \"{}\"", shared(every)));
         }
-        if !matches!(kind, "drop_queue" | "reset_streams") {
+        if !has_timing(kind, Timing::Instant) {
             let lasts = cut_to_phase(self.duration_of(kind), at, duration);
             lines.push(format!("for = \"{lasts}\""));
         }
-        let flaps = [
-            "partition",
-            "partition_one_way",
-            "drop",
-            "clog",
-            "pause",
-            "stall_disk",
-        ];
-        if flaps.contains(&kind) && self.rng.often(10) {
+        if has_timing(kind, Timing::Flapping) && self.rng.often(10) {
             let flap = self.rng.range(Span::millis(10), Span::secs(1));
             lines.push(format!("flap = \"{flap}\""));
         }
