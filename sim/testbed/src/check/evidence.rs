@@ -69,10 +69,16 @@ impl Evidence {
         self
     }
 
-    /// The text, preceded by the first violation of `earliest` if that one is left out.
+    /// The text, with the first violation of `earliest` at its head, beside the time of that violation. Its lines are moved there, or
+    /// added if the text leaves them out.
     pub(super) fn including(self, earliest: &Evidence) -> String {
         let earliest = &earliest.text[..earliest.first_bytes];
-        if self.is_abridged && !self.text.contains(earliest) {
+        if self.text.starts_with(earliest) {
+            self.text
+        } else if let Some((before, after)) = self.text.split_once(&format!("\n{earliest}")) {
+            let (remark, after) = after.split_at(after.find('\n').unwrap_or(after.len()));
+            format!("{earliest}{remark}\n{before}{after}")
+        } else if self.is_abridged && !self.text.contains(earliest) {
             format!("{earliest}\nin the whole run: {self}")
         } else {
             self.text
@@ -113,10 +119,27 @@ mod tests {
     }
 
     #[test]
+    fn earliest_violation_is_moved_to_the_head() {
+        let whole = || {
+            rule(&["#1"])
+                .and(rule(&["#2\n  why", "#3"]))
+                .and(rule(&["#4"]))
+        };
+        assert_eq!(
+            whole().including(&rule(&["#2\n  why"])),
+            "#2\n  why; and 1 more like this\n#1\n#4"
+        );
+        assert_eq!(
+            whole().including(&rule(&["#4"])),
+            "#4\n#1\n#2\n  why; and 1 more like this"
+        );
+    }
+
+    #[test]
     fn earliest_violation_is_added_only_if_it_is_left_out() {
         let whole = || rule(&["#1"]).and(rule(&["#2", "#3", "#4"]));
         let text = "#1\n#2; and 2 more like this";
-        assert_eq!(whole().including(&rule(&["#2", "#3"])), text);
+        assert_eq!(whole().including(&rule(&["#1", "#5"])), text);
         assert_eq!(
             whole().including(&rule(&["#3", "#4"])),
             format!("#3\nin the whole run: {text}")

@@ -9,7 +9,7 @@ use crate::history::History;
 
 /// The violation of a guarantee, given the evidence from the whole history.
 ///
-/// Of many violations a checker shows only some. The result has the time of the earliest one, so its evidence includes that one.
+/// Of many violations a checker shows only some. The result has the time of the earliest one, so its evidence begins with that one.
 pub fn locate<P: Protocol>(
     guarantee: &Guarantee<P>,
     history: &History<P>,
