@@ -3,6 +3,7 @@
 use std::convert::Infallible;
 use std::str::FromStr;
 
+use netsplit::plural::counted;
 use netsplit_format::source::{ScenarioError, Source, shell_word};
 
 use super::register::Register;
@@ -105,7 +106,7 @@ pub(super) fn hint(suggested: &[(&str, &str, bool)], is_common: bool) -> Option<
             .collect(),
     };
     let more = match suggested.len() - options.len() {
-        more if more > 0 && !is_common => format!(", and so for {more} more keys"),
+        more if more > 0 && !is_common => format!(", and so for {}", counted(more, "more key")),
         _ => String::new(),
     };
     let after = match suggested.iter().all(|(_, _, explains_all)| *explains_all) {

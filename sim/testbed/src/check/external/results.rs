@@ -1,5 +1,6 @@
 //! Results of the checkers over all keys of a recorded history.
 
+use netsplit::plural::counted;
 use netsplit_format::source::{ScenarioError, Source};
 
 use super::history::{Operation, RecordedHistory};
@@ -41,7 +42,8 @@ pub(super) fn registers(
             [] => CheckResult::Holds,
             [only] => CheckResult::Unknown(only.clone()),
             [first, rest @ ..] => {
-                CheckResult::Unknown(format!("{first}; the same for {} more keys", rest.len()))
+                let more = counted(rest.len(), "more key");
+                CheckResult::Unknown(format!("{first}; the same for {more}"))
             }
         });
     };
@@ -201,10 +203,8 @@ fn from_anomalies(
         .map(|(description, by)| format!("{description}:\n\n{}", recorded.diagram(by)))
         .collect();
     if anomalies.len() > MAX_SHOWN {
-        shown.push(format!(
-            "and {} more anomalies\n",
-            anomalies.len() - MAX_SHOWN
-        ));
+        let more = counted(anomalies.len() - MAX_SHOWN, "more anomaly");
+        shown.push(format!("and {more}\n"));
     }
     match shown.is_empty() {
         true => CheckResult::Holds,

@@ -56,6 +56,7 @@ mod tests;
 
 use hashbrown::HashMap;
 use netsplit::kv::Key;
+use netsplit::plural::counted;
 use rustc_hash::FxBuildHasher;
 
 use super::{Call, CheckResult, Evidence};
@@ -127,7 +128,10 @@ fn combine(violations: Vec<KeyEvidence>) -> Option<Evidence> {
     Some(match violations.len() {
         // A key can have more violations than the one that is shown, and earlier ones.
         0 => shown.abridged(""),
-        more => shown.abridged(&format!("\nand violations on {more} more keys")),
+        more => shown.abridged(&format!(
+            "\nand violations on {}",
+            counted(more, "more key")
+        )),
     })
 }
 
