@@ -16,6 +16,9 @@ use super::{Testbed, interrupt, print, threads, write};
 use crate::explore::shrink::{Failure, Shrinker};
 use crate::report::counted;
 
+/// Time for which a run is repeated to check its determinism.
+const REPEAT_TIME: Duration = Duration::from_secs(1);
+
 #[derive(Args)]
 pub(super) struct ShrinkArgs {
     /// The scenario file; `-` for standard input.
@@ -95,11 +98,15 @@ impl Testbed<'_> {
     }
 
     /// Whether a run gives its digest again. A short one is repeated often, since a small hash map can have the same order by chance.
+    /// The repetitions come after `--seconds`, so no further one begins after [`REPEAT_TIME`].
     fn repeats(&self, source: &Source, run: &Run) -> Result<bool, Report> {
         let scenario = modes::read(self.modes, source)?;
         let times = (100_000 / run.events.max(1)).clamp(1, 16);
+        let watch = ProgressBar::hidden();
+        let mut repetitions =
+            (0..times).take_while(|done| *done == 0 || watch.elapsed() < REPEAT_TIME);
         // As `replay` runs it: a madsim runtime would give a hash map the same order again.
-        Ok((0..times).all(|_| scenario.run_inline(run.seed).digest == run.digest))
+        Ok(repetitions.all(|_| scenario.run_inline(run.seed).digest == run.digest))
     }
 
     /// The smallest scenario that is found within a time and fails as this one does; `None` if this one passes. Standard error
@@ -140,6 +147,7 @@ impl Testbed<'_> {
         if is_cut_short {
             smallest = shrinker.shrink(smallest, show);
         }
+        let is_time_up = watch.elapsed() >= limit;
         watch.finish_and_clear();
         eprintln!(
             "{before}\n{} after {:.1} s",
@@ -162,7 +170,7 @@ impl Testbed<'_> {
         if first.has_bug() && !smallest.has_bug() {
             eprintln!("the failure also occurs without the injected bug, so `bug` is removed");
         }
-        if watch.elapsed() >= limit {
+        if is_time_up {
             eprintln!("time is up: `shrink --seconds` may find a smaller scenario");
         } else if is_cut_short && !interrupt::asked() {
             eprintln!("with more `--seconds`, `shrink` may find a seed that needs fewer faults");
