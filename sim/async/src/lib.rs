@@ -65,7 +65,7 @@
 //!
 //! fn main() -> std::process::ExitCode {
 //!     let scenario = include_str!("scenarios/crashes.toml");
-//!     let scenarios = [netsplit_sim::Source::new("scenarios/crashes.toml", scenario)];
+//!     let scenarios = [netsplit_sim::Source::new("src/scenarios/crashes.toml", scenario)];
 //!     netsplit_sim::main(&[&netsplit_async::Async::new(adapter::Store)], &scenarios)
 //! }
 //! ```
@@ -112,8 +112,8 @@
 //! ```text
 //! cargo run -- sweep store --bug skip_sync
 //! cargo run -- sweep store --bug skip_sync --print-scenario SEED > found.toml
-//! cargo run -- shrink found.toml --out scenarios/skip_sync.toml
-//! cargo run -- replay scenarios/skip_sync.toml --trace
+//! cargo run -- shrink found.toml --out src/scenarios/skip_sync.toml
+//! cargo run -- replay src/scenarios/skip_sync.toml --trace
 //! ```
 //!
 //! In the trace, `c1/1` is the first connection that `c1` has opened, and `fires Written` means that the disk has accepted writes, which
