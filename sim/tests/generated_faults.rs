@@ -2,6 +2,7 @@
 #![cfg(feature = "modes")]
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use netsplit::raft::Raft;
 use netsplit::sibling_quorum::SiblingQuorum;
@@ -14,28 +15,35 @@ fn scenario_of(mode: &dyn AnyMode, seed: u64) -> Table {
     source.text.parse().expect("it is TOML")
 }
 
-/// Faults of the scenarios of 400 seeds, in order.
-fn faults_of(mode: &dyn AnyMode) -> Vec<Table> {
-    let of_seed = |seed| {
-        Some(
-            scenario_of(mode, seed)
-                .remove("fault")?
-                .try_into::<Vec<Table>>()
-                .expect("tables"),
-        )
+/// Faults of the scenarios of some seeds, in order.
+fn faults_in(mode: &dyn AnyMode, seeds: Range<u64>) -> impl Iterator<Item = Table> {
+    let of_seed = move |seed| {
+        let faults = scenario_of(mode, seed).remove("fault")?;
+        Some(faults.try_into::<Vec<Table>>().expect("tables"))
     };
-    (0..400).filter_map(of_seed).flatten().collect()
+    seeds.filter_map(of_seed).flatten()
+}
+
+fn faults_of(mode: &dyn AnyMode) -> Vec<Table> {
+    faults_in(mode, 0..400).collect()
 }
 
 #[test]
 fn no_link_leads_from_a_node_to_itself() {
-    let faults = faults_of(&Raft);
-    let values = faults.iter().flat_map(Table::values);
-    let links: Vec<_> = values
-        .filter_map(|it| Some([it.get("from")?.as_str()?, it.get("to")?.as_str()?]))
-        .collect();
-    assert!(links.contains(&["any"; 2]));
-    assert!(!links.contains(&["leader"; 2]) && !links.contains(&["that_node"; 2]));
+    let is_between = |fault: &Table, name: &str| {
+        let is_named = |link: &Value, end| link.get(end).and_then(Value::as_str) == Some(name);
+        fault
+            .values()
+            .any(|link| is_named(link, "from") && is_named(link, "to"))
+    };
+    // Such a fault is rare, and each new kind of fault moves it to other seeds.
+    assert!(faults_in(&Raft, 0..20_000).any(|fault| is_between(&fault, "any")));
+    for fault in faults_of(&Raft) {
+        assert!(
+            !is_between(&fault, "leader") && !is_between(&fault, "that_node"),
+            "{fault}"
+        );
+    }
 }
 
 #[test]
