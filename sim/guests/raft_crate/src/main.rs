@@ -58,6 +58,10 @@ const EXCLUDED: &[(&str, &str)] = &[
         "scenarios/weakness/raft/snapshots_overload_the_disk.toml",
         "the crate recovers from the overload of its one seed",
     ),
+    (
+        "scenarios/weakness/raft/deaf_server_without_pre_vote.toml",
+        "the crate recovers with its one seed",
+    ),
 ];
 
 /// Scenarios for the crate only.
