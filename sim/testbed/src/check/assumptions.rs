@@ -5,7 +5,7 @@
 use netsplit::kv::Revision;
 use netsplit::{LogOp, Protocol, RegistryCall, View};
 
-use super::profile::{Profile, Property, Subject};
+use super::profile::{CheckedOperations, CheckerProfile, Property};
 use super::{Call, CheckerHistories};
 use crate::history::History;
 
@@ -17,11 +17,11 @@ const SAMPLE: usize = 100;
 
 /// The reason why the checker of a guarantee cannot judge the calls of its view.
 pub(super) fn unmet<P: Protocol>(
-    profile: &Profile<P>,
+    profile: &CheckerProfile<P>,
     histories: &mut CheckerHistories<'_, P>,
 ) -> Option<&'static str> {
-    match profile.subject {
-        Subject::Store(view, _) => {
+    match profile.operations {
+        CheckedOperations::Store(view, _) => {
             let mut unmet = |property, missing: fn(&[Call]) -> _| {
                 profile
                     .has(property)
@@ -30,7 +30,7 @@ pub(super) fn unmet<P: Protocol>(
             unmet(Property::NeedsRevisions, missing_revisions)
                 .or_else(|| unmet(Property::NeedsServers, missing_servers))
         }
-        Subject::ResponseTimes(view) => missing_requests(histories.history, view),
+        CheckedOperations::ResponseTimes(view) => missing_requests(histories.history, view),
         _ => None,
     }
 }
@@ -38,20 +38,20 @@ pub(super) fn unmet<P: Protocol>(
 /// A sentence about a view that translates writes only with their response, if a write has none. The checker then takes its value
 /// for one that no operation wrote.
 pub(super) fn ignored_writes<P: Protocol>(
-    profile: &Profile<P>,
+    profile: &CheckerProfile<P>,
     history: &History<P>,
 ) -> Option<String> {
     if !profile.has(Property::NeedsUnansweredWrites) {
         return None;
     }
-    let is_write = |request, response| match profile.subject {
-        Subject::Store(view, _) => {
+    let is_write = |request, response| match profile.operations {
+        CheckedOperations::Store(view, _) => {
             view(request, response).is_some_and(|call| !call.request.is_read())
         }
-        Subject::Registry(view) => {
+        CheckedOperations::Registry(view) => {
             view(request, response).is_some_and(|call| !matches!(call, RegistryCall::Sees { .. }))
         }
-        Subject::Log(view, _) => {
+        CheckedOperations::Log(view, _) => {
             view(request, response).is_some_and(|call| matches!(call.deed, LogOp::Appends(_)))
         }
         _ => false,

@@ -6,7 +6,7 @@
 use netsplit::{Guarantee, NodeId, Protocol, Span, Time};
 
 use super::fault_log::{FaultLog, Scope};
-use super::profile::Profile;
+use super::profile::CheckerProfile;
 
 /// Fault-free times of a run.
 pub(super) struct FaultFree<'a> {
@@ -66,7 +66,7 @@ impl<'a> FaultFree<'a> {
 
 /// Time without a fault of any server after which all rules of a guarantee are checked.
 pub(crate) fn time_needed<P: Protocol>(guarantee: &Guarantee<P>) -> Span {
-    Profile::of(guarantee).fault_free_time
+    CheckerProfile::of(guarantee).fault_free_time
 }
 
 /// Returns true if a run was never long enough without faults for some rule of a guarantee.

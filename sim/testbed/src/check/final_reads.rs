@@ -3,7 +3,7 @@
 use netsplit::kv::{Key, Value};
 use netsplit::{Config, Guarantee, LogOp, Mode, OpArgs, OpKind};
 
-use super::profile::{Profile, Property, Subject};
+use super::profile::{CheckedOperations, CheckerProfile, Property};
 
 /// Arguments of requests that are only inspected, and never sent.
 pub(crate) const SAMPLE: OpArgs = OpArgs {
@@ -34,16 +34,18 @@ pub(crate) fn choose<M: Mode>(config: &Config<M>, guarantees: &[Guarantee<M>]) -
 
 /// Whether the response to a read shows all that a guarantee needs of the final state of its key.
 fn is_enough<M: Mode>(guarantee: &Guarantee<M>, read: impl Fn() -> M::Request) -> bool {
-    let profile = Profile::of(guarantee);
+    let profile = CheckerProfile::of(guarantee);
     if !profile.has(Property::NeedsFinalReads) {
         return true;
     }
-    match profile.subject {
-        Subject::Store(view, _) => view(&read(), None).is_some(),
-        Subject::Log(view, is_judged) => match view(&read(), None).map(|call| call.deed) {
-            Some(LogOp::Reads { from, .. } | LogOp::Looks { at: from, .. }) => is_judged(from),
-            Some(LogOp::Appends(_)) | None => false,
-        },
+    match profile.operations {
+        CheckedOperations::Store(view, _) => view(&read(), None).is_some(),
+        CheckedOperations::Log(view, is_judged) => {
+            match view(&read(), None).map(|call| call.deed) {
+                Some(LogOp::Reads { from, .. } | LogOp::Looks { at: from, .. }) => is_judged(from),
+                Some(LogOp::Appends(_)) | None => false,
+            }
+        }
         // All reads are chosen.
         _ => false,
     }

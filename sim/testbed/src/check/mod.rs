@@ -67,7 +67,7 @@ pub use self::call::Call;
 pub use self::checker_histories::CheckerHistories;
 pub use self::evidence::{CheckResult, Evidence};
 use self::fault_log::FaultLog;
-use self::profile::{Profile, Property};
+use self::profile::{CheckerProfile, Property};
 use self::rate_limit::RateLimit;
 
 /// Names of release 0.1.0.
@@ -85,7 +85,7 @@ pub fn check<P: Protocol>(
     faults: &FaultLog,
     complete: bool,
 ) -> CheckResult {
-    let profile = Profile::of(guarantee);
+    let profile = CheckerProfile::of(guarantee);
     if let Some(reason) = assumptions::unmet(&profile, histories) {
         return CheckResult::Unknown(reason.into());
     }

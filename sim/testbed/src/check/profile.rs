@@ -8,7 +8,7 @@ use netsplit::{
 use super::Call;
 
 /// Operations that a checker judges, with the view that translates them.
-pub(crate) enum Subject<P: Protocol> {
+pub(crate) enum CheckedOperations<P: Protocol> {
     /// Calls on a key-value store. A history without a call that the function selects checks nothing.
     Store(View<P>, fn(&Call) -> bool),
     /// Appends to logs, and reads of the copies that the function selects.
@@ -50,47 +50,49 @@ pub(crate) enum Property {
 }
 
 /// Description of the checker of a guarantee.
-pub(crate) struct Profile<P: Protocol> {
-    pub(crate) subject: Subject<P>,
+pub(crate) struct CheckerProfile<P: Protocol> {
+    pub(crate) operations: CheckedOperations<P>,
     properties: &'static [Property],
     /// Time without a fault of any server after which all rules are checked; zero if they hold under faults.
     pub(crate) fault_free_time: Span,
 }
 
-impl<P: Protocol> Profile<P> {
+impl<P: Protocol> CheckerProfile<P> {
     pub(crate) fn has(&self, property: Property) -> bool {
         self.properties.contains(&property)
     }
 
-    fn new(subject: Subject<P>, properties: &'static [Property]) -> Profile<P> {
-        Profile {
-            subject,
+    fn new(operations: CheckedOperations<P>, properties: &'static [Property]) -> CheckerProfile<P> {
+        CheckerProfile {
+            operations,
             properties,
             fault_free_time: Span::ZERO,
         }
     }
 
-    fn after(self, fault_free_time: Span) -> Profile<P> {
-        Profile {
+    fn after(self, fault_free_time: Span) -> CheckerProfile<P> {
+        CheckerProfile {
             fault_free_time,
             ..self
         }
     }
 
     #[expect(clippy::too_many_lines, reason = "an arm for each guarantee")]
-    pub(crate) fn of(guarantee: &Guarantee<P>) -> Profile<P> {
+    pub(crate) fn of(guarantee: &Guarantee<P>) -> CheckerProfile<P> {
         use Property::{
             AllowsStaleReads, ComparesValues, JudgesFinalState, NeedsDeadClient, NeedsFinalReads,
             NeedsRevisions, NeedsServers, NeedsUnansweredWrites,
         };
-        let responses = |view| Subject::Store(view, |call| call.response.is_some());
-        let reads = |view| Subject::Store(view, |call| call.read_revision().is_some());
+        let responses = |view| CheckedOperations::Store(view, |call| call.response.is_some());
+        let reads = |view| CheckedOperations::Store(view, |call| call.read_revision().is_some());
         match *guarantee {
             Guarantee::Linearizable(view) => {
-                Profile::new(responses(view), &[NeedsUnansweredWrites, ComparesValues])
+                CheckerProfile::new(responses(view), &[NeedsUnansweredWrites, ComparesValues])
             }
-            Guarantee::Sequential(checker) => Profile::new(Subject::Objects(checker), &[]),
-            Guarantee::Durable(view) => Profile::new(
+            Guarantee::Sequential(checker) => {
+                CheckerProfile::new(CheckedOperations::Objects(checker), &[])
+            }
+            Guarantee::Durable(view) => CheckerProfile::new(
                 reads(view),
                 &[
                     NeedsUnansweredWrites,
@@ -100,14 +102,14 @@ impl<P: Protocol> Profile<P> {
                 ],
             ),
             Guarantee::Genuine(view) => {
-                Profile::new(reads(view), &[NeedsUnansweredWrites, ComparesValues])
+                CheckerProfile::new(reads(view), &[NeedsUnansweredWrites, ComparesValues])
             }
-            Guarantee::Monotonic(view) => Profile::new(
+            Guarantee::Monotonic(view) => CheckerProfile::new(
                 responses(view),
                 &[NeedsRevisions, NeedsServers, ComparesValues],
             ),
-            Guarantee::NewestWins { view, settles } => Profile::new(
-                Subject::Store(view, |call| call.observed().is_some()),
+            Guarantee::NewestWins { view, settles } => CheckerProfile::new(
+                CheckedOperations::Store(view, |call| call.observed().is_some()),
                 &[
                     NeedsRevisions,
                     NeedsServers,
@@ -123,7 +125,7 @@ impl<P: Protocol> Profile<P> {
                 direct,
                 recovery,
                 ..
-            } => Profile::new(
+            } => CheckerProfile::new(
                 responses(view),
                 &[
                     NeedsRevisions,
@@ -133,7 +135,7 @@ impl<P: Protocol> Profile<P> {
                 ],
             )
             .after(recovery + direct),
-            Guarantee::SessionOrder { view, .. } => Profile::new(
+            Guarantee::SessionOrder { view, .. } => CheckerProfile::new(
                 responses(view),
                 &[
                     NeedsRevisions,
@@ -145,34 +147,36 @@ impl<P: Protocol> Profile<P> {
             Guarantee::Expires(view) => {
                 let expires =
                     |call: &Call| call.life.is_some() && call.written_revision().is_some();
-                Profile::new(Subject::Store(view, expires), &[ComparesValues])
+                CheckerProfile::new(CheckedOperations::Store(view, expires), &[ComparesValues])
             }
             Guarantee::Limited {
                 view,
                 lag,
                 recovery,
                 ..
-            } => Profile::new(Subject::Limiter(view), &[]).after(recovery + lag),
+            } => CheckerProfile::new(CheckedOperations::Limiter(view), &[]).after(recovery + lag),
             Guarantee::NoNeedlessRefusals {
                 view,
                 lag,
                 startup,
                 recovery,
                 ..
-            } => Profile::new(Subject::Limiter(view), &[]).after(startup.max(recovery) + lag),
+            } => CheckerProfile::new(CheckedOperations::Limiter(view), &[])
+                .after(startup.max(recovery) + lag),
             Guarantee::SessionAffinity {
                 view,
                 lag,
                 startup,
                 recovery,
-            } => Profile::new(responses(view), &[NeedsServers]).after(startup.max(recovery) + lag),
+            } => CheckerProfile::new(responses(view), &[NeedsServers])
+                .after(startup.max(recovery) + lag),
             Guarantee::Registry {
                 view,
                 lag,
                 gone,
                 recovery,
-            } => Profile::new(
-                Subject::Registry(view),
+            } => CheckerProfile::new(
+                CheckedOperations::Registry(view),
                 &[
                     NeedsUnansweredWrites,
                     NeedsDeadClient,
@@ -181,8 +185,8 @@ impl<P: Protocol> Profile<P> {
                 ],
             )
             .after(recovery + lag.max(gone)),
-            Guarantee::ExactlyOnce(view) => Profile::new(
-                Subject::Log(view, |_| true),
+            Guarantee::ExactlyOnce(view) => CheckerProfile::new(
+                CheckedOperations::Log(view, |_| true),
                 &[NeedsUnansweredWrites, ComparesValues],
             ),
             Guarantee::BoundedLoss {
@@ -190,8 +194,8 @@ impl<P: Protocol> Profile<P> {
                 window,
                 recovery,
             } => {
-                let source = Subject::Log(view, |from| from == ReadFrom::Source);
-                Profile::new(source, &[NeedsFinalReads]).after(recovery + window)
+                let source = CheckedOperations::Log(view, |from| from == ReadFrom::Source);
+                CheckerProfile::new(source, &[NeedsFinalReads]).after(recovery + window)
             }
             Guarantee::Fresh {
                 view,
@@ -199,25 +203,26 @@ impl<P: Protocol> Profile<P> {
                 told,
                 recovery,
             } => {
-                let copies = Subject::Log(view, |from| from != ReadFrom::Source);
-                Profile::new(copies, &[AllowsStaleReads]).after(recovery + cached + told)
+                let copies = CheckedOperations::Log(view, |from| from != ReadFrom::Source);
+                CheckerProfile::new(copies, &[AllowsStaleReads]).after(recovery + cached + told)
             }
             Guarantee::Presence {
                 view,
                 lag,
                 gone,
                 recovery,
-            } => Profile::new(Subject::Presence(view), &[NeedsDeadClient])
+            } => CheckerProfile::new(CheckedOperations::Presence(view), &[NeedsDeadClient])
                 .after(recovery + lag.max(gone)),
-            Guarantee::UniqueIds(view) => Profile::new(Subject::Ids(view), &[]),
+            Guarantee::UniqueIds(view) => CheckerProfile::new(CheckedOperations::Ids(view), &[]),
             Guarantee::Available {
                 view,
                 within,
                 recovery,
                 ..
-            } => Profile::new(Subject::ResponseTimes(view), &[]).after(recovery + within),
+            } => CheckerProfile::new(CheckedOperations::ResponseTimes(view), &[])
+                .after(recovery + within),
             Guarantee::Prompt { view, recovery, .. } => {
-                Profile::new(Subject::ResponseTimes(view), &[]).after(recovery)
+                CheckerProfile::new(CheckedOperations::ResponseTimes(view), &[]).after(recovery)
             }
         }
     }

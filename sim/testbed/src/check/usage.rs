@@ -6,7 +6,7 @@ use netsplit::plural::counted;
 use netsplit::{Guarantee, LogOp, Protocol, RegistryCall, SortedMap};
 
 use super::CheckerHistories;
-use super::profile::{Profile, Subject};
+use super::profile::{CheckedOperations, CheckerProfile};
 
 /// For each guarantee, the number of runs without an operation for it; `None` once a run has one.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -31,7 +31,12 @@ impl GuaranteeUsage {
 
     /// Whether any of these guarantees has judged an operation. Those that only time the responses count if there are no others.
     pub(crate) fn is_any_used<P: Protocol>(&self, guarantees: &[Guarantee<P>]) -> bool {
-        let is_timing = |it: &_| matches!(Profile::of(it).subject, Subject::ResponseTimes(_));
+        let is_timing = |it: &_| {
+            matches!(
+                CheckerProfile::of(it).operations,
+                CheckedOperations::ResponseTimes(_)
+            )
+        };
         let only_timing = guarantees.iter().all(is_timing);
         let mut counting = guarantees.iter().filter(|it| only_timing || !is_timing(it));
         counting.any(|guarantee| self.0.get(&guarantee.name()) == Some(&None))
@@ -76,17 +81,17 @@ impl<P: Protocol> CheckerHistories<'_, P> {
     pub fn has_operations_for(&mut self, guarantee: &Guarantee<P>) -> bool {
         let operations = self.history.operations().iter();
         let mut answered = operations.filter_map(|it| Some((&it.request, Some(it.response()?))));
-        match Profile::of(guarantee).subject {
-            Subject::Store(view, is_judged) => self.calls(view).iter().any(is_judged),
-            Subject::Limiter(view) => {
+        match CheckerProfile::of(guarantee).operations {
+            CheckedOperations::Store(view, is_judged) => self.calls(view).iter().any(is_judged),
+            CheckedOperations::Limiter(view) => {
                 let mut calls = answered.filter_map(|(request, response)| view(request, response));
                 calls.any(|call| call.admitted)
             }
-            Subject::Registry(view) => {
+            CheckedOperations::Registry(view) => {
                 let mut calls = answered.filter_map(|(request, response)| view(request, response));
                 calls.any(|call| matches!(call, RegistryCall::Sees { shown: Some(_), .. }))
             }
-            Subject::Log(view, is_judged) => {
+            CheckedOperations::Log(view, is_judged) => {
                 let mut calls = answered.filter_map(|(request, response)| view(request, response));
                 calls.any(|call| match call.deed {
                     LogOp::Reads { from, values } => is_judged(from) && values.is_some(),
@@ -94,15 +99,15 @@ impl<P: Protocol> CheckerHistories<'_, P> {
                     LogOp::Appends(_) => false,
                 })
             }
-            Subject::Presence(view) => {
+            CheckedOperations::Presence(view) => {
                 let mut calls = answered.filter_map(|(request, response)| view(request, response));
                 calls.any(|call| call.shown.is_some())
             }
-            Subject::Ids(view) => {
+            CheckedOperations::Ids(view) => {
                 answered.any(|(request, response)| view(request, response).is_some())
             }
-            Subject::Objects(checker) => answered.any(|(it, _)| checker.concerns(it)),
-            Subject::ResponseTimes(view) => {
+            CheckedOperations::Objects(checker) => answered.any(|(it, _)| checker.concerns(it)),
+            CheckedOperations::ResponseTimes(view) => {
                 answered.any(|(request, _)| view(request, None).is_some())
             }
         }

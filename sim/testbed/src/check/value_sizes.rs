@@ -5,22 +5,22 @@ use netsplit::kv::{Request, Value};
 use netsplit::{Protocol, SortedMap};
 
 use super::append_log::LogHistory;
-use super::profile::{Profile, Property, Subject};
+use super::profile::{CheckedOperations, CheckerProfile, Property};
 use super::service_registry::RegistryHistory;
 use super::{Call, CheckerHistories};
 
 /// A sentence about the first such value among the operations that a guarantee is about.
 pub(super) fn first_changed<P: Protocol>(
-    profile: &Profile<P>,
+    profile: &CheckerProfile<P>,
     histories: &mut CheckerHistories<'_, P>,
 ) -> Option<String> {
     if !profile.has(Property::ComparesValues) {
         return None;
     }
-    match profile.subject {
-        Subject::Store(view, _) => in_calls(histories.calls(view)),
-        Subject::Registry(view) => in_registry(&histories.history.registry_history(view)),
-        Subject::Log(view, _) => in_logs(&histories.history.log_history(view)),
+    match profile.operations {
+        CheckedOperations::Store(view, _) => in_calls(histories.calls(view)),
+        CheckedOperations::Registry(view) => in_registry(&histories.history.registry_history(view)),
+        CheckedOperations::Log(view, _) => in_logs(&histories.history.log_history(view)),
         _ => None,
     }
 }

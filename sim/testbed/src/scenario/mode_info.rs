@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::{Scenario, ScenarioError, Setup, Source};
 use crate::check::fault_free::time_needed;
 use crate::check::final_reads;
-use crate::check::profile::{Profile, Property};
+use crate::check::profile::{CheckerProfile, Property};
 use crate::world::guarantees::WORLD_GUARANTEES;
 use crate::world::panics;
 
@@ -132,7 +132,11 @@ impl Contract {
                 guarantees.push(described);
             }
         }
-        let any_has = |property| promises.iter().any(|it| Profile::of(it).has(property));
+        let any_has = |property| {
+            promises
+                .iter()
+                .any(|it| CheckerProfile::of(it).has(property))
+        };
         let is_linearizable = |it: &_| matches!(it, Guarantee::Linearizable(_));
         // A run that comes to a request or a view that panics reports it.
         let mut final_reads = final_reads::choose(config, &[]);

@@ -13,7 +13,7 @@ use rustc_hash::FxBuildHasher;
 use crate::check::Call;
 use crate::check::append_log::{AppendOutcome, LogHistory, LogRead};
 use crate::check::fault_log::FaultLog;
-use crate::check::profile::{Profile, Property, Subject};
+use crate::check::profile::{CheckedOperations, CheckerProfile, Property};
 use crate::check::service_registry::{RegistryHistory, RegistryRead};
 use crate::history::History;
 use crate::scenario::Scenario;
@@ -68,19 +68,21 @@ fn of_weak_reads<M: Mode>(
     faults: &FaultLog,
     values_expire: bool,
 ) -> Option<Vec<KeyHistory>> {
-    let profile = Profile::of(guarantee);
+    let profile = CheckerProfile::of(guarantee);
     if !profile.has(Property::AllowsStaleReads) {
         return None;
     }
-    match profile.subject {
-        Subject::Store(view, _) => {
+    match profile.operations {
+        CheckedOperations::Store(view, _) => {
             let calls = history.calls(view);
             let skew = || faults.clock_skew_in(Time::ZERO, Time::NEVER) * 2;
             let removals = values_expire.then(|| Removals::of(&calls, skew()));
             Some(of_calls(&calls, removals.as_ref()))
         }
-        Subject::Registry(view) => Some(of_registry(&history.registry_history(view), faults)),
-        Subject::Log(view, _) => Some(of_logs(&history.log_history(view))),
+        CheckedOperations::Registry(view) => {
+            Some(of_registry(&history.registry_history(view), faults))
+        }
+        CheckedOperations::Log(view, _) => Some(of_logs(&history.log_history(view))),
         _ => None,
     }
 }
