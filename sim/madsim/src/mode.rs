@@ -15,7 +15,6 @@ use netsplit_sim::world::runtime::{self, Backend};
 use netsplit_sim::{AnyMode, Source};
 use serde_json::{Map, Value};
 
-use crate::process::MESSAGES;
 use crate::service::{Guest, Service};
 use crate::unsupported;
 
@@ -124,14 +123,9 @@ impl<S: Service> AnyMode for Madsim<S> {
 /// A scenario whose runs execute on madsim, whichever backend a command names.
 struct OnMadsim<S: Service>(Scenario<Guest<S>>);
 
-/// Corrects what the simulation cannot tell about messages, since madsim transmits them: their number, and whether a link fault has
-/// affected any. The number is a gauge of the servers, and so zero if all are down at the end.
-fn with_messages(run: Run) -> Run {
-    let gauges = run.gauges.first().map(|(_, gauges)| gauges);
-    let messages = gauges.and_then(|all| all.iter().find(|(name, _)| *name == MESSAGES));
+/// Clears the faults that seem to have affected no message: madsim transmits the messages, so the simulation cannot tell.
+fn without_idle_faults(run: Run) -> Run {
     Run {
-        messages: messages.map_or(0, |(_, number)| *number),
-        gauges: Vec::new(),
         idle_faults: Vec::new(),
         ..run
     }
@@ -143,11 +137,11 @@ impl<S: Service> Runnable for OnMadsim<S> {
     }
 
     fn run(&self, seed: u64, _: Backend) -> Run {
-        with_messages(self.0.run(seed, Backend::Madsim))
+        without_idle_faults(self.0.run(seed, Backend::Madsim))
     }
 
     fn run_and_measure_service(&self, seed: u64, _: Backend) -> Run {
-        with_messages(self.0.run_and_measure_service(seed, Backend::Madsim))
+        without_idle_faults(self.0.run_and_measure_service(seed, Backend::Madsim))
     }
 
     fn run_inline(&self, seed: u64) -> Run {

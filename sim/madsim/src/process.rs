@@ -4,7 +4,6 @@ use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
-use madsim::net::NetSim;
 use netsplit::{
     Config, Damage, Incarnation, Input, Kinds, Never, NodeId, Now, OpId, Outbox, Outcome, Process,
     Size,
@@ -125,14 +124,7 @@ impl<S: Service> Process for GuestProcess<S> {
             _ => {}
         }
     }
-
-    fn gauges(&self) -> Vec<(&'static str, u64)> {
-        vec![(MESSAGES, NetSim::current().stat().msg_count)]
-    }
 }
-
-/// Name of the gauge for the messages of all guests.
-pub(crate) const MESSAGES: &str = "messages";
 
 /// Place of a node among all servers and then all clients.
 fn slot<S: Service>(config: &Config<Guest<S>>, me: NodeId) -> usize {

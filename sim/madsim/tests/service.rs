@@ -239,6 +239,36 @@ fn panic_of_a_task_is_a_violation_of_its_node() {
     assert!(violation.evidence.starts_with(expected), "{violation}");
 }
 
+/// A service whose clients each send one datagram, and panic later.
+struct SendsOnce;
+
+impl KeyValue for SendsOnce {
+    const NAME: &'static str = "sends_once";
+
+    async fn server(_: Node) {
+        std::future::pending().await
+    }
+
+    async fn client(_: Node, _: Operations<Self>) {
+        let endpoint = madsim::net::Endpoint::bind("0.0.0.0:1")
+            .await
+            .expect("the port is free");
+        endpoint.send_to("n1:1", 0, b"").await.expect("n1 is known");
+        tokio::time::sleep(Duration::from_secs(2)).await;
+        panic!("the run ends here");
+    }
+}
+
+#[test]
+fn messages_are_counted_if_the_run_ends_with_all_servers_down() {
+    let source = scenario(
+        "sends_once",
+        "fault = [{ at = '1s', for = '3s', crash = 'all' }]",
+    );
+    let run = read(&Madsim::new(SendsOnce), &source).run(0, Backend::Madsim);
+    assert_eq!(run.messages, 4);
+}
+
 /// A service whose server spawns a task when it is dropped, as a connection pool does.
 struct SpawnsOnDrop;
 

@@ -479,7 +479,7 @@ fn check_run<M: Mode>(
         outages,
         service: service.unwrap_or_default(),
         converged,
-        messages: result.messages.iter().map(|sent| sent.messages).sum(),
+        messages: result.guest_messages + result.messages.iter().map(|it| it.messages).sum::<u64>(),
         sent_bytes: result.messages.iter().map(|sent| sent.bytes).sum(),
         events: result.events,
         notes: result.notes_under_faults,

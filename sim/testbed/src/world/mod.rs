@@ -145,6 +145,8 @@ pub struct RunResult<M: Mode> {
     pub converged: Option<Span>,
     /// Traffic by kind of message.
     pub messages: Vec<Traffic>,
+    /// Number of messages of code written for madsim. Their kinds and sizes are unknown.
+    pub guest_messages: u64,
     /// Number of finished flushes.
     pub flushes: u64,
     /// Number of simulation events: the cost of the run.
@@ -357,11 +359,12 @@ impl<'a, M: Mode> World<'a, M> {
     fn finish(self, panic: Option<&panics::Panic>) -> RunResult<M> {
         let World {
             mut env,
-            nodes,
+            mut nodes,
             event_count,
             ..
         } = self;
         let (gauges, mut digest) = nodes.final_state(&mut env);
+        let guest_messages = nodes.external().map_or(0, |it| it.guest_messages());
         if !env.schedule.over {
             env.observe_active_faults();
         }
@@ -406,6 +409,7 @@ impl<'a, M: Mode> World<'a, M> {
             log: env.log,
             converged: env.clients.converged,
             messages: env.stats.messages,
+            guest_messages,
             flushes: env.stats.flushes,
             events: event_count,
             delivered: env.stats.delivered,

@@ -73,6 +73,8 @@ pub(super) trait ExternalSimulator {
     fn next(&mut self) -> (Time, AnyEvent);
     /// Number of pending events.
     fn pending(&self) -> usize;
+    /// Number of messages that external code has sent.
+    fn guest_messages(&self) -> u64;
 }
 
 impl<P: Protocol> Event<P> {

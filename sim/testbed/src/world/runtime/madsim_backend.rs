@@ -216,6 +216,14 @@ impl ExternalSimulator for MadsimNodes {
         }
     }
 
+    fn guest_messages(&self) -> u64 {
+        // Without guests madsim carries the messages of processes, which the simulation counts itself.
+        match self.guests.is_empty() {
+            true => 0,
+            false => self.network.stat().msg_count,
+        }
+    }
+
     fn now(&self) -> Time {
         now(&self.clock)
     }
