@@ -221,6 +221,8 @@ fn check_object<P: Protocol, M: SequentialModel<P>>(
     for pair in order.windows(2) {
         predecessors[pair[1].1] = Some(pair[0].1);
     }
+    let awaits_predecessor =
+        |call: usize, done: &DoneSet| predecessors[call].is_some_and(|it| !done.contains(it));
     let mut events = Events::of(&calls);
     let mut done = DoneSet::default();
     let mut missing = calls.iter().filter(|call| call.response.is_some()).count();
@@ -240,7 +242,10 @@ fn check_object<P: Protocol, M: SequentialModel<P>>(
                 // The last response shows a state; operations of unknown outcome behind it were only tried.
                 let mut taken = path.iter().map(|(call, _)| calls[*call]);
                 let last = taken.rfind(|call| call.response.is_some());
-                let open: Vec<_> = events.open().map(|call| calls[call]).collect();
+                // The evidence names only a few. Those that the model has rejected come first, by their responses.
+                let mut open: Vec<usize> = events.open().collect();
+                open.sort_by_key(|call| (awaits_predecessor(*call, &done), calls[*call].returned));
+                let open: Vec<_> = open.into_iter().map(|call| calls[call]).collect();
                 deepest = Some((missing, evidence(last, &open, !order.is_empty())));
             }
             let Some((call, before)) = path.pop() else {
@@ -253,7 +258,7 @@ fn check_object<P: Protocol, M: SequentialModel<P>>(
             at = events.put_back(call);
             continue;
         };
-        if predecessors[call].is_some_and(|earlier| !done.contains(earlier)) {
+        if awaits_predecessor(call, &done) {
             at = events.next[at];
             continue;
         }

@@ -242,6 +242,34 @@ fn positions_must_respect_real_time() {
     assert_eq!(check(&concurrent), SequentialResult::Holds);
 }
 
+#[test]
+fn evidence_begins_with_the_rejected_operation_among_many_open_ones() {
+    let later_put = |at| Op {
+        response: Some(Response::Written(Revision(2 + at))),
+        ..put(at, at, 10 + at)
+    };
+    let first_position = Op {
+        response: Some(Response::Found(
+            Some(Value { name: 9, bytes: 0 }),
+            Revision(1),
+        )),
+        ..get(None, 5, 20)
+    };
+    let by_position: Vec<Op> = (0..5).map(later_put).chain([first_position]).collect();
+    // These reads overlap the put of their value, and the last one returns before it.
+    let slow_gets = (0..5).map(|at| get(Some(9), at, 10 + at));
+    let by_response = slow_gets
+        .chain([get(Some(9), 5, 6), put(9, 7, 8)])
+        .collect();
+    for ops in [by_position, by_response] {
+        let violated = check(&ops);
+        assert!(
+            matches!(&violated, SequentialResult::Violated(why) if why.contains("can come next: c6 get")),
+            "{violated:?}"
+        );
+    }
+}
+
 /// Tries all orders.
 fn has_order(queue: &Vec<u64>, left: &[&RecordedCall<'_, Queues>]) -> bool {
     let first_response = left.iter().map(|call| call.returned).min();
