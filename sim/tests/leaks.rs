@@ -372,6 +372,9 @@ fn trials() -> Vec<Trial> {
         Trial::test("ambient_randomness_is_found", || {
             expect("leaks_randomness", 1, "NOT DETERMINISTIC")
         }),
+        Trial::test("nondeterministic_scenario_fails_in_the_table", || {
+            expect("leaks_randomness", 1, "  FAIL  ")
+        }),
         Trial::test("hash_map_order_is_found_with_first_differing_event", || {
             expect("leaks_map_order", 1, "  - ")
         }),

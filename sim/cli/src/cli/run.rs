@@ -282,7 +282,8 @@ impl Testbed<'_> {
     }
 }
 
-/// Prints the runs that differed in a fresh process, and fails their scenarios.
+/// Prints the runs that differed in a fresh process, and fails their scenarios. Their rows were printed before the check, so
+/// they are printed again.
 fn report_divergences(
     divergences: &[determinism::Divergence],
     rows: &mut [(&dyn Runnable, Summary)],
@@ -296,6 +297,18 @@ fn report_divergences(
         );
         print(&format!("\n{}, {why}\n", verdict::title(scenario.source())));
         summary.add_finding(Verdict::Violated, why);
+    }
+    let differs = |place: &usize| divergences.iter().any(|it| it.job.0 == *place);
+    let failed = (0..rows.len()).filter(differs);
+    let failed: Vec<_> = failed.map(|place| rows[place].clone()).collect();
+    if !failed.is_empty() {
+        let table = verdict::table(&failed);
+        print(&format!(
+            "
+results after the check of determinism:
+{table}
+"
+        ));
     }
 }
 
