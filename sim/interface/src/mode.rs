@@ -330,7 +330,7 @@ impl AnswerTimeout {
     }
 }
 
-/// Faults that a mode survives. Every mode survives any number of the faults that are not listed here.
+/// Faults that a mode survives. Generated scenarios have any number of other faults, except for [`Mode::EXCLUDED_FAULTS`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct FaultModel {
     /// Servers that may lose their disk in one run, by a wipe or by a corrupt record.
