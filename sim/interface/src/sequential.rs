@@ -213,16 +213,11 @@ fn check_object<P: Protocol, M: SequentialModel<P>>(
     // Those that need not be in the order come last, so that the others are done one after another.
     let mut calls = calls.to_vec();
     calls.sort_by_key(|call| (call.response.is_none(), call.invoked));
-    let mut predecessors = equal_unknown(&calls);
     let order = claimed_order::<P, M>(&calls);
     if let Some(violation) = order_against_real_time(&calls, &order) {
         return violation;
     }
-    for pair in order.windows(2) {
-        predecessors[pair[1].1] = Some(pair[0].1);
-    }
-    let awaits_predecessor =
-        |call: usize, done: &DoneSet| predecessors[call].is_some_and(|it| !done.contains(it));
+    let predecessors = Predecessors::of(&calls, &order);
     let mut events = Events::of(&calls);
     let mut done = DoneSet::default();
     let mut missing = calls.iter().filter(|call| call.response.is_some()).count();
@@ -244,7 +239,7 @@ fn check_object<P: Protocol, M: SequentialModel<P>>(
                 let last = taken.rfind(|call| call.response.is_some());
                 // The evidence names only a few. Those that the model has rejected come first, by their responses.
                 let mut open: Vec<usize> = events.open().collect();
-                open.sort_by_key(|call| (awaits_predecessor(*call, &done), calls[*call].returned));
+                open.sort_by_key(|call| (predecessors.block(*call, &done), calls[*call].returned));
                 let open: Vec<_> = open.into_iter().map(|call| calls[call]).collect();
                 deepest = Some((missing, evidence(last, &open, !order.is_empty())));
             }
@@ -258,7 +253,7 @@ fn check_object<P: Protocol, M: SequentialModel<P>>(
             at = events.put_back(call);
             continue;
         };
-        if awaits_predecessor(call, &done) {
+        if predecessors.block(call, &done) {
             at = events.next[at];
             continue;
         }
@@ -290,6 +285,24 @@ fn check_object<P: Protocol, M: SequentialModel<P>>(
         at = events.next[at];
     }
     ObjectResult::Holds
+}
+
+/// For each operation, one that the search has to take before it.
+struct Predecessors(Vec<Option<usize>>);
+
+impl Predecessors {
+    fn of<P: Protocol>(calls: &[&RecordedCall<'_, P>], order: &[(u64, usize)]) -> Predecessors {
+        let mut predecessors = equal_unknown(calls);
+        for pair in order.windows(2) {
+            predecessors[pair[1].1] = Some(pair[0].1);
+        }
+        Predecessors(predecessors)
+    }
+
+    /// Whether the predecessor of an operation is still missing.
+    fn block(&self, call: usize, done: &DoneSet) -> bool {
+        self.0[call].is_some_and(|earlier| !done.contains(earlier))
+    }
 }
 
 /// For each operation of unknown outcome, the last one before it with an equal request.
