@@ -5,8 +5,9 @@ use netsplit::{Cluster, NodeId};
 
 use super::Raft;
 use super::inspect::InspectReplica;
-use super::log::{Index, Position};
+use super::log::{Command, Index, Position};
 use super::membership::{Members, ServerSet};
+use super::message::Message;
 use super::server::Role;
 use super::storage::{new_member, recover};
 
@@ -47,6 +48,16 @@ pub(super) fn has_quorums(
             }
         } else if let Ok(durable) = recover(cluster.disk(*id).records) {
             known.extend(durable.log.all_members());
+        }
+    }
+    // A leader sends entries before its flush, so after its crash a message may hold their only copy.
+    for message in core.iter().flat_map(|id| cluster.messages_in_flight(id)) {
+        if let Message::Append { prev, entries, .. } = message {
+            for (index, entry) in (prev.index.0 + 1..).zip(entries.iter()) {
+                if let Command::ConfChange(members) = entry.command {
+                    known.push((Index(index), members));
+                }
+            }
         }
     }
     let mut in_force = known.iter().filter(|(index, _)| *index >= committed);

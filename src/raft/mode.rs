@@ -383,6 +383,8 @@ const THEMES: &[Theme] = &[
             "stall_disk",
             "partition",
         ],
+        // With it `heal = "core_one_way"`: `weakness/raft/deaf_server_without_pre_vote`.
+        excluded_faults: &["partition_one_way"],
         after: &[
             "campaigns",
             "votes",

@@ -40,6 +40,7 @@ pub struct Options {
     /// Servers that heard a leader within an election timeout then ignore candidates, except in a leadership transfer.
     pub check_quorum: bool,
     /// Whether a server first asks whether it would be elected, and enters a new term only then. Default true.
+    /// If false, a server with a fast clock that can send but not receive can prevent every election.
     pub pre_vote: bool,
     /// Whether a leader answers reads without a confirmation round, for nine tenths of the shortest election timeout after
     /// the start of the last confirmed one. Requires that clocks drift by at most 5 %. Default false.

@@ -53,6 +53,17 @@ pub trait Cluster<M: Mode> {
     /// Durable state of a node, up or down.
     fn disk(&self, node: NodeId) -> DiskView<'_, M::Record>;
 
+    /// Datagrams that were sent to a node and that it has not handled yet. They may outlive all knowledge of their sender, which
+    /// matters to [`Mode::can_make_progress`]. Each call searches all pending events.
+    ///
+    /// It lacks the messages on streams and on madsim's network, and is empty in the model checker.
+    fn messages_in_flight<'a>(&'a self, _to: NodeId) -> Vec<&'a M::Message>
+    where
+        M: 'a,
+    {
+        Vec::new()
+    }
+
     /// Servers that are up, with their processes.
     fn up<'a>(&'a self) -> impl Iterator<Item = (NodeId, &'a M::Server)>
     where

@@ -253,6 +253,26 @@ fn healthy_server_outside_core_crashes_pauses_or_is_partitioned() {
 }
 
 #[test]
+fn choice_of_the_core_sees_messages_in_flight() {
+    for (fault, needs_all) in [
+        ("slow_link = { to = 'n1', factor = 200 }", true),
+        ("clog = { to = 'n1' }", true),
+        ("pause = 'n1'", true),
+        ("slow_link = { to = 'n2', factor = 200 }", false),
+        ("clog = { to = 'n2' }", false),
+        ("drop = { to = 'n1' }", false),
+    ] {
+        let head = HEAL_CORE.replace("answers", "critical_backlog = 20, answers");
+        let trace = simulate(0, &head, &[&format!("at = '200ms', for = '10s', {fault}")]);
+        let log = trace.faults();
+        let has_all = log
+            .iter()
+            .any(|(_, text)| text.ends_with("all servers are needed"));
+        assert_eq!(has_all, needs_all, "{fault}: {log:?}");
+    }
+}
+
+#[test]
 fn server_outside_core_may_stay_connected_in_one_direction() {
     let heal = HEAL_CORE.replace("core", "core_one_way");
     let mut occurred = BTreeSet::new();

@@ -46,6 +46,8 @@ pub(crate) struct Options {
     rewrites: bool,
     /// Number of servers that may lose their disks.
     lost_servers: u32,
+    /// Number of messages in flight to n1 from which on all servers are needed for progress.
+    critical_backlog: usize,
     /// Time that a server takes to stop when asked; zero if it never does.
     quits: Span,
     /// Time between two lookups of the servers; zero for none.
@@ -67,6 +69,7 @@ impl Default for Options {
             panics_in: String::new(),
             rewrites: false,
             lost_servers: 9,
+            critical_backlog: 1_000_000,
             quits: Span::ZERO,
             resolves: Span::ZERO,
         }
@@ -338,8 +341,13 @@ impl Mode for Probe {
         }
     }
 
-    fn can_make_progress(config: &Config<Probe>, _: &impl Cluster<Probe>, core: &[NodeId]) -> bool {
-        core.len() > config.servers.len() / 2
+    fn can_make_progress(
+        config: &Config<Probe>,
+        cluster: &impl Cluster<Probe>,
+        core: &[NodeId],
+    ) -> bool {
+        let backlog = cluster.messages_in_flight(config.servers[0]).len();
+        core.len() > config.servers.len() / 2 && backlog < config.options.critical_backlog
     }
 
     fn calm_budget(_: &Config<Probe>) -> Span {

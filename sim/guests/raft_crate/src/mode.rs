@@ -1,5 +1,6 @@
 //! The crate as a system under test. Most of it is shared with this project's own Raft.
 
+use ::raft::eraftpb::EntryType;
 use netsplit::generator::Theme;
 use netsplit::kv::{self, Key, Value};
 use netsplit::raft::inspect::InspectReplica;
@@ -17,7 +18,8 @@ use netsplit::{
 
 use crate::bugs;
 use crate::client::Client;
-use crate::message::Message;
+use crate::membership::node_id;
+use crate::message::{Message, PeerMessage};
 use crate::server::Server;
 
 /// Marker type of the mode.
@@ -152,6 +154,10 @@ impl Mode for RaftCrate {
         cluster: &impl Cluster<RaftCrate>,
         core: &[NodeId],
     ) -> bool {
+        let mut in_flight = core.iter().flat_map(|id| cluster.messages_in_flight(*id));
+        if in_flight.any(|message| is_conf_change_of_former_leader(cluster, message)) {
+            return false;
+        }
         let core: ServerSet = core.iter().copied().collect();
         let is_enough = |durable: &PersistentState, commit: Index| {
             let members = durable.log.all_members();
@@ -194,4 +200,15 @@ impl Mode for RaftCrate {
             None => convergence::check(cluster),
         }
     }
+}
+
+/// Whether a message has a change of members that may be in no log: a leader sends entries before its flush.
+fn is_conf_change_of_former_leader(cluster: &impl Cluster<RaftCrate>, message: &Message) -> bool {
+    let Message::Peer(PeerMessage { inner, .. }) = message else {
+        return false;
+    };
+    let sender = node_id(inner.from).and_then(|id| cluster.server(id));
+    let mut entries = inner.entries.iter();
+    !sender.is_some_and(Server::is_leader)
+        && entries.any(|entry| entry.get_entry_type() != EntryType::EntryNormal)
 }

@@ -67,6 +67,12 @@ impl AnyMessage {
         }
     }
 
+    /// The message, if it has this type.
+    pub(super) fn get<T: 'static>(&self) -> Option<&T> {
+        let content: &dyn Any = &*self.message;
+        content.downcast_ref::<Content<T>>()?.0.as_ref()
+    }
+
     /// Name of the kind.
     pub(super) fn name(&self) -> &'static str {
         self.message.name()

@@ -39,6 +39,15 @@ impl Clogs {
         self.waiting
     }
 
+    /// Messages that are held on the links to a receiver.
+    pub(super) fn held_for(&self, receiver: usize) -> impl Iterator<Item = &AnyMessage> {
+        let links = self
+            .links
+            .iter()
+            .filter(move |((_, to), _)| *to == receiver);
+        links.flat_map(|(_, clog)| clog.messages.iter().map(|held| &held.message))
+    }
+
     /// Drops the messages of a sender whose machine lost power.
     pub(super) fn forget(&mut self, sender: usize) {
         self.links.retain(|(from, _), _| *from != sender);

@@ -3,14 +3,16 @@
 //! Invariants compare votes and committed entries with the records that are durable, so a missing flush is found at the
 //! first election or write, and not only when a crash happens to hit it.
 
-use netsplit::{Cluster, DiskView, Incarnation, Mode, NodeId};
+use netsplit::{Cluster, DiskView, Incarnation, Input, Mode, NodeId};
 
 use super::environment::Environment;
-use super::node::Node;
+use super::node::{Node, QueuedInput};
+use super::scheduler::Scheduler;
 
 /// Read-only view of the processes, for invariants.
 pub(super) struct View<'a, M: Mode> {
     pub(super) nodes: &'a [Node<M>],
+    pub(super) events: &'a Scheduler<M>,
     pub(super) env: &'a Environment<'a>,
 }
 
@@ -56,5 +58,22 @@ impl<M: Mode> Cluster<M> for View<'_, M> {
     #[inline]
     fn disk(&self, node: NodeId) -> DiskView<'_, M::Record> {
         self.node(node).disk.view()
+    }
+
+    fn messages_in_flight<'a>(&'a self, to: NodeId) -> Vec<&'a M::Message>
+    where
+        M: 'a,
+    {
+        let (node, slot) = (self.node(to), self.env.node_index.slot(to));
+        let inputs = node.paused.iter().chain(&node.cpu_queue);
+        let arrived = inputs.filter_map(|input| match input {
+            QueuedInput::Input(Input::Delivered(_, message)) => Some(message),
+            _ => None,
+        });
+        let held = self.env.clogs.held_for(slot).filter_map(|it| it.get());
+        arrived
+            .chain(self.events.deliveries_to(slot))
+            .chain(held)
+            .collect()
     }
 }

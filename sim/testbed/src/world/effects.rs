@@ -86,6 +86,7 @@ impl<M: Mode> Nodes<'_, M> {
     fn check_invariants(&mut self, env: &mut Environment, slot: usize) {
         let view = View {
             nodes: &self.all,
+            events: &self.events,
             env,
         };
         self.invariants

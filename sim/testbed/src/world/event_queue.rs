@@ -149,6 +149,11 @@ impl<E> EventQueue<E> {
         Some((at, self.events[slot as usize].take()?))
     }
 
+    /// The queued events, in no order of time.
+    pub(super) fn iter(&self) -> impl Iterator<Item = &E> {
+        self.events.iter().flatten()
+    }
+
     /// Number of queued events.
     #[inline]
     pub fn len(&self) -> usize {

@@ -54,6 +54,11 @@ pub(super) struct Nodes<'a, M: Mode> {
 }
 
 impl<M: Mode> Nodes<'_, M> {
+    fn view<'v>(&'v self, env: &'v Environment) -> View<'v, M> {
+        let (nodes, events) = (&self.all, &self.events);
+        View { nodes, events, env }
+    }
+
     /// Hands an input to a process, and executes the effects of the step.
     #[inline]
     pub(super) fn step(&mut self, env: &mut Environment, slot: usize, input: Input<M>) {
@@ -323,18 +328,15 @@ impl<M: Mode> Processes for Nodes<'_, M> {
     }
 
     fn can_make_progress(&self, env: &Environment, core: &[NodeId]) -> bool {
-        let nodes = &self.all;
-        M::can_make_progress(&self.scenario.config, &View { nodes, env }, core)
+        M::can_make_progress(&self.scenario.config, &self.view(env), core)
     }
 
     fn check_convergence(&self, env: &Environment) -> Result<(), String> {
-        let nodes = &self.all;
-        M::settled(&View { nodes, env })
+        M::settled(&self.view(env))
     }
 
     fn backlog(&self, env: &Environment) -> u64 {
-        let nodes = &self.all;
-        M::backlog(&View { nodes, env })
+        M::backlog(&self.view(env))
     }
 
     fn check_recovered(&mut self, env: &mut Environment) {
@@ -343,6 +345,7 @@ impl<M: Mode> Processes for Nodes<'_, M> {
         }
         let view = View {
             nodes: &self.all,
+            events: &self.events,
             env,
         };
         self.invariants

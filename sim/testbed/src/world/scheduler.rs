@@ -135,6 +135,18 @@ impl<P: Protocol> Scheduler<P> {
         }
     }
 
+    /// Messages whose arrival at a host is queued. An external simulator does not show its own.
+    pub(super) fn deliveries_to(&self, slot: usize) -> Vec<&P::Message> {
+        let Scheduler::Queue(queue) = self else {
+            return Vec::new();
+        };
+        let messages = queue.iter().filter_map(|event| match event {
+            Event::Deliver { to, message, .. } if *to as usize == slot => Some(message),
+            _ => None,
+        });
+        messages.collect()
+    }
+
     /// Number of pending events.
     #[inline]
     pub(super) fn len(&self) -> usize {
