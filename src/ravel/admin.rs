@@ -5,6 +5,7 @@
 //! would preempt the next step. No admin reads it without a reason: a read takes one round and a write two, so periodic reads can starve
 //! all writes.
 
+mod operator_requests;
 mod reconcile;
 
 use std::collections::VecDeque;
@@ -15,12 +16,14 @@ use netsplit::process::{Config, Damage, Input, Role};
 use netsplit::{Incarnation, NodeId, Now, Outbox, SortedMap, SortedSet, Span, Time};
 use netsplit_common::history_variable::HistoryVariable;
 use netsplit_common::register::{
-    Action, Answer, Change, ChangeId, Register, Timeouts, Version, carry_out, is_compaction_due,
+    Action, Answer, Ballot, Change, ChangeId, Register, Timeouts, Version, carry_out,
+    is_compaction_due,
 };
 use raft::log::Term;
 use raft::membership::Members;
 use raft::shard_ownership::{Epoch, ShardState};
 
+use self::operator_requests::PendingRequest;
 use self::reconcile::Transfer;
 use super::Ravel;
 use super::directory::{ClusterSpec, Directory};
@@ -28,7 +31,7 @@ use super::events::Event;
 use super::message::{Message, Timer, TransferId};
 use super::options::Options;
 use super::placement::ClusterId;
-use super::request::{OperatorRequest, Response};
+use super::request::Response;
 use super::roles::{admins, replicas};
 use super::storage::{self, DirectoryRegister, Record};
 
@@ -51,6 +54,8 @@ pub struct Admin {
     pub directory: Directory,
     /// Version of that directory.
     pub version: Version,
+    /// Ballot of the last answer of the register. Invariants read it.
+    pub(super) chosen_ballot: HistoryVariable<Ballot>,
     /// Admins to which it has sent that directory.
     sent_to: SortedSet<NodeId>,
     /// Time at which it learned of the last change of the migrations.
@@ -63,8 +68,8 @@ pub struct Admin {
     pub(super) last_change: u64,
     /// True while that change is not answered.
     is_changing: bool,
-    /// Operator request that waits for that change.
-    pub(super) operator: Option<PendingRequest>,
+    /// Operator requests that this change records, in order, with their responses.
+    pub(super) proposed_requests: Vec<(PendingRequest, Response)>,
     /// Operator requests that wait for their turn. A request that arrives replaces the queued ones of its operator.
     queued_requests: VecDeque<PendingRequest>,
     /// Stages of migrations that are not recorded in the directory yet.
@@ -84,18 +89,6 @@ pub(super) struct Leader {
     pub(super) id: NodeId,
     pub(super) term: Term,
     pub(super) members: Members,
-}
-
-/// Identifier of an operator's request: operator, its incarnation, sequence number.
-type RequestId = (NodeId, Incarnation, u64);
-
-/// Request of an operator that has no response yet.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(super) struct PendingRequest {
-    pub(super) id: RequestId,
-    request: OperatorRequest,
-    /// Arrival plus the operator's shortest timeout. No change starts later, since the next admin may refuse the request.
-    expires: Time,
 }
 
 impl Admin {
@@ -126,13 +119,14 @@ impl Admin {
             register,
             directory,
             version: Version(0),
+            chosen_ballot: HistoryVariable(Ballot::ZERO),
             sent_to: SortedSet::new(),
             changed_at: now.mono,
             accepted_before: Version(0),
             leaders: SortedMap::new(),
             last_change: 0,
             is_changing: false,
-            operator: None,
+            proposed_requests: Vec::new(),
             queued_requests: VecDeque::new(),
             progress: SortedMap::new(),
             requested: SortedSet::new(),
@@ -141,7 +135,7 @@ impl Admin {
             settled: HistoryVariable(None),
         };
         out.arm(Timer::Reconcile, config.options.reconcile_interval);
-        admin.change(now, Change::Read, None, out);
+        admin.change(now, Change::Read, out);
         admin
     }
 
@@ -248,75 +242,6 @@ impl Admin {
         }
     }
 
-    /// Queues an operator's request. The operator sends it again until it gets a response.
-    fn on_operator_request(
-        &mut self,
-        now: Now,
-        id: RequestId,
-        request: OperatorRequest,
-        out: &mut Outbox<Ravel>,
-    ) {
-        self.queued_requests.retain(|other| other.id.0 != id.0);
-        self.queued_requests.push_back(PendingRequest {
-            id,
-            request,
-            expires: now.mono + self.config.options.retry.min,
-        });
-        // A change of an outdated directory would fail, and a refusal would have an outdated reason.
-        if self.register.accepted().version > self.version {
-            self.read_directory(now, out);
-        }
-        self.apply_queued_requests(now, out);
-    }
-
-    /// Applies queued requests until one of them starts a change. They go before the steps of migrations, which follow each other
-    /// without a pause and would starve them.
-    fn apply_queued_requests(&mut self, now: Now, out: &mut Outbox<Ravel>) {
-        while !self.is_changing
-            && let Some(pending) = self.queued_requests.pop_front()
-        {
-            if now.mono <= pending.expires {
-                self.apply_request(now, pending, out);
-            }
-        }
-    }
-
-    /// Applies an operator's request to the directory.
-    fn apply_request(&mut self, now: Now, pending: PendingRequest, out: &mut Outbox<Ravel>) {
-        let PendingRequest { id, request, .. } = pending;
-        let (operator, life, seq) = id;
-        let last = self.directory.operator_requests.get(&operator);
-        if last.is_some_and(|last| *last >= (life, seq)) {
-            return respond(id, Response::Done, out);
-        }
-        let replicas = replicas(&self.config);
-        let next = self
-            .directory
-            .apply(request, replicas, &self.config.options);
-        match next {
-            // The operator asks again.
-            Ok(Some(next)) if self.changes_cluster_without_leader(&next) => {}
-            Ok(next) => {
-                // A request that needs no change is recorded too. That fails if this directory is outdated.
-                let mut next = next.unwrap_or_else(|| self.directory.clone());
-                next.operator_requests.insert(operator, (life, seq));
-                self.update_directory(now, next, Some(pending), out);
-            }
-            Err(error) => respond(id, Response::Refused(error), out),
-        }
-    }
-
-    /// Whether the members of a cluster change whose leader is unknown. It may be a new cluster, and only its initial members can
-    /// form it.
-    fn changes_cluster_without_leader(&self, next: &Directory) -> bool {
-        let is_changed = |(cluster, spec): &(&ClusterId, &ClusterSpec)| {
-            let before = self.directory.clusters.get(cluster);
-            before.is_some_and(|before| before.members != spec.members)
-        };
-        let mut changed = next.clusters.iter().filter(is_changed);
-        changed.any(|(cluster, _)| !self.leaders.contains_key(cluster))
-    }
-
     /// Records the leader of a cluster. A leader that was deposed without knowing it announces itself too, and announcements
     /// can be late, so the highest term counts.
     fn on_leader_announce(
@@ -383,29 +308,17 @@ impl Admin {
 
     fn read_directory(&mut self, now: Now, out: &mut Outbox<Ravel>) {
         if !self.is_changing {
-            self.change(now, Change::Read, None, out);
+            self.change(now, Change::Read, out);
         }
     }
 
-    fn update_directory(
-        &mut self,
-        now: Now,
-        to: Directory,
-        operator: Option<PendingRequest>,
-        out: &mut Outbox<Ravel>,
-    ) {
+    fn update_directory(&mut self, now: Now, to: Directory, out: &mut Outbox<Ravel>) {
         let from = self.version;
-        self.change(now, Change::Swap { from, to }, operator, out);
+        self.change(now, Change::Swap { from, to }, out);
     }
 
-    fn change(
-        &mut self,
-        now: Now,
-        change: Change<Directory>,
-        operator: Option<PendingRequest>,
-        out: &mut Outbox<Ravel>,
-    ) {
-        (self.is_changing, self.operator) = (true, operator);
+    fn change(&mut self, now: Now, change: Change<Directory>, out: &mut Outbox<Ravel>) {
+        self.is_changing = true;
         self.last_change += 1;
         let id = ChangeId {
             by: self.me,
@@ -425,6 +338,7 @@ impl Admin {
     /// Continues from the chosen directory, whether or not its own change was made.
     fn on_answer(&mut self, now: Now, answer: &Answer<Directory>, out: &mut Outbox<Ravel>) {
         self.is_changing = false;
+        self.chosen_ballot.0 = answer.ballot;
         let made = answer.made();
         let held = &answer.held;
         let is_newer = held.version > self.version;
@@ -438,12 +352,7 @@ impl Admin {
             // undo their later changes.
             self.reconcile(out);
         }
-        match self.operator.take() {
-            Some(pending) if made.is_some() => respond(pending.id, Response::Done, out),
-            // Another admin came first. The request is applied to the directory that it has left.
-            Some(pending) => self.queued_requests.push_front(pending),
-            None => {}
-        }
+        self.finish_proposed_requests(made.is_some(), out);
         self.apply_queued_requests(now, out);
         // Stages that were reported during the change would otherwise wait for the next interval.
         if acts || !self.progress.is_empty() {
@@ -484,17 +393,6 @@ fn assign(to: NodeId, cluster: ClusterId, spec: &ClusterSpec, out: &mut Outbox<R
         Message::AssignCluster {
             cluster,
             initial_members,
-        },
-    );
-}
-
-fn respond((operator, life, seq): RequestId, response: Response, out: &mut Outbox<Ravel>) {
-    out.send(
-        operator,
-        Message::OperatorResponse {
-            life,
-            seq,
-            response,
         },
     );
 }

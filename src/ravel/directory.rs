@@ -14,7 +14,7 @@ use raft::shard_ownership::{Epoch, Shard, ShardSet, ShardState};
 
 use super::options::Options;
 use super::placement::{ClusterId, place};
-use super::request::{OperatorError, OperatorRequest};
+use super::request::{OperatorError, OperatorRequest, RequestId, Response};
 
 /// The wanted configuration of the store.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -29,8 +29,10 @@ pub struct Directory {
     pub owners: Vec<ClusterId>,
     /// Migrations in progress.
     pub migrations: Vec<Migration>,
-    /// Last request of each operator that was applied, for deduplication.
+    /// Last request of each operator that was applied or refused, for deduplication.
     pub operator_requests: SortedMap<NodeId, (Incarnation, u64)>,
+    /// Reason for each of these requests that was refused.
+    pub refusals: SortedMap<NodeId, OperatorError>,
 }
 
 /// Wanted state of a cluster.
@@ -76,6 +78,7 @@ impl Directory {
             owners: Vec::new(),
             migrations: Vec::new(),
             operator_requests: SortedMap::new(),
+            refusals: SortedMap::new(),
         };
         for members in replicas.chunks(size).take(count) {
             directory.create_cluster(members.iter().copied().collect());
@@ -99,6 +102,21 @@ impl Directory {
     /// Returns true if the cluster existed and has been dissolved.
     pub fn is_dissolved(&self, cluster: ClusterId) -> bool {
         cluster.0 <= self.created && !self.clusters.contains_key(&cluster)
+    }
+
+    /// Recorded response to this request of an operator, or to a later one.
+    pub(crate) fn response_to(&self, (operator, life, seq): RequestId) -> Option<Response> {
+        let is_recorded = self.operator_requests.get(&operator) >= Some(&(life, seq));
+        let refusal = self.refusals.get(&operator).copied();
+        is_recorded.then(|| refusal.map_or(Response::Done, Response::Refused))
+    }
+
+    pub(crate) fn record_response(&mut self, (operator, life, seq): RequestId, response: Response) {
+        self.operator_requests.insert(operator, (life, seq));
+        match response {
+            Response::Refused(error) => self.refusals.insert(operator, error),
+            _ => self.refusals.remove(&operator),
+        };
     }
 
     /// Applies an operator's request. Returns none if the directory fulfils it already.
@@ -249,7 +267,7 @@ impl Directory {
 impl Size for Directory {
     fn size(&self) -> usize {
         let (clusters, owners) = (21 * self.clusters.len(), 4 * self.owners.len());
-        let requests = 16 * self.operator_requests.len();
+        let requests = 16 * self.operator_requests.len() + self.refusals.len();
         8 + clusters + owners + 53 * self.migrations.len() + requests
     }
 }

@@ -27,9 +27,8 @@
 //! loss or partition of any number of nodes, as long as disks keep what they flushed. With a majority of the admins and of a
 //! cluster up, the keys of that cluster are served.
 //! *Not guaranteed:* transactions over several keys; service for the keys of a cluster without a majority, which do not
-//! migrate, and for shards on their way to such a cluster, whose migrations later ones wait for; that a refused request stays
-//! without effect, since a late copy can be applied; that an admin which is cut off refuses a request for a reason that
-//! still holds; `available` for shards whose data needs longer than that bound to migrate, since they are frozen meanwhile;
+//! migrate, and for shards on their way to such a cluster, whose migrations later ones wait for;
+//! `available` for shards whose data needs longer than that bound to migrate, since they are frozen meanwhile;
 //! bounded memory. The deduplication record of a client is kept for ever: its key may have migrated, and the log of
 //! the new cluster does not show how old the record is.
 //!
@@ -60,7 +59,7 @@
 //! - Shards migrate by entries in the logs of both clusters, each with an epoch. Any admin can repeat a step, since one
 //!   whose epoch has passed has no effect. A transaction over both clusters would need locks and their recovery. Moving
 //!   whole Raft groups, as multi-Raft stores do, would need a group for each shard: 271 elections.
-//! - An admin applies the request of an operator before its next step of a migration, and again at once if another admin has
+//! - An admin applies all waiting requests of operators together with its next step of a migration, and again at once if another admin has
 //!   changed the directory first. Those steps follow each other without a pause, so a request that waited for a retry would starve.
 //! - Revisions begin with the epoch of the shard, so they grow over all clusters.
 //! - The invariants of [`raft`] check each cluster through a view that is a `Cluster<Raft>`, disks included.

@@ -4,7 +4,7 @@ use std::fmt;
 
 use netsplit::hash::mix;
 use netsplit::kv::{self, Key, KvCall, Value};
-use netsplit::{Config, NodeId, OpArgs};
+use netsplit::{Config, Incarnation, NodeId, OpArgs};
 
 use super::mode::Ravel;
 use super::roles::replicas;
@@ -17,6 +17,9 @@ pub enum Request {
     /// Change of the clusters.
     Operator(OperatorRequest),
 }
+
+/// Identifier of an operator's request: operator, its incarnation, sequence number.
+pub(crate) type RequestId = (NodeId, Incarnation, u64);
 
 /// Request of an operator.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -38,7 +41,7 @@ pub enum Response {
     Store(kv::Response),
     /// The directory contains the wanted change, so it will be carried out whatever crashes.
     Done,
-    /// The request is refused.
+    /// The request is refused. The directory records that, so with `sessions` no copy of the request takes effect later.
     Refused(OperatorError),
 }
 

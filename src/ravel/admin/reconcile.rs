@@ -179,7 +179,7 @@ impl Admin {
         if !self.is_changing
             && let Some(next) = self.next_directory()
         {
-            self.update_directory(now, next, None, out);
+            self.update_directory(now, next, out);
         }
     }
 

@@ -97,7 +97,7 @@ pub(super) fn takes_new_cluster_for_dissolved(
 /// Tells an operator that its change is done, although another admin has changed the directory first.
 pub(super) fn acknowledges_lost_changes(server: &mut Server, now: Now, input: In, out: &mut Out) {
     let waiting = |server: &Server| match server {
-        Server::Admin(admin) => Some((admin.operator?.id, admin.last_change)),
+        Server::Admin(admin) => Some((admin.proposed_requests.first()?.0.id, admin.last_change)),
         Server::Replica(_) => None,
     };
     let before = waiting(server);

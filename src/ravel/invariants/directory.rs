@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use netsplit::invariant::{Cluster, InvariantViolation};
 use netsplit::recovery::{majority, readable};
 use netsplit::{Incarnation, NodeId, SortedMap};
-use netsplit_common::register::{self, Version};
+use netsplit_common::register::{self, Ballot, Version};
 use netsplit_common::round_robin::RoundRobin;
 
 use super::placement::{Loads, check_loads, check_plan};
@@ -36,6 +36,8 @@ pub(super) struct DirectoryHistory {
 struct Learned {
     version: Version,
     directory: Directory,
+    /// Ballot that has chosen it, or a lower one if another admin has sent it.
+    ballot: Ballot,
     /// Smallest allowed number of members in a cluster.
     cluster_size: usize,
     max_load_percent: u32,
@@ -43,12 +45,16 @@ struct Learned {
 
 impl Learned {
     /// Returns true if a majority of the admins' disks holds this version or a later one. A lost disk may have held it.
+    ///
+    /// A copy from an earlier ballot does not count: a ballot between both may have proposed another directory, and can still win.
     fn is_durable(&self, cluster: &impl Cluster<Ravel>) -> bool {
         majority_holds(cluster, |held| match held {
             None => self.version == Version(0),
-            Some(held) => {
+            Some((ballot, held)) => {
                 held.version > self.version
-                    || held.version == self.version && held.value == self.directory
+                    || ballot >= self.ballot
+                        && held.version == self.version
+                        && held.value == self.directory
             }
         })
     }
@@ -57,12 +63,14 @@ impl Learned {
 /// Whether the last accepted directory fulfils a condition on a majority of the admins' disks. Lost disks count as if it did.
 fn majority_holds(
     cluster: &impl Cluster<Ravel>,
-    condition: impl Fn(Option<&register::RegisterState<Directory>>) -> bool,
+    condition: impl Fn(Option<(Ballot, &register::RegisterState<Directory>)>) -> bool,
 ) -> bool {
     let holds = |node: &NodeId| {
         let mut records = cluster.disk(*node).records.iter().rev();
         condition(records.find_map(|record| match record {
-            Ok(Record::Directory(register::Record::Accepted(_, held))) => Some(&**held),
+            Ok(Record::Directory(register::Record::Accepted(ballot, held))) => {
+                Some((*ballot, &**held))
+            }
             _ => None,
         }))
     };
@@ -107,6 +115,7 @@ impl DirectoryHistory {
             let learned = Learned {
                 version: admin.version,
                 directory: admin.directory.clone(),
+                ballot: admin.chosen_ballot.0,
                 cluster_size: options.cluster_size(replicas(&admin.config).len()),
                 max_load_percent: options.max_load_percent,
             };
@@ -163,6 +172,7 @@ impl DirectoryHistory {
             directory,
             cluster_size,
             max_load_percent,
+            ..
         } = learned;
         let mut violated = |invariant, evidence| {
             let evidence = format!("version {version} of the directory: {evidence}");
@@ -233,7 +243,7 @@ impl DirectoryHistory {
         };
         let is_on_disks = || {
             majority_holds(cluster, |held| {
-                held.and_then(|held| held.value.operator_requests.get(&client)) >= Some(&done)
+                held.and_then(|(_, held)| held.value.operator_requests.get(&client)) >= Some(&done)
             })
         };
         if recorded < Some(&done) && !(self.known.iter().any(has_gone_down) && is_on_disks()) {

@@ -4,7 +4,7 @@ use netsplit::Span;
 use netsplit::test_node::StepOutput;
 use netsplit_common::register::{self, Version};
 
-use super::super::request::{OperatorRequest, Response};
+use super::super::request::{OperatorError, OperatorRequest, Response};
 use super::*;
 
 /// Two of three admins; the third is down.
@@ -74,8 +74,8 @@ fn admin_reads_directory_before_it_acts_if_it_has_accepted_newer_one() {
     assert!(starts_change(&admins[0].fire(Timer::Reconcile)));
 }
 
-#[test]
-fn admin_without_work_does_not_read_directory() {
+/// Admins whose first migrations are done.
+fn settled_admins() -> Admins {
     let mut admins = admins();
     admins[0].deliver(n(1), leader_announce(1));
     let Server::Admin(admin) = &admins[0].process else {
@@ -92,6 +92,25 @@ fn admin_without_work_does_not_read_directory() {
         let output = admins[0].deliver(n(1), Message::Migrated { command, items });
         exchange(&mut admins, 0, &output);
     }
+    admins
+}
+
+#[test]
+fn change_that_creates_a_cluster_also_plans_its_migrations() {
+    let mut admins = settled_admins();
+    let state = |admins: &Admins| match &admins[0].process {
+        Server::Admin(admin) => (admin.version, admin.directory.migrations.is_empty()),
+        Server::Replica(_) => panic!("a1 is an admin"),
+    };
+    let (before, _) = state(&admins);
+    let output = admins[0].deliver(NodeId::client(1), create());
+    exchange(&mut admins, 0, &output);
+    assert_eq!(state(&admins), (before.next(), false));
+}
+
+#[test]
+fn admin_without_work_does_not_read_directory() {
+    let mut admins = settled_admins();
     assert!(!starts_change(&admins[0].fire(Timer::Reconcile)));
     let other_members = Message::LeaderAnnounce {
         cluster: ONE,
@@ -156,10 +175,39 @@ fn applies_request_after(wait: Span) -> bool {
 }
 
 #[test]
-fn busy_admin_applies_request_until_operator_asks_another() {
-    let retry = Options::default().retry.min;
-    assert!(applies_request_after(retry));
-    assert!(!applies_request_after(retry + Span::nanos(1)));
+fn busy_admin_applies_request_within_the_operation_timeout() {
+    let timeout = Options::default().operation_timeout;
+    assert!(applies_request_after(timeout));
+    assert!(!applies_request_after(timeout + Span::nanos(1)));
+}
+
+#[test]
+fn waiting_requests_are_applied_in_one_change_and_a_refusal_is_final() {
+    let mut admins = admins();
+    let (life, seq) = (Incarnation(0), 1);
+    let request = OperatorRequest::Dissolve(0);
+    let dissolve = Message::OperatorRequest { life, seq, request };
+    let read = admins[1].deliver(a(1), Message::DirectoryUpdated(Version(1)));
+    admins[1].deliver(NodeId::client(1), dissolve.clone());
+    admins[1].deliver(NodeId::client(2), create());
+    exchange(&mut admins, 1, &read);
+    let Server::Admin(admin) = &admins[1].process else {
+        panic!("a2 is an admin");
+    };
+    assert_eq!(
+        (admin.version, admin.directory.clusters.len()),
+        (Version(1), 2)
+    );
+    // A new request could dissolve one of the two clusters.
+    let response = Response::Refused(OperatorError::LastCluster);
+    assert_eq!(
+        admins[1].deliver(NodeId::client(1), dissolve).answer(),
+        Message::OperatorResponse {
+            life,
+            seq,
+            response
+        }
+    );
 }
 
 #[test]
