@@ -7,7 +7,7 @@ use netsplit::recovery::RecoveryError;
 use netsplit::{Incarnation, NodeId, Now, Outbox, SortedMap, Span, SpanRange, Time};
 use netsplit_common::history_variable::HistoryVariable;
 use netsplit_common::register::{
-    Action, Answer, Change, ChangeId, ChangeOutcome, Decision, Register, Timeouts, Version,
+    Action, Answer, Ballot, Change, ChangeId, ChangeOutcome, Decision, Register, Timeouts, Version,
     carry_out, is_compaction_due,
 };
 
@@ -46,6 +46,8 @@ pub struct Meta {
 pub struct LeaderTerm {
     /// Number of the term.
     pub term: u32,
+    /// Ballot that has won the lock. Invariants read it.
+    pub(super) ballot: HistoryVariable<Ballot>,
     /// End of the leader lease.
     pub(super) lease_until: Time,
     /// End of the warm-up, during which it only collects heartbeats.
@@ -299,6 +301,7 @@ impl Meta {
                 out.arm(Timer::Rebalance, options.rebalance_interval);
                 self.leader_term = Some(LeaderTerm {
                     term: lock.term,
+                    ballot: HistoryVariable(answer.ballot),
                     lease_until,
                     warm_up_until: now.mono + options.warm_up,
                     rebalanced_at: Time::ZERO,

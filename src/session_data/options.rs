@@ -92,7 +92,8 @@ pub struct Session {
     pub batch: usize,
     /// Number of times that a batch is sent again. Default 5.
     pub retries: u32,
-    /// Delay before a failed batch is sent again. Default 200ms.
+    /// Delay before a failed batch is sent again. Default 200ms. A fetch waits this long for each failure in a row, up to
+    /// five times or `timeout`, and at least `debounce`.
     pub backoff: Span,
     /// Capacity of the queue of failed batches; the oldest is dropped. Default 1000.
     pub retry_queue: usize,

@@ -28,18 +28,23 @@ pub(super) struct MetaLeaders {
     lists: SortedMap<Epoch, Arc<ServerList>>,
 }
 
-/// Whether the last lock on the disk of a meta server is this one, or one of a later term.
+/// Whether the last lock on the disk of a meta server is that of its term, or of a later one. A copy from before the winning ballot
+/// does not count: a ballot between both may have proposed another holder, and can still win.
 fn is_durable(
     cluster: &impl Cluster<SessionData>,
     id: NodeId,
-    (term, holder): (u32, ProcessId),
+    holder: ProcessId,
+    leader: &LeaderTerm,
 ) -> bool {
     let mut records = cluster.disk(id).records.iter().rev();
-    let lock = records.find_map(|record| match record {
-        Ok(Record::Lock(register::Record::Accepted(_, held))) => Some(held.value),
+    let accepted = records.find_map(|record| match record {
+        Ok(Record::Lock(register::Record::Accepted(ballot, held))) => Some((*ballot, held.value)),
         _ => None,
     });
-    lock.is_some_and(|lock| lock.term > term || (lock.term, lock.holder) == (term, Some(holder)))
+    accepted.is_some_and(|(ballot, lock)| {
+        let is_own = (lock.term, lock.holder) == (leader.term, Some(holder));
+        lock.term > leader.term || is_own && ballot >= leader.ballot.0
+    })
 }
 
 /// Whether a session or data server has received a list of servers of this term.
@@ -62,7 +67,7 @@ impl MetaLeaders {
         };
         // A crash may undo a term that is neither on disk nor published. A published term counts even without its flush.
         if self.terms.get(&leader.term) != Some(&meta.me)
-            && !is_durable(cluster, id, (leader.term, meta.me))
+            && !is_durable(cluster, id, meta.me, leader)
             && !is_published(cluster, leader.term)
         {
             return;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use netsplit::kv::Key;
-use netsplit::{NodeId, Outbox, Queue, SortedMap, SortedSet, Span, StreamId};
+use netsplit::{NodeId, Outbox, Queue, SortedMap, SortedSet, StreamId};
 
 use super::super::SessionData;
 use super::super::events::Event;
@@ -13,6 +13,9 @@ use super::super::options::Options;
 use super::super::pending_calls::PendingCalls;
 use super::calls::PendingCall;
 pub use super::calls::PendingPush;
+
+/// Longest delay of a failed fetch, in multiples of `session.backoff`. By default it equals `session.debounce`.
+const MAX_FETCH_BACKOFFS: u8 = 5;
 
 /// Subscribed services and pending pushes.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -47,6 +50,8 @@ pub struct SubscribedService {
     fetching: bool,
     /// Whether a newer version was announced during the fetch.
     refetch: bool,
+    /// Number of fetches in a row that failed, up to [`MAX_FETCH_BACKOFFS`].
+    failed_fetches: u8,
 }
 
 /// Scan state of one slot.
@@ -279,16 +284,18 @@ pub(in super::super) trait SubscriptionServer {
         );
     }
 
-    /// Schedules another fetch after a failed one.
+    /// Schedules another fetch after a failed one, with a growing delay. A migrating slot refuses all fetches, and their
+    /// retries would fill the link that the migration needs.
     fn schedule_fetch(&mut self, key: Key, out: &mut Outbox<SessionData>) {
         let (subscriptions, _, options) = self.parts();
         if let Some(service) = subscriptions.services.get_mut(key) {
             service.fetching = true;
-            let delay = match options.session.debounce {
-                Span::ZERO => options.session.backoff,
-                debounce => debounce,
-            };
-            out.arm(Timer::Fetch(key), delay);
+            service.failed_fetches = (service.failed_fetches + 1).min(MAX_FETCH_BACKOFFS);
+            let session = &options.session;
+            // `Options::lag` allows one timeout for a fetch.
+            let backoff =
+                (session.backoff * u64::from(service.failed_fetches)).min(session.timeout);
+            out.arm(Timer::Fetch(key), backoff.max(session.debounce));
         }
     }
 
@@ -310,6 +317,7 @@ pub(in super::super) trait SubscriptionServer {
         let Some(service) = subscriptions.services.get_mut(key) else {
             return;
         };
+        service.failed_fetches = 0;
         service.fetching = std::mem::take(&mut service.refetch);
         if service.fetching {
             out.arm(Timer::Fetch(key), debounce);

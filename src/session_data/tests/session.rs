@@ -2,7 +2,7 @@
 
 use netsplit::lossy_queue::LossyQueue;
 use netsplit::process::CloseReason;
-use netsplit::{Effect, Input};
+use netsplit::{Effect, Input, Span};
 
 use super::super::digest::Sum;
 use super::super::ids::Version;
@@ -343,6 +343,27 @@ fn push_is_repeated_until_acknowledged() {
     server.deliver(C1, Message::PushAck(call(&pushed[0])));
     server.fire(Timer::Scan);
     assert!(to(&server.fire(Timer::Push), C1).is_empty());
+}
+
+#[test]
+fn refused_fetches_back_off_until_one_succeeds() {
+    let mut server = connected(|options| options.session.debounce = Span::millis(10));
+    let refuse = |server: &mut TestNode<Server>, fetch: &StepOutput<SessionData>, delay: &str| {
+        let refusal = Message::Fetched(call(&to(fetch, D1)[0]), Err(SlotStatus::Migrating));
+        let effects = server.deliver(D1, refusal).to_string();
+        let timer = format!("arm Fetch(Key(1)) within {delay}");
+        assert!(effects.contains(&timer), "{effects}");
+    };
+    let mut fetch = send_request(&mut server, ClientRequest::Subscribe(SERVICE, None));
+    for delay in ["200ms", "400ms", "600ms", "800ms", "1s", "1s"] {
+        refuse(&mut server, &fetch, delay);
+        fetch = server.fire(Timer::Fetch(SERVICE));
+    }
+    server.deliver(D1, Message::Fetched(call(&to(&fetch, D1)[0]), Ok(datum(1))));
+    let changed = Arc::new([(SERVICE, datum(2).version)]);
+    server.deliver(D1, Message::Changed(CallId(9), changed));
+    let fetch = server.fire(Timer::Fetch(SERVICE));
+    refuse(&mut server, &fetch, "200ms");
 }
 
 #[test]
