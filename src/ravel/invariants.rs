@@ -294,6 +294,7 @@ impl RavelInvariants {
                 ShardState::Serving if *owner != Some(id) => &mut gained,
                 ShardState::Frozen | ShardState::Dropped if *owner == Some(id) => {
                     *owner = None;
+                    self.owners.handed_over.insert((id, shard), state.epoch);
                     &mut lost
                 }
                 _ => continue,

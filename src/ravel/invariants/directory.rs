@@ -306,7 +306,9 @@ fn check_served(before: &Directory, after: &Directory, owners: &ShardOwners) -> 
     };
     for migration in before.migrations.iter().filter(is_served) {
         let mut shards = migration.shards.iter();
-        if let Some(shard) = shards.find(|shard| !owners.may_serve(migration.to, *shard)) {
+        if let Some(shard) =
+            shards.find(|shard| !owners.may_have_served(migration.to, *shard, migration.epoch))
+        {
             return Err(format!(
                 "{migration} is recorded as served, but the log of {} does not show it for shard {}",
                 migration.to, shard.0
