@@ -162,6 +162,7 @@
 //! const BANDWIDTH_LIMITS: &[BandwidthLimit] = &[BandwidthLimit {
 //!     network: "10Mbit/s",
 //!     short_queue: Some("64KiB"),
+//!     window: None,
 //!     disk: "2MiB/s",
 //!     value: "1KiB",
 //!     options: &[],

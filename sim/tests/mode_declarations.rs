@@ -213,6 +213,7 @@ fn invalid_bandwidth_limit_is_reported() {
         const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = &[BandwidthLimit {
             network: "1Mb",
             short_queue: None,
+            window: None,
             disk: "1MiB/s",
             value: "16B",
             options: &[],
@@ -236,6 +237,7 @@ fn choices_that_the_mode_always_refuses_are_named() {
         const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = &[BandwidthLimit {
             network: "1Mb",
             short_queue: None,
+            window: None,
             disk: "1MiB/s",
             value: "17B",
             options: &[],

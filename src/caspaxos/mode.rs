@@ -157,6 +157,7 @@ impl Mode for CasPaxos {
         BandwidthLimit {
             network: "1Mbit/s",
             short_queue: Some("64KiB"),
+            window: None,
             disk: "256KiB/s",
             value: "200B",
             options: &[],
@@ -164,6 +165,7 @@ impl Mode for CasPaxos {
         BandwidthLimit {
             network: "30Mbit/s",
             short_queue: Some("64KiB"),
+            window: None,
             disk: "10MiB/s",
             value: "8KiB",
             options: &[],

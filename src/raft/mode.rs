@@ -124,6 +124,7 @@ impl Mode for Raft {
         BandwidthLimit {
             network: "1Mbit/s",
             short_queue: Some("64KiB"),
+            window: None,
             disk: "1MiB/s",
             value: "200B",
             options: &["batch_bytes = 2048"],
@@ -131,6 +132,7 @@ impl Mode for Raft {
         BandwidthLimit {
             network: "10Mbit/s",
             short_queue: Some("64KiB"),
+            window: None,
             disk: "20MiB/s",
             value: "8KiB",
             options: &["batch_bytes = 16384"],

@@ -269,6 +269,7 @@ impl Mode for Ravel {
         BandwidthLimit {
             network: "1Mbit/s",
             short_queue: Some("64KiB"),
+            window: None,
             disk: "1MiB/s",
             value: "200B",
             options: &[
@@ -282,6 +283,7 @@ impl Mode for Ravel {
             network: "10Mbit/s",
             // The data of a migration is one message.
             short_queue: Some("512KiB"),
+            window: None,
             disk: "20MiB/s",
             value: "8KiB",
             options: &["batch_bytes = 16384"],

@@ -175,6 +175,7 @@ impl Mode for SessionData {
         BandwidthLimit {
             network: "1Mbit/s",
             short_queue: Some("64KiB"),
+            window: None,
             disk: "256KiB/s",
             value: "1KiB",
             options: &["generation = \"slots\"", "client.invoke = \"3s\""],
@@ -183,6 +184,7 @@ impl Mode for SessionData {
             network: "10Mbit/s",
             // A push is one message with the values of all publishers: `full_queue_drops_every_push`.
             short_queue: Some("512KiB"),
+            window: None,
             disk: "2MiB/s",
             value: "8KiB",
             options: &["generation = \"slots\"", "client.invoke = \"3s\""],

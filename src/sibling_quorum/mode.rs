@@ -353,6 +353,7 @@ impl Mode for SiblingQuorum {
         BandwidthLimit {
             network: "1Mbit/s",
             short_queue: Some("64KiB"),
+            window: None,
             disk: "256KiB/s",
             value: "1KiB",
             options: &[],
@@ -360,6 +361,7 @@ impl Mode for SiblingQuorum {
         BandwidthLimit {
             network: "10Mbit/s",
             short_queue: Some("64KiB"),
+            window: None,
             disk: "2MiB/s",
             value: "8KiB",
             options: &[],

@@ -80,6 +80,7 @@ pub(super) const BANDWIDTH_LIMITS: &[BandwidthLimit] = &[
     BandwidthLimit {
         network: "1Mbit/s",
         short_queue: None,
+        window: None,
         disk: "256KiB/s",
         value: "16B",
         options: &["client.give_up = \"30s\""],
@@ -87,6 +88,7 @@ pub(super) const BANDWIDTH_LIMITS: &[BandwidthLimit] = &[
     BandwidthLimit {
         network: "50Mbit/s",
         short_queue: None,
+        window: None,
         // A snapshot reaches 21 MB, and a backup store must write it well within the shortest lease.
         disk: "16MiB/s",
         value: "1KiB",

@@ -43,7 +43,8 @@
 //!   (`find`).
 //! - A crash loses the writes that the node had neither sent nor flushed. A node that quits waits for no confirmation: if its
 //!   last frames are lost, their writes survive only in its state file.
-//! - A write waits behind up to one window of a scan. If a link needs about `timeout` to carry the window of a stream, streams
+//! - A write waits behind up to one window of a scan. If a link needs more than 500 ms to carry the window of a stream, the write can
+//!   miss the bound of `read_your_writes` (`weakness/zone_sync/write_waits_behind_a_scan`). If it needs about `timeout`, streams
 //!   reconnect without end, and nodes do not converge. With the defaults that happens at 64 kbit/s; a smaller window prevents it.
 //! - An older record can return after a newer one with a shorter lifetime has expired.
 //! - While stamps are ahead of its clock, a restarted node can take an old level of a limit for the present one.

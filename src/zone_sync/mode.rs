@@ -264,10 +264,12 @@ impl Mode for ZoneSync {
         ],
         ..GeneratorConfig::DEFAULT
     };
+    /// A window takes about half of the time that [`Options::lag`] allows for the network.
     const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = &[
         BandwidthLimit {
             network: "256kbit/s",
             short_queue: Some("64KiB"),
+            window: Some("8KiB"),
             disk: "256KiB/s",
             value: "100B",
             options: &["timeout = \"5s\"", "connect_timeout = \"5s\""],
@@ -275,6 +277,7 @@ impl Mode for ZoneSync {
         BandwidthLimit {
             network: "1Mbit/s",
             short_queue: Some("64KiB"),
+            window: Some("32KiB"),
             disk: "256KiB/s",
             value: "100B",
             options: &[],

@@ -108,6 +108,8 @@ pub struct BandwidthLimit {
     /// Queue of each link in three of ten scenarios, such as `64KiB`. It drops the end of a burst, and a larger message
     /// whenever the link is busy.
     pub short_queue: Option<&'static str>,
+    /// Window of each stream, such as `8KiB`, if a message cannot wait as long as the link needs for the default one.
+    pub window: Option<&'static str>,
     /// Bandwidth of each disk in half of the scenarios, such as `1MiB/s`.
     pub disk: &'static str,
     /// Size of values, in place of [`GeneratorConfig::values`].

@@ -37,6 +37,7 @@ impl Limited {
         {
             network.push(format!("queue = {}", quoted(queue)));
         }
+        network.extend(limit.window.map(|it| format!("window = {}", quoted(it))));
         Some(Limited {
             limit,
             network,
@@ -50,6 +51,7 @@ pub(crate) fn describe_limits(mode: &ModeInfo) -> Vec<String> {
     let describe = |limit: &BandwidthLimit| {
         let mut parts = vec![format!("disks of {}", limit.disk)];
         parts.extend(limit.short_queue.map(|queue| format!("queues of {queue}")));
+        parts.extend(limit.window.map(|window| format!("windows of {window}")));
         parts.push(format!("values of {}", limit.value));
         let options = limit.options.iter().flat_map(|lines| lines.lines());
         parts.extend(options.map(|line| format!("`{line}`")));
