@@ -189,8 +189,8 @@ pub struct Rules {
     /// Data servers compare the registrations that they serve with session servers. Without: a change whose batches are all
     /// lost never arrives. Default true.
     pub compare_sessions: bool,
-    /// Session servers compare the versions of subscribed services with data servers. Without: whoever misses a notification
-    /// is shown an old state until the next change. Default true.
+    /// Session servers compare the versions of subscribed services with data servers. Without: after a lost notification,
+    /// subscribers see an old state until the next change. Default true.
     pub scan_versions: bool,
     /// Session servers keep tombstones, so that a delayed registration does not undo a withdrawal (W6.3). Default true.
     pub session_tombstones: bool,

@@ -1,4 +1,4 @@
-//! Invariants of a primary's own view: what it counts for its backups, its lease, whom it hears, and its subscribers.
+//! Invariants of a primary's own view: the progress and liveness of its backups, its lease, and its subscribers.
 
 use netsplit::{InvariantViolation, NodeId, Time};
 

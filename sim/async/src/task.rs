@@ -1,6 +1,6 @@
 //! Tasks, with the names of `tokio::task`. All run on one thread, so none has to be `Send`.
 //!
-//! A panic in a task ends the run, and is reported as a violation. tokio would give it to whoever joins the task.
+//! A panic in a task ends the run, and is reported as a violation. tokio would return it from the `JoinHandle`.
 //!
 //! A crash and the end of a run drop all tasks. Their destructors run without effect on network or disk, and their panics are
 //! ignored. If a destructor panics during another panic of the same task, Rust aborts the program, which prints both.

@@ -24,7 +24,7 @@ fn requested(input: &In) -> Option<(Key, Ballot)> {
     }
 }
 
-/// Takes a ballot for the promised one if their counts are equal, whoever proposes it.
+/// Takes a ballot for the promised one if their counts are equal, also if their proposers differ.
 pub(super) fn ignores_proposer_in_ballot(server: &mut Server, now: Now, input: In, out: &mut Out) {
     let Some((key, ballot)) = requested(&input) else {
         return server.step(now, input, out);

@@ -22,7 +22,7 @@
 //! | `uncommitted_bytes_match_log` | no bytes are counted as uncommitted when all entries are committed |
 //! | `servers_act_on_timeouts` | a voter campaigns if and only if it hears no leader, a leader that hears no quorum steps down, and a leadership transfer ends |
 //! | `no_member_is_left_out` | a candidate asks all voters, and a leader replicates to all members |
-//! | `conf_changes_end` | a leader takes the next step of a membership change once it can, whoever began the change |
+//! | `conf_changes_end` | a leader takes the next step of a membership change once it can, also if an earlier leader began it |
 //! | `followers_catch_up` | a follower that responds gets the entries that it lacks |
 //! | `lost_servers_rejoin` | a server that has lost its disk takes part once it is removed, and asks to be added until a committed membership has it as a voter |
 //! | `memory_is_bounded` | a server keeps no entries, sessions, appends and reads beyond those that its options and its work need |

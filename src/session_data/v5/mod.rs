@@ -51,7 +51,7 @@
 //!
 //! A third one is mended here, unless `rules.monotonic_versions` is off. Versions come from the clock of the owner, and session
 //! servers fetch only higher ones, so subscribers miss the changes of a new owner whose clock is behind that of the former one.
-//! Here a change gets a higher version than the last one of its service, whoever gave that; and where a scan shows that a
+//! Here a change gets a higher version than the last one of its service, from any owner; and where a scan shows that a
 //! subscriber has a higher version than the owner, the owner goes beyond it.
 //!
 //! `rules.repeat_newest_only` mends W5.1 and W5.3 where repetitions cause them: a session server then repeats a registration or

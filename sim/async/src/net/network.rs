@@ -418,7 +418,7 @@ impl Network {
             connection.peer = Peer::None;
             connection.fail(match why {
                 CloseReason::Refused => ErrorKind::ConnectionRefused,
-                // Whoever still writes learns that nobody reads.
+                // Further writes fail, since the peer no longer reads.
                 CloseReason::Finished if connection.is_finished => ErrorKind::BrokenPipe,
                 CloseReason::Finished | CloseReason::Reset => ErrorKind::ConnectionReset,
             });

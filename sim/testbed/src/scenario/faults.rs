@@ -256,11 +256,11 @@ impl Validator<'_> {
 
     fn disk_faults(&self, file: &FaultFile, faults: &mut Vec<Fault>) -> Result<(), ScenarioError> {
         if let Some(SlowFile { on, factor }) = &file.slow_disk {
-            let trouble = DiskFault::Slow(self.factor(factor)?);
+            let fault = DiskFault::Slow(self.factor(factor)?);
             let on = self.group(on)?;
-            faults.push(Fault::Disk { on, fault: trouble });
+            faults.push(Fault::Disk { on, fault });
         }
-        let troubles = [
+        let kinds = [
             (&file.stall_disk, DiskFault::Stalled),
             (&file.fail_writes, DiskFault::FailingWrites),
             (&file.disk_full, DiskFault::Full),
@@ -268,14 +268,14 @@ impl Validator<'_> {
             (&file.lying_fsync, DiskFault::LyingFsync),
             (&file.reorder_flushes, DiskFault::ReorderedFlushes),
         ];
-        for (names, trouble) in troubles {
+        for (names, fault) in kinds {
             if let Some(names) = names {
                 let on = self.group(names)?;
-                let lies = trouble == DiskFault::LyingFsync && !has_only_clients(&on);
+                let lies = fault == DiskFault::LyingFsync && !has_only_clients(&on);
                 if lies && !self.within.fault_model.lying_flushes {
                     return Err(self.beyond_fault_model(names.span(), "a lying fsync"));
                 }
-                faults.push(Fault::Disk { on, fault: trouble });
+                faults.push(Fault::Disk { on, fault });
             }
         }
         Ok(())

@@ -1,6 +1,7 @@
 //! Starts and ends the effects of a fault on machines, links, disks, clocks, streams and the name service.
 
 use netsplit::Time;
+use netsplit::plural::counted;
 use tracing::info;
 
 use super::environment::{EnvInput, Environment, Processes};
@@ -80,7 +81,7 @@ impl Environment<'_> {
             Fault::DropQueue { queue, share, .. } => {
                 for slot in targets {
                     let lost = nodes.lose_items(*slot, queue, *share);
-                    info!(target: "world", at = %self.now, node = %self.ids[*slot], "loses {lost} items of queue `{queue}`");
+                    info!(target: "world", at = %self.now, node = %self.ids[*slot], "loses {} of queue `{queue}`", counted(lost, "item"));
                 }
             }
         }
@@ -116,15 +117,15 @@ impl Environment<'_> {
         rules: impl IntoIterator<Item = LinkRule>,
         begin: bool,
     ) {
-        let rules = rules.into_iter().inspect(|rule| {
+        for rule in rules {
             if let Some(external) = nodes.external() {
-                external.set_link_fault(rule, begin);
+                external.set_link_fault(&rule, begin);
             }
-        });
-        if begin {
-            rules.for_each(|rule| self.network.begin(part, rule));
-        } else {
-            rules.for_each(drop);
+            if begin {
+                self.network.begin(part, rule);
+            }
+        }
+        if !begin {
             self.network.end(part, self.now);
             self.unclog(nodes);
         }

@@ -36,9 +36,9 @@ pub fn page(modes: &[&dyn AnyMode], results: &Results) -> String {
         rows(modes, |mode| steady(mode, results)),
     );
     part(
-        include_str!("trouble.md"),
+        include_str!("failover.md"),
         "| mode | crashed role | unavailable, median | longest | maximum latency, median | longest | recovery, median | longest | timeout |",
-        rows(modes, |mode| trouble(mode, results)),
+        rows(modes, |mode| failover(mode, results)),
     );
     for axis in Parameter::ALL {
         text.push_str(&varied(modes, results, axis));
@@ -52,7 +52,7 @@ pub fn page(modes: &[&dyn AnyMode], results: &Results) -> String {
         ""
     };
     let chart = "![Throughput and latency by each parameter](throughput.svg)\n";
-    format!("{}{remarks}{chart}{text}", include_str!("opening.md"))
+    format!("{}{remarks}{chart}{text}", include_str!("introduction.md"))
 }
 
 /// Section on the cases without figures; empty without any.
@@ -168,7 +168,7 @@ fn steady(mode: &dyn AnyMode, results: &Results) -> Vec<Vec<String>> {
     points.iter().filter_map(row).collect()
 }
 
-fn trouble(mode: &dyn AnyMode, results: &Results) -> Vec<Vec<String>> {
+fn failover(mode: &dyn AnyMode, results: &Results) -> Vec<Vec<String>> {
     let (Some(lost), Some(healed)) = (
         results.get(&matrix::lost(mode)),
         results.get(&matrix::healed(mode)),
