@@ -2,9 +2,11 @@
 //!
 //! A marker follows each of them, as in `transfers`. A client's last reply is not repeated while it may be on its way to the server.
 //! A repetition is a sign of a slow link: replies then go in batches, which start at one and double while they arrive within
-//! `client.resend`, until the backlog is gone or the link proves fast.
+//! `client.resend`, until the backlog is gone or the link proves fast. A full queue drops the end of a batch, so the reply that was
+//! sent most often goes first.
 //! To the rest of the protocol, a reply that is dropped or held here is a lost or late datagram.
 
+use std::cmp::Reverse;
 use std::collections::VecDeque;
 
 use netsplit::process::Size;
@@ -61,11 +63,20 @@ impl ReplyId {
     }
 }
 
+/// A reply that was sent.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+struct SentReply {
+    id: ReplyId,
+    /// Marker behind its last copy.
+    marker: u64,
+    copies: u32,
+}
+
 /// Large replies to one server.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct LargeReplies {
-    /// The last reply that was sent in each slot, with its marker.
-    sent: SortedMap<(NodeId, bool), (ReplyId, u64)>,
+    /// The last reply that was sent in each slot.
+    sent: SortedMap<(NodeId, bool), SentReply>,
     last_sent: Time,
     /// Highest acknowledged marker. Replies up to it have arrived or are lost.
     acknowledged: u64,
@@ -80,11 +91,11 @@ pub(super) struct LargeReplies {
 impl LargeReplies {
     /// Takes a reply. Of two that wait in one slot, the one that the client needs next stays.
     pub(super) fn push(&mut self, id: ReplyId, message: Message) {
-        if let Some((last, marker)) = self.sent.get(&id.slot())
-            && (id == *last || !id.is_query() && id.is_needed_before(*last))
+        if let Some(last) = self.sent.get(&id.slot())
+            && (id == last.id || !id.is_query() && id.is_needed_before(last.id))
         {
             self.is_slow = true;
-            if id == *last && *marker > self.acknowledged {
+            if id == last.id && last.marker > self.acknowledged {
                 return;
             }
         }
@@ -129,12 +140,22 @@ impl LargeReplies {
             usize::MAX
         };
         let count = self.held.len().min(batch);
-        for (id, message) in self.held.drain(..count) {
+        let mut replies: Vec<_> = self.held.drain(..count).collect();
+        replies.sort_by_key(|(id, _)| Reverse(self.copies(*id)));
+        for (id, message) in replies {
             out.send(server, message);
             out.send(server, transfers.mark(server));
-            self.sent.insert(id.slot(), (id, transfers.markers));
+            let (marker, copies) = (transfers.markers, self.copies(id) + 1);
+            self.sent
+                .insert(id.slot(), SentReply { id, marker, copies });
             self.last_sent = now;
         }
+    }
+
+    /// Number of times that a reply was sent.
+    fn copies(&self, id: ReplyId) -> u32 {
+        let last = self.sent.get(&id.slot());
+        last.filter(|it| it.id == id).map_or(0, |it| it.copies)
     }
 }
 

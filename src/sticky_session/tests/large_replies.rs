@@ -109,6 +109,18 @@ fn batch_doubles_if_it_arrives_before_a_retry() {
 }
 
 #[test]
+fn repeated_reply_goes_first_in_its_batch() {
+    let mut master = in_transit();
+    read(&mut master, C2, 2).assert_effects(&result(C2, 2, 2));
+    ack(&mut master, 1, 0).assert_effects("");
+    read(&mut master, C2, 2).assert_effects("");
+    read(&mut master, C3, 3).assert_effects("");
+    read(&mut master, C1, 1).assert_effects("");
+    let two = [result(C1, 1, 3), result(C3, 3, 4)].concat();
+    ack(&mut master, 2, 500).assert_effects(&two);
+}
+
+#[test]
 fn acknowledgement_counts_although_a_later_marker_is_in_transit() {
     let mut master = in_transit();
     read(&mut master, C2, 2);
