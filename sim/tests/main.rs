@@ -34,6 +34,7 @@ mod outputs;
 mod properties;
 mod proptest_config;
 mod quorum_accounting;
+mod quorum_register;
 mod released_names;
 mod reports;
 mod scenario_errors;

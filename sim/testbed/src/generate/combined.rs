@@ -31,14 +31,21 @@ pub(super) fn generate(
     }
 }
 
-fn allows_flaky_link(mode: &ModeInfo, packet_fault: &str) -> bool {
+pub(super) fn allows_flaky_link(mode: &ModeInfo, packet_fault: &str) -> bool {
     !is_excluded(mode, "flaky_link") && !is_excluded(mode, packet_fault)
 }
 
 /// A `[[fault]]` that lasts for the whole fault phase.
-fn lasting(scenario: &Setup, fault: &str) -> String {
+pub(super) fn lasting(scenario: &Setup, fault: &str) -> String {
     let length = scenario.length;
     format!("\n[[fault]]\nat = \"0s\"\nfor = \"{length}\"\n{fault}\n")
+}
+
+/// Quoted names of half of the clients, for a list.
+pub(super) fn every_second_client(scenario: &Setup) -> String {
+    let clients = scenario.nodes().split_off(scenario.servers.len());
+    let clients = clients.iter().step_by(2).map(|it| format!("\"{it}\""));
+    clients.collect::<Vec<_>>().join(", ")
 }
 
 /// All flushes take longer than round trips.
@@ -173,9 +180,7 @@ fn clients_lose_a_server(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> St
     if !is_possible(mode, scenario, "partition") {
         return String::new();
     }
-    let clients = scenario.nodes().split_off(scenario.servers.len());
-    let clients = clients.iter().step_by(2).map(|it| format!("\"{it}\""));
-    let clients = clients.collect::<Vec<_>>().join(", ");
+    let clients = every_second_client(scenario);
     let (server, length) = (rng.one(&scenario.servers), scenario.length);
     format!(
         "\n[[fault]]\nat = \"{}\"\nfor = \"{}\"\npartition = [[{clients}], \"{server}\"]\n",

@@ -6,7 +6,7 @@
 //!
 //! One scenario in sixteen has no faults. There the slightest delay shows, for which a fault is an excuse elsewhere.
 //! One in nine has limited `bandwidth`, if the mode declares limits. Up to one in 31 of the others has a `quiet_end`.
-//! One in thirteen has `clocks` with the largest drift that the mode survives.
+//! One in thirteen has `clocks` with the largest drift that the mode survives. Up to one in 17 has a `hot_key`.
 //!
 //! The result is the text of a scenario file. It can be printed, kept, shrunk and run again with the same digest.
 
@@ -15,6 +15,7 @@ mod clocks;
 mod combined;
 mod fault_kinds;
 mod faults;
+mod hot_key;
 mod option_lines;
 mod overrides;
 mod quiet_end;
@@ -42,6 +43,9 @@ const ATTEMPTS: u32 = 50;
 
 /// Every so many seeds one has a scenario without faults.
 const FAULT_FREE: u64 = 16;
+
+/// Largest number of clients.
+const MOST_CLIENTS: u32 = 8;
 
 /// Generates the scenario of a seed, with `bug` injected into every server.
 ///
@@ -100,7 +104,10 @@ fn candidate(
     attempt: u32,
 ) -> Result<Source, ScenarioError> {
     let outline_of = |shape| Outline::new(mode, seed, overrides, attempt, shape);
-    let mut shape = Shape::default();
+    let mut shape = Shape {
+        has_hot_key: hot_key::is_chosen(mode, seed),
+        ..Shape::default()
+    };
     let mut outline = outline_of(shape);
     // The fault model and the targets depend on the configuration.
     let mut setup = (mode.read)(&outline.without_faults)?;
@@ -141,15 +148,19 @@ fn candidate(
         (Some(themed), None) => faults::generate_themed(themed, mode, &setup),
         (None, None) => faults::generate(&mut outline.rng, mode, &setup),
     };
+    if shape.has_hot_key {
+        source.text += &hot_key::lossy_clients(mode, &setup);
+    }
     Ok(source)
 }
 
-/// Choices that depend on the configuration, and so on a first outline. They change no random value of the outline.
+/// Choices that change no random value of the outline. Some depend on the configuration, and so on a first outline.
 #[derive(Clone, Copy, Default)]
 struct Shape {
     quiet_end: Option<Span>,
     /// Whether the workload leaves out the requests of operators.
     omits_admin: bool,
+    has_hot_key: bool,
 }
 
 /// Scenario whose faults are not chosen yet.
@@ -300,10 +311,10 @@ fn workload(
     limited: Option<&Limited>,
     shape: Shape,
 ) -> String {
-    let clients = rng.between(2, 8);
+    let mut clients = rng.between(2, MOST_CLIENTS);
     let (slow, fast) = (*mode.generator.rate.start(), *mode.generator.rate.end());
-    let rate = rng.between(slow, fast);
-    let keys = rng.one(mode.generator.keys);
+    let mut rate = rng.between(slow, fast);
+    let mut keys = rng.one(mode.generator.keys);
     let mut mix: Vec<(&str, u32)> = Vec::new();
     // The mix has a write, or the nearest to one that the mode has.
     let has = |kind: &OpKind| mode.operations.iter().any(|it| it.does == *kind);
@@ -326,6 +337,16 @@ fn workload(
         }
         if has_needed {
             break;
+        }
+    }
+    if shape.has_hot_key {
+        (clients, rate) = (MOST_CLIENTS, fast);
+        keys = mode.generator.keys.iter().copied().fold(keys, u32::min);
+        for operation in &mode.operations {
+            if let Some(weight) = hot_key::weight(operation.does) {
+                mix.retain(|(name, _)| *name != operation.name);
+                mix.push((operation.name, weight));
+            }
         }
     }
     if let Some(themed) = themed {
