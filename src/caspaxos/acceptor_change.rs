@@ -11,11 +11,11 @@ use netsplit_common::register::{
     Action, Answer, Change, ChangeId, ChangeOutcome, Decision, Register, Version, carry_out,
 };
 
+use super::CasPaxos;
 use super::configuration::{Configuration, SenderConfiguration, epoch};
 use super::configuration::{initial_acceptors, initial_members};
 use super::events::Event;
 use super::message::{ConfigurationRegister, Message, Timer};
-use super::mode::CasPaxos;
 use super::request::ChangeError;
 use super::server::Server;
 

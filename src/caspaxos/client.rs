@@ -8,9 +8,9 @@ use netsplit_common::history_variable::HistoryVariable;
 use netsplit_common::membership::ServerSet;
 use netsplit_common::operation_deadline::{OperationDeadline, precedes_first_retry};
 
+use super::CasPaxos;
 use super::events::Event;
 use super::message::{Message, Timer};
-use super::mode::CasPaxos;
 use super::request::{Request, Response};
 use super::storage::Record;
 

@@ -2,8 +2,8 @@
 
 use netsplit::{FlushId, Outbox};
 
+use super::CasPaxos;
 use super::events::Event;
-use super::mode::CasPaxos;
 use super::server::Server;
 use super::storage::Record;
 

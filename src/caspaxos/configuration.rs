@@ -8,7 +8,7 @@ use netsplit::process::{Config, Size};
 use netsplit_common::membership::Members;
 use netsplit_common::register::Version;
 
-use super::mode::CasPaxos;
+use super::CasPaxos;
 
 /// The acceptors of an epoch; during a change the old ones too.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]

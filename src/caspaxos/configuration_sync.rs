@@ -6,10 +6,10 @@ use netsplit::kv::Key;
 use netsplit::{NodeId, Outbox, Time};
 use netsplit_common::register::Action;
 
+use super::CasPaxos;
 use super::configuration::{Configuration, SenderConfiguration, epoch};
 use super::events::Event;
 use super::message::Message;
-use super::mode::CasPaxos;
 use super::server::Server;
 use super::storage::Record;
 

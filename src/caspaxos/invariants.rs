@@ -50,8 +50,8 @@ use netsplit_common::membership::{Members, ServerSet};
 use netsplit_common::register::{self, Ballot, Register};
 use server_history::{Ballots, ServerHistory};
 
+use super::CasPaxos;
 use super::configuration::initial_members;
-use super::mode::CasPaxos;
 use super::server::{ChosenBallot, Server};
 use super::storage::{Content, Record};
 

@@ -8,10 +8,10 @@ use netsplit::kv::Key;
 use netsplit::{NodeId, Outbox, SortedSet};
 use netsplit_common::register::{Change, ChangeId};
 
+use super::CasPaxos;
 use super::acceptor_change::{ChangeState, ChangeStep};
 use super::events::Event;
 use super::message::{Message, Timer};
-use super::mode::CasPaxos;
 use super::server::Server;
 
 /// Number of rounds in which a coordinator tries to read all keys.

@@ -10,9 +10,9 @@ use netsplit::process::{Kinds, Size};
 use netsplit_common::membership::{Members, ServerSet};
 use netsplit_common::register::{self, ProposerEvent, RegisterHost};
 
+use super::CasPaxos;
 use super::configuration::{Configuration, SenderConfiguration};
 use super::events::Event;
-use super::mode::CasPaxos;
 use super::request::ChangeError;
 use super::storage::{Content, Record};
 

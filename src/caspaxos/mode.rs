@@ -4,7 +4,7 @@ use netsplit::bench_profile::LowerBound;
 use netsplit::generator::{BandwidthLimit, Theme};
 use netsplit::injected_bug::InjectedBug;
 use netsplit::kv::{self, Key, Value};
-use netsplit::process::{Config, Protocol};
+use netsplit::process::Config;
 use netsplit::real_bug::RealBug;
 use netsplit::recovery::majority;
 use netsplit::{
@@ -19,13 +19,15 @@ use super::acceptor_change::ChangeStep;
 use super::bugs;
 use super::client::Client;
 use super::configuration::{Configuration, initial_acceptors, initial_members};
-use super::events::Event;
 use super::invariants::CasPaxosInvariants;
-use super::message::{Message, Timer};
 use super::options::Options;
 use super::request::{self, Request, Response, some_acceptors};
 use super::server::Server;
 use super::storage::{Record, recover};
+
+/// Name of release 0.1.0, in the module `cluster`.
+#[doc(hidden)]
+pub use super::protocol::CasPaxos;
 
 /// Themes of generated scenarios.
 const THEMES: &[Theme] = &[
@@ -88,20 +90,6 @@ const fn operations() -> [Operation<CasPaxos>; 5] {
     let about = "change the acceptors";
     let acceptors = Operation::new("acceptors", about, OpKind::Admin, some_acceptors);
     [get, put, delete, cas, acceptors]
-}
-
-/// The mode.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub struct CasPaxos;
-
-impl Protocol for CasPaxos {
-    type Message = Message;
-    type Timer = Timer;
-    type Record = Record;
-    type Request = Request;
-    type Response = Response;
-    type Note = Event;
-    type Options = Options;
 }
 
 impl Mode for CasPaxos {

@@ -8,8 +8,8 @@ use netsplit::process::Config;
 use netsplit::{NodeId, OpArgs};
 use netsplit_common::membership::{ServerSet, some_servers};
 
+use super::CasPaxos;
 use super::configuration::initial_acceptors;
-use super::mode::CasPaxos;
 
 /// Request of a client.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

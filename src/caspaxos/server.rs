@@ -14,11 +14,11 @@ use netsplit_common::register::{
     Action, Answer, Ballot, Change, ChangeId, ChangeOutcome, Decision, Register, carry_out,
 };
 
+use super::CasPaxos;
 use super::acceptor_change::ChangeState;
 use super::configuration::{initial_acceptors, initial_members};
 use super::events::Event;
 use super::message::{KeyRegister, Message, Timer};
-use super::mode::CasPaxos;
 use super::overdue::OverdueKeys;
 use super::storage::{Content, Record, recover};
 

@@ -4,7 +4,7 @@ use netsplit::bench_profile::{ClusterSize, LowerBound};
 use netsplit::generator::{BandwidthLimit, Theme};
 use netsplit::injected_bug::InjectedBug;
 use netsplit::kv::{self, Key, Value};
-use netsplit::process::{Config, Protocol};
+use netsplit::process::Config;
 use netsplit::real_bug::RealBug;
 use netsplit::recovery::majority;
 use netsplit::{
@@ -15,30 +15,17 @@ use netsplit::{
 use super::bugs;
 use super::client::Client;
 use super::convergence;
-use super::events::Event;
 use super::invariants::ServerInvariants;
 use super::liveness;
 use super::membership::MAX_VOTERS;
-use super::message::{Message, Timer};
 use super::options::Options;
 pub use super::options::{initial_voters, least_voters};
 use super::request::{self, Request, Response, some_leader, some_voters};
 use super::server::Server;
-use super::storage::Record;
 
-/// Marker type of the mode `raft`.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub struct Raft;
-
-impl Protocol for Raft {
-    type Message = Message;
-    type Timer = Timer;
-    type Record = Record;
-    type Request = Request;
-    type Response = Response;
-    type Note = Event;
-    type Options = Options;
-}
+/// Name of release 0.1.0, in the module `cluster`.
+#[doc(hidden)]
+pub use super::protocol::Raft;
 
 const fn operations() -> [Operation<Raft>; 6] {
     let [get, put, delete, cas] = kv::operations();

@@ -4,7 +4,7 @@ use netsplit::bench_profile::{ClusterSize, LowerBound};
 use netsplit::generator::{BandwidthLimit, Theme};
 use netsplit::injected_bug::InjectedBug;
 use netsplit::kv::{self, Key, Value};
-use netsplit::process::{Config, Protocol};
+use netsplit::process::Config;
 use netsplit::real_bug::RealBug;
 use netsplit::recovery::majority;
 use netsplit::{
@@ -17,14 +17,16 @@ use raft::shard_ownership::SHARDS;
 use super::bugs;
 use super::client::Client;
 use super::convergence;
-use super::events::Event;
 use super::invariants::RavelInvariants;
-use super::message::{Message, Timer, concat};
+use super::message::concat;
 use super::options::Options;
 use super::request::{self, OperatorRequest, Request, Response};
 pub use super::roles::{ADMIN, admins, replicas};
 use super::server::Server;
-use super::storage::Record;
+
+/// Name of release 0.1.0, in the module `cluster`.
+#[doc(hidden)]
+pub use super::protocol::Ravel;
 
 /// Upper bound for the time of one migration: nine messages and three flushes, one after another.
 const MIGRATION_TIME: Span = Span::millis(200);
@@ -148,20 +150,6 @@ const OWN_FORMER_NAMES: [(&str, &str); 28] = [
     ("shows_what_it_yielded", "reads_after_handoff"),
     ("founds_alone", "bootstraps_alone"),
 ];
-
-/// The mode.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub struct Ravel;
-
-impl Protocol for Ravel {
-    type Message = Message;
-    type Timer = Timer;
-    type Record = Record;
-    type Request = Request;
-    type Response = Response;
-    type Note = Event;
-    type Options = Options;
-}
 
 const fn operations() -> [Operation<Ravel>; 8] {
     let [get, put, delete, cas] = kv::operations();

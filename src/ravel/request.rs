@@ -6,7 +6,7 @@ use netsplit::hash::mix;
 use netsplit::kv::{self, Key, KvCall, Value};
 use netsplit::{Config, Incarnation, NodeId, OpArgs};
 
-use super::mode::Ravel;
+use super::Ravel;
 use super::roles::replicas;
 
 /// A request.

@@ -129,6 +129,7 @@ pub mod meta;
 pub mod mode;
 pub mod options;
 pub mod pending_calls;
+mod protocol;
 pub mod publisher_store;
 pub mod request;
 pub mod server;
@@ -144,7 +145,7 @@ pub mod version_scan;
 mod wire_size;
 pub mod write_queue;
 
-pub use mode::SessionData;
+pub use protocol::SessionData;
 
 /// Names of release 0.1.0.
 #[doc(hidden)]

@@ -3,7 +3,7 @@
 use netsplit::bench_profile::ClusterSize;
 use netsplit::generator::{BandwidthLimit, Theme};
 use netsplit::injected_bug::InjectedBug;
-use netsplit::process::{Config, Protocol};
+use netsplit::process::Config;
 use netsplit::real_bug::RealBug;
 use netsplit::recovery::majority;
 use netsplit::{
@@ -14,29 +14,16 @@ use netsplit::{
 use super::bugs;
 use super::client::Client;
 use super::convergence::{check_converged, imbalance};
-use super::events::Event;
 use super::generator;
 use super::ids::{DATA, META, SESSION};
 use super::invariants::SessionDataInvariants;
-use super::lock::Record;
-use super::message::{Message, Timer};
 use super::options::{Generation, Options};
-use super::request::{self, Request, Response};
+use super::request::{self, Request};
 use super::server::Server;
 
-/// SOFARegistry with session, data and meta servers.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub struct SessionData;
-
-impl Protocol for SessionData {
-    type Message = Message;
-    type Timer = Timer;
-    type Record = Record;
-    type Request = Request;
-    type Response = Response;
-    type Note = Event;
-    type Options = Options;
-}
+/// Name of release 0.1.0, in the module `cluster`.
+#[doc(hidden)]
+pub use super::protocol::SessionData;
 
 impl Mode for SessionData {
     const NAME: &'static str = "session_data";
@@ -326,6 +313,8 @@ impl Mode for SessionData {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::events::Event;
+    use crate::message::Message;
     use netsplit::{Invariants, Kinds};
 
     #[test]

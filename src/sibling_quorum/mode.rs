@@ -4,7 +4,7 @@ use netsplit::bench_profile::{ClusterSize, LowerBound};
 use netsplit::generator::{BandwidthLimit, Theme};
 use netsplit::injected_bug::InjectedBug;
 use netsplit::kv::{Key, Value};
-use netsplit::process::{Config, Protocol};
+use netsplit::process::Config;
 use netsplit::real_bug::RealBug;
 use netsplit::recovery::majority;
 use netsplit::{
@@ -15,18 +15,20 @@ use netsplit::{
 use super::bugs;
 use super::client::Client;
 use super::convergence;
-use super::events::Event;
 use super::group_config::{
     CONTROLLER, GroupConfig, Location, MANAGING, controllers, location_count,
 };
 use super::invariants::SiblingQuorumInvariants;
-use super::message::{GroupId, Message, Timer};
+use super::message::GroupId;
 use super::options::Options;
 use super::quorum::MAX_BACKUPS;
 use super::request::{self, Request, Response};
 use super::server::Server;
-use super::storage::Record;
 use super::warnings;
+
+/// Name of release 0.1.0, in the module `cluster`.
+#[doc(hidden)]
+pub use super::protocol::SiblingQuorum;
 
 /// Names of release 0.1.0, each with the present name.
 const FORMER_NAMES: &[(&str, &str)] = &[
@@ -248,20 +250,6 @@ const THEMES: &[Theme] = &[
         ..Theme::DEFAULT
     },
 ];
-
-/// The mode: primary and backups, with failover by location controllers.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub struct SiblingQuorum;
-
-impl Protocol for SiblingQuorum {
-    type Message = Message;
-    type Timer = Timer;
-    type Record = Record;
-    type Request = Request;
-    type Response = Response;
-    type Note = Event;
-    type Options = Options;
-}
 
 impl Mode for SiblingQuorum {
     const NAME: &'static str = "sibling_quorum";

@@ -114,6 +114,7 @@ pub mod message;
 pub mod mode;
 pub mod options;
 mod placements;
+mod protocol;
 pub mod replica_status;
 pub mod request;
 pub mod routing;
@@ -126,7 +127,7 @@ mod tests;
 mod transfers;
 pub mod worker_ids;
 
-pub use mode::StickySession;
+pub use protocol::StickySession;
 
 /// Names of release 0.1.0.
 #[doc(hidden)]

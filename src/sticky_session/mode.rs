@@ -3,7 +3,7 @@
 use netsplit::bench_profile::{ClusterSize, LowerBound};
 use netsplit::generator::{BandwidthLimit, Theme};
 use netsplit::injected_bug::InjectedBug;
-use netsplit::process::{Config, Protocol};
+use netsplit::process::Config;
 use netsplit::real_bug::RealBug;
 use netsplit::recovery::majority;
 use netsplit::{
@@ -14,30 +14,17 @@ use netsplit::{
 use super::bugs;
 use super::client::Client;
 use super::convergence;
-use super::events::Event;
 use super::generator;
 use super::guarantees;
 use super::ids::{BACKUP, BALANCER, CACHE, DATABASE, SERVER};
 use super::invariants::StickyInvariants;
-use super::log::Record;
-use super::message::{Message, Timer};
 use super::options::Options;
-use super::request::{Request, Response};
+use super::request::Request;
 use super::server::Server;
 
-/// The protocol, as scenario files name it: `sticky_session`.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub struct StickySession;
-
-impl Protocol for StickySession {
-    type Message = Message;
-    type Timer = Timer;
-    type Record = Record;
-    type Request = Request;
-    type Response = Response;
-    type Note = Event;
-    type Options = Options;
-}
+/// Name of release 0.1.0, in the module `cluster`.
+#[doc(hidden)]
+pub use super::protocol::StickySession;
 
 const fn class(
     name: &'static str,

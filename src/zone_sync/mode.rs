@@ -2,7 +2,7 @@
 
 use netsplit::generator::{BandwidthLimit, Theme};
 use netsplit::injected_bug::InjectedBug;
-use netsplit::process::{Config, Protocol};
+use netsplit::process::Config;
 use netsplit::real_bug::RealBug;
 use netsplit::{
     BenchProfile, Cluster, Conditions, FaultModel, GeneratorConfig, Guarantee, Invariants, Mode,
@@ -12,15 +12,16 @@ use netsplit::{
 use super::bugs;
 use super::client::Client;
 use super::convergence::converged;
-use super::events::Event;
 use super::invariants::ZoneSyncInvariants;
-use super::message::{Message, Timer};
 use super::module::Module;
 use super::node::Node;
 use super::options::{Discovery, Options};
-use super::request::{self, Request, Response};
-use super::storage::SavedChange;
+use super::request::{self, Request};
 use super::warnings;
+
+/// Name of release 0.1.0, in the module `cluster`.
+#[doc(hidden)]
+pub use super::protocol::ZoneSync;
 
 /// Themes of generated scenarios.
 const THEMES: &[Theme] = &[
@@ -127,20 +128,6 @@ const LATENCIES: &[&str] = &[
     "\"5ms..20ms\"",
     "{ bimodal = { normal = \"1ms..5ms\", slow = \"30ms..60ms\", slow_probability = 0.05 } }",
 ];
-
-/// The mode `zone_sync`.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub struct ZoneSync;
-
-impl Protocol for ZoneSync {
-    type Message = Message;
-    type Timer = Timer;
-    type Record = SavedChange;
-    type Request = Request;
-    type Response = Response;
-    type Note = Event;
-    type Options = Options;
-}
 
 impl Mode for ZoneSync {
     const NAME: &'static str = "zone_sync";

@@ -29,8 +29,8 @@ use proposer::{
 };
 
 use self::shared::{In, Out};
+use super::CasPaxos;
 use super::message::Message;
-use super::mode::CasPaxos;
 use super::server::Server;
 use super::storage::{Content, Record};
 

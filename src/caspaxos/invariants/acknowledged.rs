@@ -10,7 +10,7 @@ use netsplit_common::round_robin::RoundRobin;
 
 use super::CasPaxosInvariants;
 use super::chosen_states::describe;
-use crate::mode::CasPaxos;
+use crate::CasPaxos;
 use crate::server::{AnsweredChange, AnsweredRead, ChosenBallot, RecordedAnswer, Server};
 
 /// Answers that clients may have, and what was checked.

@@ -6,8 +6,8 @@ use netsplit_common::membership::{Members, ServerSet};
 use netsplit_common::register::Version;
 
 use super::CasPaxosInvariants;
+use crate::CasPaxos;
 use crate::configuration::Configuration;
-use crate::mode::CasPaxos;
 
 /// Configurations that a disk has ever held, and the initial one.
 #[derive(Default)]

@@ -1,0 +1,23 @@
+//! The types that the processes of this mode exchange and store.
+
+use netsplit::Protocol;
+
+use super::events::Event;
+use super::message::{Message, Timer};
+use super::options::Options;
+use super::request::{Request, Response};
+use super::storage::Record;
+
+/// Marker type of the mode `ravel`.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub struct Ravel;
+
+impl Protocol for Ravel {
+    type Message = Message;
+    type Timer = Timer;
+    type Record = Record;
+    type Request = Request;
+    type Response = Response;
+    type Note = Event;
+    type Options = Options;
+}
