@@ -10,14 +10,20 @@ use super::*;
 /// Two of three admins; the third is down.
 type Admins = [TestNode<Server>; 2];
 
-/// Delivers the messages from one admin to the other, and all that follow from them.
-fn exchange(admins: &mut Admins, from: usize, output: &StepOutput<Ravel>) {
+/// Delivers the messages from one admin to the other, and all that follow from them. Returns the messages to other nodes.
+fn exchange(admins: &mut Admins, from: usize, output: &StepOutput<Ravel>) -> Vec<Message> {
     let to = 1 - from;
     let ids = [a(1), a(2)];
-    for (_, message) in output.messages().filter(|(id, _)| *id == ids[to]) {
-        let replies = admins[to].deliver(ids[from], message.clone());
-        exchange(admins, to, &replies);
+    let mut others = Vec::new();
+    for (receiver, message) in output.messages() {
+        if receiver == ids[to] {
+            let replies = admins[to].deliver(ids[from], message.clone());
+            others.extend(exchange(admins, to, &replies));
+        } else {
+            others.push(message.clone());
+        }
     }
+    others
 }
 
 /// Returns true if the admin starts to read or change the directory.
@@ -233,4 +239,27 @@ fn admin_confirms_request_without_effect_only_with_a_majority() {
     let output = admin.deliver(operator, request);
     assert!(starts_change(&output));
     assert!(output.messages().all(|(to, _)| to != operator));
+}
+
+#[test]
+fn admin_repeats_a_freeze_as_a_probe() {
+    let mut admins = settled_admins();
+    let output = admins[0].deliver(NodeId::client(1), create());
+    exchange(&mut admins, 0, &output);
+    let second_leader = Message::LeaderAnnounce {
+        cluster: ClusterId(2),
+        term: Term(1),
+        members: Members::of([n(4), n(5), n(6)]),
+    };
+    admins[0].deliver(n(4), second_leader);
+    let is_probe = |message: &Message| match message {
+        Message::Migrate { probe, .. } => Some(probe.is_some()),
+        _ => None,
+    };
+    let mut commands = Vec::new();
+    for _ in 0..2 {
+        let output = admins[0].fire(Timer::Reconcile);
+        commands.extend(exchange(&mut admins, 0, &output).iter().find_map(is_probe));
+    }
+    assert_eq!(commands, [false, true]);
 }

@@ -16,7 +16,7 @@ use raft::membership::{Members, ServerSet};
 use raft::shard_ownership::{Epoch, Shard, ShardSet, ShardState};
 
 use super::events::Event;
-use super::message::{Message, MigrationCommand, Timer};
+use super::message::{Message, MigrationCommand, Timer, TransferId};
 use super::options::Options;
 use super::placement::ClusterId;
 use super::storage::Record;
@@ -148,6 +148,50 @@ fn cluster_serves_shard_from_import_until_freeze() {
         );
     replica
         .deliver(a(1), forward(2, get))
+        .assert_effects("send c1 past flush: cluster 1: not_served_here 2");
+}
+
+fn as_probe(mut command: Message) -> Message {
+    if let Message::Migrate { probe, .. } = &mut command {
+        *probe = Some(TransferId(1));
+    }
+    command
+}
+
+#[test]
+fn frozen_data_above_16_kib_is_not_sent_for_a_probe() {
+    // Size of the data without the value: a pair and a session.
+    const OVERHEAD: u32 = 45;
+    for (bytes, is_large) in [(16_384 - OVERHEAD, false), (16_385 - OVERHEAD, true)] {
+        let mut replica = single_replica();
+        let put = kv::Request::Put(Key(7), Value { name: 3, bytes });
+        let freeze = || migrate(2, ShardState::Frozen);
+        for message in [migrate(1, ShardState::Serving), forward(1, put), freeze()] {
+            replica.deliver(a(1), message);
+            replica.flushed(99);
+        }
+        let response = replica.deliver(a(1), as_probe(freeze())).answer();
+        assert_eq!(matches!(response, Message::MigrationProbed(_)), is_large);
+    }
+}
+
+#[test]
+fn probe_for_a_freeze_that_never_arrived_freezes_the_shard() {
+    let mut replica = single_replica();
+    let value = Value {
+        name: 3,
+        bytes: 20_000,
+    };
+    for message in [
+        migrate(1, ShardState::Serving),
+        forward(1, kv::Request::Put(Key(7), value)),
+        as_probe(migrate(2, ShardState::Frozen)),
+    ] {
+        replica.deliver(a(1), message);
+        replica.flushed(99);
+    }
+    replica
+        .deliver(a(1), forward(2, kv::Request::Get(Key(7))))
         .assert_effects("send c1 past flush: cluster 1: not_served_here 2");
 }
 

@@ -155,12 +155,6 @@ impl SubscribedServices {
         all.map(|(key, service)| (*key, service))
     }
 
-    /// Services of a slot, in order.
-    pub fn of(&self, slot: SlotId) -> impl Iterator<Item = Key> {
-        let keys = self.by_slot.get(&slot).map(SortedMap::keys);
-        keys.unwrap_or_default().copied()
-    }
-
     /// Services of a slot with their subscribers; none if it has no such services.
     pub(in super::super) fn in_slot(
         &self,

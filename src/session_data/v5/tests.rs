@@ -578,3 +578,40 @@ fn only_change_of_data_servers_postpones_sweep_and_cleaning() {
         assert!(!is_postponed(&data.deliver(M1, list(4, &[D1]))));
     }
 }
+
+/// Number of notifications to a node that never responds: the one in the output, and its retries.
+fn count_notifications(
+    data: &mut TestNode<Server>,
+    mut output: StepOutput<SessionData>,
+    to: NodeId,
+) -> usize {
+    let notification = |(receiver, message): (NodeId, &Message)| match message {
+        Message::Changed(call, _) | Message::V5(V5Message::Newer(call, _)) => {
+            (receiver == to).then_some(*call)
+        }
+        _ => None,
+    };
+    let mut count = 0;
+    while count < 10 {
+        let Some(call) = output.messages().find_map(notification) else {
+            break;
+        };
+        count += 1;
+        output = data.fire(Timer::CallTimeout(call));
+    }
+    count
+}
+
+#[test]
+fn unanswered_notification_is_retried_three_times() {
+    let mut data = data();
+    data.open_stream(from_session(), 65_536);
+    let publish = V5Message::Publish(CallId(1), PROCESS, publisher(1, 5));
+    data.deliver(S1, message(publish));
+    let output = data.fire(Timer::V5(V5Timer::Merge));
+    assert_eq!(count_notifications(&mut data, output, S1), 4);
+
+    data.deliver(M1, list(2, &[D1, D2]));
+    let output = data.fire(Timer::V5(V5Timer::NotifyOwners));
+    assert_eq!(count_notifications(&mut data, output, D2), 4);
+}

@@ -60,6 +60,15 @@ fn mix_is_the_published_finisher_of_splitmix64() {
 }
 
 #[test]
+fn drift_limit_lets_a_slow_master_stop_before_a_fast_replica_takes_over() {
+    let mut options = Options::default();
+    // 9 s * 1.1 = 11 s * 0.9
+    options.database.leader_lease = Span::secs(9);
+    options.database.lock_ttl = Span::secs(11);
+    assert_eq!(options.drift_ppm(), 100_000);
+}
+
+#[test]
 fn recovery_time_grows_with_each_timeout() {
     let recovery = |change: fn(&mut Options)| {
         let mut options = Options::default();

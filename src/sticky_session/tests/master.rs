@@ -305,21 +305,50 @@ fn master_closes_connections_that_a_server_does_not_list_except_newer_ones() {
         .assert_effects("write 1:3 disconnect c1.0/1#1\nflush");
 }
 
+/// Whether a master responds to the status of a server with the lease of a worker id.
+fn leases_worker_id(master: &mut TestNode<Server>, epoch: u32, worker_id: Option<u16>) -> bool {
+    let status = Message::ServerStatus {
+        epoch,
+        incarnation: Incarnation(0),
+        connections: ConnectionDigest::default(),
+        worker_id,
+        sent_at: master.now.mono,
+    };
+    let output = master.deliver(S1, status);
+    let mut sent = output.messages();
+    sent.any(|(_, it)| matches!(it, Message::MasterAnnounce { lease: Some(_), .. }))
+}
+
 #[test]
 fn master_leases_no_worker_id_that_was_named_before_its_epoch() {
     for (epoch, is_leased) in [(0, false), (1, true)] {
         let mut master = with_client(|_| {});
-        let status = Message::ServerStatus {
+        assert_eq!(leases_worker_id(&mut master, epoch, Some(3)), is_leased);
+    }
+}
+
+#[test]
+fn master_leases_worker_ids_at_once_only_if_it_succeeds_itself() {
+    for (previous, is_leased) in [(D1, true), (D2, false)] {
+        let mut master = master(|_| {});
+        let lease = |epoch, master| MasterLease {
             epoch,
-            incarnation: Incarnation(0),
-            connections: ConnectionDigest::default(),
-            worker_id: Some(3),
-            sent_at: master.now.mono,
+            master: Some(master),
+            ..LEASE_OF_D1
         };
-        let output = master.deliver(S1, status);
-        let mut sent = output.messages();
-        let leases =
-            sent.any(|(_, it)| matches!(it, Message::MasterAnnounce { lease: Some(_), .. }));
-        assert_eq!(leases, is_leased, "{output}");
+        // Its lease has run out.
+        master.set_time(Span::secs(6));
+        let last_epoch = if previous == D1 { 1 } else { 2 };
+        let renewed = MasterLease {
+            renewals: 1,
+            ..lease(last_epoch, previous)
+        };
+        lease_result(&mut master, 2, renewed);
+        let output = lease_result(&mut master, 3, lease(last_epoch + 1, D1));
+        assert!(output.to_string().contains("becomes master"), "{output}");
+        assert_eq!(
+            leases_worker_id(&mut master, last_epoch + 1, None),
+            is_leased
+        );
     }
 }

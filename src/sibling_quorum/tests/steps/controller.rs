@@ -334,3 +334,14 @@ fn controller_with_a_corrupt_record_stops() {
     let stops = |effect: &Effect<SiblingQuorum>| matches!(effect, Effect::Stop(_));
     assert!(output.effects().iter().any(stops));
 }
+
+#[test]
+fn drift_limit_lets_a_slow_primary_stop_before_a_fast_controller_promotes() {
+    // 9 s * 1.1 = (9 s + 2 s) * 0.9
+    let options = Options {
+        lease: Span::secs(9),
+        lease_margin: Span::secs(2),
+        ..Options::default()
+    };
+    assert_eq!(options.drift_ppm(), 100_000);
+}
