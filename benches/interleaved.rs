@@ -10,10 +10,7 @@ pub(crate) fn is_test() -> bool {
 }
 
 /// Runs a piece of work. Returns its result and duration in nanoseconds.
-#[expect(
-    clippy::disallowed_methods,
-    reason = "what is measured is how long it takes"
-)]
+#[expect(clippy::disallowed_methods, reason = "benches measure real time")]
 pub(crate) fn time<T>(work: impl FnOnce() -> T) -> (T, f64) {
     let begun = Instant::now();
     let outcome = black_box(work());

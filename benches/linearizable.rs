@@ -194,7 +194,7 @@ fn search(c: &mut Criterion) {
         ("search, 1k ops, no revisions", no_revisions),
     ] {
         measure(c, name, &valid(config), true);
-        let name = format!("{name}, an unjust swap");
+        let name = format!("{name}, a wrong cas");
         measure(c, &name, &wrong_swap(config), false);
     }
 }

@@ -124,22 +124,22 @@ fn models() -> Vec<NamedModel> {
             raft(3, 2, 1, 1),
         ),
         model(
-            "1 sibling, 1 update, 2 promotions",
+            "1 backup, 1 update, 2 promotions",
             true,
             primary_backup(1, 1, 2, bounds(1, 0)),
         ),
         model(
-            "1 sibling, 2 updates, 3 promotions",
+            "1 backup, 2 updates, 3 promotions",
             false,
             primary_backup(1, 2, 3, bounds(2, 0)),
         ),
         model(
-            "2 siblings, 1 update, 1 promotion",
+            "2 backups, 1 update, 1 promotion",
             false,
             primary_backup(2, 1, 1, bounds(2, 0)),
         ),
         model(
-            "2 siblings, 2 updates, 3 promotions, each message once",
+            "2 backups, 2 updates, 3 promotions, each message once",
             false,
             SiblingQuorumModel {
                 resends: Often::Never,
@@ -150,10 +150,7 @@ fn models() -> Vec<NamedModel> {
     ]
 }
 
-#[expect(
-    clippy::disallowed_methods,
-    reason = "what is measured is how long it takes"
-)]
+#[expect(clippy::disallowed_methods, reason = "benches measure real time")]
 fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
     let small = arguments.iter().any(|argument| argument == "--test");

@@ -141,7 +141,7 @@ fn digest_diff(c: &mut Criterion) {
         .measurement_time(Duration::from_secs(3));
     for per_mille in DRIFTS {
         let (mut competitors, count) = Competitors::new(clients, per_mille);
-        let point = format!("{count} of {clients} drifted");
+        let point = format!("{count} of {clients} differ");
         group.bench_function(BenchmarkId::new("sums", &point), |b| {
             b.iter(|| competitors.servers.differing());
         });

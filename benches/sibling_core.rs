@@ -35,7 +35,7 @@ fn sibling_core(c: &mut Criterion) {
     for backups in BACKUPS {
         for batch in BATCHES {
             group.throughput(Throughput::Elements(batch as u64));
-            let point = format!("{backups} siblings, {batch} in flight");
+            let point = format!("{backups} backups, {batch} in flight");
             group.bench_function(BenchmarkId::new("sibling_quorum", &point), |b| {
                 let mut cluster = CoreCluster::<SiblingQuorum>::new(backups + 1, BYTES);
                 b.iter(|| cluster.run_writes(batch));
@@ -66,7 +66,7 @@ fn ratios(turns: usize) {
             let ours = median(pairs.iter().map(|pair| pair.0));
             let raft = median(pairs.iter().map(|pair| pair.1));
             println!(
-                "{backups} siblings, {batch} in flight: {:.0} updates a second, Raft {:.0}; {:.2} times Raft's time",
+                "{backups} backups, {batch} in flight: {:.0} updates a second, Raft {:.0}; {:.2} times Raft's time",
                 1e9 / ours,
                 1e9 / raft,
                 ours / raft

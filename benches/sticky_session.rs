@@ -23,7 +23,7 @@ const TURNS: usize = 501;
 /// to run ahead of the clock.
 #[expect(
     clippy::disallowed_methods,
-    reason = "what is measured is what it costs beside the clock"
+    reason = "the bench compares an id with a reading of the clock"
 )]
 fn clock() -> u64 {
     let now = SystemTime::now().duration_since(UNIX_EPOCH);

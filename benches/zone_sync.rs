@@ -276,7 +276,7 @@ fn snapshot(c: &mut Criterion) {
     drop(zone);
     measure(
         c,
-        "apply a snapshot of 1M to nothing",
+        "apply a snapshot of 1M to an empty zone",
         1_000_000,
         Zone::new(CONFIG),
         |zone| apply(zone, &frames),
