@@ -431,9 +431,9 @@ fn every_key_has_a_description() {
             assert!(about.ends_with('.'), "`{key}` of {name}: {about}");
         }
     }
-    let laws = &schema["definitions"]["Law"]["oneOf"];
-    for law in laws.as_array().expect("there are laws") {
-        assert!(law["description"].is_string(), "{law}");
+    let distributions = &schema["definitions"]["Distribution"]["oneOf"];
+    for distribution in distributions.as_array().expect("there are distributions") {
+        assert!(distribution["description"].is_string(), "{distribution}");
     }
 }
 

@@ -292,7 +292,7 @@ proptest! {
 
 fn assert_safe(text: String, seed: u64) -> Result<(), TestCaseError> {
     let source = Source {
-        path: "law.toml".into(),
+        path: "property.toml".into(),
         text,
     };
     let scenario = modes::read(&modes::SHIPPED, &source)

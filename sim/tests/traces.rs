@@ -10,7 +10,7 @@ use netsplit_sim::scenario::Source;
 /// Trace of a scenario, with the events that a filter selects.
 fn trace_of(wanted: &str, text: &str) -> String {
     let source = Source {
-        path: "scene.toml".into(),
+        path: "trace.toml".into(),
         text: text.into(),
     };
     let scenario =

@@ -37,14 +37,14 @@ pub enum LatencyFile {
     /// A range with uniform distribution.
     Uniform(SpanRange),
     /// Another distribution.
-    Law(LawFile),
+    Distribution(DistributionFile),
 }
 
 /// Latency distributions.
 #[derive(Deserialize, JsonSchema)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
-#[schemars(rename = "Law")]
-pub enum LawFile {
+#[schemars(rename = "Distribution")]
+pub enum DistributionFile {
     /// At least `min`, and `mean` more on average, seldom much more.
     Exponential(ExponentialFile),
     /// Mostly `normal`, and `slow` with the probability `slow_probability`.
@@ -110,9 +110,9 @@ either! {
         if map.size_hint() == Some(0) {
             return Err(de::Error::invalid_length(0, &self));
         }
-        let law = LawFile::deserialize(MapAccessDeserializer::new(&mut map))?;
+        let distribution = DistributionFile::deserialize(MapAccessDeserializer::new(&mut map))?;
         match map.next_key::<String>()? {
-            None => Ok(LatencyFile::Law(law)),
+            None => Ok(LatencyFile::Distribution(distribution)),
             Some(more) => Err(de::Error::custom(format!(
                 "a latency has one distribution: leave `{more}` out, or if it is a parameter, write it within the inner braces"
             ))),
@@ -197,11 +197,11 @@ either! {
 forms! {
     Latency "Latency" |generator| {
         let range = generator.subschema_for::<Lengths>();
-        let law = generator.subschema_for::<LawFile>();
+        let distribution = generator.subschema_for::<DistributionFile>();
         json_schema!({
             "title": "LATENCY",
             "description": "a length of time, a range with uniform distribution, or another distribution: `\"1ms..5ms\"`, `{ exponential = { mean = \"5ms\" } }`",
-            "anyOf": [range, law],
+            "anyOf": [range, distribution],
         })
     };
     ZonesForm "Zones" |generator| {

@@ -11,7 +11,7 @@ use toml::Spanned;
 use super::alternatives::{Latency, LatencyFile, Names, NodesFile, ZonesFile, ZonesForm};
 use super::fault_file::FaultFile;
 use super::values::{
-    Action, Bandwidth, BugName, Calms, Count, Drift, Event, Group, Length, Lengths, Machines, Mix,
+    Action, Bandwidth, BugName, Count, Drift, Event, Group, Heal, Length, Lengths, Machines, Mix,
     ModeName, Nodes, Notes, Options, Probability, Promises, Rate, SeedRange, Size, Throughput,
 };
 use super::{ScenarioError, Source, deserializer, options};
@@ -63,7 +63,7 @@ pub struct File {
     /// Parts that heal after the fault phase: `all`, or a random `core` that can make progress, while the other servers
     /// stay faulty for good: they crash, are paused or partitioned. With `core_one_way` some of them can still send, or still
     /// receive. Default all.
-    #[schemars(with = "Option<Calms>")]
+    #[schemars(with = "Option<Heal>")]
     pub heal: Option<Spanned<String>>,
     /// Class of machine whose costs are the defaults of `cpu`, `network` and `disk`. Default free: processing takes no time.
     #[schemars(with = "Option<Machines>")]

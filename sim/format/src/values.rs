@@ -81,7 +81,7 @@ forms! {
     );
     Drift "Drift" |_| text("DRIFT", "whole parts per million: `\"200ppm\"`", r"^ *\d+(\.0*)? *ppm$");
 
-    Calms "Calm" |_| word(&words::HEAL);
+    Heal "Heal" |_| word(&words::HEAL);
     Machines "Machine" |_| word(&words::MACHINES);
     Points "Point" |_| word(&words::CRASH_POINTS);
     Directions "Direction" |_| word(&words::DIRECTIONS);

@@ -143,8 +143,8 @@ impl<P: Process> TestNode<P> {
     }
 
     /// Confirms all flushes up to this id.
-    pub fn flushed(&mut self, ticket: u64) -> StepOutput<P::Protocol> {
-        self.step(Input::Flushed(FlushId(ticket)))
+    pub fn flushed(&mut self, id: u64) -> StepOutput<P::Protocol> {
+        self.step(Input::Flushed(FlushId(id)))
     }
 
     /// Delivers an answer of the name service: servers by number.

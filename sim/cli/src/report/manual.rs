@@ -21,7 +21,7 @@ pub fn render(modes: &[&dyn AnyMode]) -> String {
         ("{{values}}", values(&form)),
         ("{{keys}}", table_of_file(&form)),
         ("{{tables}}", tables(&form)),
-        ("{{laws}}", laws(&form)),
+        ("{{distributions}}", distributions(&form)),
         ("{{machines}}", machines()),
         ("{{every_fault}}", table(&form, &of_every_fault)),
         ("{{faults}}", faults(&form)),
@@ -110,11 +110,15 @@ fn tables(form: &SchemaDocs) -> String {
     text
 }
 
-fn laws(form: &SchemaDocs) -> String {
+fn distributions(form: &SchemaDocs) -> String {
     let mut text = String::new();
-    for law in form.named("Law")["oneOf"].as_array().into_iter().flatten() {
-        let about = law["description"].as_str().unwrap_or_default();
-        for key in form.keys(law) {
+    for distribution in form.named("Distribution")["oneOf"]
+        .as_array()
+        .into_iter()
+        .flatten()
+    {
+        let about = distribution["description"].as_str().unwrap_or_default();
+        for key in form.keys(distribution) {
             let keys = form.keys(key.part);
             let _ = writeln!(
                 text,

@@ -5,7 +5,7 @@ use std::ops::{Range, RangeInclusive};
 use netsplit::plural::counted;
 use netsplit::{NodeId, Span, SpanRange};
 use netsplit_format::alternatives::MOST_ZONES;
-use netsplit_format::alternatives::{LatencyFile, LawFile, ZonesFile};
+use netsplit_format::alternatives::{DistributionFile, LatencyFile, ZonesFile};
 use netsplit_format::file::{ClockFile, CpuFile, DiskFile, NetworkFile};
 use toml::Spanned;
 
@@ -141,14 +141,17 @@ impl Validator<'_> {
             .latency(file.client_latency.as_ref())?
             .unwrap_or(latency);
         let mut between = Vec::new();
-        for (names, law) in file.between.iter().flatten() {
+        for (names, latency) in file.between.iter().flatten() {
             let (one, other) = self.pair(names)?;
             if between.iter().any(|(a, b, _)| (*a, *b) == (other, one)) {
                 let message = "this has no effect: the same zones are named in the other order";
                 let help = "name a pair once: its latency applies in both directions";
                 self.warn(self.at(names.span(), message).help(help));
             }
-            between.extend(self.latency(Some(law))?.map(|law| (one, other, law)));
+            between.extend(
+                self.latency(Some(latency))?
+                    .map(|latency| (one, other, latency)),
+            );
         }
         let noise = self.packet_faults([
             &file.loss,
@@ -238,32 +241,32 @@ impl Validator<'_> {
         &self,
         file: Option<&Spanned<LatencyFile>>,
     ) -> Result<Option<Latency>, ScenarioError> {
-        let law = match file.map(Spanned::get_ref) {
+        let latency = match file.map(Spanned::get_ref) {
             None => return Ok(None),
             Some(LatencyFile::Uniform(range)) => Latency::Uniform(*range),
-            Some(LatencyFile::Law(LawFile::Exponential(law))) => {
-                let mean = *law.mean.get_ref();
+            Some(LatencyFile::Distribution(DistributionFile::Exponential(keys))) => {
+                let mean = *keys.mean.get_ref();
                 if mean == Span::ZERO || mean > Span::secs(3600) {
-                    return Err(self.at(law.mean.span(), format!("a mean of {mean}")).help(
+                    return Err(self.at(keys.mean.span(), format!("a mean of {mean}")).help(
                         "from 1ns to 1h; for a latency that is always the same write \"5ms\"",
                     ));
                 }
                 Latency::Exponential {
-                    least: law.min.unwrap_or_default(),
+                    least: keys.min.unwrap_or_default(),
                     mean,
                 }
             }
-            Some(LatencyFile::Law(LawFile::Bimodal(law))) => Latency::Bimodal {
-                usual: law.normal,
-                slow: law.slow,
-                share: self.chance(Some(&law.slow_probability))?,
+            Some(LatencyFile::Distribution(DistributionFile::Bimodal(keys))) => Latency::Bimodal {
+                usual: keys.normal,
+                slow: keys.slow,
+                share: self.chance(Some(&keys.slow_probability))?,
             },
-            Some(LatencyFile::Law(LawFile::Wan(law))) => {
-                let most = law.base + law.jitter.unwrap_or_default();
-                Latency::Uniform(SpanRange::new(law.base, most))
+            Some(LatencyFile::Distribution(DistributionFile::Wan(keys))) => {
+                let most = keys.base + keys.jitter.unwrap_or_default();
+                Latency::Uniform(SpanRange::new(keys.base, most))
             }
         };
-        Ok(Some(law))
+        Ok(Some(latency))
     }
 
     /// Two zones by name, as in `east-west`.

@@ -159,7 +159,7 @@ impl<'a> Validator<'a> {
             faults,
             seeds: self.seeds(&file.seeds)?,
             length,
-            calm: self.calm(file.heal.as_ref())?,
+            calm: self.recovery_scope(file.heal.as_ref())?,
             network,
             disk: self.disk(&file.disk, &machine)?,
             cpu,
@@ -273,8 +273,11 @@ impl<'a> Validator<'a> {
         Ok(servers)
     }
 
-    fn calm(&self, calm: Option<&Spanned<String>>) -> Result<RecoveryScope, ScenarioError> {
-        calm.map_or(Ok(RecoveryScope::All), |name| {
+    fn recovery_scope(
+        &self,
+        heal: Option<&Spanned<String>>,
+    ) -> Result<RecoveryScope, ScenarioError> {
+        heal.map_or(Ok(RecoveryScope::All), |name| {
             self.one_of(name, "choice for `heal`", &HEAL)
         })
     }
