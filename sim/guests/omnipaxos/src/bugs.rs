@@ -2,7 +2,7 @@
 
 use netsplit::{Effect, InjectedBug, Input, Now, Outbox, Process};
 
-use crate::mode::OmniPaxos;
+use crate::protocol::OmniPaxos;
 use crate::server::Server;
 use crate::storage::Record;
 

@@ -6,7 +6,7 @@ use netsplit::kv::Request;
 use netsplit::{Config, Damage, Incarnation, Input, NodeId, Now, OpId, Outbox, Outcome, Process};
 
 use crate::message::Message;
-use crate::mode::{OmniPaxos, Timer};
+use crate::protocol::{OmniPaxos, Timer};
 use crate::storage::Record;
 
 /// A client.

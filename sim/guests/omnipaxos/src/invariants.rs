@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use netsplit::{Cluster, Incarnation, InvariantViolation, Invariants, NodeId};
 
-use crate::mode::OmniPaxos;
+use crate::protocol::OmniPaxos;
 use crate::storage::Command;
 
 /// Entries decided so far, and how many of them each server has been compared with.

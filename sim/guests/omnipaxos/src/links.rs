@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, VecDeque};
 use netsplit::{NodeId, Outbox, Size, Span, StreamId, Time};
 
 use crate::message::{Message, PeerMessage};
-use crate::mode::OmniPaxos;
+use crate::protocol::OmniPaxos;
 
 /// Connections of a server to all others.
 #[derive(Debug)]

@@ -17,6 +17,7 @@ mod links;
 mod message;
 mod mode;
 mod options;
+mod protocol;
 mod server;
 mod state_machine;
 mod storage;
@@ -27,7 +28,7 @@ use std::process::ExitCode;
 
 use netsplit_sim::Source;
 
-use crate::mode::OmniPaxos;
+use crate::protocol::OmniPaxos;
 
 macro_rules! scenarios {
     ($($name:literal),* $(,)?) => {

@@ -4,40 +4,16 @@ use netsplit::generator::Theme;
 use netsplit::kv::{self, Key, Request, Response, Value};
 use netsplit::recovery::majority;
 use netsplit::{
-    Cluster, Config, FaultModel, GeneratorConfig, Guarantee, InjectedBug, Mode, Never, NodeClass,
-    NodeId, Operation, Protocol, Span,
+    Cluster, Config, FaultModel, GeneratorConfig, Guarantee, InjectedBug, Mode, NodeClass, NodeId,
+    Operation, Span,
 };
 
 use crate::bugs;
 use crate::client::Client;
 use crate::invariants::DecidedLog;
-use crate::message::Message;
 use crate::options::Options;
+use crate::protocol::OmniPaxos;
 use crate::server::Server;
-use crate::storage::Record;
-
-/// Marker type of the mode.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(crate) struct OmniPaxos;
-
-/// Timers.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(crate) enum Timer {
-    /// Server: next tick of the crate's logical clock.
-    Tick,
-    /// Client: ask the next server.
-    Retry,
-}
-
-impl Protocol for OmniPaxos {
-    type Message = Message;
-    type Timer = Timer;
-    type Record = Record;
-    type Request = Request;
-    type Response = Response;
-    type Note = Never;
-    type Options = Options;
-}
 
 impl Mode for OmniPaxos {
     const NAME: &'static str = "omnipaxos";

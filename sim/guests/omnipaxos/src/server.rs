@@ -15,7 +15,7 @@ use omnipaxos::{ClusterConfig, OmniPaxosConfig, ServerConfig};
 
 use crate::links::Links;
 use crate::message::{Message, PeerMessage};
-use crate::mode::{OmniPaxos, Timer};
+use crate::protocol::{OmniPaxos, Timer};
 use crate::state_machine::StateMachine;
 use crate::storage::{Command, PersistentState, Record, Round, SharedStorage};
 

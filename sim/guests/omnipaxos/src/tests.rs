@@ -8,8 +8,8 @@ use omnipaxos::messages::Message as Inner;
 use omnipaxos::messages::sequence_paxos::{PaxosMessage, PaxosMsg, Prepare};
 
 use crate::message::{Message, PeerMessage};
-use crate::mode::{OmniPaxos, Timer};
 use crate::options::Options;
+use crate::protocol::{OmniPaxos, Timer};
 use crate::server::Server;
 use crate::storage::{Change, Command, Record};
 

@@ -11,7 +11,7 @@ use netsplit::{Incarnation, NodeId, Outbox, Time};
 
 use crate::membership::{conf_change, raft_id};
 use crate::message::Message;
-use crate::mode::RaftCrate;
+use crate::protocol::RaftCrate;
 use crate::server::Server;
 
 /// Request of an operator: client, its incarnation, and sequence number.

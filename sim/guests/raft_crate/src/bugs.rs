@@ -7,7 +7,7 @@ use netsplit::raft::state_machine::{Applied, ApplyResult};
 use netsplit::{Effect, InjectedBug, Input, Now, Outbox, Process};
 
 use crate::message::Message;
-use crate::mode::{RaftCrate, Timer};
+use crate::protocol::{RaftCrate, Timer};
 use crate::server::Server;
 
 pub(crate) const ALL: &[InjectedBug<Server>] = &[

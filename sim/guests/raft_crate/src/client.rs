@@ -6,7 +6,7 @@ use netsplit::raft::{self, Raft, Record};
 use netsplit::{Config, Damage, Effect, Incarnation, Input, NodeId, Now, Outbox, Process};
 
 use crate::message::Message;
-use crate::mode::{RaftCrate, Timer, raft_config};
+use crate::protocol::{RaftCrate, Timer, raft_config};
 
 /// Client with one operation at a time.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

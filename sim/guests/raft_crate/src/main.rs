@@ -18,6 +18,7 @@ mod client;
 mod membership;
 mod message;
 mod mode;
+mod protocol;
 mod reads;
 mod requests;
 mod server;
@@ -30,7 +31,7 @@ use std::process::ExitCode;
 
 use netsplit_sim::{Source, shipped};
 
-use crate::mode::RaftCrate;
+use crate::protocol::RaftCrate;
 
 /// Scenarios of this project's own Raft that do not fit the crate, each with the reason.
 const EXCLUDED: &[(&str, &str)] = &[

@@ -8,50 +8,18 @@ use netsplit::raft::log::Index;
 use netsplit::raft::membership::{MAX_VOTERS, Members, ServerSet};
 use netsplit::raft::request::{self, some_leader, some_voters};
 use netsplit::raft::storage::{PersistentState, recover};
-use netsplit::raft::{
-    self, Event, Options, Raft, RaftInvariants, Record, Request, Response, convergence,
-};
+use netsplit::raft::{Options, Raft, RaftInvariants, Request, Response, convergence};
 use netsplit::{
     Action, Cluster, Config, FaultModel, GeneratorConfig, Guarantee, InjectedBug, Mode, NodeClass,
-    NodeId, OpKind, Operation, Protocol, Span,
+    NodeId, OpKind, Operation, Span,
 };
 
 use crate::bugs;
 use crate::client::Client;
 use crate::membership::node_id;
 use crate::message::{Message, PeerMessage};
+use crate::protocol::{RaftCrate, raft_config};
 use crate::server::Server;
-
-/// Marker type of the mode.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(crate) struct RaftCrate;
-
-/// Timers.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub(crate) enum Timer {
-    /// Server: next tick of the crate's logical clock.
-    Tick,
-    /// Timer of a client.
-    Client(raft::Timer),
-}
-
-impl Protocol for RaftCrate {
-    type Message = Message;
-    type Timer = Timer;
-    type Record = Record;
-    type Request = Request;
-    type Response = Response;
-    type Note = Event;
-    type Options = Options;
-}
-
-/// Converts the configuration for this project's own Raft.
-pub(crate) fn raft_config(config: &Config<RaftCrate>) -> Config<Raft> {
-    Config {
-        servers: config.servers.clone(),
-        options: config.options.clone(),
-    }
-}
 
 const fn operations() -> [Operation<RaftCrate>; 6] {
     let [get, put, delete, cas] = kv::operations();

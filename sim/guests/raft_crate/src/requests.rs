@@ -9,7 +9,7 @@ use netsplit::{Incarnation, NodeId, Outbox};
 
 use crate::membership::node_id;
 use crate::message::Message;
-use crate::mode::RaftCrate;
+use crate::protocol::RaftCrate;
 use crate::server::Server;
 use crate::store::encode_request;
 

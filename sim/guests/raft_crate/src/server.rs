@@ -29,7 +29,7 @@ use slog::{Discard, Logger, o};
 use crate::admin::{AdminRequestId, PendingConfChange};
 use crate::membership::{conf_change, from_conf_state, node_id, raft_id};
 use crate::message::{Message, PeerMessage};
-use crate::mode::{RaftCrate, Timer, raft_config};
+use crate::protocol::{RaftCrate, Timer, raft_config};
 use crate::reads::PendingReads;
 use crate::store::Store;
 use crate::tick::TickClock;

@@ -9,7 +9,7 @@ use netsplit_sim::report::verdict::command;
 use netsplit_sim::run::{Run, Runnable, Summary, Verdict};
 use netsplit_sim::world::runtime::Backend;
 
-use crate::mode::RaftCrate;
+use crate::protocol::RaftCrate;
 
 /// The seeds with an unexpected result.
 fn failing(scenario: &dyn Runnable) -> Vec<u64> {
