@@ -40,3 +40,34 @@ pub(super) fn lossy_clients(mode: &ModeInfo, setup: &Setup) -> String {
         &format!("flaky_link = {{ from = [{clients}], to = \"all\", {key} = 0.5 }}"),
     )
 }
+
+#[cfg(test)]
+mod tests {
+    use super::PERIOD;
+    use crate::generate::{Overrides, candidate};
+    use crate::kv_mode::KvMode;
+    use crate::scenario::ModeInfo;
+
+    /// Value of the lasting fault of clients in the first scenario with a hot key.
+    fn fault_of_clients(excluded: &[&'static str]) -> Option<String> {
+        let mode = ModeInfo {
+            messages: &["ping"],
+            excluded_faults: excluded.to_vec(),
+            ..ModeInfo::of::<KvMode>()
+        };
+        let source = candidate(&mode, PERIOD - 1, Overrides::default(), 0).expect("it is valid");
+        let (_, fault) = source.text.split_once(r#""c7"], to = "all", "#)?;
+        Some(fault.trim_end_matches([' ', '}', '\n']).to_owned())
+    }
+
+    #[test]
+    fn messages_of_clients_are_lost_or_else_delayed_as_the_mode_allows() {
+        assert_eq!(fault_of_clients(&[]).as_deref(), Some("loss = 0.5"));
+        assert_eq!(
+            fault_of_clients(&["loss"]).as_deref(),
+            Some("reorder = 0.5")
+        );
+        assert_eq!(fault_of_clients(&["loss", "reorder"]), None);
+        assert_eq!(fault_of_clients(&["flaky_link"]), None);
+    }
+}
