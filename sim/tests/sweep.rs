@@ -235,6 +235,8 @@ fn only_a_scenario_with_a_quiet_end_checks_all_bounds_of_the_registry() {
     };
     assert_eq!(unchecked(29)[0].0, "service_registry");
     assert_eq!(unchecked(30), []);
+    // With the largest drift the bounds are longer, and so is the quiet end.
+    assert_eq!(unchecked(805), []);
 }
 
 #[test]

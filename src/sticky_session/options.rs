@@ -351,9 +351,9 @@ impl Options {
     }
 
     /// Bound on the age of an acknowledged write that a cache does not show, whatever the faults: a server read the room just
-    /// before, and stored it at the end of its lease. Half as much is added for slow clocks.
+    /// before, and stored it at the end of its lease.
     pub fn cache_staleness(&self) -> Span {
-        (self.cache.ttl + self.cache.lease) * 3 / 2
+        self.cache.ttl + self.cache.lease
     }
 
     /// Bound on the time that a dead client is listed as connected, while there is no fault.

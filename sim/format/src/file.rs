@@ -187,7 +187,7 @@ pub struct ClockFile {
     /// Largest offset of each wall clock, in either direction. Default 0s.
     #[schemars(with = "Option<Length>")]
     pub offset: Option<Spanned<Span>>,
-    /// Largest drift of each monotonic clock, in either direction. Default 0ppm.
+    /// Largest drift of each monotonic clock, in either direction. The mode's bounds in time grow with it. Default 0ppm.
     #[schemars(with = "Option<Drift>")]
     pub drift: Option<Spanned<String>>,
 }

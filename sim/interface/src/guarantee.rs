@@ -9,7 +9,8 @@ use crate::{NodeId, Span, kv};
 /// A guarantee to clients, with the view that its checker needs.
 ///
 /// The view translates a request and its response, if there is one, into the checker's terms. The spans are bounds of the
-/// mode: how soon it does what it guarantees while no fault is active. The module of each checker, in `netsplit_sim::check`, has its
+/// mode: how soon it does what it guarantees while no fault is active. Give them for exact clocks: a run lengthens them by its
+/// `drift`. The module of each checker, in `netsplit_sim::check`, has its
 /// exact rules, and the faults that excuse a violation.
 #[derive(Clone, Copy)]
 pub enum Guarantee<P: Protocol> {

@@ -235,7 +235,8 @@ pub trait Mode: Protocol {
     }
 
     /// Time from convergence ([`Mode::settled`]) to the final reads of every key, for a system whose reads can be stale. Zero will do if
-    /// `settled` compares the replicas; they must then converge without these reads. Default: the final reads do not wait for convergence.
+    /// `settled` compares the replicas; they must then converge without these reads. It grows with `drift`.
+    /// Default: the final reads do not wait for convergence.
     fn final_reads_delay(_config: &Config<Self>) -> Option<Span> {
         None
     }
@@ -342,7 +343,7 @@ pub struct FaultModel {
     /// Largest difference between wall clocks; `None` if any is fine.
     pub clocks_apart: Option<Span>,
     /// Time until the loss of a queue is noticed, where that takes longer than recovery from other faults. Until then
-    /// checkers treat the server as faulty.
+    /// checkers treat the server as faulty. It grows with `drift`.
     pub queue_missed: Span,
 }
 

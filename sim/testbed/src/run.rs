@@ -1,5 +1,6 @@
 //! Running a scenario under one seed.
 
+mod drift;
 mod hints;
 pub mod in_progress;
 mod measure;
@@ -364,6 +365,14 @@ const STALE_READ_HINT: &str =
 /// The same where the reads did wait, and the lost write may only have lost a conflict.
 const REVISION_HINT: &str = "without revisions the later write must win: if the store resolves conflicts otherwise, report its order as revisions";
 
+/// The guarantees of the mode, with bounds for the clocks of the scenario.
+fn guarantees_of<M: Mode>(scenario: &Scenario<M>) -> Vec<Guarantee<M>> {
+    let guarantees = M::promises(&scenario.config).into_iter();
+    guarantees
+        .map(|it| drift::allow_for(it, scenario.clock))
+        .collect()
+}
+
 /// Checks the guarantees of a mode against a history, its faults, and whether the run reached its end.
 fn check_guarantees<M: Mode>(
     scenario: &Scenario<M>,
@@ -372,7 +381,7 @@ fn check_guarantees<M: Mode>(
     unknown: &mut Vec<String>,
 ) -> GuaranteeUsage {
     let mut histories = CheckerHistories::new(history);
-    let guarantees = M::promises(&scenario.config);
+    let guarantees = guarantees_of(scenario);
     let usage = GuaranteeUsage::of(&guarantees, &mut histories);
     if !guarantees.is_empty() && violations.is_empty() && !usage.is_any_used(&guarantees) {
         unknown.push(
@@ -407,7 +416,7 @@ fn unchecked_guarantees<M: Mode>(
     log: &FaultLog,
 ) -> Vec<(&'static str, Requirement)> {
     let disabled = &scenario.contract.disabled_guarantees;
-    let (guarantees, phase_end) = (M::promises(&scenario.config), Time::ZERO + scenario.length);
+    let (guarantees, phase_end) = (guarantees_of(scenario), Time::ZERO + scenario.length);
     unchecked_bounds(&guarantees, disabled, history, log, phase_end)
 }
 

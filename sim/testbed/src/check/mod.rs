@@ -14,6 +14,7 @@
 //! * Congestion excuses nothing, not even when a full queue drops messages.
 //! * Clock skew counts twice, since the writer's clock can be ahead and the reader's behind. The clocks of clients count too, since a
 //!   client may stamp its writes.
+//! * Drift lengthens every bound: a run gives [`check`] the bounds of its mode as the slowest possible clock counts them.
 //!
 //! For every checker, an operation with unknown outcome may have taken effect at any time, or never.
 

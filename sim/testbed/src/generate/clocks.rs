@@ -23,11 +23,27 @@ pub(super) fn draw(rng: &mut Rng) -> ClockSetup {
     }
 }
 
+fn has_largest_drift(seed: u64) -> bool {
+    seed % LARGEST_DRIFT == LARGEST_DRIFT - 1
+}
+
+/// How long a timer of `span` can take in the scenario of a seed, leaving aside the drift of real oscillators.
+pub(super) fn stretch(span: Span, seed: u64, setup: &Setup) -> Span {
+    if !has_largest_drift(seed) {
+        return span;
+    }
+    let largest = ClockSetup {
+        offset: Span::ZERO,
+        drift_ppm: setup.contract.fault_model.drift_ppm.min(MAX_DRIFT_PPM),
+    };
+    largest.on_slowest(span)
+}
+
 /// Fits drawn clocks to the fault model. `quiet_end` is the time that the scenario lasts longer than `setup`.
 pub(super) fn fit(drawn: ClockSetup, seed: u64, setup: &Setup, quiet_end: Span) -> ClockSetup {
     let fault_model = setup.contract.fault_model;
     let mut clock = drawn;
-    if seed % LARGEST_DRIFT == LARGEST_DRIFT - 1 {
+    if has_largest_drift(seed) {
         clock.drift_ppm = MAX_DRIFT_PPM;
     }
     clock.drift_ppm = clock.drift_ppm.min(fault_model.drift_ppm);

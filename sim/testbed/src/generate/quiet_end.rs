@@ -7,6 +7,7 @@
 use netsplit::{Span, SpanRange};
 
 use super::bandwidth::Limited;
+use super::clocks;
 use super::fault_kinds::is_excluded;
 use crate::scenario::{ModeInfo, Setup};
 
@@ -19,7 +20,7 @@ const LONGEST: Span = Span::secs(900);
 ///
 /// Scenarios with limited bandwidth get none: bounds do not allow for the congestion that lasting load can cause on slow links.
 pub(super) fn choose(mode: &ModeInfo, seed: u64, setup: &Setup) -> Option<Span> {
-    let needed = setup.contract.fault_free_time.min(LONGEST);
+    let needed = clocks::stretch(setup.contract.fault_free_time, seed, setup).min(LONGEST);
     let is_chosen = seed % PERIOD == PERIOD - 1 && Limited::choose(mode, seed).is_none();
     // Faults can outlast the usual duration by a quarter, and the checkers need operations.
     (is_chosen && needed > Span::ZERO).then(|| needed + setup.length / 2)

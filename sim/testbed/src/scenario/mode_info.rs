@@ -11,6 +11,7 @@ use super::{Scenario, ScenarioError, Setup, Source};
 use crate::check::fault_free::time_needed;
 use crate::check::final_reads;
 use crate::check::profile::{CheckerProfile, Property};
+use crate::world::clock::ClockSetup;
 use crate::world::guarantees::WORLD_GUARANTEES;
 use crate::world::panics;
 
@@ -157,6 +158,13 @@ impl Contract {
             answer_timeouts: M::answer_timeouts(config),
         }
     }
+
+    /// Lengthens the times that a run waits for the mode, which derives them from its timers. Drift outlasts the fault phase.
+    pub(super) fn allow_for_drift(&mut self, clock: ClockSetup) {
+        self.recovery_timeout = clock.on_slowest(self.recovery_timeout);
+        self.final_reads_delay = self.final_reads_delay.map(|it| clock.on_slowest(it));
+        self.fault_model.queue_missed = clock.on_slowest(self.fault_model.queue_missed);
+    }
 }
 
 fn disabled_guarantees<M: Mode>(config: &Config<M>, given: &[Guarantee<M>]) -> Vec<&'static str> {
@@ -239,4 +247,28 @@ pub(crate) fn default_servers(classes: &'static [NodeClass], number: u32) -> Vec
         class.names(number.clamp(*class.number.start(), *class.number.end()))
     };
     classes.iter().flat_map(names).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::kv_mode::KvMode;
+    use crate::modes::usual;
+
+    #[test]
+    fn waits_grow_with_drift() {
+        let with_waits = |secs| {
+            let mut contract = Contract::of(&usual::<KvMode>());
+            contract.recovery_timeout = Span::secs(secs);
+            contract.final_reads_delay = Some(Span::secs(secs));
+            contract.fault_model.queue_missed = Span::secs(secs);
+            contract
+        };
+        let mut contract = with_waits(3);
+        contract.allow_for_drift(ClockSetup {
+            offset: Span::ZERO,
+            drift_ppm: 250_000,
+        });
+        assert_eq!(contract, with_waits(4));
+    }
 }

@@ -148,8 +148,7 @@ impl<'a> Validator<'a> {
             self.check_round_trips(&file.network, &network, &contract.answer_timeouts);
         }
         let clock = self.clock(&file.clock)?;
-        // Drift outlasts the fault phase, and a mode derives the timeout from its timers.
-        contract.recovery_timeout = clock.on_slowest(contract.recovery_timeout);
+        contract.allow_for_drift(clock);
         self.check_recovery_limit(
             file.expect.recovers_within.as_ref(),
             contract.recovery_timeout,

@@ -19,6 +19,12 @@ impl ClockSetup {
         let (millis, drift) = (span.as_nanos() / 1_000_000, u64::from(self.drift_ppm));
         span + Span::millis(millis * drift / (MILLION as u64 - drift))
     }
+
+    /// Simulated time in which the fastest possible clock counts `span`. The shortfall is rounded down to milliseconds.
+    pub(crate) fn on_fastest(self, span: Span) -> Span {
+        let (millis, drift) = (span.as_nanos() / 1_000_000, u64::from(self.drift_ppm));
+        span - Span::millis(millis * drift / (MILLION as u64 + drift))
+    }
 }
 
 /// Largest drift that a scenario can set, in parts per million.
@@ -263,14 +269,17 @@ mod tests {
     }
 
     #[test]
-    fn slowest_clock_needs_longer_by_its_drift() {
-        let needs = |drift_ppm| {
-            let offset = Span::secs(1);
-            ClockSetup { offset, drift_ppm }.on_slowest(Span::secs(5))
-        };
-        assert_eq!(needs(0), Span::secs(5));
-        assert_eq!(needs(200), Span::millis(5_001));
-        assert_eq!(needs(MAX_DRIFT_PPM), Span::secs(10));
+    fn slowest_clock_needs_longer_and_fastest_less() {
+        let (offset, span) = (Span::secs(1), Span::secs(6));
+        for (drift_ppm, slowest, fastest) in [
+            (0, 6_000, 6_000),
+            (200, 6_001, 5_999),
+            (MAX_DRIFT_PPM, 12_000, 4_000),
+        ] {
+            let clock = ClockSetup { offset, drift_ppm };
+            assert_eq!(clock.on_slowest(span), Span::millis(slowest));
+            assert_eq!(clock.on_fastest(span), Span::millis(fastest));
+        }
     }
 
     #[test]
