@@ -65,31 +65,33 @@
 //! }
 //! ```
 //!
-//! This is a complete protocol: a primary copies each write to its backups, and responds when it is on every disk.
-//! `sim/examples/register/` has it as a crate with tests and scenarios.
+//! `sim/examples/register/` in the repository is a complete protocol, as a crate with tests and scenarios: a primary copies each
+//! write to its backups, and responds when it is on every disk.
 //!
-//! ```no_run
-//! mod register {
-#![doc = include_str!("../guide/register.rs")]
-//! }
-//!
-//! mod mode {
-#![doc = include_str!("../guide/mode.rs")]
-//! }
-//!
-//! fn main() -> std::process::ExitCode {
-//!     let scenario = "
-//!         mode = 'register'
-//!         nodes = 3
-//!         seeds = '0..16'
-//!         duration = '10s'
-//!         workload = { clients = 4, rate = '100/s', mix = { get = 2, put = 3, cas = 1 } }
-//!         fault = [{ at = '1s..2s', every = '2s..3s', for = '500ms', crash = 'any' }]
-//!     ";
-//!     let scenarios = [netsplit_sim::Source::new("scenarios/crashes.toml", scenario)];
-//!     netsplit_sim::main(&[&mode::Register], &scenarios)
-//! }
-//! ```
+#![cfg_attr(
+    has_example,
+    doc = concat!(
+        "```no_run\nmod register {\n",
+        include_str!("../examples/register/src/register.rs"),
+        "}\n\nmod mode {\n",
+        include_str!("../examples/register/src/mode.rs"),
+        r#"}
+
+fn main() -> std::process::ExitCode {
+    let scenario = "
+        mode = 'register'
+        nodes = 3
+        seeds = '0..16'
+        duration = '10s'
+        workload = { clients = 4, rate = '100/s', mix = { get = 2, put = 3, cas = 1 } }
+        fault = [{ at = '1s..2s', every = '2s..3s', for = '500ms', crash = 'any' }]
+    ";
+    let scenarios = [netsplit_sim::Source::new("scenarios/crashes.toml", scenario)];
+    netsplit_sim::main(&[&mode::Register], &scenarios)
+}
+```"#
+    )
+)]
 //!
 //! # Eventual consistency
 //!

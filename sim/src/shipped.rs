@@ -14,7 +14,7 @@ const fn as_any_mode(mode: &dyn AnyMode) -> &dyn AnyMode {
     mode
 }
 
-static SCENARIOS: Dir<'static> = include_dir!("$CARGO_MANIFEST_DIR/scenarios");
+static SCENARIOS: Dir<'static> = include_dir!("$NETSPLIT_SCENARIOS");
 
 /// Every shipped scenario, by path.
 pub fn all() -> Vec<Source> {

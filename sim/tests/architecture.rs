@@ -16,12 +16,11 @@ use crate::mode_list::map_modes;
 const MAX_LINES: usize = 500;
 
 /// Folder of the interface that protocols implement.
-const INTERFACE: &str = "sim/interface/src";
+const INTERFACE: &str = "src/interface";
 
 /// Folders with the project's own code, without tests of the whole.
-const SOURCES: [&str; 12] = [
+const SOURCES: [&str; 10] = [
     "src",
-    INTERFACE,
     "sim/format/src",
     "sim/testbed/src",
     "sim/cli/src",
@@ -29,7 +28,6 @@ const SOURCES: [&str; 12] = [
     "sim/async",
     "sim/madsim",
     "sim/examples/register/src",
-    "sim/benchmarks",
     "sim/guests",
     "benches",
 ];
@@ -90,10 +88,10 @@ fn protocols_depend_on_the_interface_and_serde_only() {
         let dependencies = manifest["dependencies"].as_table().expect("a table");
         dependencies.keys().cloned().collect()
     };
-    assert_eq!(dependencies("sim/interface/Cargo.toml"), ["serde"]);
+    assert_eq!(dependencies("src/interface/Cargo.toml"), ["serde"]);
     let modes = modes::SHIPPED.map(|mode| mode.name());
     for protocol in modes.into_iter().chain(["common"]) {
-        let all = dependencies(&format!("sim/protocols/{protocol}/Cargo.toml"));
+        let all = dependencies(&format!("src/{protocol}/Cargo.toml"));
         let own = ["netsplit", "netsplit-common", "serde"];
         let is_allowed =
             |name: &String| own.contains(&&**name) || (protocol, &**name) == ("ravel", "raft");
@@ -111,13 +109,13 @@ fn protocols_use_no_clock_thread_socket_or_file() {
         "std::env",
         "std::io",
     ];
-    assert_absent(&["src", INTERFACE], &words, &[]);
+    assert_absent(&["src"], &words, &[]);
 }
 
 #[test]
 fn protocols_and_simulation_use_no_floats() {
     // `time.rs` prints spans in milliseconds.
-    assert_absent(&["src", INTERFACE], &["f64", "f32"], &["time.rs"]);
+    assert_absent(&["src"], &["f64", "f32"], &["time.rs"]);
     assert_absent(
         &[
             "sim/testbed/src/random.rs",
@@ -137,13 +135,7 @@ fn only_runtime_names_madsim() {
         "world/runtime/madsim_backend.rs",
     ];
     assert_absent(
-        &[
-            "src",
-            INTERFACE,
-            "sim/format/src",
-            "sim/testbed/src",
-            "sim/cli/src",
-        ],
+        &["src", "sim/format/src", "sim/testbed/src", "sim/cli/src"],
         &["madsim"],
         &runtime,
     );

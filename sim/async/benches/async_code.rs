@@ -1,8 +1,8 @@
 //! The register of the guide as a state machine and as async code, in the same scenario: what async code costs.
 
-#[path = "../../guide/mode.rs"]
+#[path = "../../examples/register/src/mode.rs"]
 mod mode;
-#[path = "../../guide/register.rs"]
+#[path = "../../examples/register/src/register.rs"]
 mod register;
 
 mod async_register;
