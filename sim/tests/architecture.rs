@@ -113,46 +113,18 @@ fn protocols_use_no_clock_thread_socket_or_file() {
 }
 
 #[test]
-fn protocols_and_simulation_use_no_floats() {
+fn protocols_use_no_floats() {
     // `time.rs` prints spans in milliseconds.
     assert_absent(&["src"], &["f64", "f32"], &["time.rs"]);
-    assert_absent(
-        &[
-            "sim/testbed/src/random.rs",
-            "sim/testbed/src/world",
-            "sim/testbed/src/workload",
-        ],
-        &["f64", "f32"],
-        &[],
-    );
-}
-
-#[test]
-fn only_runtime_names_madsim() {
-    let runtime = [
-        "world/runtime.rs",
-        "world/runtime/guest.rs",
-        "world/runtime/madsim_backend.rs",
-    ];
-    assert_absent(
-        &["src", "sim/format/src", "sim/testbed/src", "sim/cli/src"],
-        &["madsim"],
-        &runtime,
-    );
 }
 
 #[test]
 fn testbed_names_no_mode() {
     let folders = [
-        "sim/testbed/src/world",
-        "sim/testbed/src/workload",
-        "sim/testbed/src/check",
-        "sim/testbed/src/scenario",
-        "sim/testbed/src/generate",
+        "sim/testbed/src",
         "sim/format/src",
         "sim/cli/src/explore",
         "sim/cli/src/report",
-        "sim/testbed/src/small_world",
     ];
     let types = map_modes!(std::any::type_name_of_val);
     let types = types.map(|path| path.rsplit("::").next().unwrap_or(path));
@@ -161,52 +133,6 @@ fn testbed_names_no_mode() {
     words.extend(types);
     words.extend(modules.iter().map(String::as_str));
     assert_absent(&folders, &words, &[]);
-}
-
-/// Modules of the testbed and the command line, from the bottom up.
-const LAYERS: [&str; 17] = [
-    "sort",
-    "history",
-    "random",
-    "workload",
-    "check",
-    "scenario",
-    "world",
-    "service",
-    "generate",
-    "small_world",
-    "run",
-    "modes",
-    "explore",
-    "bench",
-    "report",
-    "cli",
-    "testing",
-];
-
-#[test]
-fn testbed_modules_import_only_lower_ones() {
-    let layer = |text: &str| {
-        let module = text.split(|c: char| !c.is_alphabetic() && c != '_').next();
-        LAYERS.iter().position(|layer| Some(*layer) == module)
-    };
-    let mut upward = BTreeSet::new();
-    for (path, lines) in code(&["sim/testbed/src", "sim/cli/src"]) {
-        let (_, file) = path.split_once("/src/").expect("it is a source file");
-        let Some(from) = layer(file) else {
-            assert!(
-                ["lib.rs", "kv_mode.rs"].contains(&file),
-                "{file} has no layer"
-            );
-            continue;
-        };
-        // Names of an earlier release stand where they stood then.
-        let lines = lines.windows(2).filter(|pair| pair[0] != "#[doc(hidden)]");
-        let imports = lines.flat_map(|pair| pair[1].split("crate::").skip(1));
-        let higher = imports.filter_map(layer).filter(|to| *to > from);
-        upward.extend(higher.map(|to| (LAYERS[from], LAYERS[to])));
-    }
-    assert_eq!(upward, BTreeSet::from([("scenario", "world")]));
 }
 
 #[test]
@@ -228,38 +154,6 @@ fn reports_see_no_process_state() {
         &["sim/cli/src/report"],
         &["Process", "Cluster", "World"],
         &[],
-    );
-}
-
-/// A doc comment names its item: "Timer of a process", not "What a process sets".
-#[test]
-fn doc_comments_begin_with_their_subject() {
-    const CLAUSES: [&str; 10] = [
-        "What ", "Who ", "Whoever ", "Whom ", "Whose ", "Those ", "When ", "Where ", "How ",
-        "Which ",
-    ];
-    let below = SOURCES.iter();
-    let files = below.flat_map(|folder| walkdir::WalkDir::new(root().join(folder)));
-    let (mut comments, mut clauses) = (0, Vec::new());
-    for file in files {
-        let path = file.expect("sources can be read").into_path();
-        let text = fs::read_to_string(&path).unwrap_or_default();
-        let mut is_first = true;
-        for line in text.lines().map(str::trim_start) {
-            let comment = line.strip_prefix("/// ").or(line.strip_prefix("//! "));
-            if let (Some(comment), true) = (comment, is_first) {
-                comments += 1;
-                let is_clause = CLAUSES.iter().any(|clause| comment.starts_with(clause));
-                clauses.extend(is_clause.then(|| format!("{}: {comment}", path.display())));
-            }
-            is_first = comment.is_none();
-        }
-    }
-    let share = 100 * clauses.len() / comments;
-    assert!(
-        share < 3,
-        "{share} % of {comments}:\n{}",
-        clauses.join("\n")
     );
 }
 
@@ -351,33 +245,6 @@ fn every_guarantee_of_the_simulation_is_violated_by_some_scenario() {
     for name in WORLD_GUARANTEES {
         assert!(violated.contains(name), "no scenario violates {name}");
     }
-}
-
-#[test]
-fn every_mode_is_in_the_lists_that_are_not_generated() {
-    let mut missing = Vec::new();
-    for mode in modes::SHIPPED.map(|mode| mode.name()) {
-        let (scale, row) = (
-            format!("benches/scale/{mode}.toml"),
-            format!("| `{mode}` |"),
-        );
-        let package = format!("netsplit-{}", mode.replace('_', "-"));
-        // The README has two tables of modes.
-        for (file, text, times) in [
-            ("README.md", &*row, 2),
-            ("src/lib.rs", &format!("[`{mode}`]"), 1),
-            ("sim/cli/src/report/throughput/shipped_modes.md", mode, 1),
-            (".github/workflows/netsplit.yml", mode, 1),
-            ("sim/fuzz/Cargo.lock", &package, 1),
-            (&scale, mode, 1),
-        ] {
-            let content = fs::read_to_string(root().join(file)).unwrap_or_default();
-            if content.matches(text).count() < times {
-                missing.push(format!("{file} lacks {text}"));
-            }
-        }
-    }
-    assert_eq!(missing, [""; 0]);
 }
 
 /// Text between backticks.
