@@ -8,9 +8,10 @@ use netsplit::process::Config;
 use netsplit::real_bug::RealBug;
 use netsplit::recovery::majority;
 use netsplit::{
-    Action, AnswerTimeout, BenchProfile, Cluster, FaultModel, GeneratorConfig, Guarantee,
-    Invariants, Mode, NodeClass, NodeId, OpKind, Operation, Span,
+    Action, AnswerTimeout, BenchProfile, Cluster, FaultModel, GeneratorConfig, Guarantee, Mode,
+    NodeClass, NodeId, OpKind, Operation, Span,
 };
+use netsplit_common::availability;
 use netsplit_common::membership::{MAX_VOTERS, Members, ServerSet};
 use netsplit_common::operation_deadline;
 use netsplit_common::register::{self, RegisterState, Version};
@@ -19,7 +20,7 @@ use super::acceptor_change::ChangeStep;
 use super::bugs;
 use super::client::Client;
 use super::configuration::{Configuration, initial_acceptors, initial_members};
-use super::invariants::CasPaxosInvariants;
+use super::invariants::{self, CasPaxosInvariants};
 use super::options::Options;
 use super::request::{self, Request, Response, some_acceptors};
 use super::server::Server;
@@ -171,8 +172,7 @@ impl Mode for CasPaxos {
         },
         ..BenchProfile::DEFAULT
     };
-    /// Release 0.1.0 had the first 7 invariants.
-    const CONSEQUENCES: &'static [&'static str] = CasPaxosInvariants::NAMES.split_at(7).1;
+    const CONSEQUENCES: &'static [&'static str] = invariants::CONSEQUENCES;
     const OPTION_DOCS: &'static str = include_str!("options.rs");
     const MESSAGE_DOCS: &'static [&'static str] = &[
         netsplit_common::register::MESSAGE_DOCS,
@@ -221,24 +221,13 @@ impl Mode for CasPaxos {
         let options = &config.options;
         let rounds = config.servers.len().max(5) as u64;
         let within = options.contended_round() * rounds;
+        let available = availability::with_operators(request::is_admin, within);
         vec![
             Guarantee::Linearizable(request::view),
             Guarantee::Durable(request::view),
-            Guarantee::Available {
-                view: request::view,
-                // Back-off is random, so a server can win twice: rare runs need a round more.
-                within: within * 3 / 2,
-                is_operator_request: request::is_admin,
-                per_operator_request: options.retry.max,
-                recovery: within,
-            },
-            Guarantee::Available {
-                view: request::admin_call,
-                within: within * 2,
-                is_operator_request: request::is_admin,
-                per_operator_request: within,
-                recovery: within,
-            },
+            // Back-off is random, so a server can win twice: rare runs need a round more.
+            available(request::view, within * 3 / 2, options.retry.max),
+            available(request::admin_call, within * 2, within),
         ]
     }
 

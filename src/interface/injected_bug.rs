@@ -142,3 +142,55 @@ impl<P: Process> InjectedBug<P> {
         )
     }
 }
+
+/// Makes the list for [`Mode::BUGS`](crate::Mode::BUGS), with one row for each injected bug.
+///
+/// | row | bug |
+/// |---|---|
+/// | `function: "about"` or `module::function: "about"` | a function with the signature of [`Bug::step`], under its own name |
+/// | `name: "about" => value` | any [`Bug`]; the expression is evaluated once for each server of a run |
+/// | `responds_to_retries => is_response` | [`RespondsToRetries`], with the test for a response to a client |
+///
+/// `netsplit list` shows the bugs in the order of the rows.
+///
+/// ```
+/// use netsplit::{Bug, InjectedBug, Input, Now, Outbox, Process};
+///
+/// fn ignores_everything<P: Process>(_: &mut P, _: Now, _: Input<P::Protocol>, _: &mut Outbox<P::Protocol>) {}
+///
+/// struct ForgetsItsDisk;
+///
+/// impl<P: Process> Bug<P> for ForgetsItsDisk {
+///     fn boot(&mut self, disk: &mut netsplit::injected_bug::Found<P>) {
+///         disk.clear();
+///     }
+/// }
+///
+/// const fn all<P: Process + 'static>() -> &'static [InjectedBug<P>] {
+///     netsplit::bugs! {
+///         ignores_everything: "a server handles no input",
+///         forgets_its_disk: "a restarted server finds no records" => ForgetsItsDisk,
+///         responds_to_retries => |_message| true,
+///     }
+/// }
+/// ```
+#[macro_export]
+macro_rules! bugs {
+    (@row responds_to_retries => $is_response:expr) => {
+        $crate::InjectedBug::responds_to_retries(|| {
+            Box::new($crate::injected_bug::RespondsToRetries::new($is_response))
+        })
+    };
+    (@row $name:ident: $about:literal => $bug:expr) => {
+        $crate::InjectedBug::new(stringify!($name), $about, || Box::new($bug))
+    };
+    (@row $name:ident: $about:literal) => {
+        $crate::bugs!(@row $name: $about => $name)
+    };
+    (@row $module:ident::$name:ident: $about:literal) => {
+        $crate::bugs!(@row $name: $about => $module::$name)
+    };
+    ($($first:ident $(::$second:ident)? $(: $about:literal)? $(=> $bug:expr)?),* $(,)?) => {
+        const { &[$($crate::bugs!(@row $first $(::$second)? $(: $about)? $(=> $bug)?)),*] }
+    };
+}

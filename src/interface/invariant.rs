@@ -76,7 +76,7 @@ pub trait Cluster<M: Mode> {
 
 /// Invariants of a mode, with what they remember of the run. `()` has none.
 pub trait Invariants<M: Mode>: Default {
-    /// Names, as verdicts show them.
+    /// Names, as verdicts show them. [`invariants!`](crate::invariants) makes them and [`Invariants::DOCS`] from one table.
     const NAMES: &'static [&'static str];
     /// Sources with a table of the invariants in their `//!` docs, as by `include_str!("invariants.rs")`. Its rows, such as
     /// ``| `log_matching` | logs with an equal entry are equal up to there |``, describe the invariants in `netsplit list` and the manual.
@@ -100,6 +100,53 @@ impl<M: Mode> Invariants<M> for () {
     const NAMES: &'static [&'static str] = &[];
 
     fn after_step(&mut self, _: &impl Cluster<M>, _: NodeId, _: &mut Vec<InvariantViolation>) {}
+}
+
+/// Declares invariants in one table, with the name and the expected property of each.
+///
+/// It defines these items in the module that calls it:
+///
+/// | item | for |
+/// |---|---|
+/// | `NAMES`, `DOCS` | [`Invariants::NAMES`] and [`Invariants::DOCS`] |
+/// | `CONSEQUENCES` | [`Mode::CONSEQUENCES`]: the names of the rows with the mark `#[consequence]` |
+/// | `invariant_table!()` | the table in Markdown, as in `#[doc = invariant_table!()]` |
+/// | `CONSTANT`, for a row `name as CONSTANT` | the name, so that the compiler checks it where a violation is reported |
+///
+/// ```
+/// netsplit::invariants! {
+///     one_leader as ONE_LEADER: "a term has one leader at most",
+///     #[consequence] replicas_converge: "in the end all servers have the same state",
+/// }
+///
+/// assert_eq!(NAMES, [ONE_LEADER, "replicas_converge"]);
+/// assert_eq!(CONSEQUENCES, ["replicas_converge"]);
+/// assert!(DOCS[0].starts_with("//! | `one_leader` | a term has one leader at most |\n"));
+/// assert!(invariant_table!().ends_with("| `replicas_converge` | in the end all servers have the same state |\n"));
+/// ```
+#[macro_export]
+macro_rules! invariants {
+    (@consequence $name:ident) => {
+        stringify!($name)
+    };
+    ($($(#[$mark:ident])? $name:ident $(as $constant:ident)?: $about:literal),* $(,)?) => {
+        pub(crate) const NAMES: &[&str] = &[$(stringify!($name)),*];
+        pub(crate) const DOCS: &[&str] =
+            &[concat!($("//! | `", stringify!($name), "` | ", $about, " |\n"),*)];
+        #[allow(dead_code)]
+        pub(crate) const CONSEQUENCES: &[&str] = &[$($($crate::invariants!(@$mark $name),)?)*];
+        $($(pub(crate) const $constant: &str = stringify!($name);)?)*
+
+        #[allow(unused_macros)]
+        macro_rules! invariant_table {
+            () => {
+                concat!(
+                    "\n| invariant | expected |\n|---|---|\n",
+                    $("| `", stringify!($name), "` | ", $about, " |\n"),*
+                )
+            };
+        }
+    };
 }
 
 /// A violated invariant; the world adds the time.

@@ -8,25 +8,12 @@ mod shared;
 
 use std::sync::Arc;
 
-use acceptor::{
-    accepts_without_promising, compacts_without_promises, ignores_proposer_in_ballot,
-    repeats_promise_past_flush,
-};
-use acceptor_change::{
-    ForgetsItsConfiguration, accepts_older_configurations, keeps_former_acceptors,
-    leaves_without_copying, reports_change_early, skips_joint_acceptors,
-};
 use netsplit::injected_bug::{Bug, FavoriteClient, Found, InjectedBug};
 use netsplit::kv::{Request, Response, Revision};
 use netsplit::process::Damage;
 use netsplit::{Effect, Incarnation, Input, NodeId, Now, Process, SortedSet};
 use netsplit_common::register::proposer::Phase;
 use netsplit_common::register::{self, Ballot, ChangeId, RegisterState};
-use proposer::{
-    IgnoresClientRestarts, counts_late_promises, counts_own_rejection, counts_repeated_acceptances,
-    forgets_clients_of_deleted_keys, forgets_failed_comparisons, reads_past_flush,
-    reads_without_agreement, responds_past_flush, skips_own_promise,
-};
 
 use self::shared::{In, Out};
 use super::CasPaxos;
@@ -35,193 +22,45 @@ use super::server::Server;
 use super::storage::{Content, Record};
 
 /// The bugs that a scenario can inject.
-pub(super) static ALL: &[InjectedBug<Server>] = &[
-    InjectedBug::new(
-        "loses_promise_flush",
-        "an acceptor does not flush a promise before it replies",
-        || Box::new(loses_promise_flush),
-    ),
-    InjectedBug::new(
-        "loses_acceptance_flush",
-        "an acceptor does not flush an accepted state before it replies",
-        || Box::new(loses_acceptance_flush),
-    ),
-    InjectedBug::new(
-        "forgets_its_promises",
-        "a restarted server has lost its promises",
-        || Box::new(ForgetsItsPromises),
-    ),
-    InjectedBug::new(
-        "accepts_below_its_promise",
-        "an acceptor accepts a ballot lower than the one that it has promised",
-        || Box::new(accepts_below_its_promise),
-    ),
-    InjectedBug::new(
-        "promises_to_anyone",
-        "an acceptor promises any ballot, even one lower than it has promised before",
-        || Box::new(promises_to_anyone),
-    ),
-    InjectedBug::new(
-        "ignores_highest_accepted",
-        "a proposer builds on the state that it accepted itself, not on the one with the highest ballot of its majority",
-        || Box::new(ignores_highest_accepted),
-    ),
-    InjectedBug::new(
-        "counts_too_few",
-        "a proposer takes two members for a majority, however many there are",
-        || Box::new(counts_too_few),
-    ),
-    InjectedBug::new(
-        "reuses_its_ballots",
-        "a restarted proposer uses the ballots of its earlier incarnations again",
-        || Box::new(ReusesItsBallots),
-    ),
-    InjectedBug::new(
-        "applies_change_twice",
-        "a proposer does not check whether a change was made already",
-        || Box::new(applies_change_twice),
-    ),
-    InjectedBug::new(
-        "reads_locally",
-        "a server answers a read from its own accepted state",
-        || Box::new(reads_locally),
-    ),
-    InjectedBug::new(
-        "answers_early",
-        "a server answers a write before a majority has accepted it",
-        || Box::new(answers_early),
-    ),
-    InjectedBug::new(
-        "treats_proposed_as_chosen",
-        "a proposer answers a change when a single other member has accepted it",
-        || Box::new(treats_proposed_as_chosen),
-    ),
-    InjectedBug::new(
-        "forgets_that_it_was_wiped",
-        "a server with an empty disk starts again as if it were new",
-        || Box::new(ForgetsThatItWasWiped),
-    ),
-    InjectedBug::new(
-        "ignores_failed_flushes",
-        "a server continues after a failed flush, and relies on the next one",
-        || Box::new(ignores_failed_flushes),
-    ),
-    InjectedBug::new(
-        "hides_mismatches",
-        "a server does not tell a client that its cas has found another value",
-        || Box::new(HidesMismatches::default()),
-    ),
-    InjectedBug::new(
-        "starves_clients",
-        "a server ignores clients while one with a lower id is active",
-        || Box::new(StarvesClients::default()),
-    ),
-    InjectedBug::new(
-        "ignores_proposer_in_ballot",
-        "an acceptor compares the counts of ballots only, and promises two proposers at once",
-        || Box::new(ignores_proposer_in_ballot),
-    ),
-    InjectedBug::new(
-        "accepts_without_promising",
-        "an acceptor that accepts a ballot which it never promised still accepts lower ones",
-        || Box::new(accepts_without_promising),
-    ),
-    InjectedBug::new(
-        "repeats_promise_past_flush",
-        "an acceptor answers a repeated request for a promise before the promise is on disk",
-        || Box::new(repeats_promise_past_flush),
-    ),
-    InjectedBug::new(
-        "compacts_without_promises",
-        "a server keeps only its accepted states when it compacts its disk",
-        || Box::new(compacts_without_promises),
-    ),
-    InjectedBug::new(
-        "counts_own_rejection",
-        "a proposer counts itself for a proposal, although it has promised a higher ballot meanwhile",
-        || Box::new(counts_own_rejection),
-    ),
-    InjectedBug::new(
-        "skips_own_promise",
-        "a proposer does not write its own promise to disk",
-        || Box::new(skips_own_promise),
-    ),
-    InjectedBug::new(
-        "responds_past_flush",
-        "a server responds to a client before its own disk has the accepted state",
-        || Box::new(responds_past_flush),
-    ),
-    InjectedBug::new(
-        "reads_without_agreement",
-        "a read returns the newest state that a majority reports, although it may not be chosen",
-        || Box::new(reads_without_agreement),
-    ),
-    InjectedBug::new(
-        "counts_late_promises",
-        "a proposer counts late promises of its last ballot for the present one",
-        || Box::new(counts_late_promises),
-    ),
-    InjectedBug::new(
-        "counts_repeated_acceptances",
-        "a proposer counts an acceptance twice if the network delivers it twice",
-        || Box::new(counts_repeated_acceptances),
-    ),
-    InjectedBug::new(
-        "forgets_failed_comparisons",
-        "registers do not remember a cas whose comparison failed, so another server may still make the change",
-        || Box::new(forgets_failed_comparisons),
-    ),
-    InjectedBug::new(
-        "forgets_clients_of_deleted_keys",
-        "deleting a key deletes the deduplication records of all other clients",
-        || Box::new(forgets_clients_of_deleted_keys),
-    ),
-    InjectedBug::new(
-        "ignores_client_restarts",
-        "a server takes a request of a restarted client for an earlier one with the same number",
-        || Box::new(IgnoresClientRestarts::default()),
-    ),
-    InjectedBug::new(
-        "leaves_without_copying",
-        "the old acceptors are left before the new ones have the states that were chosen",
-        || Box::new(leaves_without_copying),
-    ),
-    InjectedBug::new(
-        "skips_joint_acceptors",
-        "new acceptors take over at once, without a time in which a majority of the old ones is needed too",
-        || Box::new(skips_joint_acceptors),
-    ),
-    InjectedBug::new(
-        "accepts_older_configurations",
-        "a server handles the message of a proposer that does not know the present acceptors",
-        || Box::new(accepts_older_configurations),
-    ),
-    InjectedBug::new(
-        "forgets_its_configuration",
-        "a restarted server takes the initial acceptors for the present ones",
-        || Box::new(ForgetsItsConfiguration),
-    ),
-    InjectedBug::new(
-        "reads_past_flush",
-        "a server responds to a read before its own disk has the state that it shows",
-        || Box::new(reads_past_flush),
-    ),
-    InjectedBug::new(
-        "reports_change_early",
-        "an operator is told that the acceptors have changed while the old ones are still needed",
-        || Box::new(reports_change_early),
-    ),
-    InjectedBug::new(
-        "keeps_former_acceptors",
-        "a server that adopts a configuration goes on with the former acceptors for the keys that it knows",
-        || Box::new(keeps_former_acceptors),
-    ),
-    InjectedBug::new(
-        "skips_corrupt_records",
-        "a server whose disk has a corrupt record starts without that record",
-        || Box::new(SkipsCorruptRecords),
-    ),
-];
+pub(super) static ALL: &[InjectedBug<Server>] = netsplit::bugs! {
+    loses_promise_flush: "an acceptor does not flush a promise before it replies",
+    loses_acceptance_flush: "an acceptor does not flush an accepted state before it replies",
+    forgets_its_promises: "a restarted server has lost its promises" => ForgetsItsPromises,
+    accepts_below_its_promise: "an acceptor accepts a ballot lower than the one that it has promised",
+    promises_to_anyone: "an acceptor promises any ballot, even one lower than it has promised before",
+    ignores_highest_accepted: "a proposer builds on the state that it accepted itself, not on the one with the highest ballot of its majority",
+    counts_too_few: "a proposer takes two members for a majority, however many there are",
+    reuses_its_ballots: "a restarted proposer uses the ballots of its earlier incarnations again" => ReusesItsBallots,
+    applies_change_twice: "a proposer does not check whether a change was made already",
+    reads_locally: "a server answers a read from its own accepted state",
+    answers_early: "a server answers a write before a majority has accepted it",
+    treats_proposed_as_chosen: "a proposer answers a change when a single other member has accepted it",
+    forgets_that_it_was_wiped: "a server with an empty disk starts again as if it were new" => ForgetsThatItWasWiped,
+    ignores_failed_flushes: "a server continues after a failed flush, and relies on the next one",
+    hides_mismatches: "a server does not tell a client that its cas has found another value" => HidesMismatches::default(),
+    starves_clients: "a server ignores clients while one with a lower id is active" => StarvesClients::default(),
+    acceptor::ignores_proposer_in_ballot: "an acceptor compares the counts of ballots only, and promises two proposers at once",
+    acceptor::accepts_without_promising: "an acceptor that accepts a ballot which it never promised still accepts lower ones",
+    acceptor::repeats_promise_past_flush: "an acceptor answers a repeated request for a promise before the promise is on disk",
+    acceptor::compacts_without_promises: "a server keeps only its accepted states when it compacts its disk",
+    proposer::counts_own_rejection: "a proposer counts itself for a proposal, although it has promised a higher ballot meanwhile",
+    proposer::skips_own_promise: "a proposer does not write its own promise to disk",
+    proposer::responds_past_flush: "a server responds to a client before its own disk has the accepted state",
+    proposer::reads_without_agreement: "a read returns the newest state that a majority reports, although it may not be chosen",
+    proposer::counts_late_promises: "a proposer counts late promises of its last ballot for the present one",
+    proposer::counts_repeated_acceptances: "a proposer counts an acceptance twice if the network delivers it twice",
+    proposer::forgets_failed_comparisons: "registers do not remember a cas whose comparison failed, so another server may still make the change",
+    proposer::forgets_clients_of_deleted_keys: "deleting a key deletes the deduplication records of all other clients",
+    ignores_client_restarts: "a server takes a request of a restarted client for an earlier one with the same number" => proposer::IgnoresClientRestarts::default(),
+    acceptor_change::leaves_without_copying: "the old acceptors are left before the new ones have the states that were chosen",
+    acceptor_change::skips_joint_acceptors: "new acceptors take over at once, without a time in which a majority of the old ones is needed too",
+    acceptor_change::accepts_older_configurations: "a server handles the message of a proposer that does not know the present acceptors",
+    forgets_its_configuration: "a restarted server takes the initial acceptors for the present ones" => acceptor_change::ForgetsItsConfiguration,
+    proposer::reads_past_flush: "a server responds to a read before its own disk has the state that it shows",
+    acceptor_change::reports_change_early: "an operator is told that the acceptors have changed while the old ones are still needed",
+    acceptor_change::keeps_former_acceptors: "a server that adopts a configuration goes on with the former acceptors for the keys that it knows",
+    skips_corrupt_records: "a server whose disk has a corrupt record starts without that record" => SkipsCorruptRecords,
+};
 
 fn without_flush(out: &mut Out) {
     let flush = |effect: &Effect<CasPaxos>| matches!(effect, Effect::Flush(_));

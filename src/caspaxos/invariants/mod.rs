@@ -9,26 +9,6 @@
 //!
 //! A proposer's own disk counts only for what it holds or is about to flush before anything leaves.
 //!
-//! | invariant | expected |
-//! |---|---|
-//! | `one_value_per_ballot` | all servers accept the same state with one ballot |
-//! | `promises_are_kept` | an acceptor that has promised a ballot accepts no lower one |
-//! | `ballots_never_decrease` | neither the promised nor the accepted ballot of a register decreases at a running server, or by a compaction of its disk |
-//! | `proposers_hold_durable_promises` | the ballot of a proposal is promised on the disks of a quorum |
-//! | `chosen_is_stable` | a state that is accepted with a higher ballot than a chosen one descends from it |
-//! | `answered_is_chosen` | the state in a response is on the disks of a quorum |
-//! | `each_change_is_decided_once` | a change is applied or refused, and stays so |
-//! | `acknowledged_is_durable` | once a client has the response to a write, the disks of a majority record the decision |
-//! | `ballots_keep_their_epoch` | all servers accept a ballot in the same configuration |
-//! | `successive_quorums_intersect` | successive configurations share a set of acceptors |
-//! | `new_acceptors_have_chosen_states` | a majority of the new acceptors has every chosen state, or a later one, before the old ones are left |
-//! | `read_is_durable` | once a client has the response to a read, the state that it shows is on the disks of a quorum |
-//! | `finished_change_is_durable` | once an operator knows that the acceptors have changed, a majority of the new ones has them on disk |
-//! | `damaged_servers_take_no_part` | a server that has found its disk empty or corrupt handles no register |
-//! | `registers_know_the_acceptors` | the acceptors of a register are those of the server's configuration |
-//! | `ballots_name_their_incarnation` | the ballot of a proposal contains the incarnation of its proposer, so that it is not used twice |
-//! | `own_promise_precedes_proposal` | the promise of a proposer is on its own disk before another server accepts the proposal |
-//!
 //! Sources: the CASPaxos paper, and "Paxos Made Simple" (P1a, P2b and P2c). The version that one acceptor holds may
 //! decrease: a proposed change that was never chosen may be followed by another of the same version, or by none.
 
@@ -55,7 +35,28 @@ use super::configuration::initial_members;
 use super::server::{ChosenBallot, Server};
 use super::storage::{Content, Record};
 
+netsplit::invariants! {
+    one_value_per_ballot: "all servers accept the same state with one ballot",
+    promises_are_kept: "an acceptor that has promised a ballot accepts no lower one",
+    ballots_never_decrease: "neither the promised nor the accepted ballot of a register decreases at a running server, or by a compaction of its disk",
+    proposers_hold_durable_promises: "the ballot of a proposal is promised on the disks of a quorum",
+    chosen_is_stable: "a state that is accepted with a higher ballot than a chosen one descends from it",
+    answered_is_chosen: "the state in a response is on the disks of a quorum",
+    each_change_is_decided_once: "a change is applied or refused, and stays so",
+    #[consequence] acknowledged_is_durable: "once a client has the response to a write, the disks of a majority record the decision",
+    #[consequence] ballots_keep_their_epoch: "all servers accept a ballot in the same configuration",
+    #[consequence] successive_quorums_intersect: "successive configurations share a set of acceptors",
+    #[consequence] new_acceptors_have_chosen_states: "a majority of the new acceptors has every chosen state, or a later one, before the old ones are left",
+    #[consequence] read_is_durable: "once a client has the response to a read, the state that it shows is on the disks of a quorum",
+    #[consequence] finished_change_is_durable: "once an operator knows that the acceptors have changed, a majority of the new ones has them on disk",
+    #[consequence] damaged_servers_take_no_part: "a server that has found its disk empty or corrupt handles no register",
+    #[consequence] registers_know_the_acceptors: "the acceptors of a register are those of the server's configuration",
+    #[consequence] ballots_name_their_incarnation: "the ballot of a proposal contains the incarnation of its proposer, so that it is not used twice",
+    #[consequence] own_promise_precedes_proposal: "the promise of a proposer is on its own disk before another server accepts the proposal",
+}
+
 /// The invariants, with the history that they need.
+#[doc = invariant_table!()]
 #[derive(Default)]
 pub struct CasPaxosInvariants {
     /// History of each server, by its number.
@@ -68,26 +69,8 @@ pub struct CasPaxosInvariants {
 }
 
 impl Invariants<CasPaxos> for CasPaxosInvariants {
-    const NAMES: &'static [&'static str] = &[
-        "one_value_per_ballot",
-        "promises_are_kept",
-        "ballots_never_decrease",
-        "proposers_hold_durable_promises",
-        "chosen_is_stable",
-        "answered_is_chosen",
-        "each_change_is_decided_once",
-        "acknowledged_is_durable",
-        "ballots_keep_their_epoch",
-        "successive_quorums_intersect",
-        "new_acceptors_have_chosen_states",
-        "read_is_durable",
-        "finished_change_is_durable",
-        "damaged_servers_take_no_part",
-        "registers_know_the_acceptors",
-        "ballots_name_their_incarnation",
-        "own_promise_precedes_proposal",
-    ];
-    const DOCS: &'static [&'static str] = &[include_str!("invariants.rs")];
+    const NAMES: &'static [&'static str] = NAMES;
+    const DOCS: &'static [&'static str] = DOCS;
 
     fn after_step(
         &mut self,

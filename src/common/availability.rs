@@ -1,0 +1,19 @@
+//! Availability of a system that operators change.
+
+use netsplit::{Guarantee, Protocol, Span, View};
+
+/// Returns a function that makes [`Guarantee::Available`] from `view`, `within` and `per_operator_request`.
+///
+/// A mode promises it twice, to clients and to operators, with the same time for recovery.
+pub fn with_operators<P: Protocol>(
+    is_operator_request: fn(&P::Request) -> bool,
+    recovery: Span,
+) -> impl Fn(View<P>, Span, Span) -> Guarantee<P> {
+    move |view, within, per_operator_request| Guarantee::Available {
+        view,
+        within,
+        is_operator_request,
+        per_operator_request,
+        recovery,
+    }
+}
