@@ -10,7 +10,7 @@ use crate::Selection;
 
 pub(crate) fn print(selection: &Selection) {
     print!("{}", include_str!("introduction.md"));
-    let title = "The causes of issue 57";
+    let title = "Five causes of inconsistency";
     if selection.starts("causes", title, include_str!("causes.md")) {
         for cause in ["1", "2", "3", "4", "5"] {
             print!("{}", repair::cause(cause));

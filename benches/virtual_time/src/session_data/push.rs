@@ -24,7 +24,10 @@ pub(crate) fn row(services: u32) -> String {
     let observer = observe(scenario, None);
     let (registrations, mut sorted) = (observer.registrations, observer.notifications);
     sorted.sort_unstable();
-    assert!(sorted.last() <= Some(&Span::secs(15)), "S-I16");
+    assert!(
+        sorted.last() <= Some(&Span::secs(15)),
+        "a subscriber is notified after more than 15 s"
+    );
     let cells = cells(&sorted, [50, 99, 100], |span| {
         format!("{:.2} s", span.as_millis_f64() / 1000.0)
     });

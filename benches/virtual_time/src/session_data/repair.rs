@@ -102,7 +102,7 @@ impl Repair {
     }
 }
 
-/// The rows of a cause of issue 57, one for each generation of the protocol.
+/// The rows of a cause of inconsistency in sofastack/sofa-registry#57, one for each generation of the protocol.
 pub(crate) fn cause(number: &str) -> String {
     let results = results(&folder().join("issue-57"), &format!("{number}_"));
     let row = |(name, repair): &(String, Repair)| {
@@ -114,14 +114,14 @@ pub(crate) fn cause(number: &str) -> String {
     results.iter().map(row).collect()
 }
 
-/// The rows of a bound on the repair time, one for each kind of loss.
+/// The rows of a bound on the repair time, one for each scenario `within_{name}_*.toml`.
 pub(crate) fn bound(name: &str) -> String {
     let results = results(&folder(), &format!("within_{name}_"));
     let row = |(loss, repair): &(String, Repair)| {
-        let (name, loss) = (name.to_uppercase(), loss.replace('_', " "));
+        let loss = loss.replace('_', " ");
         assert_eq!(repair.passed, SEEDS, "{loss}: {}", repair.verdict());
         let bound = repair.bound.map_or("none".into(), seconds);
-        format!("| S-{name} | {loss} | {} | {bound} |\n", repair.times())
+        format!("| {loss} | {} | {bound} |\n", repair.times())
     };
     results.iter().map(row).collect()
 }
