@@ -87,6 +87,8 @@ mod compaction;
 pub mod configuration;
 mod configuration_sync;
 pub mod events;
+mod former_names;
+mod generator;
 pub mod invariants;
 mod key_copy;
 pub mod message;

@@ -1,6 +1,5 @@
 //! CASPaxos as a mode: operations, guarantees, fault model, convergence.
 
-use netsplit::bench_profile::LowerBound;
 use netsplit::generator::{BandwidthLimit, Theme};
 use netsplit::injected_bug::InjectedBug;
 use netsplit::kv::{self, Key, Value};
@@ -17,7 +16,6 @@ use netsplit_common::operation_deadline;
 use netsplit_common::register::{self, RegisterState, Version};
 
 use super::acceptor_change::ChangeStep;
-use super::bugs;
 use super::client::Client;
 use super::configuration::{Configuration, initial_acceptors, initial_members};
 use super::invariants::{self, CasPaxosInvariants};
@@ -25,66 +23,11 @@ use super::options::Options;
 use super::request::{self, Request, Response, some_acceptors};
 use super::server::Server;
 use super::storage::{Record, recover};
+use super::{bugs, former_names, generator};
 
 /// Name of release 0.1.0, in the module `cluster`.
 #[doc(hidden)]
 pub use super::protocol::CasPaxos;
-
-/// Themes of generated scenarios.
-const THEMES: &[Theme] = &[
-    Theme {
-        name: "smallest clusters",
-        nodes: &["1", "2", "2"],
-        ..Theme::DEFAULT
-    },
-    Theme {
-        name: "repeated messages and slow disks",
-        options: &[],
-        operations: &[("put", 50), ("get", 20)],
-        faults: &[
-            "slow_disk",
-            "stall_disk",
-            "flaky_link",
-            "power_loss",
-            "drop",
-        ],
-        after: &["resends request", "preempted"],
-        ..Theme::DEFAULT
-    },
-    Theme {
-        name: "competing proposers crash",
-        options: &["retry = \"20ms..60ms\""],
-        operations: &[("put", 50), ("get", 20), ("cas", 20)],
-        faults: &["crash", "power_loss", "crash_at", "stop", "partition"],
-        after: &["preempted", "completes another's proposal"],
-        ..Theme::DEFAULT
-    },
-    Theme {
-        name: "clients ask several servers for one change",
-        options: &["retry = \"20ms..60ms\""],
-        operations: &[("put", 20), ("delete", 50), ("cas", 80)],
-        faults: &["drop", "clog", "slow_link", "pause", "partition_one_way"],
-        after: &[
-            "already decided",
-            "completes another's proposal",
-            "preempted",
-        ],
-        ..Theme::DEFAULT
-    },
-    Theme {
-        name: "acceptors change while proposers crash",
-        options: &["initial_acceptors = 3"],
-        operations: &[("put", 50), ("get", 20), ("acceptors", 10)],
-        faults: &["crash", "power_loss", "partition", "pause", "clog", "drop"],
-        after: &[
-            "adopts configuration",
-            "copies keys",
-            "completes another's change",
-            "rejects older configuration",
-        ],
-        ..Theme::DEFAULT
-    },
-];
 
 const fn operations() -> [Operation<CasPaxos>; 5] {
     let [get, put, delete, cas] = kv::operations();
@@ -109,69 +52,10 @@ impl Mode for CasPaxos {
     const ROLES: &'static [&'static str] = &["proposer"];
     const BUGS: &'static [InjectedBug<Server>] = bugs::ALL;
     const REAL_BUGS: &'static [RealBug] = bugs::real::ALL;
-    const GENERATOR: GeneratorConfig = GeneratorConfig {
-        options: &[&[
-            "",
-            "",
-            "initial_acceptors = 3",
-            "initial_acceptors = 3",
-            "initial_acceptors = 2",
-            "initial_acceptors = 1",
-            "compact_after = 20",
-            "compact_after = 20\ninitial_acceptors = 3",
-        ]],
-        // Responses to their earlier incarnations are late.
-        clients: 20,
-        goals: &[
-            (
-                "a server completes another's proposal",
-                &["preempted", "completes another's proposal"],
-            ),
-            (
-                "a resent proposal is decided already",
-                &["resends request", "already decided"],
-            ),
-            (
-                "a server completes another's change of the acceptors",
-                &[
-                    "adopts configuration",
-                    "completes another's change",
-                    "copies keys",
-                ],
-            ),
-        ],
-        ..GeneratorConfig::DEFAULT
-    };
-    const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = &[
-        BandwidthLimit {
-            network: "1Mbit/s",
-            short_queue: Some("64KiB"),
-            window: None,
-            disk: "256KiB/s",
-            value: "200B",
-            options: &[],
-        },
-        BandwidthLimit {
-            network: "30Mbit/s",
-            short_queue: Some("64KiB"),
-            window: None,
-            disk: "10MiB/s",
-            value: "8KiB",
-            options: &[],
-        },
-    ];
-    const THEMES: &'static [Theme] = THEMES;
-    const BENCH: BenchProfile = BenchProfile {
-        writes: "put = 1",
-        mixed: "put = 1, get = 9",
-        least: LowerBound {
-            with_client: 2,
-            among_servers: 4,
-            flushes: 2,
-            at_the_door: 2,
-        },
-        ..BenchProfile::DEFAULT
-    };
+    const GENERATOR: GeneratorConfig = generator::GENERATOR;
+    const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = generator::BANDWIDTH_LIMITS;
+    const THEMES: &'static [Theme] = generator::THEMES;
+    const BENCH: BenchProfile = generator::BENCH;
     const CONSEQUENCES: &'static [&'static str] = invariants::CONSEQUENCES;
     const OPTION_DOCS: &'static str = include_str!("options.rs");
     const MESSAGE_DOCS: &'static [&'static str] = &[
@@ -182,27 +66,8 @@ impl Mode for CasPaxos {
         include_str!("events.rs"),
         netsplit_common::register::EVENT_DOCS,
     ];
-    const FORMER_NAMES: &'static [(&'static str, &'static str)] = &[
-        // Messages.
-        ("ask", "request"),
-        ("answer", "response"),
-        // Events.
-        ("asks again", "resends request"),
-        ("finds it decided", "already decided"),
-        ("finds rot", "corrupt record"),
-        ("finds itself wiped", "disk is empty"),
-        ("gives up", "client timeout"),
-        // Invariants.
-        ("what_is_chosen_stays", "chosen_is_stable"),
-        ("what_is_answered_is_chosen", "answered_is_chosen"),
-        // Injected bugs.
-        ("goes_by_its_own_value", "ignores_highest_accepted"),
-        ("changes_twice", "applies_change_twice"),
-        ("looks_alone", "reads_locally"),
-        ("concludes_early", "treats_proposed_as_chosen"),
-    ];
-    const FORMER_OPTIONS: &'static [(&'static str, &'static str)] =
-        &[("give_up", "operation_timeout")];
+    const FORMER_NAMES: &'static [(&'static str, &'static str)] = former_names::NAMES;
+    const FORMER_OPTIONS: &'static [(&'static str, &'static str)] = former_names::OPTIONS;
 
     type Server = Server;
     type Client = Client;

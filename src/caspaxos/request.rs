@@ -3,7 +3,7 @@
 use std::fmt;
 use std::hash::{Hash, Hasher};
 
-use netsplit::kv::{self, Key, KvCall, Value};
+use netsplit::kv;
 use netsplit::process::Config;
 use netsplit::{NodeId, OpArgs};
 use netsplit_common::membership::{ServerSet, some_servers};
@@ -40,12 +40,6 @@ pub enum ChangeError {
     Conflict,
 }
 
-impl From<kv::Request> for Request {
-    fn from(request: kv::Request) -> Request {
-        Request::Store(request)
-    }
-}
-
 impl From<kv::Response> for Response {
     fn from(response: kv::Response) -> Response {
         Response::Store(response)
@@ -59,36 +53,7 @@ impl Request {
     }
 }
 
-/// Operation on the key-value store as checkers see it; none for a change of the acceptors.
-pub fn view(request: &Request, response: Option<&Response>) -> Option<KvCall> {
-    match (request, response) {
-        (Request::Store(request), None) => kv::view(request, None),
-        (Request::Store(request), Some(Response::Store(response))) => {
-            kv::view(request, Some(response))
-        }
-        _ => None,
-    }
-}
-
-/// Whether a request is an operator's.
-pub fn is_admin(request: &Request) -> bool {
-    matches!(request, Request::ChangeAcceptors(_))
-}
-
-/// Request of an operator as the checker of availability sees it: a read, as all clients are answered alike.
-pub fn admin_call(request: &Request, _: Option<&Response>) -> Option<KvCall> {
-    is_admin(request).then(|| KvCall::new(kv::Request::Get(Key(0)), None))
-}
-
-/// Value of a key that a response shows.
-pub fn observed_value(request: &Request, response: &Response) -> Option<(Key, Option<Value>)> {
-    match (request, response) {
-        (Request::Store(request), Response::Store(response)) => {
-            kv::observed_value(request, response)
-        }
-        _ => None,
-    }
-}
+netsplit_common::kv_view!(pub Request, Response);
 
 /// Request for random acceptors, no fewer than at first. The random value of `args` selects them.
 pub fn some_acceptors(config: &Config<CasPaxos>, args: OpArgs) -> Request {

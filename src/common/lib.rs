@@ -4,15 +4,19 @@
 //! - [`entry_log`]: the log of a protocol in which one leader at a time appends entries;
 //! - [`register`]: a compare-and-set register over a quorum, for protocols that need a little consensus;
 //! - [`availability`]: the guarantee of a system that operators change;
+//! - [`kv_view!`]: the checkers' view of such a system, if it is a key-value store;
 //! - [`key_map`]: values by key, for stores that look one up in each step;
 //! - [`node_list`]: nodes in the text of a violation;
 //! - [`operation_deadline`]: whether clients observe their timeouts;
 //! - [`history_variable`] and [`optional_state`]: state that is no part of a process, or not always.
 
 pub mod availability;
+#[doc(hidden)]
+pub mod concat;
 pub mod entry_log;
 pub mod history_variable;
 pub mod key_map;
+pub mod kv_view;
 pub mod membership;
 pub mod node_list;
 pub mod operation_deadline;

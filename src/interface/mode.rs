@@ -22,8 +22,22 @@ pub use crate::guarantee::{
 
 /// A replication protocol as a system under test.
 ///
-/// Items with a default are optional. Guarantees and recovery have none.
+/// Its items are in five groups. All but the first have defaults.
+///
+/// - **Required:** [`Self::NAME`], [`Self::ABOUT`], [`Self::SERVERS`], [`Self::OPERATIONS`], [`Self::Server`], [`Self::Client`],
+///   [`Self::Invariants`], [`Self::promises`], [`Self::calm_budget`], [`Self::settled`].
+/// - **Cluster:** [`Self::ACTIONS`], [`Self::ROLES`], [`Self::QUEUES`], [`Self::STREAMS`], [`Self::CLIENT_STREAMS`],
+///   [`Self::COMPARES_FLUSHES`], [`Self::HOLDS_EFFECTS`], [`Self::READS_SYSTEM_CLOCK`], [`Self::validate`],
+///   [`Self::option_warnings`], [`Self::answer_timeouts`], [`Self::uses_dns`], [`Self::observed_value`].
+/// - **Fault model:** [`Self::EXCLUDED_FAULTS`], [`Self::BUGS`], [`Self::REAL_BUGS`], [`Self::CONSEQUENCES`],
+///   [`Self::fault_model`], [`Self::needed_disks`], [`Self::needs_disk_space`], [`Self::can_make_progress`], [`Self::backlog`],
+///   [`Self::final_reads_delay`].
+/// - **Generator:** [`Self::GENERATOR`], [`Self::THEMES`], [`Self::BANDWIDTH_LIMITS`], [`Self::BENCH`].
+/// - **Descriptions:** [`Self::OPTION_DOCS`], [`Self::MESSAGE_DOCS`], [`Self::EVENT_DOCS`], [`Self::FORMER_NAMES`],
+///   [`Self::FORMER_OPTIONS`].
 pub trait Mode: Protocol {
+    // Required.
+
     /// Name in scenario files and folders.
     const NAME: &'static str;
     /// Description in one sentence: the real system, and the main guarantee.
@@ -37,6 +51,31 @@ pub trait Mode: Protocol {
     /// [`Guarantee::NewestWins`] and [`Guarantee::BoundedLoss`], the first one that the view translates without a response; for a log
     /// it must read the source. If the view translates no reading operation in that way, all of this kind do.
     const OPERATIONS: &'static [Operation<Self>];
+    /// A server; an enum of the roles, if there are several.
+    type Server: Process<Protocol = Self>;
+    /// A client. It is part of the protocol: it decides which server it asks, and when it asks again.
+    type Client: Process<Protocol = Self>;
+    /// Invariants of the servers' state.
+    type Invariants: Invariants<Self>;
+
+    /// Guarantees to clients; each has a checker.
+    #[doc(alias = "guarantees")]
+    fn promises(config: &Config<Self>) -> Vec<Guarantee<Self>>;
+
+    /// Recovery timeout: how long after the last fault new operations succeed and replicas have converged. It is measured on
+    /// the slowest clock that the `drift` of the scenario allows.
+    #[doc(alias = "recovery_timeout")]
+    fn calm_budget(config: &Config<Self>) -> Span;
+
+    /// Whether the replicas have converged, as far as they must recover ([`Cluster::is_sound`]).
+    ///
+    /// # Errors
+    /// Names the missing part.
+    #[doc(alias = "converged")]
+    fn settled(cluster: &impl Cluster<Self>) -> Result<(), String>;
+
+    // Cluster.
+
     /// Operations for which a scenario can name the servers, as in `do = "lead n2"`.
     const ACTIONS: &'static [Action<Self>] = &[];
     /// All roles that the processes report ([`Process::role`]). Faults can target them.
@@ -56,70 +95,6 @@ pub trait Mode: Protocol {
     /// Whether its processes may read the time from the system, as code of other crates does. Under `--cfg madsim` that clock then
     /// follows the simulated time, which costs a tenth of a simple event. Processes that use only [`crate::Now`] turn it off.
     const READS_SYSTEM_CLOCK: bool = true;
-    /// Bugs that a scenario can inject into its servers, to test that the checkers find them.
-    const BUGS: &'static [InjectedBug<Self::Server>] = Self::MISTAKES;
-    /// Bugs of real systems that some of [`Mode::BUGS`] repeat.
-    const REAL_BUGS: &'static [RealBug] = &[];
-    /// Keys of faults that it does not survive, such as `crash` or the `loss` of `[network]`: generated scenarios leave them out.
-    /// [`CRASHES`](crate::generator::CRASHES) and [`LOST_MESSAGES`](crate::generator::LOST_MESSAGES) are for protocols that keep
-    /// nothing on disk, and for those that need every message. Servers that [`Mode::can_make_progress`] does not need can still crash
-    /// for good, unless `pause` or `partition` is excluded.
-    const EXCLUDED_FAULTS: &'static [&'static str] = &[];
-    /// Limits of generated scenarios.
-    const GENERATOR: GeneratorConfig = Self::SWARM;
-    /// Themes of generated scenarios, of which every second one has one.
-    const THEMES: &'static [Theme] = &[];
-    /// Slow links and disks, for every ninth generated scenario: `sweep --shard 9/9` runs only these.
-    const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = &[];
-    /// Benchmark profile. The default is for one class of servers.
-    const BENCH: BenchProfile = Self::LOAD;
-
-    /// Invariants that a scenario with `violated` checks only if it names them: those that other violations cause, and in shipped
-    /// modes those that are new or stricter since release 0.1.0.
-    const CONSEQUENCES: &'static [&'static str] = &[];
-
-    /// Names that scenario files of earlier releases use for messages, events, invariants and injected bugs, each with the
-    /// name of today.
-    const FORMER_NAMES: &'static [(&'static str, &'static str)] = &[];
-
-    /// Options that scenario files of earlier releases call otherwise, each with the name of today. Both have a dot behind each
-    /// table that they stand in: `("data.compare", "data.compare_interval")`.
-    const FORMER_OPTIONS: &'static [(&'static str, &'static str)] = &[];
-
-    /// Source of the options' types, as by `include_str!("options.rs")`. Their doc comments describe the options in
-    /// `netsplit list`, the schema and the manual. The outermost struct must be named `Options`.
-    const OPTION_DOCS: &'static str = "";
-
-    /// Sources of the types of messages, as by `include_str!("message.rs")`. The doc comments of their variants describe the
-    /// messages in `netsplit list` and the manual. Include the file with their [`kinds!`](crate::kinds), which has one kind a line.
-    const MESSAGE_DOCS: &'static [&'static str] = &[];
-
-    /// The same for events ([`Protocol::Note`]).
-    const EVENT_DOCS: &'static [&'static str] = &[];
-
-    /// The name of [`Mode::BUGS`] in release 0.1.0.
-    #[doc(hidden)]
-    const MISTAKES: &'static [InjectedBug<Self::Server>] = &[];
-    /// The name of [`Mode::GENERATOR`] in release 0.1.0.
-    #[doc(hidden)]
-    const SWARM: GeneratorConfig = GeneratorConfig::DEFAULT;
-    /// The name of [`Mode::BENCH`] in release 0.1.0.
-    #[doc(hidden)]
-    const LOAD: BenchProfile = BenchProfile {
-        sizes: &[
-            nearest_size(3, Self::SERVERS),
-            nearest_size(5, Self::SERVERS),
-            nearest_size(7, Self::SERVERS),
-        ],
-        ..BenchProfile::DEFAULT
-    };
-
-    /// A server; an enum of the roles, if there are several.
-    type Server: Process<Protocol = Self>;
-    /// A client. It is part of the protocol: it decides which server it asks, and when it asks again.
-    type Client: Process<Protocol = Self>;
-    /// Invariants of the servers' state.
-    type Invariants: Invariants<Self>;
 
     /// Checks the options for values that the type alone does not exclude.
     ///
@@ -127,6 +102,22 @@ pub trait Mode: Protocol {
     /// The key, and what would be right.
     fn validate(options: &Self::Options) -> Result<(), (&'static str, String)> {
         Self::check(options)
+    }
+
+    /// Options that do not fit the rest of a scenario, such as one that names a server which does not exist: each key, with the
+    /// cause and what would be right. The scenario runs with a warning, unless it expects a violation. A generated scenario
+    /// leaves out the requests of operators if they cause a warning. Default none.
+    fn option_warnings(
+        _config: &Config<Self>,
+        _conditions: &Conditions,
+    ) -> Vec<(&'static str, String)> {
+        Vec::new()
+    }
+
+    /// Timeouts within which other servers have to answer, or the system makes no progress even without faults. A scenario
+    /// whose round trips are longer gets a warning. Default none.
+    fn answer_timeouts(_config: &Config<Self>) -> Vec<AnswerTimeout> {
+        Vec::new()
     }
 
     /// Whether its processes find each other through the name service ([`crate::Outbox::resolve`]). If not, they know each
@@ -143,9 +134,20 @@ pub trait Mode: Protocol {
         Self::told(request, response)
     }
 
-    /// Guarantees to clients; each has a checker.
-    #[doc(alias = "guarantees")]
-    fn promises(config: &Config<Self>) -> Vec<Guarantee<Self>>;
+    // Fault model.
+
+    /// Keys of faults that it does not survive, such as `crash` or the `loss` of `[network]`: generated scenarios leave them out.
+    /// [`CRASHES`](crate::generator::CRASHES) and [`LOST_MESSAGES`](crate::generator::LOST_MESSAGES) are for protocols that keep
+    /// nothing on disk, and for those that need every message. Servers that [`Mode::can_make_progress`] does not need can still crash
+    /// for good, unless `pause` or `partition` is excluded.
+    const EXCLUDED_FAULTS: &'static [&'static str] = &[];
+    /// Bugs that a scenario can inject into its servers, to test that the checkers find them. See [`bugs!`](crate::bugs).
+    const BUGS: &'static [InjectedBug<Self::Server>] = Self::MISTAKES;
+    /// Bugs of real systems that some of [`Mode::BUGS`] repeat.
+    const REAL_BUGS: &'static [RealBug] = &[];
+    /// Invariants that a scenario with `violated` checks only if it names them: those that other violations cause, and in shipped
+    /// modes those that are new or stricter since release 0.1.0. See [`invariants!`](crate::invariants).
+    const CONSEQUENCES: &'static [&'static str] = &[];
 
     /// Faults that it survives, and how many at once. Default: none of those that [`FaultModel`] lists.
     fn fault_model(config: &Config<Self>) -> FaultModel {
@@ -164,22 +166,6 @@ pub trait Mode: Protocol {
         true
     }
 
-    /// Timeouts within which other servers have to answer, or the system makes no progress even without faults. A scenario
-    /// whose round trips are longer gets a warning. Default none.
-    fn answer_timeouts(_config: &Config<Self>) -> Vec<AnswerTimeout> {
-        Vec::new()
-    }
-
-    /// Options that do not fit the rest of a scenario, such as one that names a server which does not exist: each key, with the
-    /// cause and what would be right. The scenario runs with a warning, unless it expects a violation. A generated scenario
-    /// leaves out the requests of operators if they cause a warning. Default none.
-    fn option_warnings(
-        _config: &Config<Self>,
-        _conditions: &Conditions,
-    ) -> Vec<(&'static str, String)> {
-        Vec::new()
-    }
-
     /// Whether these servers can make progress while all others stay down for good, given the present state. Default: all
     /// servers are needed.
     fn can_make_progress(
@@ -189,6 +175,66 @@ pub trait Mode: Protocol {
     ) -> bool {
         Self::suffices(config, cluster, core)
     }
+
+    /// Work that replicas still have to catch up on, such as entries that they lack. The recovery may go on past its timeout as long
+    /// as each timeout has made this less.
+    fn backlog(_cluster: &impl Cluster<Self>) -> u64 {
+        0
+    }
+
+    /// Time from convergence ([`Mode::settled`]) to the final reads of every key, for a system whose reads can be stale. Zero will do if
+    /// `settled` compares the replicas; they must then converge without these reads. It grows with `drift`.
+    /// Default: the final reads do not wait for convergence.
+    fn final_reads_delay(_config: &Config<Self>) -> Option<Span> {
+        None
+    }
+
+    // Generator.
+
+    /// Limits of generated scenarios.
+    const GENERATOR: GeneratorConfig = Self::SWARM;
+    /// Themes of generated scenarios, of which every second one has one.
+    const THEMES: &'static [Theme] = &[];
+    /// Slow links and disks, for every ninth generated scenario: `sweep --shard 9/9` runs only these.
+    const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = &[];
+    /// Benchmark profile. The default is for one class of servers.
+    const BENCH: BenchProfile = Self::LOAD;
+
+    // Descriptions.
+
+    /// Source of the options' types, as by `include_str!("options.rs")`. Their doc comments describe the options in
+    /// `netsplit list`, the schema and the manual. The outermost struct must be named `Options`.
+    const OPTION_DOCS: &'static str = "";
+    /// Sources of the types of messages, as by `include_str!("message.rs")`. The doc comments of their variants describe the
+    /// messages in `netsplit list` and the manual. Include the file with their [`kinds!`](crate::kinds), which has one kind a line.
+    const MESSAGE_DOCS: &'static [&'static str] = &[];
+    /// The same for events ([`Protocol::Note`]).
+    const EVENT_DOCS: &'static [&'static str] = &[];
+    /// Names that scenario files of earlier releases use for messages, events, invariants and injected bugs, each with the
+    /// name of today.
+    const FORMER_NAMES: &'static [(&'static str, &'static str)] = &[];
+    /// Options that scenario files of earlier releases call otherwise, each with the name of today. Both have a dot behind each
+    /// table that they stand in: `("data.compare", "data.compare_interval")`.
+    const FORMER_OPTIONS: &'static [(&'static str, &'static str)] = &[];
+
+    // Names of release 0.1.0.
+
+    /// The name of [`Mode::BUGS`] in release 0.1.0.
+    #[doc(hidden)]
+    const MISTAKES: &'static [InjectedBug<Self::Server>] = &[];
+    /// The name of [`Mode::GENERATOR`] in release 0.1.0.
+    #[doc(hidden)]
+    const SWARM: GeneratorConfig = GeneratorConfig::DEFAULT;
+    /// The name of [`Mode::BENCH`] in release 0.1.0.
+    #[doc(hidden)]
+    const LOAD: BenchProfile = BenchProfile {
+        sizes: &[
+            nearest_size(3, Self::SERVERS),
+            nearest_size(5, Self::SERVERS),
+            nearest_size(7, Self::SERVERS),
+        ],
+        ..BenchProfile::DEFAULT
+    };
 
     /// The name of [`Mode::validate`] in release 0.1.0.
     #[doc(hidden)]
@@ -222,31 +268,6 @@ pub trait Mode: Protocol {
     fn suffices(config: &Config<Self>, _cluster: &impl Cluster<Self>, core: &[NodeId]) -> bool {
         core.len() == config.servers.len()
     }
-
-    /// Recovery timeout: how long after the last fault new operations succeed and replicas have converged. It is measured on
-    /// the slowest clock that the `drift` of the scenario allows.
-    #[doc(alias = "recovery_timeout")]
-    fn calm_budget(config: &Config<Self>) -> Span;
-
-    /// Work that replicas still have to catch up on, such as entries that they lack. The recovery may go on past its timeout as long
-    /// as each timeout has made this less.
-    fn backlog(_cluster: &impl Cluster<Self>) -> u64 {
-        0
-    }
-
-    /// Time from convergence ([`Mode::settled`]) to the final reads of every key, for a system whose reads can be stale. Zero will do if
-    /// `settled` compares the replicas; they must then converge without these reads. It grows with `drift`.
-    /// Default: the final reads do not wait for convergence.
-    fn final_reads_delay(_config: &Config<Self>) -> Option<Span> {
-        None
-    }
-
-    /// Whether the replicas have converged, as far as they must recover ([`Cluster::is_sound`]).
-    ///
-    /// # Errors
-    /// Names the missing part.
-    #[doc(alias = "converged")]
-    fn settled(cluster: &impl Cluster<Self>) -> Result<(), String>;
 }
 
 /// A class of servers: its name, and how many a system can have.

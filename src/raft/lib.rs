@@ -79,6 +79,8 @@ pub mod convergence;
 mod display;
 pub mod events;
 pub mod follower;
+mod former_names;
+mod generator;
 pub mod inspect;
 mod install_snapshot;
 pub mod invariants;

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use netsplit::kv::{self, Key, KvCall, Value};
+use netsplit::kv;
 use netsplit::{Config, NodeId, OpArgs, Protocol};
 
 use super::log::Term;
@@ -81,42 +81,7 @@ impl RejoinStage {
     }
 }
 
-impl From<kv::Request> for Request {
-    fn from(request: kv::Request) -> Request {
-        Request::Store(request)
-    }
-}
-
-/// Operation on the key-value store as checkers see it; none for administration.
-pub fn view(request: &Request, response: Option<&Response>) -> Option<KvCall> {
-    match (request, response) {
-        (Request::Store(request), None) => kv::view(request, None),
-        (Request::Store(request), Some(Response::Store(response))) => {
-            kv::view(request, Some(response))
-        }
-        _ => None,
-    }
-}
-
-/// Whether a request is an operator's.
-pub fn is_admin(request: &Request) -> bool {
-    matches!(request, Request::Admin(_))
-}
-
-/// Request of an operator as the checker of availability sees it: a read, as all clients are answered alike.
-pub fn admin_call(request: &Request, _: Option<&Response>) -> Option<KvCall> {
-    is_admin(request).then(|| KvCall::new(kv::Request::Get(Key(0)), None))
-}
-
-/// Value of a key that a response shows.
-pub fn observed_value(request: &Request, response: &Response) -> Option<(Key, Option<Value>)> {
-    match (request, response) {
-        (Request::Store(request), Response::Store(response)) => {
-            kv::observed_value(request, response)
-        }
-        _ => None,
-    }
-}
+netsplit_common::kv_view!(pub Request, Response);
 
 /// Request for a random set of voters, no fewer than the group started with. The random value of `args` selects them.
 pub fn some_voters<P: Protocol<Options = Options>>(config: &Config<P>, args: OpArgs) -> Request {

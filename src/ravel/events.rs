@@ -3,10 +3,11 @@
 use std::fmt;
 
 use netsplit::process::{DiskError, Kinds};
+use netsplit_common::concat::concat;
 use raft;
 
 use super::directory::Directory;
-use super::message::{MigrationCommand, concat};
+use super::message::MigrationCommand;
 use super::placement::ClusterId;
 use super::request::Request;
 

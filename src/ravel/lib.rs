@@ -72,6 +72,8 @@ mod cluster_view;
 mod convergence;
 pub mod directory;
 pub mod events;
+mod former_names;
+mod generator;
 pub mod invariants;
 pub mod message;
 pub mod mode;

@@ -7,6 +7,7 @@ use netsplit::kv;
 use netsplit::plural::counted;
 use netsplit::process::{Kinds, Size};
 use netsplit::{Incarnation, NodeId};
+use netsplit_common::concat::concat;
 use netsplit_common::register::{self, Version};
 use raft::log::Term;
 use raft::membership::{Members, ServerSet};
@@ -198,21 +199,6 @@ impl Kinds for Message {
         };
         RAFT.len() + own
     }
-}
-
-/// Concatenates two lists at compile time: Raft's names and those of this mode. `N` is the sum of their lengths.
-pub(super) const fn concat<T: Copy, const N: usize>(first: &[T], second: &[T]) -> [T; N] {
-    let mut all = [second[0]; N];
-    let mut at = 0;
-    while at < N {
-        all[at] = if at < first.len() {
-            first[at]
-        } else {
-            second[at - first.len()]
-        };
-        at += 1;
-    }
-    all
 }
 
 impl Size for Message {

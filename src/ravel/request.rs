@@ -3,7 +3,7 @@
 use std::fmt;
 
 use netsplit::hash::mix;
-use netsplit::kv::{self, Key, KvCall, Value};
+use netsplit::kv;
 use netsplit::{Config, Incarnation, NodeId, OpArgs};
 
 use super::Ravel;
@@ -56,45 +56,7 @@ pub enum OperatorError {
     LastCluster,
 }
 
-impl From<kv::Request> for Request {
-    fn from(request: kv::Request) -> Request {
-        Request::Store(request)
-    }
-}
-
-/// Converts an operation for the checkers of a key-value store.
-pub(super) fn view(request: &Request, response: Option<&Response>) -> Option<KvCall> {
-    match (request, response) {
-        (Request::Store(request), None) => kv::view(request, None),
-        (Request::Store(request), Some(Response::Store(response))) => {
-            kv::view(request, Some(response))
-        }
-        _ => None,
-    }
-}
-
-/// Whether a request is an operator's.
-pub fn is_admin(request: &Request) -> bool {
-    matches!(request, Request::Operator(_))
-}
-
-/// Request of an operator as the checker of availability sees it: a read, as all clients are answered alike.
-pub fn admin_call(request: &Request, _: Option<&Response>) -> Option<KvCall> {
-    is_admin(request).then(|| KvCall::new(kv::Request::Get(Key(0)), None))
-}
-
-/// Value of a key that a response shows.
-pub(super) fn observed_value(
-    request: &Request,
-    response: &Response,
-) -> Option<(Key, Option<Value>)> {
-    match (request, response) {
-        (Request::Store(request), Response::Store(response)) => {
-            kv::observed_value(request, response)
-        }
-        _ => None,
-    }
-}
+netsplit_common::kv_view!(pub(super) Request, Response);
 
 /// Replica that the random value of an operation selects.
 fn replica(config: &Config<Ravel>, args: OpArgs) -> NodeId {

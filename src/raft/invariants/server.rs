@@ -2,36 +2,10 @@
 //!
 //! [`RaftInvariants`] hold for any implementation of Raft. These read the fields of [`Server`], so that a wrong one is found
 //! where it arises, and not only when a client notices.
-//!
-//! | invariant | expected |
-//! |---|---|
-//! | `compaction_keeps_durable_state` | the log's new file has term, vote and snapshot, every committed entry of the old one, and its note of a lost disk |
-//! | `restart_keeps_durable_state` | a server starts with term, vote and log of its disk |
-//! | `snapshot_matches_committed_log` | a snapshot equals the state after all committed entries up to its index |
-//! | `replicas_apply_alike` | after the same entry, two servers have the same value and the same session |
-//! | `requests_execute_once` | no entry executes a request that an earlier entry has executed, and its session records each request with its entry |
-//! | `match_index_is_durable` | what a leader counts is on disk, with the leader's term |
-//! | `votes_go_to_up_to_date_logs` | the log of a voter is not ahead of its candidate's |
-//! | `voters_keep_active_leader` | a server that hears a leader votes for another one only in a leadership transfer |
-//! | `one_conf_change_at_a_time` | a leader changes the membership after it has committed the last one and an entry of its own, and the future voters have responded |
-//! | `only_lost_servers_are_replaced` | the newest leader replaces a server only while that one has an empty disk |
-//! | `done_conf_change_is_committed` | a leader reports a membership change as done once it is committed |
-//! | `reads_wait_for_new_round` | a read waits for a round that starts after its arrival, and for all entries committed by then |
-//! | `confirmed_leader_is_newest` | no confirmed round started after a newer leader had committed an entry |
-//! | `lease_excludes_newer_leader` | while a lease is valid, no newer leader exists or was asked to take over, and an entry of the leader's term is committed |
-//! | `uncommitted_bytes_match_log` | no bytes are counted as uncommitted when all entries are committed |
-//! | `servers_act_on_timeouts` | a voter campaigns if and only if it hears no leader, a leader that hears no quorum steps down, and a leadership transfer ends |
-//! | `no_member_is_left_out` | a candidate asks all voters, and a leader replicates to all members |
-//! | `conf_changes_end` | a leader takes the next step of a membership change once it can, also if an earlier leader began it |
-//! | `followers_catch_up` | a follower that responds gets the entries that it lacks |
-//! | `lost_servers_rejoin` | a server that has lost its disk takes part once it is removed, and asks to be added until a committed membership has it as a voter |
-//! | `memory_is_bounded` | a server keeps no entries, sessions, appends and reads beyond those that its options and its work need |
-//! | `entries_are_sent_at_once` | a leader sends a follower new entries as soon as it may, not only with the next heartbeat |
-//! | `candidates_win_pre_vote` | a server raises its term to campaign only after a quorum has granted its pre-vote, or if the leader asks it to take over |
-//! | `reads_are_not_held_up` | a leader answers a read as soon as it can, and starts its round unless another one is in progress |
 
 use netsplit::invariant::{Cluster, InvariantViolation, Invariants};
 use netsplit::{Incarnation, NodeId, Time};
+use netsplit_common::concat::concat;
 
 use super::super::Raft;
 use super::super::log::{Index, Term};
@@ -49,7 +23,41 @@ use super::reads::{ForwardedReadHistory, check_progress};
 use super::rejoin::{check_rejoined, check_rejoins_after_restart, check_removed};
 use super::timeouts::TimeoutHistory;
 
-/// The invariants of a Raft group, and those of the fields of its servers.
+netsplit::invariants! {
+    #[consequence] compaction_keeps_durable_state: "the log's new file has term, vote and snapshot, every committed entry of the old one, and its note of a lost disk",
+    #[consequence] restart_keeps_durable_state: "a server starts with term, vote and log of its disk",
+    #[consequence] snapshot_matches_committed_log: "a snapshot equals the state after all committed entries up to its index",
+    #[consequence] replicas_apply_alike: "after the same entry, two servers have the same value and the same session",
+    #[consequence] requests_execute_once: "no entry executes a request that an earlier entry has executed, and its session records each request with its entry",
+    #[consequence] match_index_is_durable: "what a leader counts is on disk, with the leader's term",
+    #[consequence] votes_go_to_up_to_date_logs: "the log of a voter is not ahead of its candidate's",
+    #[consequence] voters_keep_active_leader: "a server that hears a leader votes for another one only in a leadership transfer",
+    #[consequence] one_conf_change_at_a_time: "a leader changes the membership after it has committed the last one and an entry of its own, and the future voters have responded",
+    #[consequence] only_lost_servers_are_replaced: "the newest leader replaces a server only while that one has an empty disk",
+    #[consequence] done_conf_change_is_committed: "a leader reports a membership change as done once it is committed",
+    #[consequence] reads_wait_for_new_round: "a read waits for a round that starts after its arrival, and for all entries committed by then",
+    #[consequence] confirmed_leader_is_newest: "no confirmed round started after a newer leader had committed an entry",
+    #[consequence] lease_excludes_newer_leader: "while a lease is valid, no newer leader exists or was asked to take over, and an entry of the leader's term is committed",
+    #[consequence] uncommitted_bytes_match_log: "no bytes are counted as uncommitted when all entries are committed",
+    #[consequence] servers_act_on_timeouts: "a voter campaigns if and only if it hears no leader, a leader that hears no quorum steps down, and a leadership transfer ends",
+    #[consequence] no_member_is_left_out: "a candidate asks all voters, and a leader replicates to all members",
+    #[consequence] conf_changes_end: "a leader takes the next step of a membership change once it can, also if an earlier leader began it",
+    #[consequence] followers_catch_up: "a follower that responds gets the entries that it lacks",
+    #[consequence] lost_servers_rejoin: "a server that has lost its disk takes part once it is removed, and asks to be added until a committed membership has it as a voter",
+    #[consequence] memory_is_bounded: "a server keeps no entries, sessions, appends and reads beyond those that its options and its work need",
+    #[consequence] entries_are_sent_at_once: "a leader sends a follower new entries as soon as it may, not only with the next heartbeat",
+    #[consequence] candidates_win_pre_vote: "a server raises its term to campaign only after a quorum has granted its pre-vote, or if the leader asks it to take over",
+    #[consequence] reads_are_not_held_up: "a leader answers a read as soon as it can, and starts its round unless another one is in progress",
+}
+
+/// The consequences among the invariants of the group and of its servers.
+pub(crate) const ALL_CONSEQUENCES: &[&str] = &concat::<
+    _,
+    { super::CONSEQUENCES.len() + CONSEQUENCES.len() },
+>(super::CONSEQUENCES, CONSEQUENCES);
+
+/// The invariants of a Raft group ([`RaftInvariants`]), and these of the fields of its servers.
+#[doc = invariant_table!()]
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct ServerInvariants {
     pub(super) group: RaftInvariants,
@@ -82,51 +90,10 @@ pub(super) struct ServerHistory {
     reads: ForwardedReadHistory,
 }
 
-const OF_GROUP: &[&str] = <RaftInvariants as Invariants<Raft>>::NAMES;
-const OF_SERVER: [&str; 24] = [
-    "compaction_keeps_durable_state",
-    "restart_keeps_durable_state",
-    "snapshot_matches_committed_log",
-    "replicas_apply_alike",
-    "requests_execute_once",
-    "match_index_is_durable",
-    "votes_go_to_up_to_date_logs",
-    "voters_keep_active_leader",
-    "one_conf_change_at_a_time",
-    "only_lost_servers_are_replaced",
-    "done_conf_change_is_committed",
-    "reads_wait_for_new_round",
-    "confirmed_leader_is_newest",
-    "lease_excludes_newer_leader",
-    "uncommitted_bytes_match_log",
-    "servers_act_on_timeouts",
-    "no_member_is_left_out",
-    "conf_changes_end",
-    "followers_catch_up",
-    "lost_servers_rejoin",
-    "memory_is_bounded",
-    "entries_are_sent_at_once",
-    "candidates_win_pre_vote",
-    "reads_are_not_held_up",
-];
-const ALL: [&str; OF_GROUP.len() + OF_SERVER.len()] = {
-    let mut all = [""; OF_GROUP.len() + OF_SERVER.len()];
-    let mut place = 0;
-    while place < all.len() {
-        all[place] = if place < OF_GROUP.len() {
-            OF_GROUP[place]
-        } else {
-            OF_SERVER[place - OF_GROUP.len()]
-        };
-        place += 1;
-    }
-    all
-};
-
 impl Invariants<Raft> for ServerInvariants {
-    const NAMES: &'static [&'static str] = &ALL;
-    const DOCS: &'static [&'static str] =
-        &[include_str!("../invariants.rs"), include_str!("server.rs")];
+    const NAMES: &'static [&'static str] =
+        &concat::<_, { super::NAMES.len() + NAMES.len() }>(super::NAMES, NAMES);
+    const DOCS: &'static [&'static str] = &[super::DOCS[0], DOCS[0]];
 
     fn after_step(
         &mut self,

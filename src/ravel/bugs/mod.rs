@@ -7,165 +7,47 @@ mod shared;
 
 use std::sync::Arc;
 
-use admin::{
-    acknowledges_lost_changes, assigns_current_members, directory_without_flush,
-    divides_points_on_the_ring, ignores_load_limit, removes_cluster_before_migration,
-    repeats_operator_requests, reuses_cluster_numbers, takes_new_cluster_for_dissolved,
-};
 use netsplit::injected_bug::{Bug, FavoriteClient, InjectedBug};
 use netsplit::kv::{self, Revision};
 use netsplit::{Effect, Input, Now, Process};
 use raft::membership::ServerSet;
 use raft::shard_ownership::{Shard, ShardSet, ShardState};
 use raft::snapshot::SnapshotItem;
-use replica::{
-    compaction_without_dissolved_clusters, compaction_without_left_clusters, confuses_flushes,
-    hands_over_before_freeze, joins_without_members, keeps_dissolved_clusters,
-    keeps_migrations_when_deposed, serves_before_commit,
-};
 
 use self::shared::{In, Out, leader_of};
 use super::message::{Message, MigrationCommand};
 use super::server::Server;
 
 /// The bugs that a scenario can inject.
-pub(super) static ALL: &[InjectedBug<Server>] = &[
-    InjectedBug::new(
-        "forgets_to_flush",
-        "a follower does not flush entries before it acknowledges them",
-        || Box::new(forgets_to_flush),
-    ),
-    InjectedBug::new(
-        "handoff_without_one_key",
-        "a cluster omits a key when it hands a shard over",
-        || Box::new(handoff_without_one_key),
-    ),
-    InjectedBug::new(
-        "handoff_without_dedup",
-        "a cluster hands the keys of a shard over, but not the deduplication records of clients",
-        || Box::new(handoff_without_dedup),
-    ),
-    InjectedBug::new(
-        "serves_after_handoff",
-        "a cluster hands a shard over without freezing it, and goes on serving it",
-        || Box::new(serves_after_handoff),
-    ),
-    InjectedBug::new(
-        "drops_shard_early",
-        "an admin has the source cluster drop a shard before the target cluster serves it",
-        || Box::new(drops_shard_early),
-    ),
-    InjectedBug::new(
-        "never_drops_shard",
-        "a cluster reports that it has dropped a shard, and keeps the data",
-        || Box::new(never_drops_shard),
-    ),
-    InjectedBug::new(
-        "reads_after_handoff",
-        "a leader keeps the data of shards that it has handed over, and answers reads from it",
-        || Box::new(reads_after_handoff),
-    ),
-    InjectedBug::new(
-        "answers_early",
-        "a leader acknowledges a write before a majority has it",
-        || Box::new(answers_early),
-    ),
-    InjectedBug::new(
-        "bootstraps_alone",
-        "a replica that creates a cluster with others takes itself for the only initial member",
-        || Box::new(bootstraps_alone),
-    ),
-    InjectedBug::new(
-        "starves_clients",
-        "an admin ignores clients while one with a lower id is active",
-        || Box::new(StarvesClients::default()),
-    ),
-    InjectedBug::new(
-        "removes_cluster_before_migration",
-        "an admin removes a cluster that is to be dissolved before its shards have migrated",
-        || Box::new(removes_cluster_before_migration),
-    ),
-    InjectedBug::new(
-        "repeats_operator_requests",
-        "an admin does not record which request of an operator it has applied, and applies a repeated one again",
-        || Box::new(repeats_operator_requests),
-    ),
-    InjectedBug::new(
-        "reuses_cluster_numbers",
-        "an admin gives a new cluster the number of a dissolved one",
-        || Box::new(reuses_cluster_numbers),
-    ),
-    InjectedBug::new(
-        "takes_new_cluster_for_dissolved",
-        "an admin with an old directory takes a cluster that it does not know for a dissolved one",
-        || Box::new(takes_new_cluster_for_dissolved),
-    ),
-    InjectedBug::new(
-        "acknowledges_lost_changes",
-        "an admin tells an operator that its change is done, although that of another admin came first",
-        || Box::new(acknowledges_lost_changes),
-    ),
-    InjectedBug::new(
-        "assigns_current_members",
-        "an admin tells a replica that joins a cluster its present members instead of the initial ones",
-        || Box::new(assigns_current_members),
-    ),
-    InjectedBug::new(
-        "ignores_load_limit",
-        "an admin places shards without a limit for the load of a cluster",
-        || Box::new(ignores_load_limit),
-    ),
-    InjectedBug::new(
-        "directory_without_flush",
-        "an admin does not flush what it promises and accepts of the directory",
-        || Box::new(directory_without_flush),
-    ),
-    InjectedBug::new(
-        "compaction_without_dissolved_clusters",
-        "a replica that compacts its disk forgets which clusters are dissolved",
-        || Box::new(compaction_without_dissolved_clusters),
-    ),
-    InjectedBug::new(
-        "compaction_without_left_clusters",
-        "a replica that compacts its disk forgets its votes in clusters that it has left",
-        || Box::new(compaction_without_left_clusters),
-    ),
-    InjectedBug::new(
-        "serves_before_commit",
-        "a cluster reports that it serves shards before a majority has the log entry",
-        || Box::new(serves_before_commit),
-    ),
-    InjectedBug::new(
-        "hands_over_before_freeze",
-        "a cluster hands a shard over before earlier writes in its log are applied",
-        || Box::new(hands_over_before_freeze),
-    ),
-    InjectedBug::new(
-        "confuses_flushes",
-        "a replica takes the flush of one cluster for the next one on the same disk",
-        || Box::new(confuses_flushes),
-    ),
-    InjectedBug::new(
-        "keeps_migrations_when_deposed",
-        "a replica that no longer leads its cluster keeps its migration commands",
-        || Box::new(keeps_migrations_when_deposed),
-    ),
-    InjectedBug::new(
-        "joins_without_members",
-        "a replica joins a cluster without its initial members",
-        || Box::new(joins_without_members),
-    ),
-    InjectedBug::new(
-        "keeps_dissolved_clusters",
-        "a replica ignores that a cluster is dissolved, and keeps its data",
-        || Box::new(keeps_dissolved_clusters),
-    ),
-    InjectedBug::new(
-        "divides_points_on_the_ring",
-        "an admin gives each cluster fewer points on the hash ring the more clusters there are, so shards migrate without need",
-        || Box::new(divides_points_on_the_ring),
-    ),
-];
+pub(super) static ALL: &[InjectedBug<Server>] = netsplit::bugs! {
+    forgets_to_flush: "a follower does not flush entries before it acknowledges them",
+    handoff_without_one_key: "a cluster omits a key when it hands a shard over",
+    handoff_without_dedup: "a cluster hands the keys of a shard over, but not the deduplication records of clients",
+    serves_after_handoff: "a cluster hands a shard over without freezing it, and goes on serving it",
+    drops_shard_early: "an admin has the source cluster drop a shard before the target cluster serves it",
+    never_drops_shard: "a cluster reports that it has dropped a shard, and keeps the data",
+    reads_after_handoff: "a leader keeps the data of shards that it has handed over, and answers reads from it",
+    answers_early: "a leader acknowledges a write before a majority has it",
+    bootstraps_alone: "a replica that creates a cluster with others takes itself for the only initial member",
+    starves_clients: "an admin ignores clients while one with a lower id is active" => StarvesClients::default(),
+    admin::removes_cluster_before_migration: "an admin removes a cluster that is to be dissolved before its shards have migrated",
+    admin::repeats_operator_requests: "an admin does not record which request of an operator it has applied, and applies a repeated one again",
+    admin::reuses_cluster_numbers: "an admin gives a new cluster the number of a dissolved one",
+    admin::takes_new_cluster_for_dissolved: "an admin with an old directory takes a cluster that it does not know for a dissolved one",
+    admin::acknowledges_lost_changes: "an admin tells an operator that its change is done, although that of another admin came first",
+    admin::assigns_current_members: "an admin tells a replica that joins a cluster its present members instead of the initial ones",
+    admin::ignores_load_limit: "an admin places shards without a limit for the load of a cluster",
+    admin::directory_without_flush: "an admin does not flush what it promises and accepts of the directory",
+    replica::compaction_without_dissolved_clusters: "a replica that compacts its disk forgets which clusters are dissolved",
+    replica::compaction_without_left_clusters: "a replica that compacts its disk forgets its votes in clusters that it has left",
+    replica::serves_before_commit: "a cluster reports that it serves shards before a majority has the log entry",
+    replica::hands_over_before_freeze: "a cluster hands a shard over before earlier writes in its log are applied",
+    replica::confuses_flushes: "a replica takes the flush of one cluster for the next one on the same disk",
+    replica::keeps_migrations_when_deposed: "a replica that no longer leads its cluster keeps its migration commands",
+    replica::joins_without_members: "a replica joins a cluster without its initial members",
+    replica::keeps_dissolved_clusters: "a replica ignores that a cluster is dissolved, and keeps its data",
+    admin::divides_points_on_the_ring: "an admin gives each cluster fewer points on the hash ring the more clusters there are, so shards migrate without need",
+};
 
 fn forgets_to_flush(server: &mut Server, now: Now, input: In, out: &mut Out) {
     let is_append = matches!(

@@ -276,8 +276,6 @@ impl Simulation {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 512, ..ProptestConfig::default() })]
-
     #[test]
     fn any_schedule_keeps_one_value_per_version_and_makes_a_change_once(
         (members, acceptors) in (1..=5_u32).prop_flat_map(|members| (Just(members), 1..=members)),

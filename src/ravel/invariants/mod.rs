@@ -1,24 +1,5 @@
 //! Invariants of the protocol, checked after every step of a server.
 //!
-//! | invariant | expected |
-//! |---|---|
-//! | `clusters_satisfy_raft` | each cluster satisfies the invariants of a `raft` group, those up to `config_matches_log`, until it is dissolved |
-//! | `one_owner_per_shard` | no two clusters serve a shard |
-//! | `migration_is_complete` | a cluster that begins to serve a shard has all its data |
-//! | `no_data_of_foreign_shards` | when the recovery phase is over, no cluster has data of a shard that it does not serve |
-//! | `directory_is_consistent` | a version of the directory is the same at all admins, and its shards, clusters and members fit together |
-//! | `operator_requests_are_applied_once` | each change of the clusters belongs to a new request of an operator |
-//! | `acknowledged_changes_are_recorded` | the directory contains each creation or dissolution of a cluster that an operator knows to be done |
-//! | `served_shards_are_committed` | a cluster has committed that it serves a shard before the directory says so |
-//! | `shards_are_balanced` | once all migrations are finished, no cluster has more than its share of the load |
-//! | `only_dissolved_clusters_are_deleted` | a replica deletes only clusters that are dissolved |
-//! | `compaction_keeps_clusters` | a replica that compacts its disk keeps the records of all its clusters |
-//! | `migrated_requests_are_remembered` | a cluster that begins to serve a shard knows which requests of clients were executed before |
-//! | `migrations_are_necessary` | a shard migrates only if a cluster is new, full or to be dissolved |
-//! | `pending_migrations_are_logged` | a replica waits for the end of a migration only while it leads the cluster with the entry |
-//! | `replicas_know_members` | a replica that takes part in a cluster knows its members |
-//! | `replicas_satisfy_raft` | the members of each cluster satisfy the other invariants of `raft`, such as those of reads, sessions and snapshots |
-//!
 //! The replicas of a dissolved cluster delete their votes, and never vote in it again. The owner of each shard follows from the logs, in
 //! the order in which their entries are first committed. The directory is checked whenever an admin learns a version of it.
 
@@ -45,7 +26,27 @@ use super::roles::ADMIN;
 use super::server::Server;
 use super::storage::Record;
 
+netsplit::invariants! {
+    clusters_satisfy_raft: "each cluster satisfies the invariants of a `raft` group, those up to `config_matches_log`, until it is dissolved",
+    one_owner_per_shard: "no two clusters serve a shard",
+    migration_is_complete: "a cluster that begins to serve a shard has all its data",
+    no_data_of_foreign_shards: "when the recovery phase is over, no cluster has data of a shard that it does not serve",
+    #[consequence] directory_is_consistent: "a version of the directory is the same at all admins, and its shards, clusters and members fit together",
+    #[consequence] operator_requests_are_applied_once: "each change of the clusters belongs to a new request of an operator",
+    #[consequence] acknowledged_changes_are_recorded: "the directory contains each creation or dissolution of a cluster that an operator knows to be done",
+    #[consequence] served_shards_are_committed: "a cluster has committed that it serves a shard before the directory says so",
+    #[consequence] shards_are_balanced: "once all migrations are finished, no cluster has more than its share of the load",
+    #[consequence] only_dissolved_clusters_are_deleted: "a replica deletes only clusters that are dissolved",
+    #[consequence] compaction_keeps_clusters: "a replica that compacts its disk keeps the records of all its clusters",
+    #[consequence] migrated_requests_are_remembered: "a cluster that begins to serve a shard knows which requests of clients were executed before",
+    #[consequence] migrations_are_necessary: "a shard migrates only if a cluster is new, full or to be dissolved",
+    #[consequence] pending_migrations_are_logged: "a replica waits for the end of a migration only while it leads the cluster with the entry",
+    #[consequence] replicas_know_members: "a replica that takes part in a cluster knows its members",
+    #[consequence] replicas_satisfy_raft: "the members of each cluster satisfy the other invariants of `raft`, such as those of reads, sessions and snapshots",
+}
+
 /// The invariants, with the history that they need.
+#[doc = invariant_table!()]
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct RavelInvariants {
     clusters: SortedMap<ClusterId, ClusterHistory>,
@@ -81,25 +82,8 @@ struct ClusterHistory {
 }
 
 impl Invariants<Ravel> for RavelInvariants {
-    const NAMES: &'static [&'static str] = &[
-        "clusters_satisfy_raft",
-        "one_owner_per_shard",
-        "migration_is_complete",
-        "no_data_of_foreign_shards",
-        "directory_is_consistent",
-        "operator_requests_are_applied_once",
-        "acknowledged_changes_are_recorded",
-        "served_shards_are_committed",
-        "shards_are_balanced",
-        "only_dissolved_clusters_are_deleted",
-        "compaction_keeps_clusters",
-        "migrated_requests_are_remembered",
-        "migrations_are_necessary",
-        "pending_migrations_are_logged",
-        "replicas_know_members",
-        "replicas_satisfy_raft",
-    ];
-    const DOCS: &'static [&'static str] = &[include_str!("invariants.rs")];
+    const NAMES: &'static [&'static str] = NAMES;
+    const DOCS: &'static [&'static str] = DOCS;
 
     fn after_step(
         &mut self,

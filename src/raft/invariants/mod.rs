@@ -3,22 +3,6 @@
 //! Durable state is read from the disks, not from the servers' memory. The committed log is recorded from the first server that
 //! commits each entry. Each check looks only at what has changed, so that a step without changes costs a few comparisons.
 //!
-//! | invariant | expected |
-//! |---|---|
-//! | `at_most_one_leader_per_term` | a term has one leader at most |
-//! | `one_vote_per_term` | a server votes for one candidate in a term, also after a restart |
-//! | `leaders_hold_durable_votes` | the votes for a new leader are on the disks of a quorum, and each that a candidate counts is on disk |
-//! | `leader_appends_noop` | the log of a new leader ends with an entry of its own term |
-//! | `log_matching` | logs with an entry of the same index and term are equal up to there |
-//! | `config_matches_log` | the membership that a server uses is in its log or its snapshot, and committed if it was compacted |
-//! | `only_committed_entries_are_compacted` | the last entry that a server has compacted is committed |
-//! | `leader_completeness` | a new leader has every entry that was committed in an earlier term |
-//! | `state_machine_safety` | all servers apply the same entry at the same index |
-//! | `committed_is_durable` | a newly committed entry is on the disks of a quorum |
-//! | `only_current_term_committed_by_counting` | a leader commits by counting only entries of its own term |
-//! | `term_and_commit_never_decrease` | the term of a server never decreases, nor does its commit index between restarts |
-//! | `replicas_converge` | when the recovery phase is over, all servers have the same state |
-//!
 //! Sources: the Raft paper, figure 3 (election safety, log matching, leader completeness, state machine safety), and
 //! the TLA+ specifications of Raft for the rest. A voter's log need not be a prefix of its candidate's log, so that is not checked.
 //!
@@ -42,6 +26,7 @@ mod timeouts;
 use self::changes::{Changed, Changes};
 use self::log_terms::{Committed, LogTerms, has_entry};
 use self::membership::{CommittedMembers, count_voters};
+pub(crate) use self::server::ALL_CONSEQUENCES;
 pub use self::server::ServerInvariants;
 use super::convergence::leader;
 use super::inspect::{InspectReplica, RaftSystem};
@@ -53,7 +38,24 @@ use netsplit::invariant::{Cluster, InvariantViolation, Invariants};
 use netsplit::process::Damage;
 use netsplit::{Incarnation, NodeId, SortedMap};
 
+netsplit::invariants! {
+    at_most_one_leader_per_term: "a term has one leader at most",
+    one_vote_per_term: "a server votes for one candidate in a term, also after a restart",
+    leaders_hold_durable_votes: "the votes for a new leader are on the disks of a quorum, and each that a candidate counts is on disk",
+    leader_appends_noop: "the log of a new leader ends with an entry of its own term",
+    log_matching: "logs with an entry of the same index and term are equal up to there",
+    only_committed_entries_are_compacted: "the last entry that a server has compacted is committed",
+    leader_completeness: "a new leader has every entry that was committed in an earlier term",
+    state_machine_safety: "all servers apply the same entry at the same index",
+    committed_is_durable: "a newly committed entry is on the disks of a quorum",
+    only_current_term_committed_by_counting: "a leader commits by counting only entries of its own term",
+    term_and_commit_never_decrease: "the term of a server never decreases, nor does its commit index between restarts",
+    replicas_converge: "when the recovery phase is over, all servers have the same state",
+    #[consequence] config_matches_log: "the membership that a server uses is in its log or its snapshot, and committed if it was compacted",
+}
+
 /// The invariants, with the history of the run that they need.
+#[doc = invariant_table!()]
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct RaftInvariants {
     changes: Changes,
@@ -110,21 +112,7 @@ struct ObservedDisk {
 }
 
 impl<M: RaftSystem> Invariants<M> for RaftInvariants {
-    const NAMES: &'static [&'static str] = &[
-        "at_most_one_leader_per_term",
-        "one_vote_per_term",
-        "leaders_hold_durable_votes",
-        "leader_appends_noop",
-        "log_matching",
-        "only_committed_entries_are_compacted",
-        "leader_completeness",
-        "state_machine_safety",
-        "committed_is_durable",
-        "only_current_term_committed_by_counting",
-        "term_and_commit_never_decrease",
-        "replicas_converge",
-        "config_matches_log",
-    ];
+    const NAMES: &'static [&'static str] = NAMES;
 
     fn after_step(
         &mut self,
