@@ -21,6 +21,7 @@ mod generated_faults;
 mod grow_only_set;
 mod ineffective_scenarios;
 mod invariant_coverage;
+mod layers;
 mod machine_presets;
 mod madsim_backend;
 mod manual;

@@ -10,15 +10,18 @@
 //! Runs are samples; [`small_world`] visits every state of a system that is small enough.
 
 pub mod check;
+pub mod faults;
 pub mod generate;
 pub mod history;
 #[cfg(test)]
 mod kv_mode;
 pub mod modes;
+pub mod panics;
 pub mod random;
 pub mod run;
 pub mod scenario;
 pub mod service;
+mod setup;
 pub mod small_world;
 mod sort;
 pub mod workload;

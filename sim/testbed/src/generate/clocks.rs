@@ -7,7 +7,7 @@ use netsplit::Span;
 
 use super::rng::Rng;
 use crate::scenario::Setup;
-use crate::world::clock::{ClockSetup, MAX_DRIFT_PPM};
+use crate::setup::resources::{ClockSetup, MAX_DRIFT_PPM};
 
 /// Every so many seeds one has the largest drift that the mode survives. The others have the drift of real oscillators.
 const LARGEST_DRIFT: u64 = 13;
@@ -73,10 +73,10 @@ pub(super) fn table(ClockSetup { offset, drift_ppm }: ClockSetup) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::faults::{ClockFault, Fault};
     use crate::generate::{Overrides, candidate};
     use crate::kv_mode::KvMode;
     use crate::scenario::ModeInfo;
-    use crate::world::fault::{ClockFault, Fault};
 
     /// The largest difference between wall clocks that 500 scenarios allow, for a mode with a limit in microseconds.
     fn furthest_apart<const LIMIT: u64>() -> Span {

@@ -331,7 +331,7 @@ impl<'a> FaultGenerator<'a> {
 
     fn partition(&mut self) -> String {
         let servers = self.scenario.servers.len();
-        let shapes = crate::world::target::PartitionShape::ALL;
+        let shapes = crate::faults::target::PartitionShape::ALL;
         let possible = shapes.iter().filter(|(_, _, least)| servers >= *least);
         let mut all: Vec<String> = possible.map(|(name, ..)| format!("\"{name}\"")).collect();
         for _ in 0..all.len() {

@@ -36,7 +36,7 @@ pub(crate) use self::refused::refused_choices;
 use self::rng::Rng;
 use self::theme::Themed;
 use crate::scenario::{ModeInfo, ScenarioError, Source};
-use crate::world::clock::ClockSetup;
+use crate::setup::resources::ClockSetup;
 
 /// Number of scenarios that a mode may refuse for a seed.
 const ATTEMPTS: u32 = 50;

@@ -12,9 +12,9 @@ use toml::Spanned;
 use super::mode_info::ModeInfo;
 use super::validator::{FaultLimits, Validator};
 use super::{ScenarioError, Setup};
-use crate::world::fault::{ClockFault, DnsFault, Fault, FaultSpec};
-use crate::world::network::NetworkSetup;
-use crate::world::target::{Group, Target};
+use crate::faults::target::{Group, Target};
+use crate::faults::{ClockFault, DnsFault, Fault, FaultSpec};
+use crate::setup::resources::NetworkSetup;
 
 /// Duration of a fault, cut to what fits into a fault phase of this length. The run stays the same, since every fault ends
 /// with the fault phase.

@@ -11,10 +11,10 @@ use toml::Spanned;
 use super::ScenarioError;
 use super::effect::has_only_clients;
 use super::validator::Validator;
-use crate::world::fault::{
+use crate::faults::target::Target;
+use crate::faults::{
     ClockFault, CrashKind, CrashPoint, DiskFault, DnsFault, EventTrigger, Fault, FaultSpec,
 };
-use crate::world::target::Target;
 
 /// Points of disk access at which a process can crash.
 pub(super) const POINTS: [(&str, CrashPoint); 2] = [

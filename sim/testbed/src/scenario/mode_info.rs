@@ -2,18 +2,18 @@
 
 use netsplit::generator::{BandwidthLimit, Theme};
 use netsplit::{
-    Action, AnswerTimeout, Config, FaultModel, GeneratorConfig, Guarantee, Invariants, Kinds, Mode,
-    NodeClass, NodeId, OpKind, RealBug, Span,
+    Action, Config, GeneratorConfig, Guarantee, Invariants, Kinds, Mode, NodeClass, NodeId, OpKind,
+    RealBug, Span,
 };
 use serde_json::Value;
 
-use super::{Scenario, ScenarioError, Setup, Source};
+use super::{Contract, Scenario, ScenarioError, Setup, Source};
 use crate::check::fault_free::time_needed;
 use crate::check::final_reads;
 use crate::check::profile::{CheckerProfile, Property};
-use crate::world::clock::ClockSetup;
+use crate::panics;
+use crate::setup::resources::ClockSetup;
 use crate::world::guarantees::WORLD_GUARANTEES;
-use crate::world::panics;
 
 /// Number of servers of each class in descriptions of a mode, if it can have as many.
 pub(crate) const USUAL_SERVERS: u32 = 3;
@@ -91,35 +91,6 @@ impl ActionInfo {
             takes_several: action.takes_several,
         }
     }
-}
-
-/// Guarantees of a mode with the servers and options of one scenario, and the faults under which they hold.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Contract {
-    /// Faults that it survives.
-    pub fault_model: FaultModel,
-    /// Servers that must keep their disks.
-    pub needed_disks: Vec<NodeId>,
-    /// Names and descriptions of its guarantees.
-    pub guarantees: Vec<(&'static str, &'static str)>,
-    /// Names of the guarantees that have more checks with the default options.
-    pub disabled_guarantees: Vec<&'static str>,
-    /// Time without faults that checkers need which wait until no server has a fault.
-    pub fault_free_time: Span,
-    /// Recovery timeout.
-    pub recovery_timeout: Span,
-    /// Whether a guarantee has a bound for the removal of crashed clients.
-    pub removes_dead_clients: bool,
-    /// Indexes of the operations that read every key at the end.
-    pub final_reads: Vec<usize>,
-    /// Whether only the final reads show a lost write, so that the recovery must not overwrite all keys.
-    pub spares_keys: bool,
-    /// Time from convergence to the final reads, if they wait for it.
-    pub final_reads_delay: Option<Span>,
-    /// Whether its processes use the name service.
-    pub uses_dns: bool,
-    /// Timeouts within which servers have to answer each other.
-    pub answer_timeouts: Vec<AnswerTimeout>,
 }
 
 impl Contract {

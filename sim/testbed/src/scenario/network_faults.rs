@@ -7,8 +7,8 @@ use toml::Spanned;
 use super::ScenarioError;
 use super::faults::DIRECTIONS;
 use super::validator::Validator;
-use crate::world::fault::Fault;
-use crate::world::network::{LinkFault, PacketFaults};
+use crate::faults::Fault;
+use crate::faults::link_rule::{LinkFault, PacketFaults};
 
 impl Validator<'_> {
     /// Adds the network faults of a table.

@@ -11,35 +11,12 @@ use toml::Spanned;
 
 use super::ScenarioError;
 use super::validator::Validator;
+use crate::faults::{link_rule::PacketFaults, target::Zones};
 use crate::random::Chance;
-use crate::world::clock::{ClockSetup, MAX_DRIFT_PPM};
-use crate::world::disk::DiskSetup;
-use crate::world::latency::Latency;
-use crate::world::network::{LinkCapacity, NetworkSetup, PacketFaults};
-use crate::world::target::Zones;
-
-/// Processor time of messages, as set by a scenario.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub struct CpuSetup {
-    /// Time for each message that is sent or received.
-    pub message: Span,
-    /// Additional time for each 1024 bytes.
-    pub kib: Span,
-}
-
-impl CpuSetup {
-    /// Whether messages take any processor time.
-    #[inline]
-    pub fn counts(&self) -> bool {
-        *self != CpuSetup::default()
-    }
-
-    /// Processor time of a message with `bytes` bytes.
-    #[inline]
-    pub fn takes(&self, bytes: usize) -> Span {
-        self.message + self.kib * bytes as u64 / 1024
-    }
-}
+use crate::setup::latency::Latency;
+use crate::setup::resources::{
+    ClockSetup, CpuSetup, DiskSetup, LinkCapacity, MAX_DRIFT_PPM, NetworkSetup,
+};
 
 /// Costs of a class of machines.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

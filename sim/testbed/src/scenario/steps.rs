@@ -8,10 +8,10 @@ use toml::Spanned;
 use super::ScenarioError;
 use super::validator::{UsesKey, Validator};
 use crate::check::final_reads::SAMPLE;
+use crate::faults::target::Target;
+use crate::faults::{Fault, FaultSpec};
+use crate::panics;
 use crate::workload::StepAction;
-use crate::world::fault::{Fault, FaultSpec};
-use crate::world::panics;
-use crate::world::target::Target;
 
 /// Whether the requests of an operation differ among that many keys.
 pub(super) fn uses_key<M: Mode>(config: &Config<M>, operation: usize, keys: u32) -> bool {

@@ -8,8 +8,8 @@ use toml::Spanned;
 
 use super::ScenarioError;
 use super::validator::Validator;
-use crate::world::fault::Fault;
-use crate::world::target::{Group, PartitionShape, Target};
+use crate::faults::Fault;
+use crate::faults::target::{Group, PartitionShape, Target};
 
 /// Targets that every scenario has.
 pub(super) const WORDS: [(&str, Target); 7] = [

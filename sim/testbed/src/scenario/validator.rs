@@ -11,10 +11,10 @@ use netsplit_format::former_keys::GUARANTEES;
 use netsplit_format::options;
 use toml::Spanned;
 
-use super::mode_info::{Contract, ModeInfo};
-use super::{Expect, RecoveryScope, ScenarioError, Setup, Source};
-use crate::world::fault::FaultSpec;
-use crate::world::target::Zones;
+use super::mode_info::ModeInfo;
+use super::{Contract, Expect, RecoveryScope, ScenarioError, Setup, Source};
+use crate::faults::FaultSpec;
+use crate::faults::target::Zones;
 
 /// Fault model that allows every fault.
 const ANY_FAULT: FaultModel = FaultModel {

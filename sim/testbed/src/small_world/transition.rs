@@ -13,8 +13,8 @@ use super::flush_ids;
 use super::state::{
     CachedWrite, Interners, Link, ModelEvent, ModelMessage, Node, State, Status, View,
 };
-use crate::world::panics;
-use crate::world::random::{Key, Purpose};
+use crate::panics;
+use crate::random::{Key, Purpose};
 
 /// Number of flushes in a row that a fast disk finishes within a transition. Further ones are actions, and count towards the limit
 /// of the search.

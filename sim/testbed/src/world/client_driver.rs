@@ -22,10 +22,10 @@ const RETRY_DELAY: Span = Span::millis(1);
 const EXTERNAL_INSTANT: Span = Span::micros(100);
 
 /// State of all clients, by client number from 0.
-pub(super) struct ClientDriver {
-    pub(super) workload: Workload,
+pub(crate) struct ClientDriver {
+    pub(crate) workload: Workload,
     /// Open operation of each client.
-    pub(super) open: Vec<Option<(OpId, GeneratedOp)>>,
+    pub(crate) open: Vec<Option<(OpId, GeneratedOp)>>,
     /// Clients that were still busy when their next operation was due.
     overdue: Vec<bool>,
     /// Clients whose due operation has let a step go first. It does so once, or a frequent step would displace the workload.
@@ -37,14 +37,14 @@ pub(super) struct ClientDriver {
     /// Number of operations that have ended without success in the recovery phase, since the last success.
     failures: u64,
     /// Time at which the recovery counts as failed.
-    pub(super) deadline: Time,
+    pub(crate) deadline: Time,
     /// Backlog of the replicas at the previous recovery deadline; none before the first deadline.
     backlog: Option<u64>,
     /// Whether replicas were still catching up in the last quarter of the recovery timeout.
     /// If so, the first deadline is extended even without a backlog.
     caught_up_late: bool,
     /// Duration of the recovery; none while it has not succeeded.
-    pub(super) converged: Option<Span>,
+    pub(crate) converged: Option<Span>,
     /// Time from the end of the fault phase until every client was served and the replicas agreed, if that was before the
     /// final reads ended.
     agreed: Option<Span>,
@@ -58,7 +58,7 @@ pub(super) struct ClientDriver {
 }
 
 impl ClientDriver {
-    pub(super) fn new(seed: u64, setup: &WorkloadConfig) -> ClientDriver {
+    pub(crate) fn new(seed: u64, setup: &WorkloadConfig) -> ClientDriver {
         let count = setup.clients as usize;
         ClientDriver {
             workload: Workload::new(seed, setup),
@@ -80,7 +80,7 @@ impl ClientDriver {
     }
 
     /// Whether a step may take a client. With an overdue operation, `invoke_next` decides which goes first.
-    pub(super) fn is_free(&self, client: usize) -> bool {
+    pub(crate) fn is_free(&self, client: usize) -> bool {
         self.open[client].is_none() && !self.overdue[client]
     }
 }
@@ -92,7 +92,7 @@ fn check_interval(since: Span) -> Span {
 
 impl Environment<'_> {
     /// Invokes a client's next operation of the fault phase.
-    pub(super) fn invoke_next(&mut self, nodes: &mut dyn Processes, client: usize) {
+    pub(crate) fn invoke_next(&mut self, nodes: &mut dyn Processes, client: usize) {
         if self.clients.workload.is_recovering() {
             return;
         }
@@ -121,14 +121,14 @@ impl Environment<'_> {
 
     /// Drops the open operation of a client that crashed. The operation stays open in the history for ever, and the
     /// client invokes a new one after its restart.
-    pub(super) fn drop_operation(&mut self, nodes: &mut dyn Processes, client: usize) {
+    pub(crate) fn drop_operation(&mut self, nodes: &mut dyn Processes, client: usize) {
         if let Some((_, generated)) = self.clients.open[client].take() {
             self.operation_ended(nodes, client, generated, false);
         }
     }
 
     /// Continues a client whose operation ended: with the recovery, an overdue operation or a waiting step.
-    pub(super) fn operation_ended(
+    pub(crate) fn operation_ended(
         &mut self,
         nodes: &mut dyn Processes,
         client: usize,
@@ -166,7 +166,7 @@ impl Environment<'_> {
     /// Hands idle clients the remaining operations of the recovery. Ends the run when none remains and the replicas
     /// agree.
     #[cold]
-    pub(super) fn check_recovery(&mut self, nodes: &mut dyn Processes) {
+    pub(crate) fn check_recovery(&mut self, nodes: &mut dyn Processes) {
         let was_in_final_reads = self.clients.workload.is_in_final_reads();
         for client in 0..self.clients.open.len() {
             // This runs for every operation that ends, and there may be as many as clients.
@@ -250,7 +250,7 @@ impl Environment<'_> {
     }
 
     /// Beginning of the last quarter of the time for the recovery.
-    pub(super) fn last_quarter(&self) -> Time {
+    pub(crate) fn last_quarter(&self) -> Time {
         let deadline = self.clients.deadline.since(Time::ZERO);
         Time::ZERO + (deadline - self.setup.recovery_timeout() / 4)
     }

@@ -11,7 +11,7 @@ thread_local! {
 
 /// Begins or ends a step. Does nothing without a subscriber.
 #[inline]
-pub(super) fn set(step: Option<(Time, NodeId)>) {
+pub(crate) fn set(step: Option<(Time, NodeId)>) {
     if LevelFilter::current() != LevelFilter::OFF {
         STEP.set(step);
     }

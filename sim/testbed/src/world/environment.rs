@@ -11,26 +11,26 @@ use rustc_hash::FxHasher;
 use tracing::level_filters::LevelFilter;
 use tracing::{debug, info};
 
-use super::any_message::AnyMessage;
 use super::client_driver::ClientDriver;
-use super::clog::Clogs;
-use super::dns::{DnsResponse, NameService};
 use super::event_pairs::EventPairCounter;
-use super::fault_schedule::FaultSchedule;
 use super::goals::GoalProgress;
-use super::lifecycle::{GracefulStops, StoppedProcess};
-use super::machine::Machine;
-use super::network::Network;
 use super::node_index::NodeIndex;
-use super::random::{Chance, Draw};
 use super::scheduler::ExternalSimulator;
-use super::streams::{FirstSegment, Streams};
 use crate::check::fault_log::FaultLog;
-use crate::scenario::Setup;
+use crate::random::{Chance, Draw};
+use crate::setup::Setup;
 use crate::workload::GeneratedOp;
+use crate::world::host::lifecycle::{GracefulStops, StoppedProcess};
+use crate::world::host::machine::Machine;
+use crate::world::nemesis::FaultSchedule;
+use crate::world::net::clog::Clogs;
+use crate::world::net::dns::{DnsResponse, NameService};
+use crate::world::net::network::Network;
+use crate::world::net::streams::{FirstSegment, Streams};
+use crate::world::nodes::any_message::AnyMessage;
 
 /// Event that depends on no protocol.
-pub(super) enum EnvEvent {
+pub(crate) enum EnvEvent {
     /// A client's next operation is due.
     Invoke { client: u32 },
     /// The first segment on a blocked direction of a stream is sent again.
@@ -60,7 +60,7 @@ pub(super) enum EnvEvent {
 }
 
 /// Input that depends on no protocol, except for the message on a stream.
-pub(super) enum EnvInput {
+pub(crate) enum EnvInput {
     Quit,
     Resolved(Vec<NodeId>),
     Opened(StreamId, u32),
@@ -70,7 +70,7 @@ pub(super) enum EnvInput {
 }
 
 /// Processes of a run, for code that depends on no protocol.
-pub(super) trait Processes {
+pub(crate) trait Processes {
     /// Schedules an event.
     fn schedule(&mut self, at: Time, event: EnvEvent);
     /// Schedules the arrival of a segment that is at its receiver already, or comes in the packet of the one before it.
@@ -154,30 +154,30 @@ pub struct Traffic {
 }
 
 /// Statistics of a run: counters, reached goals and the digest.
-pub(super) struct RunStats {
-    pub(super) digest: FxHasher,
+pub(crate) struct RunStats {
+    pub(crate) digest: FxHasher,
     /// Hash of the receivers of all messages, in the order of sending, for the digest. Arrivals show this order only if sends take time.
-    pub(super) receivers: FxHasher,
+    pub(crate) receivers: FxHasher,
     /// Traffic by kind of message.
-    pub(super) messages: Vec<Traffic>,
-    pub(super) flushes: u64,
-    pub(super) delivered: u64,
-    pub(super) graceful_stops: GracefulStops,
+    pub(crate) messages: Vec<Traffic>,
+    pub(crate) flushes: u64,
+    pub(crate) delivered: u64,
+    pub(crate) graceful_stops: GracefulStops,
     /// First stop of a process by itself, with no fault since its start.
-    pub(super) unprovoked_stop: Option<StoppedProcess>,
+    pub(crate) unprovoked_stop: Option<StoppedProcess>,
     /// Protocol events by kind.
-    pub(super) notes: Vec<u64>,
+    pub(crate) notes: Vec<u64>,
     /// Kind, time and node of the first protocol event of each kind.
-    pub(super) first_notes: Vec<(usize, Time, NodeId)>,
+    pub(crate) first_notes: Vec<(usize, Time, NodeId)>,
     /// Protocol events before the first fault, by kind.
-    pub(super) notes_before_faults: Vec<u64>,
-    pub(super) goals: GoalProgress,
-    pub(super) event_pairs: EventPairCounter,
+    pub(crate) notes_before_faults: Vec<u64>,
+    pub(crate) goals: GoalProgress,
+    pub(crate) event_pairs: EventPairCounter,
 }
 
 impl RunStats {
     #[inline]
-    pub(super) fn add_to_digest(&mut self, at: Time, tag: u64, a: u32, b: u32) {
+    pub(crate) fn add_to_digest(&mut self, at: Time, tag: u64, a: u32, b: u32) {
         self.digest.write_u64(at.as_nanos());
         self.digest.write_u64(tag);
         self.digest.write_u64(u64::from(a) << 32 | u64::from(b));
@@ -185,38 +185,38 @@ impl RunStats {
 }
 
 /// Simulation state that depends on no protocol.
-pub(super) struct Environment<'a> {
-    pub(super) setup: &'a Setup,
-    pub(super) seed: u64,
-    pub(super) now: Time,
+pub(crate) struct Environment<'a> {
+    pub(crate) setup: &'a Setup,
+    pub(crate) seed: u64,
+    pub(crate) now: Time,
     /// Names of all nodes by slot: servers first, then clients.
-    pub(super) ids: Vec<NodeId>,
-    pub(super) servers: usize,
-    pub(super) node_index: NodeIndex,
+    pub(crate) ids: Vec<NodeId>,
+    pub(crate) servers: usize,
+    pub(crate) node_index: NodeIndex,
     /// Zone of each node.
-    pub(super) zones: Vec<Option<u16>>,
-    pub(super) machines: Vec<Machine>,
+    pub(crate) zones: Vec<Option<u16>>,
+    pub(crate) machines: Vec<Machine>,
     /// Whether messages take processor time.
-    pub(super) cpu_costs: bool,
-    pub(super) network: Network,
-    pub(super) clogs: Clogs,
-    pub(super) streams: Streams,
-    pub(super) dns: NameService,
-    pub(super) clients: ClientDriver,
-    pub(super) schedule: FaultSchedule,
-    pub(super) log: FaultLog,
-    pub(super) stats: RunStats,
-    pub(super) violations: Vec<Violation>,
+    pub(crate) cpu_costs: bool,
+    pub(crate) network: Network,
+    pub(crate) clogs: Clogs,
+    pub(crate) streams: Streams,
+    pub(crate) dns: NameService,
+    pub(crate) clients: ClientDriver,
+    pub(crate) schedule: FaultSchedule,
+    pub(crate) log: FaultLog,
+    pub(crate) stats: RunStats,
+    pub(crate) violations: Vec<Violation>,
     /// Cause of the violation, for guarantees that can fail in several ways.
-    pub(super) cause: String,
-    pub(super) over: bool,
+    pub(crate) cause: String,
+    pub(crate) over: bool,
     /// Whether a `tracing` subscriber may be active. Without one, a run skips all traces after a single check.
-    pub(super) traced: bool,
+    pub(crate) traced: bool,
 }
 
 impl<'a> Environment<'a> {
     /// Creates the environment of a run; `kinds` holds the number of message kinds and of event kinds.
-    pub(super) fn new(setup: &'a Setup, seed: u64, kinds: (usize, usize)) -> Environment<'a> {
+    pub(crate) fn new(setup: &'a Setup, seed: u64, kinds: (usize, usize)) -> Environment<'a> {
         let (ids, servers) = (setup.nodes(), setup.servers.len());
         let zones: Vec<Option<u16>> = ids.iter().map(|id| setup.zones.of(*id)).collect();
         let machines = (0..).zip(&ids);
@@ -261,7 +261,7 @@ impl<'a> Environment<'a> {
     }
 
     /// Schedules faults and first operations, and boots all processes.
-    pub(super) fn begin(&mut self, nodes: &mut dyn Processes) {
+    pub(crate) fn begin(&mut self, nodes: &mut dyn Processes) {
         for fault in 0..self.schedule.faults.len() {
             nodes.schedule(self.schedule.faults[fault].at, EnvEvent::Fault(fault));
         }
@@ -277,7 +277,7 @@ impl<'a> Environment<'a> {
     }
 
     /// Metrics of the servers that are up, which are also traced.
-    pub(super) fn gauges(&self, nodes: &dyn Processes) -> Vec<(NodeId, Gauges)> {
+    pub(crate) fn gauges(&self, nodes: &dyn Processes) -> Vec<(NodeId, Gauges)> {
         let mut all = Vec::new();
         for (slot, id) in self.ids[..self.servers].iter().enumerate() {
             let gauges = nodes.gauges(slot);
@@ -295,13 +295,13 @@ impl<'a> Environment<'a> {
 
     /// Adds an event to the digest: its `digest_tag`, and two numbers that identify it.
     #[inline]
-    pub(super) fn add_to_digest(&mut self, tag: u64, a: u32, b: u32) {
+    pub(crate) fn add_to_digest(&mut self, tag: u64, a: u32, b: u32) {
         self.stats.add_to_digest(self.now, tag, a, b);
     }
 
     /// Reports a violation and ends the run: later violations would only be consequences of this one.
     #[cold]
-    pub(super) fn violate(&mut self, broken: &'static str, cause: &str, evidence: String) {
+    pub(crate) fn violate(&mut self, broken: &'static str, cause: &str, evidence: String) {
         info!(target: "world", at = %self.now, violation = true, "VIOLATION of {broken}: {evidence}");
         self.violations.push(Violation {
             broken,
@@ -313,7 +313,7 @@ impl<'a> Environment<'a> {
     }
 
     /// Handles an event.
-    pub(super) fn handle(&mut self, nodes: &mut dyn Processes, event: EnvEvent) {
+    pub(crate) fn handle(&mut self, nodes: &mut dyn Processes, event: EnvEvent) {
         match event {
             EnvEvent::Invoke { client } => self.invoke_next(nodes, client as usize),
             EnvEvent::Retransmit(segment) => self.retransmit(nodes, segment),

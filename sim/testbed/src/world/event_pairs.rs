@@ -34,7 +34,7 @@ impl EventPairs {
 }
 
 /// Events of a run that can still meet others.
-pub(super) struct EventPairCounter {
+pub(crate) struct EventPairCounter {
     pairs: EventPairs,
     /// Time and kind, by time.
     recent: VecDeque<(Time, usize)>,
@@ -45,7 +45,7 @@ pub(super) struct EventPairCounter {
 }
 
 impl EventPairCounter {
-    pub(super) fn new(kinds: usize) -> EventPairCounter {
+    pub(crate) fn new(kinds: usize) -> EventPairCounter {
         let kinds = kinds.min(MOST_KINDS);
         EventPairCounter {
             pairs: EventPairs(vec![0; kinds]),
@@ -56,7 +56,7 @@ impl EventPairCounter {
     }
 
     #[inline]
-    pub(super) fn add(&mut self, now: Time, kind: usize) {
+    pub(crate) fn add(&mut self, now: Time, kind: usize) {
         if kind >= self.last.len() {
             return;
         }
@@ -76,7 +76,7 @@ impl EventPairCounter {
         }
     }
 
-    pub(super) fn finish(self) -> EventPairs {
+    pub(crate) fn finish(self) -> EventPairs {
         self.pairs
     }
 }

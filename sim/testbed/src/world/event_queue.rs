@@ -8,11 +8,9 @@
 //! Both hold the numbers of events, and the events stay in their slots, so that an event is copied once on its way in and
 //! once on its way out.
 
-mod radix_heap;
-
 use netsplit::Time;
 
-use self::radix_heap::{RadixHeap, Slot};
+use super::radix_heap::{RadixHeap, Slot};
 
 /// Binary logarithm of the nanoseconds that a cell covers: 16 us, and 67 ms for the whole wheel.
 const CELL_BITS: u32 = 14;
@@ -109,7 +107,7 @@ impl<E> EventQueue<E> {
 
     /// Queues an event that is built in its slot.
     #[inline(always)]
-    pub(super) fn push_with(&mut self, at: Time, event: impl FnOnce() -> E) {
+    pub(crate) fn push_with(&mut self, at: Time, event: impl FnOnce() -> E) {
         let slot = self.reserve(at);
         self.events[slot as usize].get_or_insert_with(event);
     }
@@ -150,7 +148,7 @@ impl<E> EventQueue<E> {
     }
 
     /// The queued events, in no order of time.
-    pub(super) fn iter(&self) -> impl Iterator<Item = &E> {
+    pub(crate) fn iter(&self) -> impl Iterator<Item = &E> {
         self.events.iter().flatten()
     }
 

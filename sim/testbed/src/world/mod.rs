@@ -14,64 +14,45 @@
 //! Traces and the timeline page are `tracing` events with structured fields. A run without a subscriber records nothing,
 //! and tracing cannot change a run.
 
-mod any_message;
-mod apply_fault;
 mod client_driver;
-pub mod clock;
-mod clog;
-mod cluster_view;
-pub mod cpu;
 pub mod current_step;
 mod digest_tag;
-pub mod disk;
-mod dispatch;
-pub mod dns;
-mod effects;
 mod environment;
 pub mod event_pairs;
 pub mod event_queue;
-pub mod fault;
-mod fault_schedule;
 mod goals;
 pub(crate) mod guarantees;
-pub mod latency;
-mod lifecycle;
-mod log_fault;
-mod machine;
-pub mod network;
-mod node;
+mod host;
+mod nemesis;
+mod net;
 mod node_index;
 mod nodes;
-pub mod panics;
-mod participant;
-pub mod recovery;
+mod radix_heap;
 pub mod runtime;
 mod scheduler;
-mod stream_table;
-pub mod streams;
-pub mod target;
-mod timers;
 
 use std::hash::{Hash, Hasher};
 
 use netsplit::{Kinds, Mode, NodeId, Outbox, Protocol, Span, Time, Violation};
 use rustc_hash::FxHasher;
 
-use self::any_message::Boxes;
 use self::environment::{EnvEvent, Environment, Processes};
 pub use self::environment::{Gauges, Traffic};
-pub use self::fault_schedule::{FaultPart, FaultRecord};
 pub use self::guarantees::{FORBIDDEN_EVENT, RECOVERS, SHORT_OUTAGES, WORLD_GUARANTEES};
-pub use self::lifecycle::{GracefulStops, StoppedProcess};
-use self::node::Node;
+pub use self::host::lifecycle::{GracefulStops, StoppedProcess};
+pub use self::host::{clock, cpu, disk};
+pub use self::nemesis::{FaultPart, FaultRecord, recovery};
+pub use self::net::{dns, network, streams};
 use self::nodes::Nodes;
 pub use self::nodes::Observer;
+use self::nodes::any_message::Boxes;
+use self::nodes::node::Node;
 use self::runtime::Runtime;
 use self::scheduler::{Event, Scheduler};
 use crate::check::fault_log::FaultLog;
 use crate::history::History;
-pub use crate::random;
-use crate::scenario::Scenario;
+use crate::setup::Scenario;
+pub use crate::{faults as fault, faults::target, panics, random, setup::latency};
 
 /// Names of release 0.1.0.
 #[doc(hidden)]

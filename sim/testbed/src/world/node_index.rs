@@ -6,13 +6,13 @@ use netsplit::NodeId;
 const CLASSES: usize = 32;
 
 /// Index from node names to slots.
-pub(super) struct NodeIndex {
+pub(crate) struct NodeIndex {
     /// By letter of the name: slot of the first node, and number of nodes.
     classes: [(u32, u32); CLASSES],
 }
 
 impl NodeIndex {
-    pub(super) fn new(ids: &[NodeId]) -> NodeIndex {
+    pub(crate) fn new(ids: &[NodeId]) -> NodeIndex {
         let mut classes = [(0, 0); CLASSES];
         for (slot, id) in ids.iter().enumerate() {
             let (first, count) = &mut classes[NodeIndex::class(*id)];
@@ -30,13 +30,13 @@ impl NodeIndex {
     }
 
     #[inline]
-    pub(super) fn find(&self, id: NodeId) -> Option<usize> {
+    pub(crate) fn find(&self, id: NodeId) -> Option<usize> {
         let (first, count) = self.classes[NodeIndex::class(id)];
         (id.number() <= count).then(|| (first + id.number() - 1) as usize)
     }
 
     #[inline]
-    pub(super) fn slot(&self, id: NodeId) -> usize {
+    pub(crate) fn slot(&self, id: NodeId) -> usize {
         self.find(id).unwrap_or_else(|| panic!("there is no {id}"))
     }
 }

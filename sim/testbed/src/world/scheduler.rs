@@ -6,11 +6,11 @@ use netsplit::{Incarnation, Protocol, Time};
 
 use super::environment::EnvEvent;
 use super::event_queue::EventQueue;
-use super::network::LinkRule;
-use super::streams::FirstSegment;
+use crate::world::net::network::LinkRule;
+use crate::world::net::streams::FirstSegment;
 
 /// Simulation event. The variants are the most frequent events and those that depend on the protocol.
-pub(super) enum Event<P: Protocol> {
+pub(crate) enum Event<P: Protocol> {
     Deliver {
         from: u32,
         to: u32,
@@ -37,7 +37,7 @@ pub(super) enum Event<P: Protocol> {
     clippy::large_enum_variant,
     reason = "a run has one, and reads its queue for each event"
 )]
-pub(super) enum Scheduler<P: Protocol> {
+pub(crate) enum Scheduler<P: Protocol> {
     /// The simulation's queue, in which every event has its time.
     Queue(EventQueue<Event<P>>),
     /// External simulator, with its own tasks, clocks and network.
@@ -45,10 +45,10 @@ pub(super) enum Scheduler<P: Protocol> {
 }
 
 /// Event of any protocol, for the external simulator.
-pub(super) type AnyEvent = Box<dyn Any + Send + Sync>;
+pub(crate) type AnyEvent = Box<dyn Any + Send + Sync>;
 
 /// External simulator with a node for each host, by slot.
-pub(super) trait ExternalSimulator {
+pub(crate) trait ExternalSimulator {
     /// Switches the machine of a node on, unless it is on.
     fn start(&mut self, slot: usize);
     /// Switches the machine of a node off: its tasks die, and unsent messages are lost.
@@ -92,14 +92,14 @@ impl<P: Protocol> Event<P> {
 impl<P: Protocol> Scheduler<P> {
     /// Creates the scheduler of a run: the external simulator if there is one, or else a queue.
     #[inline]
-    pub(super) fn new(external: Option<Box<dyn ExternalSimulator>>) -> Scheduler<P> {
+    pub(crate) fn new(external: Option<Box<dyn ExternalSimulator>>) -> Scheduler<P> {
         let queue = || Scheduler::Queue(EventQueue::default());
         external.map_or_else(queue, Scheduler::External)
     }
 
     /// Queues an event.
     #[inline(always)]
-    pub(super) fn push(&mut self, at: Time, event: Event<P>) {
+    pub(crate) fn push(&mut self, at: Time, event: Event<P>) {
         match self {
             Scheduler::Queue(events) => events.push(at, event),
             Scheduler::External(nodes) => nodes.schedule(event.host(), at, Box::new(event)),
@@ -109,7 +109,7 @@ impl<P: Protocol> Scheduler<P> {
     /// Queues an event that one host sends to another. For the event queue, `at` is the time of arrival. An external
     /// network takes it for the time of sending, and adds its own latency.
     #[inline(always)]
-    pub(super) fn transmit(
+    pub(crate) fn transmit(
         &mut self,
         from: usize,
         to: usize,
@@ -124,7 +124,7 @@ impl<P: Protocol> Scheduler<P> {
 
     /// Takes the next event, with its time.
     #[inline]
-    pub(super) fn pop(&mut self) -> Option<(Time, Event<P>)> {
+    pub(crate) fn pop(&mut self) -> Option<(Time, Event<P>)> {
         match self {
             Scheduler::Queue(events) => events.pop(),
             Scheduler::External(nodes) => {
@@ -136,7 +136,7 @@ impl<P: Protocol> Scheduler<P> {
     }
 
     /// Messages whose arrival at a host is queued. An external simulator does not show its own.
-    pub(super) fn deliveries_to(&self, slot: usize) -> Vec<&P::Message> {
+    pub(crate) fn deliveries_to(&self, slot: usize) -> Vec<&P::Message> {
         let Scheduler::Queue(queue) = self else {
             return Vec::new();
         };
@@ -149,7 +149,7 @@ impl<P: Protocol> Scheduler<P> {
 
     /// Number of pending events.
     #[inline]
-    pub(super) fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         match self {
             Scheduler::Queue(events) => events.len(),
             Scheduler::External(nodes) => nodes.pending(),
@@ -158,7 +158,7 @@ impl<P: Protocol> Scheduler<P> {
 
     /// The external simulator, if it executes this run.
     #[inline]
-    pub(super) fn external(&mut self) -> Option<&mut dyn ExternalSimulator> {
+    pub(crate) fn external(&mut self) -> Option<&mut dyn ExternalSimulator> {
         match self {
             Scheduler::Queue(_) => None,
             Scheduler::External(nodes) => Some(&mut **nodes),

@@ -26,8 +26,8 @@ use netsplit::{NodeId, Protocol};
 use tokio::sync::mpsc::UnboundedSender;
 
 use super::task::{PendingEvent, task};
-use crate::world::network::LinkFault;
-use crate::world::random::Chance;
+use crate::random::Chance;
+use crate::world::net::network::LinkFault;
 use crate::world::scheduler::Event;
 
 /// Address before that of the first guest.

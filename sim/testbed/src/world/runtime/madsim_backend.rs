@@ -20,8 +20,8 @@ use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
 use super::MADSIM_DELAY;
 use super::guest::Guests;
 use super::task::{PendingEvent, task};
-use crate::world::latency::Latency;
-use crate::world::network::{LinkFault, LinkRule, NetworkSetup};
+use crate::setup::latency::Latency;
+use crate::world::net::network::{LinkFault, LinkRule, NetworkSetup};
 use crate::world::scheduler::{AnyEvent, ExternalSimulator};
 
 const PORT: u16 = 700;

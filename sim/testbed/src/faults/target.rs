@@ -1,0 +1,273 @@
+//! Targets of faults, and their binding to nodes when a fault begins.
+
+use std::fmt;
+
+use netsplit::{NodeId, SortedMap};
+use smallvec::{SmallVec, smallvec};
+
+use crate::random::Stream;
+
+/// Target of a fault, as named in a scenario.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Target {
+    /// Node with this name.
+    Node(NodeId),
+    /// Node with this role: a random one of those with the highest rank.
+    Role(&'static str),
+    /// All servers of a class, by letter and name.
+    Class(char, &'static str),
+    /// A random server that is up.
+    Any,
+    /// The largest number of servers that is less than half.
+    Minority,
+    /// The smallest number of servers that is more than half.
+    Majority,
+    /// All servers that the fault does not name otherwise.
+    Others,
+    /// All servers.
+    All,
+    /// All clients.
+    Clients,
+    /// Node at which the event happened that the fault waited for.
+    ThatNode,
+    /// All nodes of a zone, with its name.
+    Zone(u16, String),
+    /// All nodes of a random zone, by the number of zones.
+    AnyZone(u16),
+}
+
+/// Targets on the same side of a fault.
+pub type Group = Vec<Target>;
+
+/// Zones of nodes.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Zones {
+    /// Names of the zones, by number.
+    pub names: Vec<String>,
+    /// Zone of each node; other nodes belong to none.
+    pub members: SortedMap<NodeId, u16>,
+}
+
+impl Zones {
+    /// Zone of a node.
+    pub fn of(&self, node: NodeId) -> Option<u16> {
+        self.members.get(&node).copied()
+    }
+}
+
+/// Shape of a partition of unnamed servers.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum PartitionShape {
+    /// One server is isolated.
+    One,
+    /// Two halves; with an odd number of servers, one is a majority.
+    Halves,
+    /// Two sides that cannot reach each other, and one server that reaches both.
+    Bridge,
+    /// Each server reaches a majority, and no two reach the same one: servers reach their neighbours on a ring.
+    MajoritiesRing,
+}
+
+impl PartitionShape {
+    /// Name of each shape, with its minimum number of servers.
+    pub const ALL: [(&'static str, PartitionShape, usize); 4] = [
+        ("one", PartitionShape::One, 2),
+        ("halves", PartitionShape::Halves, 2),
+        ("bridge", PartitionShape::Bridge, 3),
+        ("majorities_ring", PartitionShape::MajoritiesRing, 4),
+    ];
+
+    /// Divides the servers in random order: into two sides, two sides with the bridge between them, or one ring.
+    pub fn divide(self, candidates: &Candidates<'_>, draws: &mut Stream) -> Vec<Vec<usize>> {
+        let order = draws.shuffled((0..candidates.servers.len()).collect());
+        let middle = order.len() / 2;
+        match self {
+            PartitionShape::One => vec![order[..1].to_vec(), order[1..].to_vec()],
+            PartitionShape::Halves => vec![order[..middle].to_vec(), order[middle..].to_vec()],
+            PartitionShape::Bridge => {
+                vec![
+                    order[..middle].to_vec(),
+                    vec![order[middle]],
+                    order[middle + 1..].to_vec(),
+                ]
+            }
+            PartitionShape::MajoritiesRing => vec![order],
+        }
+    }
+}
+
+/// List that needs no allocation in a small cluster. A fault that waits for its target is bound hundreds of times a second.
+pub(crate) type Few<T> = SmallVec<[T; 16]>;
+
+/// Nodes that a fault can choose from.
+pub struct Candidates<'a> {
+    /// Servers by slot, with the role and rank that they claim while they are up.
+    pub servers: &'a [(NodeId, Option<netsplit::Role>)],
+    /// Clients; their slots follow those of the servers.
+    pub clients: &'a [NodeId],
+    /// Whether each server is up.
+    pub up: &'a [bool],
+    /// Zone of each node, by slot; empty if there are no zones.
+    pub zones: &'a [Option<u16>],
+    /// Slot of the node at which the fault's event happened.
+    pub that_node: Option<usize>,
+}
+
+/// Binds the targets of some groups: returns the slots of each group, or none if a target matches no node.
+///
+/// Specific targets are bound first, and the remaining servers last.
+pub fn bind(
+    groups: &[&Group],
+    candidates: &Candidates<'_>,
+    draws: &mut Stream,
+) -> Option<Vec<Vec<usize>>> {
+    let mut bound: Vec<Vec<usize>> = Vec::new();
+    let mut taken: Few<bool> = smallvec![false; candidates.servers.len()];
+    let mut taken_without_classes = taken.clone();
+    let mut has_all = false;
+    for pass in 0..3 {
+        if has_all && pass == Target::Others.pass() {
+            taken.fill(true);
+        }
+        for (number, group) in groups.iter().enumerate() {
+            for target in group.iter().filter(|target| target.pass() == pass) {
+                let mut found = target.slots(candidates, &taken, draws);
+                // As in `from = "managing", to = "primary"`.
+                if found.is_empty()
+                    && matches!(target, Target::Role(_))
+                    && taken != taken_without_classes
+                {
+                    found = target.slots(candidates, &taken_without_classes, draws);
+                }
+                if found.is_empty() {
+                    return None;
+                }
+                // `all` leaves its servers to a role or a random choice, as in `from = "all", to = "leader"`.
+                has_all |= *target == Target::All;
+                for slot in found.iter().filter(|_| *target != Target::All) {
+                    if let Some(taken) = taken.get_mut(*slot) {
+                        *taken = true;
+                        taken_without_classes[*slot] |= !matches!(target, Target::Class(..));
+                    }
+                }
+                bound.resize_with(groups.len(), Vec::new);
+                found.retain(|slot| !bound[number].contains(slot));
+                bound[number].extend_from_slice(&found);
+            }
+        }
+    }
+    bound.resize_with(groups.len(), Vec::new);
+    Some(bound)
+}
+
+impl Candidates<'_> {
+    fn zone(&self, zone: u16) -> Few<usize> {
+        let inside = |slot: &usize| self.zones[*slot] == Some(zone);
+        (0..self.zones.len()).filter(inside).collect()
+    }
+
+    /// Whether a zone has servers, and all of them are taken.
+    fn is_zone_taken(&self, zone: u16, taken: &[bool]) -> bool {
+        let slots = self.zone(zone);
+        let mut servers = slots.iter().filter_map(|slot| taken.get(*slot)).peekable();
+        servers.peek().is_some() && servers.all(|is_taken| *is_taken)
+    }
+}
+
+impl Target {
+    fn pass(&self) -> u8 {
+        match self {
+            Target::Node(_) | Target::Role(_) | Target::All | Target::Clients => 0,
+            Target::ThatNode => 0,
+            Target::Class(..) | Target::Zone(..) | Target::AnyZone(_) => 0,
+            Target::Any | Target::Minority | Target::Majority => 1,
+            Target::Others => 2,
+        }
+    }
+
+    fn slots(&self, candidates: &Candidates<'_>, taken: &[bool], draws: &mut Stream) -> Few<usize> {
+        let servers = candidates.servers.len();
+        let free = || (0..servers).filter(|slot| !taken[*slot]);
+        match self {
+            Target::Node(id) => {
+                let server = candidates.servers.iter().position(|(name, _)| name == id);
+                let client = || {
+                    candidates
+                        .clients
+                        .iter()
+                        .position(|name| name == id)
+                        .map(|place| servers + place)
+                };
+                server.or_else(client).into_iter().collect()
+            }
+            Target::Role(name) => {
+                let (mut highest, mut claimants) = (0, Few::new());
+                for slot in free() {
+                    let role = candidates.servers[slot].1;
+                    let Some(role) = role.filter(|role| role.name == *name) else {
+                        continue;
+                    };
+                    if role.rank > highest {
+                        highest = role.rank;
+                        claimants.clear();
+                    }
+                    if role.rank == highest {
+                        claimants.push(slot);
+                    }
+                }
+                pick(claimants, 1, draws)
+            }
+            Target::Class(letter, _) => {
+                let is_one = |slot: &usize| candidates.servers[*slot].0.letter() == *letter;
+                (0..servers).filter(is_one).collect()
+            }
+            Target::Any => pick(
+                free().filter(|slot| candidates.up[*slot]).collect(),
+                1,
+                draws,
+            ),
+            Target::Minority => pick(free().collect(), (servers - 1) / 2, draws),
+            Target::Majority => pick(free().collect(), servers / 2 + 1, draws),
+            Target::Others => free().collect(),
+            Target::All => (0..servers).collect(),
+            Target::Clients => (servers..servers + candidates.clients.len()).collect(),
+            Target::ThatNode => candidates.that_node.into_iter().collect(),
+            Target::Zone(zone, _) => candidates.zone(*zone),
+            Target::AnyZone(zones) => {
+                let mut open: Few<u16> = (0..*zones).collect();
+                open.retain(|zone| !candidates.is_zone_taken(*zone, taken));
+                if open.is_empty() {
+                    open.extend(0..*zones);
+                }
+                candidates.zone(open[draws.next_draw().below(open.len() as u64) as usize])
+            }
+        }
+    }
+}
+
+/// Random selection of `count` slots, in ascending order.
+fn pick(mut from: Few<usize>, count: usize, draws: &mut Stream) -> Few<usize> {
+    while from.len() > count {
+        let out = draws.next_draw().below(from.len() as u64) as usize;
+        from.remove(out);
+    }
+    from
+}
+
+impl fmt::Display for Target {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Target::Node(id) => write!(f, "{id}"),
+            Target::Role(name) | Target::Class(_, name) => f.write_str(name),
+            Target::Any => f.write_str("any"),
+            Target::Minority => f.write_str("minority"),
+            Target::Majority => f.write_str("majority"),
+            Target::Others => f.write_str("others"),
+            Target::All => f.write_str("all"),
+            Target::Clients => f.write_str("clients"),
+            Target::ThatNode => f.write_str("that_node"),
+            Target::Zone(_, name) => f.write_str(name),
+            Target::AnyZone(_) => f.write_str("any_zone"),
+        }
+    }
+}

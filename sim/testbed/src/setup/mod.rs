@@ -1,0 +1,170 @@
+//! A scenario as plain data. `scenario` reads it from a file, and `world` runs it.
+
+pub mod latency;
+pub(crate) mod resources;
+
+use std::ops::{Deref, DerefMut, Range};
+use std::sync::Arc;
+
+use netsplit::{AnswerTimeout, Config, FaultModel, InjectedBug, Mode, NodeId, Span};
+use netsplit_format::source::{ScenarioError, Source};
+
+use self::resources::{ClockSetup, CpuSetup, DiskSetup, NetworkSetup};
+use crate::check::fault_log::UsualDelays;
+use crate::faults::{FaultSpec, target::Zones};
+use crate::workload::WorkloadConfig;
+
+/// A scenario of a mode.
+pub struct Scenario<M: Mode> {
+    /// Parts whose types are the same in all modes.
+    pub setup: Setup,
+    /// Servers, and options of the mode.
+    pub config: Arc<Config<M>>,
+    /// Bug injected into every server.
+    #[doc(alias = "bug")]
+    pub mistake: Option<&'static InjectedBug<M::Server>>,
+}
+
+/// A scenario without the types of its mode.
+pub struct Setup {
+    /// File.
+    pub source: Source,
+    /// Comment at the top of the file.
+    pub story: String,
+    /// Servers, grouped by class and ordered by number.
+    pub servers: Vec<NodeId>,
+    /// Guarantees of the mode with this configuration.
+    pub contract: Contract,
+    /// Seeds.
+    pub seeds: Range<u64>,
+    /// Duration of the fault phase.
+    #[doc(alias = "duration")]
+    pub length: Span,
+    /// Placement of nodes.
+    pub zones: Zones,
+    /// Links.
+    pub network: NetworkSetup,
+    /// Disks.
+    pub disk: DiskSetup,
+    /// Processors.
+    pub cpu: CpuSetup,
+    /// Clocks.
+    pub clock: ClockSetup,
+    /// Clients.
+    pub workload: WorkloadConfig,
+    /// Faults.
+    pub faults: Vec<FaultSpec>,
+    /// Parts that heal after the fault phase.
+    #[doc(alias = "heal")]
+    pub calm: RecoveryScope,
+    /// Expected result.
+    pub expect: Expect,
+    /// Parts of the file that test less than they say.
+    pub warnings: Vec<ScenarioError>,
+}
+
+/// Guarantees of a mode with the servers and options of one scenario, and the faults under which they hold.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Contract {
+    /// Faults that it survives.
+    pub fault_model: FaultModel,
+    /// Servers that must keep their disks.
+    pub needed_disks: Vec<NodeId>,
+    /// Names and descriptions of its guarantees.
+    pub guarantees: Vec<(&'static str, &'static str)>,
+    /// Names of the guarantees that have more checks with the default options.
+    pub disabled_guarantees: Vec<&'static str>,
+    /// Time without faults that checkers need which wait until no server has a fault.
+    pub fault_free_time: Span,
+    /// Recovery timeout.
+    pub recovery_timeout: Span,
+    /// Whether a guarantee has a bound for the removal of crashed clients.
+    pub removes_dead_clients: bool,
+    /// Indexes of the operations that read every key at the end.
+    pub final_reads: Vec<usize>,
+    /// Whether only the final reads show a lost write, so that the recovery must not overwrite all keys.
+    pub spares_keys: bool,
+    /// Time from convergence to the final reads, if they wait for it.
+    pub final_reads_delay: Option<Span>,
+    /// Whether its processes use the name service.
+    pub uses_dns: bool,
+    /// Timeouts within which servers have to answer each other.
+    pub answer_timeouts: Vec<AnswerTimeout>,
+}
+
+/// Part of a system that recovers after the fault phase.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum RecoveryScope {
+    /// All nodes.
+    #[default]
+    All,
+    /// All clients and a random set of servers that can make progress, the core. All other servers stay broken.
+    Core,
+    /// As [`RecoveryScope::Core`], but another server may still send and receive nothing, or receive and send nothing.
+    CoreOneWay,
+}
+
+/// Result that a scenario expects over its seeds.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Expect {
+    /// Guarantees and invariants that must be violated, each at least once. Empty: all hold.
+    pub violated: Vec<&'static str>,
+    /// Kinds of events, by index, that must occur at least once.
+    #[doc(alias = "sometimes")]
+    pub sees: Vec<usize>,
+    /// Kinds of events, by index, that must not occur.
+    pub never: Vec<usize>,
+    /// Whether invariants of the servers' state are left out, so that only guarantees to clients are judged.
+    pub ignores_invariants: bool,
+    /// Longest outage.
+    pub unavailable: Option<Span>,
+    /// Recovery timeout, if it is shorter than the mode's.
+    #[doc(alias = "recovers_within")]
+    pub within: Option<Span>,
+}
+
+impl<M: Mode> Deref for Scenario<M> {
+    type Target = Setup;
+
+    fn deref(&self) -> &Setup {
+        &self.setup
+    }
+}
+
+impl<M: Mode> DerefMut for Scenario<M> {
+    fn deref_mut(&mut self) -> &mut Setup {
+        &mut self.setup
+    }
+}
+
+impl Setup {
+    /// Servers, then clients.
+    pub fn nodes(&self) -> Vec<NodeId> {
+        let clients = (1..=self.workload.clients).map(NodeId::client);
+        self.servers.iter().copied().chain(clients).collect()
+    }
+
+    /// Longest usual delays without faults, if a message is sent in each `interval`; none if work costs time, since requests queue
+    /// up then.
+    pub(crate) fn usual_delays(&self, interval: Span, least_latency: Span) -> Option<UsualDelays> {
+        let network = &self.network;
+        if self.cpu.counts() || network.capacity.is_some() || self.disk.bandwidth.is_some() {
+            return None;
+        }
+        let between = network.between.iter().map(|(.., latency)| latency);
+        let latencies = between.chain([&network.latency, &network.client_latency]);
+        let usual = latencies.map(|latency| latency.usual_max(interval));
+        Some(UsualDelays {
+            message: usual.fold(least_latency, Span::max),
+            flush: self.disk.flush.max,
+        })
+    }
+
+    /// Recovery timeout.
+    pub(crate) fn recovery_timeout(&self) -> Span {
+        let budget = self.contract.recovery_timeout;
+        self.expect
+            .within
+            .map_or(budget, |within| within.min(budget))
+    }
+}

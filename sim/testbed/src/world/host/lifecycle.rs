@@ -1,0 +1,211 @@
+//! Life cycle of a process: boot, stop, crash and restart.
+
+use netsplit::plural::counted;
+use netsplit::{NodeId, Now, SortedSet, Span, Time};
+use tracing::{debug, info, trace};
+
+use crate::random::{Key, Purpose};
+use crate::world::digest_tag;
+use crate::world::environment::{EnvEvent, Environment, Processes};
+
+/// Upper bound of the time that a machine has been up when its process first starts.
+const MAX_UPTIME: Span = Span::secs(3600);
+
+/// Time after which a supervisor restarts a process that stopped by itself: systemd's `RestartSec`.
+const RESTART_DELAY: Span = Span::millis(100);
+
+/// Process that stopped by itself.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct StoppedProcess {
+    /// Its node.
+    pub node: NodeId,
+    /// Time of the stop.
+    pub at: Time,
+    /// Reason that its process gave.
+    pub reason: String,
+}
+
+/// Outcomes of the graceful stops of servers.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct GracefulStops {
+    /// Number of stops that the process completed.
+    pub completed: u64,
+    /// Number of processes that were killed when the `for` of their stop was over.
+    pub timed_out: u64,
+}
+
+impl GracefulStops {
+    /// Warning for runs in which graceful stops timed out, and none completed.
+    pub fn warning(runs: impl IntoIterator<Item = GracefulStops>) -> Option<&'static str> {
+        let (completed, timed_out) = runs.into_iter().fold((0, 0), |sums, run| {
+            (sums.0 + run.completed, sums.1 + run.timed_out)
+        });
+        (completed == 0 && timed_out > 0).then_some(
+            "no server completed a graceful stop before it was killed: its shutdown hangs, or `for` is too short",
+        )
+    }
+}
+
+impl Environment<'_> {
+    /// Prepares a machine for the boot of its process; returns the time that its clocks show.
+    pub(crate) fn prepare_boot(
+        &mut self,
+        nodes: &mut dyn Processes,
+        slot: usize,
+        records: usize,
+    ) -> Now {
+        let machine = &mut self.machines[slot];
+        debug!(target: "world", at = %self.now, node = %machine.id, "starts, incarnation {}, {}", machine.incarnation.0, counted(records, "record"));
+        if machine.incarnation.0 == 0 || machine.powered_off {
+            let up = Key::new(self.seed, Purpose::Uptime(slot as u32))
+                .draw(machine.incarnation.0.into());
+            let up = Span::nanos(up.below(MAX_UPTIME.as_nanos()));
+            machine.clock.start(self.now, up);
+        }
+        machine.powered_off = false;
+        if let Some(external) = nodes.external() {
+            external.start(slot);
+        }
+        if machine.incarnation.0 > 0 && machine.id.is_client() {
+            self.log.client_restarted(machine.id, self.now);
+        } else if machine.incarnation.0 > 0 {
+            self.log.restarted(machine.id, self.now);
+        }
+        machine.up = true;
+        machine.started = self.now;
+        machine.disk_damaged = false;
+        machine.clock.read(self.now)
+    }
+
+    /// Handles a process that stopped by itself. Its supervisor restarts it, unless it stopped during its boot.
+    pub(crate) fn process_stopped(
+        &mut self,
+        nodes: &mut dyn Processes,
+        slot: usize,
+        reason: &str,
+        booting: bool,
+    ) {
+        let machine = &mut self.machines[slot];
+        info!(target: "world", at = %self.now, node = %machine.id, "stops: {reason}");
+        machine.boot_failed |= booting;
+        machine.last_stop = Some((self.now, reason.to_owned()));
+        // A server that a fault holds down and that is still up was asked to stop.
+        if machine.down_faults > 0 && !machine.id.is_client() {
+            self.log.stopped_gracefully(machine.id, self.now);
+            self.stats.graceful_stops.completed += 1;
+        } else if self.stats.unprovoked_stop.is_none() && !self.fault_explains_stop(slot) {
+            let (node, at, reason) = (self.ids[slot], self.now, reason.to_owned());
+            self.stats.unprovoked_stop = Some(StoppedProcess { node, at, reason });
+        }
+        let host = slot as u32;
+        nodes.schedule(self.now + RESTART_DELAY, EnvEvent::Restart { host });
+        self.crash(nodes, slot, false);
+    }
+
+    /// Whether the disk of a process is damaged, or any node has had a fault since the process started. Steps, instant faults and
+    /// `crash_at` have no end, so they explain each later stop.
+    fn fault_explains_stop(&self, slot: usize) -> bool {
+        let machine = &self.machines[slot];
+        machine.disk_ever_damaged
+            || self.schedule.records.iter().rev().any(|fault| {
+                fault.at >= machine.started
+                    || fault.parts.iter().any(|part| part.until > machine.started)
+            })
+    }
+
+    /// Servers that are down after the recovery by their own stop, and whose disks no fault has wiped or corrupted.
+    pub(crate) fn stopped_servers(&self) -> Vec<StoppedProcess> {
+        if self.clients.converged.is_none() {
+            return Vec::new();
+        }
+        let servers = self.machines[..self.servers].iter();
+        servers
+            // A server that failed to boot is never in the core, so it counts as broken.
+            .filter(|machine| machine.boot_failed || !machine.up && !machine.broken)
+            .filter(|machine| !machine.disk_ever_damaged)
+            .filter_map(|machine| {
+                let (at, reason) = machine.last_stop.clone()?;
+                let node = machine.id;
+                Some(StoppedProcess { node, at, reason })
+            })
+            .collect()
+    }
+
+    /// Crashes a process. With `power_loss`, its machine loses power, so that its peers are not told.
+    pub(crate) fn crash(&mut self, nodes: &mut dyn Processes, slot: usize, power_loss: bool) {
+        if power_loss {
+            self.lose_unsent_segments(nodes, slot);
+            if let Some(external) = nodes.external() {
+                external.kill(slot);
+            }
+        }
+        let machine = &mut self.machines[slot];
+        if !machine.up {
+            return;
+        }
+        machine.up = false;
+        machine.disk_ordinal += 1;
+        let draw = machine.disk_draws.draw(machine.disk_ordinal);
+        let unflushed = nodes.crash(slot, draw);
+        debug!(target: "world", at = %self.now, node = %machine.id, crashed = true, "goes down, {} not flushed", counted(unflushed, "write"));
+        machine.cpu.next_input_at = None;
+        machine.cpu.busy_until = Time::ZERO;
+        machine.closing.clear();
+        machine.reported_flush = None;
+        machine.incarnation.0 += 1;
+        machine.powered_off = power_loss;
+        if machine.id.is_client() {
+            self.log.client_crashed(machine.id, self.now);
+        } else {
+            self.log.crashed(machine.id, self.now);
+        }
+        self.set_missing_servers(slot, SortedSet::new());
+        self.end_streams(nodes, slot, power_loss, draw);
+        if let Some(client) = slot.checked_sub(self.servers) {
+            self.drop_operation(nodes, client);
+        }
+        self.trace_status(nodes, slot);
+    }
+
+    /// Starts a process that is down, unless a fault keeps it down or paused.
+    #[cold]
+    pub(crate) fn restart(&mut self, nodes: &mut dyn Processes, slot: usize) {
+        let machine = &self.machines[slot];
+        let kept = machine.down_faults > 0
+            || machine.pause_faults > 0
+            || machine.boot_failed
+            || machine.broken;
+        if !machine.up && !kept {
+            let incarnation = machine.incarnation.0;
+            self.add_to_digest(digest_tag::RESTART, slot as u32, incarnation);
+            nodes.boot(self, slot);
+            // The recovery passes over a client while it is down.
+            if slot >= self.servers && self.clients.workload.is_recovering() {
+                nodes.schedule(self.now, EnvEvent::CheckRecovery);
+            }
+        }
+    }
+
+    /// Traces the state of a process after a step, for the timeline. Transcripts leave it out.
+    #[inline]
+    pub(crate) fn trace_status(&self, nodes: &dyn Processes, slot: usize) {
+        if self.traced {
+            self.emit_status(nodes, slot);
+        }
+    }
+
+    #[cold]
+    fn emit_status(&self, nodes: &dyn Processes, slot: usize) {
+        let machine = &self.machines[slot];
+        let role = || nodes.role(slot);
+        trace!(
+            target: "node_state",
+            at = %self.now,
+            node = %machine.id,
+            up = machine.up,
+            paused = machine.pause_faults > 0,
+            role = role().map(|role| role.name),
+            rank = role().map(|role| role.rank),
+        );
+    }
+}

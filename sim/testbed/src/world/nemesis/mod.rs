@@ -1,0 +1,513 @@
+//! Schedule of the faults of a run.
+//!
+//! A [`FaultSpec`] becomes one fault, or several if it repeats. A fault that begins is divided into parts that begin and
+//! end on their own: one part for a partition, one for each node that goes down, staggered parts for a swizzle or a
+//! rolling restart.
+//!
+//! A fault without a matching target waits for one. Other faults of the same specification that become due meanwhile are
+//! skipped. A fault that waits for an event starts after the first occurrence at which its targets match.
+
+mod apply_fault;
+mod crash_points;
+mod effects;
+mod log_fault;
+mod record;
+pub mod recovery;
+
+use netsplit::{SortedMap, Span, SpanRange, Time};
+use tracing::info;
+
+use self::effects::Obstacle;
+pub use self::record::{FaultPart, FaultRecord};
+use crate::faults::target::{Candidates, Few, Target};
+use crate::faults::{CrashKind, EventTrigger, Fault, FaultSpec};
+use crate::random::{Key, Purpose, Stream};
+use crate::world::digest_tag;
+use crate::world::environment::{EnvEvent, Environment, Processes};
+
+/// Interval at which a fault without a matching target tries again.
+const TARGET_RETRY: Span = Span::millis(5);
+
+/// Faults of a run, scheduled and active.
+pub(crate) struct FaultSchedule {
+    pub(crate) faults: Vec<ScheduledFault>,
+    /// Faults that happened.
+    pub(crate) records: Vec<FaultRecord>,
+    /// Whether the fault phase is over: no fault begins or ends any more.
+    pub(crate) over: bool,
+    /// For each specification, the fault that waits for its event or for a matching target.
+    waiting: SortedMap<usize, usize>,
+    /// Faults that wait for an event, in the order in which they began to.
+    triggers: Vec<usize>,
+}
+
+/// Scheduled fault.
+pub(crate) struct ScheduledFault {
+    /// Index of its specification in the scenario.
+    spec: usize,
+    /// Line of its specification.
+    line: usize,
+    pub(crate) at: Time,
+    /// Time from which on it tries to begin: `at`, or the end of the delay after its event.
+    due: Time,
+    after: Option<EventTrigger>,
+    /// Slot of the node at which its event happened.
+    that_node: Option<usize>,
+    /// Whether its event ever happened.
+    is_triggered: bool,
+    /// Why it could not begin at its last attempt; none before the first.
+    obstacle: Option<Obstacle>,
+    pub(crate) kind: Fault,
+    /// Whether one of its targets is a role, so that the servers have to be asked for theirs.
+    has_roles: bool,
+    duration: SpanRange,
+    flap: Option<SpanRange>,
+    pub(crate) draws: Stream,
+    /// Whether a target matched; for `crash_at`, whether a process reached the crash point.
+    took_effect: bool,
+    /// Whether it affected a message, a disk access or a lookup. Other kinds of faults always affect their targets.
+    affected: bool,
+    began_at: Time,
+    pub(crate) parts: Vec<ScheduledPart>,
+}
+
+impl ScheduledFault {
+    fn is_step(&self) -> bool {
+        matches!(self.kind, Fault::Step { .. })
+    }
+}
+
+/// Part of a fault that begins and ends at one time.
+pub(crate) struct ScheduledPart {
+    /// Affected slots, by group of targets.
+    pub(crate) groups: Vec<Vec<usize>>,
+    pub(crate) on: bool,
+    /// Time of its next flap, or else of its end.
+    pub(crate) next_toggle: Time,
+    /// Number of disk accesses or lookups that it could affect, when it last began.
+    before: u64,
+    from: Time,
+    until: Time,
+}
+
+impl FaultSchedule {
+    /// Schedules the faults of a scenario. A specification that repeats becomes several faults with independent random
+    /// draws.
+    pub(crate) fn new(seed: u64, specs: &[FaultSpec], length: Span) -> FaultSchedule {
+        let end = Time::ZERO + length;
+        let mut faults = Vec::new();
+        for (number, spec) in specs.iter().enumerate() {
+            let key = |time: usize| Key::new(seed, Purpose::Fault((number << 16 | time) as u32));
+            let mut targets = spec.kind.groups().into_iter().flatten();
+            let has_roles = targets.any(|target| matches!(target, Target::Role(_)));
+            let mut at = Time::ZERO;
+            for time in 0.. {
+                let mut draws = key(time).stream();
+                let wait = if time == 0 { Some(spec.at) } else { spec.every };
+                let Some(wait) = wait else { break };
+                at += draws.next_draw().within(wait);
+                if at >= end {
+                    break;
+                }
+                faults.push(ScheduledFault {
+                    spec: number,
+                    line: spec.line,
+                    at,
+                    due: at,
+                    after: spec.after,
+                    that_node: None,
+                    is_triggered: false,
+                    obstacle: None,
+                    kind: spec.kind.clone(),
+                    has_roles,
+                    duration: spec.duration,
+                    flap: spec.flap,
+                    draws,
+                    took_effect: false,
+                    affected: false,
+                    began_at: Time::NEVER,
+                    parts: Vec::new(),
+                });
+            }
+        }
+        FaultSchedule {
+            faults,
+            records: Vec::new(),
+            over: false,
+            waiting: SortedMap::new(),
+            triggers: Vec::new(),
+        }
+    }
+
+    /// Ends the fault phase: no fault begins or ends any more, and the records of active faults end now.
+    pub(crate) fn end_phase(&mut self, now: Time) {
+        self.over = true;
+        for record in &mut self.records {
+            let begun = |part: &FaultPart| part.from < now || part.from == Time::NEVER;
+            record.parts.retain(begun);
+            let lasting = record
+                .parts
+                .iter_mut()
+                .filter(|part| part.until < Time::NEVER);
+            lasting.for_each(|part| part.until = part.until.min(now));
+        }
+    }
+
+    /// Whether a fault waits for an event.
+    #[inline]
+    pub(crate) fn has_triggers(&self) -> bool {
+        !self.triggers.is_empty()
+    }
+
+    /// Steps that wait for a free client.
+    fn waiting_steps(&self) -> impl Iterator<Item = usize> {
+        let is_due = |fault: &ScheduledFault| fault.is_step() && fault.obstacle.is_some();
+        (self.waiting.values().copied()).filter(move |fault| is_due(&self.faults[*fault]))
+    }
+
+    /// Whether a step waits for a free client, and can still begin.
+    #[inline]
+    pub(crate) fn has_waiting_steps(&self) -> bool {
+        !self.over && self.waiting_steps().next().is_some()
+    }
+
+    /// Whether an earlier fault of the same specification still waits for its event or for a target. In that case this one is
+    /// skipped.
+    fn is_skipped(&self, fault: usize) -> bool {
+        let waiting = self.waiting.get(&self.faults[fault].spec);
+        waiting.is_some_and(|waiting| *waiting != fault)
+    }
+}
+
+impl Environment<'_> {
+    /// Begins a fault that is due: binds its targets to nodes, or tries again later if none matches.
+    #[cold]
+    pub(crate) fn begin_fault(&mut self, nodes: &mut dyn Processes, fault: usize) {
+        if self.schedule.over || self.schedule.is_skipped(fault) {
+            return;
+        }
+        if self.schedule.faults[fault].is_step() {
+            // Steps that were due earlier come first. This one may be among them.
+            self.begin_waiting_steps(nodes);
+            if self.schedule.faults[fault].began_at < Time::NEVER {
+                return;
+            }
+        }
+        let this = &self.schedule.faults[fault];
+        let spec = this.spec;
+        if this.after.is_some() && this.that_node.is_none() {
+            self.schedule.waiting.insert(spec, fault);
+            self.schedule.triggers.push(fault);
+            return;
+        }
+        let Some(groups) = self.bind(nodes, fault) else {
+            self.schedule.waiting.insert(spec, fault);
+            let this = &mut self.schedule.faults[fault];
+            if this.after.is_some() && !this.is_step() {
+                // The event has passed, so the fault waits for the next one. A step waits for a client that is free.
+                this.that_node = None;
+                self.schedule.triggers.push(fault);
+            } else {
+                nodes.schedule(self.now + TARGET_RETRY, EnvEvent::Fault(fault));
+            }
+            return;
+        };
+        self.begin_bound(nodes, fault, groups);
+    }
+
+    /// Begins the steps that wait for a free client. A saturated client is free only for an instant, which their retries miss.
+    #[cold]
+    pub(crate) fn begin_waiting_steps(&mut self, nodes: &mut dyn Processes) {
+        let mut due: Vec<usize> = self.schedule.waiting_steps().collect();
+        due.sort_by_key(|fault| self.schedule.faults[*fault].due);
+        for fault in due {
+            if let Some(groups) = self.bind(nodes, fault) {
+                self.begin_bound(nodes, fault, groups);
+            }
+        }
+    }
+
+    /// Begins a fault whose targets are bound.
+    fn begin_bound(&mut self, nodes: &mut dyn Processes, fault: usize, groups: Vec<Vec<usize>>) {
+        let spec = self.schedule.faults[fault].spec;
+        self.schedule.waiting.remove(&spec);
+        self.count_events_before_faults();
+        let times = self.divide(fault, groups);
+        let this = &mut self.schedule.faults[fault];
+        // A crash point takes effect only when a process reaches it.
+        this.took_effect = !matches!(this.kind, Fault::CrashAt { .. });
+        let now = self.now;
+        this.began_at = now;
+        let mut begin = Vec::new();
+        for (groups, from, until) in times {
+            let part = this.parts.len();
+            this.parts.push(ScheduledPart {
+                groups,
+                on: false,
+                next_toggle: until,
+                before: 0,
+                from,
+                until,
+            });
+            // Also without downtime, a rolling restart takes one node at a time.
+            let waits = part > 0 && matches!(this.kind, Fault::RollingRestart { .. });
+            if from == now && !waits {
+                begin.push(part);
+            } else if from < Time::NEVER {
+                nodes.schedule(from, part_event(fault, part, true));
+            }
+            // A part may have no duration, so its end is queued after its beginning.
+            if until < Time::NEVER {
+                nodes.schedule(until, part_event(fault, part, false));
+            }
+        }
+        self.record_fault(fault);
+        for part in begin {
+            self.toggle_part(nodes, fault, part, true);
+        }
+        self.set_crash_triggers(fault);
+    }
+
+    /// Keeps the numbers of events so far, unless a fault has taken effect.
+    fn count_events_before_faults(&mut self) {
+        if !self.schedule.faults.iter().any(|fault| fault.took_effect) {
+            self.stats.notes_before_faults.clone_from(&self.stats.notes);
+        }
+    }
+
+    /// Schedules the faults that waited for an event of this kind.
+    #[cold]
+    pub(crate) fn event_happened(&mut self, nodes: &mut dyn Processes, slot: usize, kind: usize) {
+        let schedule = &mut self.schedule;
+        for fault in std::mem::take(&mut schedule.triggers) {
+            let this = &mut schedule.faults[fault];
+            match this.after.filter(|after| after.kind == kind) {
+                None => schedule.triggers.push(fault),
+                Some(after) => {
+                    (this.that_node, this.is_triggered) = (Some(slot), !schedule.over);
+                    let delay = this.draws.next_draw().within(after.delay);
+                    this.due = self.now + delay;
+                    nodes.schedule(this.due, EnvEvent::Fault(fault));
+                }
+            }
+        }
+    }
+
+    /// Binds the targets of a fault. Returns none if a name matches no node now, or if the fault would exceed the fault
+    /// model of the protocol.
+    fn bind(&mut self, nodes: &mut dyn Processes, fault: usize) -> Option<Vec<Vec<usize>>> {
+        let has_roles = self.schedule.faults[fault].has_roles;
+        let role = |slot| has_roles.then(|| nodes.role(slot)).flatten();
+        let roles: Few<_> = (0..self.servers)
+            .map(|slot| (self.ids[slot], role(slot)))
+            .collect();
+        let up: Few<bool> = (self.machines[..self.servers].iter())
+            .map(|machine| machine.up)
+            .collect();
+        let candidates = Candidates {
+            servers: &roles,
+            clients: &self.ids[self.servers..],
+            up: &up,
+            zones: &self.zones,
+            that_node: self.schedule.faults[fault].that_node,
+        };
+        let this = &mut self.schedule.faults[fault];
+        this.obstacle = Some(Obstacle::NoTarget);
+        let mut groups = this.kind.bind(&candidates, &mut this.draws)?;
+        this.obstacle = Some(Obstacle::UnfitTarget);
+        let fits = match this.kind {
+            Fault::ResetStreams { .. } | Fault::StallStreams { .. } => {
+                self.has_stream_between(&groups[0], &groups[1])
+            }
+            Fault::DropQueue { queue, .. } => {
+                groups[0].retain(|slot| nodes.has_items(*slot, queue));
+                !groups[0].is_empty()
+            }
+            Fault::Step { .. } => {
+                let client = |slot: &usize| slot.checked_sub(self.servers);
+                groups[0].retain(|slot| {
+                    let machine = &self.machines[*slot];
+                    let is_up = machine.up && machine.pause_faults == 0;
+                    is_up && client(slot).is_some_and(|client| self.clients.is_free(client))
+                });
+                groups[0].truncate(1);
+                !groups[0].is_empty()
+            }
+            // Clients are not registered, and an event may be one of theirs.
+            Fault::DnsRemove(_) => {
+                groups[0].retain(|slot| *slot < self.servers);
+                !groups[0].is_empty()
+            }
+            Fault::Crash {
+                how: CrashKind::Wipe | CrashKind::Corrupt,
+                ..
+            } => self.may_lose_disks(&groups[0]),
+            _ => true,
+        };
+        fits.then_some(groups)
+    }
+
+    /// Whether the protocol's fault model permits that these servers lose their disks as well. A scenario that expects a
+    /// violation permits everything.
+    fn may_lose_disks(&self, slots: &[usize]) -> bool {
+        if !self.setup.expect.violated.is_empty() {
+            return true;
+        }
+        let needed = &self.setup.contract.needed_disks;
+        if slots.iter().any(|slot| needed.contains(&self.ids[*slot])) {
+            return false;
+        }
+        let lost = |slot: &usize| {
+            self.machines[*slot].boot_failed || self.machines[*slot].disk_ever_damaged
+        };
+        let before = (0..self.servers).filter(lost).count();
+        let is_new = |slot: &&usize| **slot < self.servers && !lost(slot);
+        let more = slots.iter().filter(is_new);
+        before + more.count() <= self.setup.contract.fault_model.lost_servers as usize
+    }
+
+    /// Divides a fault that begins now into parts: affected slots, beginning and end.
+    fn divide(
+        &mut self,
+        fault: usize,
+        groups: Vec<Vec<usize>>,
+    ) -> Vec<(Vec<Vec<usize>>, Time, Time)> {
+        let now = self.now;
+        let ScheduledFault {
+            kind,
+            duration,
+            draws,
+            ..
+        } = &mut self.schedule.faults[fault];
+        let mut span = |range: SpanRange| draws.next_draw().within(range);
+        let alone = |slot: &usize| vec![vec![*slot]];
+        match kind {
+            Fault::Crash { .. } => {
+                let down = |slot| (alone(slot), now, now + span(*duration));
+                groups[0].iter().map(down).collect()
+            }
+            Fault::CrashAt { .. } => {
+                let trigger = |slot| (alone(slot), Time::NEVER, Time::NEVER);
+                groups[0].iter().map(trigger).collect()
+            }
+            Fault::RollingRestart { gap, .. } => {
+                let gap = *gap;
+                let order = draws.shuffled(groups.concat());
+                let mut from = now;
+                let next = |slot| {
+                    let until = from + draws.next_draw().within(*duration);
+                    let part = (alone(slot), from, until);
+                    from = until + draws.next_draw().within(gap);
+                    part
+                };
+                order.iter().map(next).collect()
+            }
+            Fault::Swizzle(_) => {
+                let half = span(*duration) / 2;
+                let mut chosen = groups.concat();
+                let one = chosen[draws.next_draw().below(chosen.len() as u64) as usize];
+                chosen.retain(|slot| *slot == one || draws.next_draw().below(2) == 0);
+                let mut within_half = || draws.next_draw().within(SpanRange::new(Span::ZERO, half));
+                let clog = |slot| (alone(slot), now + within_half(), now + half + within_half());
+                chosen.iter().map(clog).collect()
+            }
+            kind if kind.is_instant() => vec![(groups, now, Time::NEVER)],
+            _ => vec![(groups, now, now + span(*duration))],
+        }
+    }
+
+    /// Records a fault that began, with the names of the affected nodes.
+    fn record_fault(&mut self, fault: usize) {
+        let this = &self.schedule.faults[fault];
+        let groups = match &this.parts[..] {
+            [part] => part.groups.clone(),
+            parts => vec![parts.iter().flat_map(|part| part.groups.concat()).collect()],
+        };
+        let flapping = if this.flap.is_some() {
+            ", flapping"
+        } else {
+            ""
+        };
+        let text = format!(
+            "{}{flapping}",
+            this.kind.describe(&self.node_names(&groups))
+        );
+        let part = |part: &ScheduledPart| self.part_record(&part.groups, part.from, part.until);
+        let parts = this.parts.iter().map(part).collect();
+        self.add_record(fault, text, parts);
+    }
+
+    fn add_record(&mut self, fault: usize, text: String, parts: Vec<FaultPart>) {
+        let is_step = matches!(self.schedule.faults[fault].kind, Fault::Step { .. });
+        let what = if is_step { "STEP" } else { "FAULT" };
+        info!(target: "world", at = %self.now, fault = true, "{what} {text}");
+        self.schedule.records.push(FaultRecord {
+            at: self.now,
+            text,
+            spec: Some(self.schedule.faults[fault].spec),
+            parts,
+        });
+    }
+
+    fn node_names(&self, groups: &[Vec<usize>]) -> Vec<String> {
+        let name = |slot: &usize| self.ids[*slot].to_string();
+        let names = |group: &Vec<usize>| group.iter().map(name).collect::<Vec<_>>().join(" ");
+        groups.iter().map(names).collect()
+    }
+
+    /// Begins or ends a part of a fault.
+    #[cold]
+    pub(crate) fn toggle_part(
+        &mut self,
+        nodes: &mut dyn Processes,
+        fault: usize,
+        part: usize,
+        on: bool,
+    ) {
+        let this = &mut self.schedule.faults[fault];
+        if self.schedule.over || this.parts[part].on == on {
+            return;
+        }
+        if on {
+            let count = self.affected_events(fault, part);
+            self.schedule.faults[fault].parts[part].before = count.unwrap_or(0);
+        } else {
+            self.observe_effect(fault, part);
+        }
+        let this = &mut self.schedule.faults[fault];
+        this.parts[part].on = on;
+        if let Some(flap) = this.flap {
+            let next = self.now + this.draws.next_draw().within(flap);
+            this.parts[part].next_toggle = next.min(this.parts[part].until);
+            if next < this.parts[part].until {
+                nodes.schedule(next, part_event(fault, part, !on));
+            }
+        }
+        // Crashes and restarts are traced where they happen, and the beginning of a fault has been traced by
+        // `record_fault`.
+        let this = &self.schedule.faults[fault];
+        let is_traced = on && self.now == this.began_at;
+        if !is_traced && this.kind.down().is_none() {
+            let text = this
+                .kind
+                .describe(&self.node_names(&this.parts[part].groups));
+            info!(target: "world", at = %self.now, fault = true, "{} {text}", if on { "FAULT" } else { "HEAL" });
+        }
+        let kind = this.kind.clone();
+        let groups = this.parts[part].groups.clone();
+        self.add_to_digest(digest_tag::FAULT | u64::from(on), fault as u32, part as u32);
+        self.apply(nodes, &kind, (fault, part), &groups, on);
+        if kind.is_instant() {
+            self.schedule.faults[fault].affected = true;
+            self.schedule.faults[fault].parts[part].on = false;
+        }
+    }
+}
+
+fn part_event(fault: usize, part: usize, on: bool) -> EnvEvent {
+    EnvEvent::FaultPart {
+        fault: fault as u32,
+        part: part as u32,
+        on,
+    }
+}

@@ -1,0 +1,98 @@
+//! Clogged links: messages are held back, and all sent at once when the fault ends.
+
+use netsplit::{SortedMap, Time};
+use std::collections::VecDeque;
+
+use tracing::{debug, trace};
+
+use super::network::HEADERS;
+use crate::world::environment::{Environment, Processes};
+use crate::world::nodes::any_message::AnyMessage;
+
+/// Message on a clogged link.
+pub(crate) struct HeldMessage {
+    /// Time of the step that sent it.
+    pub(crate) step_at: Time,
+    /// Time at which it leaves the sender's processor, which can be after the end of the clog.
+    pub(crate) sent_at: Time,
+    pub(crate) message: AnyMessage,
+}
+
+/// Messages that one link holds, oldest first, and their bytes with headers.
+#[derive(Default)]
+struct Clog {
+    messages: VecDeque<HeldMessage>,
+    bytes: u64,
+}
+
+/// Messages held by all links, and their total number, which is needed for every event.
+#[derive(Default)]
+pub(crate) struct Clogs {
+    links: SortedMap<(usize, usize), Clog>,
+    waiting: usize,
+}
+
+impl Clogs {
+    /// Number of held messages.
+    #[inline]
+    pub(crate) fn waiting(&self) -> usize {
+        self.waiting
+    }
+
+    /// Messages that are held on the links to a receiver.
+    pub(crate) fn held_for(&self, receiver: usize) -> impl Iterator<Item = &AnyMessage> {
+        let links = self
+            .links
+            .iter()
+            .filter(move |((_, to), _)| *to == receiver);
+        links.flat_map(|(_, clog)| clog.messages.iter().map(|held| &held.message))
+    }
+
+    /// Drops the messages of a sender whose machine lost power.
+    pub(crate) fn forget(&mut self, sender: usize) {
+        self.links.retain(|(from, _), _| *from != sender);
+        self.waiting = self.links.values().map(|clog| clog.messages.len()).sum();
+    }
+}
+
+impl Environment<'_> {
+    /// Holds a message on a clogged link, or drops it if the link's queue is full.
+    #[cold]
+    pub(crate) fn clog(&mut self, from: usize, to: usize, held: HeldMessage) {
+        let message = &held.message;
+        let clog = self.clogs.links.entry((from, to)).or_default();
+        let bytes = u64::from(message.bytes) + HEADERS;
+        if self.network.has_room(clog.bytes, bytes) {
+            clog.bytes += bytes;
+            clog.messages.push_back(held);
+            self.clogs.waiting += 1;
+        } else {
+            self.trace_release(held.step_at);
+            let (id, to) = (self.ids[from], self.ids[to]);
+            debug!(target: "world", at = %self.now, node = %id, %to, kind = message.name(), says = %message, lost = "queue full", "-> {to}, queue full: {message}");
+        }
+    }
+
+    /// Sends all messages whose link is no longer clogged, at once and in order.
+    pub(crate) fn unclog(&mut self, nodes: &mut dyn Processes) {
+        for ((from, to), clog) in std::mem::take(&mut self.clogs).links {
+            for held in clog.messages {
+                if self
+                    .network
+                    .is_clogged(from, to, held.message.kind as usize)
+                {
+                    self.clog(from, to, held);
+                } else {
+                    self.trace_release(held.step_at);
+                    nodes.send_message(self, self.now.max(held.sent_at), from, to, held.message);
+                }
+            }
+        }
+        self.continue_streams(nodes);
+    }
+
+    /// Tells the timeline that the next traced message is one that a clog has held. Transcripts leave it out.
+    fn trace_release(&self, sent: Time) {
+        trace!(target: "clog", at = %self.now, %sent);
+    }
+}

@@ -1,0 +1,213 @@
+//! Failures of streams: crashes of processes and machines, resets, stalls, and the end of the fault phase.
+
+use super::*;
+use crate::world::net::network::Blocked;
+
+impl Environment<'_> {
+    /// Ends the streams of a process that crashed. A random prefix of its segments in flight arrives. Then its system
+    /// resets the stream, unless the machine is off as well. A system that is on repeats segments after random loss, and no others.
+    pub(crate) fn end_streams(
+        &mut self,
+        nodes: &mut dyn Processes,
+        slot: usize,
+        power_loss: bool,
+        draw: Draw,
+    ) {
+        for id in std::mem::take(&mut self.machines[slot].streams) {
+            let Some((stream, end)) = self.stream_at(slot, id) else {
+                continue;
+            };
+            stream.open[end] = false;
+            if !stream.open[1 - end] {
+                self.streams.all.remove(id);
+                continue;
+            }
+            stream.directions[end].sender_dead = true;
+            if power_loss {
+                stream.directions[end].lose_power();
+            }
+            self.lose_suffix(id, end, draw.also(100 + u64::from(id.number)));
+            if !power_loss {
+                self.enqueue(nodes, id, end, self.now, Segment::End(CloseReason::Reset));
+            }
+            self.retry_open(nodes, id);
+            self.probe(nodes, id, 1 - end);
+        }
+    }
+
+    /// Loses the unsent segments of a machine that lost power, for processes that closed their streams or died before.
+    pub(crate) fn lose_unsent_segments(&mut self, nodes: &mut dyn Processes, slot: usize) {
+        let mut affected = Vec::new();
+        for (id, stream) in self.streams.all.iter_mut() {
+            for end in (0..2).filter(|end| stream.ends[*end] == slot) {
+                let this = &mut stream.directions[end];
+                if !stream.open[end] && !this.segments.is_empty() {
+                    this.lose_power();
+                    affected.push((id, end));
+                }
+            }
+        }
+        affected.sort_unstable();
+        for (id, end) in affected {
+            self.retry_open(nodes, id);
+            self.probe(nodes, id, 1 - end);
+        }
+    }
+
+    /// Sends a zero window probe if at least half of the window is used, as TCP does. The credit may have been lost with
+    /// the peer, and the probe detects that the peer is gone.
+    fn probe(&mut self, nodes: &mut dyn Processes, id: StreamId, end: usize) {
+        let half = self.streams.window / 2;
+        let Some(stream) = self.streams.all.get(id) else {
+            return;
+        };
+        let this = &stream.directions[end];
+        let is_open = stream.open[end] && (end == 1 || stream.accepted);
+        if is_open && this.credit <= half && this.segments.is_empty() {
+            self.enqueue(nodes, id, end, self.now, Segment::Probe);
+        }
+    }
+
+    /// Opens a stream again after a timeout, if the peer died before its answer to the opener was delivered.
+    fn retry_open(&mut self, nodes: &mut dyn Processes, id: StreamId) {
+        let (streams, mut transport) = self.transport(nodes);
+        if let Some(stream) = streams.get_mut(id) {
+            stream.retry_open(&mut transport, id);
+        }
+    }
+
+    /// Keeps a random prefix of the segments in flight.
+    fn lose_suffix(&mut self, id: StreamId, direction: usize, draw: Draw) {
+        let Some(stream) = self.streams.all.get_mut(id) else {
+            return;
+        };
+        let this = &mut stream.directions[direction];
+        this.truncate(draw.below(this.in_flight as u64 + 1) as usize);
+    }
+
+    /// Resets the streams from one group to another. Both ends are told, and a random suffix of the segments in flight is
+    /// lost in both directions.
+    pub(crate) fn reset_streams(
+        &mut self,
+        nodes: &mut dyn Processes,
+        from: &[usize],
+        to: &[usize],
+        draw: Draw,
+    ) {
+        let mut ids = Vec::new();
+        for slot in from {
+            for id in &self.machines[*slot].streams {
+                let stream = self.streams.all.get(*id);
+                if stream
+                    .is_some_and(|stream| stream.ends[0] == *slot && to.contains(&stream.ends[1]))
+                {
+                    ids.push(*id);
+                }
+            }
+        }
+        for id in ids {
+            self.reset_stream(nodes, id, draw);
+        }
+    }
+
+    /// Resets a stream whose push or close was lost with a failed flush, so that the peer sees no gap.
+    pub(crate) fn break_stream(
+        &mut self,
+        nodes: &mut dyn Processes,
+        slot: usize,
+        id: StreamId,
+        draw: Draw,
+    ) {
+        if self.stream_at(slot, id).is_some() {
+            self.reset_stream(nodes, id, draw);
+        }
+        if self.machines[slot].closing.contains(&id) {
+            self.close_stream(nodes, slot, id);
+        }
+    }
+
+    fn reset_stream(&mut self, nodes: &mut dyn Processes, id: StreamId, draw: Draw) {
+        let name = id.opener;
+        debug!(target: "world", at = %self.now, node = %name, "{id} is reset");
+        for direction in 0..2 {
+            self.lose_suffix(
+                id,
+                direction,
+                draw.also(u64::from(id.number) << 1 | direction as u64),
+            );
+            if self
+                .streams
+                .all
+                .get(id)
+                .is_some_and(|stream| stream.open[1 - direction])
+            {
+                self.enqueue(
+                    nodes,
+                    id,
+                    direction,
+                    self.now,
+                    Segment::End(CloseReason::Reset),
+                );
+            }
+        }
+    }
+
+    /// Whether a node of `from` has opened a stream to a node of `to`.
+    pub(crate) fn has_stream_between(&self, from: &[usize], to: &[usize]) -> bool {
+        let mut ids = from.iter().flat_map(|slot| &self.machines[*slot].streams);
+        ids.any(|id| {
+            let stream = self.streams.all.get(*id);
+            stream.is_some_and(|stream| {
+                from.contains(&stream.ends[0]) && to.contains(&stream.ends[1])
+            })
+        })
+    }
+
+    /// Begins a stall, or ends it.
+    pub(crate) fn stall_streams(
+        &mut self,
+        nodes: &mut dyn Processes,
+        part: (usize, usize),
+        stall: Option<StreamStall>,
+    ) {
+        match stall {
+            Some(mut stall) => {
+                stall.from.sort_unstable();
+                stall.to.sort_unstable();
+                self.streams.stalls.push((part, stall));
+            }
+            None => {
+                self.streams.stalls.retain(|(other, _)| *other != part);
+                self.continue_streams(nodes);
+            }
+        }
+    }
+
+    /// Resends all undelivered segments between the nodes that have to recover, without waiting for their timeouts.
+    pub(crate) fn heal_streams(&mut self, nodes: &mut dyn Processes, recovering: &[bool]) {
+        for (_, stream) in self.streams.all.iter_mut() {
+            if stream.ends.iter().all(|slot| recovering[*slot]) {
+                for this in &mut stream.directions {
+                    this.in_flight = 0;
+                    this.blocked = Some(Blocked::Held);
+                }
+            }
+        }
+        self.continue_streams(nodes);
+    }
+
+    /// Continues the segments that were held, because a clog or a stall has ended.
+    pub(crate) fn continue_streams(&mut self, nodes: &mut dyn Processes) {
+        let mut held: Vec<(StreamId, usize)> = Vec::new();
+        for (id, stream) in self.streams.all.iter_mut() {
+            let directions = stream.directions.iter().enumerate();
+            let held_directions =
+                directions.filter(|(_, this)| this.blocked == Some(Blocked::Held));
+            held.extend(held_directions.map(|(direction, _)| (id, direction)));
+        }
+        held.sort_unstable();
+        for (id, direction) in held {
+            self.send_waiting(nodes, id, direction);
+        }
+    }
+}

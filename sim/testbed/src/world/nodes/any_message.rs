@@ -1,0 +1,102 @@
+//! Message of any protocol, for code that only needs its kind and size: streams and clogged links.
+
+use std::any::Any;
+use std::fmt::{self, Display};
+
+use netsplit::{Kinds, Size};
+
+/// Message of any protocol.
+trait Message: Display + Any + Send + Sync {
+    /// Name of the kind.
+    fn name(&self) -> &'static str;
+}
+
+/// Content of a box; `None` while the box is empty.
+struct Content<T>(Option<T>);
+
+impl<T: Display> Display for Content<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.iter().try_for_each(|message| message.fmt(f))
+    }
+}
+
+impl<T: Kinds + Display + Any + Send + Sync> Message for Content<T> {
+    fn name(&self) -> &'static str {
+        let message = self.0.as_ref();
+        message.map_or("", |message| T::KINDS[message.kind()])
+    }
+}
+
+/// Empty boxes. Each message on a stream needs one, and to allocate it takes several times as long as to use one again.
+pub(crate) struct Boxes<T>(Vec<Box<Content<T>>>);
+
+/// Largest number of empty boxes that are kept.
+const MAX_EMPTY: usize = 1024;
+
+impl<T> Default for Boxes<T> {
+    fn default() -> Boxes<T> {
+        Boxes(Vec::new())
+    }
+}
+
+/// Boxed message with its kind and size.
+pub(crate) struct AnyMessage {
+    pub(crate) kind: u32,
+    pub(crate) bytes: u32,
+    message: Box<dyn Message>,
+}
+
+impl AnyMessage {
+    #[inline]
+    pub(crate) fn new<T: Kinds + Size + Display + Send + Sync + 'static>(
+        message: T,
+        boxes: &mut Boxes<T>,
+    ) -> AnyMessage {
+        let (kind, bytes) = (message.kind() as u32, message.size() as u32);
+        let message = match boxes.0.pop() {
+            Some(mut empty) => {
+                empty.0 = Some(message);
+                empty
+            }
+            None => Box::new(Content(Some(message))),
+        };
+        AnyMessage {
+            kind,
+            bytes,
+            message,
+        }
+    }
+
+    /// The message, if it has this type.
+    pub(crate) fn get<T: 'static>(&self) -> Option<&T> {
+        let content: &dyn Any = &*self.message;
+        content.downcast_ref::<Content<T>>()?.0.as_ref()
+    }
+
+    /// Name of the kind.
+    pub(crate) fn name(&self) -> &'static str {
+        self.message.name()
+    }
+
+    /// Unboxes the message.
+    ///
+    /// # Panics
+    /// If it belongs to another protocol.
+    #[inline]
+    pub(crate) fn unbox<T: 'static>(self, boxes: &mut Boxes<T>) -> T {
+        let message: Box<dyn Any> = self.message;
+        let content = message.downcast::<Content<T>>().ok();
+        let mut content = content.expect("a run has one protocol");
+        let message = content.0.take().expect("the box is full");
+        if boxes.0.len() < MAX_EMPTY {
+            boxes.0.push(content);
+        }
+        message
+    }
+}
+
+impl Display for AnyMessage {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.message.fmt(f)
+    }
+}

@@ -1,0 +1,362 @@
+//! Simulation state that is compiled for each protocol: processes with their messages, records and timers, the history of
+//! client operations, and invariants.
+
+pub(super) mod any_message;
+mod cluster_view;
+mod dispatch;
+mod effects;
+pub(super) mod node;
+mod participant;
+
+use netsplit::{
+    Effect, Input, InvariantViolation, Invariants, Mode, NodeId, Outbox, Outcome, Role, Time,
+};
+use tracing::debug;
+
+use self::any_message::{AnyMessage, Boxes};
+use self::cluster_view::View;
+use self::node::{Node, QueuedInput};
+use self::participant::Participant;
+use crate::history::History;
+use crate::random::{Chance, Draw, Key, Purpose};
+use crate::setup::Scenario;
+use crate::workload::GeneratedOp;
+use crate::world::current_step;
+use crate::world::digest_tag;
+use crate::world::environment::{EnvEvent, EnvInput, Environment, Gauges, Processes};
+use crate::world::host::cpu::{PausedInput, order_after_pause};
+use crate::world::net::streams::FirstSegment;
+use crate::world::scheduler::{Event, ExternalSimulator, Scheduler};
+
+/// Read-only observer of a run, for benchmarks that measure more than its result.
+pub trait Observer<M: Mode> {
+    /// Called before a server takes an input.
+    fn on_input(&mut self, _at: Time, _server: NodeId, _process: &M::Server, _input: &Input<M>) {}
+    /// Called before an effect of a server is executed.
+    fn on_effect(&mut self, _at: Time, _server: NodeId, _effect: &Effect<M>) {}
+    /// Called after a step of a server, except for its boot. The effects have been reported.
+    fn on_step(&mut self, _at: Time, _server: NodeId, _process: &M::Server) {}
+}
+
+/// Processes of a run.
+pub(crate) struct Nodes<'a, M: Mode> {
+    pub(crate) scenario: &'a Scenario<M>,
+    pub(crate) events: Scheduler<M>,
+    /// By slot: servers first, then clients.
+    pub(crate) all: Vec<Node<M>>,
+    pub(crate) history: History<M>,
+    pub(crate) invariants: M::Invariants,
+    pub(crate) found_violations: Vec<InvariantViolation>,
+    /// Number of servers after whose steps the invariants are checked: all or none.
+    pub(crate) checked_servers: usize,
+    pub(crate) out: Outbox<M>,
+    pub(crate) boxes: Boxes<M::Message>,
+    pub(crate) observer: Option<&'a mut dyn Observer<M>>,
+    /// Process that takes a step now, for the report of a panic.
+    pub(crate) stepping_node: Option<NodeId>,
+    /// Whether that step is a boot, and whether it reports a failed write.
+    pub(crate) booting: bool,
+    /// Number of nested steps that report a failed write.
+    pub(crate) failed_writes: u8,
+}
+
+impl<M: Mode> Nodes<'_, M> {
+    fn view<'v>(&'v self, env: &'v Environment) -> View<'v, M> {
+        let (nodes, events) = (&self.all, &self.events);
+        View { nodes, events, env }
+    }
+
+    /// Hands an input to a process, and executes the effects of the step.
+    #[inline]
+    pub(crate) fn step(&mut self, env: &mut Environment, slot: usize, input: Input<M>) {
+        let node = &mut self.all[slot];
+        let Some(process) = &mut node.process else {
+            return;
+        };
+        let machine = &mut env.machines[slot];
+        let now = machine.clock.read(env.now);
+        self.stepping_node = Some(machine.id);
+        current_step::set(Some((env.now, machine.id)));
+        *self.out.last_flush() = machine.last_flush;
+        *self.out.stream_ids() = machine.stream_ids;
+        if let (Some(observer), Some(server)) = (&mut self.observer, process.server()) {
+            observer.on_input(env.now, machine.id, server, &input);
+        }
+        process.step(&mut node.bug, now, input, &mut self.out);
+        self.execute_effects(env, slot);
+    }
+
+    /// Reports violated invariants.
+    #[cold]
+    pub(crate) fn report_violations(&mut self, env: &mut Environment) {
+        let known = <M::Invariants as Invariants<M>>::NAMES;
+        for InvariantViolation {
+            invariant,
+            evidence,
+        } in std::mem::take(&mut self.found_violations)
+        {
+            assert!(
+                known.contains(&invariant),
+                "`{invariant}` is not among `Invariants::NAMES`, {known:?}"
+            );
+            let expected = &self.scenario.expect.violated;
+            let is_named = expected.is_empty() || expected.contains(&invariant);
+            if !is_named && M::CONSEQUENCES.contains(&invariant) {
+                continue;
+            }
+            env.violate(invariant, "", evidence);
+        }
+    }
+
+    /// Ends an operation, so that its client can invoke the next.
+    pub(crate) fn respond(
+        &mut self,
+        env: &mut Environment,
+        slot: usize,
+        op: netsplit::OpId,
+        outcome: Outcome<M::Response>,
+    ) {
+        debug!(target: "world", at = %env.now, node = %env.ids[slot], completes = op.0, %outcome, "completes {op}: {outcome}");
+        env.add_to_digest(digest_tag::RESPONSE, slot as u32, op.0);
+        let client = slot.checked_sub(env.servers);
+        let open = &mut env.clients.open;
+        let asked = client.and_then(|client| open[client].take_if(|(open, _)| *open == op));
+        let (Some(client), Some((_, generated))) = (client, asked) else {
+            let node = env.ids[slot];
+            panic!("{node} ends {op}, which is not an open operation of its own");
+        };
+        if let (Outcome::Ok(response), Some(operation)) = (&outcome, self.history.get(op))
+            && let Some((key, value)) = M::observed_value(&operation.request, response)
+        {
+            env.clients.workload.observe(key, value);
+        }
+        let succeeded = matches!(outcome, Outcome::Ok(_));
+        self.history.end(env.now, op, outcome);
+        env.operation_ended(self, client, generated, succeeded);
+    }
+}
+
+impl<M: Mode> Processes for Nodes<'_, M> {
+    #[inline]
+    fn schedule(&mut self, at: Time, event: EnvEvent) {
+        self.events.push(at, Event::Env(event));
+    }
+
+    #[inline]
+    fn schedule_arrival(&mut self, at: Time, segment: FirstSegment) {
+        self.events.push(at, Event::Segment(segment));
+    }
+
+    #[inline]
+    fn transmit(&mut self, from: usize, to: usize, at: Time, segment: FirstSegment) {
+        self.events
+            .transmit(from, to, at, || Event::Segment(segment));
+    }
+
+    fn external(&mut self) -> Option<&mut dyn ExternalSimulator> {
+        self.events.external()
+    }
+
+    fn boot(&mut self, env: &mut Environment, slot: usize) {
+        let node = &mut self.all[slot];
+        // Only an injected bug needs a copy of the records.
+        let changed = node.bug.as_mut().map(|bug| {
+            let mut records = node.disk.view().records.to_vec();
+            bug.boot(&mut records);
+            records
+        });
+        let count = changed.as_deref().unwrap_or(node.disk.view().records).len();
+        let now = env.prepare_boot(self, slot, count);
+        let machine = &env.machines[slot];
+        self.stepping_node = Some(machine.id);
+        current_step::set(Some((env.now, machine.id)));
+        *self.out.last_flush() = machine.last_flush;
+        *self.out.stream_ids() = machine.stream_ids;
+        let draws = Key::new(env.seed, Purpose::Process(slot as u32));
+        *self.out.boot_seed() = draws.draw(machine.incarnation.0.into()).bits();
+        *self.out.client_count() = (self.all.len() - env.servers) as u32;
+        let (config, out) = (&self.scenario.config, &mut self.out);
+        let node = &mut self.all[slot];
+        let disk = changed.as_deref().unwrap_or(node.disk.view().records);
+        let process = Participant::boot(config, machine.id, machine.incarnation, now, disk, out);
+        node.process = Some(process);
+        node.disk.remove_torn();
+        self.booting = true;
+        self.execute_effects(env, slot);
+    }
+
+    fn crash(&mut self, slot: usize, draw: Draw) -> usize {
+        let node = &mut self.all[slot];
+        let unflushed = node.disk.unflushed();
+        node.forget();
+        node.disk.crash(draw);
+        unflushed
+    }
+
+    #[inline]
+    fn dispatch_env_input(&mut self, env: &mut Environment, slot: usize, input: EnvInput) {
+        let input = match input {
+            EnvInput::Arrived(stream, message) => {
+                Input::Arrived(stream, message.unbox(&mut self.boxes))
+            }
+            EnvInput::Quit => Input::Quit,
+            EnvInput::Resolved(servers) => Input::Resolved(servers),
+            EnvInput::Opened(stream, credit) => Input::Opened { stream, credit },
+            EnvInput::Credit(stream, bytes) => Input::Credit(stream, bytes),
+            EnvInput::Closed(stream, why) => Input::Closed(stream, why),
+        };
+        self.dispatch(env, slot, input);
+    }
+
+    #[inline]
+    fn drop_stream_inputs(&mut self, slot: usize, stream: netsplit::StreamId) {
+        self.all[slot].drop_stream_inputs(stream);
+    }
+
+    fn resume(&mut self, env: &mut Environment, slot: usize) {
+        let machine = &env.machines[slot];
+        let incarnation = machine.incarnation;
+        let draws = Key::new(env.seed ^ machine.resumes << 32, Purpose::Wake(slot as u32));
+        let paused = &mut self.all[slot].paused;
+        let inputs: Vec<PausedInput> = paused
+            .iter()
+            .map(|queued| PausedInput {
+                on_stream: queued.stream().is_some(),
+                is_urgent: queued.reports_failed_flush(),
+            })
+            .collect();
+        let mut taken: Vec<_> = paused.drain(..).map(Some).collect();
+        let order = order_after_pause(draws, &inputs);
+        paused.extend(order.into_iter().filter_map(|index| taken[index].take()));
+        // The first input may crash the process, or close the stream of the next one.
+        while let Some(queued) = self.all[slot].paused.pop_front() {
+            match queued {
+                QueuedInput::Input(input) => self.dispatch(env, slot, input),
+                QueuedInput::Timer(index) => {
+                    self.all[slot].timers.make_due(index, env.now);
+                    self.timer_event(env, slot as u32, index as u32, incarnation);
+                }
+            }
+        }
+    }
+
+    fn handle_next_queued(&mut self, env: &mut Environment, slot: usize) {
+        match self.all[slot].cpu_queue.pop_front() {
+            Some(QueuedInput::Input(input)) => self.handle_input(env, slot, input),
+            Some(QueuedInput::Timer(index)) => {
+                self.all[slot].timers.make_due(index, env.now);
+                self.handle_timer(env, slot, index);
+            }
+            None => {}
+        }
+    }
+
+    #[inline]
+    fn has_queued_inputs(&self, slot: usize) -> bool {
+        !self.all[slot].cpu_queue.is_empty()
+    }
+
+    #[inline]
+    fn send_message(
+        &mut self,
+        env: &mut Environment,
+        sent_at: Time,
+        from: usize,
+        to: usize,
+        message: AnyMessage,
+    ) {
+        let kind_and_size = (message.kind as usize, message.bytes as usize);
+        let message = message.unbox(&mut self.boxes);
+        self.put_on_link(env, sent_at, (from, to), kind_and_size, message);
+    }
+
+    fn invoke(
+        &mut self,
+        env: &mut Environment,
+        client: usize,
+        generated: GeneratedOp,
+        servers: &[NodeId],
+    ) {
+        let slot = env.servers + client;
+        let (operation, config) = (&M::OPERATIONS[generated.operation], &self.scenario.config);
+        let mut actions = M::ACTIONS.iter().filter(|_| !servers.is_empty());
+        let request = match actions.find(|action| action.operation == operation.name) {
+            Some(action) => (action.request)(config, servers),
+            None => (operation.request)(config, generated.args),
+        };
+        let id = env.ids[slot];
+        let history = &mut self.history;
+        let op = history.invoke_operation(env.now, id, generated.operation, request.clone());
+        debug!(target: "world", at = %env.now, node = %id, invokes = op.0, %request, "invokes {op}: {request}");
+        env.add_to_digest(digest_tag::INVOCATION, slot as u32, op.0);
+        env.clients.open[client] = Some((op, generated));
+        self.dispatch(env, slot, Input::Requested(op, request));
+    }
+
+    #[inline]
+    fn reschedule_flush_end(&mut self, env: &mut Environment, slot: usize) {
+        if self.all[slot].disk.is_flushing() {
+            self.schedule_flush_end(env, slot);
+        }
+    }
+
+    fn wipe(&mut self, slot: usize) {
+        self.all[slot].disk.wipe();
+    }
+
+    fn corrupt_record(&mut self, slot: usize, draw: Draw) -> bool {
+        self.all[slot].disk.corrupt_record(draw)
+    }
+
+    fn role(&self, slot: usize) -> Option<Role> {
+        self.all[slot].process.as_ref()?.role()
+    }
+
+    fn gauges(&self, slot: usize) -> Gauges {
+        let process = self.all[slot].process.as_ref();
+        process.map(Participant::gauges).unwrap_or_default()
+    }
+
+    fn has_items(&mut self, slot: usize, queue: &str) -> bool {
+        let queues = self.all[slot].process.iter_mut();
+        let mut queues = queues.flat_map(Participant::queues);
+        queues.any(|(name, items)| name == queue && items.waiting() > 0)
+    }
+
+    fn lose_items(&mut self, slot: usize, queue: &str, share: Chance) -> usize {
+        let queues = self.all[slot].process.iter_mut();
+        let mut queues = queues.flat_map(Participant::queues);
+        let Some((_, items)) = queues.find(|(name, _)| *name == queue) else {
+            return 0;
+        };
+        let count = (items.waiting() as u64 * u64::from(share.0)).div_ceil(1_000_000) as usize;
+        items.lose(count);
+        count
+    }
+
+    fn can_make_progress(&self, env: &Environment, core: &[NodeId]) -> bool {
+        M::can_make_progress(&self.scenario.config, &self.view(env), core)
+    }
+
+    fn check_convergence(&self, env: &Environment) -> Result<(), String> {
+        M::settled(&self.view(env))
+    }
+
+    fn backlog(&self, env: &Environment) -> u64 {
+        M::backlog(&self.view(env))
+    }
+
+    fn check_recovered(&mut self, env: &mut Environment) {
+        if env.setup.expect.ignores_invariants {
+            return;
+        }
+        let view = View {
+            nodes: &self.all,
+            events: &self.events,
+            env,
+        };
+        self.invariants
+            .after_calm(&view, &mut self.found_violations);
+        self.report_violations(env);
+    }
+}

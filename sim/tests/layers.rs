@@ -1,0 +1,86 @@
+//! Rules for the modules of the testbed that the compiler does not enforce.
+
+use std::fs;
+use std::path::Path;
+
+const TESTBED: &str = "sim/testbed/src/";
+
+/// Modules of the testbed and the command line, from the bottom up.
+const LAYERS: &str = "sort history random panics workload check faults setup world scenario service generate \
+    small_world run modes explore bench report cli testing";
+
+/// Lines of code below some paths, each with its file, without comments and tests.
+fn code(paths: &[&str]) -> Vec<(String, String)> {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let below = |path: &&str| walkdir::WalkDir::new(root.join(path));
+    let mut all = Vec::new();
+    for file in paths.iter().flat_map(below) {
+        let file = file.expect("sources can be read").into_path();
+        let path = file.strip_prefix(&root).expect("it is in the repository");
+        let path = path.display().to_string().replace('\\', "/");
+        if !path.ends_with(".rs") || path.contains("/tests/") || path.ends_with("tests.rs") {
+            continue;
+        }
+        let text = fs::read_to_string(&file).expect("sources can be read");
+        // A path of an earlier release offers an item to users, and imports nothing for its module.
+        let text = text.replace("#[doc(hidden)]\npub use", "//");
+        let lines: Vec<&str> = text.lines().collect();
+        // Code goes on behind a line such as `mod tests;`.
+        let is_tests = |pair: &[&str]| pair[0] == "#[cfg(test)]" && !pair[1].ends_with(';');
+        let end = lines.windows(2).position(is_tests).unwrap_or(lines.len());
+        let lines = lines[..end]
+            .iter()
+            .filter(|it| !it.trim().starts_with("//"));
+        all.extend(lines.map(|line| (path.clone(), (*line).to_owned())));
+    }
+    all
+}
+
+/// Asserts that one of these words stands only in files whose path contains `allowed`.
+#[track_caller]
+fn assert_only_in(paths: &[&str], words: &[&str], allowed: Option<&str>) {
+    for (path, line) in code(paths) {
+        let is_allowed = allowed.is_some_and(|allowed| path.contains(allowed));
+        let has_word = words.iter().any(|word| line.contains(word));
+        assert!(is_allowed || !has_word, "{path}: {line}");
+    }
+}
+
+#[test]
+fn modules_import_only_lower_ones() {
+    let layer = |text: &str| {
+        let module = text.split(|c: char| !c.is_alphabetic() && c != '_').next();
+        LAYERS.split(' ').position(|layer| Some(layer) == module)
+    };
+    for (path, line) in code(&[TESTBED, "sim/cli/src"]) {
+        let (_, file) = path.split_once("/src/").expect("it is a source file");
+        if ["lib.rs", "kv_mode.rs"].contains(&file) {
+            continue;
+        }
+        let from = layer(file).unwrap_or_else(|| panic!("{file} has no layer"));
+        // In `crate::{a, b}` each word is a module.
+        let separator = if line.contains("crate::{") {
+            " "
+        } else {
+            "crate::"
+        };
+        let imports = line.split(separator).skip(1);
+        let mut imports = imports.filter_map(|it| layer(it.trim_start_matches("crate::{")));
+        assert!(imports.all(|to| to <= from), "{path}: {line}");
+    }
+}
+
+#[test]
+fn only_runtime_names_madsim() {
+    let paths = ["src", "sim/format/src", TESTBED, "sim/cli/src"];
+    assert_only_in(&paths, &["madsim"], Some("world/runtime/"));
+}
+
+#[test]
+fn simulation_uses_no_floats() {
+    let paths = ["random.rs", "workload", "faults", "setup", "world"];
+    let paths = paths.map(|path| format!("{TESTBED}{path}"));
+    // The reader turns the probabilities of a file into integers.
+    let paths = paths.each_ref().map(String::as_str);
+    assert_only_in(&paths, &["f64", "f32"], Some("faults/reader.rs"));
+}
