@@ -1,7 +1,8 @@
-//! Generated scenarios of this mode: systems, workloads, faults and themes.
+//! Parameters of generated scenarios and of benchmarks.
 
-use netsplit::generator::Theme;
-use netsplit::{GeneratorConfig, Span, SpanRange};
+use netsplit::bench_profile::ClusterSize;
+use netsplit::generator::{BandwidthLimit, Theme};
+use netsplit::{BenchProfile, GeneratorConfig, Span, SpanRange};
 
 /// Short timeouts, so that servers are evicted and slots reassigned often. Renewing the lock takes two round trips, which is
 /// two seconds over slow links: with a shorter lease a leader would lose the lock again and again.
@@ -229,3 +230,47 @@ pub(super) const THEMES: &[Theme] = &[
         ..Theme::DEFAULT
     },
 ];
+
+/// Only version 6 waits for slow replies.
+pub(super) const BANDWIDTH_LIMITS: &[BandwidthLimit] = &[
+    BandwidthLimit {
+        network: "1Mbit/s",
+        short_queue: Some("64KiB"),
+        window: None,
+        disk: "256KiB/s",
+        value: "1KiB",
+        options: &["generation = \"slots\"", "client.invoke = \"3s\""],
+    },
+    BandwidthLimit {
+        network: "10Mbit/s",
+        // A push is one message with the values of all publishers: `full_queue_drops_every_push`.
+        short_queue: Some("512KiB"),
+        window: None,
+        disk: "2MiB/s",
+        value: "8KiB",
+        options: &["generation = \"slots\"", "client.invoke = \"3s\""],
+    },
+];
+
+pub(super) const BENCH: BenchProfile = BenchProfile {
+    sizes: &[
+        ClusterSize::of(3, "{ session = 3, data = 3, meta = 3 }", 3),
+        ClusterSize::of(5, "{ session = 5, data = 5, meta = 3 }", 5),
+        ClusterSize::of(7, "{ session = 7, data = 7, meta = 3 }", 7),
+    ],
+    // Short timeouts, so that the first slot table is published early.
+    options: "meta = { heartbeat = \"200ms\", lease = \"2s\", rebalance_interval = \"200ms\", elect = \"200ms\", lock_ttl = \"2s\", leader_lease = \"1s\", warm_up = \"3s\" }",
+    writes: "publish = 1",
+    mixed: "publish = 1, look = 9",
+    batch: Some((
+        "writes in a message",
+        &[
+            "session.batch = 1",
+            "session.batch = 10",
+            "session.batch = 100",
+        ],
+    )),
+    master: "data",
+    warm_up: 10,
+    ..BenchProfile::DEFAULT
+};

@@ -88,7 +88,7 @@
 //! 4. Session servers: [`publisher_store`], [`write_queue`], [`session`], [`version_scan`].
 //! 5. Data servers: [`store`], [`slot_state`], [`data`], [`anti_entropy`], [`change_notifier`], `leases`.
 //! 6. Meta servers: [`lock`], [`slot_assignment`], [`meta`].
-//! 7. [`server`], [`invariants`], [`mode`].
+//! 7. [`server`], [`invariants`], `generator`, [`mode`].
 //! 8. [`v5`]: the design of version 5, for comparison.
 //!
 //! # Design decisions
@@ -118,6 +118,7 @@ pub mod data;
 pub mod digest;
 mod display;
 pub mod events;
+mod former_names;
 mod generator;
 pub mod heartbeat;
 pub mod ids;

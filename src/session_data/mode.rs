@@ -1,6 +1,5 @@
-//! `SessionData` as a system under test: workload, guarantees, fault model and benchmarks.
+//! `SessionData` as a system under test: nodes, operations, guarantees and fault model.
 
-use netsplit::bench_profile::ClusterSize;
 use netsplit::generator::{BandwidthLimit, Theme};
 use netsplit::injected_bug::InjectedBug;
 use netsplit::process::Config;
@@ -11,15 +10,14 @@ use netsplit::{
     Invariants, Mode, NodeClass, NodeId, OpKind, Operation, Span,
 };
 
-use super::bugs;
 use super::client::Client;
 use super::convergence::{check_converged, imbalance};
-use super::generator;
 use super::ids::{DATA, META, SESSION};
 use super::invariants::SessionDataInvariants;
 use super::options::{Generation, Options};
 use super::request::{self, Request};
 use super::server::Server;
+use super::{bugs, former_names, generator};
 
 /// Name of release 0.1.0, in the module `cluster`.
 #[doc(hidden)]
@@ -76,130 +74,14 @@ impl Mode for SessionData {
     const MESSAGE_DOCS: &'static [&'static str] =
         &[include_str!("message.rs"), include_str!("v5/message.rs")];
     const EVENT_DOCS: &'static [&'static str] = &[include_str!("events.rs")];
-    const FORMER_NAMES: &'static [(&'static str, &'static str)] = &[
-        // Messages.
-        ("repeat", "register_again"),
-        ("pushed", "push_ack"),
-        ("done", "batch_ack"),
-        ("noted", "changed_ack"),
-        ("not_mine", "not_leader"),
-        ("beat", "heartbeat"),
-        ("beaten", "heartbeat_ack"),
-        ("news", "table_changed"),
-        ("level", "slot_versions"),
-        ("leveled", "newer_slots"),
-        // Events.
-        ("full", "write queue full"),
-        ("drops", "write dropped"),
-        ("fails", "batch failed"),
-        ("push fails", "push failed"),
-        ("client differs", "client mismatch"),
-        ("forces", "serves without last session"),
-        ("leaves", "drops a slot"),
-        ("cleans", "session lease expired"),
-        ("notice fails", "notification failed"),
-        ("no version", "clock went back"),
-        ("reigns", "becomes meta leader"),
-        ("yields", "loses meta leadership"),
-        ("arranges", "rebalances"),
-        ("gives up", "client timeout"),
-        ("finds rot", "corrupt record"),
-        ("finds itself wiped", "disk is empty"),
-        ("drops a write", "v5 write dropped"),
-        ("works", "serves writes"),
-        ("disconnects", "session disconnected"),
-        // Invariants.
-        ("what_is_held_is_not_removed", "live_registrations_kept"),
-        ("who_is_asked_removes_its_own", "only_owner_removes"),
-        ("what_is_gone_stays_gone", "no_resurrection"),
-        (
-            "one_server_serves_a_leadership",
-            "one_leader_per_slot_epoch",
-        ),
-        ("shown_is_served", "pushed_was_served"),
-        ("a_version_shows_one_thing", "version_identifies_content"),
-        ("acknowledged_is_held", "acknowledged_is_stored"),
-        // Injected bugs.
-        ("withdraws_without_a_trace", "no_tombstone"),
-        ("removes_what_is_newer", "removes_newer_state"),
-        (
-            "removes_what_others_answer_for",
-            "removes_foreign_registrations",
-        ),
-        ("answers_without_end", "unbounded_reply"),
-        ("shows_while_migrating", "serves_while_migrating"),
-        ("counts_what_is_under_way", "assumes_batch_delivered"),
-        ("cleans_by_connection_alone", "evicts_by_connection_only"),
-        ("forgets_to_raise_the_version", "keeps_old_version"),
-        ("takes_a_push_for_taken", "assumes_push_delivered"),
-        ("keeps_who_is_gone", "misses_disconnect"),
-        ("gives_a_leadership_twice", "reuses_slot_epoch"),
-        ("believes_older_tables", "accepts_old_tables"),
-        ("queues_without_end", "unbounded_queue"),
-    ];
-    const FORMER_OPTIONS: &'static [(&'static str, &'static str)] = &[
-        ("meta.arrange", "meta.rebalance_interval"),
-        ("meta.lock", "meta.lock_ttl"),
-        ("meta.trust", "meta.leader_lease"),
-        ("session.writes", "session.write_queue"),
-        ("session.retrying", "session.retry_queue"),
-        ("data.compare", "data.session_compare_interval"),
-        ("data.follow", "data.follower_compare_interval"),
-        ("data.asked", "data.compare_batch"),
-        ("data.answered", "data.reply_batch"),
-        ("data.notices", "data.notify_batch"),
-        ("data.changed", "data.notify_queue"),
-        ("rules.bury_unknown", "rules.tombstone_unknown"),
-        ("rules.steady_versions", "rules.monotonic_versions"),
-        ("rules.sum_first", "rules.digest_first"),
-        ("rules.force", "rules.serve_without_last_session"),
-    ];
+    const FORMER_NAMES: &'static [(&'static str, &'static str)] = former_names::NAMES;
+    const FORMER_OPTIONS: &'static [(&'static str, &'static str)] = former_names::OPTIONS;
     const BUGS: &'static [InjectedBug<Server>] = bugs::ALL;
     const REAL_BUGS: &'static [RealBug] = bugs::real::ALL;
     const GENERATOR: GeneratorConfig = generator::GENERATOR;
-    /// Only version 6 waits for slow replies.
-    const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = &[
-        BandwidthLimit {
-            network: "1Mbit/s",
-            short_queue: Some("64KiB"),
-            window: None,
-            disk: "256KiB/s",
-            value: "1KiB",
-            options: &["generation = \"slots\"", "client.invoke = \"3s\""],
-        },
-        BandwidthLimit {
-            network: "10Mbit/s",
-            // A push is one message with the values of all publishers: `full_queue_drops_every_push`.
-            short_queue: Some("512KiB"),
-            window: None,
-            disk: "2MiB/s",
-            value: "8KiB",
-            options: &["generation = \"slots\"", "client.invoke = \"3s\""],
-        },
-    ];
+    const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = generator::BANDWIDTH_LIMITS;
     const THEMES: &'static [Theme] = generator::THEMES;
-    const BENCH: BenchProfile = BenchProfile {
-        sizes: &[
-            ClusterSize::of(3, "{ session = 3, data = 3, meta = 3 }", 3),
-            ClusterSize::of(5, "{ session = 5, data = 5, meta = 3 }", 5),
-            ClusterSize::of(7, "{ session = 7, data = 7, meta = 3 }", 7),
-        ],
-        // Short timeouts, so that the first slot table is published early.
-        options: "meta = { heartbeat = \"200ms\", lease = \"2s\", rebalance_interval = \"200ms\", elect = \"200ms\", lock_ttl = \"2s\", leader_lease = \"1s\", warm_up = \"3s\" }",
-        writes: "publish = 1",
-        mixed: "publish = 1, look = 9",
-        batch: Some((
-            "writes in a message",
-            &[
-                "session.batch = 1",
-                "session.batch = 10",
-                "session.batch = 100",
-            ],
-        )),
-        master: "data",
-        warm_up: 10,
-        ..BenchProfile::DEFAULT
-    };
+    const BENCH: BenchProfile = generator::BENCH;
 
     type Server = Server;
     type Client = Client;
@@ -307,35 +189,5 @@ impl Mode for SessionData {
 
     fn settled(cluster: &impl Cluster<SessionData>) -> Result<(), String> {
         check_converged(cluster)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::events::Event;
-    use crate::message::Message;
-    use netsplit::{Invariants, Kinds};
-
-    #[test]
-    fn former_names_stand_for_current_ones() {
-        let bugs: Vec<&str> = SessionData::BUGS.iter().map(|bug| bug.name).collect();
-        let invariants = SessionDataInvariants::NAMES;
-        let names = [Message::KINDS, Event::KINDS, invariants, &bugs].concat();
-        for (old, today) in SessionData::FORMER_NAMES {
-            assert!(names.contains(today) && !names.contains(old), "{old}");
-        }
-    }
-
-    #[test]
-    fn former_options_stand_for_current_ones() {
-        let options = format!("{:?}", Options::default());
-        let is_option = |name: &str| {
-            let field = name.rsplit('.').next().unwrap_or(name);
-            options.contains(&format!(" {field}: "))
-        };
-        for (old, today) in SessionData::FORMER_OPTIONS {
-            assert!(is_option(today) && !is_option(old), "{old}");
-        }
     }
 }

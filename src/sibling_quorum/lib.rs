@@ -87,9 +87,8 @@
 //! In reading order: [`quorum`], [`log`], [`request`], [`state_machine`], [`group_config`], [`message`], [`events`],
 //! [`storage`], [`server`]; managing nodes: [`node`], [`replica`], [`backup`], [`state_transfer`], `transfer_probe`, `compaction`; the primary:
 //! [`primary`], `client_requests`, [`membership`], [`progress`], `replication`; controllers: [`controller`], [`failover`],
-//! `config_register`, `admin_requests`; clients: [`client`], [`routing`]; then [`options`], [`invariants`] with `quorum_invariants`,
-//! `primary_invariants`, `membership_invariants`, `controller_invariants`, `expected_resources` and `disk_model`,
-//! `convergence`, `bugs`, [`mode`], and the bounded [`model`] with [`model_invariants`].
+//! `config_register`, `admin_requests`; clients: [`client`], [`routing`]; then [`options`], [`invariants`],
+//! `convergence`, `bugs`, `generator`, [`mode`], and the bounded [`model`] with [`model_invariants`].
 //!
 //! # Design decisions
 //!
@@ -111,31 +110,26 @@ mod client_requests;
 mod compaction;
 mod config_register;
 pub mod controller;
-mod controller_invariants;
 mod convergence;
-mod disk_model;
 pub mod events;
-mod expected_resources;
 pub mod failover;
+mod former_names;
+mod generator;
 pub mod group_config;
 mod ids;
 pub mod invariants;
 mod lease;
 pub mod log;
 pub mod membership;
-mod membership_invariants;
 pub mod message;
 pub mod mode;
 pub mod model;
-pub mod model_invariants;
 pub mod node;
 pub mod options;
 pub mod primary;
-mod primary_invariants;
 pub mod progress;
 mod protocol;
 pub mod quorum;
-mod quorum_invariants;
 pub mod replica;
 mod replication;
 pub mod request;
@@ -151,7 +145,7 @@ mod warnings;
 
 pub use client::Client;
 pub use events::Event;
-pub use invariants::SiblingQuorumInvariants;
+pub use invariants::{SiblingQuorumInvariants, model_invariants};
 pub use message::{GroupId, Message, Payload, Timer};
 pub use model::SiblingQuorumModel;
 pub use options::{Options, Rules};

@@ -1,6 +1,5 @@
-//! Sibling quorum as a system under test: workload, guarantees, fault model and benchmark.
+//! Sibling quorum as a system under test: nodes, guarantees and fault model.
 
-use netsplit::bench_profile::{ClusterSize, LowerBound};
 use netsplit::generator::{BandwidthLimit, Theme};
 use netsplit::injected_bug::InjectedBug;
 use netsplit::kv::{Key, Value};
@@ -9,12 +8,10 @@ use netsplit::real_bug::RealBug;
 use netsplit::recovery::majority;
 use netsplit::{
     AnswerTimeout, BenchProfile, Cluster, Conditions, FaultModel, GeneratorConfig, Guarantee,
-    Invariants, Mode, NodeClass, NodeId, Operation, Span, SpanRange,
+    Invariants, Mode, NodeClass, NodeId, Operation, Span,
 };
 
-use super::bugs;
 use super::client::Client;
-use super::convergence;
 use super::group_config::{
     CONTROLLER, GroupConfig, Location, MANAGING, controllers, location_count,
 };
@@ -24,232 +21,17 @@ use super::options::Options;
 use super::quorum::MAX_BACKUPS;
 use super::request::{self, Request, Response};
 use super::server::Server;
-use super::warnings;
+use super::{bugs, convergence, former_names, generator, warnings};
 
 /// Name of release 0.1.0, in the module `cluster`.
 #[doc(hidden)]
 pub use super::protocol::SiblingQuorum;
-
-/// Names of release 0.1.0, each with the present name.
-const FORMER_NAMES: &[(&str, &str)] = &[
-    // Roles.
-    ("main", "primary"),
-    ("sibling", "backup"),
-    ("newcomer", "joining"),
-    ("outsider", "non_member"),
-    ("seeker", "coordinator"),
-    // Messages.
-    ("ask", "request"),
-    ("answer", "response"),
-    ("elsewhere", "not_primary"),
-    ("behind", "stale_replica"),
-    ("recorded", "config"),
-    ("unreachable", "report_primary"),
-    ("lacking", "missing_entries"),
-    ("outdated", "stale_epoch"),
-    ("copy", "state_transfer"),
-    ("copied", "state_transfer_ack"),
-    ("go_live", "activate"),
-    ("live", "active"),
-    ("dismissed", "removed"),
-    ("alive", "heartbeat"),
-    ("leased", "lease_renewed"),
-    ("resigned", "stepped_down"),
-    ("register_sibling", "request_state_transfer"),
-    ("add_sibling", "add_backup"),
-    ("remove_sibling", "remove_backup"),
-    ("admit", "record_members"),
-    ("admitted", "members_recorded"),
-    // Events.
-    ("claims", "starts failover"),
-    ("appoints", "promotes"),
-    ("yields", "failover lost"),
-    ("reigns", "becomes primary"),
-    ("retires", "deposed"),
-    ("resigns", "steps down"),
-    ("lease ran out", "lease expired"),
-    ("refuses an old main", "refuses old primary"),
-    ("forces a clone", "replica diverged"),
-    ("copies", "state transfer"),
-    ("revives", "replays log"),
-    ("goes live", "becomes active"),
-    ("counts", "counts acks of"),
-    ("dismisses", "removes backup"),
-    ("sends elsewhere", "redirects"),
-    ("is behind", "read too new"),
-    ("reports", "reports primary"),
-    ("gives up", "client timeout"),
-    ("finds rot", "corrupt record"),
-    ("finds itself wiped", "disk is empty"),
-    // Invariants.
-    (
-        "at_most_one_main_per_epoch",
-        "at_most_one_primary_per_epoch",
-    ),
-    (
-        "the_newest_main_has_what_was_accepted",
-        "primary_completeness",
-    ),
-    ("mains_are_chosen_by_a_quorum", "primary_fenced_by_quorum"),
-    (
-        "only_own_epochs_are_accepted_by_counting",
-        "only_current_epoch_accepted_by_counting",
-    ),
-    ("who_counts_has_a_copy", "voters_have_full_state"),
-    ("siblings_are_equal_after_the_calm", "replicas_converge"),
-    // Injected bugs.
-    ("counts_what_it_inherited", "commits_old_epochs_by_counting"),
-    ("speaks_for_what_it_has_not", "promotes_unrecorded_copy"),
-    ("promoted_in_revival", "promotes_before_replay_ends"),
-    ("cuts_on_short_messages", "truncates_on_stale_append"),
-    ("takes_behind_a_gap", "accepts_log_gap"),
-    ("takes_office_twice", "reuses_epoch_after_restart"),
-    ("leases_alone", "lease_without_quorum"),
-    ("obeys_older_mains", "accepts_old_primary"),
-    ("forgets_tokens", "ignores_read_tokens"),
-];
-
-/// Options of release 0.1.0, each with the present name.
-const FORMER_OPTIONS: &[(&str, &str)] = &[
-    ("siblings", "backups"),
-    ("operated", "admin_targets"),
-    ("margin", "lease_margin"),
-    ("fail", "failure_timeout"),
-    ("suspicion", "reported_failure_timeout"),
-    ("again", "resend_min"),
-    ("again_at_most", "resend_max"),
-    ("client", "request_timeout"),
-    ("give_up", "operation_timeout"),
-    ("rules.cut", "rules.truncate_log"),
-    ("rules.record_first", "rules.record_before_copy"),
-    ("rules.drain_first", "rules.replay_before_active"),
-    ("rules.holders_only", "rules.promote_members_only"),
-    ("rules.gapless", "rules.no_log_gaps"),
-    ("rules.main_decides", "rules.primary_assigns_time"),
-];
 
 /// Resources in a message of a state transfer, from which on a transfer takes no longer than a failover.
 const LARGE_COPY_BATCH: usize = 100;
 
 /// Entries in flight to a backup, below which the updates of a few dozen clients queue for several round trips.
 const LARGE_PIPELINE: usize = 32;
-
-/// Themes of generated scenarios.
-///
-/// Most events that faults wait for follow another fault. Reads that are too new for their backup occur without one, so that some
-/// fault is the first.
-const THEMES: &[Theme] = &[
-    Theme {
-        name: "smallest clusters",
-        nodes: &[
-            "{ managing = 1, controllers = 1 }",
-            "{ managing = 2, controllers = 1 }",
-            "{ managing = 2, controllers = 3 }",
-            "{ managing = 3, controllers = 2 }",
-        ],
-        ..Theme::DEFAULT
-    },
-    // A primary is cut off with updates that are never accepted, and the next one crashes. So logs differ, and the newest
-    // epoch decides.
-    Theme {
-        name: "successive failovers",
-        options: &[
-            "heartbeat = \"100ms\"\nlease = \"500ms\"\nfailure_timeout = \"600ms\"",
-            "reported_failure_timeout = \"450ms\"\ntakeover = \"200ms..400ms\"\nbackups = 3",
-        ],
-        operations: &[("put", 80), ("cas", 20), ("near", 20)],
-        faults: &["partition", "crash"],
-        after: &["becomes primary", "serves", "promotes", "read too new"],
-        ..Theme::DEFAULT
-    },
-    // A controller fails in the middle of a failover, or hears late what nodes said before it. The new primary may be in another
-    // location.
-    Theme {
-        name: "interrupted failovers",
-        options: &[
-            "locations = 2\nbackups = 3\nconfirmations = 1",
-            "heartbeat = \"100ms\"\nlease = \"500ms\"\nfailure_timeout = \"600ms\"",
-        ],
-        operations: &[("put", 80), ("get", 40), ("near", 20)],
-        faults: &["crash", "power_loss", "flaky_link", "clog"],
-        after: &[
-            "steps down",
-            "starts failover",
-            "promotes",
-            "becomes primary",
-            "read too new",
-        ],
-        ..Theme::DEFAULT
-    },
-    // Backups come and go while nodes fail, so quorums of old and new members meet.
-    Theme {
-        name: "membership changes",
-        options: &["copy_batch = 4", "backups = 2"],
-        required_options: &["admin_targets = [2, 3]"],
-        operations: &[("register", 40), ("remove", 40), ("put", 80), ("touch", 20)],
-        faults: &["crash", "partition", "wipe"],
-        after: &[
-            "state transfer",
-            "replays log",
-            "becomes active",
-            "counts acks of",
-            "removes backup",
-            "becomes primary",
-        ],
-        ..Theme::DEFAULT
-    },
-    // Disks lose what they had while others are promoted.
-    Theme {
-        name: "lost disks",
-        options: &["copy_batch = 1\nresources = 60"],
-        operations: &[("put", 80), ("touch", 40), ("cas", 20), ("near", 20)],
-        faults: &["wipe", "corrupt_disk", "power_loss", "crash"],
-        after: &[
-            "promises",
-            "becomes primary",
-            "becomes active",
-            "state transfer",
-            "rolls back",
-            "read too new",
-        ],
-        ..Theme::DEFAULT
-    },
-    // A primary fails while it copies its resources to a new backup, or to one that has lost its disk.
-    Theme {
-        name: "interrupted state transfers",
-        options: &["copy_batch = 1\nresources = 60", "backups = 3"],
-        required_options: &["admin_targets = [3]"],
-        operations: &[("register", 10), ("remove", 10), ("put", 80), ("touch", 20)],
-        faults: &["wipe", "crash"],
-        after: &["state transfer", "state transfer", "disk is empty"],
-        ..Theme::DEFAULT
-    },
-    // An old primary is alive and has clients, while another one is promoted.
-    Theme {
-        name: "leases",
-        options: &[],
-        operations: &[("get", 80), ("put", 60), ("near", 20)],
-        faults: &["partition", "partition_one_way", "pause", "slow_link"],
-        after: &[
-            "suspects",
-            "starts failover",
-            "promotes",
-            "becomes primary",
-            "serves",
-            "read too new",
-        ],
-        ..Theme::DEFAULT
-    },
-    // Clients send again, and late messages arrive behind newer ones.
-    Theme {
-        name: "retries",
-        options: &["request_timeout = \"200ms..300ms\""],
-        operations: &[("touch", 60), ("cas", 60), ("put", 40), ("delete", 20)],
-        faults: &["drop", "flaky_link", "crash", "slow_link"],
-        after: &["answers a retry", "reports primary", "redirects", "serves"],
-        ..Theme::DEFAULT
-    },
-];
 
 impl Mode for SiblingQuorum {
     const NAME: &'static str = "sibling_quorum";
@@ -283,101 +65,14 @@ impl Mode for SiblingQuorum {
     const OPTION_DOCS: &'static str = include_str!("options.rs");
     const MESSAGE_DOCS: &'static [&'static str] = &[include_str!("message.rs")];
     const EVENT_DOCS: &'static [&'static str] = &[include_str!("events.rs")];
-    const FORMER_NAMES: &'static [(&'static str, &'static str)] = FORMER_NAMES;
-    const FORMER_OPTIONS: &'static [(&'static str, &'static str)] = FORMER_OPTIONS;
+    const FORMER_NAMES: &'static [(&'static str, &'static str)] = former_names::NAMES;
+    const FORMER_OPTIONS: &'static [(&'static str, &'static str)] = former_names::OPTIONS;
     const BUGS: &'static [InjectedBug<Server>] = bugs::ALL;
     const REAL_BUGS: &'static [RealBug] = bugs::real::ALL;
-    const GENERATOR: GeneratorConfig = GeneratorConfig {
-        nodes: &[
-            "{ managing = 3, controllers = 3 }",
-            "{ managing = 4, controllers = 3 }",
-            "{ managing = 4, controllers = 3 }",
-            "{ managing = 6, controllers = 3 }",
-            "{ managing = 5, controllers = 5 }",
-            "{ managing = 5, controllers = 6 }",
-        ],
-        options: &[
-            &["", "", "", "confirmations = 1"],
-            // Shorter than the defaults, so that failures are detected before the fault phase is over.
-            &[
-                "heartbeat = \"200ms\"\nlease = \"1s\"\nlease_margin = \"100ms\"\nfailure_timeout = \"2s\"\n\
-                 reported_failure_timeout = \"500ms\"\ntakeover = \"500ms..1s\"\nresend_max = \"1s\"\n\
-                 request_timeout = \"500ms..700ms\"\nwatch = \"1s\"\noperation_timeout = \"10s\"",
-                // A failure is detected long before the lease expires.
-                "heartbeat = \"200ms\"\nlease = \"4s\"\nlease_margin = \"100ms\"\nfailure_timeout = \"1s\"\n\
-                 reported_failure_timeout = \"500ms\"\ntakeover = \"500ms..1s\"\nresend_max = \"1s\"\n\
-                 request_timeout = \"500ms..700ms\"\nwatch = \"1s\"\noperation_timeout = \"10s\"",
-            ],
-            &["", "", "backups = 2", "backups = 3"],
-            &["", "", "groups = 2"],
-            &["", "", "", "locations = 2"],
-            &["", "", "compact_after = 10", "batch = 2\nwindow = 1"],
-            &["", "copy_batch = 4", "copy_batch = 4\nadmin_targets = [3]"],
-        ],
-        storm: SpanRange::new(Span::secs(10), Span::secs(40)),
-        target: Some("primary"),
-        rate: 10..=120,
-        goals: &[
-            (
-                "another node becomes the primary",
-                &["suspects", "starts failover", "promotes", "serves"],
-            ),
-            (
-                "an old primary returns and rolls back",
-                &["serves", "refuses old primary", "rolls back"],
-            ),
-            (
-                "a backup is added by a state transfer",
-                &["state transfer", "becomes active"],
-            ),
-            (
-                "a new primary responds to a retry",
-                &["promotes", "serves", "answers a retry"],
-            ),
-        ],
-        ..GeneratorConfig::DEFAULT
-    };
-    const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = &[
-        BandwidthLimit {
-            network: "1Mbit/s",
-            short_queue: Some("64KiB"),
-            window: None,
-            disk: "256KiB/s",
-            value: "1KiB",
-            options: &[],
-        },
-        BandwidthLimit {
-            network: "10Mbit/s",
-            short_queue: Some("64KiB"),
-            window: None,
-            disk: "2MiB/s",
-            value: "8KiB",
-            options: &[],
-        },
-    ];
-    const THEMES: &'static [Theme] = THEMES;
-    const BENCH: BenchProfile = BenchProfile {
-        sizes: &[
-            ClusterSize::of(3, "{ managing = 3, controllers = 3 }", 1),
-            ClusterSize::of(5, "{ managing = 5, controllers = 3 }", 1),
-            ClusterSize::of(7, "{ managing = 7, controllers = 3 }", 1),
-        ],
-        writes: "put = 1",
-        mixed: "put = 1, get = 9",
-        batch: Some((
-            "updates in a message",
-            &["batch = 1", "batch = 16", "batch = 1024"],
-        )),
-        master: "primary",
-        least: LowerBound {
-            with_client: 2,
-            among_servers: 2,
-            flushes: 1,
-            at_the_door: 2,
-        },
-        warm_up: 5,
-        ..BenchProfile::DEFAULT
-    };
+    const GENERATOR: GeneratorConfig = generator::GENERATOR;
+    const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = generator::BANDWIDTH_LIMITS;
+    const THEMES: &'static [Theme] = generator::THEMES;
+    const BENCH: BenchProfile = generator::BENCH;
 
     type Server = Server;
     type Client = Client;

@@ -1,7 +1,8 @@
-//! Parameters of generated scenarios.
+//! Parameters of generated scenarios and of benchmarks.
 
+use netsplit::bench_profile::{ClusterSize, LowerBound};
 use netsplit::generator::{BandwidthLimit, Theme};
-use netsplit::{GeneratorConfig, Span, SpanRange};
+use netsplit::{BenchProfile, GeneratorConfig, Span, SpanRange};
 
 /// Leases that run out within short faults.
 const SHORT_LEASES: &str =
@@ -238,3 +239,35 @@ pub(super) const THEMES: &[Theme] = &[
         ..Theme::DEFAULT
     },
 ];
+
+pub(super) const BENCH: BenchProfile = BenchProfile {
+    sizes: &[
+        ClusterSize::of(
+            3,
+            "{ balancer = 1, server = 3, database = 2, cache = 1, backup = 3 }",
+            1,
+        ),
+        ClusterSize::of(
+            5,
+            "{ balancer = 1, server = 5, database = 2, cache = 1, backup = 3 }",
+            1,
+        ),
+        ClusterSize::of(
+            7,
+            "{ balancer = 1, server = 7, database = 2, cache = 1, backup = 3 }",
+            1,
+        ),
+    ],
+    writes: "post = 1",
+    mixed: "post = 1, peek = 9",
+    master: "master",
+    least: LowerBound {
+        with_client: 2,
+        among_servers: 5,
+        flushes: 1,
+        at_the_door: 2,
+    },
+    // With values of 64 KiB the replica needs almost 8 s to get in sync.
+    warm_up: 10,
+    ..BenchProfile::DEFAULT
+};

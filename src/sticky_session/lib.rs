@@ -73,7 +73,7 @@
 //! 6. [`database`], the replica's part; `election`; [`master`], with `master_requests`, [`replica_status`],
 //!    [`delivery_window`] and [`worker_ids`];
 //! 7. [`master_lease`], [`backup`], `transfers` and `large_replies`;
-//! 8. [`server`], [`invariants`] with `placements`, `generator`, [`mode`].
+//! 8. [`server`], [`invariants`], `generator`, [`mode`].
 //!
 //! # Design decisions
 //!
@@ -101,6 +101,7 @@ pub mod delivery_window;
 mod display;
 mod election;
 pub mod events;
+mod former_names;
 mod generator;
 mod guarantees;
 pub mod ids;
@@ -113,7 +114,6 @@ mod master_requests;
 pub mod message;
 pub mod mode;
 pub mod options;
-mod placements;
 mod protocol;
 pub mod replica_status;
 pub mod request;

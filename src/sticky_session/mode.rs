@@ -1,6 +1,5 @@
-//! The system as the simulator runs it: nodes, operations, guarantees, fault model, and limits of generated scenarios.
+//! The system as the simulator runs it: nodes, operations, guarantees and fault model.
 
-use netsplit::bench_profile::{ClusterSize, LowerBound};
 use netsplit::generator::{BandwidthLimit, Theme};
 use netsplit::injected_bug::InjectedBug;
 use netsplit::process::Config;
@@ -11,16 +10,13 @@ use netsplit::{
     Invariants, Mode, NodeClass, NodeId, OpKind, Operation, Span,
 };
 
-use super::bugs;
 use super::client::Client;
-use super::convergence;
-use super::generator;
-use super::guarantees;
 use super::ids::{BACKUP, BALANCER, CACHE, DATABASE, SERVER};
 use super::invariants::StickyInvariants;
 use super::options::Options;
 use super::request::Request;
 use super::server::Server;
+use super::{bugs, convergence, former_names, generator, guarantees};
 
 /// Name of release 0.1.0, in the module `cluster`.
 #[doc(hidden)]
@@ -96,144 +92,12 @@ impl Mode for StickySession {
     const OPTION_DOCS: &'static str = include_str!("options.rs");
     const MESSAGE_DOCS: &'static [&'static str] = &[include_str!("message.rs")];
     const EVENT_DOCS: &'static [&'static str] = &[include_str!("events.rs")];
-    const FORMER_NAMES: &'static [(&'static str, &'static str)] = &[
-        // Messages.
-        ("say", "submit"),
-        ("ask", "query"),
-        ("took", "notifications_ack"),
-        ("beat", "heartbeat"),
-        ("over", "session_expired"),
-        ("done", "submit_ack"),
-        ("letters", "notifications"),
-        ("answer", "query_result"),
-        ("beaten", "heartbeat_ack"),
-        ("here", "probe_ack"),
-        ("relay", "forward"),
-        ("back", "forward_response"),
-        ("alive", "server_status"),
-        ("reign", "master_announce"),
-        ("list", "list_connections"),
-        ("listed", "connections"),
-        ("left", "connections_closed"),
-        ("has", "replica_position"),
-        ("log", "log_entries"),
-        ("whole", "full_state"),
-        ("petition", "lease_request"),
-        ("decided", "lease_result"),
-        ("keep", "store_backup"),
-        ("stored", "backup_stored"),
-        ("newest", "get_backup"),
-        ("kept", "backup"),
-        ("charter", "lease_register"),
-        // Events.
-        ("session over", "session rejected"),
-        ("lost", "acknowledged write lost"),
-        ("gives up", "client timeout"),
-        ("refuses", "stale connection"),
-        ("repeated", "duplicate request"),
-        ("tells again", "resends notification"),
-        ("ends", "session expires"),
-        ("differs", "connections mismatch"),
-        ("reigns", "becomes master"),
-        ("begins an era", "new timeline"),
-        ("yields", "steps down"),
-        ("joined", "replica in sync"),
-        ("alone", "replica dropped"),
-        ("vacant", "reports disk loss"),
-        ("granted", "worker id granted"),
-        ("no ids", "no worker id"),
-        ("finds rot", "corrupt record"),
-        ("finds itself wiped", "disk is empty"),
-        // Invariants.
-        (
-            "what_stands_at_a_place_is_the_same_everywhere",
-            "log_matching",
-        ),
-        (
-            "a_master_begins_with_all_that_was_acknowledged",
-            "master_completeness",
-        ),
-        ("a_connection_stays_at_its_server", "connections_are_sticky"),
-        ("no_millisecond_is_granted_twice", "id_ranges_disjoint"),
-        (
-            "nobody_is_taken_for_gone_too_soon",
-            "no_early_failure_detection",
-        ),
-        // Injected bugs.
-        (
-            "forgets_what_is_done_with_the_connection",
-            "dedup_per_connection",
-        ),
-        (
-            "puts_what_it_knows_into_the_cache",
-            "updates_cache_on_write",
-        ),
-        (
-            "deletes_before_it_is_posted",
-            "invalidates_cache_before_write",
-        ),
-        ("honours_the_cookies_of_the_dead", "routes_to_dead_server"),
-        ("never_misses_a_server", "never_detects_dead_servers"),
-        ("counts_who_has_left", "ignores_disconnects"),
-        ("takes_a_letter_for_read", "assumes_notification_read"),
-        ("takes_a_no_for_a_yes", "ignores_lock_refusal"),
-        ("grants_by_its_clock", "leases_ids_by_clock"),
-        ("shows_who_asks_to_nobody", "presence_omits_caller"),
-        ("misses_too_soon", "timeout_off_by_one"),
-    ];
-    const FORMER_OPTIONS: &'static [(&'static str, &'static str)] = &[
-        ("client.longest", "client.resend_max"),
-        ("client.roams", "client.changes_address"),
-        ("database.strict", "database.synchronous_commit"),
-        ("database.period", "database.replication_interval"),
-        ("database.lag", "database.max_lag"),
-        ("database.patience", "database.replica_timeout"),
-        ("database.trust", "database.leader_lease"),
-        ("database.lock", "database.lock_ttl"),
-        ("ids.machines", "ids.worker_ids"),
-        ("ids.grant", "ids.worker_id_lease"),
-        ("rules.once", "rules.deduplicate"),
-        ("rules.keep_letters", "rules.retain_notifications"),
-        ("rules.remember_the_end", "rules.session_tombstones"),
-        ("rules.complete", "rules.promote_complete_only"),
-        ("rules.newest", "rules.restore_newest"),
-        ("rules.never_back", "rules.monotonic_reads"),
-        ("rules.audit", "rules.reconcile_connections"),
-    ];
+    const FORMER_NAMES: &'static [(&'static str, &'static str)] = former_names::NAMES;
+    const FORMER_OPTIONS: &'static [(&'static str, &'static str)] = former_names::OPTIONS;
     const GENERATOR: GeneratorConfig = generator::GENERATOR;
     const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = generator::BANDWIDTH_LIMITS;
     const THEMES: &'static [Theme] = generator::THEMES;
-    const BENCH: BenchProfile = BenchProfile {
-        sizes: &[
-            ClusterSize::of(
-                3,
-                "{ balancer = 1, server = 3, database = 2, cache = 1, backup = 3 }",
-                1,
-            ),
-            ClusterSize::of(
-                5,
-                "{ balancer = 1, server = 5, database = 2, cache = 1, backup = 3 }",
-                1,
-            ),
-            ClusterSize::of(
-                7,
-                "{ balancer = 1, server = 7, database = 2, cache = 1, backup = 3 }",
-                1,
-            ),
-        ],
-        writes: "post = 1",
-        mixed: "post = 1, peek = 9",
-        master: "master",
-        least: LowerBound {
-            with_client: 2,
-            among_servers: 5,
-            flushes: 1,
-            at_the_door: 2,
-        },
-        // With values of 64 KiB the replica needs almost 8 s to get in sync.
-        warm_up: 10,
-        ..BenchProfile::DEFAULT
-    };
+    const BENCH: BenchProfile = generator::BENCH;
 
     type Server = Server;
     type Client = Client;

@@ -78,7 +78,7 @@
 //! 3. modules: [`module`], [`rate_limit`];
 //! 4. a node: [`node`], [`peer`], `connections`, `replicate`, [`anti_entropy`], `liveness`, `discovery`,
 //!    [`session_sync`], [`shutdown`];
-//! 5. the rest: [`client`], [`options`], [`mode`], [`invariants`], `convergence`, `bugs`.
+//! 5. the rest: [`client`], [`options`], [`mode`], [`invariants`], `convergence`, `bugs`, `generator`.
 //!
 //! # Design decisions
 //!
@@ -105,7 +105,9 @@ mod discovery;
 pub mod encode;
 pub mod events;
 mod expiry_queue;
+mod former_names;
 pub mod frame;
+mod generator;
 pub mod hybrid_clock;
 pub mod invariants;
 mod liveness;

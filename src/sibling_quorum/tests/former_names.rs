@@ -1,25 +1,8 @@
-//! Names of release 0.1.0: each stands for one that exists.
+//! Options of release 0.1.0: each stands for one that exists.
 
-use netsplit::{Invariants, Kinds, Mode};
+use netsplit::Mode;
 
 use super::*;
-
-#[test]
-fn former_names_stand_for_existing_ones() {
-    let bugs: Vec<&str> = SiblingQuorum::BUGS.iter().map(|bug| bug.name).collect();
-    let names = [
-        Message::KINDS,
-        super::super::Event::KINDS,
-        <SiblingQuorum as Mode>::Invariants::NAMES,
-        SiblingQuorum::ROLES,
-        &bugs,
-    ]
-    .concat();
-    for (former, present) in SiblingQuorum::FORMER_NAMES {
-        assert!(names.contains(present), "{present}");
-        assert!(!names.contains(former), "{former}");
-    }
-}
 
 #[test]
 fn former_options_stand_for_existing_ones() {

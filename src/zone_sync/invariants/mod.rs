@@ -136,7 +136,7 @@ impl Invariants<ZoneSync> for ZoneSyncInvariants {
         "comparisons_go_on",
         "leaked_requests_do_not_count",
     ];
-    const DOCS: &'static [&'static str] = &[include_str!("invariants.rs")];
+    const DOCS: &'static [&'static str] = &[include_str!("mod.rs")];
 
     fn after_step(
         &mut self,

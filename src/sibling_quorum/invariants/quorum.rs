@@ -4,12 +4,12 @@ use netsplit::{InvariantViolation, NodeId};
 use netsplit_common::node_list::node_list;
 
 use super::disk_model::{DiskModel, Step};
-use super::group_config::GroupConfig;
-use super::log::{Epoch, Position};
-use super::message::GroupId;
-use super::options::Rules;
-use super::primary::PrimaryState;
-use super::quorum::QuorumRule;
+use crate::group_config::GroupConfig;
+use crate::log::{Epoch, Position};
+use crate::message::GroupId;
+use crate::options::Rules;
+use crate::primary::PrimaryState;
+use crate::quorum::QuorumRule;
 
 /// True if all rules are on that promises depend on.
 pub(super) fn requires_promises(rules: &Rules) -> bool {

@@ -6,9 +6,9 @@ use std::fmt;
 use netsplit::kv::{self, Key, Revision, Value};
 use netsplit::{NodeId, SortedMap, Time};
 
-use super::log::{Command, Entry, Seq, UpdateId};
-use super::request::{Request, Response};
-use super::state_machine::StateMachine;
+use crate::log::{Command, Entry, Seq, UpdateId};
+use crate::request::{Request, Response};
+use crate::state_machine::StateMachine;
 
 /// Resources of a group after the last accepted entry.
 #[derive(Default)]

@@ -153,7 +153,7 @@ impl Invariants<SessionData> for SessionDataInvariants {
         "scanned_services_are_known",
         "leader_epochs_never_decrease",
     ];
-    const DOCS: &'static [&'static str] = &[include_str!("invariants.rs")];
+    const DOCS: &'static [&'static str] = &[include_str!("mod.rs")];
 
     fn after_step(
         &mut self,

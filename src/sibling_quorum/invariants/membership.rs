@@ -5,8 +5,8 @@ use netsplit::{InvariantViolation, NodeId};
 use netsplit_common::node_list::node_list;
 
 use super::disk_model::Step;
-use super::primary::PrimaryState;
-use super::progress::MemberState;
+use crate::primary::PrimaryState;
+use crate::progress::MemberState;
 
 /// Membership of a primary after its last step.
 #[derive(Default)]

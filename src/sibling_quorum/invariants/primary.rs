@@ -3,11 +3,11 @@
 use netsplit::{InvariantViolation, NodeId, Time};
 
 use super::disk_model::Step;
-use super::log::{Epoch, Seq};
-use super::membership_invariants::MembershipHistory;
-use super::primary::PrimaryState;
-use super::quorum_invariants::{requires_promises, requires_quorum};
-use super::replica::Replica;
+use super::membership::MembershipHistory;
+use super::quorum::{requires_promises, requires_quorum};
+use crate::log::{Epoch, Seq};
+use crate::primary::PrimaryState;
+use crate::replica::Replica;
 
 /// State of a primary after its last step.
 #[derive(Default)]

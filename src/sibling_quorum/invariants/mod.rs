@@ -35,22 +35,30 @@
 //! The invariants about quorums and promises are not checked if a scenario switches off a rule that they depend on, so that
 //! the scenario shows the consequence for clients.
 
+mod controller;
+mod disk_model;
+mod expected_resources;
+mod membership;
+pub mod model_invariants;
+mod primary;
+mod quorum;
+
 use netsplit::{Cluster, Incarnation, InvariantViolation, Invariants, NodeId, SortedMap};
 
+use self::controller::ControllerHistory;
+use self::disk_model::{DiskModel, Step};
+use self::expected_resources::{ExpectedResource, ExpectedResources};
+use self::primary::{PrimaryHistory, check_subscribers};
+use self::quorum::{
+    check_promises_of_quorum, check_quorum, check_recorded, requires_promises, requires_quorum,
+};
 use super::SiblingQuorum;
 use super::controller::Controller;
-use super::controller_invariants::ControllerHistory;
 use super::convergence::{recorded, replica};
-use super::disk_model::{DiskModel, Step};
-use super::expected_resources::{ExpectedResource, ExpectedResources};
 use super::group_config::CopyId;
 use super::log::{Command, Entry, Epoch, Position, Seq};
 use super::message::GroupId;
 use super::options::TruncateLog;
-use super::primary_invariants::{PrimaryHistory, check_subscribers};
-use super::quorum_invariants::{
-    check_promises_of_quorum, check_quorum, check_recorded, requires_promises, requires_quorum,
-};
 use super::replica::{Replica, ReplicaRole};
 use super::server::Server;
 
@@ -130,7 +138,7 @@ impl Invariants<SiblingQuorum> for SiblingQuorumInvariants {
         "reads_wait_for_the_lease",
         "lease_renewals_are_recorded",
     ];
-    const DOCS: &'static [&'static str] = &[include_str!("invariants.rs")];
+    const DOCS: &'static [&'static str] = &[include_str!("mod.rs")];
 
     fn after_step(
         &mut self,

@@ -2,13 +2,13 @@
 
 use netsplit::{Cluster, Incarnation, InvariantViolation, NodeId};
 
-use super::SiblingQuorum;
-use super::controller::GroupController;
-use super::convergence::replica;
 use super::disk_model::DiskModel;
-use super::failover::Failover;
-use super::log::{Epoch, Position};
-use super::quorum_invariants::{missing_promises, requires_promises};
+use super::quorum::{missing_promises, requires_promises};
+use crate::SiblingQuorum;
+use crate::controller::GroupController;
+use crate::convergence::replica;
+use crate::failover::Failover;
+use crate::log::{Epoch, Position};
 
 /// Most operations on the register for which a controller waits at a time: one of each kind.
 const MOST_PENDING: usize = 7;

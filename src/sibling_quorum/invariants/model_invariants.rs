@@ -3,16 +3,16 @@
 
 use netsplit::{Cluster, InvariantViolation, Invariants, NodeId};
 
-use super::SiblingQuorum;
-use super::convergence::replica;
-use super::invariants::two_primaries;
-use super::log::{Command, Entry, Epoch, Log, Seq};
-use super::message::GroupId;
-use super::options::Rules;
-use super::quorum_invariants::missing_quorum;
-use super::replica::{Replica, ReplicaRole};
-use super::request::Request;
-use super::storage::recover;
+use super::quorum::missing_quorum;
+use super::two_primaries;
+use crate::SiblingQuorum;
+use crate::convergence::replica;
+use crate::log::{Command, Entry, Epoch, Log, Seq};
+use crate::message::GroupId;
+use crate::options::Rules;
+use crate::replica::{Replica, ReplicaRole};
+use crate::request::Request;
+use crate::storage::recover;
 
 /// The only group of the model.
 const GROUP: GroupId = GroupId(0);
@@ -69,7 +69,7 @@ impl Invariants<SiblingQuorum> for ModelInvariants {
 
 impl ModelInvariants {
     /// True if this request was accepted at this position.
-    pub(super) fn has_accepted(&self, seq: Seq, expected: Request) -> bool {
+    pub(crate) fn has_accepted(&self, seq: Seq, expected: Request) -> bool {
         let place = (seq.0 as usize).checked_sub(1);
         let entry = place.and_then(|place| self.accepted.get(place));
         entry.is_some_and(|(entry, _)| {

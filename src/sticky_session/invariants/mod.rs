@@ -41,6 +41,7 @@ mod leases;
 pub(super) mod log_replay;
 mod master_work;
 mod names;
+mod placements;
 mod servers;
 
 use netsplit::{Cluster, InvariantViolation, Invariants, NodeId, SortedMap, SortedSet};
@@ -57,6 +58,7 @@ use self::names::{
     NO_EARLY_DETECTION, NO_NEEDLESS_MOVE, ONE_MASTER, OPEN_KEPT, PROMISES_KEPT, STATE_MATCHES_LOG,
     STICKY,
 };
+use self::placements::Placements;
 use self::servers::{
     VoidLeases, check_cache_updates, check_client_connections, check_client_counts, check_hit,
     check_silent_clients, closed_connections,
@@ -68,7 +70,6 @@ use super::balancer::Balancer;
 use super::client::Client;
 use super::database::Database;
 use super::ids::{ConnectionId, LogPosition, ProcessId};
-use super::placements::Placements;
 use super::server::Server;
 use super::snowflake::WorkerIdLease;
 use super::store::{Change, Entry};
@@ -111,7 +112,7 @@ pub struct StickyInvariants {
 
 impl Invariants<StickySession> for StickyInvariants {
     const NAMES: &'static [&'static str] = names::ALL;
-    const DOCS: &'static [&'static str] = &[include_str!("invariants.rs")];
+    const DOCS: &'static [&'static str] = &[include_str!("mod.rs")];
 
     fn after_step(
         &mut self,

@@ -2,9 +2,9 @@
 
 use netsplit::{NodeId, SortedMap};
 
-use super::balancer::{Balancer, ConnectionEntry};
-use super::ids::ConnectionId;
-use super::options::Routing;
+use crate::balancer::{Balancer, ConnectionEntry};
+use crate::ids::ConnectionId;
+use crate::options::Routing;
 
 /// Placements of all clients.
 #[derive(Debug, Default)]

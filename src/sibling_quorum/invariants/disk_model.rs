@@ -4,12 +4,12 @@ use netsplit::process::Damage;
 use netsplit::{Cluster, DiskView, Incarnation, NodeId, SortedMap};
 use netsplit_common::register::{self, Ballot, RegisterState, Version};
 
-use super::SiblingQuorum;
-use super::group_config::{CopyId, GroupConfig, is_controller, location};
-use super::log::{Epoch, Log, Position, Seq};
-use super::message::GroupId;
-use super::replica::Replica;
-use super::storage::{DurableState, Record};
+use crate::SiblingQuorum;
+use crate::group_config::{CopyId, GroupConfig, is_controller, location};
+use crate::log::{Epoch, Log, Position, Seq};
+use crate::message::GroupId;
+use crate::replica::Replica;
+use crate::storage::{DurableState, Record};
 
 /// Model of all disks, up to the records that were read.
 #[derive(Default)]
