@@ -177,7 +177,7 @@ pub(super) const THEMES: &[Theme] = &[
         ],
         ..Theme::DEFAULT
     },
-    // A late duplicate would arrive after all faults are over, and undo a withdrawal (W5.1).
+    // A late duplicate would arrive after all faults are over, and undo a withdrawal: there are no tombstones.
     Theme {
         name: "version 5 loses writes",
         // `busy_connection_is_never_renewed`

@@ -60,15 +60,15 @@
 //!
 //! # Weaknesses of the real design
 //!
-//! Each weakness that can be switched on is a scenario under `scenarios/weakness/session_data/`, most named by a number: W6.1
-//! to W6.7 and W6.10 by changing `rules`, those of version 5 (W5.1 to W5.3, W5.5) by `generation = "ring"`. Plain
-//! checksums (W5.4) collide where one checksum covers several clients: in version 6, with `rules.digest = "plain"`.
+//! Each weakness that can be switched on is a scenario under `scenarios/weakness/session_data/`: those of version 6 change
+//! `rules`, and those of version 5 set `generation = "ring"`. The plain checksums of version 5 collide where one checksum covers
+//! several clients: in version 6, with `rules.digest = "plain"`.
 //!
 //! Others have no switch:
 //!
-//! - A slot whose leader died cannot be read until another server has compared (W6.8), and dead clients are shown until
-//!   their lease expires (W6.9). Both are the price of not removing live registrations; `within_i13_*` and `within_i14_*`
-//!   measure how long they last.
+//! - A slot whose leader died cannot be read until another server has compared, and dead clients are shown until
+//!   their lease expires. Both are the price of not removing live registrations; `within_i14_a_slot_without_a_leader` and
+//!   `within_i13_orphans_of_a_dead_process` measure how long they last.
 //! - Tombstones must outlast `data.timeout` and the delay of a batch. Only the batches of one session process are ordered: that of a client's former
 //!   session server can undo a withdrawal whose tombstone has expired (`batch_of_a_former_session_outlives_the_tombstones`).
 //! - Nothing is on disk. If a client, its session server and the slot's leader all crash, the client's half-open connection at
@@ -76,9 +76,14 @@
 //!   expired lease leaves no tombstones either, since its session server may only be cut off.
 //! - Without `rules.compare_sessions`, a restarted data server accepts the batches of a session process that has connected to it, so
 //!   a late batch can bring back an older value.
-//! - Slots move whatever the age of their followers' copies (not W6.11), since a leader compares before it serves.
-//! - A session server with a full queue refuses a registration and does not store it (not W6.12).
-//! - Programming errors of the real code (W5.6, W5.7) are not part of the design and are left out.
+//!
+//! Three weaknesses of the real system are left out:
+//!
+//! - It moves a slot only to a follower that has compared within 180 s, which is also the interval of comparisons, so rebalancing
+//!   stalls. Here slots move whatever the age of their followers' copies, since a leader compares before it serves.
+//! - With a full queue it returns an error for a registration that it has stored, and that a later comparison publishes. Here a
+//!   session server refuses the registration and does not store it.
+//! - Its programming errors are not part of the design.
 //!
 //! # Modules, in reading order
 //!

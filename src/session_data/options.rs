@@ -180,8 +180,8 @@ pub struct Client {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Rules {
-    /// State that a client sends over a later connection is newer. Without: the clocks of session servers decide (W6.1,
-    /// W6.2). Default true.
+    /// State that a client sends over a later connection is newer. Without: the clocks of session servers decide.
+    /// Default true.
     pub order_by_connection: bool,
     /// A client's keep-alive carries a digest of its registrations, and the session server requests what is missing.
     /// Default true.
@@ -192,25 +192,25 @@ pub struct Rules {
     /// Session servers compare the versions of subscribed services with data servers. Without: after a lost notification,
     /// subscribers see an old state until the next change. Default true.
     pub scan_versions: bool,
-    /// Session servers keep tombstones, so that a delayed registration does not undo a withdrawal (W6.3). Default true.
+    /// Session servers keep tombstones, so that a delayed registration does not undo a withdrawal. Default true.
     pub session_tombstones: bool,
     /// A closed client connection leaves tombstones at data servers even for registrations that they never received, and
-    /// with `in_order` retries leave out superseded registrations (W6.4). Default true.
+    /// with `in_order` retries leave out superseded registrations. Default true.
     pub tombstone_unknown: bool,
     /// Versions grow independently of the data server's clock and across changes of leader. Without: versions come from the
-    /// clock, and none is given while it is behind (W6.5). Default true.
+    /// clock, and none is given while it is behind. Default true.
     pub monotonic_versions: bool,
     /// A session server of version 5 repeats a registration or withdrawal only while it has nothing newer. Without: a late
-    /// repetition undoes what came after it (W5.1, W5.3). Default false, as in the real system.
+    /// repetition undoes what came after it. Default false, as in the real system.
     pub repeat_newest_only: bool,
     /// A subscriber of version 5 keeps the newest value that it has seen of each registration. Without: it goes back to an older
     /// value when a change is lost with its owner, or a former owner returns. Default false, as in the real system.
     pub keep_newest_seen: bool,
     /// A new leader serves reads only after it has compared with every session server. Without: it serves at once what it
-    /// held as a follower (W6.6). Default true.
+    /// held as a follower. Default true.
     pub migrate: bool,
     /// A new leader removes copies that belong to dead session processes before it serves. Without: the next lease check
-    /// does so (W6.6). Default true.
+    /// does so. Default true.
     pub clean_before_serving: bool,
     /// A session server that has compared with a new leader refuses comparisons with the previous one. Without: the
     /// previous leader can serve newer content than the new one starts with. Default true.
@@ -219,14 +219,14 @@ pub struct Rules {
     /// comparison. After a restart it applies those of an older process only once it has compared the slot with it.
     /// Without: a batch that arrives after the tombstones expired undoes a withdrawal. Default true.
     pub in_order: bool,
-    /// A new leader that lacks the comparison with a single session server serves without it after a while (W6.7). Default
+    /// A new leader that lacks the comparison with a single session server serves without it after a while. Default
     /// false.
     pub serve_without_last_session: bool,
     /// Comparisons start with one digest: data servers send one over all slots to each session server, session servers one
     /// over all slot versions to each data server. Without: they send the digests of all services, and all known versions,
     /// each time. Default true.
     pub digest_first: bool,
-    /// A session server removes registrations of which newer ones exist at another session server (W6.10). It needs
+    /// A session server removes registrations of which newer ones exist at another session server. It needs
     /// `order_by_connection`. Default true.
     pub forget_outdated: bool,
     /// Batches, fetches, pushes and comparisons of version 6 outlast their timeouts while late replies to earlier calls arrive. Without:

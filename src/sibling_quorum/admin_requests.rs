@@ -122,7 +122,7 @@ impl GroupController {
         } else if self.config.options.rules.joint {
             self.send(primary, Payload::RemoveBackup(node), out);
         } else {
-            // Without the rule S12 the backup is removed from the configuration first, and the primary is told afterwards.
+            // Without `rules.joint` the backup is removed from the configuration first, and the primary is told afterwards.
             let mut members = self.known.member_list();
             members.version += 1;
             members.backups.retain(|backup| *backup != node);

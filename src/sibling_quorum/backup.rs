@@ -109,7 +109,7 @@ impl Replica {
         let (place, skipped) = match self.rules().truncate_log {
             // Existing entries stay, whatever the primary sends.
             TruncateLog::Never => (last, (last.0 - prev.0.min(last.0)) as usize),
-            // Without the rule S15, entries behind a gap are appended as if there were none.
+            // Without `rules.no_log_gaps`, entries behind a gap are appended as if there were none.
             TruncateLog::AtConflict | TruncateLog::Always => (prev.min(last), 0),
         };
         let skipped = skipped.min(entries.len());
@@ -218,7 +218,7 @@ impl Replica {
         self.send_unflushed(from, payload, out);
     }
 
-    /// Accepted value of a resource. Without the rule S14, the value of the last update in the log.
+    /// Accepted value of a resource. Without `rules.accepted_reads`, the value of the last update in the log.
     fn read_as_backup(&self, key: Key) -> Response {
         let first = self.accepted.next();
         let tail = self.durable.log.slice(first, usize::MAX);

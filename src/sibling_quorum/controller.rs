@@ -161,7 +161,7 @@ impl GroupController {
         let members: Vec<NodeId> = if config.options.rules.one_register {
             controllers(config, location(me, location_count(config))).collect()
         } else {
-            // Without the rule S2 each controller has a register of its own.
+            // Without `rules.one_register` each controller has a register of its own.
             vec![me]
         };
         let initial = GroupConfig::initial(config, group);

@@ -181,7 +181,7 @@ impl GroupController {
         out.arm(Timer::Failover(self.group), self.config.options.resend_min);
     }
 
-    /// Nodes that can be promoted: the last primary and the backups. Without the rule S13, all managing nodes.
+    /// Nodes that can be promoted: the last primary and the backups. Without `rules.promote_members_only`, all managing nodes.
     fn candidates(&self) -> Vec<NodeId> {
         if self.config.options.rules.promote_members_only {
             self.known.members().collect()

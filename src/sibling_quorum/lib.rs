@@ -76,7 +76,7 @@
 //!   its disk has no copy. A node with an unrecorded copy cannot be promoted, since it may lack entries that it had
 //!   confirmed.
 //! * *The lease needs no synchronised clocks*, see [`failover`].
-//! * The rules S1 to S18 are missing in the source or in its prototype. They are options ([`options::Rules`]);
+//! * The source or its prototype lacks rules that the guarantees need. They are options ([`options::Rules`]);
 //!   `scenarios/weakness/sibling_quorum/` shows the consequence of switching off each.
 //!
 //! Invariants: see [`invariants`].

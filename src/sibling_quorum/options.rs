@@ -1,6 +1,6 @@
 //! Options of the protocol: timeouts and sizes with their defaults, and rules that can be switched off.
 //!
-//! The source specifies no times; the defaults are this project's. The rules S1 to S18 are missing in the source or in its
+//! The source specifies no times; the defaults are this project's. The [`Rules`] are missing in the source or in its
 //! prototype. Each is an option, so that a scenario can show which failure it prevents.
 
 use netsplit::kv::Value;
@@ -80,58 +80,58 @@ pub struct Options {
     pub rules: Rules,
 }
 
-/// Rules S1 to S18, each of which can be switched off. (The number of controllers is set by `nodes`.)
+/// Rules that the source or its prototype lacks. Each can be switched off. (The number of controllers is set by `nodes`.)
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Rules {
-    /// S1: the primary responds when 51 % of the backups have the update. Without: at once, as the prototype does. Default
+    /// The primary responds when 51 % of the backups have the update. Without: at once, as the prototype does. Default
     /// true.
     pub quorum: bool,
-    /// S2: controllers share one linearizable register. Without: each decides alone. Default true.
+    /// Controllers share one linearizable register. Without: each decides alone. Default true.
     pub one_register: bool,
-    /// S3: backups promise a new epoch before its primary is chosen. Without: the old primary can continue. Default true.
+    /// Backups promise a new epoch before its primary is chosen. Without: the old primary can continue. Default true.
     pub fence: bool,
-    /// S4: of the fenced nodes, the one with the best log is promoted. Without: the first in the list. Default true.
+    /// Of the fenced nodes, the one with the best log is promoted. Without: the first in the list. Default true.
     pub best_log: bool,
-    /// S5: so many nodes are fenced that they intersect every quorum. Without: one. Default true.
+    /// So many nodes are fenced that they intersect every quorum. Without: one. Default true.
     pub ask_quorum: bool,
-    /// S6: entries of earlier epochs are accepted only together with one of the primary's own epoch. Default true.
+    /// Entries of earlier epochs are accepted only together with one of the primary's own epoch. Default true.
     pub own_epoch: bool,
-    /// S7: when a backup truncates its log. Default "at_conflict".
+    /// When a backup truncates its log. Default "at_conflict".
     pub truncate_log: TruncateLog,
-    /// S8: log and promise are flushed before a message depends on them. Without: the primary still flushes its log. Default true.
+    /// Log and promise are flushed before a message depends on them. Without: the primary still flushes its log. Default true.
     pub durable: bool,
-    /// S9: a primary serves only under a lease, and controllers wait until it has expired. Default true.
+    /// A primary serves only under a lease, and controllers wait until it has expired. Default true.
     pub lease: bool,
-    /// S10: responses are remembered with the resource. Without: by the primary alone, in memory. Default true.
+    /// Responses are remembered with the resource. Without: by the primary alone, in memory. Default true.
     pub remembered: bool,
-    /// S11: updates are replayed from the start of the state transfer on. Without: from its end. Default true.
+    /// Updates are replayed from the start of the state transfer on. Without: from its end. Default true.
     pub record_before_copy: bool,
-    /// S11: updates that the copy contains already are not replayed. Default true.
+    /// Updates that the copy contains already are not replayed. Default true.
     pub filter_replay: bool,
-    /// S11: a joining node becomes active only when all updates are replayed. Default true.
+    /// A joining node becomes active only when all updates are replayed. Default true.
     pub replay_before_active: bool,
-    /// S12: during a membership change, updates need the quorums of both the old and the new members. Without: a joining
+    /// During a membership change, updates need the quorums of both the old and the new members. Without: a joining
     /// node's confirmation counts before the controllers have recorded it, and a removed backup is removed from the
     /// configuration first. Default true.
     pub joint: bool,
-    /// S13: only members of the group are fenced and promoted. Without: any managing node. Default true.
+    /// Only members of the group are fenced and promoted. Without: any managing node. Default true.
     pub promote_members_only: bool,
-    /// S14: backups respond to reads with accepted state only. Default true.
+    /// Backups respond to reads with accepted state only. Default true.
     pub accepted_reads: bool,
-    /// S14: reads carry a token, and are not served from an older state. Default true.
+    /// Reads carry a token, and are not served from an older state. Default true.
     pub tokens: bool,
-    /// S15: a backup takes no entry behind a gap. Default true.
+    /// A backup takes no entry behind a gap. Default true.
     pub no_log_gaps: bool,
-    /// S16: the primary assigns the time of an update. Without: every node reads its own clock. Default true.
+    /// The primary assigns the time of an update. Without: every node reads its own clock. Default true.
     pub primary_assigns_time: bool,
-    /// S16: the primary compares the hashes of backups with its own, and starts a state transfer if one differs. Default
+    /// The primary compares the hashes of backups with its own, and starts a state transfer if one differs. Default
     /// true.
     pub hashes: bool,
-    /// S17: a deposed primary discards updates that were not accepted. Without: it has executed them, and keeps them.
+    /// A deposed primary discards updates that were not accepted. Without: it has executed them, and keeps them.
     /// Default true.
     pub roll_back: bool,
-    /// S18: controllers store their decisions on disk. Without: in memory only. Default true.
+    /// Controllers store their decisions on disk. Without: in memory only. Default true.
     pub controllers_remember: bool,
 }
 

@@ -61,7 +61,7 @@ pub struct PrimaryState {
     pub(super) hashes: VecDeque<u64>,
     /// Position of the first of these hashes.
     pub(super) first_hash: Seq,
-    /// Last response to each client, if the rule S10 is off.
+    /// Last response to each client, if `rules.remembered` is off.
     pub(super) answered: SortedMap<NodeId, (RequestId, Response)>,
 }
 
@@ -130,7 +130,7 @@ impl Replica {
         out: &mut Outbox<SiblingQuorum>,
     ) {
         let epoch = group_config.epoch;
-        // Epochs never decrease along a log, so the log's last epoch is a limit even without the rule S3.
+        // Epochs never decrease along a log, so the log's last epoch is a limit even without `rules.fence`.
         let is_old = epoch < self.durable.promised
             && (self.rules().fence || epoch < self.durable.log.last().epoch);
         if is_old {
@@ -331,7 +331,7 @@ impl PrimaryState {
 
     /// Position that a quorum of the given backups has reached.
     ///
-    /// `learners` count for a list that is to be recorded. Without the rule S12, `anyone` that receives the log counts.
+    /// `learners` count for a list that is to be recorded. Without `rules.joint`, `anyone` that receives the log counts.
     fn reached(&self, backups: &[NodeId], learners: bool, anyone: bool) -> Seq {
         let mut reached = [Seq(0); 2 * MAX_BACKUPS];
         let mut votes = 0;

@@ -271,7 +271,7 @@ impl Replica {
         self.durable.promise(self.group)
     }
 
-    /// Flushes, unless the rule S8 is off.
+    /// Flushes, unless `rules.durable` is off.
     pub(super) fn flush(&self, out: &mut Outbox<SiblingQuorum>) {
         if self.rules().durable {
             out.flush();

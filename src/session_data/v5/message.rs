@@ -25,7 +25,7 @@ pub enum V5Message {
         call: CallId,
         /// Closed connection.
         connection: StreamId,
-        /// Wall clock of the session server in nanoseconds, taken anew at each attempt (W5.2).
+        /// Wall clock of the session server in nanoseconds, taken anew at each attempt.
         time: u64,
     },
     /// Version 5, session server to each first owner: digest of a connection's registrations that the receiver owns.

@@ -38,11 +38,11 @@
 //!
 //! *Not guaranteed:* the properties of version 6. The known weaknesses:
 //!
-//! - W5.1: there are no tombstones, so a delayed registration undoes a withdrawal.
-//! - W5.2: the clocks of two servers decide whether a withdrawal is newer than a registration.
-//! - W5.3: a repetition by a former session server replaces the same state, and is then removed with the former connection.
-//! - W5.4: the checksum does not detect two registrations that swapped their versions.
-//! - W5.5: every change of the list of data servers postpones the sweep.
+//! - There are no tombstones, so a delayed registration undoes a withdrawal.
+//! - The clocks of two servers decide whether a withdrawal is newer than a registration.
+//! - A repetition by a former session server replaces the same state, and is then removed with the former connection.
+//! - The checksum does not detect two registrations that swapped their versions.
+//! - Every change of the list of data servers postpones the sweep.
 //!
 //! Two more were found here. A change can be shown to subscribers and then be lost with its owner, in the second before the
 //! other owners copy it. And if two data servers own a service by different lists, the later version replaces all changes
@@ -54,10 +54,10 @@
 //! Here a change gets a higher version than the last one of its service, from any owner; and where a scan shows that a
 //! subscriber has a higher version than the owner, the owner goes beyond it.
 //!
-//! `rules.repeat_newest_only` mends W5.1 and W5.3 where repetitions cause them: a session server then repeats a registration or
-//! withdrawal only while it has nothing newer. Generated scenarios set it.
+//! `rules.repeat_newest_only` mends the undone withdrawal and the removal with a former connection, where repetitions cause them:
+//! a session server then repeats a registration or withdrawal only while it has nothing newer. Generated scenarios set it.
 //!
-//! Not modelled: the programming errors of W5.6 (a renewal's delay in the wrong unit, a counter that is never decremented).
+//! Not modelled: the programming errors of the real code (a renewal's delay in the wrong unit, a counter that is never decremented).
 //! As in the real system, a data server that does not accept writes yet forwards reads to another owner, but here only
 //! once.
 //!

@@ -67,7 +67,7 @@ pub struct Ring {
     pub expires: bool,
     /// Client connections without a lease are evicted periodically. Default true.
     pub sweeps: bool,
-    /// Every change of the data servers postpones the sweep (W5.5). Without: the sweep keeps its schedule. Default true.
+    /// Every change of the data servers postpones the sweep. Without: the sweep keeps its schedule. Default true.
     pub sweep_restarts: bool,
 }
 

@@ -72,7 +72,7 @@ impl Store {
     }
 
     /// Stores a registration, unless the stored one has a higher client version. Neither its time nor an earlier removal
-    /// matters: there are no tombstones (W5.1, W5.3).
+    /// matters: there are no tombstones.
     pub fn publish(&mut self, publisher: Publisher) -> bool {
         let held = self.held(publisher.id);
         if held.is_some_and(|held| held.stamp.version > publisher.stamp.version) {
@@ -85,7 +85,7 @@ impl Store {
         true
     }
 
-    /// Removes a registration that is older than the withdrawal, by the clocks of two servers (W5.2).
+    /// Removes a registration that is older than the withdrawal, by the clocks of two servers.
     pub fn unpublish(&mut self, unpublish: Unpublish) -> bool {
         let held = self.held(unpublish.id);
         let is_later = held.is_some_and(|held| unpublish.time > held.stamp.time);
