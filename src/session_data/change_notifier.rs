@@ -71,8 +71,7 @@ impl Data {
             Some((service, group.version))
         };
         let changes: Vec<(Key, Version)> = services.into_iter().filter_map(with_version).collect();
-        let sessions: SortedSet<NodeId> =
-            self.connected.keys().map(|stream| stream.opener).collect();
+        let sessions = self.connected.servers();
         for changes in changes.chunks(self.config.options.data.notify_batch) {
             let changes: Arc<[(Key, Version)]> = changes.into();
             for to in &sessions {

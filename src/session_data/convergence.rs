@@ -67,9 +67,9 @@ type Member<'a> = (ProcessId, &'a Heartbeats, Option<&'a DataConnections>);
 
 pub(super) fn member(server: &Server) -> Option<Member<'_>> {
     match server {
-        Server::Session(one) => Some((one.me, &one.heartbeats, Some(&one.connections))),
+        Server::Session(one) => Some((one.me, &one.heartbeats, Some(&one.connections.data))),
         Server::Data(one) => Some((one.me, &one.heartbeats, None)),
-        Server::V5Session(one) => Some((one.me, &one.heartbeats, Some(&one.connections))),
+        Server::V5Session(one) => Some((one.me, &one.heartbeats, Some(&one.connections.data))),
         Server::V5Data(one) => Some((one.me, &one.heartbeats, None)),
         Server::Meta(_) => None,
     }

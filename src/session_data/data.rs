@@ -5,7 +5,7 @@ use std::sync::Arc;
 use netsplit::kv::Key;
 use netsplit::lossy_queue::LossyQueue;
 use netsplit::process::{Config, Input};
-use netsplit::{Incarnation, NodeId, Now, Outbox, SortedMap, StreamId, Time};
+use netsplit::{Incarnation, NodeId, Now, Outbox, SortedMap, Time};
 
 use super::SessionData;
 use super::anti_entropy::request::PendingComparison;
@@ -14,6 +14,7 @@ use super::heartbeat::Heartbeats;
 use super::ids::{CallId, ProcessId, RegisterId, SlotId, Stamp};
 use super::message::{BatchItem, Datum, Message, SlotAddress, SlotStatus, Timer};
 use super::pending_calls::PendingCalls;
+use super::server_connections::DataServerConnections;
 use super::slot_state::SlotReplica;
 use super::store::{PutResult, Registration};
 
@@ -29,8 +30,7 @@ pub struct Data {
     pub(super) calls: PendingCalls<PendingComparison>,
     /// When the last comparison of all slots with each session server began.
     pub(super) compared: SortedMap<NodeId, Time>,
-    /// Connections of session servers: the process, once it has identified itself, and the time of its last message.
-    pub(super) connected: SortedMap<StreamId, (Option<ProcessId>, Time)>,
+    pub(super) connected: DataServerConnections,
     /// Last sign of life of each session process.
     pub(super) leases: SortedMap<ProcessId, Time>,
     /// Last call of each session process at the last comparison of all slots.
@@ -92,7 +92,7 @@ impl Data {
             slots: SortedMap::new(),
             calls: PendingCalls::new(me.incarnation),
             compared: SortedMap::new(),
-            connected: SortedMap::new(),
+            connected: DataServerConnections::default(),
             leases: SortedMap::new(),
             last_calls: SortedMap::new(),
             first_alive: SortedMap::new(),
@@ -125,12 +125,16 @@ impl Data {
         match input {
             Input::Delivered(from, message) => self.on_message(now, from, message, out),
             Input::Fired(timer) => self.on_timer(now, timer, out),
-            Input::Opened { stream, .. } => {
-                self.connected.insert(stream, (None, now.mono));
+            Input::Opened { stream, .. } => self.connected.on_opened(now, stream),
+            Input::Arrived(stream, message) => {
+                if self.connected.on_keep_alive(now, stream, &message, out)
+                    && let Message::Hello(sender) = message
+                {
+                    self.record_alive(sender);
+                }
             }
-            Input::Arrived(stream, message) => self.on_keep_alive(now, stream, &message, out),
             Input::Closed(stream, _) => {
-                self.connected.remove(&stream);
+                self.connected.remove(stream);
             }
             Input::Quit => self.on_quit(out),
             // Keep-alives are few and small, so credit never runs out; and a data server writes nothing to disk.
@@ -254,28 +258,6 @@ impl Data {
         let migrating = self.slots.values().filter(is_migrating).count();
         self.heartbeats
             .send(migrating as u32, &self.config.options, out);
-    }
-
-    /// Handles a keep-alive of a session server.
-    fn on_keep_alive(
-        &mut self,
-        now: Now,
-        stream: StreamId,
-        message: &Message,
-        out: &mut Outbox<SessionData>,
-    ) {
-        let Some((process, heard)) = self.connected.get_mut(&stream) else {
-            return;
-        };
-        *heard = now.mono;
-        match message {
-            Message::Hello(sender) => {
-                *process = Some(*sender);
-                self.record_alive(*sender);
-            }
-            Message::Ping(_) => out.push(stream, Message::Pong),
-            _ => {}
-        }
     }
 
     /// Records that a session process has been alive since this server's start.

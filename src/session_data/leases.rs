@@ -1,6 +1,6 @@
 //! Leases of session processes at a data server, and the expiry of their registrations.
 
-use netsplit::{Now, Outbox, StreamId, Time};
+use netsplit::{Now, Outbox};
 
 use super::SessionData;
 use super::data::{ChangeCause, ChangedRegistration, Data};
@@ -14,19 +14,9 @@ impl Data {
     pub(super) fn on_lease_check(&mut self, now: Now, out: &mut Outbox<SessionData>) {
         let options = self.config.options.data.clone();
         out.arm(Timer::LeaseCheck, options.lease_check);
-        let idle = self.config.options.session.idle;
-        let silent = |(_, (_, heard)): &(&StreamId, &(Option<ProcessId>, Time))| {
-            now.mono.since(*heard) > idle
-        };
-        let silent: Vec<StreamId> = self
-            .connected
-            .iter()
-            .filter(silent)
-            .map(|(stream, _)| *stream)
-            .collect();
-        for stream in silent {
+        for stream in self.connected.silent(now, &self.config.options) {
             out.close(stream);
-            self.connected.remove(&stream);
+            self.connected.remove(stream);
         }
         for process in self.sessions() {
             self.leases.insert(process, now.mono);

@@ -88,7 +88,7 @@
 //! # Modules, in reading order
 //!
 //! 1. Vocabulary: [`ids`], [`digest`], [`slot_table`], [`request`], [`message`], [`events`], [`options`].
-//! 2. Communication: [`connection`], [`pending_calls`], [`heartbeat`].
+//! 2. Communication: [`connection`], `server_connections`, [`pending_calls`], [`heartbeat`].
 //! 3. [`client`].
 //! 4. Session servers: [`publisher_store`], [`write_queue`], [`session`], [`version_scan`].
 //! 5. Data servers: [`store`], [`slot_state`], [`data`], [`anti_entropy`], [`change_notifier`], `leases`.
@@ -139,6 +139,7 @@ mod protocol;
 pub mod publisher_store;
 pub mod request;
 pub mod server;
+mod server_connections;
 pub mod session;
 pub mod slot_assignment;
 pub mod slot_state;

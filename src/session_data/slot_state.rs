@@ -255,7 +255,7 @@ impl Data {
 
     /// Session processes that hold registrations, in order: those on the list, and those that are connected.
     pub(super) fn sessions(&self) -> Vec<ProcessId> {
-        let connected = self.connected.values().filter_map(|(process, _)| *process);
+        let connected = self.connected.processes();
         // A connection of an older incarnation than the listed one is outdated.
         let newest = |one: &ProcessId| {
             let listed = self.heartbeats.server_list.sessions.get(&one.node);

@@ -33,7 +33,7 @@ pub(super) fn never_fetches_again(server: &mut Server, now: Now, input: In, out:
 pub(super) fn notifies_first_session(server: &mut Server, now: Now, input: In, out: &mut Out) {
     server.step(now, input, out);
     if let Some(data) = data(server) {
-        let first = data.connected.keys().map(|stream| stream.opener).min();
+        let first = data.connected.servers().iter().next().copied();
         drop_messages(out, |to, message| {
             matches!(message, Message::Changed(..)) && Some(to) != first
         });

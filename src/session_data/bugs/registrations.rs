@@ -31,7 +31,7 @@ pub(super) fn acknowledges_refused_changes(
     };
     server.step(now, input, out);
     if let (Some(session), Some((client, connection, requests))) = (session(server), all)
-        && session.clients.contains_key(&connection)
+        && session.connections.clients.contains_key(&connection)
     {
         drop_messages(out, |_, message| {
             matches!(message, Message::Registered { .. })
@@ -82,12 +82,12 @@ pub(super) fn removes_renewed_registrations(
     input: In,
     out: &mut Out,
 ) {
-    let connected = session(server).map(|session| session.clients.clone());
+    let connected = session(server).map(|session| session.connections.clients.clone());
     server.step(now, input, out);
     let (Some(session), Some(mut closed)) = (session(server), connected) else {
         return;
     };
-    closed.retain(|connection, _| !session.clients.contains_key(connection));
+    closed.retain(|connection, _| !session.connections.clients.contains_key(connection));
     for connection in closed.keys() {
         let held = session.publishers.iter().map(|(id, _)| id);
         let held: Vec<RegisterId> = held.filter(|id| id.client == connection.opener).collect();

@@ -170,11 +170,7 @@ pub(super) fn evicts_by_connection_only(server: &mut Server, now: Now, input: In
     let Some(data) = data(server).filter(|_| is_check) else {
         return;
     };
-    let connected: Vec<ProcessId> = data
-        .connected
-        .values()
-        .filter_map(|(process, _)| *process)
-        .collect();
+    let connected: Vec<ProcessId> = data.connected.processes().collect();
     let mut gone = Vec::new();
     for (slot, replica) in &mut data.slots {
         let owners: Vec<ProcessId> = replica.store.owners().collect();
@@ -244,6 +240,7 @@ pub(super) fn misses_disconnect(server: &mut Server, now: Now, input: In, out: &
             return;
         }
         session
+            .connections
             .clients
             .values_mut()
             .for_each(|heard| *heard = now.mono);

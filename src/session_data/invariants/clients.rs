@@ -42,7 +42,11 @@ impl SpotChecks {
         }
         let cursor = self.0.entry(id).or_default();
         let start = cursor.connection.map_or(Bound::Unbounded, Bound::Excluded);
-        let next = session.clients.range((start, Bound::Unbounded)).next();
+        let next = session
+            .connections
+            .clients
+            .range((start, Bound::Unbounded))
+            .next();
         cursor.connection = next.map(|(connection, _)| *connection);
         let Some(connection) = cursor.connection else {
             cursor.service = if cursor.has_more {

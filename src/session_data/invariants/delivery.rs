@@ -93,7 +93,11 @@ pub(super) fn live_connections_kept(
     let allowed = session.config.options.client.misses;
     let clients = clients.iter();
     let clients = clients.filter_map(|id| Some((*id, cluster.client(*id)?.given_up?)));
-    let own = session.connections.given_up.map(|given_up| (id, given_up));
+    let own = session
+        .connections
+        .data
+        .given_up
+        .map(|given_up| (id, given_up));
     for (opener, given_up) in clients.chain(own) {
         if let Connection::Up { stream, misses } = given_up
             && misses <= allowed

@@ -125,7 +125,7 @@ impl MetaLeaders {
         let newest = published
             .filter(|list| list.epoch > own.epoch)
             .unwrap_or(own);
-        let connected = data.connected.values().filter_map(|(process, _)| *process);
+        let connected = data.connected.processes();
         let unlisted = connected.filter(|process| !newest.lists(*process));
         newest.processes().chain(unlisted).collect()
     }

@@ -15,7 +15,7 @@ pub(super) fn check(cluster: &impl Cluster<SessionData>, found: &mut Vec<Invaria
         closed_connections_are_forgotten(id, session, found);
         let options = &session.config.options.session;
         let oldest = session.publishers.oldest_tombstone();
-        let now = session.clients.values().max().copied();
+        let now = session.connections.clients.values().max().copied();
         let keep = options.tombstones + options.sweep * 2;
         tombstones_expire(id, (oldest, now), keep, found);
         for (server, data) in data(cluster) {
@@ -41,7 +41,7 @@ fn closed_connections_are_forgotten(
     found: &mut Vec<InvariantViolation>,
 ) {
     let mut connections = session.publishers.connections();
-    if let Some(gone) = connections.find(|one| !session.clients.contains_key(one)) {
+    if let Some(gone) = connections.find(|one| !session.connections.clients.contains_key(one)) {
         let evidence =
             format!("{id} still has registrations of {gone}, but the connection is closed");
         found.push(InvariantViolation::new(
@@ -51,7 +51,8 @@ fn closed_connections_are_forgotten(
     }
     for (key, service) in session.subscriptions.services.iter() {
         let mut subscribers = service.subscribers.keys();
-        if let Some(gone) = subscribers.find(|one| !session.clients.contains_key(*one)) {
+        if let Some(gone) = subscribers.find(|one| !session.connections.clients.contains_key(*one))
+        {
             let evidence = format!(
                 "{id} still has {gone} as a subscriber of {key}, but the connection is closed"
             );

@@ -37,9 +37,11 @@ impl SessionDataInvariants {
 
 /// Whether a session process is on the list or connected, so that its registrations are live.
 pub(super) fn is_known(data: &Data, process: ProcessId) -> bool {
-    let mut connected = data.connected.values();
     data.heartbeats.server_list.lists(process)
-        || connected.any(|(connected, _)| *connected == Some(process))
+        || data
+            .connected
+            .processes()
+            .any(|connected| connected == process)
 }
 
 /// `served_slot_is_complete`: when a leader starts to serve a slot, it holds all registrations of live session processes that

@@ -29,7 +29,7 @@ impl V5Servers {
 /// `connected_sessions_do_not_expire`: a data server counts no session process as disconnected that is connected. It would remove
 /// the process's registrations.
 fn connected_sessions_do_not_expire(data: &V5Data, found: &mut Vec<InvariantViolation>) {
-    let mut connected = data.connected.values().filter_map(|(process, _)| *process);
+    let mut connected = data.connected.processes();
     if let Some(process) = connected.find(|process| data.disconnected.contains_key(process)) {
         let evidence = format!(
             "{} is about to remove the registrations of {process}, although it is connected",

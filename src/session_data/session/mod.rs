@@ -10,7 +10,7 @@ use std::sync::Arc;
 use netsplit::kv::Key;
 use netsplit::lossy_queue::LossyQueue;
 use netsplit::process::{Config, Input};
-use netsplit::{NodeId, Now, Outbox, SortedMap, StreamId, Time};
+use netsplit::{NodeId, Now, Outbox, SortedMap, StreamId};
 
 pub use self::calls::PendingCall;
 use self::push::{SubscriptionServer, Subscriptions};
@@ -19,7 +19,6 @@ use super::SessionData;
 use super::anti_entropy::respond::{
     DiffRequest, SessionSlot, SlotContents, diff, differing_services,
 };
-use super::connection::DataConnections;
 use super::digest::Sum;
 use super::heartbeat::Heartbeats;
 use super::ids::{CallId, Epoch, ProcessId, RegisterId, SlotId, Stamp};
@@ -27,6 +26,7 @@ use super::message::{BatchItem, Message, SlotAddress, SlotStatus, Timer};
 use super::options::Options;
 use super::pending_calls::PendingCalls;
 use super::publisher_store::{PublisherStore, SlotPublishers};
+use super::server_connections::SessionServerConnections;
 use super::version_scan::VersionScan;
 use super::write_queue::{RetryQueue, WriteQueue};
 
@@ -39,10 +39,7 @@ pub struct Session {
     table_wait: TableWait,
     /// Registrations of the connected clients.
     pub publishers: PublisherStore,
-    /// Client connections, each with the monotonic time of its last message.
-    pub(super) clients: SortedMap<StreamId, Time>,
-    /// Connections to data servers.
-    pub(super) connections: DataConnections,
+    pub(super) connections: SessionServerConnections,
     /// For each slot, the highest leader epoch that compared it, and that leader.
     pub(super) compared: SortedMap<SlotId, (Epoch, NodeId)>,
     pub(super) write_queue: WriteQueue,
@@ -91,8 +88,7 @@ impl Session {
             heartbeats: Heartbeats::new(me, config),
             table_wait: TableWait::begin(&config.options, out),
             publishers: PublisherStore::new(options.rules.digest, options.slots),
-            clients: SortedMap::new(),
-            connections: DataConnections::default(),
+            connections: SessionServerConnections::default(),
             compared: SortedMap::new(),
             write_queue: WriteQueue::new(options.session.write_queue),
             retry_queue: RetryQueue::new(options.session.retry_queue),
@@ -119,8 +115,15 @@ impl Session {
         match input {
             Input::Delivered(from, message) => self.on_message(now, from, message, out),
             Input::Fired(timer) => self.on_timer(now, timer, out),
-            Input::Opened { stream, .. } => self.on_opened(now, stream, out),
-            Input::Arrived(stream, message) => self.on_keep_alive(now, stream, &message, out),
+            Input::Opened { stream, .. } => {
+                self.connections
+                    .on_opened(now, (self.me, stream), &self.config.options, out);
+            }
+            Input::Arrived(stream, message) => {
+                let (publishers, options) = (&self.publishers, &self.config.options);
+                self.connections
+                    .on_keep_alive(now, (stream, &message), publishers, options, out);
+            }
             Input::Closed(stream, _) => self.on_closed(now, stream, out),
             Input::Quit => self.on_quit(out),
             // Keep-alives are few and small, so credit never runs out; and a session server writes nothing to disk.
@@ -184,6 +187,7 @@ impl Session {
                 if updates.server_list {
                     let data = &self.heartbeats.server_list.data;
                     self.connections
+                        .data
                         .on_list(data, &self.config.options.client, out);
                 }
                 if updates.table {
@@ -365,45 +369,13 @@ impl Session {
             Timer::Retry(call) => self.retry_batch(call, out),
             Timer::Fetch(service) => self.fetch(service, out),
             Timer::Push => self.push_all(out),
-            _ => self.connections.on_timer(timer, &options.client, out),
-        }
-    }
-
-    fn on_opened(&mut self, now: Now, stream: StreamId, out: &mut Outbox<SessionData>) {
-        if stream.opener != self.me.node {
-            self.clients.insert(stream, now.mono);
-        } else if let Some(connection) = self.connections.get_mut(stream.to) {
-            connection.on_opened((self.me, stream), &self.config.options.client, out);
-        }
-    }
-
-    /// Handles a keep-alive of a client or a data server.
-    fn on_keep_alive(
-        &mut self,
-        now: Now,
-        stream: StreamId,
-        message: &Message,
-        out: &mut Outbox<SessionData>,
-    ) {
-        if let Some(connection) = self.connections.get_mut(stream.to) {
-            return connection.on_pong(stream);
-        }
-        let Some(heard) = self.clients.get_mut(&stream) else {
-            return;
-        };
-        *heard = now.mono;
-        if let Message::Ping(sum) = message {
-            out.push(stream, Message::Pong);
-            if let Some(sum) = sum {
-                let digest = self.config.options.rules.digest;
-                self.publishers.compare_client(digest, stream, *sum, out);
-            }
+            _ => self.connections.data.on_timer(timer, &options.client, out),
         }
     }
 
     fn on_closed(&mut self, now: Now, stream: StreamId, out: &mut Outbox<SessionData>) {
         let options = &self.config.options.client;
-        if !self.connections.on_closed(stream, options, out) {
+        if !self.connections.data.on_closed(stream, options, out) {
             self.client_off(now, stream, out);
         }
     }
@@ -413,15 +385,7 @@ impl Session {
         let options = &self.config.options.session;
         out.arm(Timer::Sweep, options.sweep);
         self.publishers.compact(now.mono, options.tombstones);
-        let idle = options.idle;
-        let silent = |(_, heard): &(&StreamId, &Time)| now.mono.since(**heard) > idle;
-        let silent: Vec<StreamId> = self
-            .clients
-            .iter()
-            .filter(silent)
-            .map(|(stream, _)| *stream)
-            .collect();
-        for stream in silent {
+        for stream in self.connections.silent_clients(now, &self.config.options) {
             out.close(stream);
             self.client_off(now, stream, out);
         }
@@ -494,7 +458,7 @@ impl Session {
         let subscribed = self.subscriptions.services.iter();
         let subscribed = subscribed.map(|(_, service)| service.subscribers.len() as u64);
         vec![
-            ("clients", self.clients.len() as u64),
+            ("clients", self.connections.clients.len() as u64),
             ("registrations", live as u64),
             ("subscriptions", subscribed.sum()),
             ("tombstones", gone as u64),

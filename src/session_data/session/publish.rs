@@ -26,11 +26,10 @@ impl Session {
         requests: &[ClientRequest],
         out: &mut Outbox<SessionData>,
     ) {
-        let Some(heard) = self.clients.get_mut(&connection) else {
+        if !self.connections.hear_client(now, connection) {
             let held = None;
             return out.send(client, Message::RegisterAgain { connection, held });
-        };
-        *heard = now.mono;
+        }
         let is_accepted = |request: &&ClientRequest| match **request {
             ClientRequest::Subscribe(service, version) => {
                 self.subscribe((connection, version), service, out);
@@ -136,7 +135,7 @@ impl Session {
         connection: StreamId,
         out: &mut Outbox<SessionData>,
     ) {
-        if self.clients.remove(&connection).is_none() {
+        if self.connections.clients.remove(&connection).is_none() {
             return;
         }
         self.unsubscribe(connection);

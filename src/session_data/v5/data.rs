@@ -15,6 +15,7 @@ use super::super::heartbeat::Heartbeats;
 use super::super::ids::{CallId, DATA, Epoch, ProcessId, Version};
 use super::super::message::{ChangedServices, Datum, Message, SlotAddress, SlotStatus, Timer};
 use super::super::pending_calls::PendingCalls;
+use super::super::server_connections::DataServerConnections;
 use super::consistent_hash::ConsistentHash;
 use super::message::{Answer, Publisher, Unpublish, V5Message, V5Timer};
 use super::replication::ListReports;
@@ -45,8 +46,7 @@ pub struct V5Data {
     pub leases: SortedMap<StreamId, Time>,
     /// Client connections of each session process.
     pub(super) connections_of: SortedMap<ProcessId, SortedSet<StreamId>>,
-    /// Connections of session servers: the process, once it has identified itself, and the time of its last message.
-    pub(in super::super) connected: SortedMap<StreamId, (Option<ProcessId>, Time)>,
+    pub(in super::super) connected: DataServerConnections,
     /// Session processes without a connection, and since when by the wall clock.
     pub(in super::super) disconnected: SortedMap<ProcessId, u64>,
     pub(super) calls: PendingCalls<PendingCall>,
@@ -107,7 +107,7 @@ impl V5Data {
             closed_connections: SortedMap::new(),
             leases: SortedMap::new(),
             connections_of: SortedMap::new(),
-            connected: SortedMap::new(),
+            connected: DataServerConnections::default(),
             disconnected: SortedMap::new(),
             calls: PendingCalls::new(me.incarnation),
             changed_services: SortedSet::new(),
@@ -128,9 +128,7 @@ impl V5Data {
         match input {
             Input::Delivered(from, message) => self.on_message(now, from, message, out),
             Input::Fired(timer) => self.on_timer(now, timer, out),
-            Input::Opened { stream, .. } => {
-                self.connected.insert(stream, (None, now.mono));
-            }
+            Input::Opened { stream, .. } => self.connected.on_opened(now, stream),
             Input::Arrived(stream, message) => self.on_keep_alive(now, stream, message, out),
             Input::Closed(stream, _) => self.on_closed(now, stream, out),
             Input::Quit => out.stop("was asked to quit"),
@@ -325,8 +323,7 @@ impl V5Data {
 
     /// Notifies every connected session server of changed services.
     pub(super) fn notify(&mut self, changes: &[(Key, Version)], out: &mut Outbox<SessionData>) {
-        let streams = self.connected.keys();
-        let sessions: SortedSet<NodeId> = streams.map(|stream| stream.opener).collect();
+        let sessions = self.connected.servers();
         for changes in changes.chunks(self.config.options.data.notify_batch) {
             for to in &sessions {
                 self.send_notification(*to, changes.into(), 0, out);

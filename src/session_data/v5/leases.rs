@@ -45,18 +45,14 @@ impl V5Data {
         message: Message,
         out: &mut Outbox<SessionData>,
     ) {
-        let Some((process, heard)) = self.connected.get_mut(&stream) else {
+        if !self.connected.on_keep_alive(now, stream, &message, out) {
             return;
-        };
-        *heard = now.mono;
+        }
         match message {
-            Message::Hello(sender) => {
-                *process = Some(sender);
-                if self.disconnected.remove(&sender).is_some() {
-                    out.disarm(Timer::V5(V5Timer::Disconnect(sender)));
-                }
+            Message::Hello(sender) if self.disconnected.contains_key(&sender) => {
+                self.disconnected.remove(&sender);
+                out.disarm(Timer::V5(V5Timer::Disconnect(sender)));
             }
-            Message::Ping(_) => out.push(stream, Message::Pong),
             Message::V5(V5Message::Connections(sender, connections)) => {
                 let connections_of = self.connections_of.entry(sender).or_default();
                 connections_of.extend(connections.iter().copied());
@@ -67,11 +63,10 @@ impl V5Data {
 
     /// Handles a closed connection. If it was the last one of a session process, that process expires after a delay.
     pub(super) fn on_closed(&mut self, now: Now, stream: StreamId, out: &mut Outbox<SessionData>) {
-        let Some((Some(process), _)) = self.connected.remove(&stream) else {
+        let Some(process) = self.connected.remove(stream) else {
             return;
         };
-        let mut others = self.connected.values();
-        if others.any(|(other, _)| *other == Some(process)) {
+        if self.connected.processes().any(|other| other == process) {
             return;
         }
         self.disconnected.insert(process, now.wall.as_nanos());
@@ -94,14 +89,9 @@ impl V5Data {
     pub(super) fn on_lease_check(&mut self, now: Now, out: &mut Outbox<SessionData>) {
         let options = &self.config.options;
         out.arm(Timer::LeaseCheck, options.data.lease_check);
-        let (idle, ttl) = (options.session.idle, options.ring.ttl);
+        let ttl = options.ring.ttl;
         let expires = options.ring.expires && self.accepts_renewals;
-        let silent = |(_, (_, heard)): &(&StreamId, &(Option<ProcessId>, Time))| {
-            now.mono.since(*heard) > idle
-        };
-        let silent = self.connected.iter().filter(silent);
-        let silent: Vec<StreamId> = silent.map(|(stream, _)| *stream).collect();
-        for stream in silent {
+        for stream in self.connected.silent(now, options) {
             out.close(stream);
             self.on_closed(now, stream, out);
         }

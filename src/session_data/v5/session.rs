@@ -4,7 +4,6 @@
 use std::sync::Arc;
 
 use super::super::SessionData;
-use super::super::connection::DataConnections;
 use super::super::digest::Digest;
 use super::super::events::Event;
 use super::super::heartbeat::{Heartbeats, Updates};
@@ -13,6 +12,7 @@ use super::super::message::{ClientRequest, Message, SlotAddress, Timer};
 use super::super::options::Options;
 use super::super::pending_calls::PendingCalls;
 use super::super::publisher_store::PublisherStore;
+use super::super::server_connections::SessionServerConnections;
 use super::super::session::calls::PendingCall;
 use super::super::session::push::{SubscriptionServer, Subscriptions};
 use super::super::version_scan::VersionScan;
@@ -23,7 +23,7 @@ pub use super::write_path::{Write, WriteTask};
 use netsplit::kv::Key;
 use netsplit::lossy_queue::LossyQueue;
 use netsplit::process::{Config, Input};
-use netsplit::{Incarnation, NodeId, Now, Outbox, SortedMap, StreamId, Time};
+use netsplit::{Incarnation, NodeId, Now, Outbox, SortedMap, StreamId};
 
 /// Session server of version 5.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -33,10 +33,7 @@ pub struct V5Session {
     pub(in super::super) heartbeats: Heartbeats,
     /// Registrations of the connected clients.
     pub publishers: PublisherStore,
-    /// Client connections, each with the monotonic time of its last message.
-    clients: SortedMap<StreamId, Time>,
-    /// Connections to data servers.
-    pub(in super::super) connections: DataConnections,
+    pub(in super::super) connections: SessionServerConnections,
     /// Owners of services, by the current list of servers.
     pub(super) ring: ConsistentHash,
     /// Writes of each client connection.
@@ -79,8 +76,7 @@ impl V5Session {
             config: Arc::clone(config),
             heartbeats: Heartbeats::new(me, config),
             publishers: PublisherStore::new(Digest::Plain, options.slots),
-            clients: SortedMap::new(),
-            connections: DataConnections::default(),
+            connections: SessionServerConnections::default(),
             ring: ConsistentHash::default(),
             acceptors: SortedMap::new(),
             retries: SortedMap::new(),
@@ -104,7 +100,11 @@ impl V5Session {
             Input::Delivered(from, message) => self.on_message(now, from, message, out),
             Input::Fired(timer) => self.on_timer(now, timer, out),
             Input::Opened { stream, .. } => self.on_opened(now, stream, out),
-            Input::Arrived(stream, message) => self.on_keep_alive(now, stream, &message, out),
+            Input::Arrived(stream, message) => {
+                let (publishers, options) = (&self.publishers, &self.config.options);
+                self.connections
+                    .on_keep_alive(now, (stream, &message), publishers, options, out);
+            }
             Input::Closed(stream, _) => self.on_closed(now, stream, out),
             Input::Quit => out.stop("was asked to quit"),
             // Keep-alives are few and small, so credit never runs out; and a session server writes nothing to disk.
@@ -160,6 +160,7 @@ impl V5Session {
                 .updated(&self.heartbeats.server_list.data, positions);
             let data = &self.heartbeats.server_list.data;
             self.connections
+                .data
                 .on_list(data, &self.config.options.client, out);
         }
     }
@@ -181,7 +182,7 @@ impl V5Session {
             Timer::V5(V5Timer::Renew(connection)) => self.renew(now, connection, out),
             Timer::Fetch(service) => self.fetch(service, out),
             Timer::Push => self.push_all(out),
-            _ => self.connections.on_timer(timer, &options.client, out),
+            _ => self.connections.data.on_timer(timer, &options.client, out),
         }
     }
 
@@ -189,47 +190,26 @@ impl V5Session {
     /// removes when this process disconnects.
     fn on_opened(&mut self, now: Now, stream: StreamId, out: &mut Outbox<SessionData>) {
         let options = &self.config.options;
+        if !self
+            .connections
+            .on_opened(now, (self.me, stream), options, out)
+        {
+            return;
+        }
         if stream.opener != self.me.node {
-            self.clients.insert(stream, now.mono);
             let acceptor = WriteAcceptor::new(options.ring.acceptor_queue);
             self.acceptors.insert(stream, acceptor);
             self.schedule_renewal(stream, true, out);
-        } else if let Some(connection) = self.connections.get_mut(stream.to)
-            && connection.on_opened((self.me, stream), &options.client, out)
-        {
-            let connections: Arc<[StreamId]> = self.clients.keys().copied().collect();
+        } else {
+            let connections: Arc<[StreamId]> = self.connections.clients.keys().copied().collect();
             let message = V5Message::Connections(self.me, connections);
             out.push(stream, Message::V5(message));
         }
     }
 
-    /// Handles a keep-alive of a client or a data server.
-    fn on_keep_alive(
-        &mut self,
-        now: Now,
-        stream: StreamId,
-        message: &Message,
-        out: &mut Outbox<SessionData>,
-    ) {
-        if let Some(connection) = self.connections.get_mut(stream.to) {
-            return connection.on_pong(stream);
-        }
-        let Some(heard) = self.clients.get_mut(&stream) else {
-            return;
-        };
-        *heard = now.mono;
-        if let Message::Ping(sum) = message {
-            out.push(stream, Message::Pong);
-            if let Some(sum) = sum {
-                let digest = self.config.options.rules.digest;
-                self.publishers.compare_client(digest, stream, *sum, out);
-            }
-        }
-    }
-
     fn on_closed(&mut self, now: Now, stream: StreamId, out: &mut Outbox<SessionData>) {
         let options = &self.config.options.client;
-        if !self.connections.on_closed(stream, options, out) {
+        if !self.connections.data.on_closed(stream, options, out) {
             self.client_off(now, stream, out);
         }
     }
@@ -238,11 +218,7 @@ impl V5Session {
     fn sweep(&mut self, now: Now, out: &mut Outbox<SessionData>) {
         let options = &self.config.options.session;
         out.arm(Timer::Sweep, options.sweep);
-        let idle = options.idle;
-        let silent = |(_, heard): &(&StreamId, &Time)| now.mono.since(**heard) > idle;
-        let silent = self.clients.iter().filter(silent);
-        let silent: Vec<StreamId> = silent.map(|(stream, _)| *stream).collect();
-        for stream in silent {
+        for stream in self.connections.silent_clients(now, &self.config.options) {
             out.close(stream);
             self.client_off(now, stream, out);
         }
@@ -250,7 +226,7 @@ impl V5Session {
 
     /// Removes a closed client connection. Every data server is told, since any of them may hold its registrations.
     fn client_off(&mut self, now: Now, connection: StreamId, out: &mut Outbox<SessionData>) {
-        if self.clients.remove(&connection).is_none() {
+        if self.connections.clients.remove(&connection).is_none() {
             return;
         }
         self.unsubscribe(connection);
@@ -273,11 +249,10 @@ impl V5Session {
         requests: &Arc<[ClientRequest]>,
         out: &mut Outbox<SessionData>,
     ) {
-        let Some(heard) = self.clients.get_mut(&connection) else {
+        if !self.connections.hear_client(now, connection) {
             let held = None;
             return out.send(client, Message::RegisterAgain { connection, held });
-        };
-        *heard = now.mono;
+        }
         let id = |service| RegisterId {
             service,
             client,
@@ -315,7 +290,7 @@ impl V5Session {
     pub(in super::super) fn gauges(&self) -> Vec<(&'static str, u64)> {
         let (live, _) = self.publishers.len();
         vec![
-            ("clients", self.clients.len() as u64),
+            ("clients", self.connections.clients.len() as u64),
             ("registrations", live as u64),
             ("retries", self.retries.len() as u64),
             ("calls", self.calls.len() as u64),

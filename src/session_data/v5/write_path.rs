@@ -146,7 +146,7 @@ impl V5Session {
     ) {
         task.tries += 1;
         let target = self.target(task.write);
-        let is_up = |node: &NodeId| self.connections.is_up(*node);
+        let is_up = |node: &NodeId| self.connections.data.is_up(*node);
         let Some(node) = target.filter(is_up) else {
             return self.retry_or_drop(now, task, out);
         };
