@@ -6,14 +6,14 @@ use netsplit::process::Config;
 use netsplit::real_bug::RealBug;
 use netsplit::recovery::majority;
 use netsplit::{
-    AnswerTimeout, BenchProfile, Cluster, Conditions, FaultModel, GeneratorConfig, Guarantee,
-    Invariants, Mode, NodeClass, NodeId, OpKind, Operation, Span,
+    AnswerTimeout, BenchProfile, Cluster, Conditions, FaultModel, GeneratorConfig, Guarantee, Mode,
+    NodeClass, NodeId, OpKind, Operation, Span,
 };
 
 use super::client::Client;
 use super::convergence::{check_converged, imbalance};
 use super::ids::{DATA, META, SESSION};
-use super::invariants::SessionDataInvariants;
+use super::invariants::{self, SessionDataInvariants};
 use super::options::{Generation, Options};
 use super::request::{self, Request};
 use super::server::Server;
@@ -67,8 +67,7 @@ impl Mode for SessionData {
     ];
     const ROLES: &'static [&'static str] = &["session", "data", "meta", "meta_leader"];
     const QUEUES: &'static [&'static str] = &["writes", "retries", "pushes", "changes", "events"];
-    /// Release 0.1.0 had the first 11 invariants.
-    const CONSEQUENCES: &'static [&'static str] = SessionDataInvariants::NAMES.split_at(11).1;
+    const CONSEQUENCES: &'static [&'static str] = invariants::CONSEQUENCES;
     const OPTION_DOCS: &'static str =
         concat!(include_str!("options.rs"), include_str!("v5/options.rs"));
     const MESSAGE_DOCS: &'static [&'static str] =

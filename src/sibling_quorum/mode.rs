@@ -7,15 +7,16 @@ use netsplit::process::Config;
 use netsplit::real_bug::RealBug;
 use netsplit::recovery::majority;
 use netsplit::{
-    AnswerTimeout, BenchProfile, Cluster, Conditions, FaultModel, GeneratorConfig, Guarantee,
-    Invariants, Mode, NodeClass, NodeId, Operation, Span,
+    AnswerTimeout, BenchProfile, Cluster, Conditions, FaultModel, GeneratorConfig, Guarantee, Mode,
+    NodeClass, NodeId, Operation, Span,
 };
+use netsplit_common::availability::with_operators;
 
 use super::client::Client;
 use super::group_config::{
     CONTROLLER, GroupConfig, Location, MANAGING, controllers, location_count,
 };
-use super::invariants::SiblingQuorumInvariants;
+use super::invariants::{self, SiblingQuorumInvariants};
 use super::message::GroupId;
 use super::options::Options;
 use super::quorum::MAX_BACKUPS;
@@ -60,8 +61,7 @@ impl Mode for SiblingQuorum {
         "controller",
         "coordinator",
     ];
-    /// All but the first 9 invariants are new since release 0.1.0, or stricter.
-    const CONSEQUENCES: &'static [&'static str] = SiblingQuorumInvariants::NAMES.split_at(9).1;
+    const CONSEQUENCES: &'static [&'static str] = invariants::CONSEQUENCES;
     const OPTION_DOCS: &'static str = include_str!("options.rs");
     const MESSAGE_DOCS: &'static [&'static str] = &[include_str!("message.rs")];
     const EVENT_DOCS: &'static [&'static str] = &[include_str!("events.rs")];
@@ -96,6 +96,7 @@ impl Mode for SiblingQuorum {
         let failover =
             options.failure_timeout + options.lease + options.lease_margin + options.takeover.max;
         let recovery = failover + options.resend_max * 2;
+        let available = with_operators(request::is_admin, recovery);
         let mut guarantees = vec![
             Guarantee::Linearizable(request::linearizable_call),
             Guarantee::Durable(request::linearizable_call),
@@ -104,13 +105,7 @@ impl Mode for SiblingQuorum {
                 view: request::any_call,
                 strong: request::linearizable_call,
             },
-            Guarantee::Available {
-                view: request::served_call,
-                within,
-                is_operator_request: request::is_admin,
-                per_operator_request: request_timeout * 2,
-                recovery,
-            },
+            available(request::served_call, within, request_timeout * 2),
         ];
         if options.batch.saturating_mul(options.window) >= LARGE_PIPELINE {
             guarantees.push(Guarantee::prompt(
@@ -121,13 +116,8 @@ impl Mode for SiblingQuorum {
             ));
         }
         if options.copy_batch >= LARGE_COPY_BATCH {
-            guarantees.push(Guarantee::Available {
-                view: request::admin_call,
-                within: within + options.resend_max * 2,
-                is_operator_request: request::is_admin,
-                per_operator_request: Span::ZERO,
-                recovery,
-            });
+            let within = within + options.resend_max * 2;
+            guarantees.push(available(request::admin_call, within, Span::ZERO));
         }
         guarantees
     }

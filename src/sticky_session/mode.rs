@@ -6,13 +6,13 @@ use netsplit::process::Config;
 use netsplit::real_bug::RealBug;
 use netsplit::recovery::majority;
 use netsplit::{
-    AnswerTimeout, BenchProfile, Cluster, Conditions, FaultModel, GeneratorConfig, Guarantee,
-    Invariants, Mode, NodeClass, NodeId, OpKind, Operation, Span,
+    AnswerTimeout, BenchProfile, Cluster, Conditions, FaultModel, GeneratorConfig, Guarantee, Mode,
+    NodeClass, NodeId, OpKind, Operation, Span,
 };
 
 use super::client::Client;
 use super::ids::{BACKUP, BALANCER, CACHE, DATABASE, SERVER};
-use super::invariants::StickyInvariants;
+use super::invariants::{self, StickyInvariants};
 use super::options::Options;
 use super::request::Request;
 use super::server::Server;
@@ -87,8 +87,7 @@ impl Mode for StickySession {
         &["balancer", "server", "master", "replica", "cache", "backup"];
     const BUGS: &'static [InjectedBug<Server>] = bugs::ALL;
     const REAL_BUGS: &'static [RealBug] = bugs::real::ALL;
-    /// Release 0.1.0 had the first 6 invariants.
-    const CONSEQUENCES: &'static [&'static str] = StickyInvariants::NAMES.split_at(6).1;
+    const CONSEQUENCES: &'static [&'static str] = invariants::CONSEQUENCES;
     const OPTION_DOCS: &'static str = include_str!("options.rs");
     const MESSAGE_DOCS: &'static [&'static str] = &[include_str!("message.rs")];
     const EVENT_DOCS: &'static [&'static str] = &[include_str!("events.rs")];

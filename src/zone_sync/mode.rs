@@ -5,13 +5,13 @@ use netsplit::injected_bug::InjectedBug;
 use netsplit::process::Config;
 use netsplit::real_bug::RealBug;
 use netsplit::{
-    BenchProfile, Cluster, Conditions, FaultModel, GeneratorConfig, Guarantee, Invariants, Mode,
-    NodeClass, NodeId, OpKind, Operation, Span, View,
+    BenchProfile, Cluster, Conditions, FaultModel, GeneratorConfig, Guarantee, Mode, NodeClass,
+    NodeId, OpKind, Operation, Span, View,
 };
 
 use super::client::Client;
 use super::convergence::converged;
-use super::invariants::ZoneSyncInvariants;
+use super::invariants::{self, ZoneSyncInvariants};
 use super::module::Module;
 use super::node::Node;
 use super::options::{Discovery, Options};
@@ -94,8 +94,7 @@ impl Mode for ZoneSync {
     const THEMES: &'static [Theme] = generator::THEMES;
     const BENCH: BenchProfile = generator::BENCH;
 
-    /// Release 0.1.0 had the first 8 invariants.
-    const CONSEQUENCES: &'static [&'static str] = ZoneSyncInvariants::NAMES.split_at(8).1;
+    const CONSEQUENCES: &'static [&'static str] = invariants::CONSEQUENCES;
     const OPTION_DOCS: &'static str = include_str!("options.rs");
     const MESSAGE_DOCS: &'static [&'static str] =
         &[include_str!("message.rs"), include_str!("frame.rs")];

@@ -1,41 +1,4 @@
 //! Invariants of the servers, checked after every step.
-//!
-//! | invariant | expected |
-//! |---|---|
-//! | `stamps_never_go_back` | a data server replaces no registration by an older state |
-//! | `live_registrations_kept` | the leader of a slot removes no registration that its session server still holds |
-//! | `only_owner_removes` | a comparison removes a registration only if the responding session server owns it |
-//! | `no_resurrection` | registrations of a closed connection do not reappear while their tombstones last |
-//! | `one_leader_per_slot_epoch` | no two data servers serve a slot under the same leader epoch |
-//! | `epochs_never_go_back` | a data server returns neither to an older slot table nor to an older leader epoch |
-//! | `pushed_was_served` | a session server fetches only versions from a leader epoch in which a data server served the slot |
-//! | `version_identifies_content` | a version of a service always has the same content |
-//! | `acknowledged_is_stored` | a data server has stored what it acknowledges, or a newer state |
-//! | `queues_are_bounded` | no queue is longer than its option allows |
-//! | `messages_are_bounded` | no batch of a session server, and no comparison, has more items than its option allows |
-//! | `served_slot_is_complete` | a leader that starts to serve a slot has all that live session servers had stored there before |
-//! | `dead_copies_are_not_served` | a leader serves no registrations of a session server that was dead before it became the leader |
-//! | `acknowledged_registrations_kept` | a session server has the registrations that it acknowledged while their clients are connected |
-//! | `acknowledged_subscriptions_kept` | a session server has the subscriptions that it acknowledged, and skips no version for them |
-//! | `one_meta_leader_per_term` | a term has one meta leader at most |
-//! | `deposed_meta_leaders_stop` | a meta leader does not count on its lease once a later term has begun |
-//! | `silent_servers_are_evicted` | after each rebalancing, a meta leader lists no server whose lease has expired |
-//! | `slots_have_replicas` | each slot of a published table has a leader and as many followers as there can be |
-//! | `live_leaders_keep_slots` | a live data server loses slots that it serves only for balance |
-//! | `list_is_current` | the list of servers has exactly those whose heartbeats the meta leader receives |
-//! | `former_leaders_are_ignored` | a session server that was compared by a slot's leader neither answers nor addresses former ones |
-//! | `superseded_changes_are_dropped` | a session server that answers a comparison has no older state left to send |
-//! | `batches_apply_in_order` | a data server applies no batch that is older than another one, or than the last comparison |
-//! | `connections_have_one_owner` | all states that came over one client connection belong to one session server |
-//! | `notifications_end` | a data server sends a notification again only as often as its option allows |
-//! | `live_connections_kept` | clients and session servers give up a connection only after unanswered pings |
-//! | `connected_sessions_do_not_expire` | version 5: a data server counts no connected session server as disconnected |
-//! | `owned_services_are_kept` | version 5: a data server drops only services that it does not own |
-//! | `closed_connections_are_forgotten` | at the end of a run, no session server has registrations or subscribers without a connection |
-//! | `tombstones_expire` | at the end of a run, no tombstone is older than its option allows |
-//! | `digests_agree` | at the end of a run, session and data servers have the same digest of the same registrations |
-//! | `scanned_services_are_known` | a session server counts a slot as known only if it knows, or fetches, all subscribed services |
-//! | `leader_epochs_never_decrease` | no slot of a published table has a lower leader epoch than in an earlier table |
 
 mod bounds;
 mod clients;
@@ -75,7 +38,45 @@ use super::store::StoredRegistration;
 /// Newest stamp that each data server has ever stored for each registration.
 type NewestStamps = SortedMap<(NodeId, RegisterId), Stamp>;
 
+netsplit::invariants! {
+    stamps_never_go_back: "a data server replaces no registration by an older state",
+    live_registrations_kept: "the leader of a slot removes no registration that its session server still holds",
+    only_owner_removes: "a comparison removes a registration only if the responding session server owns it",
+    no_resurrection: "registrations of a closed connection do not reappear while their tombstones last",
+    one_leader_per_slot_epoch: "no two data servers serve a slot under the same leader epoch",
+    epochs_never_go_back: "a data server returns neither to an older slot table nor to an older leader epoch",
+    pushed_was_served: "a session server fetches only versions from a leader epoch in which a data server served the slot",
+    version_identifies_content: "a version of a service always has the same content",
+    acknowledged_is_stored: "a data server has stored what it acknowledges, or a newer state",
+    queues_are_bounded: "no queue is longer than its option allows",
+    messages_are_bounded: "no batch of a session server, and no comparison, has more items than its option allows",
+    #[consequence] served_slot_is_complete: "a leader that starts to serve a slot has all that live session servers had stored there before",
+    #[consequence] dead_copies_are_not_served: "a leader serves no registrations of a session server that was dead before it became the leader",
+    #[consequence] acknowledged_registrations_kept: "a session server has the registrations that it acknowledged while their clients are connected",
+    #[consequence] acknowledged_subscriptions_kept: "a session server has the subscriptions that it acknowledged, and skips no version for them",
+    #[consequence] one_meta_leader_per_term: "a term has one meta leader at most",
+    #[consequence] deposed_meta_leaders_stop: "a meta leader does not count on its lease once a later term has begun",
+    #[consequence] silent_servers_are_evicted: "after each rebalancing, a meta leader lists no server whose lease has expired",
+    #[consequence] slots_have_replicas: "each slot of a published table has a leader and as many followers as there can be",
+    #[consequence] live_leaders_keep_slots: "a live data server loses slots that it serves only for balance",
+    #[consequence] list_is_current: "the list of servers has exactly those whose heartbeats the meta leader receives",
+    #[consequence] former_leaders_are_ignored: "a session server that was compared by a slot's leader neither answers nor addresses former ones",
+    #[consequence] superseded_changes_are_dropped: "a session server that answers a comparison has no older state left to send",
+    #[consequence] batches_apply_in_order: "a data server applies no batch that is older than another one, or than the last comparison",
+    #[consequence] connections_have_one_owner: "all states that came over one client connection belong to one session server",
+    #[consequence] notifications_end: "a data server sends a notification again only as often as its option allows",
+    #[consequence] live_connections_kept: "clients and session servers give up a connection only after unanswered pings",
+    #[consequence] connected_sessions_do_not_expire: "version 5: a data server counts no connected session server as disconnected",
+    #[consequence] owned_services_are_kept: "version 5: a data server drops only services that it does not own",
+    #[consequence] closed_connections_are_forgotten: "at the end of a run, no session server has registrations or subscribers without a connection",
+    #[consequence] tombstones_expire: "at the end of a run, no tombstone is older than its option allows",
+    #[consequence] digests_agree: "at the end of a run, session and data servers have the same digest of the same registrations",
+    #[consequence] scanned_services_are_known: "a session server counts a slot as known only if it knows, or fetches, all subscribed services",
+    #[consequence] leader_epochs_never_decrease: "no slot of a published table has a lower leader epoch than in an earlier table",
+}
+
 /// Checkers of all invariants, with their history of the run.
+#[doc = invariant_table!()]
 #[derive(Default)]
 pub struct SessionDataInvariants {
     /// Stores of the data servers at their last steps.
@@ -117,43 +118,8 @@ struct SlotView {
 }
 
 impl Invariants<SessionData> for SessionDataInvariants {
-    const NAMES: &'static [&'static str] = &[
-        "stamps_never_go_back",
-        "live_registrations_kept",
-        "only_owner_removes",
-        "no_resurrection",
-        "one_leader_per_slot_epoch",
-        "epochs_never_go_back",
-        "pushed_was_served",
-        "version_identifies_content",
-        "acknowledged_is_stored",
-        "queues_are_bounded",
-        "messages_are_bounded",
-        "served_slot_is_complete",
-        "dead_copies_are_not_served",
-        "acknowledged_registrations_kept",
-        "acknowledged_subscriptions_kept",
-        "one_meta_leader_per_term",
-        "deposed_meta_leaders_stop",
-        "silent_servers_are_evicted",
-        "slots_have_replicas",
-        "live_leaders_keep_slots",
-        "list_is_current",
-        "former_leaders_are_ignored",
-        "superseded_changes_are_dropped",
-        "batches_apply_in_order",
-        "connections_have_one_owner",
-        "notifications_end",
-        "live_connections_kept",
-        "connected_sessions_do_not_expire",
-        "owned_services_are_kept",
-        "closed_connections_are_forgotten",
-        "tombstones_expire",
-        "digests_agree",
-        "scanned_services_are_known",
-        "leader_epochs_never_decrease",
-    ];
-    const DOCS: &'static [&'static str] = &[include_str!("mod.rs")];
+    const NAMES: &'static [&'static str] = NAMES;
+    const DOCS: &'static [&'static str] = DOCS;
 
     fn after_step(
         &mut self,

@@ -1,35 +1,5 @@
 //! Invariants of a group.
 //!
-//! | invariant | expected |
-//! |---|---|
-//! | `at_most_one_primary_per_epoch` | an epoch has one primary at most |
-//! | `accepted_updates_agree` | all nodes execute the same entry at the same position |
-//! | `primary_completeness` | a new primary has every entry that was accepted in earlier epochs |
-//! | `accepted_is_held_by_a_quorum` | an accepted entry is on the disks of the primary and of a quorum of the backups that can be promoted |
-//! | `primary_fenced_by_quorum` | a new primary's epoch is promised on the disks of a query quorum, or on that of the last primary |
-//! | `only_current_epoch_accepted_by_counting` | a primary accepts by counting only entries of its own epoch |
-//! | `logs_match` | two logs with the same epoch at a position are equal up to there |
-//! | `updates_run_once_and_in_order` | each resource executes its updates once and in order |
-//! | `voters_have_full_state` | a backup has on disk what the primary counts for it, and the promise of the epoch |
-//! | `promises_never_decrease` | promised epochs never decrease, and are not older than the log; accepted positions decrease only by a restart |
-//! | `replicas_converge` | when the recovery phase is over, all nodes have the same state |
-//! | `resources_match_the_log` | each resource has the state that the accepted updates give it |
-//! | `accepted_entries_are_kept` | no node removes an accepted entry from its log |
-//! | `epoch_is_durable_before_replication` | no log has an entry of an epoch before the disk of its primary says that it is the primary |
-//! | `failover_keeps_members` | the recorded members change only together with their version, so never by a failover |
-//! | `lease_runs_from_its_request` | the lease of a primary is over one lease time after its request, so before another can be promoted |
-//! | `subscribers_are_notified` | a primary that has executed an update keeps no subscriber waiting for it |
-//! | `primary_leases_do_not_overlap` | no primary has a lease any more once there is a primary of a later epoch |
-//! | `failover_awaits_lease_end` | a controller that replaces a serving primary has waited for the last renewal of its lease to expire |
-//! | `fences_are_durable` | a controller counts a node as fenced if its disk has the promise and the reported log, and selects a primary if a quorum has |
-//! | `best_log_is_promoted` | no fenced node has a better log than the selected primary |
-//! | `restart_keeps_durable_state` | a restarted server continues with what its disk holds, or without its copy |
-//! | `membership_changes_are_finished` | a primary gives up no change that may be recorded, and keeps nothing of a recorded one |
-//! | `controllers_finish_their_work` | a controller that knows a primary has nothing left of the failover before, and no operator waits for a recorded change |
-//! | `only_controllers_renew_contact` | a primary takes no message of a backup for a sign that it hears the controllers |
-//! | `reads_wait_for_the_lease` | a new primary keeps reads waiting until its no-op entry is accepted and it has a lease |
-//! | `lease_renewals_are_recorded` | a majority of the controllers has a renewal of the lease on disk before the primary gets it |
-//!
 //! When the members change, 51 % of the new backups have every accepted entry too.
 //!
 //! The invariants about quorums and promises are not checked if a scenario switches off a rule that they depend on, so that
@@ -62,7 +32,38 @@ use super::options::TruncateLog;
 use super::replica::{Replica, ReplicaRole};
 use super::server::Server;
 
+netsplit::invariants! {
+    at_most_one_primary_per_epoch: "an epoch has one primary at most",
+    accepted_updates_agree: "all nodes execute the same entry at the same position",
+    primary_completeness: "a new primary has every entry that was accepted in earlier epochs",
+    primary_fenced_by_quorum: "a new primary's epoch is promised on the disks of a query quorum, or on that of the last primary",
+    only_current_epoch_accepted_by_counting: "a primary accepts by counting only entries of its own epoch",
+    logs_match: "two logs with the same epoch at a position are equal up to there",
+    updates_run_once_and_in_order: "each resource executes its updates once and in order",
+    promises_never_decrease: "promised epochs never decrease, and are not older than the log; accepted positions decrease only by a restart",
+    replicas_converge: "when the recovery phase is over, all nodes have the same state",
+    #[consequence] accepted_is_held_by_a_quorum: "an accepted entry is on the disks of the primary and of a quorum of the backups that can be promoted",
+    #[consequence] voters_have_full_state: "a backup has on disk what the primary counts for it, and the promise of the epoch",
+    #[consequence] resources_match_the_log: "each resource has the state that the accepted updates give it",
+    #[consequence] accepted_entries_are_kept: "no node removes an accepted entry from its log",
+    #[consequence] epoch_is_durable_before_replication: "no log has an entry of an epoch before the disk of its primary says that it is the primary",
+    #[consequence] failover_keeps_members: "the recorded members change only together with their version, so never by a failover",
+    #[consequence] lease_runs_from_its_request: "the lease of a primary is over one lease time after its request, so before another can be promoted",
+    #[consequence] subscribers_are_notified: "a primary that has executed an update keeps no subscriber waiting for it",
+    #[consequence] primary_leases_do_not_overlap: "no primary has a lease any more once there is a primary of a later epoch",
+    #[consequence] failover_awaits_lease_end: "a controller that replaces a serving primary has waited for the last renewal of its lease to expire",
+    #[consequence] fences_are_durable: "a controller counts a node as fenced if its disk has the promise and the reported log, and selects a primary if a quorum has",
+    #[consequence] best_log_is_promoted: "no fenced node has a better log than the selected primary",
+    #[consequence] restart_keeps_durable_state: "a restarted server continues with what its disk holds, or without its copy",
+    #[consequence] membership_changes_are_finished: "a primary gives up no change that may be recorded, and keeps nothing of a recorded one",
+    #[consequence] controllers_finish_their_work: "a controller that knows a primary has nothing left of the failover before, and no operator waits for a recorded change",
+    #[consequence] only_controllers_renew_contact: "a primary takes no message of a backup for a sign that it hears the controllers",
+    #[consequence] reads_wait_for_the_lease: "a new primary keeps reads waiting until its no-op entry is accepted and it has a lease",
+    #[consequence] lease_renewals_are_recorded: "a majority of the controllers has a renewal of the lease on disk before the primary gets it",
+}
+
 /// Invariants of all groups, with the history that they need.
+#[doc = invariant_table!()]
 #[derive(Default)]
 pub struct SiblingQuorumInvariants {
     disks: DiskModel,
@@ -109,36 +110,8 @@ struct NodeHistory {
 }
 
 impl Invariants<SiblingQuorum> for SiblingQuorumInvariants {
-    const NAMES: &'static [&'static str] = &[
-        "at_most_one_primary_per_epoch",
-        "accepted_updates_agree",
-        "primary_completeness",
-        "primary_fenced_by_quorum",
-        "only_current_epoch_accepted_by_counting",
-        "logs_match",
-        "updates_run_once_and_in_order",
-        "promises_never_decrease",
-        "replicas_converge",
-        "accepted_is_held_by_a_quorum",
-        "voters_have_full_state",
-        "resources_match_the_log",
-        "accepted_entries_are_kept",
-        "epoch_is_durable_before_replication",
-        "failover_keeps_members",
-        "lease_runs_from_its_request",
-        "subscribers_are_notified",
-        "primary_leases_do_not_overlap",
-        "failover_awaits_lease_end",
-        "fences_are_durable",
-        "best_log_is_promoted",
-        "restart_keeps_durable_state",
-        "membership_changes_are_finished",
-        "controllers_finish_their_work",
-        "only_controllers_renew_contact",
-        "reads_wait_for_the_lease",
-        "lease_renewals_are_recorded",
-    ];
-    const DOCS: &'static [&'static str] = &[include_str!("mod.rs")];
+    const NAMES: &'static [&'static str] = NAMES;
+    const DOCS: &'static [&'static str] = DOCS;
 
     fn after_step(
         &mut self,

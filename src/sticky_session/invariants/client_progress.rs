@@ -9,7 +9,7 @@ use super::super::database::Database;
 use super::super::ids::{LogPosition, ProcessId, SessionId};
 use super::super::store::{Change, Entry, State};
 use super::durability::durable_position;
-use super::names::{DURABLE, UNREAD_KEPT};
+use super::{DURABLE, UNREAD_KEPT};
 
 /// Returns what a client has seen in a timeline and a state of that timeline lacks, if anything.
 pub(super) fn missing_writes(client: &Client, timeline: u32, state: &State) -> Option<String> {

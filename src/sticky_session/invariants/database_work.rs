@@ -7,7 +7,7 @@ use super::super::database::Database;
 use super::super::ids::ProcessId;
 use super::super::log::CHEAP_SNAPSHOT_BYTES;
 use super::super::message::Timer;
-use super::names::NOTHING_OVERDUE;
+use super::NOTHING_OVERDUE;
 
 /// Renewals of the lease at which a timer is overdue before it counts as lost. After a pause, timers expire late.
 const RENEWALS: u32 = 4;

@@ -5,7 +5,7 @@ use netsplit::{InvariantViolation, NodeId, SortedMap, Time};
 use super::super::app_server::AppServer;
 use super::super::balancer::{Balancer, BalancerInput};
 use super::super::ids::ProcessId;
-use super::names::{HEALTH, NO_EARLY_DETECTION, NOTHING_OVERDUE, PACKETS_FORWARDED};
+use super::{HEALTH, NO_EARLY_DETECTION, NOTHING_OVERDUE, PACKETS_FORWARDED};
 
 /// When each load balancer has heard each server last.
 #[derive(Debug, Default)]

@@ -10,7 +10,7 @@ use super::super::master::MasterState;
 use super::super::master_lease::MasterLease;
 use super::super::server::Server;
 use super::client_progress::missing_writes;
-use super::names::{LEASE_FROM_REQUEST, LEASE_GROWS, NO_OVERLAP, REPLICA_COMPLETENESS};
+use super::{LEASE_FROM_REQUEST, LEASE_GROWS, NO_OVERLAP, REPLICA_COMPLETENESS};
 
 /// Leases that databases have seen.
 #[derive(Debug, Default)]

@@ -6,7 +6,7 @@ use super::super::database::Database;
 use super::super::ids::{ConnectionId, LogPosition, ProcessId};
 use super::super::master::MasterState;
 use super::super::store::ClientOp;
-use super::names::{
+use super::{
     CACHE_UPDATED, LISTS_AGREE, NO_EARLY_DETECTION, NO_EARLY_EXPIRY, NOTHING_OVERDUE,
     NOTIFICATIONS_SENT, REPLICA_DROPPED,
 };

@@ -1,37 +1,4 @@
 //! Invariants of the processes' state.
-//!
-//! | invariant | expected |
-//! |---|---|
-//! | `at_most_one_master_per_epoch` | an epoch has one master at most |
-//! | `log_matching` | databases with an entry at the same position have the same entry there and before it |
-//! | `master_completeness` | a new master has all that clients have seen, unless it begins a new timeline: acknowledged operations, posts and notifications |
-//! | `connections_are_sticky` | all packets of a connection go to one server |
-//! | `clients_stay_at_live_servers` | a load balancer moves no client from a server that is up |
-//! | `id_ranges_disjoint` | no two processes are leased the same milliseconds of a worker id |
-//! | `no_early_session_expiry` | a session ends only after its timeout without a connection |
-//! | `no_early_failure_detection` | a server is marked down only after the failure timeout, and each packet counts as a sign of life |
-//! | `state_matches_log` | the state of each database and each snapshot at a backup store follow from the log |
-//! | `unread_notifications_are_kept` | a master drops only notifications that their client has received |
-//! | `open_connections_are_kept` | a master closes no connection that is open at a server which it hears |
-//! | `lease_promises_are_kept` | a backup store forgets no promise for the master's lease |
-//! | `replicated_entries_are_durable` | what a master has acknowledged, or counts as replicated or backed up, is on disk, and a backup store starts with its snapshot |
-//! | `replica_completeness` | while the lease calls the replica complete, that one has all that clients have seen: acknowledged operations, posts and notifications |
-//! | `master_lease_never_decreases` | epoch, timeline and ids in the master's lease never decrease |
-//! | `master_leases_do_not_overlap` | a master does not trust its lease any more once a later epoch has begun |
-//! | `id_generators_never_go_back` | an id generator never returns to ids that it may have made |
-//! | `servers_keep_the_newest_connection` | an application server replaces a client's connection only by a newer one |
-//! | `client_counts_match_connections` | a load balancer counts the connections to each server correctly |
-//! | `void_leases_fill_no_cache` | a cache does not store what was read before a delete, or with a lease that has ended |
-//! | `master_lease_runs_from_its_request` | a master trusts its lease for its length from the request, and not from the response |
-//! | `ids_are_leased` | servers make ids only with milliseconds that a master has leased |
-//! | `periodic_work_is_complete` | nothing overdue is left after periodic work: connections of dead nodes, sessions without a connection, unacknowledged notifications, backups, entries that a snapshot replaces |
-//! | `notifications_are_sent` | a master sends each connected client all notifications that fit into its window |
-//! | `connection_lists_are_reconciled` | a master that gets a server's list of connections closes what the server lacks, and resets what is closed |
-//! | `deaf_replicas_are_dropped` | a master goes on without a replica that gets no entries |
-//! | `health_checks_follow_the_master` | a server passes a health check if it has heard a master lately, and only then |
-//! | `packets_reach_a_server` | a load balancer refuses a packet only if its server is down and another one is up, and each packet keeps its connection in the table |
-//! | `cached_rooms_expire` | a cache shows no room for longer than its time to live |
-//! | `posts_update_the_cache` | a master reports the room of each post that it acknowledges, and the server tells the cache |
 
 mod client_progress;
 mod database_work;
@@ -40,7 +7,6 @@ mod health_checks;
 mod leases;
 pub(super) mod log_replay;
 mod master_work;
-mod names;
 mod placements;
 mod servers;
 
@@ -53,11 +19,6 @@ use self::health_checks::{HealthChecks, check_answer};
 use self::leases::{LeaseRequests, SeenLeases, check_overlap};
 use self::log_replay::LogReplay;
 use self::master_work::MasterChecks;
-use self::names::{
-    DURABLE, ID_RANGES_DISJOINT, IDS_GROW, IDS_LEASED, LOG_MATCHING, MASTER_COMPLETENESS,
-    NO_EARLY_DETECTION, NO_NEEDLESS_MOVE, ONE_MASTER, OPEN_KEPT, PROMISES_KEPT, STATE_MATCHES_LOG,
-    STICKY,
-};
 use self::placements::Placements;
 use self::servers::{
     VoidLeases, check_cache_updates, check_client_connections, check_client_counts, check_hit,
@@ -74,7 +35,41 @@ use super::server::Server;
 use super::snowflake::WorkerIdLease;
 use super::store::{Change, Entry};
 
+netsplit::invariants! {
+    at_most_one_master_per_epoch as ONE_MASTER: "an epoch has one master at most",
+    log_matching as LOG_MATCHING: "databases with an entry at the same position have the same entry there and before it",
+    master_completeness as MASTER_COMPLETENESS: "a new master has all that clients have seen, unless it begins a new timeline: acknowledged operations, posts and notifications",
+    connections_are_sticky as STICKY: "all packets of a connection go to one server",
+    id_ranges_disjoint as ID_RANGES_DISJOINT: "no two processes are leased the same milliseconds of a worker id",
+    no_early_failure_detection as NO_EARLY_DETECTION: "a server is marked down only after the failure timeout, and each packet counts as a sign of life",
+    #[consequence] clients_stay_at_live_servers as NO_NEEDLESS_MOVE: "a load balancer moves no client from a server that is up",
+    #[consequence] no_early_session_expiry as NO_EARLY_EXPIRY: "a session ends only after its timeout without a connection",
+    #[consequence] state_matches_log as STATE_MATCHES_LOG: "the state of each database and each snapshot at a backup store follow from the log",
+    #[consequence] unread_notifications_are_kept as UNREAD_KEPT: "a master drops only notifications that their client has received",
+    #[consequence] open_connections_are_kept as OPEN_KEPT: "a master closes no connection that is open at a server which it hears",
+    #[consequence] lease_promises_are_kept as PROMISES_KEPT: "a backup store forgets no promise for the master's lease",
+    #[consequence] replicated_entries_are_durable as DURABLE: "what a master has acknowledged, or counts as replicated or backed up, is on disk, and a backup store starts with its snapshot",
+    #[consequence] replica_completeness as REPLICA_COMPLETENESS: "while the lease calls the replica complete, that one has all that clients have seen: acknowledged operations, posts and notifications",
+    #[consequence] master_lease_never_decreases as LEASE_GROWS: "epoch, timeline and ids in the master's lease never decrease",
+    #[consequence] master_leases_do_not_overlap as NO_OVERLAP: "a master does not trust its lease any more once a later epoch has begun",
+    #[consequence] id_generators_never_go_back as IDS_GROW: "an id generator never returns to ids that it may have made",
+    #[consequence] servers_keep_the_newest_connection as NEWEST_CONNECTION: "an application server replaces a client's connection only by a newer one",
+    #[consequence] client_counts_match_connections as CLIENT_COUNTS: "a load balancer counts the connections to each server correctly",
+    #[consequence] void_leases_fill_no_cache as VOID_LEASES: "a cache does not store what was read before a delete, or with a lease that has ended",
+    #[consequence] master_lease_runs_from_its_request as LEASE_FROM_REQUEST: "a master trusts its lease for its length from the request, and not from the response",
+    #[consequence] ids_are_leased as IDS_LEASED: "servers make ids only with milliseconds that a master has leased",
+    #[consequence] periodic_work_is_complete as NOTHING_OVERDUE: "nothing overdue is left after periodic work: connections of dead nodes, sessions without a connection, unacknowledged notifications, backups, entries that a snapshot replaces",
+    #[consequence] notifications_are_sent as NOTIFICATIONS_SENT: "a master sends each connected client all notifications that fit into its window",
+    #[consequence] connection_lists_are_reconciled as LISTS_AGREE: "a master that gets a server's list of connections closes what the server lacks, and resets what is closed",
+    #[consequence] deaf_replicas_are_dropped as REPLICA_DROPPED: "a master goes on without a replica that gets no entries",
+    #[consequence] health_checks_follow_the_master as HEALTH: "a server passes a health check if it has heard a master lately, and only then",
+    #[consequence] packets_reach_a_server as PACKETS_FORWARDED: "a load balancer refuses a packet only if its server is down and another one is up, and each packet keeps its connection in the table",
+    #[consequence] cached_rooms_expire as CACHE_EXPIRES: "a cache shows no room for longer than its time to live",
+    #[consequence] posts_update_the_cache as CACHE_UPDATED: "a master reports the room of each post that it acknowledges, and the server tells the cache",
+}
+
 /// Invariants, with what they remember of a run.
+#[doc = invariant_table!()]
 #[derive(Debug, Default)]
 pub struct StickyInvariants {
     /// The master of each epoch.
@@ -111,8 +106,8 @@ pub struct StickyInvariants {
 }
 
 impl Invariants<StickySession> for StickyInvariants {
-    const NAMES: &'static [&'static str] = names::ALL;
-    const DOCS: &'static [&'static str] = &[include_str!("mod.rs")];
+    const NAMES: &'static [&'static str] = NAMES;
+    const DOCS: &'static [&'static str] = DOCS;
 
     fn after_step(
         &mut self,

@@ -9,7 +9,7 @@ use super::super::cache::{Cache, CacheChange};
 use super::super::ids::{ConnectionId, ProcessId};
 use super::super::message::FillLease;
 use super::super::options::OnWrite;
-use super::names::{
+use super::{
     CACHE_EXPIRES, CACHE_UPDATED, CLIENT_COUNTS, NEWEST_CONNECTION, NO_EARLY_DETECTION,
     NOTHING_OVERDUE, VOID_LEASES,
 };

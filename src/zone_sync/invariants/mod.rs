@@ -1,34 +1,4 @@
 //! Invariants of the nodes' state, checked after every step.
-//!
-//! | invariant | expected |
-//! |---|---|
-//! | `stamps_never_go_back` | with the hybrid clock, a node replaces no unexpired record by one with an earlier time |
-//! | `records_have_a_writer` | every record was first held by the node that its stamp names |
-//! | `no_duplicate_merge` | a node does not store a record that it already has |
-//! | `expired_records_removed` | after each interval, a node holds no record that is expired by its own clock |
-//! | `a_restart_keeps_stamps` | a node starts with the last readable state of its state file, complete and unchanged |
-//! | `versions_do_not_mix` | a zone holds records of its own module version only |
-//! | `capacity_respected` | a zone holds no more records than its capacity, and its change log no more changes than records |
-//! | `counters_add_up` | at the end of a run without restarts, the nodes together received no more than they sent |
-//! | `clock_covers_stamps` | with the hybrid clock, a node's clock is not behind the stamps of its records |
-//! | `tombstones_outlive_pairs` | a tombstone lives longer than the pair that it deletes, by the difference between clocks |
-//! | `patch_needs_a_pair` | a patch never writes a key that is absent or deleted |
-//! | `sessions_keep_their_server` | the use of a known session does not change its value |
-//! | `admissions_only_grow` | a node counts each admission in its own counter, which never decreases |
-//! | `sessions_known_after_start` | the first synchronisation of a node ends in time, and then it holds the sessions that its peers held when it started |
-//! | `change_log_trimmed` | after each interval, no change log holds a change that all connected peers were sent |
-//! | `only_listed_peers_dialed` | a node has no stream to a peer that is not listed any more, and forgets it when that has none either |
-//! | `peers_are_compared_in_turn` | a node compares its records with one peer after another, and does not begin again in between |
-//! | `state_file_is_current` | a rewritten state file has the records of the one before, and at the end of a run all that the node has, except for what the next flush brings |
-//! | `state_file_is_flushed` | after each interval, no write to the state file waits to be flushed later |
-//! | `sent_records_arrive` | with at most 20 nodes, a peer that has received all frames of a node has held all records that the node had to send, relayed ones too, and knows which nodes that one does not hear |
-//! | `only_relay_compares` | if a peer has lost its connection from a node, and only one other node can relay, that one compares all records with the peer |
-//! | `zones_take_turns` | with at most 20 nodes, a zone with changes for a peer is not passed over again and again while other zones send theirs |
-//! | `quits_with_nothing_to_send` | a node that was asked to quit closes its streams when every connected peer was sent everything |
-//! | `no_writes_while_quitting` | a node that was asked to quit writes nothing for clients any more |
-//! | `idle_buckets_removed` | the bucket of a limit is removed when its requests have leaked, and not before |
-//! | `comparisons_go_on` | a connected node compares its records with a peer at least once in each `anti_entropy_interval` |
-//! | `leaked_requests_do_not_count` | a counter of another node fills a bucket only with requests that have not leaked yet |
 
 mod connections;
 mod limits;
@@ -53,7 +23,38 @@ use super::ZoneSync;
 use super::module::{Module, SharedZone};
 use super::node::Node;
 
+netsplit::invariants! {
+    stamps_never_go_back: "with the hybrid clock, a node replaces no unexpired record by one with an earlier time",
+    records_have_a_writer: "every record was first held by the node that its stamp names",
+    no_duplicate_merge: "a node does not store a record that it already has",
+    expired_records_removed: "after each interval, a node holds no record that is expired by its own clock",
+    a_restart_keeps_stamps: "a node starts with the last readable state of its state file, complete and unchanged",
+    versions_do_not_mix: "a zone holds records of its own module version only",
+    capacity_respected: "a zone holds no more records than its capacity, and its change log no more changes than records",
+    counters_add_up: "at the end of a run without restarts, the nodes together received no more than they sent",
+    #[consequence] clock_covers_stamps: "with the hybrid clock, a node's clock is not behind the stamps of its records",
+    #[consequence] tombstones_outlive_pairs: "a tombstone lives longer than the pair that it deletes, by the difference between clocks",
+    #[consequence] patch_needs_a_pair: "a patch never writes a key that is absent or deleted",
+    #[consequence] sessions_keep_their_server: "the use of a known session does not change its value",
+    #[consequence] admissions_only_grow: "a node counts each admission in its own counter, which never decreases",
+    #[consequence] sessions_known_after_start: "the first synchronisation of a node ends in time, and then it holds the sessions that its peers held when it started",
+    #[consequence] change_log_trimmed: "after each interval, no change log holds a change that all connected peers were sent",
+    #[consequence] only_listed_peers_dialed: "a node has no stream to a peer that is not listed any more, and forgets it when that has none either",
+    #[consequence] state_file_is_current: "a rewritten state file has the records of the one before, and at the end of a run all that the node has, except for what the next flush brings",
+    #[consequence] peers_are_compared_in_turn: "a node compares its records with one peer after another, and does not begin again in between",
+    #[consequence] state_file_is_flushed: "after each interval, no write to the state file waits to be flushed later",
+    #[consequence] sent_records_arrive: "with at most 20 nodes, a peer that has received all frames of a node has held all records that the node had to send, relayed ones too, and knows which nodes that one does not hear",
+    #[consequence] only_relay_compares: "if a peer has lost its connection from a node, and only one other node can relay, that one compares all records with the peer",
+    #[consequence] zones_take_turns: "with at most 20 nodes, a zone with changes for a peer is not passed over again and again while other zones send theirs",
+    #[consequence] quits_with_nothing_to_send: "a node that was asked to quit closes its streams when every connected peer was sent everything",
+    #[consequence] no_writes_while_quitting: "a node that was asked to quit writes nothing for clients any more",
+    #[consequence] idle_buckets_removed: "the bucket of a limit is removed when its requests have leaked, and not before",
+    #[consequence] comparisons_go_on: "a connected node compares its records with a peer at least once in each `anti_entropy_interval`",
+    #[consequence] leaked_requests_do_not_count: "a counter of another node fills a bucket only with requests that have not leaked yet",
+}
+
 /// Invariants, with the history that they compare with.
+#[doc = invariant_table!()]
 #[derive(Default)]
 pub struct ZoneSyncInvariants {
     /// State of each node at the last check. A check takes it out while it reads that of the others.
@@ -107,36 +108,8 @@ struct Seen {
 }
 
 impl Invariants<ZoneSync> for ZoneSyncInvariants {
-    const NAMES: &'static [&'static str] = &[
-        "stamps_never_go_back",
-        "records_have_a_writer",
-        "no_duplicate_merge",
-        "expired_records_removed",
-        "a_restart_keeps_stamps",
-        "versions_do_not_mix",
-        "capacity_respected",
-        "counters_add_up",
-        "clock_covers_stamps",
-        "tombstones_outlive_pairs",
-        "patch_needs_a_pair",
-        "sessions_keep_their_server",
-        "admissions_only_grow",
-        "sessions_known_after_start",
-        "change_log_trimmed",
-        "only_listed_peers_dialed",
-        "state_file_is_current",
-        "peers_are_compared_in_turn",
-        "state_file_is_flushed",
-        "sent_records_arrive",
-        "only_relay_compares",
-        "zones_take_turns",
-        "quits_with_nothing_to_send",
-        "no_writes_while_quitting",
-        "idle_buckets_removed",
-        "comparisons_go_on",
-        "leaked_requests_do_not_count",
-    ];
-    const DOCS: &'static [&'static str] = &[include_str!("mod.rs")];
+    const NAMES: &'static [&'static str] = NAMES;
+    const DOCS: &'static [&'static str] = DOCS;
 
     fn after_step(
         &mut self,
