@@ -18,9 +18,11 @@ pub use self::measure::{Measured, measure};
 pub use self::summary::{CONSEQUENCES, Summary, per_mille, percentile, served_per_second};
 use crate::check::fault_log::FaultLog;
 use crate::check::outage::Outages;
+use crate::check::profile::linearizable_view;
 use crate::check::unchecked::{Requirement, unchecked_bounds};
 use crate::check::usage::GuaranteeUsage;
-use crate::check::{self, Call, CheckResult, CheckerHistories, violation_time};
+use crate::check::violation_time::locate_with;
+use crate::check::{self, Call, CheckResult, CheckerHistories};
 use crate::history::{Headers, History, outcomes_of};
 use crate::scenario::{Scenario, ScenarioError, Source};
 use crate::service::Service;
@@ -328,11 +330,7 @@ impl<M: Mode> Runnable for Scenario<M> {
     }
 
     fn history(&self, seed: u64) -> Option<Vec<Call>> {
-        let mut guarantees = M::promises(&self.config).into_iter();
-        let view = guarantees.find_map(|guarantee| match guarantee {
-            Guarantee::Linearizable(view) => Some(view),
-            _ => None,
-        })?;
+        let view = linearizable_view(&M::promises(&self.config))?;
         // A run with the same seed is the same run.
         let result = World::new(self, seed, Runtime::plain()).run();
         Some(result.history.calls(view))
@@ -358,66 +356,47 @@ fn forbidden_events(
     found.collect()
 }
 
-/// Last line of the evidence against durability, where the last read may only have been stale.
-const STALE_READ_HINT: &str =
-    "the final reads did not wait for the replicas: if reads can be stale, set `final_reads_delay`";
-
-/// The same where the reads did wait, and the lost write may only have lost a conflict.
-const REVISION_HINT: &str = "without revisions the later write must win: if the store resolves conflicts otherwise, report its order as revisions";
-
-/// The guarantees of the mode, with bounds for the clocks of the scenario.
-fn guarantees_of<M: Mode>(scenario: &Scenario<M>) -> Vec<Guarantee<M>> {
-    let guarantees = M::promises(&scenario.config).into_iter();
-    guarantees
-        .map(|it| drift::allow_for(it, scenario.clock))
-        .collect()
-}
-
-/// Checks the guarantees of a mode against a history, its faults, and whether the run reached its end.
+/// Checks the guarantees of a mode against a history, its faults, and whether the run reached its end. Returns their usage, and those
+/// with a bound that was not checked.
 fn check_guarantees<M: Mode>(
     scenario: &Scenario<M>,
     (history, log, complete): (&History<M>, &FaultLog, bool),
     violations: &mut Vec<Violation>,
     unknown: &mut Vec<String>,
-) -> GuaranteeUsage {
+) -> (GuaranteeUsage, Vec<(&'static str, Requirement)>) {
     let mut histories = CheckerHistories::new(history);
-    let guarantees = guarantees_of(scenario);
+    let guarantees = M::promises(&scenario.config);
+    let with_drift = |guarantee: &Guarantee<M>| {
+        let mut checker = check::checker_of(guarantee);
+        checker.allow_drift(&scenario.clock);
+        (guarantee.name(), checker)
+    };
+    let checkers: Vec<_> = guarantees.iter().map(with_drift).collect();
     let usage = GuaranteeUsage::of(&guarantees, &mut histories);
     if !guarantees.is_empty() && violations.is_empty() && !usage.is_any_used(&guarantees) {
         unknown.push(
             "no guarantee was checked: no operation that a checker can judge completed".into(),
         );
     }
-    let is_linearizable = |guarantee: &_| matches!(guarantee, Guarantee::Linearizable(_));
-    let may_read_stale = !guarantees.iter().any(is_linearizable);
-    let has_revision = |call: &Call| call.written_revision().is_some_and(|it| it.0 > 0);
-    for guarantee in guarantees {
-        match check::check(&guarantee, &mut histories, log, complete) {
+    let may_read_stale = linearizable_view(&guarantees).is_none();
+    let reads_waited = scenario.contract.final_reads_delay.is_some();
+    for (name, checker) in &checkers {
+        match check::run_checker(&**checker, &mut histories, log, complete) {
             CheckResult::Holds => {}
             CheckResult::Violated(mut evidence) => {
-                if may_read_stale && let Guarantee::Durable(view) = guarantee {
-                    if scenario.contract.final_reads_delay.is_none() {
-                        evidence = evidence.and(STALE_READ_HINT.to_owned());
-                    } else if !history.calls(view).iter().any(has_revision) {
-                        evidence = evidence.and(REVISION_HINT.to_owned());
-                    }
+                if may_read_stale && let Some(hint) = checker.stale_read_hint(history, reads_waited)
+                {
+                    evidence = evidence.and(hint.to_owned());
                 }
-                violations.push(violation_time::locate(&guarantee, history, log, evidence));
+                violations.push(locate_with((name, &**checker), history, log, evidence));
             }
-            CheckResult::Unknown(why) => unknown.push(format!("{}: {why}", guarantee.name())),
+            CheckResult::Unknown(why) => unknown.push(format!("{name}: {why}")),
         }
     }
-    usage
-}
-
-fn unchecked_guarantees<M: Mode>(
-    scenario: &Scenario<M>,
-    history: &History<M>,
-    log: &FaultLog,
-) -> Vec<(&'static str, Requirement)> {
     let disabled = &scenario.contract.disabled_guarantees;
-    let (guarantees, phase_end) = (guarantees_of(scenario), Time::ZERO + scenario.length);
-    unchecked_bounds(&guarantees, disabled, history, log, phase_end)
+    let phase_end = Time::ZERO + scenario.length;
+    let unchecked = unchecked_bounds(&checkers, disabled, history, log, phase_end);
+    (usage, unchecked)
 }
 
 /// Checks the guarantees of a finished run, and measures its service if that is asked for.
@@ -442,8 +421,7 @@ fn check_run<M: Mode>(
     let checked = (&history, &log, converged.is_some());
     let (mut unchecked, mut usage) = (Vec::new(), GuaranteeUsage::default());
     let panic = panics::of(&mut || {
-        usage = check_guarantees(scenario, checked, &mut violations, &mut unknown);
-        unchecked = unchecked_guarantees(scenario, &history, &log);
+        (usage, unchecked) = check_guarantees(scenario, checked, &mut violations, &mut unknown);
     });
     hints::add(scenario, &log, &mut violations);
     // Views and sequential models are code of the mode, and the service is measured through the same views.

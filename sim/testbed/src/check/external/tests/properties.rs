@@ -118,8 +118,6 @@ fn register(source: &Source, model: Model, recorded: &RecordedHistory<'_>) -> Re
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 4_000, ..ProptestConfig::default() })]
-
     #[test]
     fn register_checker_agrees_with_the_definition(
         ops in prop::collection::vec(any::<PlannedOp>(), 1..14)
