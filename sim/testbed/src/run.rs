@@ -24,10 +24,10 @@ use crate::check::usage::GuaranteeUsage;
 use crate::check::violation_time::locate_with;
 use crate::check::{self, Call, CheckResult, CheckerHistories};
 use crate::history::{Headers, History, outcomes_of};
+use crate::panics;
 use crate::scenario::{Scenario, ScenarioError, Source};
 use crate::service::Service;
 use crate::world::event_pairs::EventPairs;
-use crate::world::panics;
 use crate::world::runtime::{self, Backend, Runtime};
 use crate::world::{
     FORBIDDEN_EVENT, FaultRecord, Gauges, GracefulStops, RunResult, SHORT_OUTAGES, StoppedProcess,
@@ -274,29 +274,11 @@ impl<M: Mode> Runnable for Scenario<M> {
     }
 
     fn run(&self, seed: u64, backend: Backend) -> Run {
-        let _listed = in_progress::begin(&self.source.path, seed);
-        runtime::start(seed, backend, &self.network, |runtime| {
-            check_run(
-                self,
-                seed,
-                backend,
-                World::new(self, seed, runtime).run(),
-                false,
-            )
-        })
+        run_on_thread(self, seed, backend, false)
     }
 
     fn run_and_measure_service(&self, seed: u64, backend: Backend) -> Run {
-        let _listed = in_progress::begin(&self.source.path, seed);
-        runtime::start(seed, backend, &self.network, |runtime| {
-            check_run(
-                self,
-                seed,
-                backend,
-                World::new(self, seed, runtime).run(),
-                true,
-            )
-        })
+        run_on_thread(self, seed, backend, true)
     }
 
     fn run_inline(&self, seed: u64) -> Run {
@@ -335,6 +317,15 @@ impl<M: Mode> Runnable for Scenario<M> {
         let result = World::new(self, seed, Runtime::plain()).run();
         Some(result.history.calls(view))
     }
+}
+
+/// Runs a scenario on a thread of its own, and checks it there.
+fn run_on_thread<M: Mode>(of: &Scenario<M>, seed: u64, backend: Backend, measures: bool) -> Run {
+    let _listed = in_progress::begin(&of.source.path, seed);
+    runtime::start(seed, backend, &of.network, |runtime| {
+        let result = World::new(of, seed, runtime).run();
+        check_run(of, seed, backend, result, measures)
+    })
 }
 
 /// Violations by events that must not occur, and did.

@@ -163,11 +163,11 @@ pub(super) fn with_clock_skew(millis: u64) -> FaultLog {
     faults
 }
 
-/// The scopes that [`random_faults`] can affect.
+/// Scopes of each kind: all nodes, a server, a link, and both clients.
 pub(super) const SCOPES: [Scope; 5] = [
     Scope::All,
-    Scope::Node(NodeId::server(2)),
-    Scope::Link(NodeId::server(1), NodeId::server(3)),
+    Scope::Node(NodeId::server(3)),
+    Scope::Link(NodeId::server(1), NodeId::server(2)),
     Scope::Node(NodeId::client(1)),
     Scope::Node(NodeId::client(2)),
 ];

@@ -3,7 +3,7 @@
 use netsplit::Span;
 
 use crate::check::profile::Drift;
-use crate::world::clock::ClockSetup;
+use crate::setup::resources::ClockSetup;
 
 impl Drift for ClockSetup {
     fn on_slowest(&self, span: Span) -> Span {

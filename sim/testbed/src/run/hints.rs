@@ -3,7 +3,7 @@
 use netsplit::Violation;
 
 use crate::check::fault_log::FaultLog;
-use crate::scenario::Setup;
+use crate::setup::Setup;
 
 /// Appends the hints that apply to the evidence of the first violation.
 pub(super) fn add(setup: &Setup, log: &FaultLog, violations: &mut [Violation]) {

@@ -25,6 +25,7 @@ use netsplit::kv::Key;
 use netsplit::{LimitCall, LimitView, NodeId, OpId, SortedMap, Span, Time};
 
 use super::prelude::*;
+use super::rate_limit::ONE;
 
 /// A request under a limit.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -57,9 +58,6 @@ pub struct Limit {
     /// The time after a fault in which nothing is checked.
     pub recovery: Span,
 }
-
-/// One request in the unit of levels: what drains in a nanosecond at a rate of one per second.
-const ONE: u128 = 1_000_000_000;
 
 impl<P: Protocol> Checker<P> for Bounded<LimitView<P>, Limit> {
     fn profile(&self) -> CheckerProfile<P> {

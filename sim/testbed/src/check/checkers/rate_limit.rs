@@ -53,7 +53,7 @@ pub struct RateLimit {
 }
 
 /// One request in the unit of levels: what drains in a nanosecond at a rate of one per second.
-const ONE: u128 = 1_000_000_000;
+pub(super) const ONE: u128 = 1_000_000_000;
 
 impl<P: Protocol> Checker<P> for Bounded<LimitView<P>, RateLimit> {
     fn profile(&self) -> CheckerProfile<P> {

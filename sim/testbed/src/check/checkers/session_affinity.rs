@@ -12,13 +12,11 @@
 use netsplit::{NodeId, Span, Time};
 
 use super::prelude::*;
+use super::ttl::TICK;
 use crate::check::kv_calls::by_key;
 
 /// The most uses that a creation is checked against: the latest of those that had reached all servers.
 const MAX_USES: usize = 64;
-
-/// The resolution of the stores' clocks.
-const TICK: Span = Span::millis(1);
 
 /// The times after which a session is known to all servers.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -17,7 +17,7 @@ use netsplit::{SortedMap, Span, Time};
 use super::prelude::*;
 
 /// The resolution of the stores' clocks.
-const TICK: Span = Span::millis(1);
+pub(super) const TICK: Span = Span::millis(1);
 
 pub(super) struct Expires<P: Protocol>(pub(super) View<P>);
 

@@ -7,8 +7,8 @@ use netsplit::{Guarantee, Outcome, PresenceCall};
 
 use super::*;
 use crate::check::test_util::{
-    KEY, assert_evidence, boundary, c, evidence, moment, ms, n, no_faults, with_client_crash,
-    with_fault,
+    KEY, SCOPES, assert_evidence, boundary, c, evidence, moment, ms, n, no_faults,
+    with_client_crash, with_fault,
 };
 use crate::check::{self, CheckerHistories};
 use crate::kv_mode::KvMode;
@@ -127,14 +127,7 @@ fn restarted_client_may_be_listed() {
 #[test]
 fn fault_beside_the_crash_excuses_a_late_removal() {
     // The crash is at 3000, the client must be removed at 3300, and the read returns at 3501.
-    let scopes = [
-        Scope::All,
-        Scope::Node(n(3)),
-        Scope::link(n(1), n(2)),
-        Scope::Node(c(1)),
-        Scope::Node(c(2)),
-    ];
-    for scope in scopes {
+    for scope in SCOPES {
         for (from, until, excused) in [
             (500, 2_299, false),
             (500, 2_300, true),
@@ -215,14 +208,7 @@ fn later_response_of_another_server_moves_the_client() {
 #[test]
 fn fault_since_the_last_response_excuses_a_missing_client() {
     // The last request is invoked at 3000, and the read returns at 5001.
-    let scopes = [
-        Scope::All,
-        Scope::Node(n(3)),
-        Scope::link(n(1), n(2)),
-        Scope::Node(c(1)),
-        Scope::Node(c(2)),
-    ];
-    for scope in scopes {
+    for scope in SCOPES {
         for (from, until, excused) in [
             (500, 1_999, false),
             (500, 2_000, true),

@@ -4,7 +4,7 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::check::fault_log::FaultWindow;
-use crate::check::test_util::{SCOPES, random_faults};
+use crate::check::test_util::random_faults;
 
 /// In milliseconds, as all instants here.
 const SMALL: Bounds = Bounds {

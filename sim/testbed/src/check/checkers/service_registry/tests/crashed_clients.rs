@@ -51,14 +51,7 @@ fn registration_ends_with_the_first_crash_after_its_update() {
 #[test]
 fn fault_beside_the_crash_excuses_a_late_removal() {
     // The crash is at 3000, the value must be removed at 3300, and the read returns at 3501.
-    let scopes = [
-        Scope::All,
-        Scope::Node(n(3)),
-        Scope::link(n(1), n(2)),
-        Scope::Node(c(1)),
-        Scope::Node(c(2)),
-    ];
-    for scope in scopes {
+    for scope in SCOPES {
         for (from, until, excused) in [
             (500, 2_299, false),
             (500, 2_300, true),

@@ -107,14 +107,7 @@ fn recent_update_does_not_hide_an_overdue_one() {
 #[test]
 fn fault_of_any_server_excuses_a_stale_read_until_recovery() {
     // The read must return the value from 2950 on, and returns at 3001.
-    let scopes = [
-        Scope::All,
-        Scope::Node(n(3)),
-        Scope::link(n(1), n(2)),
-        Scope::Node(c(1)),
-        Scope::Node(c(2)),
-    ];
-    for scope in scopes {
+    for scope in SCOPES {
         for (from, until, excused) in [
             (500, 1_949, false),
             (500, 1_950, true),

@@ -12,7 +12,7 @@ use netsplit::{Guarantee, Outcome, RegistryCall, Time};
 
 use super::*;
 use crate::check::test_util::{
-    KEY, assert_evidence, boundary, c, evidence, moment, ms, n, no_faults, value,
+    KEY, SCOPES, assert_evidence, boundary, c, evidence, moment, ms, n, no_faults, value,
     with_client_crash, with_crash, with_fault,
 };
 use crate::check::{self, CheckerHistories};

@@ -3,7 +3,7 @@
 use proptest::prelude::*;
 
 use crate::check::fault_log::FaultWindow;
-use crate::check::test_util::{SCOPES, random_faults};
+use crate::check::test_util::random_faults;
 
 use super::*;
 
