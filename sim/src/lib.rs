@@ -3,14 +3,14 @@
 //! Protocols are pure state machines ([`netsplit`]). This crate runs them in a simulated world, driven by one seed: network,
 //! clocks, disks and faults; and checks whether their guarantees hold.
 //!
-//! # Async code
+//! This page is the guide to a protocol of your own. The manual, `docs/README.md` in the repository, has a tutorial on scenarios, the
+//! reference, and the guides for other code:
 //!
-//! A service that was written for tokio runs in the same world, with the same faults and checkers. Its guide is the documentation
-//! of [`netsplit-async`](https://docs.rs/netsplit-async), in `sim/async/`. The rest of this page is about state machines.
-//!
-//! # A crate that is a state machine already
-//!
-//! Crates without IO of their own, such as `raft` and `omnipaxos`, run unchanged behind an adapter. [`sans_io`] is the guide for it.
+//! | your code | runs with | guide in `docs/how-to/` |
+//! |---|---|---|
+//! | a service written for tokio | [`netsplit-async`](https://docs.rs/netsplit-async) | `tokio-service.md` |
+//! | a service written for madsim | [`netsplit-madsim`](https://docs.rs/netsplit-madsim) | `madsim-service.md` |
+//! | a crate without IO of its own, such as `raft` | an adapter: see [`sans_io`] | `crate-without-io.md` |
 //!
 //! # Your own protocol
 //!
