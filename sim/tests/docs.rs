@@ -1,0 +1,195 @@
+//! The manual in `docs/` agrees with the code: its examples are built or run, its links resolve, and its page of commands is up to date.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Output};
+
+use walkdir::WalkDir;
+
+/// Folders of the crates from which the manual quotes Rust code. `.ci/run` builds them all.
+const EXAMPLES: [&str; 4] = [
+    "sim/examples",
+    "sim/async/examples",
+    "sim/madsim/examples",
+    "sim/guests",
+];
+
+fn in_repository(path: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(path)
+}
+
+fn read(path: &Path) -> String {
+    let text = fs::read_to_string(path).unwrap_or_else(|error| panic!("{path:?}: {error}"));
+    text.replace("\r\n", "\n")
+}
+
+/// Path and text of each file with this extension, at or below these paths.
+fn files(paths: &[&str], extension: &str) -> Vec<(PathBuf, String)> {
+    let walk = |path: &&str| {
+        let entries = WalkDir::new(in_repository(path)).into_iter();
+        entries.filter_entry(|entry| entry.file_name() != "target")
+    };
+    let found = paths.iter().flat_map(walk);
+    found
+        .map(|entry| entry.expect("the folder can be read").into_path())
+        .filter(|path| path.extension().is_some_and(|it| it == extension))
+        .map(|path| (path.clone(), read(&path)))
+        .collect()
+}
+
+fn pages() -> Vec<(PathBuf, String)> {
+    files(&["docs", "README.md", "ARCHITECTURE.md"], "md")
+}
+
+/// The fenced blocks of a page that are in this language.
+fn blocks<'a>(page: &'a str, language: &str) -> Vec<&'a str> {
+    let fenced = page.split("```").skip(1).step_by(2);
+    fenced
+        .filter_map(|block| block.strip_prefix(language)?.strip_prefix('\n'))
+        .collect()
+}
+
+fn netsplit(args: &[&str]) -> Output {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_netsplit"));
+    command.args(args).output().expect("the program runs")
+}
+
+#[test]
+fn rust_blocks_are_quoted_from_examples() {
+    let words = |code: &str| code.split_whitespace().collect::<Vec<_>>().join(" ");
+    let examples = files(&EXAMPLES, "rs");
+    let examples: Vec<String> = examples.iter().map(|(_, code)| words(code)).collect();
+    let mut quoted = 0;
+    for (path, page) in pages() {
+        for block in blocks(&page, "rust") {
+            let quote = words(block);
+            let is_found = examples.iter().any(|code| code.contains(&quote));
+            assert!(is_found, "{path:?}: no file in {EXAMPLES:?} has\n{block}");
+            quoted += 1;
+        }
+    }
+    assert!(quoted > 0);
+}
+
+/// A block with a `mode` is a whole scenario. In the tutorial, the reader adds any other block to the scenario before it.
+#[test]
+fn scenarios_end_as_they_expect() {
+    let folder = tempfile::tempdir().expect("a folder for scenarios");
+    let mut written = 0;
+    for (path, page) in pages() {
+        let is_tutorial = path.starts_with(in_repository("docs/tutorial"));
+        let name = path.file_stem().expect("a page has a name").display();
+        let mut scenario = String::new();
+        for block in blocks(&page, "toml") {
+            if block.lines().any(|line| line.starts_with("mode = ")) {
+                scenario.clear();
+            } else if !is_tutorial {
+                continue;
+            }
+            scenario += block;
+            written += 1;
+            let file = folder.path().join(format!("{name}-{written}.toml"));
+            fs::write(file, &scenario).expect("the scenario is written");
+        }
+    }
+    let output = netsplit(&["run", &folder.path().to_string_lossy()]);
+    let printed = [output.stdout, output.stderr].concat();
+    let printed = String::from_utf8_lossy(&printed);
+    assert!(output.status.success(), "{printed}");
+}
+
+/// The fragment by which a link names a heading.
+fn anchor(heading: &str) -> String {
+    let title = heading.trim_start_matches('#').trim().to_lowercase();
+    let is_kept = |c: &char| c.is_alphanumeric() || " -_".contains(*c);
+    let kept: String = title.chars().filter(is_kept).collect();
+    kept.replace(' ', "-")
+}
+
+#[test]
+fn relative_links_resolve() {
+    let mut broken = Vec::new();
+    for (path, page) in pages() {
+        let prose: String = page.split("```").step_by(2).collect();
+        let links = prose.split("](").skip(1);
+        let links = links.filter_map(|rest| Some(rest.split_once(')')?.0));
+        for link in links.filter(|link| !link.contains("://")) {
+            let (file, fragment) = link.split_once('#').unwrap_or((link, ""));
+            let target = match file {
+                "" => path.clone(),
+                _ => path.with_file_name(file),
+            };
+            let is_named = |line: &str| line.starts_with('#') && anchor(line) == fragment;
+            if !target.exists() || !(fragment.is_empty() || read(&target).lines().any(is_named)) {
+                broken.push(format!("{}: {link}", path.display()));
+            }
+        }
+    }
+    assert!(broken.is_empty(), "{broken:#?}");
+}
+
+fn help(args: &[&str]) -> String {
+    let output = netsplit(args);
+    assert!(output.status.success(), "{args:?}");
+    let help = String::from_utf8(output.stdout).expect("help is text");
+    help.replace("netsplit.exe", "netsplit")
+}
+
+/// The entries below the line `Usage:` of a help text, each with its description on one line.
+fn entries(help: &str) -> Vec<(&str, String)> {
+    let mut entries: Vec<(&str, String)> = Vec::new();
+    let lines = help.lines().skip_while(|line| !line.starts_with("Usage:"));
+    for line in lines.filter(|line| line.starts_with(' ') && !line.trim().is_empty()) {
+        let text = line.trim();
+        // A description stands beside its entry, or deeply indented below it.
+        let Some((_, about)) = entries.last_mut().filter(|_| line.starts_with("        ")) else {
+            let (name, about) = text.split_once("  ").unwrap_or((text, ""));
+            entries.push((name, about.trim().to_owned()));
+            continue;
+        };
+        let separator = if about.is_empty() { "" } else { "<br>" };
+        let words: Vec<&str> = text.split_whitespace().collect();
+        *about += &format!("{separator}{}", words.join(" "));
+    }
+    entries.retain(|(name, _)| !name.starts_with("-h,") && !name.starts_with("-V,"));
+    entries
+}
+
+fn section(command: &str) -> String {
+    let help = help(&["help", command]);
+    let (about, usage) = help.split_once("Usage: ").expect("help has a usage");
+    let (about, usage) = (about.trim(), usage.lines().next().unwrap_or_default());
+    let (about, rows) = (about.trim_end_matches('.'), entries(&help));
+    let row = |(name, about): &(&str, String)| {
+        let about = about.replace('|', "\\|");
+        format!("| `{name}` | {about} |\n")
+    };
+    let rows: String = rows.iter().map(row).collect();
+    format!(
+        "\n## `{command}`\n\n{about}.\n\n`{usage}`\n\n| argument | meaning |\n|---|---|\n{rows}"
+    )
+}
+
+#[test]
+fn page_of_commands_is_up_to_date() {
+    let path = in_repository("docs/reference/commands.md");
+    let committed = read(&path);
+    let (head, _) = committed
+        .split_once("-->\n")
+        .expect("a comment ends the head");
+    let all = help(&["help"]);
+    let commands = entries(&all)
+        .into_iter()
+        .filter(|(name, _)| *name != "help");
+    let sections: String = commands.map(|(name, _)| section(name)).collect();
+    let page = format!("{head}-->\n{sections}");
+    #[expect(clippy::disallowed_methods, reason = "it renews the snapshots too")]
+    let update = std::env::var("INSTA_UPDATE");
+    if update.is_ok_and(|value| value == "always") {
+        fs::write(&path, &page).expect("the page is written");
+    }
+    assert!(
+        read(&path) == page,
+        "docs/reference/commands.md is stale: INSTA_UPDATE=always cargo test --test suite docs::"
+    );
+}
