@@ -1,9 +1,7 @@
-//! Table of the README: how many servers of each mode may be down for good. It is computed from what the modes need.
+//! How many servers of each mode may be down for good. It is computed from what the modes need.
 //!
 //! `sticky_session` is not: what its databases need depends on their state, and a test runs it without one of each.
 #![cfg(feature = "modes")]
-
-use std::fmt::Write as _;
 
 use netsplit::caspaxos::CasPaxos;
 use netsplit::invariant::DiskView;
@@ -92,8 +90,8 @@ fn survivable<M: Mode>(config: &Config<M>, class: &NodeClass) -> (usize, u32) {
     )
 }
 
-/// Row of a mode, for clusters of these sizes. A scenario needs an `operation` of the mode.
-fn row<M: Mode>(table: &mut String, operation: &str, sizes: &[&str]) {
+/// The servers that may be down in clusters of these sizes. A scenario needs an `operation` of the mode.
+fn losses<M: Mode>(operation: &str, sizes: &[&str]) -> String {
     let configs = sizes.iter().map(|size| {
         let text = format!(
             "mode = \"{}\"\nnodes = {size}\nseeds = \"0..1\"\nduration = \"1s\"\n\
@@ -119,28 +117,39 @@ fn row<M: Mode>(table: &mut String, operation: &str, sizes: &[&str]) {
         };
         name + &numbers.join(", ")
     });
-    let classes: Vec<String> = classes.collect();
-    let _ = writeln!(table, "| `{}` | {} |", M::NAME, classes.join("; "));
+    classes.collect::<Vec<_>>().join("; ")
 }
 
-/// The table, as Markdown.
-fn table() -> String {
-    let mut table = "| mode | servers that may be down for good |\n|---|---|\n".to_owned();
-    let simple = ["1", "2", "3", "4", "5", "7"];
-    row::<Raft>(&mut table, "get", &simple);
-    row::<Ravel>(
-        &mut table,
-        "get",
-        &["{ admin = 1, replica = 3 }", "{ admin = 3, replica = 9 }"],
+#[test]
+fn majority_quorums_survive_the_loss_of_a_minority() {
+    let sizes = ["1", "2", "3", "4", "5", "7"];
+    let minority = "0 of 1, 0 of 2, 1 of 3, 1 of 4, 2 of 5, 3 of 7";
+    assert_eq!(losses::<Raft>("get", &sizes), minority);
+    assert_eq!(losses::<CasPaxos>("get", &sizes), minority);
+    let sizes = ["{ admin = 1, replica = 3 }", "{ admin = 3, replica = 9 }"];
+    assert_eq!(
+        losses::<Ravel>("get", &sizes),
+        "admin: 0 of 1, 1 of 3; replica: 1 of 3, 1 of 9"
     );
-    let managing = (1..=8).map(|count| format!("{{ managing = {count}, controllers = 3 }}"));
-    let managing: Vec<String> = managing.collect();
-    let managing: Vec<&str> = managing.iter().map(String::as_str).collect();
-    row::<SiblingQuorum>(&mut table, "get", &managing);
-    row::<SessionData>(&mut table, "look", &["{ session = 3, data = 4, meta = 3 }"]);
-    row::<ZoneSync>(&mut table, "get", &["2", "3"]);
-    row::<CasPaxos>(&mut table, "get", &simple);
-    table
+}
+
+#[test]
+fn sibling_quorum_needs_a_majority_of_the_backups() {
+    let sizes =
+        [1, 2, 3, 4, 5, 6, 7, 8].map(|count| format!("{{ managing = {count}, controllers = 3 }}"));
+    assert_eq!(
+        losses::<SiblingQuorum>("get", &sizes.each_ref().map(String::as_str)),
+        "managing: 0 of 1, 0 of 2, 0 of 3, 1 of 4, 1 of 5, 2 of 6, 2 of 7, 3 of 8; controllers: 1 of 3"
+    );
+}
+
+#[test]
+fn servers_without_a_quorum_survive_the_loss_of_all_but_one() {
+    assert_eq!(losses::<ZoneSync>("get", &["2", "3"]), "1 of 2, 2 of 3");
+    assert_eq!(
+        losses::<SessionData>("look", &["{ session = 3, data = 4, meta = 3 }"]),
+        "session: 2 of 3; data: 3 of 4; meta: 1 of 3"
+    );
 }
 
 /// Operations in the second half of a run in which a server crashes early, and does not restart before the recovery phase.
@@ -202,23 +211,4 @@ fn core_of_sticky_session_always_lacks_a_server_and_can_lack_any() {
         broken.extend(parts.iter().flat_map(|part| part.groups.concat()));
     }
     assert_eq!(broken.len(), 10, "{broken:?}");
-}
-
-#[test]
-fn readme_says_how_many_servers_may_be_down() {
-    let readme = concat!(env!("CARGO_MANIFEST_DIR"), "/../README.md");
-    let readme = std::fs::read_to_string(readme).expect("the README can be read");
-    let table = table();
-    for mode in netsplit_sim::modes::SHIPPED {
-        let name = mode.name();
-        let has_row = table.contains(&format!("| `{name}` |"));
-        assert!(
-            has_row || name == StickySession::NAME,
-            "{name} has no `row`"
-        );
-    }
-    assert!(
-        readme.contains(&table),
-        "the README has another table than\n{table}"
-    );
 }

@@ -38,7 +38,6 @@ mod proptest_config;
 mod quorum_accounting;
 mod quorum_register;
 mod released_names;
-mod reports;
 mod scenario_errors;
 mod shared_sweeps;
 mod streams;

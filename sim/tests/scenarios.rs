@@ -1,17 +1,18 @@
 //! Each shipped scenario as a test: a few seeds of those that must pass, or as many as SEEDS says; of those that must fail,
-//! seeds until the expected violations occurred. If all of them ran, the committed result pages are compared with their digests.
+//! seeds until the expected violations occurred. The digests of the first seeds are compared with a snapshot for each mode, which
+//! `INSTA_UPDATE=always` renews.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
+use std::panic::catch_unwind;
 use std::process::ExitCode;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use libtest_mimic::{Arguments, Failed, Trial};
-use netsplit_sim::report::results;
 use netsplit_sim::report::verdict::{replay, title};
 use netsplit_sim::run::{Run, Runnable, Summary, Verdict};
 use netsplit_sim::world::runtime::Backend;
-use netsplit_sim::{modes, shipped};
+use netsplit_sim::{Source, modes, shipped};
 
 /// Total number of seeds for scenarios that must pass, at least one each. `netsplit` runs more.
 const SEEDS: usize = 400;
@@ -46,7 +47,8 @@ fn main() -> ExitCode {
         let name = title(&source);
         if scenario.violated().is_empty() {
             let Range { start, end } = scenario.seeds();
-            for seed in number_of_seeds.map_or(start..end.min(start + each), |count| 0..count) {
+            for seed in start..number_of_seeds.map_or(end.min(start + each), |count| start + count)
+            {
                 let scenario = Arc::clone(&scenario);
                 trials.push(Trial::test(format!("{name}/seed_{seed}"), move || {
                     must_pass(&*scenario, seed)
@@ -57,18 +59,19 @@ fn main() -> ExitCode {
         }
     }
     let tested = libtest_mimic::run(&args, trials);
-    let stale = stale_results(&scenarios);
-    if !stale.is_empty() {
+    let mut has_changed = false;
+    for mode in modes::SHIPPED.map(|mode| mode.name()) {
+        if let Some(digests) = digests(&scenarios, mode) {
+            has_changed |= catch_unwind(|| insta::assert_snapshot!(mode, digests)).is_err();
+        }
+    }
+    if has_changed {
         eprintln!(
-            "stale: {}; `{}` makes them anew",
-            stale.join(", "),
-            results::COMMAND
+            "digests differ; if that is intended: INSTA_UPDATE=always cargo test --test scenarios"
         );
+        return ExitCode::FAILURE;
     }
-    match tested.has_failed() || stale.is_empty() {
-        true => tested.exit_code(),
-        false => ExitCode::FAILURE,
-    }
+    tested.exit_code()
 }
 
 /// Runs a seed, and keeps the digest of the first.
@@ -81,26 +84,18 @@ fn run(scenario: &dyn Runnable, seed: u64) -> Run {
     run
 }
 
-/// Result pages that were made from other scenarios or digests. A mode is left out if only some of its scenarios ran.
-fn stale_results(scenarios: &[Arc<dyn Runnable>]) -> Vec<String> {
+/// One line for each scenario of a mode, with the digest of its first seed. `None` if one of them did not run.
+fn digests(scenarios: &[Arc<dyn Runnable>], mode: &str) -> Option<String> {
     let digests = DIGESTS.lock().unwrap_or_else(PoisonError::into_inner);
-    let mut stale = Vec::new();
-    for mode in modes::SHIPPED {
-        let of_mode = scenarios.iter().map(|scenario| &**scenario);
-        let of_mode = of_mode.filter(|one| one.mode() == mode.name() && results::is_told(*one));
-        let runs: Option<Vec<(&dyn Runnable, u64)>> = of_mode
-            .map(|one| Some((one, *digests.get(&one.source().path)?)))
-            .collect();
-        let Some(runs) = runs else { continue };
-        let inputs = results::inputs(runs);
-        let page = format!("results/{}.md", mode.name());
-        let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/../reports");
-        let text = std::fs::read_to_string(format!("{folder}/{page}")).unwrap_or_default();
-        if !text.contains(&inputs) {
-            stale.push(format!("{page} (inputs {inputs})"));
-        }
-    }
-    stale
+    let sources = scenarios.iter().filter(|one| one.mode() == mode);
+    let line = |source: &Source| {
+        Some(format!(
+            "{:016x} {}\n",
+            digests.get(&source.path)?,
+            title(source)
+        ))
+    };
+    sources.map(|one| line(one.source())).collect()
 }
 
 fn must_pass(scenario: &dyn Runnable, seed: u64) -> Result<(), Failed> {

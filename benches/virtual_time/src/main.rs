@@ -15,8 +15,6 @@ mod run;
 mod session_data;
 mod sibling_quorum;
 mod sticky_session;
-#[cfg(test)]
-mod tests;
 mod zone_sync;
 
 use std::process::ExitCode;

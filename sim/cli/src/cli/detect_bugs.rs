@@ -97,9 +97,7 @@ impl Testbed<'_> {
                 .iter()
                 .filter(|(_, found)| found.is_none())
                 .count();
-            let inputs = bug_detection::inputs(*mode, shrinker.threads)?;
-            let page =
-                report::bug_detection::render(mode.name(), bug, &detections, &seeds, &inputs);
+            let page = report::bug_detection::render(mode.name(), bug, &detections, &seeds, "");
             match &args.out {
                 None => print(&page),
                 Some(folder) => write(&folder.join(format!("{}.md", mode.name())), &page)?,

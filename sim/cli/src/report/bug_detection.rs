@@ -6,8 +6,8 @@ use std::ops::Range;
 use super::counted;
 use crate::explore::bug_detection::Detection;
 
-/// The page of a mode: its injected bugs, or `only` one, and how each was found with these seeds. `inputs` is the fingerprint of
-/// what the results depend on.
+/// The page of a mode: its injected bugs, or `only` one, and how each was found with these seeds. `inputs` is a fingerprint of
+/// what the results depend on, for the last line; it may be empty.
 pub fn render(
     mode: &str,
     only: Option<&str>,
@@ -66,6 +66,8 @@ pub fn render(
             None => writeln!(text, "| `{name}` | **not found** in {most} | | | |"),
         };
     }
-    let _ = writeln!(text, "\nInputs: `{inputs}`.");
+    if !inputs.is_empty() {
+        let _ = writeln!(text, "\nInputs: `{inputs}`.");
+    }
     text
 }

@@ -46,10 +46,6 @@ pub fn inputs<'a>(runs: impl IntoIterator<Item = (&'a dyn Runnable, u64)>) -> St
 
 /// The page of a mode, with links from the existing folder that it is written to.
 pub fn render(folder: &Path, mode: &str, about: &str, rows: &[Row<'_>]) -> String {
-    let inputs = inputs(
-        rows.iter()
-            .map(|(scenario, summary)| (*scenario, summary.digest)),
-    );
     let is_in_scenarios = |row: &Row<'_>| row.0.source().path.contains("scenarios/");
     let command = match folder.ends_with("reports/results") && rows.iter().all(is_in_scenarios) {
         true => COMMAND,
@@ -89,7 +85,6 @@ pub fn render(folder: &Path, mode: &str, about: &str, rows: &[Row<'_>]) -> Strin
     if !weak.is_empty() {
         text.push_str(&weaknesses(folder, &weak));
     }
-    let _ = writeln!(text, "\nInputs: `{inputs}`.");
     text
 }
 
