@@ -1,4 +1,5 @@
-# Every change: the checks, and every scenario on all of its seeds. Every night: a sweep of generated scenarios with new seeds.
+# Every change: the checks, and every scenario on all of its seeds. Every night: a sweep of generated scenarios with new seeds,
+# and a check that the reports are up to date.
 name: netsplit
 
 on:
@@ -18,6 +19,8 @@ jobs:
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # .ci/released reads the commits of releases
       - uses: dtolnay/rust-toolchain@stable
         with:
           components: clippy, rustfmt
@@ -29,6 +32,8 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - uses: EmbarkStudios/cargo-deny-action@v2
+        with:
+          arguments: --workspace --all-features
 
   scenarios:
     if: github.event_name != 'schedule'
@@ -39,23 +44,47 @@ jobs:
       - uses: dtolnay/rust-toolchain@stable
       - uses: Swatinem/rust-cache@v2
       - run: cargo build --release
-      - run: target/release/netsplit run scenarios --junit netsplit.xml --summary "$GITHUB_STEP_SUMMARY" --artifacts failures
+      - run: target/release/netsplit run scenarios --junit netsplit.xml --summary "$GITHUB_STEP_SUMMARY" --artifacts failures --report-dir reports/results
       - uses: actions/upload-artifact@v7
         if: always()
         with:
           name: scenarios
           path: |
             netsplit.xml
+            reports/results
             failures
 
-  sweep:
+  reports:
     if: github.event_name == 'schedule'
+    runs-on: ubuntu-latest
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@v5
+      - uses: dtolnay/rust-toolchain@stable
+      - uses: Swatinem/rust-cache@v2
+      - run: reports/regenerate --check
+
+  modes:
+    if: github.event_name == 'schedule'
+    runs-on: ubuntu-latest
+    outputs:
+      names: ${{ steps.list.outputs.names }}
+    steps:
+      - uses: actions/checkout@v5
+      - uses: dtolnay/rust-toolchain@stable
+      - uses: Swatinem/rust-cache@v2
+      - run: cargo build --release
+      - id: list
+        run: echo "names=$(target/release/netsplit list | sed -n 's/^mode //p' | jq -Rnc '[inputs]')" >> "$GITHUB_OUTPUT"
+
+  sweep:
+    needs: modes
     runs-on: ubuntu-latest
     timeout-minutes: 90
     strategy:
       fail-fast: false
       matrix:
-        mode: [raft, ravel, sibling_quorum, session_data, sticky_session, zone_sync, caspaxos]
+        mode: ${{ fromJSON(needs.modes.outputs.names) }}
         shard: [1, 2]
     steps:
       - uses: actions/checkout@v5
@@ -88,7 +117,7 @@ jobs:
       - uses: actions/download-artifact@v8
         with:
           path: night
-      - run: target/release/netsplit merge $(find night -name '*.jsonl') --summary "$GITHUB_STEP_SUMMARY" --shrink smallest
+      - run: target/release/netsplit merge night/*/*.jsonl --summary "$GITHUB_STEP_SUMMARY" --shrink smallest
       # A shard that aborted has written only the seeds before that.
       - if: needs.sweep.result != 'success'
         run: echo "### A shard failed without a failing seed; see its log" >> "$GITHUB_STEP_SUMMARY"
