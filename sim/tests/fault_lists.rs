@@ -7,19 +7,27 @@ pub(crate) fn key_of(effect: &str) -> &str {
     effect.split_once(" = ").map_or(effect, |(key, _)| key)
 }
 
-/// The listed faults, and each other kind at `target`, apart from the `excluded` keys.
-///
-/// # Panics
-/// If a kind that needs more than a target is neither listed nor excluded.
+/// Keys of the faults that have no duration.
+pub(crate) fn instant() -> Vec<&'static str> {
+    static DOCS: std::sync::LazyLock<SchemaDocs> = std::sync::LazyLock::new(SchemaDocs::common);
+    let instant = DOCS.faults().into_iter().filter(|fault| fault.is_instant);
+    instant.map(|fault| fault.key.name).collect()
+}
+
+/// The listed faults, and each other kind apart from the `excluded` keys: at `target` if its value is just that, and otherwise as
+/// in its examples, with any server for a leader.
 pub(crate) fn complete(listed: &[&str], excluded: &[&str], target: &str) -> Vec<String> {
     let docs = SchemaDocs::common();
     let mut all: Vec<String> = listed.iter().map(ToString::to_string).collect();
     for fault in docs.faults() {
         let key = fault.key.name;
         if !excluded.contains(&key) && !listed.iter().any(|effect| key_of(effect) == key) {
-            let value = docs.write(fault.key.part);
-            assert_eq!(value, "NAMES", "add `{key}` to the list {listed:#?}");
-            all.push(format!("{key} = '{target}'"));
+            let values = match &*docs.write(fault.key.part) {
+                "NAMES" => vec![format!("'{target}'")],
+                _ => fault.key.examples(),
+            };
+            let effect = |value: &String| format!("{key} = {}", value.replace("leader", "any"));
+            all.extend(values.iter().map(effect));
         }
     }
     all

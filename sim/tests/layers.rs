@@ -78,9 +78,25 @@ fn only_runtime_names_madsim() {
 
 #[test]
 fn simulation_uses_no_floats() {
-    let paths = ["random.rs", "workload", "faults", "setup", "world"];
+    let paths = [
+        "random.rs",
+        "random",
+        "workload",
+        "faults",
+        "setup",
+        "world",
+    ];
     let paths = paths.map(|path| format!("{TESTBED}{path}"));
     // The reader turns the probabilities of a file into integers.
     let paths = paths.each_ref().map(String::as_str);
     assert_only_in(&paths, &["f64", "f32"], Some("faults/reader.rs"));
+}
+
+#[test]
+fn only_faults_name_the_variants_of_fault() {
+    let variants =
+        [" Fault::", "(Fault::"].map(|start| ('A'..='Z').map(move |it| format!("{start}{it}")));
+    let variants: Vec<String> = variants.into_iter().flatten().collect();
+    let variants: Vec<&str> = variants.iter().map(String::as_str).collect();
+    assert_only_in(&[TESTBED, "sim/cli/src"], &variants, Some("src/faults/"));
 }

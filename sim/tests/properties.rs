@@ -29,25 +29,16 @@ const RAFT_FAULTS: &[&str] = &[
     r#"slow_link = { from = "WHOM", factor = FACTOR }"#,
     r#"flaky_link = { loss = 0.FACTOR, duplicate = 0.FACTOR, reorder = 0.FACTOR, corrupt = 0.FACTOR }"#,
     r#"swizzle = "all""#,
-    r#"crash = "WHOM""#,
     r#"power_loss = "WHOM""#,
     r#"power_loss = "all""#,
     r#"power_loss = "any_zone""#,
-    r#"wipe = "WHOM""#,
-    r#"corrupt_disk = "WHOM""#,
-    r#"stop = "WHOM""#,
     r#"rolling = { on = "all", pause_between = "FACTORms" }"#,
     r#"rolling = { on = "all", pause_between = "FACTORms", stop = true }"#,
     r#"crash_at = { on = "WHOM", after = "write" }"#,
     r#"crash_at = { on = "WHOM", after = "flush" }"#,
     r#"crash_at = { on = "WHOM", before = "append", nth = FACTOR }"#,
-    r#"pause = "WHOM""#,
     r#"slow_cpu = { on = "WHOM", factor = FACTOR }"#,
     r#"slow_disk = { on = "WHOM", factor = FACTOR }"#,
-    r#"stall_disk = "WHOM""#,
-    r#"fail_writes = "WHOM""#,
-    r#"disk_full = "WHOM""#,
-    r#"failed_fsync = "WHOM""#,
     r#"step_clock = { on = "WHOM", by = "-FACTORs" }"#,
     r#"drop_queue = { on = "WHOM", queue = "reads" }"#,
 ];
@@ -72,7 +63,7 @@ const RAFT_WHOM: [&str; 7] = [
     "candidate",
 ];
 
-/// Faults of zone_sync, without those of the name service. It survives all.
+/// Faults of zone_sync, which are extended likewise, without those of the name service. It survives all.
 const ZONE_SYNC_FAULTS: &[&str] = &[
     r#"partition = ["minority", "others"]"#,
     r#"partition = ["any_zone", "others"]"#,
@@ -97,28 +88,16 @@ const ZONE_SYNC_FAULTS: &[&str] = &[
     r#"stall_streams = { from = "WHOM", to = "all" }"#,
     r#"stall_streams = { from = "all", to = "WHOM", direction = "from" }"#,
     r#"stall_streams = { from = "all", to = "WHOM", direction = "to" }"#,
-    r#"crash = "WHOM""#,
     r#"power_loss = "WHOM""#,
     r#"power_loss = "all""#,
     r#"power_loss = "any_zone""#,
-    r#"wipe = "WHOM""#,
-    r#"corrupt_disk = "WHOM""#,
-    r#"stop = "WHOM""#,
     r#"rolling = { on = "all", pause_between = "FACTORms", stop = true }"#,
     r#"crash_at = { on = "WHOM", after = "write" }"#,
     r#"crash_at = { on = "WHOM", before = "live", nth = FACTOR }"#,
-    r#"pause = "WHOM""#,
     r#"slow_cpu = { on = "WHOM", factor = FACTOR }"#,
     r#"slow_disk = { on = "WHOM", factor = FACTOR }"#,
-    r#"stall_disk = "WHOM""#,
-    r#"fail_writes = "WHOM""#,
-    r#"disk_full = "WHOM""#,
-    r#"failed_fsync = "WHOM""#,
-    r#"lying_fsync = "WHOM""#,
-    r#"reorder_flushes = "WHOM""#,
     r#"step_clock = { on = "WHOM", by = "-FACTORs" }"#,
     r#"step_clock = { on = "WHOM", by = "FACTORs" }"#,
-    r#"freeze_clock = "WHOM""#,
     r#"drop_queue = { on = "WHOM", queue = "kv", share = 0.FACTOR }"#,
     r#"drop_queue = { on = "WHOM", queue = "sessions" }"#,
 ];
@@ -152,7 +131,7 @@ fn fault(
     let times = (0..until, 200..until * 3 / 4, 1..until / 2);
     (what, times).prop_map(|(what, (at, every, lasts))| {
         let until = 2 * every;
-        let at_once = what.starts_with("reset") || what.starts_with("drop_queue");
+        let at_once = fault_lists::instant().contains(&fault_lists::key_of(&what));
         let lasts = if at_once {
             String::new()
         } else {

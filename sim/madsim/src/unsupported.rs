@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use netsplit_format::former_keys;
+use netsplit_format::{former_keys, schema_docs::SchemaDocs};
 use netsplit_sim::Source;
 use netsplit_sim::scenario::ScenarioError;
 use netsplit_sim::scenario::document::Document;
+use netsplit_sim::world::fault::{Facility, FaultKind, KINDS, kinds};
 use toml::de::{DeTable, DeValue};
 use toml::{Spanned, Table, Value};
 
@@ -35,38 +36,40 @@ const KEYS: &[(&str, &str)] = &[
     ("fault.flaky_link.to", LINK),
 ];
 
-/// Kinds of faults, and the reason.
-const KINDS: &[(&str, &str)] = &[
-    ("reset_streams", STREAM),
-    ("stall_streams", STREAM),
-    ("corrupt_disk", DISK),
-    ("crash_at", DISK),
-    ("slow_cpu", PROCESSOR),
-    ("slow_disk", DISK),
-    ("stall_disk", DISK),
-    ("fail_writes", DISK),
-    ("disk_full", DISK),
-    ("failed_fsync", DISK),
-    ("lying_fsync", DISK),
-    ("reorder_flushes", DISK),
-    ("step_clock", CLOCK),
-    ("freeze_clock", CLOCK),
-    ("dns_remove", NAMES),
-    ("dns_fault", NAMES),
-];
+/// Reason why madsim cannot simulate a kind of fault; none if it can.
+const fn refusal(kind: &FaultKind) -> Option<&'static str> {
+    match kind.needs {
+        Facility::Links | Facility::Processes => None,
+        Facility::Streams => Some(STREAM),
+        Facility::Processor => Some(PROCESSOR),
+        Facility::Disk => Some(DISK),
+        Facility::Clock => Some(CLOCK),
+        Facility::NameService => Some(NAMES),
+        _ => Some("madsim lacks the part on which it acts"),
+    }
+}
 
 /// Keys of `flaky_link` that are refused with [`PACKET`].
 const PACKET_FAULTS: &[&str] = &["duplicate", "late_duplicate", "reorder", "corrupt"];
 
 /// The refused faults, and those that a service excludes. A constant cannot choose its length, so the first name fills the rest.
 pub(crate) const fn refused_and(own: &[&'static str]) -> [&'static str; 96] {
-    let mut all = [KINDS[0].0; 96];
-    let mut index = 0;
-    while index < KINDS.len() {
-        all[index] = KINDS[index].0;
-        index += 1;
+    let (mut all, mut filled, mut files) = ([""; 96], 0, KINDS);
+    while let [file, later @ ..] = files {
+        let mut kinds = *file;
+        while let [kind, rest @ ..] = kinds {
+            if refusal(kind).is_some() {
+                if filled == 0 {
+                    all = [kind.key; 96];
+                }
+                all[filled] = kind.key;
+                filled += 1;
+            }
+            kinds = rest;
+        }
+        files = later;
     }
-    let rest = all.split_at_mut(index).1;
+    let rest = all.split_at_mut(filled).1;
     let (packets, rest) = rest.split_at_mut(PACKET_FAULTS.len());
     packets.copy_from_slice(PACKET_FAULTS);
     rest.split_at_mut(own.len()).0.copy_from_slice(own);
@@ -83,10 +86,22 @@ const MESSAGE: &str = "madsim does not know the kinds of messages";
 const STREAM: &str = "madsim has no faults of single streams";
 const NAMES: &str = "madsim's name service has no faults";
 
-/// Correction for a key of a fault, and for any other key.
-const FAULTS: &str = "leave it out; madsim simulates crash, power_loss, wipe, stop, rolling, pause, partition, partition_one_way, drop, \
-    clog, swizzle, slow_link = { factor = 10 } and flaky_link = { loss = 0.1 }";
+/// Correction for a key that is not of a fault.
 const OTHERS: &str = "leave it out; madsim simulates `latency` and `loss` of the [network]";
+
+/// Correction for a key of a fault.
+fn simulated_faults() -> String {
+    let docs = SchemaDocs::common();
+    let of = |part| docs.faults().into_iter().filter(move |it| it.kind == part);
+    let keys = of("process").chain(of("network")).map(|it| it.key.name);
+    let with_examples = ["slow_link", "flaky_link"];
+    let keys = keys
+        .filter(|key| reason(&format!("fault.{key}")).is_none() && !with_examples.contains(key));
+    let keys = keys.collect::<Vec<_>>().join(", ");
+    format!(
+        "leave it out; madsim simulates {keys}, slow_link = {{ factor = 10 }} and flaky_link = {{ loss = 0.1 }}"
+    )
+}
 
 /// All refused keys, written as in [`KEYS`], and the reason.
 fn refused() -> impl Iterator<Item = (String, &'static str)> {
@@ -94,9 +109,7 @@ fn refused() -> impl Iterator<Item = (String, &'static str)> {
     let packets = PACKET_FAULTS
         .iter()
         .map(|key| (format!("fault.flaky_link.{key}"), PACKET));
-    let kinds = KINDS
-        .iter()
-        .map(|(key, why)| (format!("fault.{key}"), *why));
+    let kinds = kinds().filter_map(|kind| Some((format!("fault.{}", kind.key), refusal(kind)?)));
     keys.chain(packets).chain(kinds)
 }
 
@@ -135,7 +148,7 @@ pub(crate) fn check(source: &Source) -> Result<(), ScenarioError> {
         table => format!("`{key}` of `{table}`"),
     };
     let help = if path.starts_with("fault.") {
-        FAULTS
+        &simulated_faults()
     } else {
         OTHERS
     };
@@ -227,6 +240,12 @@ mod tests {
         assert!(faults().contains(&format!("step_clock, freeze_clock: {CLOCK}")));
     }
 
+    #[test]
+    fn help_names_the_simulated_faults() {
+        let help = super::simulated_faults();
+        assert!(help.contains("simulates crash, power_loss, wipe, stop") && !help.contains("disk"));
+    }
+
     /// A new key would be accepted, and have no effect on madsim's nodes.
     #[test]
     fn every_fault_is_simulated_or_refused() {
@@ -235,10 +254,13 @@ mod tests {
         let network = accepted(&schema["network"], "network");
         let keys = network.iter().filter_map(|line| line.split('(').next());
         assert_eq!(keys.collect::<Vec<_>>(), ["latency", "loss"]);
-        assert_eq!(
-            accepted(&schema["fault"]["items"], "fault").join(" "),
-            "after at clog(from to) crash delay drop(from to) drop_queue(on queue share) every flaky_link(loss) flap for partition \
-             partition_one_way(from to) pause power_loss rolling(on pause_between stop) slow_link(factor) stop swizzle wipe"
-        );
+        let simulated = "from to on loss factor queue share pause_between stop";
+        for fault in accepted(&schema["fault"]["items"], "fault") {
+            let mut keys = fault.trim_end_matches(')').split(['(', ' ']).skip(1);
+            assert!(
+                keys.all(|key| simulated.split(' ').any(|it| it == key)),
+                "{fault}"
+            );
+        }
     }
 }

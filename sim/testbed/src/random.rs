@@ -4,6 +4,8 @@
 //! changes no latency. The generator is SplitMix64 (Steele, Lea and Flood, 2014) in counter mode: each draw is the first
 //! output for a state of its own.
 
+pub(crate) mod rng;
+
 use netsplit::hash::mix;
 use netsplit::{Span, SpanRange};
 use rand::{Rng, SeedableRng};

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use netsplit_sim::scenario::schema_docs::SchemaDocs;
 
-use super::trace::{Trace, error, servers, simulate};
+use super::trace::{Trace, error, fault_log, servers, simulate};
 use crate::fault_lists::{self, key_of};
 
 /// Faults with a duration, such that no server can work around it. Delayed messages must arrive within 30ms of the fault phase's end.
@@ -19,11 +19,8 @@ const LISTED: &[&str] = &[
     "slow_link = { factor = 20 }",
     "flaky_link = { loss = 1.0 }",
     "flaky_link = { corrupt = 1.0 }",
-    "swizzle = 'all'",
     "crash = ['all', 'clients']",
     "power_loss = ['all', 'clients']",
-    "wipe = 'all'",
-    "corrupt_disk = 'all'",
     "stop = ['all', 'clients']",
     "rolling = { on = ['all', 'clients'] }",
     "rolling = { on = ['all', 'clients'], stop = true }",
@@ -31,13 +28,6 @@ const LISTED: &[&str] = &[
     "pause = ['all', 'clients']",
     "slow_cpu = { on = 'all', factor = 1000 }",
     "slow_disk = { on = 'all', factor = 1000 }",
-    "stall_disk = 'all'",
-    "fail_writes = 'all'",
-    "disk_full = 'all'",
-    "failed_fsync = 'all'",
-    "lying_fsync = 'all'",
-    "reorder_flushes = 'all'",
-    "dns_remove = 'all'",
     "dns_fault = { on = 'all', answer = 'never' }",
 ];
 
@@ -52,9 +42,7 @@ const SHORT: &str = "duration = '300ms'\noptions = { answers = '100ms' }\ncpu.me
 
 /// Every fault with a duration, except those of clocks. `streams/recovery.rs` tests `stall_streams`, with a mode that opens streams.
 fn lasting_faults() -> Vec<String> {
-    let docs = SchemaDocs::common();
-    let instant = docs.faults().into_iter().filter(|fault| fault.is_instant);
-    let mut excluded: Vec<&str> = instant.map(|fault| fault.key.name).collect();
+    let mut excluded = fault_lists::instant();
     excluded.extend(CLOCKS.map(key_of));
     excluded.push("stall_streams");
     fault_lists::complete(LISTED, &excluded, "all")
@@ -74,6 +62,14 @@ fn description_of_flap_names_each_fault_that_cannot_flap() {
     for effect in lasting_faults().iter().map(String::as_str).chain(CLOCKS) {
         let is_named = flap.about.contains(&format!("`{}`", key_of(effect)));
         assert_eq!(is_named, !can_flap(effect), "{effect}");
+    }
+}
+
+#[test]
+fn every_lasting_fault_is_in_the_fault_log() {
+    for effect in lasting_faults().iter().map(String::as_str).chain(CLOCKS) {
+        let log = fault_log(SHORT, &[&format!("at = '105ms', for = '20ms', {effect}")]);
+        assert!(!log.fault_windows().is_empty(), "{effect}");
     }
 }
 

@@ -1,20 +1,90 @@
-//! Faults as values: kind, schedule and targets.
+//! Faults: one file for each kind, with all that is known of it.
 //!
-//! Names of targets are bound to nodes when the fault begins ([`Fault::bind`]).
+//! A file has a [`FaultKind`] for each of its keys, which reads, generates and shrinks it, and a `Behavior`, which describes
+//! a [`Fault`], binds its targets to nodes when it begins, and names its `FaultAction`. The world knows only these actions.
 
-mod display;
+mod clock;
+mod crash;
+mod crash_at;
+mod disk;
+mod dns;
+mod drop_queue;
+mod kind;
+mod link;
 pub(crate) mod link_rule;
+mod names;
+mod partition;
+mod pause;
+mod reader;
+mod rolling;
+mod sampler;
+mod slow_cpu;
+mod step;
+mod streams;
+mod swizzle;
 pub mod target;
 
 #[cfg(test)]
 mod tests;
 
-use netsplit::{SortedSet, SpanRange};
+/// Imports that most faults need.
+mod prelude {
+    pub(super) use netsplit::{NodeId, Span, SpanRange, Time};
+    pub(super) use netsplit_format::{alternatives::Names, fault_file::FaultFile, source::quoted};
+    pub(super) use toml::{Spanned, Value};
 
+    pub(super) use super::kind::{Behavior, Bound, Labels, Part, Pinned, Timing, kinds, names};
+    pub(super) use super::target::{self, Candidates, Group, Target, has_only_clients};
+    pub(super) use super::{
+        Fault, FaultAction, FaultKind, FaultSpec, Pairs, Read, Reader, Sampler, System,
+    };
+    pub(super) use crate::random::Stream;
+}
+
+use netsplit::{NodeId, SpanRange};
+use toml::Value;
+
+use self::kind::{Behavior, Labels};
+pub use self::kind::{Facility, FaultKind};
+pub(crate) use self::kind::{Read, Timing};
+pub(crate) use self::link::PACKET_FAULTS;
 use self::link_rule::{LinkFault, LinkRule};
-use self::target::{Candidates, Group, PartitionShape, bind};
+pub(crate) use self::reader::{FaultLimits, ModeFacts, Reader};
+pub(crate) use self::sampler::{Sampler, System};
+use self::target::{Candidates, Group, PartitionShape};
+pub use self::{
+    clock::ClockFault, crash::CrashKind, crash_at::CrashPoint, disk::DiskFault, dns::DnsFault,
+};
 use crate::random::{Chance, Stream};
 use crate::workload::StepAction;
+
+/// Kinds of faults, by file. Their order decides which scenario a seed generates.
+pub const KINDS: &[&[FaultKind]] = &[
+    partition::KINDS,
+    link::KINDS,
+    swizzle::KINDS,
+    streams::KINDS,
+    crash::KINDS,
+    rolling::KINDS,
+    crash_at::KINDS,
+    pause::KINDS,
+    slow_cpu::KINDS,
+    disk::KINDS,
+    clock::KINDS,
+    dns::KINDS,
+    drop_queue::KINDS,
+];
+
+/// All rows of [`KINDS`].
+pub fn kinds() -> impl Iterator<Item = &'static FaultKind> {
+    KINDS.iter().copied().flatten()
+}
+
+/// Keys and values of the faults that repeat one part of a fault, given the nodes that it hit in each group.
+pub fn pin(key: &str, value: &Value, groups: &[Vec<NodeId>]) -> Vec<(String, Value)> {
+    let kind = kinds().find(|kind| kind.key == key);
+    (kind.unwrap_or(&FaultKind::DEFAULT).pin)(key, value, groups)
+}
 
 /// Kind of a fault, with its targets.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -133,93 +203,6 @@ pub enum Fault {
     },
 }
 
-/// Category of a fault, which decides how it ends and how it is logged.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-enum Category {
-    /// Links are cut: the fault log counts a partition.
-    Cut,
-    /// Messages on links are disturbed in another way.
-    Link,
-    /// Nodes go down.
-    Down(CrashKind),
-    /// Nodes are disturbed while they stay up.
-    Node,
-    /// The fault has no duration.
-    Instant,
-}
-
-/// Way in which a node goes down.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum CrashKind {
-    /// The process dies. Its memory and a random suffix of its unflushed writes are lost.
-    Crash,
-    /// The machine loses power. Messages that the network had not taken are lost too, and peers receive no reset.
-    PowerLoss,
-    /// The process dies, and restarts with an empty disk.
-    Wipe,
-    /// The process dies, and restarts with a corrupt record.
-    Corrupt,
-    /// The process is asked to stop, and killed if it is still up when the fault ends.
-    Stop,
-}
-
-/// Point in the execution of a process at which a fault crashes it.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum CrashPoint {
-    /// Between a write and its flush.
-    BeforeFlush,
-    /// Between the end of a flush and the effects that were held for it.
-    AfterFlush,
-    /// Just before it sends the `nth` message of a kind.
-    BeforeSend {
-        /// Kind of message.
-        kind: usize,
-        /// Name of the kind.
-        name: &'static str,
-        /// Ordinal of the message, from 1, counted from the beginning of the fault.
-        nth: u32,
-    },
-}
-
-/// Kind of name service fault. If several affect a node, the last of these applies.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub enum DnsFault {
-    /// Lookups return the directory as of the beginning of the fault.
-    Stale,
-    /// Lookups return an empty list.
-    Empty,
-    /// Lookups get no response.
-    Silent,
-}
-
-/// Kind of disk fault.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum DiskFault {
-    /// A flush takes this many times as long.
-    Slow(u32),
-    /// No flush finishes.
-    Stalled,
-    /// Writes fail.
-    FailingWrites,
-    /// Writes fail because the disk is full.
-    Full,
-    /// Flushes fail.
-    FailedFsync,
-    /// Flushes are reported as done, and are not.
-    LyingFsync,
-    /// Flushes are reported out of order.
-    ReorderedFlushes,
-}
-
-/// Kind of wall clock fault.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum ClockFault {
-    /// The clock steps by this many nanoseconds, forward or back, and steps back when the fault ends.
-    Step(i64),
-    /// The clock is frozen, and correct again when the fault ends.
-    Freeze,
-}
-
 /// Event that a fault waits for.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct EventTrigger {
@@ -249,179 +232,183 @@ pub struct FaultSpec {
 }
 
 impl Fault {
-    /// Groups of targets, in order.
-    pub fn groups(&self) -> Vec<&Group> {
+    /// Groups of targets, and the behavior from the file of the fault.
+    fn split(&self) -> (Vec<&Group>, Box<dyn Behavior + '_>) {
         match self {
-            Fault::Partition(groups) => groups.iter().collect(),
-            Fault::OneWayPartition { from, to }
-            | Fault::ResetStreams { from, to }
-            | Fault::StallStreams { from, to, .. } => {
-                vec![from, to]
+            Fault::Partition(groups) => (groups.iter().collect(), Box::new(partition::Partition)),
+            Fault::ShapedPartition(shape) => (Vec::new(), Box::new(*shape)),
+            Fault::OneWayPartition { from, to } => (vec![from, to], Box::new(partition::OneWay)),
+            Fault::Links {
+                from,
+                to,
+                kind,
+                effect,
+            } => {
+                let (named, kind, effect) = ([from.is_some(), to.is_some()], *kind, *effect);
+                (
+                    from.iter().chain(to).collect(),
+                    Box::new(link::Links {
+                        named,
+                        kind,
+                        effect,
+                    }),
+                )
             }
-            Fault::Links { from, to, .. } => from.iter().chain(to).collect(),
-            Fault::Swizzle(on) | Fault::Pause(on) | Fault::DnsRemove(on) => vec![on],
-            Fault::Crash { on, .. }
-            | Fault::RollingRestart { on, .. }
-            | Fault::CrashAt { on, .. }
-            | Fault::SlowCpu { on, .. }
-            | Fault::Disk { on, .. }
-            | Fault::Clock { on, .. }
-            | Fault::Dns { on, .. }
-            | Fault::DropQueue { on, .. }
-            | Fault::Step { by: on, .. } => vec![on],
-            Fault::ShapedPartition(_) => Vec::new(),
+            Fault::ResetStreams { from, to } => (vec![from, to], Box::new(streams::Streams(None))),
+            Fault::StallStreams {
+                from,
+                to,
+                directions,
+            } => (
+                vec![from, to],
+                Box::new(streams::Streams(Some(*directions))),
+            ),
+            Fault::Swizzle(on) => (vec![on], Box::new(swizzle::Swizzle)),
+            Fault::Crash { on, how } => (vec![on], Box::new(*how)),
+            Fault::RollingRestart { on, gap, graceful } => {
+                (vec![on], Box::new(rolling::Rolling(*gap, *graceful)))
+            }
+            Fault::CrashAt { on, point } => (vec![on], Box::new(*point)),
+            Fault::Pause(on) => (vec![on], Box::new(pause::Pause)),
+            Fault::SlowCpu { on, factor } => (vec![on], Box::new(slow_cpu::SlowCpu(*factor))),
+            Fault::Disk { on, fault } => (vec![on], Box::new(*fault)),
+            Fault::Clock { on, fault } => (vec![on], Box::new(*fault)),
+            Fault::DnsRemove(on) => (vec![on], Box::new(dns::Dns(None))),
+            Fault::Dns { on, fault } => (vec![on], Box::new(dns::Dns(Some(*fault)))),
+            Fault::DropQueue { on, queue, share } => {
+                (vec![on], Box::new(drop_queue::DropQueue(queue, *share)))
+            }
+            Fault::Step { by, action } => (vec![by], Box::new(action)),
         }
     }
 
-    fn category(&self) -> Category {
-        match self {
-            Fault::Partition(_)
-            | Fault::ShapedPartition(_)
-            | Fault::OneWayPartition { .. }
-            | Fault::Links {
-                kind: None,
-                effect: LinkFault::Drop,
-                ..
-            } => Category::Cut,
-            Fault::Links { .. } | Fault::Swizzle(_) | Fault::StallStreams { .. } => Category::Link,
-            Fault::Crash { how, .. } => Category::Down(*how),
-            Fault::RollingRestart { graceful: true, .. } => Category::Down(CrashKind::Stop),
-            Fault::RollingRestart {
-                graceful: false, ..
-            }
-            | Fault::CrashAt { .. } => Category::Down(CrashKind::Crash),
-            Fault::Pause(_)
-            | Fault::SlowCpu { .. }
-            | Fault::Disk { .. }
-            | Fault::Clock { .. }
-            | Fault::DnsRemove(_)
-            | Fault::Dns { .. } => Category::Node,
-            Fault::DropQueue { .. } | Fault::ResetStreams { .. } | Fault::Step { .. } => {
-                Category::Instant
-            }
-        }
+    pub(crate) fn behavior(&self) -> Box<dyn Behavior + '_> {
+        self.split().1
+    }
+
+    /// Groups of targets, in order.
+    pub fn groups(&self) -> Vec<&Group> {
+        self.split().0
+    }
+
+    /// Description of the fault, given the names of the nodes in each group.
+    pub fn describe(&self, groups: &[String]) -> String {
+        self.behavior().describe(Labels(groups))
     }
 
     /// Whether the fault has no duration.
     pub fn is_instant(&self) -> bool {
-        self.category() == Category::Instant
+        self.behavior().action().is_instant()
     }
 
     /// Whether the fault can be switched off and on while it lasts.
     pub fn can_flap(&self) -> bool {
-        match self {
-            Fault::Partition(_)
-            | Fault::ShapedPartition(_)
-            | Fault::OneWayPartition { .. }
-            | Fault::Links { .. }
-            | Fault::StallStreams { .. }
-            | Fault::Pause(_)
-            | Fault::SlowCpu { .. }
-            | Fault::Clock { .. }
-            | Fault::DnsRemove(_)
-            | Fault::Dns { .. } => true,
-            Fault::Disk { fault, .. } => match fault {
-                DiskFault::Slow(_) | DiskFault::Stalled => true,
-                DiskFault::FailingWrites
-                | DiskFault::Full
-                | DiskFault::FailedFsync
-                | DiskFault::LyingFsync
-                | DiskFault::ReorderedFlushes => false,
-            },
-            Fault::Swizzle(_)
-            | Fault::ResetStreams { .. }
-            | Fault::Crash { .. }
-            | Fault::RollingRestart { .. }
-            | Fault::CrashAt { .. }
-            | Fault::DropQueue { .. }
-            | Fault::Step { .. } => false,
-        }
+        self.behavior().can_flap()
     }
 
     /// Link rule of the fault, for bound groups.
     pub fn link_rule(&self, groups: &[Vec<usize>]) -> Option<LinkRule> {
-        let Fault::Links {
-            from,
-            to,
-            kind,
-            effect,
-        } = self
-        else {
-            return None;
-        };
-        let mut bound = groups.iter().cloned();
-        Some(LinkRule {
-            from: from.as_ref().and_then(|_| bound.next()),
-            to: to.as_ref().and_then(|_| bound.next()),
-            kind: kind.map(|(kind, _)| kind),
-            effect: *effect,
-        })
+        match self.behavior().action() {
+            FaultAction::LinkRule(links) => Some(links.rule(groups)),
+            _ => None,
+        }
     }
 
     /// Pairs of groups that are disconnected from each other in both directions, for bound groups.
     pub fn disconnected_pairs(&self, groups: &[Vec<usize>]) -> Vec<(Vec<usize>, Vec<usize>)> {
-        let between = |n: usize, m: usize| (groups[n].clone(), groups[m].clone());
-        match self {
-            Fault::Partition(_)
-            | Fault::ShapedPartition(PartitionShape::One | PartitionShape::Halves) => {
-                let pairs =
-                    (0..groups.len()).flat_map(|n| (n + 1..groups.len()).map(move |m| (n, m)));
-                pairs.map(|(n, m)| between(n, m)).collect()
-            }
-            Fault::ShapedPartition(PartitionShape::Bridge) => vec![between(0, 2)],
-            Fault::ShapedPartition(PartitionShape::MajoritiesRing) => {
-                let ring = &groups[0];
-                let servers = ring.len();
-                // Number of neighbours on each side that make a majority together with the server itself.
-                let reach = (servers / 2).div_ceil(2);
-                let is_far = |n: usize, m: usize| (m - n).min(servers - (m - n)) > reach;
-                let far = |n: usize| {
-                    let others = (n + 1..servers).filter(move |m| is_far(n, *m));
-                    others.map(|m| ring[m]).collect()
-                };
-                (0..servers).map(|n| (vec![ring[n]], far(n))).collect()
-            }
+        match self.behavior().action() {
+            FaultAction::Cut(pairs) => pairs(groups),
             _ => Vec::new(),
         }
     }
 
     /// Binds target names to slots, for each group. Returns none if a name matches no node now.
     pub fn bind(&self, candidates: &Candidates<'_>, draws: &mut Stream) -> Option<Vec<Vec<usize>>> {
-        match self {
-            Fault::ShapedPartition(shape) => Some(shape.divide(candidates, draws)),
-            // A node can only be on one side: the first group that names it takes it.
-            Fault::Partition(_) => {
-                let mut groups = bind(&self.groups(), candidates, draws)?;
-                let mut taken = SortedSet::new();
-                for group in &mut groups {
-                    group.retain(|slot| taken.insert(*slot));
-                }
-                groups
-                    .iter()
-                    .all(|group| !group.is_empty())
-                    .then_some(groups)
-            }
-            Fault::OneWayPartition { .. } => bind(&self.groups(), candidates, draws)
-                .filter(|groups| groups[0].len() > 1 || groups[0] != groups[1]),
-            _ => bind(&self.groups(), candidates, draws),
-        }
+        let (groups, behavior) = self.split();
+        behavior.bind(&groups, candidates, draws)
     }
 
     /// Whether the fault affects links and not nodes.
     pub fn affects_links(&self) -> bool {
-        matches!(self.category(), Category::Cut | Category::Link)
-    }
-
-    /// Whether the fault log counts the fault as a partition.
-    pub(crate) fn cuts_links(&self) -> bool {
-        self.category() == Category::Cut
+        let category = self.behavior().action().category();
+        matches!(category, Category::Cut | Category::Link)
     }
 
     /// Way in which nodes go down in this fault, if they do.
     pub fn down(&self) -> Option<CrashKind> {
-        match self.category() {
+        match self.behavior().action().category() {
             Category::Down(how) => Some(how),
-            Category::Cut | Category::Link | Category::Node | Category::Instant => None,
+            _ => None,
+        }
+    }
+}
+
+/// Pairs of groups of slots.
+pub(crate) type Pairs = Vec<(Vec<usize>, Vec<usize>)>;
+
+/// Change that the world makes to the bound groups of a part of a fault. An action on nodes takes the first group, and one
+/// with a direction leads from the first group to the second.
+#[derive(Clone)]
+pub(crate) enum FaultAction {
+    /// Cuts the links between the pairs that the function makes of the groups, in both directions.
+    Cut(fn(&[Vec<usize>]) -> Pairs),
+    CutOneWay,
+    LinkRule(link::Links),
+    /// Clogs all links of the nodes, in both directions.
+    Clog,
+    /// Stalls the direction from the opener, the direction to it, or both.
+    StallStreams([bool; 2]),
+    ResetStreams,
+    Down(CrashKind),
+    /// Crashes each node when it reaches the point.
+    CrashTrigger(CrashPoint),
+    Pause,
+    SlowCpu(u32),
+    Disk(DiskFault),
+    Clock(ClockFault),
+    DnsRemove,
+    Dns(DnsFault),
+    DropQueue(&'static str, Chance),
+    Invoke(StepAction),
+}
+
+/// Category of an action, which decides how it ends and how it is logged.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Category {
+    /// Links are cut: the fault log counts a partition.
+    Cut,
+    /// Messages on links are disturbed in another way.
+    Link,
+    /// Nodes go down.
+    Down(CrashKind),
+    /// Nodes are disturbed while they stay up.
+    Node,
+    /// The fault has no duration.
+    Instant,
+}
+
+impl FaultAction {
+    pub(crate) fn category(&self) -> Category {
+        use FaultAction::*;
+        match self {
+            Cut(_) | CutOneWay => Category::Cut,
+            LinkRule(it) if it.kind.is_none() && it.effect == LinkFault::Drop => Category::Cut,
+            LinkRule(_) | Clog | StallStreams(_) => Category::Link,
+            Down(how) => Category::Down(*how),
+            CrashTrigger(_) => Category::Down(CrashKind::Crash),
+            Pause | SlowCpu(_) | Disk(_) | Clock(_) | DnsRemove | Dns(_) => Category::Node,
+            ResetStreams | DropQueue(..) | Invoke(_) => Category::Instant,
+        }
+    }
+
+    pub(crate) fn is_instant(&self) -> bool {
+        self.category() == Category::Instant
+    }
+
+    fn can_flap(&self) -> bool {
+        match self {
+            FaultAction::Disk(fault) => matches!(fault, DiskFault::Slow(_) | DiskFault::Stalled),
+            _ => !matches!(self.category(), Category::Down(_) | Category::Instant),
         }
     }
 }

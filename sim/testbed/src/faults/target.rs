@@ -5,6 +5,7 @@ use std::fmt;
 use netsplit::{NodeId, SortedMap};
 use smallvec::{SmallVec, smallvec};
 
+pub use super::partition::PartitionShape;
 use crate::random::Stream;
 
 /// Target of a fault, as named in a scenario.
@@ -39,6 +40,11 @@ pub enum Target {
 /// Targets on the same side of a fault.
 pub type Group = Vec<Target>;
 
+/// Whether a group names clients and nothing else.
+pub(crate) fn has_only_clients(group: &Group) -> bool {
+    group.iter().all(Target::is_client)
+}
+
 /// Zones of nodes.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Zones {
@@ -52,47 +58,6 @@ impl Zones {
     /// Zone of a node.
     pub fn of(&self, node: NodeId) -> Option<u16> {
         self.members.get(&node).copied()
-    }
-}
-
-/// Shape of a partition of unnamed servers.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum PartitionShape {
-    /// One server is isolated.
-    One,
-    /// Two halves; with an odd number of servers, one is a majority.
-    Halves,
-    /// Two sides that cannot reach each other, and one server that reaches both.
-    Bridge,
-    /// Each server reaches a majority, and no two reach the same one: servers reach their neighbours on a ring.
-    MajoritiesRing,
-}
-
-impl PartitionShape {
-    /// Name of each shape, with its minimum number of servers.
-    pub const ALL: [(&'static str, PartitionShape, usize); 4] = [
-        ("one", PartitionShape::One, 2),
-        ("halves", PartitionShape::Halves, 2),
-        ("bridge", PartitionShape::Bridge, 3),
-        ("majorities_ring", PartitionShape::MajoritiesRing, 4),
-    ];
-
-    /// Divides the servers in random order: into two sides, two sides with the bridge between them, or one ring.
-    pub fn divide(self, candidates: &Candidates<'_>, draws: &mut Stream) -> Vec<Vec<usize>> {
-        let order = draws.shuffled((0..candidates.servers.len()).collect());
-        let middle = order.len() / 2;
-        match self {
-            PartitionShape::One => vec![order[..1].to_vec(), order[1..].to_vec()],
-            PartitionShape::Halves => vec![order[..middle].to_vec(), order[middle..].to_vec()],
-            PartitionShape::Bridge => {
-                vec![
-                    order[..middle].to_vec(),
-                    vec![order[middle]],
-                    order[middle + 1..].to_vec(),
-                ]
-            }
-            PartitionShape::MajoritiesRing => vec![order],
-        }
     }
 }
 
@@ -175,6 +140,10 @@ impl Candidates<'_> {
 }
 
 impl Target {
+    pub(super) fn is_client(&self) -> bool {
+        *self == Target::Clients || matches!(self, Target::Node(node) if node.is_client())
+    }
+
     fn pass(&self) -> u8 {
         match self {
             Target::Node(_) | Target::Role(_) | Target::All | Target::Clients => 0,

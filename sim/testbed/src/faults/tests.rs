@@ -1,4 +1,5 @@
 use netsplit::{NodeId, Role};
+use netsplit_format::words;
 
 use super::*;
 use crate::faults::target::Target;
@@ -125,84 +126,6 @@ fn link_rule_takes_bound_groups_in_order() {
     assert_eq!(links(None, None), (None, None));
 }
 
-/// For each server, the slots of the servers that it can exchange messages with, under a partition of this shape.
-fn hears(shape: PartitionShape, servers: usize, ordinal: u32) -> Vec<Vec<usize>> {
-    let all: Vec<(NodeId, Option<Role>)> = (1..=servers as u32)
-        .map(|number| (NodeId::server(number), None))
-        .collect();
-    let candidates = Candidates {
-        servers: &all,
-        clients: &[],
-        up: &vec![true; servers],
-        zones: &[],
-        that_node: None,
-    };
-    let fault = Fault::ShapedPartition(shape);
-    let groups = fault
-        .bind(
-            &candidates,
-            &mut Key::new(4, Purpose::Fault(ordinal)).stream(),
-        )
-        .unwrap();
-    let apart = fault.disconnected_pairs(&groups);
-    let cut = |a: usize, b: usize| {
-        let mut sides = apart.iter();
-        sides.any(|(one, other)| one.contains(&a) && other.contains(&b))
-    };
-    let hears = |a: usize, b: usize| !cut(a, b) && !cut(b, a);
-    (0..servers)
-        .map(|a| (0..servers).filter(|b| hears(a, *b)).collect())
-        .collect()
-}
-
-#[test]
-fn ring_partition_gives_each_server_a_different_majority() {
-    for servers in 4..=9 {
-        let hears = hears(PartitionShape::MajoritiesRing, servers, servers as u32);
-        assert!(
-            hears.iter().all(|heard| heard.len() > servers / 2),
-            "{servers}: {hears:?}"
-        );
-        let different: std::collections::BTreeSet<_> = hears.iter().collect();
-        assert_eq!(different.len(), servers, "{hears:?}");
-    }
-}
-
-#[test]
-fn only_the_bridge_reaches_all_servers() {
-    for servers in 3..=7 {
-        let hears = hears(PartitionShape::Bridge, servers, 1);
-        assert_eq!(
-            hears.iter().filter(|heard| heard.len() == servers).count(),
-            1,
-            "{hears:?}"
-        );
-    }
-}
-
-#[test]
-fn isolated_server_reaches_none_and_others_reach_each_other() {
-    let mut sizes: Vec<usize> = hears(PartitionShape::One, 5, 3)
-        .iter()
-        .map(Vec::len)
-        .collect();
-    sizes.sort_unstable();
-    assert_eq!(sizes, [1, 4, 4, 4, 4]);
-}
-
-#[test]
-fn halves_partition_puts_any_server_in_either_half() {
-    let hears_of = |ordinal| hears(PartitionShape::Halves, 5, ordinal);
-    for ordinal in 0..20 {
-        let mut sizes: Vec<usize> = hears_of(ordinal).iter().map(Vec::len).collect();
-        sizes.sort_unstable();
-        assert_eq!(sizes, [2, 2, 3, 3, 3]);
-    }
-    let with_first: std::collections::BTreeSet<usize> =
-        (0..20).map(|ordinal| hears_of(ordinal)[0].len()).collect();
-    assert_eq!(with_first.len(), 2);
-}
-
 #[test]
 fn one_way_partition_needs_two_nodes() {
     let to = |number| Fault::OneWayPartition {
@@ -228,4 +151,13 @@ fn all_leaves_servers_to_a_random_choice_but_not_to_others() {
 fn random_zones_of_a_fault_differ() {
     let fault = Fault::Partition(vec![vec![Target::AnyZone(2)]; 2]);
     assert!((0..16).all(|ordinal| bind(&fault, ordinal).is_some()));
+}
+
+#[test]
+fn schema_lists_the_words_that_validation_accepts() {
+    assert_eq!(crash_at::POINTS.map(|it| it.0), words::CRASH_POINTS);
+    assert_eq!(streams::DIRECTIONS.map(|it| it.0), words::DIRECTIONS);
+    assert_eq!(dns::ANSWERS.map(|it| it.0), words::DNS_ANSWERS);
+    assert_eq!(names::WORDS.map(|it| it.0), words::TARGETS);
+    assert_eq!(PartitionShape::ALL.map(|it| it.0), words::PARTITION_SHAPES);
 }

@@ -5,15 +5,12 @@
 
 use netsplit::Span;
 
-use super::rng::Rng;
+use crate::random::rng::Rng;
 use crate::scenario::Setup;
 use crate::setup::resources::{ClockSetup, MAX_DRIFT_PPM};
 
 /// Every so many seeds one has the largest drift that the mode survives. The others have the drift of real oscillators.
 const LARGEST_DRIFT: u64 = 13;
-
-/// Smallest step or freeze of a wall clock.
-pub(super) const SMALLEST_FAULT: Span = Span::micros(10);
 
 /// Clocks for a mode without limits.
 pub(super) fn draw(rng: &mut Rng) -> ClockSetup {
@@ -81,13 +78,12 @@ mod tests {
     /// The largest difference between wall clocks that 500 scenarios allow, for a mode with a limit in microseconds.
     fn furthest_apart<const LIMIT: u64>() -> Span {
         let mode = ModeInfo {
-            messages: &["ping"],
             read: |source| {
                 let mut setup = (ModeInfo::of::<KvMode>().read)(source)?;
                 setup.contract.fault_model.clocks_apart = Some(Span::micros(LIMIT));
                 Ok(setup)
             },
-            ..ModeInfo::of::<KvMode>()
+            ..ModeInfo::of_test(&[])
         };
         let sources =
             (0..500).filter_map(|seed| candidate(&mode, seed, Overrides::default(), 0).ok());

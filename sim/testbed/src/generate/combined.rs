@@ -3,8 +3,8 @@
 use netsplit::Span;
 use netsplit_format::source::quoted;
 
-use super::fault_kinds::{ZONE_POWER_LOSS, is_excluded, is_possible};
-use super::rng::Rng;
+use super::fault_kinds::is_possible;
+use crate::random::rng::Rng;
 use crate::scenario::{ModeInfo, Setup};
 
 /// One combination of faults for a scenario with a theme, or none. Faults can wait for the `events`.
@@ -32,7 +32,7 @@ pub(super) fn generate(
 }
 
 pub(super) fn allows_flaky_link(mode: &ModeInfo, packet_fault: &str) -> bool {
-    !is_excluded(mode, "flaky_link") && !is_excluded(mode, packet_fault)
+    !mode.excludes("flaky_link") && !mode.excludes(packet_fault)
 }
 
 /// A `[[fault]]` that lasts for the whole fault phase.
@@ -128,7 +128,7 @@ fn crashes_during_flushes(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> S
     }
     let slow_disks = slow_disks(rng, scenario);
     // A protocol that keeps its data in memory excludes the loss of all servers.
-    let target = if rng.often(60) && allows(ZONE_POWER_LOSS) {
+    let target = if rng.often(60) && allows("power_loss") {
         "all"
     } else {
         mode.generator.target.unwrap_or("any")

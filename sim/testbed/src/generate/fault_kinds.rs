@@ -1,81 +1,12 @@
 //! Kinds of faults, and the conditions under which a generated scenario can have each.
 
-use super::clocks::{self, SMALLEST_FAULT};
+use super::clocks;
+use crate::faults::{FaultKind, PACKET_FAULTS, System, kinds};
 use crate::scenario::{ModeInfo, ScenarioError, Setup};
-
-/// `power_loss` at a whole zone, or at all nodes of a scenario without zones: it finds bugs that single crashes do not.
-pub(super) const ZONE_POWER_LOSS: &str = "power_loss of a zone";
-
-/// Keys for the duration that a generated fault gets.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Timing {
-    /// None.
-    Instant,
-    /// `for`.
-    Lasting,
-    /// `for`, and sometimes `flap`.
-    Flapping,
-}
-
-/// Kinds of faults by their key in scenario files.
-const KINDS: &[(&str, Timing)] = &[
-    ("partition", Timing::Flapping),
-    ("partition_one_way", Timing::Flapping),
-    ("drop", Timing::Flapping),
-    ("clog", Timing::Flapping),
-    ("slow_link", Timing::Lasting),
-    ("flaky_link", Timing::Lasting),
-    ("swizzle", Timing::Lasting),
-    ("reset_streams", Timing::Instant),
-    ("stall_streams", Timing::Lasting),
-    ("crash", Timing::Lasting),
-    ("power_loss", Timing::Lasting),
-    (ZONE_POWER_LOSS, Timing::Lasting),
-    ("wipe", Timing::Lasting),
-    ("corrupt_disk", Timing::Lasting),
-    ("stop", Timing::Lasting),
-    ("rolling", Timing::Lasting),
-    ("crash_at", Timing::Lasting),
-    ("pause", Timing::Flapping),
-    ("slow_cpu", Timing::Lasting),
-    ("slow_disk", Timing::Lasting),
-    ("stall_disk", Timing::Flapping),
-    ("fail_writes", Timing::Lasting),
-    ("disk_full", Timing::Lasting),
-    ("failed_fsync", Timing::Lasting),
-    ("lying_fsync", Timing::Lasting),
-    ("reorder_flushes", Timing::Lasting),
-    ("step_clock", Timing::Lasting),
-    ("freeze_clock", Timing::Lasting),
-    ("dns_remove", Timing::Lasting),
-    ("dns_fault", Timing::Lasting),
-    ("drop_queue", Timing::Instant),
-];
-
-/// All kinds of faults.
-pub(super) fn kinds() -> impl Iterator<Item = &'static str> {
-    KINDS.iter().map(|(kind, _)| *kind)
-}
-
-pub(super) fn has_timing(kind: &str, timing: Timing) -> bool {
-    KINDS.contains(&(kind, timing))
-}
-
-/// Packet faults of a flaky link.
-pub(super) const PACKET_FAULTS: [&str; 5] =
-    ["loss", "duplicate", "late_duplicate", "reorder", "corrupt"];
-
-/// Key of a kind of fault in scenario files.
-pub(super) fn key_of(kind: &str) -> &str {
-    match kind {
-        ZONE_POWER_LOSS => "power_loss",
-        key => key,
-    }
-}
 
 /// Checks the names of faults in [`netsplit::Mode::EXCLUDED_FAULTS`] and [`netsplit::Mode::THEMES`].
 pub(super) fn check_names(mode: &ModeInfo) -> Result<(), ScenarioError> {
-    let known: Vec<&str> = kinds().chain(PACKET_FAULTS).map(key_of).collect();
+    let known: Vec<&str> = kinds().map(|it| it.key).chain(PACKET_FAULTS).collect();
     let excluded = mode.excluded_faults.iter().copied();
     mode.check_names("EXCLUDED_FAULTS", "fault", excluded, &known)?;
     let of_themes = mode.themes.iter();
@@ -83,41 +14,35 @@ pub(super) fn check_names(mode: &ModeInfo) -> Result<(), ScenarioError> {
     mode.check_names("THEMES", "fault", of_themes.copied(), &known)
 }
 
-/// Whether the mode excludes a fault. Without duplicates there are no late ones either.
-pub(super) fn is_excluded(mode: &ModeInfo, key: &str) -> bool {
-    let excluded = &mode.excluded_faults;
-    excluded.contains(&key) || key == "late_duplicate" && excluded.contains(&"duplicate")
+pub(super) fn system<'a>(mode: &'a ModeInfo, scenario: &'a Setup) -> System<'a> {
+    System {
+        mode,
+        servers: &scenario.servers,
+        has_zones: !scenario.zones.names.is_empty(),
+        fault_model: scenario.contract.fault_model,
+        costs: scenario.cpu.counts(),
+        uses_dns: scenario.contract.uses_dns,
+        clock_margin: clocks::margin(scenario),
+    }
 }
 
-/// Whether the system has the part that the fault affects, and its fault model allows the fault.
-pub(super) fn is_possible(mode: &ModeInfo, scenario: &Setup, kind: &str) -> bool {
-    if is_excluded(mode, key_of(kind)) {
-        return false;
-    }
-    let fault_model = scenario.contract.fault_model;
-    match kind {
-        "wipe" | "corrupt_disk" => fault_model.lost_servers > 0,
-        "lying_fsync" => fault_model.lying_flushes,
-        "reorder_flushes" => mode.compares_flushes,
-        "slow_cpu" => scenario.cpu.counts(),
-        "dns_remove" | "dns_fault" => scenario.contract.uses_dns,
-        "drop_queue" => !mode.queues.is_empty(),
-        "reset_streams" | "stall_streams" => {
-            mode.streams && (mode.client_streams || scenario.servers.len() > 1)
-        }
-        "partition" | "partition_one_way" | "swizzle" => scenario.servers.len() > 1,
-        "flaky_link" => !PACKET_FAULTS.iter().all(|key| is_excluded(mode, key)),
-        "rolling" => !is_excluded(mode, "crash") || !is_excluded(mode, "stop"),
-        "step_clock" | "freeze_clock" => {
-            clocks::margin(scenario).is_none_or(|margin| margin >= SMALLEST_FAULT)
-        }
-        _ => true,
-    }
+/// Kinds of faults that a scenario can have.
+pub(super) fn possible(mode: &ModeInfo, scenario: &Setup) -> Vec<&'static FaultKind> {
+    let system = system(mode, scenario);
+    let is_possible = |kind: &&FaultKind| !mode.excludes(kind.key) && (kind.is_possible)(&system);
+    kinds().filter(is_possible).collect()
+}
+
+pub(super) fn is_possible(mode: &ModeInfo, scenario: &Setup, key: &str) -> bool {
+    possible(mode, scenario).iter().any(|kind| kind.key == key)
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{PACKET_FAULTS, Timing, check_names, has_timing, key_of, kinds};
+    use std::collections::BTreeSet;
+
+    use super::{PACKET_FAULTS, check_names, kinds};
+    use crate::faults::Timing;
     use crate::generate::{Overrides, candidate};
     use crate::kv_mode::KvMode;
     use crate::scenario::ModeInfo;
@@ -126,29 +51,21 @@ mod tests {
     #[test]
     fn generator_covers_every_kind_of_fault() {
         let form = SchemaDocs::common();
-        let mut known: Vec<&str> = form.faults().iter().map(|fault| fault.key.name).collect();
-        let mut generated: Vec<&str> = kinds().map(key_of).collect();
-        known.sort_unstable();
-        generated.sort_unstable();
-        generated.dedup();
-        assert_eq!(generated, known);
-        for fault in form.faults() {
-            let key = fault.key.name;
-            assert_eq!(has_timing(key, Timing::Instant), fault.is_instant, "{key}");
-        }
+        let known = form.faults().into_iter();
+        let known: BTreeSet<_> = known.map(|it| (it.key.name, it.is_instant)).collect();
+        let generated = kinds().map(|it| (it.key, it.timing == Timing::Instant));
+        assert_eq!(generated.collect::<BTreeSet<_>>(), known);
     }
 
     /// The texts of 300 scenarios, for a mode with messages and a name service.
     fn generated_without(excluded: &[&'static str]) -> String {
         let mode = ModeInfo {
-            excluded_faults: excluded.to_vec(),
-            messages: &["ping"],
             read: |source| {
                 let mut setup = (ModeInfo::of::<KvMode>().read)(source)?;
                 setup.contract.uses_dns = true;
                 Ok(setup)
             },
-            ..ModeInfo::of::<KvMode>()
+            ..ModeInfo::of_test(excluded)
         };
         let sources =
             (0..300).filter_map(|seed| candidate(&mode, seed, Overrides::default(), 0).ok());
@@ -162,7 +79,7 @@ mod tests {
         for key in ["slow_link", "flaky_link", "dns_remove", "rolling", "heal"] {
             assert!(has(&all, key), "{key}");
         }
-        for key in kinds().map(key_of).chain(PACKET_FAULTS) {
+        for key in kinds().map(|it| it.key).chain(PACKET_FAULTS) {
             assert!(!has(&generated_without(&[key]), key), "{key}");
         }
         assert!(!has(&generated_without(&["crash", "stop"]), "rolling"));
@@ -180,12 +97,7 @@ mod tests {
 
     #[test]
     fn excluded_fault_that_does_not_exist_is_an_error() {
-        let excluding = |excluded: &[&'static str]| {
-            check_names(&ModeInfo {
-                excluded_faults: excluded.to_vec(),
-                ..ModeInfo::of::<KvMode>()
-            })
-        };
+        let excluding = |excluded: &[&'static str]| check_names(&ModeInfo::of_test(excluded));
         assert!(excluding(&["crash", "loss"]).is_ok());
         let error = excluding(&["crush"]).unwrap_err().to_string();
         assert!(error.contains("`crush` is not a fault"), "{error}");

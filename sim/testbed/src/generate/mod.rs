@@ -20,7 +20,6 @@ mod option_lines;
 mod overrides;
 mod quiet_end;
 mod refused;
-mod rng;
 mod theme;
 
 use std::fmt::Write as _;
@@ -33,8 +32,8 @@ pub(crate) use self::bandwidth::describe_limits;
 use self::option_lines::{lines_of, set_option};
 pub use self::overrides::{Overrides, parse_options};
 pub(crate) use self::refused::refused_choices;
-use self::rng::Rng;
 use self::theme::Themed;
+use crate::random::rng::Rng;
 use crate::scenario::{ModeInfo, ScenarioError, Source};
 use crate::setup::resources::ClockSetup;
 
@@ -223,7 +222,7 @@ fn environment(mode: &ModeInfo, rng: &mut Rng, limited: Option<&Limited>, shape:
         let _ = writeln!(text, "{line}");
     };
     // Servers outside of a core are paused, partitioned or down for good. `Mode::can_make_progress` vouches only for the last.
-    let allows = |key| !fault_kinds::is_excluded(mode, key);
+    let allows = |key| !mode.excludes(key);
     if rng.often(30) && allows("pause") && allows("partition") {
         let one_way = allows("partition_one_way");
         let scope = rng.one(&["core", if one_way { "core_one_way" } else { "core" }]);

@@ -8,7 +8,6 @@ use netsplit::{Span, SpanRange};
 
 use super::bandwidth::Limited;
 use super::clocks;
-use super::fault_kinds::is_excluded;
 use crate::scenario::{ModeInfo, Setup};
 
 /// Every so many seeds one has a quiet end. It is a prime, so that shards get equal shares of these long runs.
@@ -29,7 +28,7 @@ pub(super) fn choose(mode: &ModeInfo, seed: u64, setup: &Setup) -> Option<Span> 
 /// A `[[fault]]` that crashes the last client for the rest of the fault phase, if the mode removes dead clients and two others remain.
 pub(super) fn dead_client(mode: &ModeInfo, setup: &Setup, quiet_end: Span) -> String {
     let clients = setup.workload.clients;
-    let crashes_clients = mode.generator.clients > 0 && !is_excluded(mode, "crash");
+    let crashes_clients = mode.generator.clients > 0 && !mode.excludes("crash");
     if !setup.contract.removes_dead_clients || !crashes_clients || clients < 3 {
         return String::new();
     }

@@ -47,9 +47,10 @@ impl Themed {
     /// The mode without the faults that the theme excludes, if there are any.
     pub(super) fn narrow(&self, mode: &ModeInfo) -> Option<ModeInfo> {
         let excluded = self.theme.excluded_faults;
-        (!excluded.is_empty()).then(|| ModeInfo {
-            excluded_faults: [&mode.excluded_faults, excluded].concat(),
-            ..mode.clone()
+        (!excluded.is_empty()).then(|| {
+            let mut mode = mode.clone();
+            mode.facts.excluded_faults.extend(excluded);
+            mode
         })
     }
 

@@ -5,11 +5,9 @@ mod effect;
 mod faults;
 mod load;
 mod mode_info;
-mod network_faults;
 mod resources;
 pub mod schema;
 mod steps;
-mod targets;
 mod validator;
 
 use std::sync::Arc;
@@ -80,17 +78,11 @@ pub fn mode_of<'a>(source: &Source, known: &[&'a str]) -> Result<&'a str, Scenar
 mod tests {
     use netsplit_format::words;
 
-    use super::{Machine, faults, targets, validator};
-    use crate::faults::target::PartitionShape;
+    use super::{Machine, validator};
 
     #[test]
     fn schema_lists_the_words_that_validation_accepts() {
         assert_eq!(validator::HEAL.map(|it| it.0), words::HEAL);
         assert_eq!(Machine::ALL.map(|it| it.0), words::MACHINES);
-        assert_eq!(faults::POINTS.map(|it| it.0), words::CRASH_POINTS);
-        assert_eq!(faults::DIRECTIONS.map(|it| it.0), words::DIRECTIONS);
-        assert_eq!(faults::ANSWERS.map(|it| it.0), words::DNS_ANSWERS);
-        assert_eq!(targets::WORDS.map(|it| it.0), words::TARGETS);
-        assert_eq!(PartitionShape::ALL.map(|it| it.0), words::PARTITION_SHAPES);
     }
 }

@@ -1,9 +1,10 @@
 //! Modes without their types, so that the code that reads, validates and generates scenarios is compiled once for all modes.
 
+use std::ops::Deref;
+
 use netsplit::generator::{BandwidthLimit, Theme};
 use netsplit::{
-    Action, Config, GeneratorConfig, Guarantee, Invariants, Kinds, Mode, NodeClass, NodeId, OpKind,
-    RealBug, Span,
+    Action, Config, Guarantee, Invariants, Kinds, Mode, NodeClass, NodeId, OpKind, RealBug, Span,
 };
 use serde_json::Value;
 
@@ -11,6 +12,7 @@ use super::{Contract, Scenario, ScenarioError, Setup, Source};
 use crate::check::fault_free::time_needed;
 use crate::check::final_reads;
 use crate::check::profile::{CheckerProfile, Property};
+use crate::faults::ModeFacts;
 use crate::panics;
 use crate::setup::resources::ClockSetup;
 use crate::world::guarantees::WORLD_GUARANTEES;
@@ -21,22 +23,11 @@ pub(crate) const USUAL_SERVERS: u32 = 3;
 /// Constants of a [`Mode`], and its answers to what depends on options.
 #[derive(Clone)]
 pub(crate) struct ModeInfo {
-    pub(crate) name: &'static str,
+    pub(crate) facts: ModeFacts,
     pub(crate) about: &'static str,
-    pub(crate) servers: &'static [NodeClass],
     pub(crate) operations: Vec<OperationInfo>,
     /// Operations whose servers a scenario can name.
     pub(crate) actions: Vec<ActionInfo>,
-    pub(crate) roles: &'static [&'static str],
-    pub(crate) queues: &'static [&'static str],
-    /// Whether its processes open streams.
-    pub(crate) streams: bool,
-    /// Whether its clients do.
-    pub(crate) client_streams: bool,
-    /// Whether late reports of flushes do no harm.
-    pub(crate) compares_flushes: bool,
-    /// Kinds of messages.
-    pub(crate) messages: &'static [&'static str],
     /// Kinds of events.
     pub(crate) events: &'static [&'static str],
     pub(crate) invariants: &'static [&'static str],
@@ -44,13 +35,8 @@ pub(crate) struct ModeInfo {
     pub(crate) bugs: Vec<(&'static str, &'static str)>,
     /// Bugs of real systems that some of them repeat.
     pub(crate) real_bugs: &'static [RealBug],
-    /// Names of earlier releases, each with the name of today.
-    pub(crate) former_names: &'static [(&'static str, &'static str)],
     /// The same for options.
     pub(crate) former_options: &'static [(&'static str, &'static str)],
-    /// Keys of faults that it does not survive.
-    pub(crate) excluded_faults: Vec<&'static str>,
-    pub(crate) generator: &'static GeneratorConfig,
     pub(crate) themes: &'static [Theme],
     pub(crate) bandwidth_limits: &'static [BandwidthLimit],
     /// Default options.
@@ -65,6 +51,14 @@ pub(crate) struct ModeInfo {
     pub(crate) contract: fn(u32) -> Contract,
     /// Reads a scenario of this mode.
     pub(crate) read: fn(&Source) -> Result<Setup, ScenarioError>,
+}
+
+impl Deref for ModeInfo {
+    type Target = ModeFacts;
+
+    fn deref(&self) -> &ModeFacts {
+        &self.facts
+    }
 }
 
 /// An [`Operation`](netsplit::Operation) without the request that it makes.
@@ -163,17 +157,22 @@ impl ModeInfo {
         });
         let bugs = M::BUGS.iter();
         ModeInfo {
-            name: M::NAME,
+            facts: ModeFacts {
+                name: M::NAME,
+                servers: M::SERVERS,
+                roles: M::ROLES,
+                queues: M::QUEUES,
+                streams: M::STREAMS,
+                client_streams: M::CLIENT_STREAMS,
+                compares_flushes: M::COMPARES_FLUSHES,
+                messages: <M::Message as Kinds>::KINDS,
+                former_names: M::FORMER_NAMES,
+                excluded_faults: M::EXCLUDED_FAULTS.to_vec(),
+                generator: &M::GENERATOR,
+            },
             about: M::ABOUT,
-            servers: M::SERVERS,
             operations: operations.collect(),
             actions: M::ACTIONS.iter().map(ActionInfo::of).collect(),
-            roles: M::ROLES,
-            queues: M::QUEUES,
-            streams: M::STREAMS,
-            client_streams: M::CLIENT_STREAMS,
-            compares_flushes: M::COMPARES_FLUSHES,
-            messages: <M::Message as Kinds>::KINDS,
             events: <M::Note as Kinds>::KINDS,
             invariants: <M::Invariants as Invariants<M>>::NAMES,
             invariant_docs: <M::Invariants as Invariants<M>>::DOCS,
@@ -181,10 +180,7 @@ impl ModeInfo {
                 .map(|injected| (injected.name, injected.about))
                 .collect(),
             real_bugs: M::REAL_BUGS,
-            former_names: M::FORMER_NAMES,
             former_options: M::FORMER_OPTIONS,
-            excluded_faults: M::EXCLUDED_FAULTS.to_vec(),
-            generator: &M::GENERATOR,
             themes: M::THEMES,
             bandwidth_limits: M::BANDWIDTH_LIMITS,
             options: || serde_json::to_value(M::Options::default()).unwrap_or_default(),
@@ -225,6 +221,15 @@ mod tests {
     use super::*;
     use crate::kv_mode::KvMode;
     use crate::modes::usual;
+
+    impl ModeInfo {
+        /// [`KvMode`] with a kind of message, and without these faults.
+        pub(crate) fn of_test(excluded: &[&'static str]) -> ModeInfo {
+            let mut mode = ModeInfo::of::<KvMode>();
+            (mode.facts.messages, mode.facts.excluded_faults) = (&["ping"], excluded.to_vec());
+            mode
+        }
+    }
 
     #[test]
     fn waits_grow_with_drift() {

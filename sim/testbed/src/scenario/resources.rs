@@ -11,8 +11,7 @@ use toml::Spanned;
 
 use super::ScenarioError;
 use super::validator::Validator;
-use crate::faults::{link_rule::PacketFaults, target::Zones};
-use crate::random::Chance;
+use crate::faults::target::Zones;
 use crate::setup::latency::Latency;
 use crate::setup::resources::{
     ClockSetup, CpuSetup, DiskSetup, LinkCapacity, MAX_DRIFT_PPM, NetworkSetup,
@@ -351,41 +350,6 @@ impl Validator<'_> {
                 .as_ref()
                 .map_or(Span::ZERO, |offset| *offset.get_ref()),
             drift_ppm,
-        })
-    }
-
-    pub(super) fn chance(&self, chance: Option<&Spanned<f64>>) -> Result<Chance, ScenarioError> {
-        let Some(chance) = chance else {
-            return Ok(Chance(0));
-        };
-        let value = *chance.get_ref();
-        if !(0.0..=1.0).contains(&value) {
-            let message = format!("{value} is not a probability");
-            return Err(self
-                .at(chance.span(), message)
-                .help("a probability is a number from 0 to 1, as in 0.05"));
-        }
-        if value > 0.0 && value < 1e-6 {
-            let warning = self.at(chance.span(), "a probability is a multiple of 0.000001");
-            self.warn(warning.help("this one is rounded up: write 0.000001"));
-            return Ok(Chance(1));
-        }
-        Ok(Chance((value * 1e6).round() as u32))
-    }
-
-    /// Probabilities of packet faults, in the order of [`PacketFaults`].
-    pub(super) fn packet_faults(
-        &self,
-        chances: [&Option<Spanned<f64>>; 5],
-    ) -> Result<PacketFaults, ScenarioError> {
-        let [loss, duplicate, late_duplicate, reorder, corrupt] =
-            chances.map(|chance| self.chance(chance.as_ref()));
-        Ok(PacketFaults {
-            loss: loss?,
-            duplicate: duplicate?,
-            late_duplicate: late_duplicate?,
-            reorder: reorder?,
-            corrupt: corrupt?,
         })
     }
 

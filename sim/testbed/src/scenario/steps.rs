@@ -8,7 +8,7 @@ use toml::Spanned;
 use super::ScenarioError;
 use super::validator::{UsesKey, Validator};
 use crate::check::final_reads::SAMPLE;
-use crate::faults::target::Target;
+use crate::faults::target::{Target, has_only_clients};
 use crate::faults::{Fault, FaultSpec};
 use crate::panics;
 use crate::workload::StepAction;
@@ -46,12 +46,7 @@ impl Validator<'_> {
             None => vec![Target::Clients],
             Some(names) => {
                 let by = self.group(names)?;
-                let is_client = |target: &Target| match target {
-                    Target::Clients => true,
-                    Target::Node(node) => node.is_client(),
-                    _ => false,
-                };
-                if !by.iter().all(is_client) {
+                if !has_only_clients(&by) {
                     return Err(self
                         .at(names.span(), "only clients ask for operations")
                         .help("write client = \"c1\""));
@@ -66,7 +61,7 @@ impl Validator<'_> {
             every: file.every.map(Spanned::into_inner),
             duration: Span::ZERO.into(),
             flap: None,
-            kind: Fault::Step { by, action },
+            kind: Fault::step(by, action),
         })
     }
 

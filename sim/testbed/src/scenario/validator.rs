@@ -1,20 +1,19 @@
 //! Validation: from the file as written to a scenario that can be run.
 
 use std::cell::RefCell;
-use std::ops::Range;
+use std::ops::{Deref, Range};
 
 use netsplit::plural::counted;
 use netsplit::{FaultModel, NodeClass, NodeId, Span};
 use netsplit_format::alternatives::{Names, NodesFile};
 use netsplit_format::file::{self, ExpectFile, File};
-use netsplit_format::former_keys::GUARANTEES;
 use netsplit_format::options;
 use toml::Spanned;
 
 use super::mode_info::ModeInfo;
 use super::{Contract, Expect, RecoveryScope, ScenarioError, Setup, Source};
-use crate::faults::FaultSpec;
 use crate::faults::target::Zones;
+use crate::faults::{FaultLimits, FaultSpec, Reader, kinds};
 
 /// Fault model that allows every fault.
 const ANY_FAULT: FaultModel = FaultModel {
@@ -24,21 +23,6 @@ const ANY_FAULT: FaultModel = FaultModel {
     clocks_apart: None,
     queue_missed: Span::ZERO,
 };
-
-/// Limits of faults in this scenario.
-#[derive(Default)]
-pub(super) struct FaultLimits {
-    /// Whether processing takes time.
-    pub(super) costs: bool,
-    /// Faults that the mode survives; [`ANY_FAULT`] in a scenario that expects a violation.
-    pub(super) fault_model: FaultModel,
-    /// Duration of the fault phase.
-    pub(super) length: Span,
-    /// Whether processes use the name service.
-    pub(super) uses_dns: bool,
-    /// Largest difference between wall clocks without faults.
-    pub(super) apart: Span,
-}
 
 /// Choices for `heal`.
 pub(super) const HEAL: [(&str, RecoveryScope); 3] = [
@@ -78,15 +62,17 @@ pub(super) type UsesKey<'a> = &'a dyn Fn(usize, u32) -> bool;
 
 /// Context for the validation of single values.
 pub(super) struct Validator<'a> {
-    pub(super) source: &'a Source,
+    reader: Reader<'a>,
     pub(super) mode: &'a ModeInfo,
-    pub(super) servers: Vec<NodeId>,
-    pub(super) clients: u32,
     pub(super) keys: u32,
-    pub(super) zones: Zones,
-    pub(super) within: FaultLimits,
-    /// Parts of the file that test less than they say.
-    pub(super) warnings: RefCell<Vec<ScenarioError>>,
+}
+
+impl<'a> Deref for Validator<'a> {
+    type Target = Reader<'a>;
+
+    fn deref(&self) -> &Reader<'a> {
+        &self.reader
+    }
 }
 
 impl<'a> Validator<'a> {
@@ -97,17 +83,18 @@ impl<'a> Validator<'a> {
     ) -> Result<(Validator<'a>, File, Option<options::Table<'a>>), ScenarioError> {
         mode.check_declaration()?;
         let (file, options) = file::read(source)?;
-        let mut checks = Validator {
+        let reader = Reader {
             source,
             mode,
             servers: Vec::new(),
             clients: *file.workload.clients.get_ref(),
-            keys: *file.workload.keys.get_ref(),
             zones: Zones::default(),
             within: FaultLimits::default(),
             warnings: RefCell::default(),
         };
-        checks.servers = checks.servers(&file.nodes)?;
+        let keys = *file.workload.keys.get_ref();
+        let mut checks = Validator { reader, mode, keys };
+        checks.reader.servers = checks.servers(&file.nodes)?;
         Ok((checks, file, options))
     }
 
@@ -121,10 +108,10 @@ impl<'a> Validator<'a> {
     ) -> Result<(Setup, Option<usize>), ScenarioError> {
         let length = self.duration(&file.duration)?;
         let workload = self.workload(&file.workload, &file.load, length)?;
-        self.zones = self.zones(file.zones)?;
+        self.reader.zones = self.zones(file.zones)?;
         let machine = self.machine(file.machine.as_ref())?;
         let cpu = machine.cpu(&file.cpu);
-        self.within = FaultLimits {
+        self.reader.within = FaultLimits {
             costs: cpu.counts(),
             fault_model: match file.expect.violated {
                 None => contract.fault_model,
@@ -138,11 +125,12 @@ impl<'a> Validator<'a> {
                 .as_ref()
                 .map_or(Span::ZERO, |offset| *offset.get_ref() * 2),
         };
-        let stale_answers = Validator::stale_answers(&file.fault);
-        let faults = file.fault.into_iter().map(|fault| self.fault(fault));
+        let faults = file.fault.iter().map(|fault| self.fault(fault));
         let steps = file.step.into_iter().map(|step| self.step(step, uses_key));
         let faults: Vec<FaultSpec> = faults.chain(steps).collect::<Result<_, _>>()?;
-        self.check_stale_answers(&faults, &stale_answers);
+        for (file, spec) in file.fault.iter().zip(&faults) {
+            kinds().for_each(|kind| (kind.warn_among)(&self, file.get_ref(), spec, &faults));
+        }
         let network = self.network(&file.network, &machine)?;
         if file.expect.violated.is_none() {
             self.check_round_trips(&file.network, &network, &contract.answer_timeouts);
@@ -193,19 +181,9 @@ impl<'a> Validator<'a> {
         Ok(length)
     }
 
-    /// Reports a part of the file that tests less than it says. The scenario can run all the same.
-    pub(super) fn warn(&self, warning: ScenarioError) {
-        self.warnings.borrow_mut().push(warning);
-    }
-
     /// Number of the line in which a place begins.
     pub(super) fn line(&self, place: &Range<usize>) -> usize {
         1 + self.source.text[..place.start].matches('\n').count()
-    }
-
-    pub(super) fn at(&self, place: Range<usize>, message: impl Into<String>) -> ScenarioError {
-        let place = (!place.is_empty()).then_some(place);
-        ScenarioError::new(self.source, place, message)
     }
 
     /// Names of the servers.
@@ -279,39 +257,6 @@ impl<'a> Validator<'a> {
         heal.map_or(Ok(RecoveryScope::All), |name| {
             self.one_of(name, "choice for `heal`", &HEAL)
         })
-    }
-
-    /// Index of a name among those that are known at a position; names of earlier releases count too.
-    pub(super) fn find(
-        &self,
-        name: &str,
-        place: Range<usize>,
-        what: &str,
-        known: &[&str],
-    ) -> Result<usize, ScenarioError> {
-        let found = self.position(name, known);
-        let known = known.iter().copied();
-        found.ok_or_else(|| ScenarioError::unknown(self.source, Some(place), what, name, known))
-    }
-
-    /// Position of a present or former name among the known ones.
-    pub(super) fn position(&self, name: &str, known: &[&str]) -> Option<usize> {
-        let position = |name: &str| known.iter().position(|known| *known == name);
-        let mut former = self.mode.former_names.iter().chain(&GUARANTEES);
-        let today = || former.find_map(|(old, today)| (*old == name).then(|| position(today))?);
-        position(name).or_else(today)
-    }
-
-    /// Value of a word.
-    pub(super) fn one_of<T: Copy>(
-        &self,
-        word: &Spanned<String>,
-        what: &str,
-        known: &[(&str, T)],
-    ) -> Result<T, ScenarioError> {
-        let names: Vec<&str> = known.iter().map(|(name, _)| *name).collect();
-        let found = self.find(word.get_ref(), word.span(), what, &names)?;
-        Ok(known[found].1)
     }
 
     fn seeds(&self, seeds: &Spanned<String>) -> Result<Range<u64>, ScenarioError> {

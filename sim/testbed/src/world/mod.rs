@@ -5,11 +5,11 @@
 //! service, clients and faults. `nodes` is compiled for each protocol: processes, with their messages, records and
 //! timers.
 //!
-//! A message passes these modules: `effects` sends it, `network` determines its delivery, `event_queue` keeps it until it
-//! arrives, and `dispatch` hands it to the receiver, whose effects begin the next round.
+//! A message passes these modules: `nodes::effects` sends it, `net::network` determines its delivery, `event_queue` keeps it
+//! until it arrives, and `nodes::dispatch` hands it to the receiver, whose effects begin the next round.
 //!
-//! A fault passes these: `fault_schedule` binds its targets to nodes when it is due, `apply_fault` changes links, machines
-//! and clocks, and `log_fault` logs the affected nodes for the checkers. The effect on a message is decided in `network`.
+//! `nemesis` binds the targets of a fault to nodes when it is due, begins and ends its action, and logs it for the checkers.
+//! The effect on a message is decided in `net`, and that on a flush or a step in `host`.
 //!
 //! Traces and the timeline page are `tracing` events with structured fields. A run without a subscriber records nothing,
 //! and tracing cannot change a run.
@@ -349,8 +349,7 @@ impl<'a, M: Mode> World<'a, M> {
         if !env.schedule.over {
             env.observe_active_faults();
         }
-        env.schedule
-            .trim_rolling_restarts(&env.setup.faults, env.now);
+        env.schedule.trim_turns(&env.setup.faults, env.now);
         env.log_clocks();
         env.log.run_ended(env.now);
         let stopped_servers = env.stopped_servers();

@@ -1,7 +1,8 @@
 //! Replaces the faults of a scenario by those that happened in a run: each once, at a fixed time, with named nodes.
 
-use netsplit::{NodeId, Span, Time};
-use netsplit_testbed::world::{FaultPart, FaultRecord};
+use netsplit::{Span, Time};
+use netsplit_testbed::faults::{kinds, pin};
+use netsplit_testbed::world::FaultRecord;
 use toml::{Table, Value};
 
 /// Keys for the time of a fault.
@@ -18,15 +19,15 @@ pub(super) fn resolve(faults: &[Table], records: &[FaultRecord]) -> Option<Vec<T
         else {
             continue;
         };
-        let is_crash_point = key == "crash_at";
+        let is_conditional = kinds().any(|kind| kind.key == key && kind.is_conditional);
         for part in &record.parts {
-            // A crash point has two records: one when it was set, and one when a process reached it.
-            if is_crash_point && part.from < Time::NEVER {
+            // Of its two records, the one in which it was set counts, and not the one in which it struck.
+            if is_conditional && part.from < Time::NEVER {
                 continue;
             }
-            for (key, effect) in named(key, effect, part) {
+            for (key, effect) in pin(key, effect, &part.groups) {
                 let mut one = Table::new();
-                let at = if is_crash_point { record.at } else { part.from };
+                let at = if is_conditional { record.at } else { part.from };
                 one.insert("at".into(), text(at.since(Time::ZERO)));
                 if part.until < Time::NEVER {
                     one.insert("for".into(), text(part.until.since(part.from)));
@@ -48,62 +49,11 @@ fn text(span: Span) -> Value {
     Value::String(span.to_string())
 }
 
-/// Effect of a fault, with the affected nodes as its targets.
-fn named(key: &str, effect: &Value, part: &FaultPart) -> Vec<(String, Value)> {
-    let mut groups = part.groups.iter().map(|group| names(group));
-    let all = || names(&part.groups.concat());
-    let alone = |key: &str, effect| vec![(key.to_owned(), effect)];
-    match (key, effect) {
-        // No other value describes the links of a ring.
-        ("partition", Value::String(shape)) if shape == "majorities_ring" => {
-            alone(key, effect.clone())
-        }
-        ("partition", Value::String(shape)) if shape == "bridge" => {
-            let sides = groups.step_by(2).collect();
-            alone(key, Value::Array(sides))
-        }
-        ("partition", _) => alone(key, Value::Array(groups.collect())),
-        ("swizzle", _) => {
-            let clog = |end: &str| {
-                let links = Table::from_iter([(end.to_owned(), all())]);
-                ("clog".to_owned(), Value::Table(links))
-            };
-            vec![clog("from"), clog("to")]
-        }
-        ("rolling", _) => {
-            let graceful = effect.get("stop").and_then(Value::as_bool);
-            let how = if graceful == Some(true) {
-                "stop"
-            } else {
-                "crash"
-            };
-            alone(how, all())
-        }
-        (_, Value::Table(table)) => {
-            let mut table = table.clone();
-            for end in ["from", "to", "on"] {
-                if table.contains_key(end)
-                    && let Some(names) = groups.next()
-                {
-                    table.insert(end.to_owned(), names);
-                }
-            }
-            alone(key, Value::Table(table))
-        }
-        _ => alone(key, all()),
-    }
-}
-
-fn names(group: &[NodeId]) -> Value {
-    let name = |id: &NodeId| Value::String(id.to_string());
-    match group {
-        [one] => name(one),
-        all => Value::Array(all.iter().map(name).collect()),
-    }
-}
-
 #[cfg(test)]
 mod tests {
+    use netsplit::NodeId;
+    use netsplit_testbed::world::FaultPart;
+
     use super::*;
 
     fn resolved(text: &str, groups: &[&[u32]]) -> Vec<Table> {

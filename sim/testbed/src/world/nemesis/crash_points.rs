@@ -1,14 +1,14 @@
 //! Faults that crash a process at a point of its execution.
 
 use super::{ScheduledFault, part_event};
-use crate::faults::{CrashPoint, Fault};
+use crate::faults::{CrashPoint, FaultAction};
 use crate::world::environment::{Environment, Processes};
 use crate::world::host::machine::CrashTrigger;
 
 impl Environment<'_> {
     pub(super) fn set_crash_triggers(&mut self, fault: usize) {
         let ScheduledFault {
-            kind: Fault::CrashAt { point, .. },
+            action: FaultAction::CrashTrigger(point),
             parts,
             ..
         } = &self.schedule.faults[fault]

@@ -2,57 +2,11 @@
 
 use netsplit::Time;
 
-use super::{FaultSchedule, ScheduledFault};
-use crate::faults::{Fault, FaultSpec};
+use super::{FaultSchedule, Obstacle, ScheduledFault, node_names};
+use crate::faults::FaultSpec;
 use crate::world::environment::Environment;
 
-/// Reason why a fault cannot begin.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Obstacle {
-    /// A name matches no node.
-    NoTarget,
-    /// The nodes lack what the fault affects, or the fault model protects them.
-    UnfitTarget,
-}
-
 impl Environment<'_> {
-    /// Number of events so far that a part of a fault can affect; none if its effect is not counted in events.
-    pub(super) fn affected_events(&self, fault: usize, part: usize) -> Option<u64> {
-        let ScheduledFault { kind, parts, .. } = &self.schedule.faults[fault];
-        let targets = parts[part]
-            .groups
-            .first()
-            .map_or(&[][..], |group| &group[..]);
-        match kind {
-            Fault::Disk { .. } => {
-                let accesses = targets
-                    .iter()
-                    .map(|slot| self.machines[*slot].disk_accesses);
-                Some(accesses.sum())
-            }
-            Fault::Dns { .. } => Some(self.dns.lookups(targets)),
-            Fault::DnsRemove(_) => {
-                let all: Vec<usize> = (0..self.ids.len()).collect();
-                Some(self.dns.lookups(&all))
-            }
-            Fault::Partition(_)
-            | Fault::ShapedPartition(_)
-            | Fault::OneWayPartition { .. }
-            | Fault::Links { .. }
-            | Fault::ResetStreams { .. }
-            | Fault::StallStreams { .. }
-            | Fault::Swizzle(_)
-            | Fault::Crash { .. }
-            | Fault::RollingRestart { .. }
-            | Fault::CrashAt { .. }
-            | Fault::Pause(_)
-            | Fault::SlowCpu { .. }
-            | Fault::Clock { .. }
-            | Fault::DropQueue { .. }
-            | Fault::Step { .. } => None,
-        }
-    }
-
     /// Records which active faults have affected anything, when the fault phase ends or a violation cuts it short.
     pub(crate) fn observe_active_faults(&mut self) {
         for fault in 0..self.schedule.faults.len() {
@@ -66,30 +20,22 @@ impl Environment<'_> {
 
     /// Records whether an active part of a fault has affected anything.
     pub(super) fn observe_effect(&mut self, fault: usize, part: usize) {
-        let this = &self.schedule.faults[fault];
-        let affected = match &this.kind {
-            Fault::Links { .. } => self.network.has_applied((fault, part)),
-            _ => self
-                .affected_events(fault, part)
-                .is_none_or(|count| count > this.parts[part].before),
-        };
-        self.schedule.faults[fault].affected |= affected;
+        let count = self.affected_events(fault, part);
+        let this = &mut self.schedule.faults[fault];
+        this.affected |= count.is_none_or(|count| count > this.parts[part].before);
     }
 }
 
 impl FaultSchedule {
-    /// Leaves the nodes whose turn never came out of the descriptions of rolling restarts.
-    pub(crate) fn trim_rolling_restarts(&mut self, specs: &[FaultSpec], ended: Time) {
+    /// Leaves the nodes whose turn never came out of the descriptions of faults that take turns.
+    pub(crate) fn trim_turns(&mut self, specs: &[FaultSpec], ended: Time) {
         for record in &mut self.records {
             let kind = record.spec.map(|spec| &specs[spec].kind);
-            let Some(kind @ Fault::RollingRestart { .. }) = kind else {
-                continue;
-            };
-            let begun = record.parts.iter().filter(|part| part.from <= ended);
-            let nodes = begun.flat_map(|part| part.groups.concat());
-            let names: Vec<String> = nodes.map(|id| id.to_string()).collect();
-            if !names.is_empty() {
-                record.text = kind.describe(&[names.join(" ")]);
+            if let Some(kind) = kind.filter(|kind| kind.behavior().gap().is_some()) {
+                let names = node_names(record.parts.iter().filter(|part| part.from <= ended));
+                if !names.is_empty() {
+                    record.text = kind.describe(&names);
+                }
             }
         }
     }
@@ -126,7 +72,7 @@ impl ScheduledFault {
     /// Why none of the faults of a specification took effect.
     fn why_without_effect(of_spec: &[ScheduledFault]) -> String {
         let first = &of_spec[0];
-        let is_step = matches!(first.kind, Fault::Step { .. });
+        let is_step = first.is_step();
         let obstacle = of_spec.iter().filter_map(|fault| fault.obstacle).max();
         let why = if first.after.is_some() && !of_spec.iter().any(|fault| fault.is_triggered) {
             "its event did not occur"
@@ -136,22 +82,10 @@ impl ScheduledFault {
             "no client was free"
         } else if of_spec.iter().any(|fault| !fault.parts.is_empty()) {
             "no node came to the point at which it crashes"
+        } else if let Some(Obstacle::Unfit(why)) = obstacle {
+            why
         } else {
-            match (&first.kind, obstacle == Some(Obstacle::UnfitTarget)) {
-                (Fault::Crash { .. }, true) => {
-                    "more disks would be lost than the mode survives, which needs `violated` under [expect]"
-                }
-                (Fault::DropQueue { .. }, true) => {
-                    "the queue was empty at every attempt, or these nodes do not have it with these options"
-                }
-                (Fault::ResetStreams { .. } | Fault::StallStreams { .. }, true) => {
-                    "no stream was open between its targets"
-                }
-                (Fault::Partition(_), _) => {
-                    "no node matched its target, or earlier groups took all nodes of a later one"
-                }
-                _ => "no node matched its target",
-            }
+            first.kind.behavior().why_unbound()
         };
         let what = if is_step { "[[step]]" } else { "[[fault]]" };
         format!("the {what} in line {} never took effect: {why}", first.line)

@@ -7,7 +7,7 @@
 //! A fault without a matching target waits for one. Other faults of the same specification that become due meanwhile are
 //! skipped. A fault that waits for an event starts after the first occurrence at which its targets match.
 
-mod apply_fault;
+mod actions;
 mod crash_points;
 mod effects;
 mod log_fault;
@@ -17,16 +17,25 @@ pub mod recovery;
 use netsplit::{SortedMap, Span, SpanRange, Time};
 use tracing::info;
 
-use self::effects::Obstacle;
+use self::record::node_names;
 pub use self::record::{FaultPart, FaultRecord};
 use crate::faults::target::{Candidates, Few, Target};
-use crate::faults::{CrashKind, EventTrigger, Fault, FaultSpec};
+use crate::faults::{Category, EventTrigger, Fault, FaultAction, FaultSpec};
 use crate::random::{Key, Purpose, Stream};
 use crate::world::digest_tag;
 use crate::world::environment::{EnvEvent, Environment, Processes};
 
 /// Interval at which a fault without a matching target tries again.
 const TARGET_RETRY: Span = Span::millis(5);
+
+/// Reason why a fault cannot begin.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Obstacle {
+    /// A name matches no node.
+    NoTarget,
+    /// The nodes lack what the fault affects, or the fault model protects them.
+    Unfit(&'static str),
+}
 
 /// Faults of a run, scheduled and active.
 pub(crate) struct FaultSchedule {
@@ -55,9 +64,10 @@ pub(crate) struct ScheduledFault {
     that_node: Option<usize>,
     /// Whether its event ever happened.
     is_triggered: bool,
-    /// Why it could not begin at its last attempt; none before the first.
+    /// Why it could not begin at its last attempt, unless it began; none before the first.
     obstacle: Option<Obstacle>,
-    pub(crate) kind: Fault,
+    kind: Fault,
+    action: FaultAction,
     /// Whether one of its targets is a role, so that the servers have to be asked for theirs.
     has_roles: bool,
     duration: SpanRange,
@@ -73,7 +83,7 @@ pub(crate) struct ScheduledFault {
 
 impl ScheduledFault {
     fn is_step(&self) -> bool {
-        matches!(self.kind, Fault::Step { .. })
+        matches!(self.action, FaultAction::Invoke(_))
     }
 }
 
@@ -100,6 +110,7 @@ impl FaultSchedule {
             let key = |time: usize| Key::new(seed, Purpose::Fault((number << 16 | time) as u32));
             let mut targets = spec.kind.groups().into_iter().flatten();
             let has_roles = targets.any(|target| matches!(target, Target::Role(_)));
+            let action = spec.kind.behavior().action();
             let mut at = Time::ZERO;
             for time in 0.. {
                 let mut draws = key(time).stream();
@@ -119,6 +130,7 @@ impl FaultSchedule {
                     is_triggered: false,
                     obstacle: None,
                     kind: spec.kind.clone(),
+                    action: action.clone(),
                     has_roles,
                     duration: spec.duration,
                     flap: spec.flap,
@@ -232,11 +244,13 @@ impl Environment<'_> {
         let spec = self.schedule.faults[fault].spec;
         self.schedule.waiting.remove(&spec);
         self.count_events_before_faults();
-        let times = self.divide(fault, groups);
-        let this = &mut self.schedule.faults[fault];
+        let (this, now) = (&mut self.schedule.faults[fault], self.now);
+        let behavior = this.kind.behavior();
+        let times = behavior.parts(groups, now, this.duration, &mut this.draws);
+        let takes_turns = behavior.gap().is_some();
+        drop(behavior);
         // A crash point takes effect only when a process reaches it.
-        this.took_effect = !matches!(this.kind, Fault::CrashAt { .. });
-        let now = self.now;
+        this.took_effect = !matches!(this.action, FaultAction::CrashTrigger(_));
         this.began_at = now;
         let mut begin = Vec::new();
         for (groups, from, until) in times {
@@ -249,8 +263,8 @@ impl Environment<'_> {
                 from,
                 until,
             });
-            // Also without downtime, a rolling restart takes one node at a time.
-            let waits = part > 0 && matches!(this.kind, Fault::RollingRestart { .. });
+            // Turns come one at a time, also if they have no duration.
+            let waits = part > 0 && takes_turns;
             if from == now && !waits {
                 begin.push(part);
             } else if from < Time::NEVER {
@@ -314,131 +328,23 @@ impl Environment<'_> {
         let this = &mut self.schedule.faults[fault];
         this.obstacle = Some(Obstacle::NoTarget);
         let mut groups = this.kind.bind(&candidates, &mut this.draws)?;
-        this.obstacle = Some(Obstacle::UnfitTarget);
-        let fits = match this.kind {
-            Fault::ResetStreams { .. } | Fault::StallStreams { .. } => {
-                self.has_stream_between(&groups[0], &groups[1])
-            }
-            Fault::DropQueue { queue, .. } => {
-                groups[0].retain(|slot| nodes.has_items(*slot, queue));
-                !groups[0].is_empty()
-            }
-            Fault::Step { .. } => {
-                let client = |slot: &usize| slot.checked_sub(self.servers);
-                groups[0].retain(|slot| {
-                    let machine = &self.machines[*slot];
-                    let is_up = machine.up && machine.pause_faults == 0;
-                    is_up && client(slot).is_some_and(|client| self.clients.is_free(client))
-                });
-                groups[0].truncate(1);
-                !groups[0].is_empty()
-            }
-            // Clients are not registered, and an event may be one of theirs.
-            Fault::DnsRemove(_) => {
-                groups[0].retain(|slot| *slot < self.servers);
-                !groups[0].is_empty()
-            }
-            Fault::Crash {
-                how: CrashKind::Wipe | CrashKind::Corrupt,
-                ..
-            } => self.may_lose_disks(&groups[0]),
-            _ => true,
-        };
-        fits.then_some(groups)
-    }
-
-    /// Whether the protocol's fault model permits that these servers lose their disks as well. A scenario that expects a
-    /// violation permits everything.
-    fn may_lose_disks(&self, slots: &[usize]) -> bool {
-        if !self.setup.expect.violated.is_empty() {
-            return true;
-        }
-        let needed = &self.setup.contract.needed_disks;
-        if slots.iter().any(|slot| needed.contains(&self.ids[*slot])) {
-            return false;
-        }
-        let lost = |slot: &usize| {
-            self.machines[*slot].boot_failed || self.machines[*slot].disk_ever_damaged
-        };
-        let before = (0..self.servers).filter(lost).count();
-        let is_new = |slot: &&usize| **slot < self.servers && !lost(slot);
-        let more = slots.iter().filter(is_new);
-        before + more.count() <= self.setup.contract.fault_model.lost_servers as usize
-    }
-
-    /// Divides a fault that begins now into parts: affected slots, beginning and end.
-    fn divide(
-        &mut self,
-        fault: usize,
-        groups: Vec<Vec<usize>>,
-    ) -> Vec<(Vec<Vec<usize>>, Time, Time)> {
-        let now = self.now;
-        let ScheduledFault {
-            kind,
-            duration,
-            draws,
-            ..
-        } = &mut self.schedule.faults[fault];
-        let mut span = |range: SpanRange| draws.next_draw().within(range);
-        let alone = |slot: &usize| vec![vec![*slot]];
-        match kind {
-            Fault::Crash { .. } => {
-                let down = |slot| (alone(slot), now, now + span(*duration));
-                groups[0].iter().map(down).collect()
-            }
-            Fault::CrashAt { .. } => {
-                let trigger = |slot| (alone(slot), Time::NEVER, Time::NEVER);
-                groups[0].iter().map(trigger).collect()
-            }
-            Fault::RollingRestart { gap, .. } => {
-                let gap = *gap;
-                let order = draws.shuffled(groups.concat());
-                let mut from = now;
-                let next = |slot| {
-                    let until = from + draws.next_draw().within(*duration);
-                    let part = (alone(slot), from, until);
-                    from = until + draws.next_draw().within(gap);
-                    part
-                };
-                order.iter().map(next).collect()
-            }
-            Fault::Swizzle(_) => {
-                let half = span(*duration) / 2;
-                let mut chosen = groups.concat();
-                let one = chosen[draws.next_draw().below(chosen.len() as u64) as usize];
-                chosen.retain(|slot| *slot == one || draws.next_draw().below(2) == 0);
-                let mut within_half = || draws.next_draw().within(SpanRange::new(Span::ZERO, half));
-                let clog = |slot| (alone(slot), now + within_half(), now + half + within_half());
-                chosen.iter().map(clog).collect()
-            }
-            kind if kind.is_instant() => vec![(groups, now, Time::NEVER)],
-            _ => vec![(groups, now, now + span(*duration))],
-        }
+        let fit = self.fit(nodes, &self.schedule.faults[fault].action, &mut groups);
+        self.schedule.faults[fault].obstacle = Some(Obstacle::Unfit(fit.err().unwrap_or_default()));
+        fit.ok().map(|()| groups)
     }
 
     /// Records a fault that began, with the names of the affected nodes.
     fn record_fault(&mut self, fault: usize) {
         let this = &self.schedule.faults[fault];
-        let groups = match &this.parts[..] {
-            [part] => part.groups.clone(),
-            parts => vec![parts.iter().flat_map(|part| part.groups.concat()).collect()],
-        };
-        let flapping = if this.flap.is_some() {
-            ", flapping"
-        } else {
-            ""
-        };
-        let text = format!(
-            "{}{flapping}",
-            this.kind.describe(&self.node_names(&groups))
-        );
         let part = |part: &ScheduledPart| self.part_record(&part.groups, part.from, part.until);
-        let parts = this.parts.iter().map(part).collect();
+        let parts: Vec<FaultPart> = this.parts.iter().map(part).collect();
+        let flapping = this.flap.map_or("", |_| ", flapping");
+        let text = this.kind.describe(&node_names(&parts)) + flapping;
         self.add_record(fault, text, parts);
     }
 
     fn add_record(&mut self, fault: usize, text: String, parts: Vec<FaultPart>) {
-        let is_step = matches!(self.schedule.faults[fault].kind, Fault::Step { .. });
+        let is_step = self.schedule.faults[fault].is_step();
         let what = if is_step { "STEP" } else { "FAULT" };
         info!(target: "world", at = %self.now, fault = true, "{what} {text}");
         self.schedule.records.push(FaultRecord {
@@ -447,12 +353,6 @@ impl Environment<'_> {
             spec: Some(self.schedule.faults[fault].spec),
             parts,
         });
-    }
-
-    fn node_names(&self, groups: &[Vec<usize>]) -> Vec<String> {
-        let name = |slot: &usize| self.ids[*slot].to_string();
-        let names = |group: &Vec<usize>| group.iter().map(name).collect::<Vec<_>>().join(" ");
-        groups.iter().map(names).collect()
     }
 
     /// Begins or ends a part of a fault.
@@ -487,17 +387,15 @@ impl Environment<'_> {
         // `record_fault`.
         let this = &self.schedule.faults[fault];
         let is_traced = on && self.now == this.began_at;
-        if !is_traced && this.kind.down().is_none() {
-            let text = this
-                .kind
-                .describe(&self.node_names(&this.parts[part].groups));
+        let (groups, category) = (this.parts[part].groups.clone(), this.action.category());
+        if !is_traced && !matches!(category, Category::Down(_)) {
+            let names = node_names([&self.part_record(&groups, self.now, self.now)]);
+            let text = this.kind.describe(&names);
             info!(target: "world", at = %self.now, fault = true, "{} {text}", if on { "FAULT" } else { "HEAL" });
         }
-        let kind = this.kind.clone();
-        let groups = this.parts[part].groups.clone();
         self.add_to_digest(digest_tag::FAULT | u64::from(on), fault as u32, part as u32);
-        self.apply(nodes, &kind, (fault, part), &groups, on);
-        if kind.is_instant() {
+        self.apply(nodes, (fault, part), &groups, on);
+        if category == Category::Instant {
             self.schedule.faults[fault].affected = true;
             self.schedule.faults[fault].parts[part].on = false;
         }

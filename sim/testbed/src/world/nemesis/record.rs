@@ -1,6 +1,6 @@
 //! Records of the faults that happened, for reports and for shrinking.
 
-use netsplit::{NodeId, Span, Time};
+use netsplit::{NodeId, SortedSet, Span, Time};
 
 use crate::world::environment::Environment;
 
@@ -53,6 +53,19 @@ pub struct FaultPart {
     pub from: Time,
     /// End; [`Time::NEVER`] if the fault has no duration or its end depends on something else.
     pub until: Time,
+}
+
+/// Names of the nodes in each group of targets, over all these parts.
+pub(super) fn node_names<'a>(parts: impl IntoIterator<Item = &'a FaultPart>) -> Vec<String> {
+    let (mut names, mut seen) = (Vec::<Vec<String>>::new(), SortedSet::new());
+    for part in parts {
+        names.resize(part.groups.len(), Vec::new());
+        for (number, group) in part.groups.iter().enumerate() {
+            let new = group.iter().filter(|id| seen.insert((number, **id)));
+            names[number].extend(new.map(NodeId::to_string));
+        }
+    }
+    names.iter().map(|group| group.join(" ")).collect()
 }
 
 impl Environment<'_> {

@@ -5,8 +5,7 @@
 use netsplit::{NodeId, SortedMap, Time};
 use tracing::info;
 
-use super::FaultRecord;
-use crate::faults::{CrashKind, Fault};
+use super::{FaultRecord, actions::Healing};
 use crate::random::{Draw, Key, Purpose};
 pub use crate::setup::RecoveryScope;
 use crate::world::environment::{EnvEvent, Environment, Processes};
@@ -172,30 +171,26 @@ impl Environment<'_> {
         for machine in &mut self.machines {
             machine.crash_triggers.clear();
         }
-        let mut pauses = Vec::new();
+        let mut last = Vec::new();
         for fault in 0..self.schedule.faults.len() {
-            let kind = self.schedule.faults[fault].kind.clone();
             for part in 0..self.schedule.faults[fault].parts.len() {
                 let this = &mut self.schedule.faults[fault].parts[part];
-                if !std::mem::take(&mut this.on) || kind.affects_links() {
+                if !std::mem::take(&mut this.on) {
                     continue;
                 }
                 let mut groups = this.groups.clone();
                 groups
                     .iter_mut()
                     .for_each(|group| group.retain(|slot| recovering[*slot]));
-                match kind.down() {
-                    None if matches!(kind, Fault::Pause(_)) => {
-                        pauses.push((kind.clone(), (fault, part), groups))
-                    }
-                    None => self.apply(nodes, &kind, (fault, part), &groups, false),
-                    Some(CrashKind::Stop) => {
+                match self.schedule.faults[fault].action.healing() {
+                    Healing::Together => {}
+                    Healing::Ends => self.apply(nodes, (fault, part), &groups, false),
+                    Healing::Kills => {
                         for slot in &groups[0] {
                             self.kill_after_timeout(nodes, *slot);
                         }
                     }
-                    // The node is restarted below, when all other faults have ended.
-                    Some(_) => {}
+                    Healing::EndsLast => last.push(((fault, part), groups)),
                 }
             }
         }
@@ -205,9 +200,8 @@ impl Environment<'_> {
         }
         self.heal_streams(nodes, recovering);
         self.unclog(nodes);
-        // A process handles its queued inputs as soon as it resumes, so all other faults have ended before.
-        for (kind, part, groups) in pauses {
-            self.apply(nodes, &kind, part, &groups, false);
+        for (part, groups) in last {
+            self.apply(nodes, part, &groups, false);
         }
         for slot in (0..self.machines.len()).filter(|slot| recovering[*slot]) {
             self.machines[slot].down_faults = 0;

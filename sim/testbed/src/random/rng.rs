@@ -5,36 +5,36 @@ use netsplit::{Span, SpanRange};
 use crate::random::{Key, Purpose, Stream};
 
 /// Random source of one scenario.
-pub(super) struct Rng(Stream);
+pub(crate) struct Rng(Stream);
 
 impl Rng {
     /// Source for a seed; `attempt` counts the scenarios that the mode has refused.
-    pub(super) fn new(seed: u64, attempt: u32) -> Rng {
+    pub(crate) fn new(seed: u64, attempt: u32) -> Rng {
         Rng(Key::new(seed, Purpose::Scenario(attempt)).stream())
     }
 
     /// Source for the theme of a scenario.
-    pub(super) fn of_theme(seed: u64, attempt: u32) -> Rng {
+    pub(crate) fn of_theme(seed: u64, attempt: u32) -> Rng {
         Rng(Key::new(seed, Purpose::Theme(attempt)).stream())
     }
 
     /// Source for the bandwidth of a scenario.
-    pub(super) fn of_bandwidth(seed: u64) -> Rng {
+    pub(crate) fn of_bandwidth(seed: u64) -> Rng {
         Rng(Key::new(seed, Purpose::Bandwidth).stream())
     }
 
     /// Uniform in `0..n`.
-    pub(super) fn below(&mut self, n: usize) -> usize {
+    pub(crate) fn below(&mut self, n: usize) -> usize {
         self.0.next_draw().below(n as u64) as usize
     }
 
     /// Uniform, both ends included.
-    pub(super) fn between(&mut self, least: u32, most: u32) -> u32 {
+    pub(crate) fn between(&mut self, least: u32, most: u32) -> u32 {
         least + self.below((most - least) as usize + 1) as u32
     }
 
     /// True with this probability, in percent.
-    pub(super) fn often(&mut self, in_a_hundred: usize) -> bool {
+    pub(crate) fn often(&mut self, in_a_hundred: usize) -> bool {
         self.below(100) < in_a_hundred
     }
 
@@ -42,12 +42,12 @@ impl Rng {
     ///
     /// # Panics
     /// If there is none.
-    pub(super) fn one<T: Clone>(&mut self, of: &[T]) -> T {
+    pub(crate) fn one<T: Clone>(&mut self, of: &[T]) -> T {
         of[self.below(of.len())].clone()
     }
 
     /// This many of these, or all if there are fewer, in random order.
-    pub(super) fn some<T>(&mut self, of: Vec<T>, count: usize) -> Vec<T> {
+    pub(crate) fn some<T>(&mut self, of: Vec<T>, count: usize) -> Vec<T> {
         let mut some = self.0.shuffled(of);
         some.truncate(count);
         some
@@ -55,7 +55,7 @@ impl Rng {
 
     /// A length of time with two digits. Each power of two is as likely as the others, so short ones are as frequent as long
     /// ones. A draw above `most` becomes `most`, which makes that bound frequent. If the bounds contradict each other, `most` holds.
-    pub(super) fn span(&mut self, least: Span, most: Span) -> Span {
+    pub(crate) fn span(&mut self, least: Span, most: Span) -> Span {
         let (least, most) = (least.min(most).as_nanos().max(1), most.as_nanos().max(1));
         let octaves = (most / least).max(1).ilog2() as usize + 1;
         let from = least << self.below(octaves);
@@ -66,7 +66,7 @@ impl Rng {
     }
 
     /// A range of lengths of time.
-    pub(super) fn range(&mut self, least: Span, most: Span) -> SpanRange {
+    pub(crate) fn range(&mut self, least: Span, most: Span) -> SpanRange {
         let (one, other) = (self.span(least, most), self.span(least, most));
         SpanRange::new(one.min(other), one.max(other))
     }

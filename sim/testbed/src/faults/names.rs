@@ -3,16 +3,14 @@
 use std::ops::Range;
 
 use netsplit::{NodeClass, NodeId};
-use netsplit_format::alternatives::{Apart, Names};
+use netsplit_format::{alternatives::Names, source::ScenarioError};
 use toml::Spanned;
 
-use super::ScenarioError;
-use super::validator::Validator;
-use crate::faults::Fault;
-use crate::faults::target::{Group, PartitionShape, Target};
+use super::Reader;
+use super::target::{Group, Target, has_only_clients};
 
 /// Targets that every scenario has.
-pub(super) const WORDS: [(&str, Target); 7] = [
+pub(crate) const WORDS: [(&str, Target); 7] = [
     ("any", Target::Any),
     ("minority", Target::Minority),
     ("majority", Target::Majority),
@@ -22,7 +20,7 @@ pub(super) const WORDS: [(&str, Target); 7] = [
     ("that_node", Target::ThatNode),
 ];
 
-impl Validator<'_> {
+impl Reader<'_> {
     /// Classes of servers, where there are several.
     fn classes(&self) -> impl Iterator<Item = &'static NodeClass> + use<> {
         let several = self.mode.servers.len() > 1;
@@ -30,59 +28,24 @@ impl Validator<'_> {
     }
 
     /// A target of this mode, for examples.
-    fn some_role(&self) -> &'static str {
+    pub(crate) fn some_role(&self) -> &'static str {
         self.mode.roles.first().copied().unwrap_or("any")
     }
 
-    pub(super) fn partition(&self, apart: &Spanned<Apart>) -> Result<Fault, ScenarioError> {
-        let place = apart.span();
-        match apart.get_ref() {
-            Apart::Shape(name) => {
-                let shapes = PartitionShape::ALL.map(|(name, ..)| name);
-                if !shapes.contains(&name.as_str()) && self.target(name, place.clone()).is_ok() {
-                    let help = format!("write partition = [\"{name}\", \"others\"]");
-                    let message = "a partition needs two groups or more";
-                    return Err(self.at(place, message).help(help));
-                }
-                let shape = self.find(name, place.clone(), "shape of a partition", &shapes)?;
-                let (_, shape, least) = PartitionShape::ALL[shape];
-                if self.servers.len() < least {
-                    let message = format!("too few nodes for `{name}`: {}", self.servers.len());
-                    return Err(self
-                        .at(place, message)
-                        .help(format!("it takes {least} or more")));
-                }
-                Ok(Fault::ShapedPartition(shape))
-            }
-            Apart::Groups(groups) if groups.len() < 2 => {
-                let help = format!("write partition = [\"{}\", \"others\"]", self.some_role());
-                Err(self
-                    .at(place, "a partition needs two groups or more")
-                    .help(help))
-            }
-            Apart::Groups(groups) => {
-                let mut sides: Vec<Group> = Vec::new();
-                for names in groups {
-                    let side = self.group(names)?;
-                    let is_taken = |target: &Target| {
-                        matches!(target, Target::Node(_)) && sides.concat().contains(target)
-                    };
-                    if side.iter().all(is_taken) {
-                        let message =
-                            "this side is empty: a node belongs to the first side that names it";
-                        let help = "name a node that no earlier side has, or write \"others\"";
-                        return Err(self.at(names.span(), message).help(help));
-                    }
-                    sides.push(side);
-                }
-                self.check_links(place, &sides);
-                Ok(Fault::Partition(sides))
-            }
+    /// Warns of links between clients, which send each other nothing.
+    pub(crate) fn check_links<'t>(
+        &self,
+        place: Range<usize>,
+        sides: impl IntoIterator<Item = &'t Group>,
+    ) {
+        if sides.into_iter().all(has_only_clients) {
+            let message = "clients have no links to each other, so the fault has no effect";
+            self.warn(self.at(place, message).help("name a server on one side"));
         }
     }
 
     /// Both ends of a link; a node has none to itself.
-    pub(super) fn ends(
+    pub(crate) fn ends(
         &self,
         from: &Spanned<Names>,
         to: &Spanned<Names>,
@@ -100,7 +63,7 @@ impl Validator<'_> {
         Ok((senders, receivers))
     }
 
-    pub(super) fn group(&self, names: &Spanned<Names>) -> Result<Group, ScenarioError> {
+    pub(crate) fn group(&self, names: &Spanned<Names>) -> Result<Group, ScenarioError> {
         let place = names.span();
         if names.get_ref().0.is_empty() {
             return Err(self.at(place, "no node is named").help(format!(
@@ -116,7 +79,7 @@ impl Validator<'_> {
             .collect()
     }
 
-    pub(super) fn target(&self, name: &str, place: Range<usize>) -> Result<Target, ScenarioError> {
+    pub(crate) fn target(&self, name: &str, place: Range<usize>) -> Result<Target, ScenarioError> {
         if let Some(role) = self.position(name, self.mode.roles) {
             return Ok(Target::Role(self.mode.roles[role]));
         }
@@ -177,7 +140,7 @@ impl Validator<'_> {
     }
 
     /// A node by name.
-    pub(super) fn node(&self, name: &str, place: Range<usize>) -> Result<NodeId, ScenarioError> {
+    pub(crate) fn node(&self, name: &str, place: Range<usize>) -> Result<NodeId, ScenarioError> {
         let unknown = || {
             let nodes = self.first_nodes();
             let known = nodes.iter().map(String::as_str);

@@ -1,0 +1,145 @@
+//! Faults of the messages on some links: they are dropped, held back, delayed, or subject to random packet faults.
+
+use netsplit_format::fault_file::{LinksFile, NoiseFile};
+
+use super::link_rule::{LinkFault, LinkRule, PacketFaults};
+use super::prelude::*;
+
+kinds! {
+    drop: Links => |reader, it| read_plain(reader, it, LinkFault::Drop), generate = generate, timing = Timing::Flapping;
+    clog: Links => |reader, it| read_plain(reader, it, LinkFault::Clog), generate = generate, timing = Timing::Flapping;
+    slow_link: Links => |reader, it| read(reader, [&it.from, &it.to], &it.message, LinkFault::Slow(reader.factor(&it.factor)?)),
+        generate = |sampler| format!("{{ {1}, factor = {0} }}", sampler.rng.one(&[3, 10, 30]), links(sampler));
+    flaky_link: Links => read_flaky,
+        is_possible = |system| !PACKET_FAULTS.iter().all(|key| system.mode.excludes(key)), generate = flaky_link;
+}
+
+/// Packet faults of a flaky link.
+pub(crate) const PACKET_FAULTS: [&str; 5] =
+    ["loss", "duplicate", "late_duplicate", "reorder", "corrupt"];
+
+fn read_plain(reader: &Reader, file: &Spanned<LinksFile>, effect: LinkFault) -> Read {
+    let LinksFile { from, to, message } = file.get_ref();
+    read(reader, [from, to], message, effect)
+}
+
+fn read_flaky(reader: &Reader, file: &Spanned<NoiseFile>) -> Read {
+    let (place, file) = (file.span(), file.get_ref());
+    let chances = [
+        &file.loss,
+        &file.duplicate,
+        &file.late_duplicate,
+        &file.reorder,
+        &file.corrupt,
+    ];
+    let chances = reader.packet_faults(chances)?;
+    if chances == PacketFaults::default() {
+        let error = reader.at(place, "a flaky link without a probability");
+        return Err(error.help("write flaky_link = { loss = 0.1 }"));
+    }
+    let effect = LinkFault::PacketFaults(chances);
+    read(reader, [&file.from, &file.to], &file.message, effect)
+}
+
+fn read(
+    reader: &Reader,
+    ends: [&Option<Spanned<Names>>; 2],
+    message: &Option<Spanned<String>>,
+    effect: LinkFault,
+) -> Read {
+    if let [Some(from), Some(to)] = ends {
+        reader.ends(from, to)?;
+    }
+    let kind = message.as_ref().map(|it| reader.kind(it)).transpose()?;
+    let [from, to] = ends.map(|end| end.as_ref().map(|it| reader.group(it)).transpose());
+    Ok(Fault::Links {
+        from: from?,
+        to: to?,
+        kind,
+        effect,
+    })
+}
+
+fn generate(sampler: &mut Sampler) -> String {
+    format!("{{ {} }}", links(sampler))
+}
+
+/// Sender, receiver or kind of message; at least one of them.
+fn links(sampler: &mut Sampler) -> String {
+    let kinds = sampler.system.mode.messages;
+    let message = format!("message = {}", quoted(sampler.rng.one(kinds)));
+    let (from, to) = (sampler.target(), sampler.target());
+    let count = sampler.rng.between(1, 2) as usize;
+    let all = vec![
+        message.clone(),
+        format!("from = {from}"),
+        format!("to = {to}"),
+    ];
+    let mut keys = sampler.rng.some(all, count);
+    // No link leads from a node to itself.
+    let mut single = ["that_node"]
+        .into_iter()
+        .chain(sampler.system.mode.generator.target);
+    if from == to && !keys.contains(&message) && single.any(|it| quoted(it) == from) {
+        keys.truncate(1);
+    }
+    keys.join(", ")
+}
+
+fn flaky_link(sampler: &mut Sampler) -> String {
+    let mut keys = PACKET_FAULTS.to_vec();
+    keys.retain(|key| !sampler.system.mode.excludes(key));
+    let count = sampler.rng.between(1, 4) as usize;
+    let keys = sampler.rng.some(keys, count);
+    let mut one = |key| format!("{key} = 0.{:02}", sampler.rng.between(1, 30));
+    let noise: Vec<String> = keys.into_iter().map(&mut one).collect();
+    format!("{{ {} }}", noise.join(", "))
+}
+
+/// Link rule whose nodes are not bound yet.
+#[derive(Clone, Copy)]
+pub(crate) struct Links {
+    /// Whether a group names the senders, and whether one names the receivers. Otherwise all nodes are meant.
+    pub(crate) named: [bool; 2],
+    /// Kind of message, with its name; none for all kinds.
+    pub(crate) kind: Option<(usize, &'static str)>,
+    pub(crate) effect: LinkFault,
+}
+
+impl Links {
+    /// The rule for bound groups.
+    pub(crate) fn rule(&self, groups: &[Vec<usize>]) -> LinkRule {
+        let mut bound = groups.iter().cloned();
+        LinkRule {
+            from: self.named[0].then(|| bound.next()).flatten(),
+            to: self.named[1].then(|| bound.next()).flatten(),
+            kind: self.kind.map(|(kind, _)| kind),
+            effect: self.effect,
+        }
+    }
+}
+
+impl Behavior for Links {
+    fn describe(&self, on: Labels) -> String {
+        let links = match self.named {
+            [false, false] => "on all links".into(),
+            [true, false] => format!("from {}", &on[0]),
+            [false, true] => format!("to {}", &on[0]),
+            [true, true] => format!("{} -> {}", &on[0], &on[1]),
+        };
+        let message = self.kind.map_or("message", |(_, name)| name);
+        match self.effect {
+            LinkFault::Drop => format!("drop every {message} {links}"),
+            LinkFault::Clog => format!("clog every {message} {links}"),
+            LinkFault::Slow(by) => format!("slow every {message} by a factor of {by} {links}"),
+            LinkFault::PacketFaults(it) => format!(
+                "packet faults on every {message} {links}: loss {}, duplicate {}, late duplicate {}, reorder {}, corrupt {} ppm",
+                it.loss.0, it.duplicate.0, it.late_duplicate.0, it.reorder.0, it.corrupt.0
+            ),
+        }
+    }
+
+    fn action(&self) -> FaultAction {
+        FaultAction::LinkRule(*self)
+    }
+}

@@ -1,0 +1,174 @@
+//! Context in which the values of a scenario file are validated.
+
+use std::cell::RefCell;
+use std::ops::Range;
+
+use netsplit::{FaultModel, GeneratorConfig, NodeClass, NodeId, Span};
+use netsplit_format::former_keys::GUARANTEES;
+use netsplit_format::source::{ScenarioError, Source};
+use toml::Spanned;
+
+use super::{Read, link_rule::PacketFaults, target::Zones};
+use crate::random::Chance;
+
+/// Constants of a mode on which faults depend.
+#[derive(Clone)]
+pub(crate) struct ModeFacts {
+    pub(crate) name: &'static str,
+    pub(crate) servers: &'static [NodeClass],
+    pub(crate) roles: &'static [&'static str],
+    pub(crate) queues: &'static [&'static str],
+    /// Whether its processes open streams.
+    pub(crate) streams: bool,
+    /// Whether its clients do.
+    pub(crate) client_streams: bool,
+    /// Whether late reports of flushes do no harm.
+    pub(crate) compares_flushes: bool,
+    /// Kinds of messages.
+    pub(crate) messages: &'static [&'static str],
+    /// Names of earlier releases, each with the name of today.
+    pub(crate) former_names: &'static [(&'static str, &'static str)],
+    /// Keys of faults that it does not survive.
+    pub(crate) excluded_faults: Vec<&'static str>,
+    pub(crate) generator: &'static GeneratorConfig,
+}
+
+/// Limits of faults in this scenario.
+#[derive(Default)]
+pub(crate) struct FaultLimits {
+    /// Whether processing takes time.
+    pub(crate) costs: bool,
+    /// Faults that the mode survives; all in a scenario that expects a violation.
+    pub(crate) fault_model: FaultModel,
+    /// Duration of the fault phase.
+    pub(crate) length: Span,
+    /// Whether processes use the name service.
+    pub(crate) uses_dns: bool,
+    /// Largest difference between wall clocks without faults.
+    pub(crate) apart: Span,
+}
+
+/// File, mode and nodes of the scenario that is being read.
+pub(crate) struct Reader<'a> {
+    pub(crate) source: &'a Source,
+    pub(crate) mode: &'a ModeFacts,
+    pub(crate) servers: Vec<NodeId>,
+    pub(crate) clients: u32,
+    pub(crate) zones: Zones,
+    pub(crate) within: FaultLimits,
+    /// Parts of the file that test less than they say.
+    pub(crate) warnings: RefCell<Vec<ScenarioError>>,
+}
+
+impl Reader<'_> {
+    /// Calls `read`, whose parameters get their types in this way.
+    pub(super) fn value<T>(&self, value: &T, read: fn(&Reader, &T) -> Read) -> Read {
+        read(self, value)
+    }
+
+    /// Reports a part of the file that tests less than it says. The scenario can run all the same.
+    pub(crate) fn warn(&self, warning: ScenarioError) {
+        self.warnings.borrow_mut().push(warning);
+    }
+
+    pub(crate) fn at(&self, place: Range<usize>, message: impl Into<String>) -> ScenarioError {
+        let place = (!place.is_empty()).then_some(place);
+        ScenarioError::new(self.source, place, message)
+    }
+
+    /// Index of a name among those that are known at a position; names of earlier releases count too.
+    pub(crate) fn find(
+        &self,
+        name: &str,
+        place: Range<usize>,
+        what: &str,
+        known: &[&str],
+    ) -> Result<usize, ScenarioError> {
+        let found = self.position(name, known);
+        let known = known.iter().copied();
+        found.ok_or_else(|| ScenarioError::unknown(self.source, Some(place), what, name, known))
+    }
+
+    /// Position of a present or former name among the known ones.
+    pub(crate) fn position(&self, name: &str, known: &[&str]) -> Option<usize> {
+        let position = |name: &str| known.iter().position(|known| *known == name);
+        let mut former = self.mode.former_names.iter().chain(&GUARANTEES);
+        let today = || former.find_map(|(old, today)| (*old == name).then(|| position(today))?);
+        position(name).or_else(today)
+    }
+
+    /// Value of a word.
+    pub(crate) fn one_of<T: Copy>(
+        &self,
+        word: &Spanned<String>,
+        what: &str,
+        known: &[(&str, T)],
+    ) -> Result<T, ScenarioError> {
+        let names: Vec<&str> = known.iter().map(|(name, _)| *name).collect();
+        let found = self.find(word.get_ref(), word.span(), what, &names)?;
+        Ok(known[found].1)
+    }
+
+    pub(crate) fn chance(&self, chance: Option<&Spanned<f64>>) -> Result<Chance, ScenarioError> {
+        let Some(chance) = chance else {
+            return Ok(Chance(0));
+        };
+        let value = *chance.get_ref();
+        if !(0.0..=1.0).contains(&value) {
+            let message = format!("{value} is not a probability");
+            return Err(self
+                .at(chance.span(), message)
+                .help("a probability is a number from 0 to 1, as in 0.05"));
+        }
+        if value > 0.0 && value < 1e-6 {
+            let warning = self.at(chance.span(), "a probability is a multiple of 0.000001");
+            self.warn(warning.help("this one is rounded up: write 0.000001"));
+            return Ok(Chance(1));
+        }
+        Ok(Chance((value * 1e6).round() as u32))
+    }
+
+    /// Probabilities of packet faults, in the order of [`PacketFaults`].
+    pub(crate) fn packet_faults(
+        &self,
+        chances: [&Option<Spanned<f64>>; 5],
+    ) -> Result<PacketFaults, ScenarioError> {
+        let [loss, duplicate, late_duplicate, reorder, corrupt] =
+            chances.map(|chance| self.chance(chance.as_ref()));
+        Ok(PacketFaults {
+            loss: loss?,
+            duplicate: duplicate?,
+            late_duplicate: late_duplicate?,
+            reorder: reorder?,
+            corrupt: corrupt?,
+        })
+    }
+
+    pub(crate) fn beyond_fault_model(&self, place: Range<usize>, what: &str) -> ScenarioError {
+        self.at(place, format!("{} does not survive {what}", self.mode.name))
+            .help("name under [expect] what it violates: violated = \"...\"; or, if the mode is yours, widen its `fault_model`")
+    }
+
+    /// A kind of message: its index and name.
+    pub(crate) fn kind(
+        &self,
+        message: &Spanned<String>,
+    ) -> Result<(usize, &'static str), ScenarioError> {
+        let known = self.mode.messages;
+        let kind = self.find(message.get_ref(), message.span(), "kind of message", known)?;
+        Ok((kind, known[kind]))
+    }
+
+    pub(crate) fn factor(&self, factor: &Spanned<u32>) -> Result<u32, ScenarioError> {
+        let at = |message| {
+            self.at(factor.span(), message)
+                .help("20 makes it take 20 times as long")
+        };
+        match *factor.get_ref() {
+            0 => return Err(at("a factor of 0")),
+            1 => self.warn(at("a factor of 1 slows nothing down")),
+            _ => {}
+        }
+        Ok(*factor.get_ref())
+    }
+}

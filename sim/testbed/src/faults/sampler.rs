@@ -1,0 +1,88 @@
+//! Context in which the values of faults are generated.
+
+use netsplit::{FaultModel, NodeId, Span};
+use netsplit_format::source::quoted;
+
+use super::ModeFacts;
+use crate::random::rng::Rng;
+
+/// Percentage of the faults that wait for an event which target its node.
+const AT_EVENT: usize = 50;
+
+/// System for which faults are generated.
+pub(crate) struct System<'a> {
+    pub(crate) mode: &'a ModeFacts,
+    pub(crate) servers: &'a [NodeId],
+    pub(crate) has_zones: bool,
+    pub(crate) fault_model: FaultModel,
+    /// Whether processing takes time.
+    pub(crate) costs: bool,
+    pub(crate) uses_dns: bool,
+    /// Difference between wall clocks that further faults may add, if the mode has a limit.
+    pub(crate) clock_margin: Option<Span>,
+}
+
+impl ModeFacts {
+    /// Whether the mode excludes a fault. Without duplicates there are no late ones either.
+    pub(crate) fn excludes(&self, key: &str) -> bool {
+        let excluded = &self.excluded_faults;
+        excluded.contains(&key) || key == "late_duplicate" && excluded.contains(&"duplicate")
+    }
+}
+
+/// Random choices for the faults of one scenario.
+pub(crate) struct Sampler<'a> {
+    pub(crate) rng: &'a mut Rng,
+    pub(crate) system: System<'a>,
+    /// Event that the present fault waits for.
+    pub(crate) after: Option<&'static str>,
+    /// Key and value of a fault without which the present one has no effect. The two get the same exact times.
+    pub(crate) companion: Option<(&'static str, &'static str)>,
+}
+
+impl Sampler<'_> {
+    /// One server, or those of a role or class.
+    pub(super) fn target(&mut self) -> String {
+        if self.after.is_some() && self.rng.often(AT_EVENT) {
+            return "\"that_node\"".into();
+        }
+        if let Some(role) = self.system.mode.generator.target
+            && self.rng.often(30)
+        {
+            return quoted(role);
+        }
+        let mut all = vec!["any"; 4];
+        all.extend(self.system.mode.roles);
+        if let [_, _, ..] = self.system.mode.servers {
+            all.extend(self.system.mode.servers.iter().map(|class| class.name));
+        }
+        if self.system.servers.len() > 2 {
+            all.push("minority");
+        }
+        quoted(self.rng.one(&all))
+    }
+
+    /// The keys `from` and `to`: from the clients to a group, or else a group and the other servers in either order.
+    pub(super) fn two_sides(&mut self, from_clients: bool) -> String {
+        let others = quoted(if from_clients { "clients" } else { "others" });
+        let one = self.target();
+        match self.rng.often(50) && !from_clients {
+            true => format!("from = {one}, to = {others}"),
+            false => format!("from = {others}, to = {one}"),
+        }
+    }
+
+    /// A target, or as often as the mode asks for it a client.
+    pub(super) fn target_or_client(&mut self) -> String {
+        match self.rng.often(self.system.mode.generator.clients) {
+            true => quoted("c1"),
+            false => self.target(),
+        }
+    }
+
+    /// A target with the factor by which it is slow.
+    pub(super) fn slowdown(&mut self) -> String {
+        let factor = self.rng.one(&[10, 40, 100]);
+        format!("{{ on = {}, factor = {factor} }}", self.target())
+    }
+}

@@ -1,0 +1,24 @@
+//! Steps: operations that share the schedule of faults. They have no key, since `scenario` reads them from `[[step]]`.
+
+use super::prelude::*;
+use crate::workload::StepAction;
+
+impl Fault {
+    pub(crate) fn step(by: Group, action: StepAction) -> Fault {
+        Fault::Step { by, action }
+    }
+}
+
+impl Behavior for &StepAction {
+    fn describe(&self, on: Labels) -> String {
+        let key = self.key.iter().map(ToString::to_string);
+        let servers = self.servers.iter().map(ToString::to_string);
+        let words = [self.operation.1.to_owned()].into_iter();
+        let words: Vec<String> = words.chain(key).chain(servers).collect();
+        format!("{} invokes {}", &on[0], words.join(" "))
+    }
+
+    fn action(&self) -> FaultAction {
+        FaultAction::Invoke((*self).clone())
+    }
+}
