@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::hash::Hasher;
+use std::io::Read as _;
 use std::sync::LazyLock;
 
 use comfy_table::{CellAlignment, Table, presets};
@@ -285,9 +286,16 @@ pub fn identity(source: &Source) -> String {
 
 /// Fingerprint of this program, protocols included.
 pub(crate) static BUILD: LazyLock<u64> = LazyLock::new(|| {
-    let program = std::env::current_exe().and_then(std::fs::read);
+    /// Bytes that are read at a time. To hold a debug build in memory takes longer than most runs.
+    const PART: u64 = 1 << 16;
     let mut hasher = rustc_hash::FxHasher::default();
-    hasher.write(&program.unwrap_or_default());
+    if let Ok(program) = std::env::current_exe().and_then(std::fs::File::open) {
+        let mut part = Vec::new();
+        while let Ok(1..) = (&program).take(PART).read_to_end(&mut part) {
+            hasher.write(&part);
+            part.clear();
+        }
+    }
     hasher.finish() >> 32
 });
 
