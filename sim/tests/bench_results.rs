@@ -13,19 +13,15 @@ use crate::outputs::{netsplit, run_line};
 
 const FIGURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../reports/throughput.json");
 
-fn committed() -> Results {
-    let text = fs::read_to_string(FIGURES).expect("the figures are committed");
-    serde_json::from_str(&text).expect("they are JSON")
-}
-
+/// `.ci/run` checks that the committed baseline passes.
 #[test]
-fn bench_check_passes_committed_baseline_and_names_changes() {
+fn bench_check_names_a_changed_figure() {
     let folder = tempfile::tempdir().expect("a folder");
     let folder = folder.path();
-    let same = netsplit(folder, &["bench", "caspaxos", "--check", FIGURES]);
-    assert_eq!(same.status.code(), Some(0), "{same:?}");
-    let mut results = committed();
     let name = matrix::lost(&CasPaxos);
+    let mut cases = matrix::of(&CasPaxos);
+    cases.retain(|case| case.name == name);
+    let mut results = netsplit_sim::bench::measure(&cases, 1, || {}).expect("it is valid");
     let figures: &mut Figures = results.get_mut(&name).expect("it is measured");
     let figure = figures
         .get_mut("max latency median us")
@@ -43,7 +39,8 @@ fn bench_check_passes_committed_baseline_and_names_changes() {
 
 #[test]
 fn measured_latency_respects_lower_bound() {
-    let results = committed();
+    let text = fs::read_to_string(FIGURES).expect("the figures are committed");
+    let results: Results = serde_json::from_str(&text).expect("they are JSON");
     for mode in SHIPPED {
         let (load, lower_bound) = (mode.load(), mode.load().least);
         for (link, setting) in Parameter::Links.points(load) {

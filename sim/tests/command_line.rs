@@ -482,7 +482,7 @@ fn invalid_file_is_rejected_by_name() {
 fn log_level_selects_events() {
     let mut command = Command::new(env!("CARGO_BIN_EXE_netsplit"));
     command
-        .args(["replay", "scenarios/raft/quiet.toml", "--seed", "0"])
+        .args(["replay", "scenarios/raft/quiet.toml", "--until", "2s"])
         .env("NETSPLIT_LOG", "raft=debug");
     let text = String::from_utf8(command.output().expect("the binary runs").stdout).unwrap();
     assert!(text.contains("campaigns, term 1"), "{text}");

@@ -1,12 +1,12 @@
 //! Scenarios have the same verdicts on madsim, which has its own scheduler, clock and network.
 #![cfg(feature = "modes")]
 
-use netsplit_sim::run::{Run, Runnable, Verdict};
+use netsplit_sim::run::{Runnable, Verdict};
 use netsplit_sim::scenario::Source;
 use netsplit_sim::world::runtime::Backend;
 use netsplit_sim::{modes, shipped};
 
-/// For each mode a scenario with partitions and one with crashes.
+/// Scenarios with partitions and with crashes. `scenarios.rs` runs the same seed on the default runtime.
 const PASSING: [&str; 14] = [
     "raft/leader_cut_off",
     "raft/power_failure",
@@ -39,26 +39,21 @@ fn read(title: &str) -> Box<dyn Runnable> {
     modes::read(&modes::SHIPPED, &source).unwrap_or_else(|problem| panic!("{problem}"))
 }
 
-/// Runs a scenario on both runtimes.
-fn run_on_both(title: &str, seed: u64) -> [Run; 2] {
-    let scenario = read(title);
-    [Backend::Default, Backend::Madsim].map(|backend| scenario.run(seed, backend))
-}
-
 #[test]
 fn passing_scenarios_pass_on_madsim() {
     for title in PASSING {
-        for run in run_on_both(title, 0) {
-            let found = (&run.violations, &run.unknown);
-            assert_eq!(run.verdict(), Verdict::Holds, "{title}: {found:?}");
-        }
+        let run = read(title).run(0, Backend::Madsim);
+        let found = (&run.violations, &run.unknown);
+        assert_eq!(run.verdict(), Verdict::Holds, "{title}: {found:?}");
     }
 }
 
 #[test]
 fn failing_scenarios_fail_with_same_violation_on_madsim() {
     for (title, seed) in FAILING {
-        let [default, madsim] = run_on_both(title, seed).map(|run| run.violations.first().cloned());
+        let scenario = read(title);
+        let first = |backend| scenario.run(seed, backend).violations.first().cloned();
+        let [default, madsim] = [Backend::Default, Backend::Madsim].map(first);
         let broken = default.map(|violation| violation.broken);
         assert!(broken.is_some(), "{title}");
         assert_eq!(broken, madsim.map(|violation| violation.broken), "{title}");

@@ -17,6 +17,7 @@ mod failing_clients;
 mod fault_lists;
 mod fault_tolerance;
 mod faults;
+mod full_size;
 mod fuzz_regressions;
 mod generated_faults;
 mod grow_only_set;

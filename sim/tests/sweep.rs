@@ -19,6 +19,7 @@ use netsplit_sim::world::runtime::Backend;
 use netsplit_sim::{AnyMode, Source, modes};
 use walkdir::WalkDir;
 
+use crate::full_size::quick_or_full;
 use crate::mode_list::map_modes;
 
 fn sweep_results(
@@ -121,11 +122,12 @@ fn last_of_nine_shards_has_limited_bandwidth() {
 
 #[test]
 fn sweep_in_shards_finds_the_same() {
-    let whole = sweep_results(&CasPaxos, 0..40, Shard::WHOLE, 2);
-    assert_eq!(whole.len(), 40);
+    let count = quick_or_full(10, 40);
+    let whole = sweep_results(&CasPaxos, 0..count, Shard::WHOLE, 2);
+    assert_eq!(whole.len() as u64, count);
     for of in [2, 7] {
         let parts =
-            (1..=of).flat_map(|number| sweep_results(&CasPaxos, 0..40, Shard { number, of }, 1));
+            (1..=of).flat_map(|number| sweep_results(&CasPaxos, 0..count, Shard { number, of }, 1));
         let mut parts: Vec<SeedResult> = parts.collect();
         parts.sort_by_key(|one| one.seed);
         assert_eq!(parts, whole);
@@ -341,8 +343,9 @@ fn shrinker_goes_on_from_another_seed_with_fewer_faults() {
         });
         smaller.run.seed >= seed + SEEDS_OF_A_STEP && smaller.run.faults.len() == 1
     };
+    // Seed 18 is such a failure. The search finds another one if runs of `raft` change.
     assert!(
-        (0..400).any(goes_on),
+        [18].into_iter().chain(0..400).any(goes_on),
         "no failure went on from a distant seed with one fault"
     );
 }
@@ -354,7 +357,7 @@ fn shrinker_keeps_its_smallest_result_when_time_is_up() {
     const QUESTIONS: usize = 15;
     let source = Source::new("repeated.toml", REPEATED_PARTITIONS);
     let mut has_shrunk = false;
-    for seed in 0..60 {
+    for seed in 0..quick_or_full(20, 60) {
         let asked = AtomicUsize::new(0);
         let shrinker = Shrinker {
             modes: &modes::SHIPPED,
@@ -388,7 +391,10 @@ fn shrinker_does_not_multiply_repeated_faults() {
         fault = [{ at = '1s', every = '2s', for = '1s', partition = ['leader', 'others'] }]
     ";
     let source = Source::new("repeated.toml", text);
-    for events in (1..=12).map(|step| step * 40_000) {
+    for events in (1..=12)
+        .step_by(quick_or_full(4, 1))
+        .map(|step| step * 40_000)
+    {
         let shrinker = shrinker_with_budget(events);
         let first = shrinker.first(&source, 1).expect("it can be read");
         let smallest = shrinker.shrink(first.expect("it fails"), |_| {});

@@ -6,11 +6,12 @@ use hashbrown::HashSet;
 use netsplit::raft::{Message, Raft, RaftInvariants, RaftModel, Record, Server, Timer};
 use netsplit::small_world::{Bounds, Next, Often, Question, SmallWorld};
 use netsplit::{Cluster, Config, InvariantViolation, NodeId};
-use netsplit_sim::small_world::{SearchLimits, explore, explore_with_bug};
+use netsplit_sim::small_world::{SearchLimits, SearchResult, explore, explore_with_bug};
 
 use rustc_hash::FxBuildHasher;
 
 use super::{LIMITS, violation};
+use crate::full_size::quick_or_full;
 
 /// A group with at most one message on each link.
 fn group(servers: u32, terms: u64, puts: u32, heartbeats: u8, crashes: u8) -> RaftModel {
@@ -40,6 +41,11 @@ const OF_TWO: [&str; 3] = ["becomes leader", "deposed", "refuses a stale log"];
 fn assert_safe(world: RaftModel, events: &[&str]) {
     let explored = explore(world, LIMITS);
     assert!(explored.complete, "{explored}");
+    assert_reached(&explored, events);
+}
+
+#[track_caller]
+fn assert_reached(explored: &SearchResult, events: &[&str]) {
     let missing: Vec<_> = events
         .iter()
         .filter(|event| !explored.events.contains(event))
@@ -59,6 +65,7 @@ fn one_term_of_three_servers_with_crash_is_safe() {
     );
 }
 
+/// No smaller model truncates a log, so the quick search takes the first levels of this one.
 #[test]
 fn two_terms_of_three_servers_are_safe() {
     let events = [
@@ -67,12 +74,16 @@ fn two_terms_of_three_servers_are_safe() {
         "truncates",
         "refuses a stale log",
     ];
-    assert_safe(group(3, 2, 0, 0, 0), &events);
+    let states = quick_or_full(40_000, LIMITS.states);
+    let explored = explore(group(3, 2, 0, 0, 0), SearchLimits { states, ..LIMITS });
+    assert!(explored.violation.is_none(), "{explored}");
+    assert!(explored.complete || states < LIMITS.states, "{explored}");
+    assert_reached(&explored, &events);
 }
 
 #[test]
 fn three_terms_of_two_servers_with_crash_are_safe() {
-    assert_safe(group(2, 3, 1, 1, 1), &OF_TWO);
+    assert_safe(group(2, 3, 1, quick_or_full(0, 1), 1), &OF_TWO);
 }
 
 #[test]
@@ -86,7 +97,7 @@ fn joining_server_is_safe_with_single_and_joint_change() {
 
 #[test]
 fn duplicates_and_ordered_links_are_safe() {
-    let mut world = group(2, 2, 1, 1, 0);
+    let mut world = group(2, 2, 1, quick_or_full(0, 1), 0);
     (world.bounds.room, world.bounds.doubles) = (2, 1);
     assert_safe(world, &OF_TWO);
     world.bounds.ordered = true;
@@ -102,19 +113,18 @@ fn unbounded_heartbeats_are_safe() {
 
 #[test]
 fn crash_during_flush_is_safe() {
-    let mut world = group(2, 2, 1, 1, 1);
+    let mut world = group(2, 2, 1, quick_or_full(0, 1), 1);
     world.bounds.slow_disks = true;
     assert_safe(world, &OF_TWO);
 }
 
 #[test]
 fn search_is_deterministic_with_two_threads() {
-    let world = group(3, 1, 1, 0, 1);
+    let world = group(3, 1, 1, 0, quick_or_full(0, 1));
     let [one, two] = [1, 2].map(|threads| explore(world, SearchLimits { threads, ..LIMITS }));
     assert!(one.complete && two.complete, "{one}, {two}");
-    let sums = |explored: &netsplit_sim::small_world::SearchResult| {
-        (explored.states, explored.generated, explored.events.clone())
-    };
+    let sums =
+        |explored: &SearchResult| (explored.states, explored.generated, explored.events.clone());
     assert_eq!(sums(&one), sums(&two));
 }
 
@@ -259,7 +269,7 @@ fn reduction_loses_no_server_state() {
     let [whole, reduced] = [false, true].map(|reduced| {
         let servers = Arc::default();
         let plain = Unreduced {
-            world: group(2, 3, 1, 1, 1),
+            world: group(2, quick_or_full(2, 3), 1, 1, 1),
             reduced,
             servers: Arc::clone(&servers),
         };
