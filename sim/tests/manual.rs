@@ -43,10 +43,6 @@ fn all_pages() -> String {
     manual() + &pages.concat()
 }
 
-fn is_valid(schema: &Value, scenario: &str) -> Result<(), String> {
-    conforms(&validator(schema), scenario)
-}
-
 fn validator(schema: &Value) -> Validator {
     jsonschema::validator_for(schema).expect("the schema is one")
 }
@@ -144,7 +140,7 @@ fn schema_for_editors_has_no_keyword_that_taplo_fails_at() {
 
 #[test]
 fn other_spellings_are_valid_for_schema_and_reader() {
-    let schema = schema();
+    let schema = validator(&schema());
     for (from, to) in [
         ("\"5s\"", "\"1m30s\""),
         ("\"5s\"", "\"2min\""),
@@ -155,7 +151,7 @@ fn other_spellings_are_valid_for_schema_and_reader() {
         ("\"50/s\"", "\"30 / minute\""),
     ] {
         let text = VALID.replacen(from, to, 1);
-        assert_eq!(is_valid(&schema, &text), Ok(()), "{to}");
+        assert_eq!(conforms(&schema, &text), Ok(()), "{to}");
         let problem = read(&text).err().map(|problem| problem.to_string());
         assert_eq!(problem, None, "{to}");
     }
@@ -188,8 +184,8 @@ sometimes = ["becomes leader"]
 
 #[test]
 fn invalid_scenarios_fail_schema_and_reader() {
-    let schema = schema();
-    assert_eq!(is_valid(&schema, VALID), Ok(()));
+    let schema = validator(&schema());
+    assert_eq!(conforms(&schema, VALID), Ok(()));
     assert_eq!(
         read(VALID)
             .map(|_| ())
@@ -238,7 +234,7 @@ fn invalid_scenarios_fail_schema_and_reader() {
             "`{change}` is in the valid scenario"
         );
         let bad = VALID.replacen(change, to, 1);
-        assert!(is_valid(&schema, &bad).is_err(), "valid with `{to}`");
+        assert!(conforms(&schema, &bad).is_err(), "valid with `{to}`");
         assert!(read(&bad).is_err(), "read with `{to}`");
     }
 }
@@ -293,7 +289,7 @@ fn first_accepting_mode<'a>(modes: &[&'a dyn AnyMode], snippet: &str) -> Option<
 
 #[test]
 fn examples_in_manual_are_valid() {
-    let (manual, schema, modes) = (all_pages(), schema(), modes::SHIPPED);
+    let (manual, schema, modes) = (all_pages(), validator(&schema()), modes::SHIPPED);
     let mut whole = 0;
     let blocks: Vec<&str> = manual
         .split("```toml\n")
@@ -327,7 +323,7 @@ fn examples_in_manual_are_valid() {
         };
         let problem = read(&text).err().map(|problem| problem.to_string());
         assert_eq!(problem, None, "\n{text}");
-        assert_eq!(is_valid(&schema, &text), Ok(()), "\n{text}");
+        assert_eq!(conforms(&schema, &text), Ok(()), "\n{text}");
     }
     assert_eq!(whole, 2, "examples that are whole");
     assert!(
