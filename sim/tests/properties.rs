@@ -122,7 +122,8 @@ fn fault(
     let what = (
         prop::sample::select(faults),
         prop::sample::select(targets),
-        10..60_u32,
+        // A step of the clock and offsets of up to 2s stay within the minute that zone_sync survives.
+        10..56_u32,
     );
     let what = what.prop_map(|(what, targets, factor)| {
         what.replace("WHOM", targets)
