@@ -214,7 +214,8 @@ pub mod shipped;
 
 pub use netsplit_cli::{assert_scenario, bench, cli, explore, main, report, testing};
 pub use netsplit_testbed::{
-    AnyMode, Source, check, generate, history, run, scenario, small_world, workload, world,
+    AnyMode, Source, check, generate, history, performance, run, scenario, small_world, workload,
+    world,
 };
 
 /// Names of release 0.1.0.

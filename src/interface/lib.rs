@@ -20,6 +20,7 @@ pub mod real_bug;
 pub mod recovery;
 #[doc(hidden)]
 pub mod released;
+pub mod replication;
 pub mod retrying_client;
 pub mod sequential;
 pub mod small_world;

@@ -13,6 +13,7 @@ use crate::invariant::{Cluster, Invariants};
 use crate::kv;
 use crate::process::{Config, Process, Protocol};
 use crate::real_bug::RealBug;
+use crate::replication::Tracker;
 use crate::{BenchProfile, GeneratorConfig, NodeId, Span};
 
 pub use crate::guarantee::{
@@ -32,7 +33,8 @@ pub use crate::guarantee::{
 /// - **Fault model:** [`Self::EXCLUDED_FAULTS`], [`Self::BUGS`], [`Self::REAL_BUGS`], [`Self::CONSEQUENCES`],
 ///   [`Self::fault_model`], [`Self::needed_disks`], [`Self::needs_disk_space`], [`Self::can_make_progress`], [`Self::backlog`],
 ///   [`Self::final_reads_delay`].
-/// - **Generator:** [`Self::GENERATOR`], [`Self::THEMES`], [`Self::BANDWIDTH_LIMITS`], [`Self::BENCH`].
+/// - **Generator and benchmarks:** [`Self::GENERATOR`], [`Self::THEMES`], [`Self::BANDWIDTH_LIMITS`], [`Self::BENCH`],
+///   [`Self::REPLICATION`].
 /// - **Descriptions:** [`Self::OPTION_DOCS`], [`Self::MESSAGE_DOCS`], [`Self::EVENT_DOCS`], [`Self::FORMER_NAMES`],
 ///   [`Self::FORMER_OPTIONS`].
 pub trait Mode: Protocol {
@@ -199,6 +201,9 @@ pub trait Mode: Protocol {
     const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = &[];
     /// Benchmark profile. The default is for one class of servers.
     const BENCH: BenchProfile = Self::LOAD;
+    /// Test of when a write has reached every replica, for the replicated rate, lag and backlog: see [`crate::replication`]. Only
+    /// runs that report these call it. Default none: they are not measured.
+    const REPLICATION: Option<Tracker<Self>> = None;
 
     // Descriptions.
 

@@ -247,6 +247,35 @@ pub struct ExpectFile {
     /// Recovery timeout, if it is to be shorter than the mode's.
     #[schemars(with = "Option<Length>")]
     pub recovers_within: Option<Spanned<Span>>,
+    /// Least rate of successful operations in the fault phase of each seed. The start of the cluster counts too. Default: any.
+    #[schemars(with = "Option<Rate>")]
+    pub rate: Option<Spanned<String>>,
+    /// Least rate of writes that reach every replica in the fault phase of each seed. Default: any.
+    #[schemars(with = "Option<Rate>")]
+    pub replicated_rate: Option<Spanned<String>>,
+    /// Longest latency of the successful operations that begin in the fault phase, for each seed. Default: any.
+    #[schemars(with = "Option<PercentilesFile>")]
+    pub latency: Option<Spanned<PercentilesFile>>,
+    /// Longest time from the acknowledgement of a write in the fault phase until every replica has it, for each seed. Default: any.
+    #[schemars(with = "Option<PercentilesFile>")]
+    pub lag: Option<Spanned<PercentilesFile>>,
+}
+
+/// Upper bounds on a distribution of times.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, expecting = "a table such as { p99 = \"50ms\" }")]
+#[schemars(rename = "Percentiles", extend("examples" = [{ "p50": "5ms", "p99": "50ms" }]))]
+#[non_exhaustive]
+pub struct PercentilesFile {
+    /// Bound on the median. Default: any.
+    #[schemars(with = "Option<Length>")]
+    pub p50: Option<Span>,
+    /// Bound on the 99th percentile. Default: any.
+    #[schemars(with = "Option<Length>")]
+    pub p99: Option<Span>,
+    /// Bound on the maximum. Default: any.
+    #[schemars(with = "Option<Length>")]
+    pub max: Option<Span>,
 }
 
 /// Weights of operations as written.

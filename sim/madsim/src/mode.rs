@@ -7,6 +7,7 @@ use std::ops::Range;
 use netsplit::{BenchProfile, Guarantee, Mode, NodeId, OpKind, RealBug, Span};
 use netsplit_sim::check::Call;
 use netsplit_sim::generate::Overrides;
+use netsplit_sim::performance::Performance;
 use netsplit_sim::run::{Measured, measure};
 use netsplit_sim::run::{Run, Runnable};
 use netsplit_sim::scenario::{Scenario, ScenarioError};
@@ -142,6 +143,11 @@ impl<S: Service> Runnable for OnMadsim<S> {
 
     fn run_and_measure_service(&self, seed: u64, _: Backend) -> Run {
         without_idle_faults(self.0.run_and_measure_service(seed, Backend::Madsim))
+    }
+
+    fn run_and_measure_performance(&self, seed: u64, _: Backend) -> (Run, Option<Performance>) {
+        let (run, performance) = self.0.run_and_measure_performance(seed, Backend::Madsim);
+        (without_idle_faults(run), performance)
     }
 
     fn run_inline(&self, seed: u64) -> Run {

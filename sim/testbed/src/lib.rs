@@ -17,6 +17,7 @@ pub mod history;
 mod kv_mode;
 pub mod modes;
 pub mod panics;
+pub mod performance;
 pub mod random;
 pub mod run;
 pub mod scenario;

@@ -15,7 +15,7 @@ use netsplit::plural::counted;
 use netsplit::{Guarantee, Kinds, Mode, NodeId, OpKind, Span, Time, Violation};
 
 pub use self::measure::{Measured, measure};
-pub use self::summary::{CONSEQUENCES, Summary, per_mille, percentile, served_per_second};
+pub use self::summary::{CONSEQUENCES, Summary, served_per_second};
 use crate::check::fault_log::FaultLog;
 use crate::check::outage::Outages;
 use crate::check::profile::linearizable_view;
@@ -25,6 +25,8 @@ use crate::check::violation_time::locate_with;
 use crate::check::{self, Call, CheckResult, CheckerHistories};
 use crate::history::{Headers, History, outcomes_of};
 use crate::panics;
+use crate::performance::{self, Performance};
+pub use crate::performance::{per_mille, percentile};
 use crate::scenario::{Scenario, ScenarioError, Source};
 use crate::service::Service;
 use crate::world::event_pairs::EventPairs;
@@ -181,6 +183,19 @@ pub trait Runnable: Send + Sync {
     fn run_inline(&self, seed: u64) -> Run;
     /// Runs it on this thread without checkers and recovery phase, and measures it from an instant on.
     fn measure(&self, seed: u64, from: Span) -> Measured;
+    /// Runs it as [`Runnable::run_and_measure_service`] does, and measures its performance too.
+    fn run_and_measure_performance(
+        &self,
+        seed: u64,
+        backend: Backend,
+    ) -> (Run, Option<Performance>) {
+        (self.run_and_measure_service(seed, backend), None)
+    }
+    /// Runs it on this thread without checkers and recovery phase, and measures its performance from an instant on. A panic, a
+    /// livelock or a storm of messages ends the window early.
+    fn performance(&self, _seed: u64, _from: Span) -> Option<Performance> {
+        None
+    }
     /// Duration of the fault phase.
     fn fault_phase(&self) -> Span;
     /// Operations a second that all clients together should begin in the fault phase; 0 if the load has phases.
@@ -274,16 +289,34 @@ impl<M: Mode> Runnable for Scenario<M> {
     }
 
     fn run(&self, seed: u64, backend: Backend) -> Run {
-        run_on_thread(self, seed, backend, false)
+        run_on_thread(self, seed, backend, Measures::Nothing).0
     }
 
     fn run_and_measure_service(&self, seed: u64, backend: Backend) -> Run {
-        run_on_thread(self, seed, backend, true)
+        run_on_thread(self, seed, backend, Measures::Service).0
+    }
+
+    fn run_and_measure_performance(
+        &self,
+        seed: u64,
+        backend: Backend,
+    ) -> (Run, Option<Performance>) {
+        run_on_thread(self, seed, backend, Measures::Performance)
+    }
+
+    fn performance(&self, seed: u64, from: Span) -> Option<Performance> {
+        let world = World::new(self, seed, Runtime::plain()).without_checks();
+        Some(measure::metered(self, from, world).1)
     }
 
     fn run_inline(&self, seed: u64) -> Run {
-        let result = World::new(self, seed, Runtime::plain()).run();
-        check_run(self, seed, Backend::Plain, result, true)
+        run_here(
+            self,
+            seed,
+            (Backend::Plain, Runtime::plain()),
+            Measures::Service,
+        )
+        .0
     }
 
     fn measure(&self, seed: u64, from: Span) -> Measured {
@@ -319,13 +352,50 @@ impl<M: Mode> Runnable for Scenario<M> {
     }
 }
 
+/// Figures that a run gathers beyond those of every run. Each includes those before it.
+#[derive(Clone, Copy, PartialEq, PartialOrd)]
+enum Measures {
+    Nothing,
+    Service,
+    Performance,
+}
+
 /// Runs a scenario on a thread of its own, and checks it there.
-fn run_on_thread<M: Mode>(of: &Scenario<M>, seed: u64, backend: Backend, measures: bool) -> Run {
+fn run_on_thread<M: Mode>(
+    of: &Scenario<M>,
+    seed: u64,
+    backend: Backend,
+    measures: Measures,
+) -> (Run, Option<Performance>) {
     let _listed = in_progress::begin(&of.source.path, seed);
     runtime::start(seed, backend, &of.network, |runtime| {
-        let result = World::new(of, seed, runtime).run();
-        check_run(of, seed, backend, result, measures)
+        run_here(of, seed, (backend, runtime), measures)
     })
+}
+
+/// Runs a scenario and checks it. Bounds on its performance need the meter, whatever else is measured.
+fn run_here<M: Mode>(
+    of: &Scenario<M>,
+    seed: u64,
+    (backend, runtime): (Backend, Runtime),
+    measures: Measures,
+) -> (Run, Option<Performance>) {
+    let world = World::new(of, seed, runtime);
+    let (result, performance) =
+        match measures == Measures::Performance || !of.expect.performance.is_empty() {
+            true => {
+                let (result, performance) = measure::metered(of, Span::ZERO, world);
+                (result, Some(performance))
+            }
+            false => (world.run(), None),
+        };
+    let mut run = check_run(of, seed, backend, result, measures >= Measures::Service);
+    // A run that has ended early shows nothing about the rest of its fault phase.
+    if let Some(measured) = performance.as_ref().filter(|it| it.duration() == of.length) {
+        let bounds = &of.expect.performance;
+        performance::bounds::check(bounds, measured, &mut run.violations, &mut run.unknown);
+    }
+    (run, performance)
 }
 
 /// Violations by events that must not occur, and did.

@@ -2,10 +2,12 @@
 
 use netsplit::{Kinds, Mode, Outcome, Span, Time};
 
+use crate::performance::Performance;
 use crate::scenario::Scenario;
 use crate::service::staleness;
+use crate::world::nodes::meter::Readings;
 use crate::world::runtime::Runtime;
-use crate::world::{Traffic, World};
+use crate::world::{RunResult, Traffic, World};
 
 /// Measurements of one run.
 #[derive(Clone, Debug)]
@@ -57,4 +59,21 @@ pub fn measure<M: Mode>(
         flushes: outcomes.flushes,
         sent: kinds.zip(outcomes.messages).collect(),
     }
+}
+
+/// Runs a world of a scenario with a meter, whose window is the fault phase from an instant on.
+pub(super) fn metered<M: Mode>(
+    scenario: &Scenario<M>,
+    from: Span,
+    world: World<'_, M>,
+) -> (RunResult<M>, Performance) {
+    let readings = Readings::new(Time::ZERO + from..Time::ZERO + scenario.length);
+    let (result, readings) = world.run_metered(readings);
+    let names: Vec<&str> = M::OPERATIONS.iter().map(|it| it.name).collect();
+    let (operations, readings) = (
+        (&names[..], result.history.headers()),
+        (readings, M::REPLICATION.is_some()),
+    );
+    let performance = Performance::new(scenario, operations, readings, result.ended);
+    (result, performance)
 }

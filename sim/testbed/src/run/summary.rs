@@ -275,28 +275,3 @@ pub fn served_per_second(scenario: &dyn Runnable, runs: &[Run]) -> f64 {
         served as f64 * 1000.0 / millis
     }
 }
-
-/// Percentile of sorted samples, by nearest rank.
-pub fn percentile(sorted: &[Span], percent: usize) -> Option<Span> {
-    per_mille(sorted, percent * 10)
-}
-
-/// The same in thousandths.
-pub fn per_mille(sorted: &[Span], of_a_thousand: usize) -> Option<Span> {
-    let rank = (sorted.len() * of_a_thousand).div_ceil(1000).max(1);
-    sorted.get(rank - 1).copied()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn percentiles_are_by_nearest_rank() {
-        let samples: Vec<Span> = (1..=100).map(Span::millis).collect();
-        assert_eq!(percentile(&samples, 50), Some(Span::millis(50)));
-        assert_eq!(percentile(&samples, 99), Some(Span::millis(99)));
-        assert_eq!(percentile(&samples[..1], 99), Some(Span::millis(1)));
-        assert_eq!(percentile(&[], 50), None);
-    }
-}

@@ -113,7 +113,11 @@ impl Validator<'_> {
     }
 
     /// Time from one operation of a client to its next, from the rate over all clients.
-    fn interval(&self, rate: &Spanned<String>, clients: u32) -> Result<Span, ScenarioError> {
+    pub(super) fn interval(
+        &self,
+        rate: &Spanned<String>,
+        clients: u32,
+    ) -> Result<Span, ScenarioError> {
         let text = rate.get_ref();
         if is_zero(text) {
             let help =

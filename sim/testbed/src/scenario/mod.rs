@@ -1,5 +1,6 @@
 //! Scenario files: from TOML to a validated scenario, with errors that point at the line.
 
+mod bounds;
 mod declaration;
 mod effect;
 mod faults;

@@ -14,6 +14,7 @@ use crate::check::final_reads;
 use crate::check::profile::{CheckerProfile, Property};
 use crate::faults::ModeFacts;
 use crate::panics;
+use crate::setup::bounds::PerformanceBounds;
 use crate::setup::resources::ClockSetup;
 use crate::world::guarantees::WORLD_GUARANTEES;
 
@@ -39,6 +40,8 @@ pub(crate) struct ModeInfo {
     pub(crate) former_options: &'static [(&'static str, &'static str)],
     pub(crate) themes: &'static [Theme],
     pub(crate) bandwidth_limits: &'static [BandwidthLimit],
+    /// Whether it has a [`Mode::REPLICATION`].
+    pub(crate) measures_replication: bool,
     /// Default options.
     pub(crate) options: fn() -> Value,
     /// Whether the type of the options accepts lines of TOML.
@@ -188,6 +191,7 @@ impl ModeInfo {
             option_docs: M::OPTION_DOCS,
             message_docs: M::MESSAGE_DOCS,
             event_docs: M::EVENT_DOCS,
+            measures_replication: M::REPLICATION.is_some(),
             contract: |number| Contract::of(&default_config::<M>(number)),
             read: |source| Ok(Scenario::<M>::read(source)?.setup),
         }
@@ -196,7 +200,13 @@ impl ModeInfo {
     /// Names of everything that can be violated: guarantees, invariants, and the world's own guarantees.
     pub(crate) fn violable(&self, contract: &Contract) -> Vec<&'static str> {
         let guarantees: Vec<&str> = contract.guarantees.iter().map(|(name, _)| *name).collect();
-        [&guarantees, self.invariants, &WORLD_GUARANTEES].concat()
+        [
+            &guarantees,
+            self.invariants,
+            &WORLD_GUARANTEES,
+            &PerformanceBounds::NAMES,
+        ]
+        .concat()
     }
 }
 

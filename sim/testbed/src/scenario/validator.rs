@@ -265,6 +265,7 @@ impl<'a> Validator<'a> {
     }
 
     fn expect(&self, file: ExpectFile, names: &[&'static str]) -> Result<Expect, ScenarioError> {
+        let performance = self.bounds(&file)?;
         let ignored = file.invariants.filter(|checked| !checked.get_ref());
         if let Some(empty) = file
             .violated
@@ -310,6 +311,7 @@ impl<'a> Validator<'a> {
             ignores_invariants: ignored.is_some(),
             unavailable: file.unavailable,
             within: file.recovers_within.map(Spanned::into_inner),
+            performance,
         })
     }
 

@@ -1,5 +1,6 @@
 //! A scenario as plain data. `scenario` reads it from a file, and `world` runs it.
 
+pub(crate) mod bounds;
 pub mod latency;
 pub(crate) mod resources;
 
@@ -121,6 +122,8 @@ pub struct Expect {
     /// Recovery timeout, if it is shorter than the mode's.
     #[doc(alias = "recovers_within")]
     pub within: Option<Span>,
+    /// Bounds on rates, latency and lag.
+    pub performance: bounds::PerformanceBounds,
 }
 
 impl<M: Mode> Deref for Scenario<M> {

@@ -26,7 +26,7 @@ mod host;
 mod nemesis;
 mod net;
 mod node_index;
-mod nodes;
+pub(crate) mod nodes;
 mod radix_heap;
 pub mod runtime;
 mod scheduler;
@@ -46,6 +46,7 @@ pub use self::net::{dns, network, streams};
 use self::nodes::Nodes;
 pub use self::nodes::Observer;
 use self::nodes::any_message::Boxes;
+use self::nodes::meter::{Meter, Readings};
 use self::nodes::node::Node;
 use self::runtime::Runtime;
 use self::scheduler::{Event, Scheduler};
@@ -216,6 +217,7 @@ impl<'a, M: Mode> World<'a, M> {
             out: Outbox::new(),
             boxes: Boxes::default(),
             observer: None,
+            meter: None,
             stepping_node: None,
             booting: false,
             failed_writes: 0,
@@ -263,9 +265,23 @@ impl<'a, M: Mode> World<'a, M> {
     }
 
     /// Runs the fault phase and the recovery phase, up to the first violation.
-    pub fn run(mut self) -> RunResult<M> {
+    pub fn run(self) -> RunResult<M> {
+        self.run_to_end().0
+    }
+
+    /// The same with a meter, which fills in these readings.
+    pub(crate) fn run_metered(mut self, readings: Readings) -> (RunResult<M>, Readings) {
+        self.env.network.count_bytes(self.env.servers);
+        self.nodes.meter = Some(Box::new(Meter::new(readings)));
+        self.run_to_end()
+    }
+
+    fn run_to_end(mut self) -> (RunResult<M>, Readings) {
         panics::set_run(Some((&self.env.setup.source.path, self.env.seed)));
-        let panic = panics::of(&mut || self.run_events());
+        let panic = panics::of(&mut || {
+            self.run_events();
+            self.nodes.read_meter(&self.env, Time::NEVER);
+        });
         if let Some(panic) = &panic {
             if let Some(external) = self.nodes.external() {
                 self.env.now = self.env.now.max(external.now());
@@ -275,7 +291,8 @@ impl<'a, M: Mode> World<'a, M> {
             let evidence = format!("{node} panicked: {panic}");
             self.env.violate("no_panic", &panic.location, evidence);
         }
-        self.finish(panic.as_ref())
+        let readings = self.nodes.meter.take().map(|meter| meter.readings);
+        (self.finish(panic.as_ref()), readings.unwrap_or_default())
     }
 
     fn run_events(&mut self) {
@@ -300,6 +317,9 @@ impl<'a, M: Mode> World<'a, M> {
                 break;
             };
             if at > env.now {
+                if nodes.meter.is_some() {
+                    nodes.read_meter(env, at);
+                }
                 if M::READS_SYSTEM_CLOCK {
                     runtime.advance(at.since(env.now));
                 }

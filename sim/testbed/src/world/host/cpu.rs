@@ -50,7 +50,9 @@ impl Environment<'_> {
     #[inline(never)]
     fn occupy_cpu(&mut self, slot: usize, bytes: usize) -> Time {
         let cpu = &mut self.machines[slot].cpu;
-        cpu.busy_until = cpu.done_at(cpu.busy_until.max(self.now), self.setup.cpu.takes(bytes));
+        let takes = self.setup.cpu.takes(bytes);
+        cpu.worked = cpu.worked + takes;
+        cpu.busy_until = cpu.done_at(cpu.busy_until.max(self.now), takes);
         cpu.busy_until
     }
 

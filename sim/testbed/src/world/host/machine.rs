@@ -31,6 +31,8 @@ pub(crate) struct Machine {
     pub(crate) disk_ordinal: u64,
     /// Number of writes and flushes that the process has begun, and of flushes whose end a fault has affected.
     pub(crate) disk_accesses: u64,
+    /// Bytes of all flushes, if the disk has a bandwidth.
+    pub(crate) flushed_bytes: u64,
     /// Last flush id that the process has used.
     pub(crate) last_flush: FlushId,
     /// Last flush that was reported to the process since it started.
@@ -78,6 +80,7 @@ impl Machine {
             disk_draws: Key::new(seed, Purpose::Disk(slot)),
             disk_ordinal: 0,
             disk_accesses: 0,
+            flushed_bytes: 0,
             last_flush: FlushId(0),
             reported_flush: None,
             boot_failed: false,
@@ -141,6 +144,8 @@ pub(crate) struct CrashTrigger {
 pub(crate) struct Cpu {
     /// Time until which it is busy.
     pub(crate) busy_until: Time,
+    /// Time that all its work so far takes at full speed.
+    pub(crate) worked: Span,
     /// Time at which it takes the next queued input, if that is scheduled.
     pub(crate) next_input_at: Option<Time>,
     /// Factor and end of each slowdown; the greatest factor applies.

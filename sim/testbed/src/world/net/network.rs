@@ -68,6 +68,8 @@ pub struct Network {
     external: bool,
     packet_faults: PacketFaults,
     capacity: Option<LinkCapacity>,
+    /// Bytes on each link between servers, with headers; empty unless the run is measured.
+    sent_bytes: Vec<u64>,
     distributions: Vec<Latency>,
     /// Kind for segments of streams that contain no message.
     control: usize,
@@ -98,11 +100,28 @@ impl Network {
             external: false,
             packet_faults: setup.packet_faults,
             capacity: setup.capacity,
+            sent_bytes: Vec::new(),
             distributions,
             control: kinds,
             links: Links::new(placement, kinds + 1),
             rules: Vec::new(),
             healed: Vec::new(),
+        }
+    }
+
+    /// Begins to count the bytes between so many servers. Their links come first, a row for each sender.
+    pub(crate) fn count_bytes(&mut self, servers: usize) {
+        self.sent_bytes = vec![0; servers * servers];
+    }
+
+    pub(crate) fn bytes_between_servers(&self) -> Vec<u64> {
+        self.sent_bytes.clone()
+    }
+
+    #[inline]
+    fn count(&mut self, link: usize, bytes: u64) {
+        if let Some(sent) = self.sent_bytes.get_mut(link) {
+            *sent += bytes;
         }
     }
 
@@ -148,13 +167,17 @@ impl Network {
                 }
             }
         }
-        let departs = match self.capacity {
-            None => now,
-            Some(capacity) => match self.enqueue(capacity, index, now, bytes() + HEADERS) {
-                None => return Delivery::QueueFull,
-                Some(departs) => departs,
-            },
-        };
+        let mut departs = now;
+        if self.capacity.is_some() || index < self.sent_bytes.len() {
+            let bytes = bytes() + HEADERS;
+            if let Some(capacity) = self.capacity {
+                let Some(sent) = self.enqueue(capacity, index, now, bytes) else {
+                    return Delivery::QueueFull;
+                };
+                departs = sent;
+            }
+            self.count(index, bytes);
+        }
         let link = &mut self.links.all[index];
         let distribution = &self.distributions[link.distribution as usize];
         let latency = distribution.draw(draw) * (u64::from(slow) - u64::from(self.external));

@@ -412,6 +412,9 @@ impl<M: Mode> Nodes<'_, M> {
         let draw = machine.disk_draws.draw(machine.flush_ordinal);
         let has_bandwidth = env.setup.disk.bandwidth.is_some();
         let bytes = has_bandwidth.then(|| self.all[slot].disk.flushing_bytes());
+        if machine.flush_ordinal == flush {
+            machine.flushed_bytes += bytes.unwrap_or(0);
+        }
         let takes = env.setup.disk.flush_takes(draw, bytes.unwrap_or(0));
         let takes = takes * machine.disk_faults.slow.max();
         // The end of a slowdown never delays a flush.

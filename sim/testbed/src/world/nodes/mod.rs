@@ -5,6 +5,7 @@ pub(super) mod any_message;
 mod cluster_view;
 mod dispatch;
 mod effects;
+pub(crate) mod meter;
 pub(super) mod node;
 mod participant;
 
@@ -52,6 +53,7 @@ pub(crate) struct Nodes<'a, M: Mode> {
     pub(crate) out: Outbox<M>,
     pub(crate) boxes: Boxes<M::Message>,
     pub(crate) observer: Option<&'a mut dyn Observer<M>>,
+    pub(crate) meter: Option<Box<meter::Meter<M>>>,
     /// Process that takes a step now, for the report of a panic.
     pub(crate) stepping_node: Option<NodeId>,
     /// Whether that step is a boot, and whether it reports a failed write.
@@ -132,6 +134,9 @@ impl<M: Mode> Nodes<'_, M> {
         }
         let succeeded = matches!(outcome, Outcome::Ok(_));
         self.history.end(env.now, op, outcome);
+        if self.meter.is_some() {
+            self.meter_response(env, op);
+        }
         env.operation_ended(self, client, generated, succeeded);
     }
 }

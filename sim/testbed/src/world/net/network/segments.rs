@@ -35,6 +35,7 @@ impl Network {
                 }
             }
         }
+        self.count(index, bytes + HEADERS);
         let mut departs = now;
         if let Some(capacity) = self.capacity {
             // The window of a stream serves as its queue.
