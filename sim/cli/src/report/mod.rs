@@ -1,6 +1,7 @@
 //! Texts and pages for users.
 
 pub mod bug_detection;
+pub mod chart;
 pub mod ci;
 pub mod editor_schema;
 mod key_filter;
