@@ -34,7 +34,7 @@
 //! paper (section 6) in between: so any number of acceptors can change at once.
 //!
 //! In reading order: [`request`], [`message`], [`events`], [`configuration`], [`storage`], [`server`], `overdue`, `acceptor_change`,
-//! `key_copy`, `configuration_sync`, [`client`], [`options`], [`invariants`], `bugs`, [`mode`].
+//! `key_copy`, `configuration_sync`, [`client`], [`options`], [`invariants`], `replication`, `bugs`, [`mode`].
 //!
 //! # Changes of the acceptors
 //!
@@ -96,6 +96,7 @@ pub mod mode;
 pub mod options;
 mod overdue;
 mod protocol;
+mod replication;
 pub mod request;
 pub mod server;
 pub mod storage;

@@ -6,6 +6,7 @@ use netsplit::kv::{self, Key, Value};
 use netsplit::process::Config;
 use netsplit::real_bug::RealBug;
 use netsplit::recovery::majority;
+use netsplit::replication::Tracker;
 use netsplit::{
     Action, AnswerTimeout, BenchProfile, Cluster, FaultModel, GeneratorConfig, Guarantee, Mode,
     NodeClass, NodeId, OpKind, Operation, Span,
@@ -23,7 +24,7 @@ use super::options::Options;
 use super::request::{self, Request, Response, some_acceptors};
 use super::server::Server;
 use super::storage::{Record, recover};
-use super::{bugs, former_names, generator};
+use super::{bugs, former_names, generator, replication};
 
 /// Name of release 0.1.0, in the module `cluster`.
 #[doc(hidden)]
@@ -56,6 +57,7 @@ impl Mode for CasPaxos {
     const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = generator::BANDWIDTH_LIMITS;
     const THEMES: &'static [Theme] = generator::THEMES;
     const BENCH: BenchProfile = generator::BENCH;
+    const REPLICATION: Option<Tracker<CasPaxos>> = Some(replication::track);
     const CONSEQUENCES: &'static [&'static str] = invariants::CONSEQUENCES;
     const OPTION_DOCS: &'static str = include_str!("options.rs");
     const MESSAGE_DOCS: &'static [&'static str] = &[

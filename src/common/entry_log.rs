@@ -78,8 +78,8 @@ pub trait LogEntry: Copy {
     fn term(&self) -> Term<Self>;
 }
 
-type Term<E> = <<E as LogEntry>::Position as LogPosition>::Term;
-type Index<E> = <<E as LogEntry>::Position as LogPosition>::Index;
+pub(crate) type Term<E> = <<E as LogEntry>::Position as LogPosition>::Term;
+pub(crate) type Index<E> = <<E as LogEntry>::Position as LogPosition>::Index;
 
 /// Consecutive entries, shared by the messages and records that carry them. An empty list allocates nothing.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

@@ -5,6 +5,7 @@
 //! - [`register`]: a compare-and-set register over a quorum, for protocols that need a little consensus;
 //! - [`availability`]: the guarantee of a system that operators change;
 //! - [`kv_view!`]: the checkers' view of such a system, if it is a key-value store;
+//! - [`holding`]: whether a replica holds an acknowledged write;
 //! - [`key_map`]: values by key, for stores that look one up in each step;
 //! - [`node_list`]: nodes in the text of a violation;
 //! - [`operation_deadline`]: whether clients observe their timeouts;
@@ -15,6 +16,7 @@ pub mod availability;
 pub mod concat;
 pub mod entry_log;
 pub mod history_variable;
+pub mod holding;
 pub mod key_map;
 pub mod kv_view;
 pub mod membership;

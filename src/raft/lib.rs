@@ -48,7 +48,7 @@
 //!
 //! In reading order: [`request`], [`message`], [`events`], [`membership`], [`log`], [`state_machine`], [`shard_ownership`],
 //! [`snapshot`], [`storage`], [`server`], [`follower`], [`candidate`], [`leader`] with `progress`, `read_index`, `conf_change`,
-//! `install_snapshot`, `leader_transfer` and [`rejoin`], [`client`], [`options`], [`inspect`], [`convergence`], `liveness`, [`invariants`], `bugs`,
+//! `install_snapshot`, `leader_transfer` and [`rejoin`], [`client`], [`options`], [`inspect`], [`convergence`], `liveness`, [`replication`], [`invariants`], `bugs`,
 //! [`mode`], [`model`].
 //!
 //! # Design decisions
@@ -96,6 +96,7 @@ mod progress;
 mod protocol;
 mod read_index;
 pub mod rejoin;
+pub mod replication;
 pub mod request;
 pub mod server;
 pub mod shard_ownership;

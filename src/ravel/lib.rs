@@ -52,7 +52,7 @@
 //! explains why clients cannot observe the difference.
 //!
 //! In reading order: [`placement`], [`directory`], [`request`], [`message`], [`events`], [`storage`], [`options`], [`admin`],
-//! [`replica`] with its [`shard_migration`], [`client`], [`server`], [`invariants`], `convergence`, `bugs`, [`mode`].
+//! [`replica`] with its [`shard_migration`], [`client`], [`server`], [`invariants`], `convergence`, `replication`, `bugs`, [`mode`].
 //!
 //! # Design decisions
 //!
@@ -81,6 +81,7 @@ pub mod options;
 pub mod placement;
 mod protocol;
 pub mod replica;
+mod replication;
 pub mod request;
 mod roles;
 pub mod server;

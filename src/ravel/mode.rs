@@ -6,6 +6,7 @@ use netsplit::kv::{self, Key, Value};
 use netsplit::process::Config;
 use netsplit::real_bug::RealBug;
 use netsplit::recovery::majority;
+use netsplit::replication::Tracker;
 use netsplit::{
     Action, AnswerTimeout, BenchProfile, Cluster, FaultModel, GeneratorConfig, Guarantee, Mode,
     NodeClass, NodeId, OpKind, Operation, Span,
@@ -21,7 +22,7 @@ use super::options::Options;
 use super::request::{self, OperatorRequest, Request, Response};
 pub use super::roles::{ADMIN, admins, replicas};
 use super::server::Server;
-use super::{bugs, former_names, generator};
+use super::{bugs, former_names, generator, replication};
 
 /// Name of release 0.1.0, in the module `cluster`.
 #[doc(hidden)]
@@ -99,6 +100,7 @@ impl Mode for Ravel {
     const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = generator::BANDWIDTH_LIMITS;
     const THEMES: &'static [Theme] = generator::THEMES;
     const BENCH: BenchProfile = generator::BENCH;
+    const REPLICATION: Option<Tracker<Ravel>> = Some(replication::track);
     const CONSEQUENCES: &'static [&'static str] = invariants::CONSEQUENCES;
     const OPTION_DOCS: &'static str = include_str!("options.rs");
     const MESSAGE_DOCS: &'static [&'static str] =

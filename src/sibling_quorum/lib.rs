@@ -88,7 +88,7 @@
 //! [`storage`], [`server`]; managing nodes: [`node`], [`replica`], [`backup`], [`state_transfer`], `transfer_probe`, `compaction`; the primary:
 //! [`primary`], `client_requests`, [`membership`], [`progress`], `replication`; controllers: [`controller`], [`failover`],
 //! `config_register`, `admin_requests`; clients: [`client`], [`routing`]; then [`options`], [`invariants`],
-//! `convergence`, `bugs`, `generator`, [`mode`], and the bounded [`model`] with [`model_invariants`].
+//! `convergence`, `tracking`, `bugs`, `generator`, [`mode`], and the bounded [`model`] with [`model_invariants`].
 //!
 //! # Design decisions
 //!
@@ -140,6 +140,7 @@ pub mod state_transfer;
 pub mod storage;
 #[cfg(test)]
 mod tests;
+mod tracking;
 mod transfer_probe;
 mod warnings;
 

@@ -6,6 +6,7 @@ use netsplit::kv::{Key, Value};
 use netsplit::process::Config;
 use netsplit::real_bug::RealBug;
 use netsplit::recovery::majority;
+use netsplit::replication::Tracker;
 use netsplit::{
     AnswerTimeout, BenchProfile, Cluster, Conditions, FaultModel, GeneratorConfig, Guarantee, Mode,
     NodeClass, NodeId, Operation, Span,
@@ -22,7 +23,7 @@ use super::options::Options;
 use super::quorum::MAX_BACKUPS;
 use super::request::{self, Request, Response};
 use super::server::Server;
-use super::{bugs, convergence, former_names, generator, warnings};
+use super::{bugs, convergence, former_names, generator, tracking, warnings};
 
 /// Name of release 0.1.0, in the module `cluster`.
 #[doc(hidden)]
@@ -73,6 +74,7 @@ impl Mode for SiblingQuorum {
     const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = generator::BANDWIDTH_LIMITS;
     const THEMES: &'static [Theme] = generator::THEMES;
     const BENCH: BenchProfile = generator::BENCH;
+    const REPLICATION: Option<Tracker<SiblingQuorum>> = Some(tracking::track);
 
     type Server = Server;
     type Client = Client;

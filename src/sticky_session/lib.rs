@@ -73,7 +73,7 @@
 //! 6. [`database`], the replica's part; `election`; [`master`], with `master_requests`, [`replica_status`],
 //!    [`delivery_window`] and [`worker_ids`];
 //! 7. [`master_lease`], [`backup`], `transfers` and `large_replies`;
-//! 8. [`server`], [`invariants`], `generator`, [`mode`].
+//! 8. [`server`], [`invariants`], `replication`, `generator`, [`mode`].
 //!
 //! # Design decisions
 //!
@@ -116,6 +116,7 @@ pub mod mode;
 pub mod options;
 mod protocol;
 pub mod replica_status;
+mod replication;
 pub mod request;
 pub mod routing;
 pub mod server;

@@ -5,6 +5,7 @@ use netsplit::injected_bug::InjectedBug;
 use netsplit::process::Config;
 use netsplit::real_bug::RealBug;
 use netsplit::recovery::majority;
+use netsplit::replication::Tracker;
 use netsplit::{
     AnswerTimeout, BenchProfile, Cluster, Conditions, FaultModel, GeneratorConfig, Guarantee, Mode,
     NodeClass, NodeId, OpKind, Operation, Span,
@@ -16,7 +17,7 @@ use super::invariants::{self, StickyInvariants};
 use super::options::Options;
 use super::request::Request;
 use super::server::Server;
-use super::{bugs, convergence, former_names, generator, guarantees};
+use super::{bugs, convergence, former_names, generator, guarantees, replication};
 
 /// Name of release 0.1.0, in the module `cluster`.
 #[doc(hidden)]
@@ -97,6 +98,7 @@ impl Mode for StickySession {
     const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = generator::BANDWIDTH_LIMITS;
     const THEMES: &'static [Theme] = generator::THEMES;
     const BENCH: BenchProfile = generator::BENCH;
+    const REPLICATION: Option<Tracker<StickySession>> = Some(replication::track);
 
     type Server = Server;
     type Client = Client;

@@ -78,7 +78,7 @@
 //! 3. modules: [`module`], [`rate_limit`];
 //! 4. a node: [`node`], [`peer`], `connections`, `replicate`, [`anti_entropy`], `liveness`, `discovery`,
 //!    [`session_sync`], [`shutdown`];
-//! 5. the rest: [`client`], [`options`], [`mode`], [`invariants`], `convergence`, `bugs`, `generator`.
+//! 5. the rest: [`client`], [`options`], [`mode`], [`invariants`], `convergence`, `replication`, `bugs`, `generator`.
 //!
 //! # Design decisions
 //!
@@ -124,6 +124,7 @@ pub mod rate_limit;
 pub mod record;
 mod record_table;
 mod replicate;
+mod replication;
 pub mod request;
 pub mod session_sync;
 pub mod shutdown;

@@ -4,6 +4,7 @@ use netsplit::generator::{BandwidthLimit, Theme};
 use netsplit::injected_bug::InjectedBug;
 use netsplit::process::Config;
 use netsplit::real_bug::RealBug;
+use netsplit::replication::Tracker;
 use netsplit::{
     BenchProfile, Cluster, Conditions, FaultModel, GeneratorConfig, Guarantee, Mode, NodeClass,
     NodeId, OpKind, Operation, Span, View,
@@ -16,7 +17,7 @@ use super::module::Module;
 use super::node::Node;
 use super::options::{Discovery, Options};
 use super::request::{self, Request};
-use super::{bugs, former_names, generator, warnings};
+use super::{bugs, former_names, generator, replication, warnings};
 
 /// Name of release 0.1.0, in the module `cluster`.
 #[doc(hidden)]
@@ -93,6 +94,7 @@ impl Mode for ZoneSync {
     const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = generator::BANDWIDTH_LIMITS;
     const THEMES: &'static [Theme] = generator::THEMES;
     const BENCH: BenchProfile = generator::BENCH;
+    const REPLICATION: Option<Tracker<ZoneSync>> = Some(replication::track);
 
     const CONSEQUENCES: &'static [&'static str] = invariants::CONSEQUENCES;
     const OPTION_DOCS: &'static str = include_str!("options.rs");

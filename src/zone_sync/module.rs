@@ -112,15 +112,20 @@ impl Module {
         Module::VERSION + u16::from(overrides.is_some_and(|overrides| overrides.version))
     }
 
+    /// Whether a node takes the records that a writer has in the module's zone.
+    pub(super) fn is_shared(self, options: &Options, writer: NodeId, node: NodeId) -> bool {
+        let is_absent = self.overrides(options, node).is_some_and(|it| it.absent);
+        !is_absent && self.version(options, node) == self.version(options, writer)
+    }
+
     /// The module with an empty zone, as configured for a node; `None` if the node does not have it.
     pub fn open(self, options: &Options, me: NodeId) -> Option<SharedZone> {
         let overrides = self.overrides(options, me);
         if overrides.is_some_and(|overrides| overrides.absent) {
             return None;
         }
-        let longest_ttl = options.keyval.ttl.max(options.keyval.short_ttl);
         let tombstone_ttl = (self == Module::Keyval && options.keyval.tombstones)
-            .then(|| Options::in_micros(longest_ttl + options.keyval.tombstone_margin));
+            .then(|| Options::in_micros(options.keyval.tombstone_ttl()));
         Some(SharedZone {
             module: self,
             version: self.version(options, me),

@@ -159,6 +159,13 @@ pub struct Overrides {
     pub capacity: usize,
 }
 
+impl KeyvalOptions {
+    /// Lifetime of a tombstone, which outlives every pair.
+    pub(super) fn tombstone_ttl(&self) -> Span {
+        self.ttl.max(self.short_ttl) + self.tombstone_margin
+    }
+}
+
 impl Overrides {
     /// Whether every node takes all records of a zone with this capacity.
     pub(super) fn share_all(&self, capacity: usize) -> bool {
