@@ -26,6 +26,7 @@
 //!   no replica has an older one. It does not count as replicated, or servers that each overwrite the same keys would seem to replicate.
 //!   A log carries every write to every replica, so it replaces none.
 //! - A replica that is **down** holds nothing, so writes wait for it. One that need not recover ([`crate::Cluster::is_sound`]) is left out.
+//! - A write that is **lost** stays lacking until it is replaced. If writes can be lost, compare more than a position: another write can take it.
 //! - The **backlog** is the number of acknowledged writes that are neither replicated nor replaced.
 
 use crate::process::{Config, Protocol};
@@ -44,7 +45,7 @@ pub type Tracker<M> = fn(
 pub enum Holding {
     /// It has the write.
     Holds,
-    /// It has a newer write in its place.
+    /// It has a newer write in its place, or needs none any more, as after an expiry.
     Newer,
     /// It has neither.
     Lacks,
@@ -60,23 +61,33 @@ impl From<bool> for Holding {
     }
 }
 
-/// Processes of the servers, as the testbed provides them.
+/// Processes of the cluster, as the testbed provides them.
 #[doc(hidden)]
 pub trait ServerStates<M: Mode> {
     fn process(&self, id: NodeId) -> Option<&M::Server>;
     fn must_recover(&self, id: NodeId) -> bool;
+    fn client_process(&self, id: NodeId) -> Option<&M::Client>;
 }
 
-/// The servers of a cluster at one instant.
+/// The servers of a cluster at one instant, and the client of one write.
 pub struct Replicas<'a, M: Mode> {
     config: &'a Config<M>,
     states: &'a dyn ServerStates<M>,
+    writer: NodeId,
 }
 
 impl<'a, M: Mode> Replicas<'a, M> {
     #[doc(hidden)]
-    pub fn new(config: &'a Config<M>, states: &'a dyn ServerStates<M>) -> Replicas<'a, M> {
-        Replicas { config, states }
+    pub fn new(
+        config: &'a Config<M>,
+        states: &'a dyn ServerStates<M>,
+        writer: NodeId,
+    ) -> Replicas<'a, M> {
+        Replicas {
+            config,
+            states,
+            writer,
+        }
     }
 
     /// Servers and options of the scenario.
@@ -87,6 +98,11 @@ impl<'a, M: Mode> Replicas<'a, M> {
     /// Process of a server; `None` while it is down.
     pub fn server(&self, id: NodeId) -> Option<&'a M::Server> {
         self.states.process(id)
+    }
+
+    /// Process of the client that made the write, for what request and response do not tell; `None` while it is down.
+    pub fn writer(&self) -> Option<&'a M::Client> {
+        self.states.client_process(self.writer)
     }
 
     /// Servers that are up, with their processes.

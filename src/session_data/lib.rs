@@ -93,7 +93,7 @@
 //! 4. Session servers: [`publisher_store`], [`write_queue`], [`session`], [`version_scan`].
 //! 5. Data servers: [`store`], [`slot_state`], [`data`], [`anti_entropy`], [`change_notifier`], `leases`.
 //! 6. Meta servers: [`lock`], [`slot_assignment`], [`meta`].
-//! 7. [`server`], [`invariants`], `generator`, [`mode`].
+//! 7. [`server`], [`invariants`], `replication`, `generator`, [`mode`].
 //! 8. [`v5`]: the design of version 5, for comparison.
 //!
 //! # Design decisions
@@ -137,6 +137,7 @@ pub mod options;
 pub mod pending_calls;
 mod protocol;
 pub mod publisher_store;
+mod replication;
 pub mod request;
 pub mod server;
 mod server_connections;

@@ -5,6 +5,7 @@ use netsplit::injected_bug::InjectedBug;
 use netsplit::process::Config;
 use netsplit::real_bug::RealBug;
 use netsplit::recovery::majority;
+use netsplit::replication::Tracker;
 use netsplit::{
     AnswerTimeout, BenchProfile, Cluster, Conditions, FaultModel, GeneratorConfig, Guarantee, Mode,
     NodeClass, NodeId, OpKind, Operation, Span,
@@ -17,7 +18,7 @@ use super::invariants::{self, SessionDataInvariants};
 use super::options::{Generation, Options};
 use super::request::{self, Request};
 use super::server::Server;
-use super::{bugs, former_names, generator};
+use super::{bugs, former_names, generator, replication};
 
 /// Name of release 0.1.0, in the module `cluster`.
 #[doc(hidden)]
@@ -81,6 +82,7 @@ impl Mode for SessionData {
     const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = generator::BANDWIDTH_LIMITS;
     const THEMES: &'static [Theme] = generator::THEMES;
     const BENCH: BenchProfile = generator::BENCH;
+    const REPLICATION: Option<Tracker<SessionData>> = Some(replication::track);
 
     type Server = Server;
     type Client = Client;

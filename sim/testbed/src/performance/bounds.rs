@@ -64,6 +64,25 @@ pub(crate) fn check(
         }
         violate(name, too_long(most, &samples, what));
     }
+    unknown.extend(undecided_lag(&bounds.lag, performance));
+}
+
+/// The lag of a write that some replica lacks at the end of the run is only known to exceed its age. Returns the reason why that leaves a
+/// bound undecided.
+fn undecided_lag(most: &MostTimes, performance: &Performance) -> Option<String> {
+    let (writes, lags) = (performance.writes.as_ref()?, performance.lags()?);
+    let lacking = writes.iter().filter(|it| it.spread.is_none()).count();
+    let is_undecided = |&&(_, percent, limit): &&(&str, usize, Span)| {
+        let spread = writes.iter().filter(|it| it.spread.is_some());
+        let in_time = spread.filter(|it| performance.lag(it) <= limit).count();
+        percentile(&lags, percent).is_some_and(|it| it <= limit)
+            && in_time * 100 < writes.len() * percent
+    };
+    let (name, _, limit) = most.iter().find(is_undecided)?;
+    Some(format!(
+        "`lag` was not checked: the run ended before {name} could exceed {limit}, and some replica still lacked {}",
+        counted(lacking, "write")
+    ))
 }
 
 fn too_slow(least: &LeastRate, count: usize, what: &str, of: &Performance) -> Option<String> {

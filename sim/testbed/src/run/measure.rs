@@ -67,6 +67,7 @@ pub(super) fn metered<M: Mode>(
     from: Span,
     world: World<'_, M>,
 ) -> (RunResult<M>, Performance) {
+    let from = from.min(scenario.length);
     let readings = Readings::new(Time::ZERO + from..Time::ZERO + scenario.length);
     let (result, readings) = world.run_metered(readings);
     let names: Vec<&str> = M::OPERATIONS.iter().map(|it| it.name).collect();

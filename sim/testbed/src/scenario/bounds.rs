@@ -1,5 +1,7 @@
 //! Bounds on performance under `[expect]`.
 
+use std::ops::Range;
+
 use netsplit_format::file::{ExpectFile, PercentilesFile};
 use toml::Spanned;
 
@@ -24,6 +26,29 @@ impl Validator<'_> {
             latency: self.most_times(file.latency.as_ref())?,
             lag: self.most_times(file.lag.as_ref())?,
         })
+    }
+
+    /// Refuses a bound under `violated` that is not set. The bounds are the last of `names`; an invariant may have the name of one.
+    pub(super) fn check_violated_bounds(
+        &self,
+        bounds: &PerformanceBounds,
+        (violated, place): (&[usize], Range<usize>),
+        names: &[&str],
+    ) -> Result<(), ScenarioError> {
+        let first = names.len() - PerformanceBounds::NAMES.len();
+        let is_named = |name: &&str| {
+            violated
+                .iter()
+                .any(|at| *at >= first && names[*at] == *name)
+        };
+        let Some(name) = bounds.unset().find(is_named) else {
+            return Ok(());
+        };
+        let error = self.at(
+            place,
+            format!("`{name}` cannot be violated, since it is not set"),
+        );
+        Err(error.help(format!("set `{name}` under [expect], or leave it out here")))
     }
 
     fn least_rate(&self, rate: &Spanned<String>) -> Result<LeastRate, ScenarioError> {

@@ -277,7 +277,13 @@ impl<'a> Validator<'a> {
             let warning = self.at(empty.span(), message).help("leave it out");
             self.warn(warning.misconfiguration());
         }
+        let place = file
+            .violated
+            .as_ref()
+            .map(Spanned::span)
+            .unwrap_or_default();
         let violated = self.among(file.violated, names, "guarantee or invariant")?;
+        self.check_violated_bounds(&performance, (&violated, place), names)?;
         let unchecked = violated
             .iter()
             .map(|place| names[*place])

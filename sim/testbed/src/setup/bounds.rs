@@ -16,6 +16,18 @@ impl PerformanceBounds {
     /// Names of the bounds: their keys, and what a run that misses one violates.
     pub const NAMES: [&str; 4] = ["rate", "replicated_rate", "latency", "lag"];
 
+    /// Names of the bounds that the scenario does not set.
+    pub(crate) fn unset(&self) -> impl Iterator<Item = &'static str> {
+        let is_unset = [
+            self.rate.is_none(),
+            self.replicated_rate.is_none(),
+            self.latency.is_empty(),
+            self.lag.is_empty(),
+        ];
+        let all = PerformanceBounds::NAMES.into_iter().zip(is_unset);
+        all.filter_map(|(name, is_unset)| is_unset.then_some(name))
+    }
+
     /// Whether the scenario sets none.
     pub fn is_empty(&self) -> bool {
         *self == PerformanceBounds::default()

@@ -84,8 +84,8 @@ impl Readings {
 /// Meter of one run.
 pub(crate) struct Meter<M: Mode> {
     pub(crate) readings: Readings,
-    /// The backlog, oldest first: index of each write in the readings, and its test.
-    waiting: Vec<(usize, TrackedWrite<M>)>,
+    /// The backlog, oldest first: index of each write in the readings, its client, and its test.
+    waiting: Vec<(usize, NodeId, TrackedWrite<M>)>,
 }
 
 impl<M: Mode> Meter<M> {
@@ -113,20 +113,31 @@ impl<M: Mode> ServerStates<M> for View<'_, M> {
     fn must_recover(&self, id: NodeId) -> bool {
         self.is_sound(id)
     }
+
+    fn client_process(&self, id: NodeId) -> Option<&M::Client> {
+        self.client(id)
+    }
 }
 
 impl<M: Mode> Nodes<'_, M> {
     /// Begins to follow an operation that has ended, if it is an acknowledged write.
     #[cold]
-    pub(crate) fn meter_response(&mut self, env: &Environment, op: OpId) -> Option<()> {
+    pub(crate) fn meter_response(
+        &mut self,
+        env: &Environment,
+        client: NodeId,
+        op: OpId,
+    ) -> Option<()> {
         let (track, operation) = (M::REPLICATION?, self.history.get(op)?);
         let meter = self.meter.as_mut();
         let meter = meter.filter(|it| env.now < it.readings.window.end)?;
         let (nodes, events) = (&self.all, &self.events);
         let view = View { nodes, events, env };
-        let replicas = Replicas::new(&self.scenario.config, &view);
+        let replicas = Replicas::new(&self.scenario.config, &view, client);
         let write = track(&replicas, &operation.request, operation.response()?)?;
-        meter.waiting.push((meter.readings.writes.len(), write));
+        meter
+            .waiting
+            .push((meter.readings.writes.len(), client, write));
         meter.readings.writes.push(AckedWrite {
             acked: env.now,
             spread: None,
@@ -147,9 +158,9 @@ impl<M: Mode> Nodes<'_, M> {
         let due = waiting.iter().rev().take_while(|it| is_due(it.0)).count();
         let (nodes, events) = (&self.all, &self.events);
         let view = View { nodes, events, env };
-        let replicas = Replicas::new(&self.scenario.config, &view);
-        let has_spread = |(index, write): &mut (usize, TrackedWrite<M>)| {
-            let holding = write.test(&replicas);
+        let config = &self.scenario.config;
+        let has_spread = |(index, client, write): &mut (usize, NodeId, TrackedWrite<M>)| {
+            let holding = write.test(&Replicas::new(config, &view, *client));
             if holding != Holding::Lacks {
                 let write = &mut readings.writes[*index];
                 (write.spread, write.is_replaced) = (Some(env.now), holding == Holding::Newer);

@@ -135,7 +135,7 @@ impl<M: Mode> Nodes<'_, M> {
         let succeeded = matches!(outcome, Outcome::Ok(_));
         self.history.end(env.now, op, outcome);
         if self.meter.is_some() {
-            self.meter_response(env, op);
+            self.meter_response(env, env.ids[slot], op);
         }
         env.operation_ended(self, client, generated, succeeded);
     }
