@@ -2,6 +2,7 @@
 
 mod artifacts;
 mod bench;
+mod bench_report;
 mod check;
 mod ci;
 mod detect_bugs;

@@ -7,6 +7,7 @@
 pub mod baseline;
 mod former_names;
 pub mod matrix;
+pub(crate) mod sustainable;
 
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;

@@ -7,13 +7,11 @@ use clap::Args;
 use miette::Report;
 use netsplit_testbed::modes::AnyMode;
 
+use super::bench_report::FIGURES;
 use super::exit_code::{SUCCESS, VIOLATION};
-use super::{Testbed, print, progress, threads, write};
+use super::{Testbed, print, progress, threads};
 use crate::bench::{self, Results, baseline, matrix};
-use crate::report::{counted, throughput};
-
-/// Name of the results in a folder of reports.
-const FIGURES: &str = "throughput.json";
+use crate::report::counted;
 
 #[derive(Args)]
 pub(super) struct BenchArgs {
@@ -60,15 +58,7 @@ impl Testbed<'_> {
         if let Some((path, committed)) = args.check.as_deref().zip(committed) {
             return Ok(self.compare(path, &committed, &results));
         }
-        let page = throughput::page(&modes, &results);
-        let Some(folder) = &args.out else {
-            print(&page);
-            return Ok(SUCCESS);
-        };
-        draw(&folder.join("throughput.svg"), &modes, &results)?;
-        write(&folder.join("throughput.md"), &page)?;
-        write(&folder.join(FIGURES), &in_lines(&results))?;
-        Ok(SUCCESS)
+        self.write_bench_report(&modes, &results, args.out.as_deref())
     }
 
     /// Reads the file of `--check`. That option also takes a mode that follows it for its file.
@@ -106,24 +96,6 @@ impl Testbed<'_> {
     }
 }
 
-/// Draws the chart.
-#[cfg(feature = "plot")]
-fn draw(path: &Path, modes: &[&dyn AnyMode], results: &Results) -> Result<(), Report> {
-    let picture = throughput::draw(modes, results)
-        .map_err(|error| miette::miette!("the chart could not be drawn: {error}"))?;
-    write(path, &picture)
-}
-
-/// Says that there is no picture.
-#[cfg(not(feature = "plot"))]
-fn draw(path: &Path, _: &[&dyn AnyMode], _: &Results) -> Result<(), Report> {
-    print(&format!(
-        "{} is not drawn: this program was built without its feature `plot`\n",
-        path.display()
-    ));
-    Ok(())
-}
-
 fn read(path: &Path) -> Result<Results, Report> {
     let wrong = |error: String| {
         miette::miette!(
@@ -134,17 +106,4 @@ fn read(path: &Path) -> Result<Results, Report> {
     };
     let text = fs::read_to_string(path).map_err(|error| wrong(error.to_string()))?;
     serde_json::from_str(&text).map_err(|error| wrong(error.to_string()))
-}
-
-/// JSON with one line for each case, so that a change of a case is a change of one line.
-fn in_lines(results: &Results) -> String {
-    let line = |(name, figures)| {
-        format!(
-            "{}: {}",
-            serde_json::json!(name),
-            serde_json::json!(figures)
-        )
-    };
-    let lines: Vec<String> = results.iter().map(line).collect();
-    format!("{{\n{}\n}}\n", lines.join(",\n"))
 }

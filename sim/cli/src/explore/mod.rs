@@ -3,6 +3,7 @@
 pub mod budget;
 pub mod bug_detection;
 pub mod failure_groups;
+pub(crate) mod figures;
 pub mod result_lines;
 pub mod shrink;
 pub mod sweep;
