@@ -7,7 +7,7 @@ const TESTBED: &str = "sim/testbed/src/";
 
 /// Modules of the testbed and the command line, from the bottom up.
 const LAYERS: &str = "sort history random panics workload check faults setup world performance scenario service generate \
-    small_world run modes explore bench report cli testing";
+    small_world run modes explore bench report experiment cli testing";
 
 /// Lines of code below some paths, each with its file, without comments and tests.
 fn code(paths: &[&str]) -> Vec<(String, String)> {

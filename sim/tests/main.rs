@@ -11,6 +11,7 @@ mod docs;
 mod events_and_steps;
 mod eventual_consistency;
 mod expectations;
+mod experiments;
 mod explaining_failures;
 mod external_histories;
 mod failing_clients;

@@ -2,6 +2,7 @@
 
 mod artifacts;
 mod bench;
+mod bench_file;
 mod bench_report;
 mod check;
 mod ci;
@@ -9,6 +10,7 @@ mod detect_bugs;
 mod determinism;
 mod event_pairs;
 mod exit_code;
+mod experiment;
 mod files;
 mod interrupt;
 mod merge;
@@ -68,7 +70,7 @@ enum Command {
     /// Test the testbed: inject each known bug, and report how soon a sweep finds it.
     #[command(alias = "exam")]
     DetectBugs(detect_bugs::DetectBugsArgs),
-    /// Measure throughput, latency and cost of each mode in virtual time.
+    /// Find the sustainable rate of a scenario, or measure throughput, latency and cost of each mode. All in virtual time.
     Bench(bench::BenchArgs),
     /// Check a history that was recorded elsewhere, by Jepsen for example.
     ///

@@ -5,6 +5,7 @@
 
 pub mod bench;
 pub mod cli;
+mod experiment;
 pub mod explore;
 pub mod report;
 pub mod testing;

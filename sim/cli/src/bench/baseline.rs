@@ -1,9 +1,12 @@
 //! Comparison with committed results.
 
+mod changes;
+
 use std::fmt::Write as _;
 
 use netsplit::SortedSet;
 
+pub(crate) use self::changes::{Better, Changes, number};
 use super::{Figures, Results, former_names};
 
 /// Number of message kinds that are named as the cause of a difference.
@@ -19,6 +22,40 @@ pub fn compare(committed: &Results, measured: &Results) -> Vec<String> {
         (was != now).then(|| format!("{name}:\n{}", difference(was, now, former.is_some())))
     });
     changed.collect()
+}
+
+/// Changes of the measured cases. Messages, bytes and flushes count for each operation, since a faster protocol has more of them.
+pub(crate) fn changes(committed: &Results, measured: &Results, tolerance: f64) -> Changes {
+    let mut changes = Changes::new(tolerance);
+    for (case, now) in measured {
+        let former = former_names::figures(committed, case, now);
+        let Some(was) = former.as_ref().or_else(|| committed.get(case)) else {
+            changes.add_missing(case, "not in the baseline");
+            continue;
+        };
+        let mut add = |name: &str, better, value: &dyn Fn(&Figures) -> Option<f64>| {
+            changes.add(case, name, [was, now].map(value), better);
+        };
+        let get = |figures: &Figures, name: &str| figures.get(name).map(|it| *it as f64);
+        add("ok/s", Better::Higher, &|it| {
+            Some(get(it, "ok")? * 1e6 / get(it, "window us")?.max(1.0))
+        });
+        // The other two times are settings.
+        let is_time = |name: &&String| {
+            name.ends_with(" us") && !["window us", "recovery timeout us"].contains(&name.as_str())
+        };
+        // Without stale reads there is no staleness.
+        for name in now.keys().filter(is_time) {
+            add(name, Better::Lower, &|it| get(it, name));
+        }
+        for cost in ["messages", "bytes", "flushes"] {
+            add(&format!("{cost} an operation"), Better::Lower, &|figures| {
+                let kinds = figures.keys().filter(|name| name.ends_with(cost));
+                Some(kinds.fold(0.0, |sum, name| sum + each(figures, name)))
+            });
+        }
+    }
+    changes
 }
 
 /// Changed figures of a case. With `has_former_names`, a kind of message that one side lacks may only be renamed, so it is left out.

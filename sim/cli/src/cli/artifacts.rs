@@ -11,10 +11,14 @@ use netsplit_testbed::run::Runnable;
 use netsplit_testbed::scenario::Source;
 
 use super::{Testbed, print, write, wrong};
+use crate::explore::settings::Origin;
 use crate::report::trace::{self, TraceFilter};
 use crate::report::{timeline, verdict};
 
 const SCENARIO: &str = "scenario.toml";
+
+/// Bytes of the varied keys in the name of a folder. File systems allow 255 in all.
+const LONGEST_SETTINGS: usize = 120;
 
 impl Testbed<'_> {
     /// Writes the artifacts of scenario files, each with its seed. They replace those of earlier versions of the files.
@@ -131,7 +135,14 @@ impl Testbed<'_> {
 }
 
 fn title(scenario: &dyn Runnable) -> String {
-    verdict::title(scenario.source()).replace('/', "-")
+    let source = scenario.source();
+    let file = verdict::title(&Source::new(source.path.clone(), "")).replace('/', "-");
+    let is_unsafe = |c: char| !c.is_ascii_alphanumeric() && !"=._".contains(c);
+    let varied = Origin::of(source).varied.into_iter();
+    let varied = varied.map(|it| format!("-{}", it.replace(is_unsafe, "_")));
+    let mut varied: String = varied.collect();
+    varied.truncate(LONGEST_SETTINGS);
+    file + &varied
 }
 
 /// Name without a leading dot, since uploads of artifacts leave out hidden folders, and without the dash of

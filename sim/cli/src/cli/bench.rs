@@ -1,40 +1,77 @@
-//! `netsplit bench`: measures each mode, or compares it with committed results.
+//! `netsplit bench`: measures each mode or a scenario, or compares it with committed results.
 
 use std::fs;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use clap::Args;
 use miette::Report;
 use netsplit_testbed::modes::AnyMode;
+use netsplit_testbed::scenario::scenario_seeds;
 
 use super::bench_report::FIGURES;
 use super::exit_code::{SUCCESS, VIOLATION};
+use super::experiment::ExperimentArgs;
 use super::{Testbed, print, progress, threads};
 use crate::bench::{self, Results, baseline, matrix};
 use crate::report::counted;
 
 #[derive(Args)]
 pub(super) struct BenchArgs {
-    /// Only this mode.
+    /// Only this mode. Or a scenario file, or a folder of them: finds the highest rate at which the backlog does not grow and clients
+    /// keep up, without the file's faults.
+    #[arg(value_name = "MODE_OR_FILE")]
     mode: Option<String>,
-    /// Write the page, its chart and the results into this folder. They cover all modes, so not with MODE.
+    /// Write the page, its chart and the results into this folder. They cover all modes, so not with MODE_OR_FILE.
     #[arg(long, value_name = "FOLDER", conflicts_with = "mode")]
     out: Option<PathBuf>,
-    /// Measure the base cases again, and compare them with these results; exit code 1 if any differs.
+    /// Measure the base cases again, and compare them with these results; exit code 1 if any differs. For a scenario, FILE is what --json
+    /// has written, and the exit code is 1 if a figure is worse beyond the tolerance or a case is missing.
     #[arg(long, value_name = "FILE", conflicts_with = "out", num_args = 0..=1, default_missing_value = "reports/throughput.json")]
-    check: Option<PathBuf>,
+    pub(super) check: Option<PathBuf>,
+    /// With --check, fail only if a figure is worse by more than this, and print the changes as a Markdown table. Default: 5% for a
+    /// scenario, and exact equality for modes.
+    #[arg(long, value_name = "PERCENT", requires = "check", value_parser = tolerance)]
+    pub(super) tolerance: Option<f64>,
+    /// For a scenario, search under each of these seeds, without the last: 0..5. Default: the first seed of the file.
+    #[arg(long, value_parser = scenario_seeds, value_name = "A..B")]
+    pub(super) seeds: Option<Range<u64>>,
+    #[command(flatten)]
+    pub(super) experiment: ExperimentArgs,
     /// Number of threads. Default: all cores.
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
-    jobs: Option<u16>,
+    pub(super) jobs: Option<u16>,
+}
+
+/// Parses a percentage. Without its sign, 0.05 could mean five percent or a twentieth of one.
+fn tolerance(text: &str) -> Result<f64, &'static str> {
+    let percent = text.strip_suffix('%').or((text == "0").then_some(text));
+    let percent = percent.and_then(|it| it.trim().parse::<f64>().ok());
+    let percent = percent.filter(|it| it.is_finite() && *it >= 0.0);
+    percent
+        .map(|it| it / 100.0)
+        .ok_or("write a percentage, such as 5% or 0.5%")
 }
 
 impl Testbed<'_> {
     pub(super) fn bench(&self, args: &BenchArgs) -> Result<u8, Report> {
+        if let Some(name) = args.mode.as_deref().filter(|name| self.is_scenario(name)) {
+            return self.bench_file(Path::new(name), args);
+        }
         let one = args
             .mode
             .as_deref()
             .map(|name| self.mode(name))
             .transpose()?;
+        if !args.experiment.is_empty() || args.seeds.is_some() {
+            miette::bail!(
+                help = format!(
+                    "name one first: {} bench FILE --vary nodes=3,5",
+                    self.program
+                ),
+                "--option, --vary, --seeds, --json, --csv and --html need a scenario file"
+            );
+        }
         let modes: Vec<&dyn AnyMode> = one.map_or_else(|| self.modes.to_vec(), |one| vec![one]);
         for mode in &modes {
             if let Some(reason) = mode.refuses_bench() {
@@ -56,9 +93,20 @@ impl Testbed<'_> {
         let results = bench::measure(&cases, threads(args.jobs), || bar.inc(1))?;
         bar.finish_and_clear();
         if let Some((path, committed)) = args.check.as_deref().zip(committed) {
-            return Ok(self.compare(path, &committed, &results));
+            let Some(tolerance) = args.tolerance else {
+                return Ok(self.compare(path, &committed, &results));
+            };
+            let changes = baseline::changes(&committed, &results, tolerance);
+            print(&changes.markdown());
+            return Ok(if changes.passes() { SUCCESS } else { VIOLATION });
         }
         self.write_bench_report(&modes, &results, args.out.as_deref())
+    }
+
+    /// Whether the argument names scenarios. `raft` is the mode, although `scenarios/raft` is a folder.
+    fn is_scenario(&self, name: &str) -> bool {
+        let is_path = name == "-" || name.contains(['/', '\\', '.']);
+        self.mode(name).is_err() && (is_path || super::files::locate(Path::new(name)).exists())
     }
 
     /// Reads the file of `--check`. That option also takes a mode that follows it for its file.

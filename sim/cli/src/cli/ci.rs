@@ -24,8 +24,15 @@ pub(super) struct CiArgs {
     #[arg(long, value_name = "FOLDER", conflicts_with = "host")]
     artifacts: Option<PathBuf>,
     /// Write a page for each mode into this folder: unexpected results, passing scenarios, and known limitations.
-    #[arg(long, alias = "pages", value_name = "FOLDER", conflicts_with_all = ["seed", "seeds", "host"])]
+    #[arg(long, alias = "pages", value_name = "FOLDER", conflicts_with_all = ["seed", "seeds", "host", "options", "vary"])]
     report_dir: Option<PathBuf>,
+}
+
+impl CiArgs {
+    /// Files that are written.
+    pub(super) fn files(&self) -> impl Iterator<Item = &PathBuf> {
+        self.junit.iter().chain(&self.summary)
+    }
 }
 
 impl Testbed<'_> {

@@ -13,6 +13,8 @@ use netsplit_testbed::world::runtime::Backend;
 
 use super::exit_code::code;
 use super::{Testbed, check, print, threads, write};
+use crate::experiment::table;
+use crate::explore::figures::Figures;
 use crate::explore::shrink::Shrinker;
 use crate::report::trace::{self, TraceFilter};
 use crate::report::{TimeRange, list_item, timeline, verdict};
@@ -21,6 +23,8 @@ use crate::report::{TimeRange, list_item, timeline, verdict};
 pub(super) struct ReplayArgs {
     /// The scenario file; `-` for standard input.
     file: PathBuf,
+    #[command(flatten)]
+    options: super::experiment::OptionArgs,
     /// The seed. Default: the first of the file.
     #[arg(long, value_parser = |text: &str| text.parse::<u64>().or(Err("write one number, as in 17")))]
     seed: Option<u64>,
@@ -95,7 +99,7 @@ impl ReplayArgs {
 
 impl Testbed<'_> {
     pub(super) fn replay(&self, args: &ReplayArgs) -> Result<u8, Report> {
-        let source = &self.one(&args.file)?;
+        let source = &self.one_with(&args.file, &args.options)?;
         let scenario = modes::read(self.modes, source)?;
         check_filters(&*scenario, args)?;
         // Beside a flag that conflicts with --html, clap does not require it.
@@ -108,6 +112,7 @@ impl Testbed<'_> {
         }
         let (range, wanted) = (args.range(), args.trace_filter(scenario.mode())?);
         let seed = args.seed.unwrap_or(scenario.seeds().start);
+        let mut replication = None;
         let run = match (&args.html, wanted) {
             (Some(out), _) => {
                 let passing = match args.compare {
@@ -132,7 +137,12 @@ impl Testbed<'_> {
                 eprintln!("the page is in {}", out.display());
                 run
             }
-            (None, None) => scenario.run_traced(seed, args.host),
+            (None, None) if args.digest => scenario.run_traced(seed, args.host),
+            (None, None) => {
+                let (run, measured) = scenario.run_and_measure_performance(seed, args.host);
+                replication = measured.and_then(|it| table::replication(&[Figures::of(&it)]));
+                run
+            }
             (None, Some(wanted)) => {
                 let wanted = TraceFilter {
                     range,
@@ -152,7 +162,7 @@ impl Testbed<'_> {
         if args.digest {
             print(&format!("{:016x}\n", run.digest));
         } else {
-            print(&summary(&*scenario, &run));
+            print(&summary(&*scenario, &run, replication));
         }
         Ok(code(Some(run.verdict())))
     }
@@ -248,7 +258,7 @@ fn missed_rate(scenario: &dyn Runnable, run: &Run) -> Option<String> {
 }
 
 /// A run in a few lines.
-fn summary(scenario: &dyn Runnable, run: &Run) -> String {
+fn summary(scenario: &dyn Runnable, run: &Run, replication: Option<String>) -> String {
     let mut lines = vec![format!(
         "{}, seed {}",
         verdict::title(scenario.source()),
@@ -278,7 +288,12 @@ fn summary(scenario: &dyn Runnable, run: &Run) -> String {
     lines.extend(warnings.map(|warning| format!("  {}", warning.in_one_line())));
     lines.extend(missed_rate(scenario, run));
     let service = verdict::service(scenario, run);
-    lines.extend(service.iter().map(|line| format!("  {line}")));
+    lines.extend(
+        service
+            .iter()
+            .chain(&replication)
+            .map(|line| format!("  {line}")),
+    );
     lines.extend(verdict::gauges(run));
     if let Some(converged) = run.converged {
         let converged = converged.as_millis_f64();

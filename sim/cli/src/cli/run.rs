@@ -11,16 +11,20 @@ use netsplit_testbed::scenario::{Source, scenario_seeds};
 use netsplit_testbed::world::runtime::Backend;
 
 use super::exit_code::{INVALID, code};
+use super::experiment::{ExperimentArgs, Scenarios, terminal_width};
 use super::files::FOLDER;
 use super::{Testbed, ci, determinism, interrupt, one_seed, print, progress, threads};
+use crate::experiment::{Experiment, Row, table};
 use crate::explore;
+use crate::explore::figures::Figures;
+use crate::explore::settings::Matrix;
 use crate::report::ci::{Missing, Skipped};
 use crate::report::{counted, diagnostic, verdict};
 
 /// Budget of events for all shipped scenarios: a minute and a half on two slow cores at 250,000 events a second each.
 const BUDGET: u64 = 40_000_000;
 
-/// Number of scenarios up to which `run` also tells what clients lost.
+/// Number of scenarios up to which `run` also tells what clients lost, and how writes are replicated.
 const FEW: usize = 3;
 
 #[derive(Args)]
@@ -42,22 +46,43 @@ pub(super) struct RunArgs {
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
     jobs: Option<u16>,
     #[command(flatten)]
+    experiment: ExperimentArgs,
+    #[command(flatten)]
     ci: ci::CiArgs,
     /// Runtime of the nodes. A protocol should pass on each. `sweep` and `shrink` always use the default.
     #[arg(long, default_value = "world")]
     host: Backend,
 }
 
+impl RunArgs {
+    /// Seeds that replace those of the files.
+    fn seeds(&self) -> Option<Range<u64>> {
+        let one = self.seed.map(|seed| seed..seed.saturating_add(1));
+        one.or_else(|| self.seeds.clone())
+    }
+}
+
+/// Results of the runs that were made.
+#[derive(Default)]
+struct Made<'a> {
+    rows: Vec<(&'a dyn Runnable, Summary)>,
+    /// Figures of the runs of each row, if they were measured.
+    figures: Vec<Vec<Figures>>,
+    /// The runs, if they are to be repeated.
+    runs: Vec<Run>,
+}
+
 impl Testbed<'_> {
     /// Runs every shipped scenario, on as many of its seeds as [`BUDGET`] allows.
     pub(super) fn run_shipped(&self) -> Result<u8, Report> {
-        let scenarios = if self.shipped.is_empty() {
-            self.read(&self.sources(&[PathBuf::from(FOLDER)])?)
+        let sources = if self.shipped.is_empty() {
+            self.sources(&[PathBuf::from(FOLDER)])?
         } else {
             self.name_file_that_is_not_embedded();
-            self.read(self.shipped)
+            self.shipped.to_vec()
         };
-        let Ok(scenarios) = scenarios.inspect_err(|errors| print_errors(errors)) else {
+        let scenarios = self.read_matrix(&Matrix::default(), sources);
+        let Ok((_, scenarios)) = scenarios.inspect_err(|errors| print_errors(errors)) else {
             return Ok(INVALID);
         };
         let bar = progress(scenarios.iter().map(|one| one.seeds().count() as u64).sum());
@@ -110,14 +135,14 @@ impl Testbed<'_> {
     /// Runs the scenarios at the given paths, or none if one is invalid.
     pub(super) fn run_paths(&self, args: &RunArgs) -> Result<u8, Report> {
         let mut refused = Vec::new();
-        let scenarios = match self.runnable(args, &mut refused) {
-            Ok(scenarios) => scenarios,
+        let (matrix, scenarios) = match self.runnable(args, &mut refused) {
+            Ok(read) => read,
             Err(errors) => {
                 print_errors(&errors);
                 return self.write_errors(&args.ci, &errors).map(|()| INVALID);
             }
         };
-        let code = self.run_scenarios(&scenarios, &refused, args)?;
+        let code = self.run_scenarios(matrix, &scenarios, &refused, args)?;
         if !refused.is_empty() {
             print(&format!("\n{}\n", Skipped::lines(&refused)));
         }
@@ -129,10 +154,18 @@ impl Testbed<'_> {
         &self,
         args: &RunArgs,
         refused: &mut Vec<Skipped>,
-    ) -> Result<Vec<Box<dyn Runnable>>, Vec<Report>> {
+    ) -> Result<(Matrix, Scenarios), Vec<Report>> {
+        let matrix = args.experiment.matrix().map_err(|error| vec![error])?;
+        if let Some(setting) = args.seeds().and(matrix.first_within(&[&["seeds"]])) {
+            let error = miette::miette!(
+                help = "keep one",
+                "{setting} has no effect beside --seed or --seeds"
+            );
+            return Err(vec![error]);
+        }
         let sources = self.sources(&args.paths).map_err(|error| vec![error])?;
-        let mut scenarios = self.read(&sources)?;
-        scenarios.retain(|scenario| {
+        let (cells, scenarios) = self.read_matrix(&matrix, sources)?;
+        let accepted = cells.into_iter().zip(scenarios).filter(|(_, scenario)| {
             let Some(why) = scenario.refuses(args.host) else {
                 return true;
             };
@@ -140,47 +173,38 @@ impl Testbed<'_> {
             refused.push(Skipped { source, why });
             false
         });
-        if scenarios.is_empty() {
+        let scenarios: Scenarios = accepted.unzip();
+        if scenarios.1.is_empty() {
             return Err(vec![miette::miette!("{}", Skipped::lines(refused))]);
         }
-        Ok(scenarios)
-    }
-
-    /// Reads scenarios, or returns the error of each invalid one.
-    fn read(&self, sources: &[Source]) -> Result<Vec<Box<dyn Runnable>>, Vec<Report>> {
-        let (mut scenarios, mut errors) = (Vec::new(), Vec::new());
-        for source in sources {
-            match modes::read(self.modes, source) {
-                Ok(scenario) => scenarios.push(scenario),
-                Err(error) => errors.push(error.into()),
-            }
-        }
-        if errors.is_empty() {
-            Ok(scenarios)
-        } else {
-            Err(errors)
-        }
+        Ok((matrix, scenarios))
     }
 
     /// Runs scenarios on the requested seeds or their own, and prints the table.
     fn run_scenarios(
         &self,
-        scenarios: &[Box<dyn Runnable>],
+        matrix: Matrix,
+        (cells, scenarios): &Scenarios,
         skipped: &[Skipped],
         args: &RunArgs,
     ) -> Result<u8, Report> {
-        let one = args.seed.map(|seed| seed..seed.saturating_add(1));
-        let seeds = one.or_else(|| args.seeds.clone());
         let (twice, backend) = (args.check_determinism, args.host);
-        let of = |scenario: &dyn Runnable| seeds.clone().unwrap_or_else(|| scenario.seeds());
+        let of = |scenario: &dyn Runnable| args.seeds().unwrap_or_else(|| scenario.seeds());
         let jobs: Vec<explore::Job> = (0..)
             .zip(scenarios)
             .flat_map(|(place, scenario)| of(&**scenario).map(move |seed| (place, seed)))
             .collect();
-        let threads = threads(args.jobs);
+        args.experiment.prepare(args.ci.files())?;
         self.prepare_reports(&args.ci)?;
-        let (mut rows, runs) = self.rows(scenarios, &jobs, seeds.is_none(), backend, threads);
-        let (made, all) = (runs.len(), jobs.len());
+        let Made {
+            mut rows,
+            figures,
+            runs,
+        } = make_runs(scenarios, &jobs, args);
+        let (made, all) = (
+            rows.iter().map(|row| row.1.seeds).sum::<usize>(),
+            jobs.len(),
+        );
         let is_whole = made == all;
         let mut interruption = (!is_whole).then(|| match all {
             1 => "interrupted: the run was not made".to_owned(),
@@ -188,21 +212,20 @@ impl Testbed<'_> {
         });
         let mut divergences = Vec::new();
         if twice && is_whole {
-            let bar = progress(jobs.len() as u64);
-            for found in
-                determinism::check(scenarios, &jobs, &runs, backend, threads, || bar.inc(1))
-            {
-                match found {
-                    Ok(divergence) => divergences.push(divergence),
-                    Err(error) => {
-                        interruption = Some(format!("a run could not be repeated: {error}"))
-                    }
-                }
-            }
-            if interrupt::asked() {
-                interruption = Some("interrupted: not all runs were repeated".to_owned());
-            }
+            (divergences, interruption) = repeat(scenarios, &jobs, &runs, args);
         }
+        let experiment = |rows: &[(&dyn Runnable, Summary)]| {
+            let rows = cells.iter().zip(rows).zip(&figures);
+            let rows = rows.map(|((cell, row), runs)| Row::checked(cell, row, runs.clone()));
+            Experiment {
+                fixed: matrix.fixed.clone(),
+                rows: rows.collect(),
+            }
+        };
+        print(&match args.experiment.varies() {
+            true => table::text(&experiment(&rows), terminal_width()),
+            false => table::replication_lines(&experiment(&rows)),
+        });
         if let Some(interruption) = &interruption {
             print(&format!("\n{interruption}\n"));
         }
@@ -215,6 +238,7 @@ impl Testbed<'_> {
             skipped,
         };
         self.write_reports(&args.ci, &rows, backend, missing)?;
+        args.experiment.write(&experiment(&rows))?;
         if twice && interruption.is_none() && divergences.is_empty() {
             let which = match all {
                 1 => "the run".to_owned(),
@@ -229,57 +253,88 @@ impl Testbed<'_> {
         let missing = interruption.map(|_| Verdict::Unknown);
         Ok(code(worst.max(missing)))
     }
+}
 
-    /// Makes all runs, and prints the row of each scenario as soon as its runs are done. An interrupted scenario has those that
-    /// were.
-    fn rows<'a>(
-        &self,
-        scenarios: &'a [Box<dyn Runnable>],
-        jobs: &[explore::Job],
-        is_complete: bool,
-        backend: Backend,
-        threads: usize,
-    ) -> (Vec<(&'a dyn Runnable, Summary)>, Vec<Run>) {
-        let terminal = super::stdout::undiverted(|| console::Term::stdout().size_checked());
-        let form = verdict::Rows::of(
-            scenarios.iter().map(|scenario| &**scenario),
-            terminal.map(|(_, columns)| columns.into()),
-        );
-        let bar = progress(jobs.len() as u64);
-        bar.suspend(|| print(&(form.head() + "\n")));
-        let (mut rows, mut runs, mut first) = (Vec::new(), Vec::new(), 0);
-        let mut finish = |runs: &[Run], from: usize, is_complete| {
-            let scenario = &*scenarios[jobs[from].0];
-            let summary = Summary::of(scenario, runs, is_complete);
-            bar.suspend(|| print(&(form.row(scenario, &summary) + "\n")));
-            rows.push((scenario, summary));
-        };
-        let _ = interrupt::asked();
-        let run = |scenario: &dyn Runnable, seed| match scenarios.len() <= FEW {
-            true => scenario.run_and_measure_service(seed, backend),
-            false => scenario.run(seed, backend),
-        };
-        explore::each_by(run, scenarios, jobs, threads, |run| {
-            bar.inc(1);
-            runs.push(run);
-            let (last, next) = (jobs[runs.len() - 1], jobs.get(runs.len()));
-            if next.is_none_or(|next| next.0 != last.0) {
-                finish(&runs[first..], first, is_complete);
-                first = runs.len();
-            }
-            match interrupt::asked() {
-                true => ControlFlow::Break(()),
-                false => ControlFlow::Continue(()),
-            }
-        });
-        if runs.len() > first {
-            // A violation that the file expects is no failure on a part of its seeds either.
-            let expects_violation = !scenarios[jobs[first].0].violated().is_empty();
-            finish(&runs[first..], first, is_complete && expects_violation);
+/// Makes all runs. Outside of a matrix, it prints the row of each scenario as soon as its runs are done. An interrupted scenario has
+/// those that were.
+fn make_runs<'a>(
+    scenarios: &'a [Box<dyn Runnable>],
+    jobs: &[explore::Job],
+    args: &RunArgs,
+) -> Made<'a> {
+    let (is_complete, backend) = (args.seeds().is_none(), args.host);
+    let form = verdict::Rows::of(scenarios.iter().map(|it| &**it), terminal_width());
+    let bar = progress(jobs.len() as u64);
+    let show = |line: String| {
+        if !args.experiment.varies() {
+            bar.suspend(|| print(&(line + "\n")));
         }
-        bar.finish_and_clear();
-        (rows, runs)
+    };
+    show(form.head());
+    let (mut made, mut of_scenario, mut done) = (Made::default(), Vec::new(), 0);
+    let mut finish = |place: usize, results: Vec<(Run, Option<Figures>)>, is_complete| {
+        let scenario = &*scenarios[place];
+        let (runs, figures): (Vec<_>, Vec<_>) = results.into_iter().unzip();
+        let summary = Summary::of(scenario, &runs, is_complete);
+        show(form.row(scenario, &summary));
+        made.rows.push((scenario, summary));
+        made.figures.push(figures.into_iter().flatten().collect());
+        if args.check_determinism {
+            made.runs.extend(runs);
+        }
+    };
+    let _ = interrupt::asked();
+    let measures = scenarios.len() <= FEW || args.experiment.asks_for_figures();
+    let run = |scenario: &dyn Runnable, seed| {
+        if !measures {
+            return (scenario.run(seed, backend), None);
+        }
+        let (run, performance) = scenario.run_and_measure_performance(seed, backend);
+        let figures = Figures::of_run(&run, performance.as_ref());
+        (run, Some(figures))
+    };
+    explore::each_by(run, scenarios, jobs, threads(args.jobs), |result| {
+        bar.inc(1);
+        of_scenario.push(result);
+        let (place, _) = jobs[done];
+        done += 1;
+        if jobs.get(done).is_none_or(|next| next.0 != place) {
+            finish(place, std::mem::take(&mut of_scenario), is_complete);
+        }
+        match interrupt::asked() {
+            true => ControlFlow::Break(()),
+            false => ControlFlow::Continue(()),
+        }
+    });
+    if !of_scenario.is_empty() {
+        // A violation that the file expects is no failure on a part of its seeds either.
+        let (place, _) = jobs[done];
+        let expects_violation = !scenarios[place].violated().is_empty();
+        finish(place, of_scenario, is_complete && expects_violation);
     }
+    bar.finish_and_clear();
+    made
+}
+
+/// Repeats runs in fresh processes. Returns those that differ, and the reason if not all were repeated.
+fn repeat(
+    scenarios: &[Box<dyn Runnable>],
+    jobs: &[explore::Job],
+    runs: &[Run],
+    args: &RunArgs,
+) -> (Vec<determinism::Divergence>, Option<String>) {
+    let (bar, threads) = (progress(jobs.len() as u64), threads(args.jobs));
+    let (mut divergences, mut interruption) = (Vec::new(), None);
+    for found in determinism::check(scenarios, jobs, runs, args.host, threads, || bar.inc(1)) {
+        match found {
+            Ok(divergence) => divergences.push(divergence),
+            Err(error) => interruption = Some(format!("a run could not be repeated: {error}")),
+        }
+    }
+    if interrupt::asked() {
+        interruption = Some("interrupted: not all runs were repeated".to_owned());
+    }
+    (divergences, interruption)
 }
 
 /// Prints the runs that differed in a fresh process, and fails their scenarios. Their rows were printed before the check, so

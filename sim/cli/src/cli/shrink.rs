@@ -23,6 +23,8 @@ const REPEAT_TIME: Duration = Duration::from_secs(1);
 pub(super) struct ShrinkArgs {
     /// The scenario file; `-` for standard input.
     file: PathBuf,
+    #[command(flatten)]
+    options: super::experiment::OptionArgs,
     /// A seed that fails. Default: the first one in the file that does, preferring a violation that the file does not expect.
     #[arg(long, value_parser = |text: &str| super::one_seed(text).or(Err("write one number, as in 17")))]
     seed: Option<u64>,
@@ -52,7 +54,7 @@ fn unexpected_seed(scenario: &dyn Runnable, limit: Duration) -> Option<u64> {
 
 impl Testbed<'_> {
     pub(super) fn shrink(&self, args: &ShrinkArgs) -> Result<u8, Report> {
-        let source = self.one(&args.file)?;
+        let source = self.one_with(&args.file, &args.options)?;
         if let Some(path) = &args.out {
             super::files::refuse_results(path)?;
             super::try_target(path)?;

@@ -5,6 +5,7 @@ pub mod bug_detection;
 pub mod failure_groups;
 pub(crate) mod figures;
 pub mod result_lines;
+pub(crate) mod settings;
 pub mod shrink;
 pub mod sweep;
 
@@ -50,30 +51,30 @@ pub fn each(
     jobs: &[Job],
     backend: Backend,
     threads: usize,
-    take: impl FnMut(Run) -> ControlFlow<()> + Send,
+    mut take: impl FnMut(Run) -> ControlFlow<()> + Send,
 ) {
-    let run = |scenario: &dyn Runnable, seed| scenario.run(seed, backend);
-    each_by(run, scenarios, jobs, threads, take);
+    let run = |scenario: &dyn Runnable, seed| (scenario.run(seed, backend), ());
+    each_by(run, scenarios, jobs, threads, |(run, ())| take(run));
 }
 
-/// The same, with runs that `run` makes.
+/// The same, with runs that `run` makes, each with something that it has measured.
 #[expect(
     clippy::disallowed_methods,
     reason = "a report says how long a run took, and nothing in the run depends on it"
 )]
-pub(crate) fn each_by(
-    run: impl Fn(&dyn Runnable, u64) -> Run + Sync,
+pub(crate) fn each_by<T: Send>(
+    run: impl Fn(&dyn Runnable, u64) -> (Run, T) + Sync,
     scenarios: &[Box<dyn Runnable>],
     jobs: &[Job],
     threads: usize,
-    take: impl FnMut(Run) -> ControlFlow<()> + Send,
+    take: impl FnMut((Run, T)) -> ControlFlow<()> + Send,
 ) {
     let make = |place: usize| {
         let (scenario, seed) = jobs[place];
         let begun = Instant::now();
-        let mut run = run(&*scenarios[scenario], seed);
+        let (mut run, measured) = run(&*scenarios[scenario], seed);
         run.took = begun.elapsed();
-        run
+        (run, measured)
     };
     in_order(jobs.len(), threads, make, take);
 }

@@ -240,7 +240,7 @@ fn count<'a>(cases: impl IntoIterator<Item = &'a Case>) -> String {
 }
 
 /// Text for an element or an attribute, without colours and characters that XML 1.0 cannot represent.
-fn escaped(text: &str) -> String {
+pub(crate) fn escaped(text: &str) -> String {
     let text = strip_str(text).to_string();
     let mut escaped = String::with_capacity(text.len());
     for c in text.chars() {

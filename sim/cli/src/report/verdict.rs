@@ -16,6 +16,7 @@ use netsplit_testbed::scenario::Source;
 use netsplit_testbed::world::runtime::Backend;
 
 use super::{counted, list_item};
+use crate::explore::settings::Origin;
 
 /// Columns of the table after the name of the scenario and its result, with their smallest widths.
 const COLUMNS: [(&str, usize); 10] = [
@@ -137,7 +138,7 @@ fn first(summary: &Summary) -> String {
     }
 }
 
-fn word(summary: &Summary) -> &'static str {
+pub(crate) fn word(summary: &Summary) -> &'static str {
     match summary.verdict {
         Verdict::Holds if summary.convicted => "expected failure",
         Verdict::Holds => "pass",
@@ -146,16 +147,20 @@ fn word(summary: &Summary) -> &'static str {
     }
 }
 
-/// Path of the file within `scenarios/`: `raft/leader_cut_off`.
+/// Path of the file within `scenarios/`: `raft/leader_cut_off`. In a cell of a matrix, the varied keys follow.
 pub fn title(source: &Source) -> String {
     let path = source
         .path
         .rsplit_once("scenarios/")
         .map_or(source.path.as_str(), |(_, path)| path);
-    match path.rsplit_once('.') {
-        Some((name, end)) if end.eq_ignore_ascii_case("toml") => name.to_owned(),
-        _ => path.to_owned(),
-    }
+    let name = match path.rsplit_once('.') {
+        Some((name, end)) if end.eq_ignore_ascii_case("toml") => name,
+        _ => path,
+    };
+    // A slash in a title separates folders.
+    let varied = Origin::of(source).varied.into_iter();
+    let varied = varied.map(|it| format!(" {}", it.replace('/', " per ")));
+    name.to_owned() + &varied.collect::<String>()
 }
 
 /// Acknowledged writes that were lost and stale answers, as far as the runs measured them: a line for each scenario and kind.
@@ -256,7 +261,7 @@ pub fn command(program: &str, source: &Source, seed: u64, backend: Backend) -> S
     let flags: String = flags.collect();
     format!(
         "{program} replay {} --seed {seed} --trace{flags}",
-        shell_word(&source.path)
+        file_and_options(source)
     )
 }
 
@@ -264,8 +269,13 @@ pub fn command(program: &str, source: &Source, seed: u64, backend: Backend) -> S
 pub fn page_command(program: &str, source: &Source, seed: u64) -> String {
     format!(
         "{program} replay {} --seed {seed} --html part.html",
-        shell_word(&source.path)
+        file_and_options(source)
     )
+}
+
+/// Words of a command that name a scenario.
+fn file_and_options(source: &Source) -> String {
+    shell_word(&source.path) + &Origin::of(source).flags()
 }
 
 /// Fingerprints of this program and of the file.

@@ -7,7 +7,8 @@
 //!
 //! A step must keep the cause. With an injected bug the scenario must still pass without it, and stay within the fault model.
 //! Otherwise the step may neither add a warning of a misconfiguration, nor leave a fault without a target, nor remove servers from a
-//! scenario with a long outage under faults.
+//! scenario with a long outage under faults. A missed bound on performance keeps the load, the servers and the duration, since less of
+//! any of them would miss it for another reason.
 //!
 //! Removing a part changes the random choices after it, so a step that does not fail under its seed is tried with a few
 //! others.
@@ -22,6 +23,7 @@ use std::ops::ControlFlow;
 
 use netsplit::Time;
 use netsplit_testbed::modes::{self, AnyMode};
+use netsplit_testbed::performance::PerformanceBounds;
 use netsplit_testbed::run::{Run, Runnable};
 use netsplit_testbed::scenario::document::Document;
 use netsplit_testbed::scenario::{ScenarioError, Source};
@@ -185,7 +187,7 @@ impl Shrinker<'_> {
             .is_ok_and(|it| it.run(run.seed, Backend::Default).digest == run.digest)
     }
 
-    /// Whether a step keeps the kind of a long outage or a slow recovery. The first election could replace a failover, since it needs no fault.
+    /// Whether a step keeps the kind of a long outage, a slow recovery or a missed bound. The first election could replace a failover, since it needs no fault.
     fn keeps_outage(&self, failure: &Failure, document: &Document, run: &Run) -> bool {
         let broken = |run: &Run| run.violations.first().map(|it| it.broken);
         let needs_faults = |document: &Document, seed| {
@@ -207,6 +209,19 @@ impl Shrinker<'_> {
             }
             // A fault could also just delay the start.
             Some(RECOVERS) => (run.served > 0 || failure.run.served == 0) && keeps_need(),
+            // If the settings alone miss a bound, their defaults may miss it too. A key can then go only if it has no effect.
+            Some(_) if misses_bound(run) => {
+                let evidence = |run: &Run| run.violations.first().map(|it| it.evidence.clone());
+                let is_other =
+                    |key: &&String| !["fault", "step", "seeds", "expect"].contains(&key.as_str());
+                let mut settings = failure.document.0.keys().filter(is_other);
+                let keeps_settings =
+                    settings.all(|key| document.at(&[key]) == failure.document.at(&[key]));
+                match needs_faults(&failure.document, failure.run.seed) {
+                    true => needs_faults(document, run.seed),
+                    false => keeps_settings || evidence(run) == evidence(&failure.run),
+                }
+            }
             _ => true,
         }
     }
@@ -403,6 +418,9 @@ impl Shrinker<'_> {
                 return (0, None);
             }
             let document = &candidates[place];
+            if misses_bound(&failure.run) && !has_same_load(document, &failure.document) {
+                return (0, None);
+            }
             let source = Source::new("shrunk.toml", document.write(""));
             // A step can lead to an invalid scenario.
             let Ok(scenario) = modes::read(self.modes, &source) else {
@@ -434,6 +452,18 @@ impl Shrinker<'_> {
         });
         found
     }
+}
+
+/// Whether the first violation of a run is one of a bound on its performance.
+fn misses_bound(run: &Run) -> bool {
+    let first = run.violations.first();
+    first.is_some_and(|found| PerformanceBounds::NAMES.contains(&found.broken))
+}
+
+/// Whether two scenarios offer the same load to the same servers for the same time.
+fn has_same_load(one: &Document, other: &Document) -> bool {
+    let keys = ["workload", "load", "nodes", "duration"];
+    keys.iter().all(|key| one.at(&[key]) == other.at(&[key]))
 }
 
 /// Kinds of events that occurred least often, at most [`REQUIRED_EVENTS`].

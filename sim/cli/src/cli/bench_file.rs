@@ -1,0 +1,114 @@
+//! `netsplit bench FILE`: finds the sustainable rate of scenarios, and compares it with a baseline.
+
+use std::ops::ControlFlow;
+use std::path::{Path, PathBuf};
+
+use miette::Report;
+use netsplit_testbed::run::Runnable;
+
+use super::bench::BenchArgs;
+use super::exit_code::{INVALID, SUCCESS, VIOLATION};
+use super::experiment::terminal_width;
+use super::{Testbed, file, print, progress, threads};
+use crate::bench::sustainable::{self, IGNORED_KEYS, MOST_OPERATIONS, Sustainable};
+use crate::experiment::gate::Baseline;
+use crate::experiment::{Experiment, Row, table};
+use crate::explore::{Job, in_order};
+use crate::report::diagnostic;
+
+/// Default of `--tolerance`.
+const TOLERANCE: f64 = 0.05;
+
+impl Testbed<'_> {
+    pub(super) fn bench_file(&self, path: &Path, args: &BenchArgs) -> Result<u8, Report> {
+        let matrix = args.experiment.matrix()?;
+        if let Some(setting) = matrix.first_within(&IGNORED_KEYS) {
+            miette::bail!(
+                help = "the search sets rate and duration itself, and leaves out faults, steps, load and expect; `run` takes this key",
+                "{setting} has no effect on `bench`"
+            );
+        }
+        let (cells, scenarios) = match self.read_matrix(&matrix, self.sources(&[path.into()])?) {
+            Ok(read) => read,
+            Err(errors) => {
+                errors.iter().for_each(|it| diagnostic::print(it.as_ref()));
+                return Ok(INVALID);
+            }
+        };
+        let baseline = args.check.as_deref().map(|it| read_baseline(it, args));
+        let baseline = baseline.transpose()?;
+        args.experiment.prepare(std::iter::empty())?;
+        let searches = self.search(&scenarios, args)?;
+        let rows = cells.iter().zip(&scenarios).zip(&searches);
+        let rows = rows.map(|((cell, scenario), seeds)| Row::searched(cell, &**scenario, seeds));
+        let experiment = Experiment {
+            rows: rows.collect(),
+            fixed: matrix.fixed,
+        };
+        let tolerance = args.tolerance.unwrap_or(TOLERANCE);
+        let changes = baseline.map(|it| it.compare(&experiment, tolerance));
+        print(&match &changes {
+            Some(changes) => changes.markdown(),
+            None => table::text(&experiment, terminal_width()),
+        });
+        args.experiment.write(&experiment)?;
+        Ok(match changes.is_none_or(|it| it.passes()) {
+            true => SUCCESS,
+            false => VIOLATION,
+        })
+    }
+
+    /// Result of each seed of each scenario.
+    fn search(
+        &self,
+        scenarios: &[Box<dyn Runnable>],
+        args: &BenchArgs,
+    ) -> Result<Vec<Vec<Sustainable>>, Report> {
+        let seeds = |scenario: &dyn Runnable| {
+            let first = scenario.seeds().start;
+            args.seeds.clone().unwrap_or(first..first + 1)
+        };
+        let jobs: Vec<Job> = (0..)
+            .zip(scenarios)
+            .flat_map(|(place, scenario)| seeds(&**scenario).map(move |seed| (place, seed)))
+            .collect();
+        let (modes, bar) = (self.modes, progress(jobs.len() as u64));
+        let find = |job: usize| {
+            let (place, seed) = jobs[job];
+            let source = scenarios[place].source();
+            (
+                place,
+                sustainable::find(modes, source, seed, MOST_OPERATIONS),
+            )
+        };
+        let (mut searches, mut error) = (vec![Vec::new(); scenarios.len()], None);
+        in_order(jobs.len(), threads(args.jobs), find, |(place, found)| {
+            bar.inc(1);
+            match found {
+                Ok(found) => searches[place].push(found),
+                Err(wrong) => error = Some(wrong),
+            }
+            match error {
+                None => ControlFlow::Continue(()),
+                Some(_) => ControlFlow::Break(()),
+            }
+        });
+        bar.finish_and_clear();
+        error.map_or(Ok(searches), |error| Err(error.into()))
+    }
+}
+
+/// Reads the file of `--check`. It may not be an output too, or a failed check would pass when it is repeated.
+fn read_baseline(path: &Path, args: &BenchArgs) -> Result<Baseline, Report> {
+    let source = file(path)?;
+    let full = path.canonicalize().ok().filter(|_| path.is_file());
+    let is_baseline = |output: &PathBuf| full.is_some() && output.canonicalize().ok() == full;
+    if args.experiment.outputs().any(is_baseline) {
+        miette::bail!(
+            help = "write the new figures to another file, or leave out --check",
+            "{} is the baseline, which the output would overwrite",
+            path.display()
+        );
+    }
+    Ok(Baseline::read(&source)?)
+}

@@ -1,0 +1,132 @@
+//! Results of an experiment: figures of scenarios, or of the cells of a matrix, over their seeds. `run` and `bench FILE` fill it, and
+//! each module below writes it in one form.
+
+pub(crate) mod csv;
+pub(crate) mod gate;
+pub(crate) mod json;
+pub(crate) mod page;
+pub(crate) mod table;
+
+use netsplit_testbed::run::{Runnable, Summary, Verdict};
+
+use crate::bench::sustainable::Sustainable;
+use crate::explore::figures::{Figure, Figures, Spread};
+use crate::explore::settings::{Cell, Setting};
+use crate::report::verdict;
+
+/// Results of one command.
+pub(crate) struct Experiment {
+    /// Settings of all rows.
+    pub(crate) fixed: Vec<Setting>,
+    pub(crate) rows: Vec<Row>,
+}
+
+/// Results of one scenario or cell.
+pub(crate) struct Row {
+    /// Title of the file.
+    scenario: String,
+    mode: &'static str,
+    varied: Vec<Setting>,
+    /// Figures of each seed.
+    runs: Vec<Figures>,
+    outcome: Outcome,
+    /// What a reader must know to interpret the figures.
+    notes: Vec<String>,
+}
+
+/// What a command has found beside the figures.
+enum Outcome {
+    /// The verdict of `run`, and its word in tables.
+    Checked(Verdict, &'static str),
+    /// The search of `bench`, for the seed with the median rate.
+    Searched(Box<Sustainable>),
+}
+
+impl Row {
+    fn new(cell: &Cell, scenario: &dyn Runnable, runs: Vec<Figures>, outcome: Outcome) -> Row {
+        let lacks = |figure| Spread::of(&runs, figure).is_none();
+        let mode = scenario.mode();
+        let note = match (lacks(Figure::Ok), lacks(Figure::Replicated)) {
+            (true, _) => Some("does not implement `Runnable::run_and_measure_performance`"),
+            (false, true) => Some("sets no `Mode::REPLICATION`, so replication is not measured"),
+            (false, false) => None,
+        };
+        Row {
+            scenario: verdict::title(&cell.file),
+            mode,
+            varied: cell.varied.clone(),
+            runs,
+            outcome,
+            notes: Vec::from_iter(note.map(|note| format!("{mode} {note}"))),
+        }
+    }
+
+    /// Row of `run`.
+    pub(crate) fn checked(
+        cell: &Cell,
+        (scenario, summary): &(&dyn Runnable, Summary),
+        runs: Vec<Figures>,
+    ) -> Row {
+        let outcome = Outcome::Checked(summary.verdict, verdict::word(summary));
+        Row::new(cell, *scenario, runs, outcome)
+    }
+
+    /// Row of `bench`, from the search of at least one seed.
+    pub(crate) fn searched(cell: &Cell, scenario: &dyn Runnable, seeds: &[Sustainable]) -> Row {
+        let rate = |it: &Sustainable| it.figures.get(Figure::Ok).unwrap_or(0.0);
+        let mut sorted: Vec<&Sustainable> = seeds.iter().collect();
+        sorted.sort_by(|one, other| rate(one).total_cmp(&rate(other)));
+        let median = sorted[(sorted.len() - 1) / 2];
+        let runs = seeds.iter().map(|it| it.figures).collect();
+        let outcome = Outcome::Searched(Box::new(median.clone()));
+        let mut row = Row::new(cell, scenario, runs, outcome);
+        let warnings = scenario.warnings().iter();
+        let warnings = warnings.filter(|it| it.is_misconfiguration());
+        row.notes.extend(warnings.map(|it| it.in_one_line()));
+        row.notes.extend_from_slice(&median.notes);
+        row
+    }
+
+    fn spread(&self, figure: Figure) -> Option<Spread> {
+        Spread::of(&self.runs, figure)
+    }
+
+    fn median(&self, figure: Figure) -> Option<f64> {
+        Some(self.spread(figure)?.median)
+    }
+
+    fn search(&self) -> Option<&Sustainable> {
+        match &self.outcome {
+            Outcome::Checked(..) => None,
+            Outcome::Searched(search) => Some(search),
+        }
+    }
+
+    /// File and varied keys, in one line.
+    fn label(&self) -> String {
+        let varied = self.varied.iter().map(|it| format!(" {}", it.argument()));
+        self.scenario.clone() + &varied.collect::<String>()
+    }
+}
+
+impl Experiment {
+    fn is_search(&self) -> bool {
+        self.rows.iter().any(|row| row.search().is_some())
+    }
+
+    /// One setting of each varied key.
+    fn keys(&self) -> &[Setting] {
+        self.rows.first().map_or(&[], |row| &row.varied)
+    }
+
+    /// Whether rows need the name of their file to be told apart.
+    fn names_files(&self) -> bool {
+        let is_other = |row: &Row| row.scenario != self.rows[0].scenario;
+        self.keys().is_empty() || self.rows.iter().any(is_other)
+    }
+}
+
+/// A figure as files have it: to a thousandth, which is a microsecond.
+fn rounded(value: f64) -> f64 {
+    (value * 1e3).round() / 1e3
+}

@@ -1,0 +1,183 @@
+//! An experiment as one HTML page, with its table and plots. It has no script, and loads nothing.
+
+use std::fmt::Write as _;
+
+use netsplit::Span;
+use toml::Value;
+
+use super::{Experiment, Row, table};
+use crate::explore::figures::Figure;
+use crate::explore::settings::Setting;
+use crate::report::chart::{self, Axis, Chart, Line};
+use crate::report::ci::escaped;
+
+/// Plotted figures, with title and unit.
+const PLOTS: [(Figure, &str, &str); 6] = [
+    (Figure::Ok, "Successful operations", "operations/s"),
+    (Figure::Replicated, "Replicated writes", "writes/s"),
+    (Figure::LatencyP99, "Latency, 99th percentile", "ms"),
+    (Figure::LagP99, "Replication lag, 99th percentile", "ms"),
+    (Figure::Bytes, "Bytes for each replicated write", "bytes"),
+    (Figure::Outage, "Longest outage", "ms"),
+];
+
+/// Largest number of lines that a reader can tell apart. Further ones get plots of their own.
+const MOST_LINES: usize = 6;
+
+/// Ratio of the largest value to the smallest from which an axis is logarithmic.
+const WIDE: f64 = 20.0;
+
+const STYLE: &str = "body { font: 15px/1.5 system-ui, sans-serif; color: #1c2128; background: #fff; max-width: 1100px; \
+margin: 2em auto; padding: 0 1em } h1 { font-size: 1.4em } svg { max-width: 100%; height: auto } div { overflow-x: auto } \
+table { border-collapse: collapse; font-size: 14px; font-variant-numeric: tabular-nums } \
+th, td { padding: .25em .6em; text-align: left; white-space: nowrap; border-bottom: 1px solid #d8dee4 } \
+th { border-bottom: 2px solid #57606a } .number { text-align: right } li { color: #57606a }";
+
+pub(crate) fn html(experiment: &Experiment) -> String {
+    let what = match experiment.is_search() {
+        true => "Sustainable rate",
+        false => "Performance",
+    };
+    let files = distinct(experiment.rows.iter().map(|row| row.scenario.clone()));
+    let files = match &files[..] {
+        [file] => file.clone(),
+        files => format!("{} scenarios", files.len()),
+    };
+    let keys = Vec::from_iter(experiment.keys().iter().map(|it| it.name.as_str()));
+    let by = if keys.is_empty() { "" } else { " by " };
+    let title = escaped(&format!("{what} of {files}{by}{}", keys.join(", ")));
+    let mut page = format!(
+        "<!DOCTYPE html>\n<html lang=\"en\">\n<meta charset=\"utf-8\">\n\
+         <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
+         <title>{title}</title>\n<style>{STYLE}</style>\n<h1>{title}</h1>\n<div><table>\n"
+    );
+    let columns = table::columns(experiment);
+    for line in 0..=experiment.rows.len() {
+        let tag = if line == 0 { "th" } else { "td" };
+        let cells = columns.iter().map(|column| {
+            let class = if column.is_number {
+                " class=\"number\""
+            } else {
+                ""
+            };
+            format!("<{tag}{class}>{}</{tag}>", escaped(&column.cells[line]))
+        });
+        let _ = writeln!(page, "<tr>{}</tr>", cells.collect::<String>());
+    }
+    page += "</table></div>\n<ul>\n";
+    let fixed = experiment.fixed.iter();
+    let fixed = fixed.map(|it| format!("with {}", it.argument()));
+    let always = ["all times are virtual; p50 and p99 without another word are latencies".into()];
+    for note in fixed.chain(table::notes(experiment)).chain(always) {
+        let _ = writeln!(page, "<li>{}</li>", escaped(&note));
+    }
+    page + "</ul>\n" + &plots(experiment) + "</html>\n"
+}
+
+fn distinct(all: impl Iterator<Item = String>) -> Vec<String> {
+    let mut distinct = Vec::new();
+    for one in all {
+        if !distinct.contains(&one) {
+            distinct.push(one);
+        }
+    }
+    distinct
+}
+
+/// Plots over the varied key with the most values, or else over the files. Each combination of the other keys is a line.
+fn plots(experiment: &Experiment) -> String {
+    let rows = &experiment.rows;
+    let value = |row: &Row, key: Option<usize>| match key {
+        Some(key) => row.varied[key].text.clone(),
+        None => row.scenario.clone(),
+    };
+    let values = |key| distinct(rows.iter().map(|row| value(row, key)));
+    let keys = (0..experiment.keys().len()).rev();
+    let key = keys.max_by_key(|key| values(Some(*key)).len());
+    let names = values(key);
+    let (axis, places) = axis(rows, key, &names);
+    let line_of = |row: &Row| {
+        let file = (key.is_some() && experiment.names_files()).then(|| row.scenario.clone());
+        let others = (0..).zip(&row.varied).filter(|it| Some(it.0) != key);
+        let others = others.map(|it| it.1.argument().replacen("options.", "", 1));
+        Vec::from_iter(file.into_iter().chain(others)).join(", ")
+    };
+    let line = |name: &String, figure| {
+        let points = rows.iter().filter(|row| line_of(row) == *name);
+        let points = points.filter_map(|row| {
+            let place = names.iter().position(|it| *it == value(row, key))?;
+            Some((places[place], row.spread(figure)?))
+        });
+        points.fold(Line::new(name.as_str()), |line, (x, y)| {
+            line.point_with_spread(x, y.median, y.least..=y.most)
+        })
+    };
+    let has = |figure| rows.iter().any(|row| row.spread(figure).is_some());
+    let mut html = String::new();
+    for lines in distinct(rows.iter().map(line_of)).chunks(MOST_LINES) {
+        let plots = PLOTS.into_iter().filter(|plot| has(plot.0));
+        let charts = plots.map(|(figure, title, unit)| {
+            let chart = Chart::new(title, axis.clone(), Axis::linear(unit));
+            chart.lines(lines.iter().map(|name| line(name, figure)))
+        });
+        let _ = match chart::panels(&Vec::from_iter(charts)) {
+            Ok(svg) => writeln!(html, "<p>{svg}</p>"),
+            Err(why) => writeln!(html, "<p>No plots: {}.</p>", escaped(&why.to_string())),
+        };
+    }
+    html
+}
+
+/// Horizontal axis for the values of a key, and the place of each. It is to scale if all of them are quantities of one kind.
+fn axis(rows: &[Row], key: Option<usize>, names: &[String]) -> (Axis, Vec<f64>) {
+    let label = key.map_or("scenario", |key| &rows[0].varied[key].name);
+    let of_name = |name: &String| {
+        let mut settings = rows.iter().filter_map(|row| row.varied.get(key?));
+        quantity(settings.find(|it| it.text == *name)?)
+    };
+    let quantities: Option<Vec<_>> = names.iter().map(of_name).collect();
+    let is_one_kind =
+        |all: &Vec<(f64, &str)>| all.len() > 1 && all.iter().all(|it| it.1 == all[0].1);
+    let Some(quantities) = quantities.filter(is_one_kind) else {
+        let places = (0..names.len()).map(|place| place as f64).collect();
+        return (Axis::categories(label, names.to_vec()), places);
+    };
+    let places: Vec<f64> = quantities.iter().map(|it| it.0).collect();
+    let least = places.iter().copied().filter(|it| *it > 0.0);
+    let least = least.fold(f64::MAX, f64::min);
+    let axis = match places.iter().any(|it| *it / WIDE >= least) {
+        true => Axis::logarithmic(label),
+        false => Axis::linear(label),
+    };
+    let ticks = places.iter().copied().zip(names.iter().cloned());
+    (axis.ticks(ticks), places)
+}
+
+/// A value as a number and its unit, without a prefix such as `Ki` or `M`.
+fn quantity(setting: &Setting) -> Option<(f64, &str)> {
+    let text = match setting.value.as_ref()? {
+        Value::Integer(number) => return Some((*number as f64, "")),
+        Value::Float(number) => return Some((*number, "")),
+        other => other.as_str()?,
+    };
+    if let Ok(span) = text.parse::<Span>() {
+        return Some((span.as_millis_f64(), "ms"));
+    }
+    let (digits, unit) = text.split_at(text.find(|c: char| !c.is_ascii_digit() && c != '.')?);
+    let binary = [("Ki", 1u64 << 10), ("Mi", 1 << 20), ("Gi", 1 << 30)];
+    let decimal = [
+        ("k", 1_000),
+        ("K", 1_000),
+        ("M", 1_000_000),
+        ("G", 1_000_000_000),
+        ("", 1),
+    ];
+    let mut prefixes = binary.into_iter().chain(decimal);
+    let (unit, factor) = prefixes.find_map(|it| Some((unit.strip_prefix(it.0)?, it.1)))?;
+    // A range such as `1s..2s` is no single quantity.
+    let number = digits
+        .parse::<f64>()
+        .ok()
+        .filter(|_| !unit.contains(".."))?;
+    Some((number * factor as f64, unit))
+}
