@@ -6,6 +6,7 @@ use netsplit::raft::Raft;
 use netsplit::{Span, Time};
 use netsplit_sim::report::{TimeRange, timeline};
 use netsplit_sim::run::Run;
+use netsplit_sim::world::runtime::Backend;
 use netsplit_sim::{AnyMode, Source, shipped};
 use serde_json::Value;
 
@@ -164,6 +165,87 @@ fn comparison_shows_failing_and_nearest_passing_run() {
     assert_eq!(holds["title"], "the same without the injected bug");
     assert!(fails["shared_kinds"][0].is_string());
     assert_eq!(fails["shared_kinds"], holds["shared_kinds"]);
+}
+
+/// Numbers of a list.
+fn numbers(list: &Value) -> Vec<u64> {
+    serde_json::from_value(list.clone()).expect("a list of numbers")
+}
+
+/// Points of the series with one outcome: time, duration, and the number of points that each stands for.
+fn points(scatter: &Value, outcome: &str) -> Vec<(u64, Option<u64>, usize)> {
+    let series = scatter["series"].as_array().expect("a list").iter();
+    let series = series.filter(|series| series["outcome"] == outcome);
+    let points = |series: &Value| -> Vec<_> {
+        serde_json::from_value(series["points"].clone()).expect("a list of points")
+    };
+    series.flat_map(points).collect()
+}
+
+/// A follower of three servers is down from 1s to 2s.
+const FOLLOWER_DOWN: &str = "mode = 'raft'\nnodes = 3\nseeds = '0..1'\nduration = '3s'\n\
+    workload = { clients = 2, rate = '40/s', mix = { put = 1, get = 1 } }\n\
+    fault = [{ at = '1s', for = '1s', crash = 'follower' }]";
+
+#[test]
+fn plots_have_a_point_for_each_operation_of_the_timeline() {
+    let (run, page) = page(&Source::new("down.toml", FOLLOWER_DOWN));
+    let data = data(&page);
+    let plots = &data["plots"];
+    let mut plotted = points(&plots["latency"], "ok");
+    plotted.sort_unstable();
+    let operations = data["operations"].as_array().expect("a list").iter();
+    let is_ok = |it: &&Value| it[4][1].as_str().is_some_and(|it| it.starts_with("ok "));
+    let times = |it: &Value| [&it[2], &it[4][0]].map(|at| at.as_u64().expect("a time"));
+    let mut listed: Vec<[u64; 2]> = operations.filter(is_ok).map(times).collect();
+    listed.sort_unstable();
+    assert!(run.ok > 50 && plots["latency"]["cell"].is_null());
+    assert_eq!((plotted.len(), listed.len()), (run.ok, run.ok));
+    for ((at, took, count), [from, until]) in plotted.into_iter().zip(listed) {
+        assert_eq!((at, count), (from, 1));
+        // Both are rounded to microseconds.
+        assert!(took.expect("it ended").abs_diff(until - from) <= 1, "{at}");
+    }
+    assert_eq!(numbers(&plots["ok"]).iter().sum::<u64>(), run.ok as u64);
+}
+
+#[test]
+fn lag_and_backlog_grow_while_a_replica_is_down() {
+    let source = Source::new("down.toml", FOLLOWER_DOWN);
+    let data = data(&page(&source).1);
+    let replication = &data["plots"]["replication"];
+    let step = data["plots"]["step"].as_u64().expect("a length");
+    let down = (1_100_000 / step) as usize..(2_000_000 / step) as usize;
+    let [replicated, backlog] = ["replicated", "backlog"].map(|it| numbers(&replication[it]));
+    assert!(replicated[down.clone()].iter().all(|count| *count == 0));
+    assert!(backlog[down.clone()].is_sorted() && backlog[down.start] < backlog[down.end - 1]);
+    let lags = points(&replication["lag"], "replicated");
+    for (at, lag, _) in lags.iter().filter(|it| it.0 >= 1_000_000) {
+        assert!(at + lag.expect("it arrived") >= 2_000_000, "{at}");
+    }
+    let scenario = Raft.read(&source).expect("it is sound");
+    let (_, measured) = scenario.run_and_measure_performance(0, Backend::Plain);
+    let measured = measured.expect("it is measured");
+    let largest = backlog.iter().max().map(|most| *most as usize);
+    assert_eq!(largest, measured.largest_backlog());
+    assert_eq!(Some(lags.len()), measured.acknowledged());
+    assert_eq!(replicated.iter().sum::<u64>(), lags.len() as u64);
+}
+
+#[test]
+fn page_opens_on_plots_unless_it_has_a_violation_or_a_range() {
+    let passes = Source::new("down.toml", FOLLOWER_DOWN);
+    assert_eq!(data(&page(&passes).1)["opens_on_plots"], true);
+    let fails = data(&page(&shipped("scenarios/must_fail/raft/loses_append_flush.toml")).1);
+    assert_eq!(fails["opens_on_plots"], false);
+    assert!(!points(&fails["plots"]["latency"], "open").is_empty());
+    let range = TimeRange {
+        from: Some(Time::ZERO + Span::millis(500)),
+        until: None,
+    };
+    let scenario = Raft.read(&passes).expect("it is sound");
+    let (_, part) = timeline::of_range(&*scenario, 0, "netsplit", range);
+    assert_eq!(data(&part)["opens_on_plots"], false);
 }
 
 #[test]

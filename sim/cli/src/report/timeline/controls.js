@@ -65,7 +65,13 @@ function pointAt(event) {
     const left = Math.max(GUTTER, shape.x0);
     if (shape.lane.y > top - 6) glass.pen.strokeRect(left, shape.lane.y + 5, shape.x1 - left, BAR);
   }
-  tip.textContent = shape.tip();
+  showTip(shape.tip(), event);
+}
+
+/** Puts a text beside the pointer. */
+function showTip(text, event) {
+  tip.hidden = false;
+  tip.textContent = text;
   const { offsetWidth, offsetHeight } = tip;
   tip.style.left = `${Math.max(4, Math.min(event.clientX + 14, innerWidth - offsetWidth - 8))}px`;
   const below = event.clientY + 16;
@@ -149,7 +155,7 @@ const KEYS = {
   ArrowLeft: () => pan(-0.2), ArrowRight: () => pan(0.2), a: () => pan(-0.2), d: () => pan(0.2),
   ArrowUp: () => scroll(-40), ArrowDown: () => scroll(40),
   '+': () => zoom(0.6), '=': () => zoom(0.6), w: () => zoom(0.6), '-': () => zoom(1 / 0.6), s: () => zoom(1 / 0.6),
-  0: showAll, f: showFailure, n: () => step(1), p: () => step(-1), k: () => stepFault(1), j: () => stepFault(-1), '/': () => find('search').focus(), Escape: hideTip,
+  0: showAll, t: togglePlots, f: showFailure, n: () => step(1), p: () => step(-1), k: () => stepFault(1), j: () => stepFault(-1), '/': () => find('search').focus(), Escape: hideTip,
 };
 
 function listenToKeys() {
@@ -161,7 +167,13 @@ function listenToKeys() {
     }
     if (event.ctrlKey || event.metaKey || event.altKey || find('scenario').open || !Object.hasOwn(KEYS, key)) return;
     event.preventDefault();
-    KEYS[key]();
+    if (plotView.shown && Object.hasOwn(PLOT_KEYS, key)) {
+      PLOT_KEYS[key]();
+    } else {
+      // Any other key is about the timeline.
+      if (key !== 't') showPlots(false);
+      KEYS[key]();
+    }
   });
 }
 
@@ -172,6 +184,7 @@ function listenToNeighbour() {
     view.follows = true;
     view.scroll = data.scroll;
     show(data.from, data.until);
+    followPlots(data.plots);
     view.follows = false;
   });
 }
@@ -213,10 +226,11 @@ showFilters();
 filter();
 showEvidence();
 showOpening();
+startPlots();
 listenToMouse();
 listenToMap();
 listenToKeys();
 listenToNeighbour();
 find('list').addEventListener('scroll', showRows);
 new ResizeObserver(() => { showMap(); redraw(); }).observe(stage);
-matchMedia('(prefers-color-scheme: dark)').addEventListener('change', () => { showMap(); redraw(); });
+matchMedia('(prefers-color-scheme: dark)').addEventListener('change', () => { showMap(); redraw(); showLegends(); });

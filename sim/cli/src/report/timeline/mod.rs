@@ -1,4 +1,5 @@
-//! A run as an HTML page: a lane for each node, with messages, faults, operations and violations.
+//! A run as an HTML page: a lane for each node, with messages, faults, operations and violations, and plots of latency,
+//! throughput and lag over time.
 //!
 //! The page is one file that loads nothing. Data of the run are embedded as JSON, and the script shows them as text, never
 //! as markup.
@@ -6,7 +7,9 @@
 mod difference;
 mod events;
 mod outline;
+mod plots;
 mod rows;
+mod scatter;
 mod size;
 
 use netsplit::{Time, Violation};
@@ -16,6 +19,7 @@ use netsplit_testbed::world::runtime::Backend;
 use serde::Serialize;
 
 use self::events::Recording;
+use self::plots::Plots;
 use self::size::{Subject, micros};
 use super::{TimeRange, verdict};
 
@@ -23,7 +27,7 @@ const PAGE: &str = include_str!("page.html");
 const PAIR: &str = include_str!("pair.html");
 const STYLE: &str = include_str!("page.css");
 /// Scripts, in the order of their dependencies.
-const SCRIPTS: [&str; 8] = [
+const SCRIPTS: [&str; 11] = [
     include_str!("model.js"),
     include_str!("traffic.js"),
     include_str!("scene.js"),
@@ -31,6 +35,9 @@ const SCRIPTS: [&str; 8] = [
     include_str!("canvas.js"),
     include_str!("overview.js"),
     include_str!("page.js"),
+    include_str!("plot_model.js"),
+    include_str!("plot_canvas.js"),
+    include_str!("plot_controls.js"),
     include_str!("controls.js"),
 ];
 
@@ -87,6 +94,7 @@ pub fn beside_in_range(
     let page_command = format!("{} --compare", shown[0].page_command);
     for shown in &mut shown {
         shown.differs = differ;
+        shown.opens_on_plots = false;
         shown.shared_kinds = Some(one.kinds_with(&other));
         // The passing scenario has no file of its own.
         shown.page_command.clone_from(&page_command);
@@ -147,6 +155,10 @@ struct Shown<'a> {
     #[serde(skip_serializing_if = "Option::is_none")]
     shared_kinds: Option<Vec<&'a str>>,
     faults: Vec<Fault<'a>>,
+    /// None if the run could not be measured.
+    plots: Option<Plots>,
+    /// Whether the plots come first, as they do if no violation and no chosen part leads into the timeline.
+    opens_on_plots: bool,
     #[serde(flatten)]
     recording: &'a Recording,
 }
@@ -162,6 +174,8 @@ struct Broken<'a> {
 struct Fault<'a> {
     at: u64,
     text: &'a str,
+    /// Index of its `[[fault]]` in the scenario file; none if it persists in the recovery phase.
+    spec: Option<usize>,
     parts: Vec<Part>,
 }
 
@@ -181,6 +195,8 @@ impl<'a> Shown<'a> {
         recording: &'a Recording,
     ) -> Shown<'a> {
         let source = scenario.source();
+        let plots = Plots::measure(scenario, run);
+        let has_subject = !run.violations.is_empty() || recording.chosen.is_some();
         Shown {
             title: verdict::title(source),
             seed: run.seed,
@@ -212,6 +228,8 @@ impl<'a> Shown<'a> {
                 .iter()
                 .map(|it| Fault::of(it, run.ended))
                 .collect(),
+            opens_on_plots: plots.is_some() && !has_subject,
+            plots,
             recording,
         }
     }
@@ -243,6 +261,7 @@ impl<'a> Fault<'a> {
         Fault {
             at: micros(record.at),
             text: &record.text,
+            spec: record.spec,
             parts: happened.map(part).collect(),
         }
     }

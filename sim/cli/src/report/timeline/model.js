@@ -121,7 +121,7 @@ const faults = [];
 {
   const numbers = new Map(run.nodes.map((name, node) => [name, node]));
   const rows = [];
-  for (const { at, text, parts } of run.faults) {
+  for (const { at, text, spec, parts } of run.faults) {
     const struck = parts.map(({ groups, from, until }) => ({
       groups: groups.map((group) => group.map((name) => numbers.get(name))),
       from,
@@ -133,7 +133,7 @@ const faults = [];
     if (row < 0) row = rows.length < FAULT_ROWS ? rows.length : rows.indexOf(Math.min(...rows));
     // An instantaneous fault keeps its row from others at the same instant, which would leave no room for its text.
     rows[row] = Math.max(until, from + 1);
-    const fault = { text, parts: struck, from, until, row, next: Infinity };
+    const fault = { text, spec, parts: struck, from, until, row, next: Infinity };
     // The text of a fault ends where the next one in its row begins.
     const before = faults.findLast((other) => other.row === row);
     if (before) before.next = from;

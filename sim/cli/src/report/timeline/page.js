@@ -52,8 +52,13 @@ function show(from, until) {
   view.from = Math.min(Math.max(from, -width * 0.01), END + width * (width < END ? 0.15 : 0.01) - width);
   view.until = view.from + width;
   redraw();
-  // A run that stands beside another shows the same of it.
-  if (parent !== window && !view.follows) parent.postMessage({ from: view.from, until: view.until, scroll: view.scroll }, '*');
+  tellNeighbour();
+}
+
+/** A run that stands beside another shows the same of it. */
+function tellNeighbour() {
+  if (parent === window || view.follows) return;
+  parent.postMessage({ from: view.from, until: view.until, scroll: view.scroll, plots: plotView }, '*');
 }
 
 function zoom(by, around = (view.from + view.until) / 2) {
@@ -172,6 +177,7 @@ function showEvidence() {
       const paragraph = make('p');
       line.split(/(\B#\d+\b)/).forEach((part, odd) => paragraph.append(odd % 2 ? make('b', part) : part));
       const choose = () => {
+        showPlots(false);
         accuse(violation, line);
         lines.forEach((other) => other.classList.toggle('on', other === paragraph && lines.length > 1));
         showFailure();
