@@ -40,6 +40,7 @@ mod proptest_config;
 mod quorum_accounting;
 mod quorum_register;
 mod released_names;
+mod replication;
 mod scenario_errors;
 mod shared_sweeps;
 mod streams;
