@@ -103,6 +103,20 @@ fn main() -> std::process::ExitCode {
 //! keeps its acknowledged updates, and let `settled` look for them in the replicas ([`Cluster::client`](netsplit::Cluster::client)).
 //! `sim/tests/grow_only_set.rs` does so. A client that crashes forgets its updates, and their loss goes unnoticed.
 //!
+//! # Replicated rate and lag
+//!
+//! An acknowledgement does not tell when the other servers have a write. Set [`Mode::REPLICATION`](netsplit::Mode::REPLICATION) to a
+//! function that returns a test of the servers for each acknowledged write, as `track_write` above does. Runs can then measure the replicated
+//! rate, lag and backlog ([`performance`]), and a scenario can bound them:
+//!
+//! ```toml
+//! [expect]
+//! replicated_rate = "50/s"
+//! lag = { p99 = "20ms" }
+//! ```
+//!
+//! [`netsplit::replication`] defines what counts. Runs that measure nothing do not call the function.
+//!
 //! # Several classes of servers, and streams
 //!
 //! [`Mode::SERVERS`](netsplit::Mode::SERVERS) names the classes, such as gateways and shards. `Mode::Server` is then an enum, and

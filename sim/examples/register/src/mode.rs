@@ -1,6 +1,7 @@
 //! The register as a system under test: everything beyond its algorithm.
 
 use netsplit::kv::{self, Request, Response};
+use netsplit::replication::{Replicas, TrackedWrite, Tracker};
 use netsplit::{
     Cluster, Config, Effect, Guarantee, InjectedBug, Input, InvariantViolation, Invariants, Mode,
     Never, NodeClass, NodeId, Now, Operation, Outbox, Process, Protocol, RetryingClient, Size,
@@ -79,6 +80,7 @@ impl Mode for Register {
         about: "a backup acknowledges entries that it did not flush",
         plant: || Box::new(backup_skips_flush),
     }];
+    const REPLICATION: Option<Tracker<Register>> = Some(track_write);
 
     type Server = Server;
     type Client = RetryingClient<Register>;
@@ -111,6 +113,21 @@ impl Mode for Register {
         }
         Ok(())
     }
+}
+
+/// A write is replicated once every log has its entry. Its revision is the index of that entry, from 1.
+fn track_write(
+    _: &Replicas<'_, Register>,
+    request: &Request,
+    response: &Response,
+) -> Option<TrackedWrite<Register>> {
+    let (request, Response::Written(revision)) = (*request, *response) else {
+        return None;
+    };
+    Some(TrackedWrite::at_every_server(move |server: &Server| {
+        let entry = server.log.get(revision.0 as usize - 1);
+        entry.is_some_and(|entry| entry.request == request)
+    }))
 }
 
 /// Committed entries are on every disk.
