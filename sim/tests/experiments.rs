@@ -122,21 +122,21 @@ fn search_stops_at_a_full_processor_and_names_what_it_leaves_out() {
 #[test]
 fn check_fails_only_for_a_worse_figure_or_a_missing_case() {
     let folder = Folder::new();
-    let bench = "bench sync.toml --option buffers";
-    folder.run(&format!("{bench}=2 --json base.json"), 0);
+    let bench = "bench raft.toml --option cpu.message";
+    folder.run(&format!("{bench}=2ms --json base.json"), 0);
     let check = |rest: &str, code| folder.run(&format!("{bench}={rest} --check base.json"), code);
-    assert_eq!(check("2", 0).0, "1 case: as in the baseline\n");
-    assert!(check("3", 0).0.contains("| better |"));
-    let (worse, _) = check("1", 1);
-    let row = worse.lines().find(|it| it.starts_with("| `sync` | ok/s |"));
+    assert_eq!(check("2ms", 0).0, "1 case: as in the baseline\n");
+    assert!(check("1ms", 0).0.contains("| better |"));
+    let (worse, _) = check("3ms", 1);
+    let row = worse.lines().find(|it| it.starts_with("| `raft` | ok/s |"));
     assert!(row.is_some_and(|it| it.contains("**worse**")), "{worse}");
-    check("1 --tolerance 300%", 0);
-    let (missing, _) = check("1 --vary nodes=2", 1);
+    check("3ms --tolerance 300%", 0);
+    let (missing, _) = check("2ms --vary nodes=5", 1);
     assert!(missing.contains("not in the baseline") && missing.contains("not measured"));
-    assert!(check("2 --json base.json", 3).1.contains("would overwrite"));
-    assert!(check("2 --tolerance 0.05", 3).1.contains("such as 5%"));
+    assert!(check("2ms --json base.json", 3).1.contains("would overwrite"));
+    assert!(check("2ms --tolerance 0.05", 3).1.contains("such as 5%"));
     folder.write("base.json", "{}");
-    assert!(check("2", 3).1.contains("base.json:1"));
+    assert!(check("2ms", 3).1.contains("base.json:1"));
 }
 
 #[test]

@@ -33,6 +33,8 @@ const MOST_PROBES: usize = 20;
 const CLIMB: f64 = 4.0;
 /// Factor between a sustained and an overloaded rate at which the search ends.
 const RESOLUTION: f64 = 1.025;
+/// The same if the overloaded probe has delivered the sustained rate, within [`RESOLUTION`]. That rate is then the capacity.
+const CONFIRMED_RESOLUTION: f64 = 1.05;
 /// Share of replaced writes from which the result depends on the number of keys.
 const MANY_REPLACED: f64 = 0.1;
 
@@ -222,8 +224,15 @@ impl Search {
     fn is_resolved(&self) -> bool {
         match &self.above {
             // A step of exactly the resolution must count, however it is rounded.
-            Some(above) => above.rate <= self.best.rate * RESOLUTION * 1.001,
+            Some(above) => above.rate <= self.best.rate * self.resolution(above) * 1.001,
             None => self.best.rate >= self.largest_rate,
+        }
+    }
+
+    fn resolution(&self, above: &Probe) -> f64 {
+        match (1.0 / RESOLUTION..RESOLUTION).contains(&(above.delivered / self.best.rate)) {
+            true => CONFIRMED_RESOLUTION,
+            false => RESOLUTION,
         }
     }
 
@@ -240,14 +249,14 @@ impl Search {
         };
         let middle = (low * above.rate).sqrt();
         let (length, is_overloaded) = self.streak;
-        let step = (1..length.min(8)).fold(RESOLUTION, |step, _| step * step);
+        let step = (1..length.min(8)).fold(self.resolution(above), |step, _| step * step);
         if is_overloaded {
             // A system that collapses under overload delivers less than it has sustained.
             let guess = (above.delivered * 0.99).min(above.rate / step);
             let is_near = above.delivered > low * 0.97 && length == 1;
             return Some(match guess > low * RESOLUTION {
                 true => guess,
-                false if is_near => (low * RESOLUTION).min(middle),
+                false if is_near => (low * step).min(middle),
                 false => middle,
             });
         }
@@ -286,7 +295,7 @@ mod tests {
         for capacity in [21.0, 333.0, 1_824.0, 6_080.0, 131_000.0] {
             for share in [0.0, 0.3, 0.8, 1.0, 1.2, 10.0] {
                 let (found, _) = search(capacity, share);
-                assert!((capacity / 1.03..=capacity).contains(&found), "{found}");
+                assert!((capacity / 1.051..=capacity).contains(&found), "{found}");
             }
         }
     }

@@ -24,9 +24,12 @@ const PERIODS: Range<f64> = 4.0..8.0;
 /// The same in seconds, where periods are short.
 const SECONDS: Range<f64> = 0.25..1.0;
 /// Operations in the measured time: it is lengthened for the first number, and shortened for the second.
-const OPERATIONS: Range<f64> = 2_000.0..120_000.0;
+const OPERATIONS: Range<f64> = 2_000.0..10_000.0;
 /// Time under load before the measured time, as a share of it.
 const SETTLING: f64 = 0.3;
+
+/// Share of the largest probe that a scenario gets if it limits no link, disk or processor. Most such searches end at that probe.
+const UNLIMITED_SHARE: f64 = 0.25;
 
 /// Time between two operations of a client: in latencies at light load, and the least in seconds.
 const PAUSE: (f64, f64) = (20.0, 0.04);
@@ -102,6 +105,9 @@ impl<'a> Prober<'a> {
             if pilot.overload.is_some() {
                 pilot = prober.pilot(warm_up, *next)?;
             }
+        }
+        if pilot.limits.is_empty() {
+            prober.most_operations *= UNLIMITED_SHARE;
         }
         Ok((prober, pilot))
     }
@@ -239,7 +245,8 @@ fn measure(run: &Performance, rate: f64, clients: u64) -> Probe {
         figures.set(Figure::Replaced, Some(replaced));
         let acknowledged = smooth_rate(run, writes.iter().map(|it| it.acked));
         if replicated + replaced < acknowledged * (1.0 - SLACK) {
-            delivered *= replicated / acknowledged;
+            // A long backlog has more of its writes replaced than a short one, so beyond a part they overstate the capacity.
+            delivered *= (replicated + replaced.min(replicated / 4.0)) / acknowledged;
         }
     }
     let loads = run.loads.iter().filter(|load| load.busy > Span::ZERO);
