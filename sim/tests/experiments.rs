@@ -6,6 +6,7 @@ use std::fs;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
+use crate::full_size::quick_or_full;
 use crate::outputs::netsplit;
 
 /// Zone synchronisation as its manual describes it: a node sends 8 buffers of 76 sessions a second.
@@ -92,9 +93,10 @@ fn number(value: &Value) -> f64 {
 
 #[test]
 fn documented_zone_sync_sustains_608_sessions_a_second_and_node() {
-    let (out, _) = Folder::new().run("bench sync.toml --vary nodes=3,5,10 --json", 0);
-    let cells = lines(&out);
-    assert_eq!(cells.len(), 3);
+    let nodes = quick_or_full("3", "3,5,10");
+    let line = format!("bench sync.toml --vary nodes={nodes} --json");
+    let cells = lines(&Folder::new().run(&line, 0).0);
+    assert_eq!(cells.len(), nodes.split(',').count());
     for cell in cells {
         for rate in ["ok_per_s", "replicated_per_s"] {
             let each = number(&cell[rate]) / number(&cell["varied"]["nodes"]);
@@ -133,7 +135,11 @@ fn check_fails_only_for_a_worse_figure_or_a_missing_case() {
     check("3ms --tolerance 300%", 0);
     let (missing, _) = check("2ms --vary nodes=5", 1);
     assert!(missing.contains("not in the baseline") && missing.contains("not measured"));
-    assert!(check("2ms --json base.json", 3).1.contains("would overwrite"));
+    assert!(
+        check("2ms --json base.json", 3)
+            .1
+            .contains("would overwrite")
+    );
     assert!(check("2ms --tolerance 0.05", 3).1.contains("such as 5%"));
     folder.write("base.json", "{}");
     assert!(check("2ms", 3).1.contains("base.json:1"));
@@ -149,8 +155,8 @@ fn matrix_has_a_line_for_each_cell_with_median_and_spread() {
     assert_eq!(cells[2]["varied"], varied);
     assert!(number(&cells[0]["outage_ms"]) * 2.0 < number(&cells[1]["outage_ms"]));
     let (median, range) = (
-        &cells[0]["lag_ms"]["p50"],
-        &cells[0]["spread"]["lag_ms"]["p50"],
+        &cells[0]["latency_ms"]["p50"],
+        &cells[0]["spread"]["latency_ms"]["p50"],
     );
     assert!(number(&range[0]) < number(median) && number(median) < number(&range[1]));
 }
@@ -198,9 +204,10 @@ fn bad_setting_is_named_before_anything_runs() {
         ("--vary nodes=3,0", "--vary nodes=0: 0 nodes"),
         ("--option electon=1s", "did you mean `election`?"),
         (
-            "--option nodes=5 --vary heartbeat=1s,soon",
+            "--option nodes=5 --vary heartbeat=30ms,soon",
             "error: --vary heartbeat=soon",
         ),
+        ("--option netwrk.loss=0.1", "did you mean `network`"),
         ("--vary nodes", "write KEY=A,B,C"),
         ("--vary nodes=3,,5", "a value is empty"),
         ("--vary nodes=3,3", "`3` is there twice"),

@@ -100,7 +100,10 @@ impl Testbed<'_> {
 
 /// Reads the file of `--check`. It may not be an output too, or a failed check would pass when it is repeated.
 fn read_baseline(path: &Path, args: &BenchArgs) -> Result<Baseline, Report> {
-    let source = file(path)?;
+    let source = file(path).map_err(|error| {
+        let help = "write a baseline with `bench FILE --json BASELINE`, and name it behind --check";
+        miette::miette!(help = help, "{error}")
+    })?;
     let full = path.canonicalize().ok().filter(|_| path.is_file());
     let is_baseline = |output: &PathBuf| full.is_some() && output.canonicalize().ok() == full;
     if args.experiment.outputs().any(is_baseline) {

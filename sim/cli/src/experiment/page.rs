@@ -27,10 +27,10 @@ const MOST_LINES: usize = 6;
 /// Ratio of the largest value to the smallest from which an axis is logarithmic.
 const WIDE: f64 = 20.0;
 
-const STYLE: &str = "body { font: 15px/1.5 system-ui, sans-serif; color: #1c2128; background: #fff; max-width: 1100px; \
+const STYLE: &str = "body { font: 15px/1.5 system-ui, sans-serif; color: #1c2128; background: #fff; max-width: 1400px; \
 margin: 2em auto; padding: 0 1em } h1 { font-size: 1.4em } svg { max-width: 100%; height: auto } div { overflow-x: auto } \
 table { border-collapse: collapse; font-size: 14px; font-variant-numeric: tabular-nums } \
-th, td { padding: .25em .6em; text-align: left; white-space: nowrap; border-bottom: 1px solid #d8dee4 } \
+th, td { padding: .25em .6em; text-align: left; vertical-align: top; border-bottom: 1px solid #d8dee4 } \
 th { border-bottom: 2px solid #57606a } .number { text-align: right } li { color: #57606a }";
 
 pub(crate) fn html(experiment: &Experiment) -> String {

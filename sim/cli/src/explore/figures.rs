@@ -2,7 +2,7 @@
 //!
 //! A [`Performance`] lists every operation. It is reduced to these as soon as its run ends, so memory does not grow with the seeds.
 
-use netsplit::Span;
+use netsplit::{Span, Time};
 use netsplit_testbed::performance::{Performance, percentile};
 use netsplit_testbed::run::Run;
 
@@ -87,7 +87,9 @@ impl Figures {
     /// Figures of a checked run, which has an outage too.
     pub(crate) fn of_run(run: &Run, performance: Option<&Performance>) -> Figures {
         let mut figures = performance.map(Figures::of).unwrap_or_default();
-        let outage = run.outages.longest.map_or(Span::ZERO, |it| it.lasted);
+        let outage = run.outages.longest.map(|it| it.lasted);
+        let outage = outage.or_else(|| longest_short_wait(performance?));
+        let outage = outage.unwrap_or(Span::ZERO);
         figures.set(Figure::Outage, Some(outage.as_millis_f64()));
         figures
     }
@@ -106,6 +108,25 @@ impl Figures {
     pub(crate) fn set(&mut self, figure: Figure, value: Option<f64>) {
         self.0[figure as usize] = value;
     }
+}
+
+/// Longest time below a second in which a client waited, and no operation succeeded.
+///
+/// A run takes a wait of less than ten latencies for no outage. Across regions that can be a whole failover, and its cell would seem the
+/// best with an outage of zero. A longer wait that the run has not counted is one of a client that was paused.
+fn longest_short_wait(performance: &Performance) -> Option<Span> {
+    let operations = performance.operations.iter();
+    let served = operations.filter_map(|it| Some((it.succeeded()?, it.invoked)));
+    let mut served = Vec::from_iter(served.filter(|it| performance.window.contains(&it.1)));
+    served.sort_unstable();
+    let mut waiting_since = Time::NEVER;
+    let waits = (0..served.len()).rev().map(|place| {
+        let (response, invoked) = served[place];
+        waiting_since = waiting_since.min(invoked);
+        let before = place.checked_sub(1).map_or(Time::ZERO, |it| served[it].0);
+        response.since(waiting_since.max(before))
+    });
+    waits.filter(|wait| *wait < Span::secs(1)).max()
 }
 
 /// A figure over several seeds.

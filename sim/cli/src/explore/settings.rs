@@ -3,7 +3,7 @@
 mod edit;
 mod syntax;
 
-use netsplit_format::source::{key, shell_word};
+use netsplit_format::source::{key, nearest, shell_word};
 use netsplit_testbed::modes::{self, AnyMode};
 use netsplit_testbed::run::Runnable;
 use netsplit_testbed::scenario::{ScenarioError, Source};
@@ -48,6 +48,13 @@ impl Setting {
     fn is_within(&self, path: &[impl AsRef<str>]) -> bool {
         let mut pairs = self.path.iter().zip(path);
         path.len() <= self.path.len() && pairs.all(|(one, other)| one == other.as_ref())
+    }
+
+    /// Key at the top of a file that the first name differs from by a letter or so. That name was taken for an option.
+    fn misspelt_top(&self) -> Option<&'static str> {
+        let first = self.name.split('.').next().filter(|it| !TOP.contains(it))?;
+        let top = nearest(first, &TOP)?;
+        (first.get(..3) == top.get(..3) && first.len().abs_diff(top.len()) <= 1).then_some(top)
     }
 
     pub(crate) fn argument(&self) -> String {
@@ -195,10 +202,14 @@ impl Matrix {
                 let others = Vec::from_iter(all.iter().copied().filter(|it| it != *setting));
                 read(&others).err().map(|it| it.to_string()) != Some(error.to_string())
             };
-            let causes = all.iter().filter(is_cause).map(|it| it.as_typed());
-            match causes.collect::<Vec<_>>().join(" with ") {
-                causes if causes.is_empty() => error,
-                causes => error.within(causes),
+            let causes: Vec<&&Setting> = all.iter().filter(is_cause).collect();
+            let typed = Vec::from_iter(causes.iter().map(|it| it.as_typed())).join(" with ");
+            match causes.iter().find_map(|it| it.misspelt_top()) {
+                _ if causes.is_empty() => error,
+                Some(top) => error
+                    .within(typed)
+                    .label(format!("did you mean `{top}`, outside of `[options]`?")),
+                None => error.within(typed),
             }
         })
     }
