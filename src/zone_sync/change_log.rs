@@ -55,6 +55,7 @@ impl ChangeLog {
     }
 
     /// Removes the change of the entry's key. Returns true if there was one.
+    #[inline]
     pub(super) fn remove(&mut self, entry: &mut Entry) -> bool {
         let version = std::mem::take(&mut entry.version);
         version > 0 && self.changes.remove(&version).is_some()

@@ -74,7 +74,8 @@
 //! In reading order:
 //!
 //! 1. messages: [`message`], [`request`], [`record`], [`frame`] with [`encode`] and [`decode`](mod@decode), [`events`];
-//! 2. a zone: [`zone`] with `record_table`, `change_log`, `expiry_queue` and `range_digest`; [`hybrid_clock`]; [`storage`];
+//! 2. a zone: [`zone`] with `record_table`, `key_index`, `sparse_index`, `change_log`, `expiry_queue` and `range_digest`;
+//!    [`hybrid_clock`]; [`storage`];
 //! 3. modules: [`module`], [`rate_limit`];
 //! 4. a node: [`node`], [`peer`], `connections`, `replicate`, [`anti_entropy`], `liveness`, `discovery`,
 //!    [`session_sync`], [`shutdown`];
@@ -110,6 +111,7 @@ pub mod frame;
 mod generator;
 pub mod hybrid_clock;
 pub mod invariants;
+mod key_index;
 mod liveness;
 pub mod message;
 pub mod mode;
@@ -128,6 +130,7 @@ mod replication;
 pub mod request;
 pub mod session_sync;
 pub mod shutdown;
+mod sparse_index;
 pub mod storage;
 #[cfg(test)]
 mod tests;

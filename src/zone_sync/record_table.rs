@@ -1,8 +1,8 @@
 //! Table of the records of a zone: a dense array with a small index.
 
 use netsplit::kv::Key;
-use netsplit_common::key_map::KeyMap;
 
+use super::key_index::KeyIndex;
 use super::record::Record;
 
 /// Record with its position in the change log.
@@ -20,14 +20,14 @@ pub(super) struct Entry {
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct RecordTable {
     /// Position of each key's entry. Invariant: it has exactly the keys of the entries.
-    index: KeyMap<u32>,
+    index: KeyIndex,
     entries: Vec<Entry>,
 }
 
 impl RecordTable {
     pub(super) fn new() -> RecordTable {
         RecordTable {
-            index: KeyMap::default(),
+            index: KeyIndex::new(),
             entries: Vec::new(),
         }
     }
@@ -39,19 +39,20 @@ impl RecordTable {
     #[inline]
     pub(super) fn get(&self, key: Key) -> Option<&Entry> {
         let position = self.index.get(key)?;
-        Some(&self.entries[*position as usize])
+        Some(&self.entries[position as usize])
     }
 
     pub(super) fn get_mut(&mut self, key: Key) -> Option<&mut Entry> {
         let position = self.index.get(key)?;
-        Some(&mut self.entries[*position as usize])
+        Some(&mut self.entries[position as usize])
     }
 
     /// The entry of the record's key, and true if it existed. A new entry holds the record, without a pending change.
+    #[inline(always)]
     pub(super) fn get_or_insert(&mut self, record: Record) -> (&mut Entry, bool) {
         let next = self.entries.len();
         // The cast is lossless: a zone holds fewer than 2^32 keys.
-        let position = *self.index.get_or_insert_with(record.key, || next as u32) as usize;
+        let position = self.index.get_or_insert(record.key, next as u32) as usize;
         let existed = position < next;
         if !existed {
             self.entries.push(Entry { record, version: 0 });
@@ -63,7 +64,7 @@ impl RecordTable {
         let position = self.index.remove(key)?;
         let entry = self.entries.swap_remove(position as usize);
         if let Some(moved) = self.entries.get(position as usize) {
-            self.index.insert(moved.record.key, position);
+            self.index.relocate(moved.record.key, position);
         }
         Some(entry)
     }
@@ -73,9 +74,9 @@ impl RecordTable {
         self.entries.iter().map(|entry| &entry.record)
     }
 
-    /// Records after a key (`None`: all), in key order.
-    pub(super) fn records_after(&self, key: Option<Key>) -> impl Iterator<Item = &Record> {
-        let after = self.index.after(key);
-        after.map(|(_, position)| &self.entries[*position as usize].record)
+    /// Records after `after` (`None`: from the first key on) up to `upto`, inclusive, in key order.
+    pub(super) fn range(&self, after: Option<Key>, upto: Key) -> impl Iterator<Item = &Record> {
+        let range = self.index.range(after, upto);
+        range.map(|(_, position)| &self.entries[position as usize].record)
     }
 }

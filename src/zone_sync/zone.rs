@@ -1,18 +1,23 @@
 //! Zone of one node: records, and the log of changes that are still to be sent to peers.
 
-use std::collections::VecDeque;
-
 use netsplit::LossyQueue;
 use netsplit::kv::Key;
 use netsplit_common::history_variable::HistoryVariable;
 
 use super::change_log::{ChangeLog, Origin};
 use super::expiry_queue::ExpiryQueue;
+use super::range_digest::MAX_KEY;
 use super::record::{Content, Record, Stamp, newer};
 use super::record_table::RecordTable;
 
 /// Number of mutations whose keys are remembered: more than nearly any step makes.
-const REMEMBERED_MUTATIONS: usize = 256;
+const REMEMBERED_MUTATIONS: u64 = 256;
+
+/// Position of a mutation, counted from 0, among the remembered ones.
+#[inline]
+fn ring_position(mutation: u64) -> usize {
+    (mutation % REMEMBERED_MUTATIONS) as usize
+}
 
 /// Configuration of a zone.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -73,8 +78,8 @@ pub struct Zone {
     log: ChangeLog,
     /// Number of writes, merges and removals.
     mutations: u64,
-    /// Keys of the last ones, the newest last. Invariants read it.
-    mutated: HistoryVariable<VecDeque<Key>>,
+    /// Keys of the last ones, as a ring: see [`ring_position`]. Invariants read it.
+    mutated: HistoryVariable<Vec<Key>>,
     /// Number of times that a fault removed changes from the log. Invariants read it.
     pub(super) losses: HistoryVariable<u64>,
     /// Invariant: each record has an entry that is not after its deadline. A write that extends a lifetime adds none, so a
@@ -143,7 +148,7 @@ impl Zone {
         let (entry, existed) = self.records.get_or_insert(record);
         let old = existed.then(|| std::mem::replace(&mut entry.record, record));
         self.log.append(entry, Origin::Local);
-        self.schedule_expiry(&record, old);
+        self.schedule_expiry(&record, old.as_ref());
         WriteResult {
             record: Some(record),
             evicted,
@@ -154,16 +159,16 @@ impl Zone {
     ///
     /// The record does not enter the log unless it is [relayed](Zone::relay). A pending change of its key leaves the log:
     /// the other peers receive the newer record from its writer, or by relay.
+    // In a large zone a merge waits for its record to come from memory. The fewer instructions it has, the more of these waits
+    // overlap. So the usual path is inlined, and the rare ones are not.
+    #[inline(always)]
     pub fn merge(&mut self, record: Record, now: u64) -> MergeResult {
         let key = record.key;
         if record.deadline() <= now {
             return MergeResult::Expired;
         }
-        if self.is_full() && self.stored(key).is_none() {
-            self.expire(now);
-            if self.is_full() {
-                return MergeResult::NoRoom;
-            }
+        if self.is_full() && !self.make_room(key, now) {
+            return MergeResult::NoRoom;
         }
         let (entry, existed) = self.records.get_or_insert(record);
         if !existed {
@@ -171,21 +176,23 @@ impl Zone {
             self.schedule_expiry(&record, None);
             return MergeResult::Inserted;
         }
-        let (old, tie_break) = (entry.record, self.config.tie_break);
-        if !newer(&record, &old, tie_break) {
-            return if record == old {
-                MergeResult::Duplicate
-            } else if newer(&old, &record, tie_break) {
-                MergeResult::Older
-            } else {
-                MergeResult::Tied
-            };
+        // A later time decides most merges, with or without a tie break.
+        if record.stamp.time <= entry.record.stamp.time
+            && let Some(refusal) = refusal(&record, &entry.record, self.config.tie_break)
+        {
+            return refusal;
         }
-        entry.record = record;
+        let old = std::mem::replace(&mut entry.record, record);
         let was_pending = self.log.remove(entry);
         self.count_mutation(key);
-        self.schedule_expiry(&record, Some(old));
+        self.schedule_expiry(&record, Some(&old));
         MergeResult::Replaced { old, was_pending }
+    }
+
+    /// Whether a full zone can store a record of this key. If the key has none yet, expired records are removed for it.
+    #[inline(never)]
+    fn make_room(&mut self, key: Key, now: u64) -> bool {
+        self.stored(key).is_some() || self.expire(now) > 0
     }
 
     /// Logs a record that was received from another node, for the peers that its writer may not reach. The real system
@@ -208,6 +215,7 @@ impl Zone {
         Some(entry.record)
     }
 
+    #[inline]
     fn is_full(&self) -> bool {
         self.records.len() >= self.config.capacity
     }
@@ -258,7 +266,8 @@ impl Zone {
     }
 
     /// Adds a queue entry for a new record, unless the record that it replaced has an entry that is early enough.
-    fn schedule_expiry(&mut self, record: &Record, old: Option<Record>) {
+    #[inline]
+    fn schedule_expiry(&mut self, record: &Record, old: Option<&Record>) {
         if old.is_none_or(|old| record.deadline() < old.deadline()) {
             self.expiry.push(record.deadline(), record.key);
             self.compact_expiry_queue();
@@ -266,6 +275,7 @@ impl Zone {
     }
 
     /// Rebuilds the expiry queue when it has more than about two entries for each record.
+    #[inline(never)]
     fn compact_expiry_queue(&mut self) {
         if self.expiry.len() > 2 * self.records.len() + 64 {
             let records = self.records.records();
@@ -275,13 +285,13 @@ impl Zone {
         }
     }
 
+    #[inline]
     fn count_mutation(&mut self, key: Key) {
-        self.mutations += 1;
-        let mutated = &mut self.mutated.0;
-        if mutated.len() == REMEMBERED_MUTATIONS {
-            mutated.pop_front();
+        match self.mutated.0.get_mut(ring_position(self.mutations)) {
+            Some(oldest) => *oldest = key,
+            None => self.mutated.0.push(key),
         }
-        mutated.push_back(key);
+        self.mutations += 1;
     }
 
     /// Number of writes, merges and removals so far. While it is unchanged, so are the records.
@@ -291,10 +301,9 @@ impl Zone {
 
     /// Keys that were written, merged or removed since a number of mutations; `None` if that is too long ago.
     pub(super) fn mutated_since(&self, mutations: u64) -> Option<impl Iterator<Item = Key>> {
-        let mutated = &self.mutated.0;
-        let number = self.mutations.checked_sub(mutations)? as usize;
-        let before = mutated.len().checked_sub(number)?;
-        Some(mutated.range(before..).copied())
+        let count = self.mutations.checked_sub(mutations)?;
+        let key = |mutation| self.mutated.0[ring_position(mutation)];
+        (count <= REMEMBERED_MUTATIONS).then(|| (mutations..self.mutations).map(key))
     }
 
     /// Number of stored records, including tombstones and expired records that are not yet removed.
@@ -318,7 +327,7 @@ impl Zone {
 
     /// All records in key order.
     pub fn iter(&self) -> impl Iterator<Item = &Record> {
-        self.records.records_after(None)
+        self.records_after(None)
     }
 
     /// Logged changes after a version that `selects` accepts, in order, each with its version and the present record.
@@ -372,13 +381,26 @@ impl Zone {
     /// Records after a key (`None`: all), in key order. The last key that was read is a cursor that stays valid under any
     /// writes and removals.
     pub fn records_after(&self, key: Option<Key>) -> impl Iterator<Item = &Record> {
-        self.records.records_after(key)
+        self.records_in(key, MAX_KEY)
     }
 
     /// Records after `after` (`None`: from the first key on) up to `upto`, inclusive, in key order.
     pub fn records_in(&self, after: Option<Key>, upto: Key) -> impl Iterator<Item = &Record> {
-        let records = self.records_after(after);
-        records.take_while(move |record| record.key <= upto)
+        self.records.range(after, upto)
+    }
+}
+
+/// Why a received record does not replace the stored one; `None` if it does.
+#[inline(never)]
+fn refusal(received: &Record, stored: &Record, tie_break: bool) -> Option<MergeResult> {
+    if received == stored {
+        Some(MergeResult::Duplicate)
+    } else if newer(received, stored, tie_break) {
+        None
+    } else if newer(stored, received, tie_break) {
+        Some(MergeResult::Older)
+    } else {
+        Some(MergeResult::Tied)
     }
 }
 

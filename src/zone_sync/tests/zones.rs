@@ -376,3 +376,23 @@ fn digest_ignores_expired_records() {
     assert_eq!(full_digest(&zone, 110), before);
     assert_eq!(full_digest(&zone, 112), 0);
 }
+
+#[test]
+fn zone_remembers_the_keys_of_its_last_mutations() {
+    let mut zone = Zone::new(ZoneConfig {
+        capacity: 1_000,
+        ..nginx_config()
+    });
+    for total in 1..=600_u32 {
+        zone.merge(value(total - 1, 1, at(1, 1)), 0);
+        for count in [0, 1, 255, 256, 257] {
+            let Some(since) = total.checked_sub(count) else {
+                continue;
+            };
+            let found = zone.mutated_since(since.into()).map(Vec::from_iter);
+            let expected = (count <= 256).then(|| (since..total).map(Key).collect());
+            assert_eq!(found, expected);
+        }
+        assert!(zone.mutated_since(u64::from(total) + 1).is_none());
+    }
+}
