@@ -4,8 +4,9 @@
 //! The ratios matter. They come from interleaved turns, so that other load on the machine affects all competitors alike. They
 //! are printed before the results of criterion, which measures one competitor after another.
 //!
-//! One difference favours this project: a value is a name and a size, so that 256 bytes cost no more than 16. The other
-//! crates allocate the data of a proposal, and copy it for every node.
+//! Every competitor keeps what it writes in memory. A value of this project is a name and a size, so that 256 bytes cost no more
+//! than 16, whereas the other crates allocate the data of a proposal and pass it on to every node. Proposals of 0 bytes spare them
+//! that, and are the like-for-like comparison.
 
 use std::fmt;
 use std::time::Duration;
@@ -44,7 +45,7 @@ impl fmt::Display for Parameters {
 /// All measurements that are interleaved.
 fn parameters() -> Vec<Parameters> {
     let mut parameters = Vec::new();
-    for bytes in [16, 256] {
+    for bytes in [0, 16, 256] {
         for nodes in NODES {
             parameters.extend([1, 16, 64, 256, 1024].map(|batch| Parameters {
                 nodes,
@@ -79,7 +80,7 @@ fn competitors(point: Parameters) -> [Competitor; 4] {
 }
 
 /// Approximate number of requests in a turn. Turns are short, so that most of them are not interrupted by other processes.
-const REQUESTS_PER_TURN: usize = 64;
+const REQUESTS_PER_TURN: usize = 512;
 
 /// Nanoseconds for each request. The first round does not count, since it refills the processor's cache.
 fn turn(round: &mut dyn FnMut() -> usize) -> f64 {
@@ -89,7 +90,7 @@ fn turn(round: &mut dyn FnMut() -> usize) -> f64 {
 }
 
 /// Approximate time for all turns of one measurement.
-const TIME_NANOS: f64 = 2e9;
+const TIME_NANOS: f64 = 1e9;
 
 /// Prints proposals per second for each competitor, and the ratio of its time to this project's. Both are medians over the
 /// turns. Ratios are formed within a turn, in which all competitors met the same load.
@@ -116,7 +117,7 @@ fn proposals(c: &mut Criterion) {
         .sample_size(20)
         .warm_up_time(Duration::from_millis(500))
         .measurement_time(Duration::from_secs(1));
-    // For the larger size two measurements are enough.
+    // For the other sizes two measurements are enough.
     let is_wanted = |point: &Parameters| {
         point.bytes == 16 || (point.nodes == 3 && [1, 64].contains(&point.batch))
     };

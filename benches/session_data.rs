@@ -1,8 +1,8 @@
 //! Speed of the registry's servers without the simulator: publications at a data server, and the comparison of data servers
 //! with session servers. The comparison is measured against Merkle search trees in the same run.
 //!
-//! The ratio matters. It comes from interleaved turns, so that other load on the machine affects both competitors alike, and
-//! is printed after the results of criterion, which measures one competitor after another.
+//! The times of the comparison come from interleaved turns, so that other load on the machine affects all competitors alike, and
+//! are printed after the results of criterion, which measures one competitor after another.
 
 use std::hint::black_box;
 use std::time::Duration;
@@ -151,7 +151,7 @@ fn digest_diff(c: &mut Criterion) {
         group.bench_function(BenchmarkId::new("a tree a slot", &point), |b| {
             b.iter(|| differing(&mut competitors.small_trees));
         });
-        ratios(&point, &mut competitors);
+        print_times(&point, &mut competitors);
     }
     group.finish();
 }
@@ -160,8 +160,8 @@ fn digest_diff(c: &mut Criterion) {
 const TIME_NANOS: f64 = 4e9;
 const TURNS: usize = 4001;
 
-/// Prints medians and ratios.
-fn ratios(point: &str, competitors: &mut Competitors) {
+/// Prints the median time of each competitor.
+fn print_times(point: &str, competitors: &mut Competitors) {
     let most = if is_test() { 1 } else { TURNS };
     let (mut turns, mut spent) = (Vec::new(), 0.0);
     while spent < TIME_NANOS && turns.len() < most {
@@ -170,11 +170,9 @@ fn ratios(point: &str, competitors: &mut Competitors) {
         turns.push(times);
     }
     let [ours, trees, small_trees] =
-        [0, 1, 2].map(|which| median(turns.iter().map(|turn| turn[which])) / 1e3);
+        [0, 1, 2].map(|which| median(turns.iter().map(|turn| turn[which])) / 1e6);
     println!(
-        "{point}: {ours:.2} us; a tree a session {trees:.2} us, {:.3} times its time; a tree a slot {small_trees:.2} us, {:.3} times",
-        ours / trees,
-        ours / small_trees
+        "{point}: {ours:.4} ms; a tree a session {trees:.4} ms; a tree a slot {small_trees:.4} ms"
     );
 }
 

@@ -1,5 +1,7 @@
 //! Speed of a zone: merging records, collecting and framing changes, and applying a snapshot. Merging is compared with an
 //! ordered map, `crdts` and `chitchat` in the same run.
+//!
+//! `crdts` has its last-writer-wins registers in an ordered map. Unlike a zone, it tracks no deadlines and no pending changes.
 
 use std::collections::BTreeMap;
 use std::hint::black_box;
@@ -34,9 +36,18 @@ const CONFIG: ZoneConfig = ZoneConfig {
 
 /// Keys in random order, as in a log.
 fn shuffled(keys: u32) -> Vec<u32> {
-    let mut keys: Vec<u32> = (0..keys).collect();
-    keys.shuffle(&mut SplitMix64::seed_from_u64(7));
+    reordered((0..keys).collect(), 7)
+}
+
+fn reordered(mut keys: Vec<u32>, seed: u64) -> Vec<u32> {
+    keys.shuffle(&mut SplitMix64::seed_from_u64(seed));
     keys
+}
+
+/// Keys that are spread over all 32 bits, in random order. They differ, since the factor is odd.
+fn sparse(keys: u32) -> Vec<u32> {
+    let spread = |key: u32| key.wrapping_mul(0x9e37_79b1);
+    shuffled(keys).into_iter().map(spread).collect()
 }
 
 /// One record for each key, with consecutive stamps. Each has 53 bytes on the wire, as a session of the real system.
@@ -118,16 +129,18 @@ fn compare_merges(c: &mut Criterion, case: &str, old: &[Record], new: &[Record])
         map.len()
     };
     let turn = |_| {
-        let own = time_on_copy(&zone, into_zone);
         [
-            time_on_copy(&map, into_map) / own,
-            time_on_copy(&registers, into_registers) / own,
+            time_on_copy(&zone, into_zone),
+            time_on_copy(&map, into_map),
+            time_on_copy(&registers, into_registers),
         ]
     };
-    let turns: Vec<_> = (0..if is_test() { 1 } else { 61 }).map(turn).collect();
-    let [of_map, of_crdts] = [0, 1].map(|index| median(turns.iter().map(|turn| turn[index])));
+    let turns: Vec<_> = (0..if is_test() { 1 } else { 31 }).map(turn).collect();
+    let millions = 1e3 * new.len() as f64 / median(turns.iter().map(|turn| turn[0]));
+    let ratio = |which: usize| median(turns.iter().map(|turn| turn[which] / turn[0]));
+    let (of_map, of_crdts) = (ratio(1), ratio(2));
     println!(
-        "{case}: {of_map:.2} times the speed of an ordered map, {of_crdts:.2} times that of crdts"
+        "{case}: {millions:.1} M/s, {of_map:.2} times the speed of an ordered map, {of_crdts:.2} times that of crdts"
     );
     let name = |who| format!("{case}: {who}");
     measure(c, &name("zone"), new.len(), zone, into_zone);
@@ -135,18 +148,37 @@ fn compare_merges(c: &mut Criterion, case: &str, old: &[Record], new: &[Record])
     measure(c, &name("crdts"), new.len(), registers, into_registers);
 }
 
-/// Merges 100,000 remote records into a zone with older records of the same keys, and into an empty one.
+/// Number of records that are merged.
+const KEYS: u32 = 100_000;
+
+/// Merges remote records into a zone with older records of the same keys, and into an empty one.
+///
+/// A zone keeps its records in the order of their arrival. If newer ones arrive in that order again, it reads its memory from front
+/// to back. So they also arrive in another order, as the updates of a live zone do.
 fn merge(c: &mut Criterion) {
-    const KEYS: u32 = 100_000;
+    for (name, keys) in [
+        ("dense shuffled", shuffled(KEYS)),
+        ("dense ascending", (0..KEYS).collect()),
+        ("sparse shuffled", sparse(KEYS)),
+    ] {
+        let new = records(&keys, 1_000_000, OTHER);
+        for (case, stored) in [
+            ("over 100k stored in that order", keys.clone()),
+            ("over 100k stored in another order", reordered(keys, 8)),
+            ("into an empty zone", Vec::new()),
+        ] {
+            let old = records(&stored, 0, ME);
+            compare_merges(c, &format!("merge 100k {name} {case}"), &old, &new);
+        }
+    }
+}
+
+/// The nearest job of `chitchat`: it takes over newer values of as many keys.
+fn catch_up(c: &mut Criterion) {
     for (order, keys) in [
         ("shuffled", shuffled(KEYS)),
         ("in order", (0..KEYS).collect()),
     ] {
-        let old = records(&keys, 0, ME);
-        let new = records(&keys, 1_000_000, OTHER);
-        for (case, old) in [("over 100k", &old[..]), ("into an empty zone", &[])] {
-            compare_merges(c, &format!("merge 100k {order} {case}"), old, &new);
-        }
         let mut group = c.benchmark_group("zone_sync");
         group.throughput(Throughput::Elements(KEYS.into()));
         group.sample_size(20);
@@ -283,5 +315,5 @@ fn snapshot(c: &mut Criterion) {
     );
 }
 
-criterion_group!(benches, merge, drain, frame, snapshot);
+criterion_group!(benches, merge, catch_up, drain, frame, snapshot);
 criterion_main!(benches);

@@ -21,10 +21,11 @@ pub(crate) struct Cluster {
 }
 
 impl Cluster {
-    /// Elects the first of `nodes` nodes as the leader. A proposal is to have `payload` bytes.
+    /// Elects the first of `nodes` nodes as the leader. A proposal is to have `payload` bytes; with 0 no data is allocated
+    /// or shared for it.
     ///
-    /// With `batch_append` the leader merges entries into an append that it has not handed over yet, as TiKV does in
-    /// production; without it, raft-rs sends one append for each proposal and follower.
+    /// With `batch_append` the leader merges entries into an append that it has not handed over yet. Without it, as in TiKV,
+    /// raft-rs sends one append for each proposal and follower.
     ///
     /// # Panics
     ///
@@ -127,7 +128,7 @@ impl Cluster {
 
 struct Node {
     raw: RawNode<MemStorage>,
-    /// Number of applied proposals, without the no-op entry of a new leader.
+    /// Number of applied entries.
     applied: usize,
 }
 
@@ -179,10 +180,7 @@ impl Node {
     }
 
     fn apply(&mut self, committed: &[Entry]) {
-        self.applied += committed
-            .iter()
-            .filter(|entry| !entry.data.is_empty())
-            .count();
+        self.applied += committed.len();
     }
 }
 

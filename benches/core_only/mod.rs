@@ -37,13 +37,15 @@ pub(crate) trait Core: Mode {
     fn applied_and_last(server: &Self::Server) -> (u64, u64);
 }
 
-/// Servers with disks that take no time: a write is durable before the next effect is executed. A server is told of a flush
+/// Servers with disks in memory: a write is stored, and durable before the next effect is executed. A server is told of a flush
 /// at the end of its turn, which corresponds to one flush for each iteration of a main loop.
 pub(crate) struct CoreCluster<C: Core> {
     pub(crate) config: Arc<Config<C>>,
     servers: Vec<C::Server>,
     /// Effects of each server that are not executed yet.
     outboxes: Vec<Outbox<C>>,
+    /// Records that each server has written. Nothing reads them, but other implementations pay for their storage too.
+    disks: Vec<Vec<C::Record>>,
     /// Last flush that each server has requested and not been told of.
     flushes: Vec<Option<FlushId>>,
     responses: usize,
@@ -81,6 +83,7 @@ impl<C: Core> CoreCluster<C> {
             config,
             servers,
             outboxes,
+            disks: (0..count).map(|_| Vec::new()).collect(),
             flushes: vec![None; count as usize],
             responses: 0,
             seq: 0,
@@ -135,6 +138,8 @@ impl<C: Core> CoreCluster<C> {
                         .unwrap_or_else(|| &mut after[to - index - 1]);
                     self.servers[to].step(Now::default(), Input::Delivered(from, message), out);
                 }
+                Effect::Write(record) => self.disks[index].push(record),
+                Effect::Rewrite(records) => self.disks[index] = records,
                 Effect::Flush(flush) => self.flushes[index] = Some(flush),
                 _ => {}
             }

@@ -1,9 +1,10 @@
 //! The same async code on netsplit and on turmoil: a server of accounts, and peers that make deposits over a connection for each
 //! account. Both worlds give the same balances, and netsplit checks the run as it does with any service.
 //!
-//! A message takes 20 ms on average, as by default in turmoil. The other settings of turmoil are the defaults too. It steps every
-//! host in each millisecond, so its time grows with the number of hosts; the ratio is the median over turns, in each of which both
-//! meet the same load of the machine.
+//! A message takes 20 ms on average, as by default in turmoil. Turmoil steps every host in each tick, so its time grows with the
+//! number of hosts and of ticks. It runs with its default tick of 1 ms, and with one of 10 ms, which is faster and delivers messages
+//! at multiples of 10 ms only. Its other settings are the defaults. A ratio is the median over turns, in each of which all meet the
+//! same load of the machine.
 
 #[path = "../../../benches/interleaved.rs"]
 mod interleaved;
@@ -26,6 +27,9 @@ const ACCOUNTS: u64 = 48;
 const DEPOSITS: u64 = 250;
 /// A request and a response for each deposit.
 const MESSAGES: u64 = 2 * ACCOUNTS * DEPOSITS;
+
+/// Ticks of turmoil: its default, and a coarse one.
+const TICKS: [Duration; 2] = [Duration::from_millis(1), Duration::from_millis(10)];
 
 /// The balances of each account, one behind each deposit.
 type Balances = BTreeMap<u64, Vec<u64>>;
@@ -178,9 +182,10 @@ fn run_on_netsplit(scenario: &dyn Runnable) -> Balances {
     std::mem::take(&mut balances())
 }
 
-fn run_on_turmoil(peers: u64) -> Balances {
+fn run_on_turmoil(peers: u64, tick: Duration) -> Balances {
     let mut world = turmoil::Builder::new()
         .simulation_duration(Duration::from_secs(60))
+        .tick_duration(tick)
         .rng_seed(1)
         .build();
     world.host("server", || async { Ok(on_turmoil::serve().await?) });
@@ -194,6 +199,25 @@ fn run_on_turmoil(peers: u64) -> Balances {
     }
     world.run().expect("nothing fails without faults");
     receiver.try_iter().flatten().collect()
+}
+
+/// Prints the messages a second on netsplit, and their ratio to those on turmoil with each tick.
+fn print_ratios(scenario: &dyn Runnable, peers: u64) {
+    let turn = |_| {
+        let own = time(|| run_on_netsplit(scenario)).1;
+        (
+            own,
+            TICKS.map(|tick| time(|| run_on_turmoil(peers, tick)).1),
+        )
+    };
+    let turns: Vec<_> = (0..if is_test() { 1 } else { 21 }).map(turn).collect();
+    let millions = 1e3 * MESSAGES as f64 / median(turns.iter().map(|(own, _)| *own));
+    print!("{peers} peers: {millions:.2} M messages/s");
+    for (which, tick) in TICKS.iter().enumerate() {
+        let ratio = median(turns.iter().map(|(own, others)| others[which] / own));
+        print!("; {ratio:.1} times turmoil with a tick of {tick:?}");
+    }
+    println!();
 }
 
 fn compare(criterion: &mut Criterion) {
@@ -211,16 +235,24 @@ fn compare(criterion: &mut Criterion) {
         let scenario = scenario.expect("the scenario is valid");
         let balances = run_on_netsplit(&*scenario);
         assert_eq!(balances.len() as u64, ACCOUNTS);
-        assert!(balances == run_on_turmoil(peers), "the balances differ");
-        let turn = |_| time(|| run_on_turmoil(peers)).1 / time(|| run_on_netsplit(&*scenario)).1;
-        let ratio = median((0..if is_test() { 1 } else { 61 }).map(turn));
-        println!("{peers} peers: {ratio:.1} times the messages of turmoil");
+        for tick in TICKS {
+            assert!(
+                balances == run_on_turmoil(peers, tick),
+                "the balances differ"
+            );
+        }
+        print_ratios(&*scenario, peers);
         group.bench_function(format!("netsplit, {peers} peers"), |bencher| {
             bencher.iter(|| run_on_netsplit(&*scenario));
         });
-        group.bench_function(format!("turmoil, {peers} peers"), |bencher| {
-            bencher.iter(|| run_on_turmoil(peers));
-        });
+        for tick in TICKS {
+            group.bench_function(
+                format!("turmoil, {peers} peers, tick {tick:?}"),
+                |bencher| {
+                    bencher.iter(|| run_on_turmoil(peers, tick));
+                },
+            );
+        }
     }
     group.finish();
 }
