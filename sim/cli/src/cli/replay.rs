@@ -48,8 +48,8 @@ pub(super) struct ReplayArgs {
     /// no revisions, so `check` misses a violation that only they show.
     #[arg(long, value_name = "FILE", conflicts_with = "host")]
     history: Option<PathBuf>,
-    /// Write the run as an HTML page, to be opened in a browser. Of a long run it shows each event around the violation and
-    /// the faults, or from --from to --until, and counts of the others.
+    /// Write the run as an HTML page, with a timeline and plots of latency, throughput and lag. Of a long run it shows each event
+    /// around the violation and the faults, or from --from to --until, and counts of the others.
     #[arg(long, value_name = "OUT", conflicts_with_all = ["trace", "node", "key", "host"])]
     html: Option<PathBuf>,
     /// With --html, show a failing run beside the nearest passing one: without one fault, the injected bug, or network noise such as `loss`.

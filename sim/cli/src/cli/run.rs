@@ -224,7 +224,9 @@ impl Testbed<'_> {
         };
         print(&match args.experiment.varies() {
             true => table::text(&experiment(&rows), terminal_width()),
-            false => table::replication_lines(&experiment(&rows)),
+            false => {
+                table::replication_lines(&experiment(&rows), rows.iter().map(|row| row.1.seeds))
+            }
         });
         if let Some(interruption) = &interruption {
             print(&format!("\n{interruption}\n"));
@@ -284,10 +286,15 @@ fn make_runs<'a>(
         }
     };
     let _ = interrupt::asked();
-    let measures = scenarios.len() <= FEW || args.experiment.asks_for_figures();
     let run = |scenario: &dyn Runnable, seed| {
-        if !measures {
-            return (scenario.run(seed, backend), None);
+        if !args.experiment.asks_for_figures() {
+            if scenarios.len() > FEW {
+                return (scenario.run(seed, backend), None);
+            }
+            // The meter can cost more than the run, and one seed shows whether replication keeps up.
+            if seed != args.seeds().unwrap_or_else(|| scenario.seeds()).start {
+                return (scenario.run_and_measure_service(seed, backend), None);
+            }
         }
         let (run, performance) = scenario.run_and_measure_performance(seed, backend);
         let figures = Figures::of_run(&run, performance.as_ref());

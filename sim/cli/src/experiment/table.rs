@@ -205,15 +205,19 @@ pub(crate) fn replication(runs: &[Figures]) -> Option<String> {
     ))
 }
 
-/// A line on the replication of each row that has figures for it.
-pub(crate) fn replication_lines(experiment: &Experiment) -> String {
-    let line = |row: &Row| {
+/// A line on the replication of each row that has figures for it. `seeds` has the number of all its runs, measured or not.
+pub(crate) fn replication_lines(
+    experiment: &Experiment,
+    seeds: impl Iterator<Item = usize>,
+) -> String {
+    let line = |(row, all): (&Row, usize)| {
         let seeds = match row.runs.len() {
-            1 => String::new(),
+            1 if all == 1 => String::new(),
+            1 => ", first seed".to_owned(),
             seeds => format!(", median of {seeds} seeds"),
         };
         let replication = replication(&row.runs)?;
         Some(format!("\n{}{seeds}: {replication}\n", row.label()))
     };
-    experiment.rows.iter().filter_map(line).collect()
+    experiment.rows.iter().zip(seeds).filter_map(line).collect()
 }
