@@ -2,6 +2,7 @@
 
 use netsplit::kv::{Key, KvCall, Request, Response, Revision, Value};
 use netsplit::{NodeId, OpId, Span, Time};
+use proptest::test_runner::{Config as ProptestConfig, RngSeed};
 
 use super::fault_log::{FaultLog, Scope};
 use super::{Call, CheckResult};
@@ -195,6 +196,14 @@ pub(super) fn random_faults(faults: &[(usize, u64, u64)], crashes: &[(u32, u64, 
         *since += up + down;
     }
     log
+}
+
+/// Settings of a property that runs the same cases each time.
+pub(crate) fn seeded() -> ProptestConfig {
+    ProptestConfig {
+        rng_seed: RngSeed::Fixed(1),
+        ..ProptestConfig::default()
+    }
 }
 
 /// The evidence of a violation; none if the guarantee holds.

@@ -11,7 +11,7 @@ pub use self::staleness::StaleAnswer;
 use crate::check::bounded_loss::{self, LostAppends};
 use crate::check::fault_log::FaultLog;
 use crate::check::outage::{Outage, Outages};
-use crate::history::{Header, Headers, History, outcomes_of};
+use crate::history::{Header, Headers, History};
 use crate::scenario::{ModeInfo, Scenario, Setup};
 
 /// Service of one run.
@@ -69,29 +69,34 @@ fn partial_outages(
 ) -> Vec<(String, Outage)> {
     let whole = whole.longest.map_or(Span::ZERO, |outage| outage.lasted);
     let mut found = Vec::new();
-    let mut measure = |name: String,
-                       counts: &dyn Fn(u8) -> bool,
-                       belongs: &dyn Fn(&Header) -> bool| {
+    let mut measure = |name: String, counts: &dyn Fn(u8) -> bool, group: Vec<Header>| {
         let silences = &setup.workload.silences(counts);
-        let mut group = operations
-            .clone()
-            .filter(|it| counts(it.operation) && belongs(it));
-        let (latencies, ..) = outcomes_of(&mut group.clone());
+        let returns = group.iter().filter_map(|it| Some((it, it.returned()?)));
+        let latencies = returns.map(|(it, returned)| returned.at.since(it.invoked.at));
+        let (latencies, mut group) = (latencies.collect::<Vec<_>>(), group.into_iter());
         let longest =
             Outages::among(&mut group, faults, silences, setup.length, &latencies, None).longest;
         // With fewer requests, the longest time without a success is somewhat longer by chance.
         let longer = longest.filter(|outage| outage.lasted > whole + whole / 4);
         found.extend(longer.map(|outage| (name, outage)));
     };
-    for (index, operation) in mode.operations.iter().enumerate() {
+    // One pass for all kinds: a long history does not fit into the processor's cache.
+    let mut kinds: Vec<Vec<Header>> = mode.operations.iter().map(|_| Vec::new()).collect();
+    for header in operations.clone() {
+        kinds[usize::from(header.operation)].push(header);
+    }
+    for (index, (operation, group)) in mode.operations.iter().zip(kinds).enumerate() {
         let name = format!("`{}`", operation.name);
-        measure(name, &|it| usize::from(it) == index, &|_| true);
+        measure(name, &|it| usize::from(it) == index, group);
     }
     for (zone, index) in setup.zones.names.iter().zip(0..) {
         let name = format!("operation of a client in {zone}");
-        measure(name, &|_| true, &|it| {
-            setup.zones.of(it.client) == Some(index)
-        });
+        let is_inside = |it: &Header| setup.zones.of(it.client) == Some(index);
+        measure(
+            name,
+            &|_| true,
+            operations.clone().filter(is_inside).collect(),
+        );
     }
     found
 }

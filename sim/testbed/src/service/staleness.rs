@@ -4,9 +4,10 @@
 //! none. Reads are samples, so the result can be too short by the time between two of them.
 
 use std::borrow::Cow;
+use std::ops::Range;
 
 use hashbrown::HashMap;
-use netsplit::kv::{Key, Request, Value};
+use netsplit::kv::{Key, Request, Value, ValueList};
 use netsplit::{Guarantee, Mode, NodeId, SortedMap, Span, Time};
 use rustc_hash::FxBuildHasher;
 
@@ -55,8 +56,7 @@ fn lags_within(keys: Vec<KeyHistory>, (from, until): (Time, Time)) -> Vec<Span> 
     let counted = from..from + until.since(from) * 2 / 3;
     let mut lags = Vec::new();
     for key in keys {
-        let changes = key.changes.iter().filter(|(at, _)| counted.contains(at));
-        lags.extend(changes.map(|change| key.lag(*change)));
+        lags.extend(key.lags(&counted));
     }
     lags
 }
@@ -141,13 +141,22 @@ impl KeyHistory {
         answers.max()
     }
 
-    fn lag(&self, (acknowledged, order): (Time, u64)) -> Span {
-        let is_behind = |(at, shown): &&(Time, u64)| *at > acknowledged && *shown < order;
-        let behind = self.reads.iter().filter(is_behind);
-        behind
-            .map(|(at, _)| at.since(acknowledged))
-            .max()
-            .unwrap_or_default()
+    /// Staleness of the writes that were acknowledged in a span.
+    fn lags(mut self, counted: &Range<Time>) -> Vec<Span> {
+        // Start of the last read up to each position.
+        self.reads.sort_by_number(|(_, shown)| *shown);
+        let mut last = Time::ZERO;
+        for (at, _) in &mut self.reads {
+            last = last.max(*at);
+            *at = last;
+        }
+        let lag = |(acknowledged, order): &(Time, u64)| {
+            let behind = &self.reads[..self.reads.partition_point(|(_, shown)| shown < order)];
+            let later = behind.last().filter(|(at, _)| at > acknowledged);
+            later.map_or(Span::ZERO, |(at, _)| at.since(*acknowledged))
+        };
+        let changes = self.changes.iter().filter(|(at, _)| counted.contains(at));
+        changes.map(lag).collect()
     }
 }
 
@@ -204,26 +213,57 @@ fn of_calls(calls: &[Call], removals: Option<&Removals>) -> Vec<KeyHistory> {
     histories.into_values().collect()
 }
 
+/// Registration of one client under one key.
+#[derive(Default)]
+struct Publisher<'a> {
+    history: KeyHistory,
+    /// Positions of its withdrawals, in order.
+    withdrawals: Vec<u64>,
+    crashes: &'a [Time],
+    /// Value that a read has found last, with its position. Most reads find the same again.
+    shown: Option<(Value, u64)>,
+}
+
+impl Publisher<'_> {
+    /// Position that a read shows if it lacks this publisher.
+    fn absence(&self, read: &RegistryRead) -> u64 {
+        let begun = self
+            .withdrawals
+            .partition_point(|it| *it < read.returned.order);
+        let crashed = self.crashes.partition_point(|at| *at <= read.returned.at);
+        let changes = &self.history.changes;
+        let lost = self.crashes[..crashed]
+            .last()
+            .and_then(|crash| changes[..changes.partition_point(|(at, _)| at <= crash)].last());
+        let withdrawn = self.withdrawals[..begun].last();
+        *withdrawn.max(lost.map(|(_, order)| order)).unwrap_or(&0)
+    }
+}
+
 /// Each client has its own value under each key. A read without it shows the last withdrawal that began before the read ended.
 /// A crash withdraws all that the client has registered.
 fn of_registry(history: &RegistryHistory, faults: &FaultLog) -> Vec<KeyHistory> {
-    // For each publisher also the positions of its withdrawals.
-    let mut histories: SortedMap<Key, SortedMap<NodeId, (KeyHistory, Vec<u64>)>> = SortedMap::new();
-    let mut orders: HashMap<Value, u64, FxBuildHasher> = HashMap::default();
-    for change in &history.updates {
+    let mut keys: SortedMap<Key, SortedMap<NodeId, Publisher<'_>>> = SortedMap::new();
+    // The publishers of one key fit into the processor's cache.
+    let mut updates: Vec<_> = history.updates.iter().collect();
+    updates.sort_by_number(|update| update.key.0.into());
+    for change in updates {
         let order = change.invoked.order;
-        let of_key = histories.entry(change.key).or_default();
-        let (history_of_key, withdrawals) = of_key.entry(change.client).or_default();
-        let acknowledged = change.acknowledged.iter();
-        history_of_key
-            .changes
-            .extend(acknowledged.map(|at| (at.at, order)));
-        match change.value {
-            Some(value) => drop(orders.insert(value, order)),
-            None => withdrawals.insert(withdrawals.partition_point(|it| *it < order), order),
+        let of_key = keys.entry(change.key).or_default();
+        let publisher = of_key.entry(change.client).or_insert_with(|| Publisher {
+            crashes: faults.crashes(change.client),
+            ..Publisher::default()
+        });
+        let acknowledged = change.acknowledged.map(|at| (at.at, order));
+        publisher.history.changes.extend(acknowledged);
+        if change.value.is_none() {
+            let withdrawals = &mut publisher.withdrawals;
+            withdrawals.insert(withdrawals.partition_point(|it| *it < order), order);
         }
     }
-    // The publishers of one key fit into the processor's cache.
+    let published = history.updates.iter();
+    let published = published.filter_map(|it| Some((it.value?, it.invoked.order)));
+    let orders: HashMap<Value, u64, FxBuildHasher> = published.collect();
     let mut reads: Vec<&RegistryRead> = history.reads.iter().collect();
     reads.sort_by_number(|read| read.key.0.into());
     for read in reads {
@@ -232,30 +272,54 @@ fn of_registry(history: &RegistryHistory, faults: &FaultLog) -> Vec<KeyHistory> 
             found.to_mut().sort_by_key(|(client, _)| *client);
         }
         let mut found = found.iter().peekable();
-        let publishers = histories.get_mut(&read.key).into_iter().flatten();
-        for (client, (history_of_key, withdrawals)) in publishers {
+        for (client, publisher) in keys.get_mut(&read.key).into_iter().flatten() {
             while found.next_if(|(other, _)| other < client).is_some() {}
-            let order = match found.next_if(|(other, _)| other == client) {
-                Some((_, value)) => orders.get(value),
-                None => {
-                    let begun = withdrawals.partition_point(|it| *it < read.returned.order);
-                    let crash = faults
-                        .crashes_in(*client, Time::ZERO, read.returned.at)
-                        .last();
-                    let changes = &history_of_key.changes;
-                    let lost = crash.and_then(|crash| {
-                        changes[..changes.partition_point(|(at, _)| at <= crash)].last()
-                    });
-                    withdrawals[..begun]
-                        .last()
-                        .max(lost.map(|(_, order)| order))
+            let order = match (found.next_if(|it| it.0 == *client), publisher.shown) {
+                (Some((_, value)), Some((shown, order))) if shown == *value => order,
+                (Some((_, value)), _) => {
+                    let order = orders.get(value).copied().unwrap_or_default();
+                    publisher.shown = Some((*value, order));
+                    order
                 }
+                (None, _) => publisher.absence(read),
             };
-            history_of_key.add_read(read.invoked.at, order.copied().unwrap_or_default());
+            publisher.history.add_read(read.invoked.at, order);
         }
     }
-    let publishers = histories.into_values().flat_map(SortedMap::into_values);
-    publishers.map(|(history, _)| history).collect()
+    let publishers = keys.into_values().flat_map(SortedMap::into_values);
+    publishers.map(|publisher| publisher.history).collect()
+}
+
+/// Common prefixes of many lists with one. Replicas build equal lists in memory of their own, and to compare each read anew would take
+/// the square of a run's length.
+struct CommonPrefixes<'a> {
+    with: &'a ValueList,
+    /// The longest known state of some recent lists, each with the length of its common prefix.
+    recent: Vec<(&'a ValueList, usize)>,
+}
+
+impl<'a> CommonPrefixes<'a> {
+    /// Number of lists that are remembered: more than the replicas that serve reads at one time.
+    const RECENT: usize = 8;
+
+    fn len(&mut self, list: &'a ValueList) -> usize {
+        let mut recent = self.recent.iter_mut().rev();
+        let Some((known, common)) = recent.find(|it| it.0.shares_values_with(list)) else {
+            let common = list.common_prefix_len(self.with);
+            if common > 0 {
+                let forgotten = self.recent.len().saturating_sub(Self::RECENT - 1);
+                self.recent.drain(..forgotten);
+                self.recent.push((list, common));
+            }
+            return common;
+        };
+        if *common == known.len() && list.len() > known.len() {
+            let rest = list.iter_from(*common).zip(self.with.iter_from(*common));
+            *common += rest.take_while(|(one, other)| one == other).count();
+            *known = list;
+        }
+        list.len().min(*common)
+    }
 }
 
 /// Positions are those in the longest list of the newest timeline, so an append that a failover has lost makes no read stale.
@@ -268,12 +332,17 @@ fn of_logs(history: &LogHistory) -> Vec<KeyHistory> {
         }
     }
     let mut histories: SortedMap<Key, KeyHistory> = SortedMap::new();
+    let mut prefixes: SortedMap<Key, CommonPrefixes<'_>> = SortedMap::new();
     for read in &history.reads {
-        let shown = read.values.common_prefix_len(&newest[&read.key].values);
+        let of_key = prefixes.entry(read.key).or_insert_with(|| CommonPrefixes {
+            with: &newest[&read.key].values,
+            recent: Vec::new(),
+        });
+        let shown = of_key.len(&read.values);
         let history_of_key = histories.entry(read.key).or_default();
         history_of_key.add_read(read.invoked.at, shown as u64);
     }
-    let places: SortedMap<Value, u64> = newest
+    let places: HashMap<Value, u64, FxBuildHasher> = newest
         .values()
         .flat_map(|read| read.values.iter().copied().zip(1..))
         .collect();
@@ -291,11 +360,13 @@ fn of_logs(history: &LogHistory) -> Vec<KeyHistory> {
 #[cfg(test)]
 mod tests {
     use netsplit::OpId;
+    use proptest::collection::vec;
+    use proptest::prelude::*;
 
     use super::*;
     use crate::check::append_log::LogAppend;
     use crate::check::service_registry::RegistryUpdate;
-    use crate::check::test_util::{delete, get, put};
+    use crate::check::test_util::{delete, get, put, seeded};
     use crate::history::Moment;
 
     #[test]
@@ -319,6 +390,46 @@ mod tests {
         assert_eq!(age(50, 0, &[delete(1, (1, 2), 4).unanswered()]), None);
         let permanent = put(1, (30, 40), 8, 6);
         assert_eq!(age(110, 0, &[permanent]), Some(Span::millis(70)));
+    }
+
+    proptest! {
+        #![proptest_config(seeded())]
+
+        #[test]
+        fn lag_lasts_until_the_last_read_of_an_older_position(
+            changes in vec((0..20_u64, 0..8_u64), 0..8),
+            reads in vec((0..20_u64, 0..8_u64), 0..8),
+        ) {
+            let timed = |all: &[(u64, u64)]| all.iter().map(|it| (second(it.0).at, it.1)).collect();
+            let history = KeyHistory { changes: timed(&changes), reads: timed(&reads) };
+            let expected = changes.iter().filter(|it| it.0 < 15).map(|(acknowledged, order)| {
+                let behind = reads.iter().filter(|(_, shown)| shown < order);
+                Span::secs(behind.map(|(at, _)| at.saturating_sub(*acknowledged)).max().unwrap_or(0))
+            });
+            prop_assert_eq!(history.lags(&(Time::ZERO..second(15).at)), expected.collect::<Vec<_>>());
+        }
+
+        #[test]
+        fn remembered_prefixes_equal_those_of_a_comparison(
+            steps in vec((0..12_usize, prop::bool::weighted(0.1), any::<bool>()), 1..120),
+        ) {
+            let value = |name: usize| Value { name: name as u64, bytes: 16 };
+            let with: ValueList = (0..8).map(value).collect();
+            // Each replica goes on from its last list or from an earlier one, mostly as `with` does.
+            let (mut replicas, mut lists) = (vec![ValueList::default(); 12], Vec::new());
+            for (replica, differs, is_kept) in steps {
+                let mut list = replicas[replica].clone();
+                list.push(value(if differs { 99 } else { list.len() }));
+                lists.extend([list.clone(), replicas[replica].clone()]);
+                if is_kept || !differs {
+                    replicas[replica] = list;
+                }
+            }
+            let mut prefixes = CommonPrefixes { with: &with, recent: Vec::new() };
+            for list in &lists {
+                prop_assert_eq!(prefixes.len(list), list.common_prefix_len(&with));
+            }
+        }
     }
 
     fn second(order: u64) -> Moment {

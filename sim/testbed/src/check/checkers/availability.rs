@@ -147,6 +147,12 @@ pub fn check(
         if is_answered_by(from + bounds.within) {
             return false;
         }
+        // A fault before the shortest bound excuses any longer one, and spares the search among the requests of operators.
+        let least = from + bounds.within;
+        let least = request.given_up_at.map_or(least, |at| at.min(least));
+        if !fault_free.is_undisturbed(request.client, from, least) {
+            return false;
+        }
         let due = from + within(request);
         let is_extended = due > from + bounds.within;
         let was_awaited = !is_extended || request.given_up_at.is_none_or(|at| at >= due);

@@ -19,10 +19,11 @@
 //! connections are new. So does the start of the run. Faults of other clients do not. A client has one request open at
 //! a time.
 
+use std::borrow::Cow;
 use std::fmt;
 use std::sync::Arc;
 
-use netsplit::{NodeId, OpId, PresenceCall, PresenceView, SortedMap, SortedSet, Span, Time};
+use netsplit::{NodeId, OpId, PresenceCall, PresenceView, SortedMap, Span, Time};
 
 use super::prelude::*;
 
@@ -190,6 +191,9 @@ impl<'a> PresenceChecker<'a> {
 
     /// Rule 3: crashed clients are removed.
     fn crashed_clients(&self, read: &PresenceResponse, list: &List) -> Vec<String> {
+        if !self.is_judged(read, self.bounds.gone) {
+            return Vec::new();
+        }
         let crashed = list.iter().filter_map(|(client, server)| {
             let crashed = self.crash_to_reflect(read, *client)?;
             let age = read.invoked.at.since(crashed);
@@ -198,6 +202,12 @@ impl<'a> PresenceChecker<'a> {
             ))
         });
         crashed.collect()
+    }
+
+    /// Returns true if neither a server nor the reading client had a fault during a read, or for a time before it.
+    fn is_judged(&self, read: &PresenceResponse, time: Span) -> bool {
+        let (since, until) = (earlier(read.invoked.at, time), read.returned.at);
+        self.fault_free.is_undisturbed(read.client, since, until)
     }
 
     /// The crash of a client after which a read must not list it.
@@ -220,7 +230,13 @@ impl<'a> PresenceChecker<'a> {
 
     /// Rule 4: a client that has been connected for a while is listed, with its server.
     fn missing_clients(&self, read: &PresenceResponse, list: &List) -> Vec<String> {
-        let connections: SortedSet<(NodeId, NodeId)> = list.iter().copied().collect();
+        if !self.is_judged(read, self.bounds.lag) {
+            return Vec::new();
+        }
+        let mut connections = Cow::from(list);
+        if !connections.is_sorted() {
+            connections.to_mut().sort_unstable();
+        }
         let others = self.responses.iter().filter(|(it, _)| **it != read.client);
         let missing = others.filter_map(|(client, responses)| {
             let is_due = |response: &&PresenceResponse| {
@@ -229,7 +245,7 @@ impl<'a> PresenceChecker<'a> {
             };
             let due = responses.partition_point(is_due);
             let (last, later) = (responses[due.checked_sub(1)?], &responses[due..]);
-            let is_listed = connections.contains(&(*client, last.server));
+            let is_listed = connections.binary_search(&(*client, last.server)).is_ok();
             if is_listed || !self.stays_connected(last, later, read) {
                 return None;
             }

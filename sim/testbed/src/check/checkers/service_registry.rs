@@ -30,14 +30,15 @@
 //! fault, since its connections are new, and so does the start of the run. A crashed client has no registration to
 //! return until it publishes again.
 
+mod index;
+
 use std::fmt;
 use std::sync::Arc;
 
-use hashbrown::HashMap;
 use netsplit::kv::{Key, Value};
 use netsplit::{NodeId, OpId, RegistryCall, RegistryView, SortedMap, SortedSet, Span, Time};
-use rustc_hash::FxBuildHasher;
 
+use self::index::{Index, Read, Update, incarnation};
 use super::prelude::*;
 
 /// Operations of clients on a service registry.
@@ -149,10 +150,13 @@ impl<P: Protocol> History<P> {
     }
 }
 
+/// Number of lists of a key among which a read looks for an equal one to share. Each server may be at another one.
+const RECENT_LISTS: usize = 4;
+
 fn registry_history(operations: Headers<'_>, view: Viewed<'_, RegistryCall>) -> RegistryHistory {
     let mut history = RegistryHistory::default();
-    // Most reads of a key return the same list as the one before, even by other clients.
-    let mut last: SortedMap<Key, Arc<[(NodeId, Value)]>> = SortedMap::new();
+    // Most reads of a key return a recent list again, even by other clients.
+    let mut recent: SortedMap<Key, [Arc<[_]>; RECENT_LISTS]> = SortedMap::new();
     for operation in operations {
         let (client, invoked) = (operation.client, operation.invoked);
         let (op, returned) = (operation.op, operation.returned());
@@ -173,15 +177,17 @@ fn registry_history(operations: Headers<'_>, view: Viewed<'_, RegistryCall>) -> 
                 let Some((found, returned)) = shown.zip(returned) else {
                     continue;
                 };
-                let known = last.entry(key).or_default();
-                if **known != *found {
-                    *known = found.into();
+                let known = recent.entry(key).or_default();
+                let same = known.iter().position(|list| **list == *found);
+                known[..=same.unwrap_or(RECENT_LISTS - 1)].rotate_right(1);
+                if same.is_none() {
+                    known[0] = found.into();
                 }
                 history.reads.push(RegistryRead {
                     client,
                     op,
                     key,
-                    found: Arc::clone(known),
+                    found: Arc::clone(&known[0]),
                     invoked,
                     returned,
                 });
@@ -209,12 +215,12 @@ pub fn check(history: &RegistryHistory, faults: &FaultLog, bounds: Bounds) -> Ch
 #[derive(Default)]
 struct PublisherUpdates<'a> {
     /// In the order of their invocation.
-    acknowledged: Vec<&'a RegistryUpdate>,
-    last_withdrawal: Option<&'a RegistryUpdate>,
+    acknowledged: Vec<Update<'a>>,
+    last_withdrawal: Option<Update<'a>>,
 }
 
 impl<'a> PublisherUpdates<'a> {
-    fn push(&mut self, update: &'a RegistryUpdate) {
+    fn push(&mut self, update: Update<'a>) {
         if update.acknowledged.is_some() {
             self.acknowledged.push(update);
         }
@@ -224,7 +230,7 @@ impl<'a> PublisherUpdates<'a> {
     }
 
     /// The last update that was acknowledged at least `lag` before a read.
-    fn last_due(&self, read: &RegistryRead, lag: Span) -> Option<&'a RegistryUpdate> {
+    fn last_due(&self, read: &RegistryRead, lag: Span) -> Option<Update<'a>> {
         let is_due = |it: Moment| it.order < read.invoked.order && it.at + lag <= read.invoked.at;
         let invoked = self.acknowledged.partition_point(|it| is_due(it.invoked));
         let mut updates = self.acknowledged[..invoked].iter().copied();
@@ -237,11 +243,7 @@ struct RegistryChecker<'a> {
     faults: &'a FaultLog,
     bounds: Bounds,
     fault_free: FaultFree<'a>,
-    published: HashMap<Value, &'a RegistryUpdate, FxBuildHasher>,
-    /// In the order of their invocation.
-    updates: SortedMap<Key, Vec<&'a RegistryUpdate>>,
-    /// In the order of their return.
-    reads: SortedMap<Key, Vec<&'a RegistryRead>>,
+    index: Index<'a>,
 }
 
 impl<'a> RegistryChecker<'a> {
@@ -250,36 +252,30 @@ impl<'a> RegistryChecker<'a> {
         faults: &'a FaultLog,
         bounds: Bounds,
     ) -> RegistryChecker<'a> {
-        let published = |update: &'a RegistryUpdate| Some((update.value?, update));
-        let mut checker = RegistryChecker {
+        RegistryChecker {
             faults,
             bounds,
             fault_free: FaultFree::new(faults, bounds.recovery),
-            published: history.updates.iter().filter_map(published).collect(),
-            updates: SortedMap::new(),
-            reads: SortedMap::new(),
-        };
-        for update in &history.updates {
-            let of_key = checker.updates.entry(update.key).or_default();
-            of_key.push(update);
+            index: Index::of(history, faults),
         }
-        for read in &history.reads {
-            checker.reads.entry(read.key).or_default().push(read);
-        }
-        let (updates, reads) = (checker.updates.values_mut(), checker.reads.values_mut());
-        updates.for_each(|updates| updates.sort_by_number(|update| update.invoked.order));
-        reads.for_each(|reads| reads.sort_by_number(|read| read.returned.order));
-        checker
+    }
+
+    /// All reads, key by key.
+    fn reads(&self) -> impl Iterator<Item = &Read<'a>> {
+        self.index.reads.values().flatten()
     }
 
     /// Rule 1: returned values were published by that client, under that key, before; and each client is listed once.
     fn phantom_values(&self) -> Vec<String> {
         let mut violations = Vec::new();
-        for read in self.reads.values().flatten() {
-            let mut publishers = SortedSet::new();
+        for read in self.reads() {
+            if (read.list.is_genuine_from).is_some_and(|from| from <= read.returned.order) {
+                continue;
+            }
+            let (read, mut publishers) = (&**read, SortedSet::new());
             for (client, value) in read.found.iter() {
-                let update = self.published.get(value);
-                let incarnation = update.map(|update| self.incarnation(update));
+                let update = self.index.published.get(value).map(|update| &**update);
+                let incarnation = update.map(|update| incarnation(update, self.faults));
                 let is_duplicate = !publishers.insert((client, incarnation));
                 let why = match update {
                     None => "no client published that".to_owned(),
@@ -299,9 +295,9 @@ impl<'a> RegistryChecker<'a> {
     }
 
     /// The reads of each watcher under each key, in the order of their return.
-    fn watchers(&self) -> impl Iterator<Item = Vec<&'a RegistryRead>> {
-        let mut watchers: SortedMap<(Key, NodeId, usize), Vec<&RegistryRead>> = SortedMap::new();
-        for read in self.reads.values().flatten().copied() {
+    fn watchers(&self) -> impl Iterator<Item = Vec<&Read<'a>>> {
+        let mut watchers: SortedMap<(Key, NodeId, usize), Vec<&Read<'a>>> = SortedMap::new();
+        for read in self.reads() {
             let (from, until) = (read.invoked.at, read.returned.at);
             if let Some(incarnation) = self.faults.incarnation(read.client, from, until) {
                 let watcher = watchers.entry((read.key, read.client, incarnation));
@@ -313,47 +309,54 @@ impl<'a> RegistryChecker<'a> {
 
     /// Rule 2: the values that a watcher reads of one publisher under one key never get older.
     fn non_monotonic_reads(&self) -> Vec<String> {
-        let reads = self.watchers();
-        reads.flat_map(|reads| self.check_watcher(reads)).collect()
-    }
-
-    /// Checks the reads of one watcher, given in the order of their return.
-    fn check_watcher(&self, by_return: Vec<&'a RegistryRead>) -> Vec<String> {
-        let mut reads = by_return.clone();
-        reads.sort_by_number(|read| read.invoked.order);
-        let mut by_return = by_return.into_iter().peekable();
-        let mut newest: SortedMap<(NodeId, usize), (&RegistryUpdate, &RegistryRead)> =
-            SortedMap::new();
-        let publisher = |update: &RegistryUpdate| (update.client, self.incarnation(update));
+        // For each publisher the last watcher that has read it, its newest update there, and the read of that.
+        let mut newest: Vec<Option<(usize, Update<'_>, &RegistryRead)>> =
+            vec![None; self.index.publisher_count()];
         let mut violations = Vec::new();
-        for read in reads {
-            while let Some(before) = by_return.next_if(|it| it.returned.order < read.invoked.order)
-            {
-                for update in self.updates_found(before) {
-                    let known = newest.entry(publisher(update)).or_insert((update, before));
-                    // The last read of a value counts, since a partition may have followed the first.
-                    if known.0.invoked.order <= update.invoked.order {
-                        *known = (update, before);
+        for (watcher, by_return) in self.watchers().enumerate() {
+            let mut reads = by_return.clone();
+            reads.sort_by_number(|read| read.invoked.order);
+            let mut by_return = by_return.into_iter().peekable();
+            for read in reads {
+                let is_before = |it: &&Read<'_>| it.returned.order < read.invoked.order;
+                while let Some(before) = by_return.next_if(is_before) {
+                    for update in &before.list.updates {
+                        let known = &mut newest[update.publisher()];
+                        // The last read of a value counts, since a partition may have followed the first.
+                        if known.is_none_or(|(by, it, _)| by != watcher || !update.is_before(it)) {
+                            *known = Some((watcher, *update, before));
+                        }
                     }
                 }
-            }
-            for update in self.updates_found(read) {
-                if let Some((known, before)) = newest.get(&publisher(update))
-                    && update.invoked.order < known.invoked.order
-                    && !self.was_partitioned(before, read)
-                {
-                    violations.push(format!(
-                        "{} read an older value of {} than before: {before} and found {}, then {read} and found {}; \
-                         {update}, and then {known}",
-                        read.client,
-                        update.client,
-                        describe(known.value),
-                        describe(update.value)
-                    ));
+                for update in &read.list.updates {
+                    if let Some((by, known, before)) = newest[update.publisher()]
+                        && by == watcher
+                        && update.is_before(known)
+                    {
+                        violations.extend(self.check_regression((before, &known), (read, update)));
+                    }
                 }
             }
         }
         violations
+    }
+
+    /// Checks whether a partition excuses that a watcher found an older update than it had known before.
+    fn check_regression(
+        &self,
+        (before, known): (&RegistryRead, &RegistryUpdate),
+        (read, update): (&RegistryRead, &RegistryUpdate),
+    ) -> Option<String> {
+        (!self.was_partitioned(before, read)).then(|| {
+            format!(
+                "{} read an older value of {} than before: {before} and found {}, then {read} and found {}; \
+                 {update}, and then {known}",
+                read.client,
+                update.client,
+                describe(known.value),
+                describe(update.value)
+            )
+        })
     }
 
     /// Returns true if servers may have been partitioned from each other when either of two reads was answered.
@@ -365,31 +368,52 @@ impl<'a> RegistryChecker<'a> {
     /// Rule 3: acknowledged updates are returned within the bound.
     fn stale_reads(&self) -> Vec<String> {
         let mut violations = Vec::new();
-        for (key, reads) in &self.reads {
-            let updates = self.updates.get(key).map_or(&[][..], Vec::as_slice);
+        // The update of each publisher that the present read has found.
+        let mut found: Vec<Option<Update<'_>>> = vec![None; self.index.publisher_count()];
+        for (key, reads) in &self.index.reads {
+            let updates = self.index.updates.get(key).map_or(&[][..], Vec::as_slice);
             let mut updates = updates.iter().copied().peekable();
             let mut publishers: SortedMap<NodeId, PublisherUpdates<'_>> = SortedMap::new();
-            for read in reads {
+            for read in reads
+                .iter()
+                .filter(|it| self.is_judged(it, self.bounds.lag))
+            {
                 while let Some(update) =
                     updates.next_if(|update| update.invoked.order < read.returned.order)
                 {
                     publishers.entry(update.client).or_default().push(update);
                 }
-                let found = self.updates_found(read);
-                let found = found.map(|update| ((update.client, self.incarnation(update)), update));
-                let found: SortedMap<(NodeId, usize), &RegistryUpdate> = found.collect();
+                for update in &read.list.updates {
+                    found[update.publisher()] = Some(*update);
+                }
                 let stale = publishers.values().filter_map(|publisher| {
-                    let due = publisher.last_due(read, self.bounds.lag)?;
-                    let found = found.get(&(due.client, self.incarnation(due))).copied();
-                    match found.or(publisher.last_withdrawal) {
-                        Some(shown) if shown.invoked.order >= due.invoked.order => None,
-                        _ => self.check_freshness(read, found.and_then(|it| it.value), due),
+                    let last = publisher.acknowledged.last()?;
+                    let is_fresh = |due: Update<'_>| {
+                        let shown = found[due.publisher()].or(publisher.last_withdrawal);
+                        shown.is_some_and(|shown| !shown.is_before(due))
+                    };
+                    // What is as new as the last acknowledged update is as new as the one that is due.
+                    let is_one_life = publisher.acknowledged[0].publisher() == last.publisher();
+                    if is_one_life && is_fresh(*last) {
+                        return None;
                     }
+                    let due = publisher.last_due(read, self.bounds.lag);
+                    let due = due.filter(|due| !is_fresh(*due))?;
+                    self.check_freshness(read, found[due.publisher()].and_then(|it| it.value), &due)
                 });
                 violations.extend(stale);
+                for update in &read.list.updates {
+                    found[update.publisher()] = None;
+                }
             }
         }
         violations
+    }
+
+    /// Returns true if no fault of a server or of its watcher excuses a read from a bound.
+    fn is_judged(&self, read: &RegistryRead, bound: Span) -> bool {
+        let (since, until) = (earlier(read.invoked.at, bound), read.returned.at);
+        self.fault_free.is_undisturbed(read.client, since, until)
     }
 
     /// Checks whether a fault excuses that a read found an older state of a client than the latest update that is due.
@@ -416,26 +440,27 @@ impl<'a> RegistryChecker<'a> {
 
     /// Rule 4: the values that a crashed incarnation published are removed within the bound.
     fn crashed_publishers(&self) -> Vec<String> {
-        let reads = self.reads.values().flatten().copied();
-        let found = reads.flat_map(|read| self.updates_found(read).map(move |it| (read, it)));
+        let gone = self.bounds.gone;
+        let is_due = |read: &&Read<'_>| read.list.first_crash + gone <= read.invoked.at;
+        let reads = self.reads().filter(is_due);
+        let reads = reads.filter(|read| self.is_judged(read, gone));
+        let found = reads.flat_map(|read| read.list.updates.iter().map(move |it| (read, it)));
         found
             .filter_map(|(read, update)| self.check_removal(read, update))
             .collect()
     }
 
-    /// Checks whether a read returned an update although its publisher crashed longer than the bound ago.
+    /// Checks whether a read that is judged returned an update although its publisher crashed longer than the bound ago.
     fn check_removal(&self, read: &RegistryRead, update: &RegistryUpdate) -> Option<String> {
-        let (publisher, watcher) = (update.client, read.client);
+        let publisher = update.client;
         let crashes = self.faults.crashes(publisher);
-        let crashed = *crashes.get(self.incarnation(update))?;
+        let crashed = *crashes.get(incarnation(update, self.faults))?;
         if read.invoked.at < crashed + self.bounds.gone {
             return None;
         }
         let (since, until) = (earlier(read.invoked.at, self.bounds.gone), read.returned.at);
         // A restart of the publisher after this crash excuses nothing.
-        let is_excused = !self.fault_free.contains(since, until)
-            || self.fault_free.client_disturbed(watcher, since, until)
-            || self.fault_free.client_had_fault(publisher, since, until)
+        let is_excused = self.fault_free.client_had_fault(publisher, since, until)
             || self
                 .fault_free
                 .client_restarted(publisher, since, update.invoked.at);
@@ -450,19 +475,25 @@ impl<'a> RegistryChecker<'a> {
     /// Rule 5: a value that has vanished does not reappear.
     fn resurrections(&self) -> Vec<String> {
         let mut violations = Vec::new();
+        // For each update the first read that found it, and the number of the last one. Reads that repeat a list get no number.
+        let mut seen: Vec<Option<(&RegistryRead, usize)>> = vec![None; self.index.update_count()];
+        let mut number = 0;
         for reads in self.watchers() {
-            let mut first_reads: HashMap<OpId, &RegistryRead, FxBuildHasher> = HashMap::default();
-            let mut last = None;
+            let (mut last, of_others) = (None, number);
             for read in reads {
-                let before: Option<&RegistryRead> = last.replace(read);
+                let before: Option<&RegistryRead> = last.replace(&**read);
                 if before.is_some_and(|before| before.found == read.found) {
                     continue;
                 }
-                let listed = before.iter().flat_map(|before| before.found.iter());
-                let listed: SortedSet<NodeId> = listed.map(|(client, _)| *client).collect();
-                for update in self.updates_found(read) {
-                    let first = *first_reads.entry(update.op).or_insert(read);
-                    if let Some(absent) = before.filter(|_| !listed.contains(&update.client)) {
+                number += 1;
+                for update in &read.list.updates {
+                    let seen = &mut seen[update.number()];
+                    let known = seen.filter(|(_, last)| *last > of_others);
+                    *seen = Some((known.map_or(&**read, |(first, _)| first), number));
+                    if let Some(((first, last), absent)) = known.zip(before)
+                        && last + 1 != number
+                        && absent.found.iter().all(|it| it.0 != update.client)
+                    {
                         violations.extend(self.check_resurrection(update, [first, absent, read]));
                     }
                 }
@@ -494,21 +525,6 @@ impl<'a> RegistryChecker<'a> {
     fn is_disturbed(&self, clients: [NodeId; 2], since: Time, until: Time) -> bool {
         let is_disturbed = |client| self.fault_free.client_disturbed(client, since, until);
         !self.fault_free.contains(since, until) || clients.into_iter().any(is_disturbed)
-    }
-
-    /// The updates whose values a read returned, without phantom values.
-    fn updates_found(&self, read: &'a RegistryRead) -> impl Iterator<Item = &'a RegistryUpdate> {
-        read.found.iter().filter_map(move |(client, value)| {
-            let update = *self.published.get(value)?;
-            (update.client == *client && update.key == read.key).then_some(update)
-        })
-    }
-
-    /// The incarnation of the publisher in which an update was invoked. An update at the instant of a crash belongs to
-    /// the next one, since the client may have restarted at once.
-    fn incarnation(&self, update: &RegistryUpdate) -> usize {
-        let crashes = self.faults.crashes(update.client);
-        crashes.partition_point(|at| *at <= update.invoked.at)
     }
 }
 

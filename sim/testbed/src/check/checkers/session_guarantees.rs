@@ -23,8 +23,9 @@
 //! [`super::no_phantom_reads`] checks that returned values were written before, and [`super::linearizable`] that the
 //! linearizable operations are linearizable.
 
+use hashbrown::HashMap;
 use netsplit::kv::{Key, Response, Revision, Value};
-use netsplit::{NodeId, SortedMap};
+use rustc_hash::FxBuildHasher;
 
 use super::prelude::*;
 use crate::check::kv_calls::by_key;
@@ -68,16 +69,20 @@ fn violations(calls: &[Call], linearizable: &[Call], faults: &FaultLog) -> [Vec<
 
 /// Rule 1: in a session revisions do not decrease.
 fn non_monotonic_sessions(calls: &[Call], faults: &FaultLog) -> Vec<String> {
-    let mut sessions: SortedMap<(Key, NodeId, usize), Vec<&Call>> = SortedMap::new();
-    for call in calls {
-        if let Some(session) = session(call, faults) {
-            let calls = sessions.entry((call.request.key(), call.client, session));
-            calls.or_default().push(call);
-        }
-    }
     let mut violations = Vec::new();
-    for ((key, client, _), calls) in sessions {
-        for (before, call) in regressions(&calls, &calls) {
+    for (key, of_key) in by_key(calls) {
+        let calls = of_key.calls.into_iter();
+        let sessions = calls.filter_map(|it| Some(((it.client, session(it, faults)?), it)));
+        let mut sessions: Vec<_> = sessions.collect();
+        sessions.sort_by_key(|(session, _)| *session);
+        let sessions = sessions.chunk_by(|one, next| one.0 == next.0);
+        // With many clients and keys most sessions have one call, which nothing binds.
+        let regressions = sessions.filter(|it| it.len() > 1).flat_map(|session| {
+            let calls: Vec<&Call> = session.iter().map(|(_, call)| *call).collect();
+            regressions(&calls, &calls)
+        });
+        for (before, call) in regressions {
+            let client = call.client;
             let what = match call.written_revision() {
                 Some(_) => format!("a write of {key} by {client} is not newer than its session"),
                 None => format!("{client} read an older revision of {key} in one session"),
@@ -95,7 +100,8 @@ fn session(call: &Call, faults: &FaultLog) -> Option<usize> {
 
 /// Rule 2: all responses that name a revision agree on its value.
 fn ambiguous_revisions(calls: &[Call]) -> Vec<String> {
-    let mut firsts: SortedMap<(Key, Revision), (&Call, Option<Value>)> = SortedMap::new();
+    let mut firsts: HashMap<(Key, Revision), (&Call, Option<Value>), FxBuildHasher> =
+        HashMap::default();
     let mut violations = Vec::new();
     for call in calls {
         let Some((revision, value)) = named_revision(call) else {

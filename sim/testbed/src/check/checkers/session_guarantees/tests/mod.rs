@@ -3,7 +3,7 @@
 mod properties;
 
 use netsplit::kv::{self, KvCall, Request};
-use netsplit::{Guarantee, Outcome};
+use netsplit::{Guarantee, NodeId, Outcome};
 
 use super::*;
 use crate::check::test_util::{

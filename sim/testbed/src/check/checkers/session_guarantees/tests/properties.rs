@@ -1,7 +1,7 @@
 //! Random histories: those of a correct store are valid, and on mutated ones the checker agrees with a pairwise
 //! definition of the rules.
 
-use netsplit::{OpId, Time};
+use netsplit::{OpId, SortedMap, Time};
 use proptest::prelude::*;
 
 use super::*;
