@@ -16,6 +16,8 @@ const DIRECT: u32 = 2048;
 pub struct KeyMap<V> {
     /// Values of the keys below [`DIRECT`], by key.
     small: Vec<Option<V>>,
+    /// Number of values in `small`.
+    small_len: usize,
     large: SortedMap<Key, V>,
 }
 
@@ -61,25 +63,26 @@ impl<V> KeyMap<V> {
     /// Removes the entry of a key, and returns its value.
     pub fn remove(&mut self, key: Key) -> Option<V> {
         match self.small.get_mut(key.0 as usize) {
-            Some(value) => value.take(),
+            Some(value) => value.take().inspect(|_| self.small_len -= 1),
             None => self.large.remove(&key),
         }
     }
 
-    /// Place of a key below [`DIRECT`].
+    /// Place of a key below [`DIRECT`], which the caller fills.
     #[inline]
     fn place(&mut self, key: Key) -> &mut Option<V> {
         let at = key.0 as usize;
         if at >= self.small.len() {
             self.small.resize_with(at + 1, || None);
         }
+        self.small_len += usize::from(self.small[at].is_none());
         &mut self.small[at]
     }
 
     /// Removes the entries whose keys `keep` refuses.
     pub fn retain(&mut self, mut keep: impl FnMut(Key) -> bool) {
         for (key, value) in (0..).map(Key).zip(&mut self.small) {
-            value.take_if(|_| !keep(key));
+            self.small_len -= usize::from(value.take_if(|_| !keep(key)).is_some());
         }
         self.large.retain(|key, _| keep(*key));
     }
@@ -87,12 +90,18 @@ impl<V> KeyMap<V> {
     /// Removes all entries.
     pub fn clear(&mut self) {
         self.small.clear();
+        self.small_len = 0;
         self.large.clear();
+    }
+
+    /// Number of entries.
+    pub fn len(&self) -> usize {
+        self.small_len + self.large.len()
     }
 
     /// Whether the map has no entries.
     pub fn is_empty(&self) -> bool {
-        self.iter().next().is_none()
+        self.small_len == 0 && self.large.is_empty()
     }
 
     /// Iterates over the entries, in the order of the keys.
@@ -128,6 +137,7 @@ impl<V> Default for KeyMap<V> {
     fn default() -> KeyMap<V> {
         KeyMap {
             small: Vec::new(),
+            small_len: 0,
             large: SortedMap::new(),
         }
     }
@@ -151,7 +161,7 @@ impl<V: Eq> Eq for KeyMap<V> {}
 
 impl<V: Hash> Hash for KeyMap<V> {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        self.iter().count().hash(state);
+        self.len().hash(state);
         self.iter().for_each(|entry| entry.hash(state));
     }
 }
@@ -210,7 +220,7 @@ mod tests {
                 prop_assert_eq!(map.get(key), simple.get(&key));
                 let after = simple.iter().filter(|(other, _)| **other > key);
                 prop_assert!(map.after(Some(key)).eq(after.map(|(key, value)| (*key, value))));
-                prop_assert_eq!(map.is_empty(), simple.is_empty());
+                prop_assert_eq!((map.len(), map.is_empty()), (simple.len(), simple.is_empty()));
                 prop_assert!(map.values_mut().eq(simple.values_mut()));
                 prop_assert_eq!(format!("{map:?}"), format!("{simple:?}"));
                 prop_assert_eq!(hashed(&map), hashed(&simple));

@@ -198,11 +198,11 @@ impl PrimaryState {
     }
 
     /// Handles an executed entry: keeps the hash, responds to the client unless `newest` has a later request of it, and notifies
-    /// subscribers.
+    /// the subscribers of its resource.
     pub(super) fn on_executed(
         &mut self,
         group: GroupId,
-        seq: Seq,
+        (seq, entry): (Seq, &Entry),
         machine: &StateMachine,
         (response, remembered): (Option<(UpdateId, Response)>, bool),
         newest: &SortedMap<NodeId, RequestId>,
@@ -224,8 +224,8 @@ impl PrimaryState {
             // Needs no flush: the update is on disk at a quorum and here.
             out.send_past_flush(id.client, Message { group, payload });
         }
-        if !self.subscribers.is_empty() {
-            self.notify_subscribers(group, seq, machine, out);
+        if let Command::Update { request, .. } = entry.command {
+            self.notify_subscribers(group, (seq, request.key()), machine, out);
         }
     }
 
@@ -234,20 +234,23 @@ impl PrimaryState {
     fn notify_subscribers(
         &mut self,
         group: GroupId,
-        seq: Seq,
+        (seq, key): (Seq, Key),
         machine: &StateMachine,
         out: &mut Outbox<SiblingQuorum>,
     ) {
-        for (key, reads) in &mut self.subscribers {
-            if machine.get(*key).is_none_or(|found| found.changed != seq) {
-                continue;
-            }
-            for read in reads.extract_if(.., |read| read.seen < seq) {
-                let payload = response_to(read.id, machine.read(*key), seq);
-                // Needs no flush: the update is on disk at a quorum and here.
-                out.send_past_flush(read.client, Message { group, payload });
-            }
+        let Some(reads) = self.subscribers.get_mut(&key) else {
+            return;
+        };
+        if machine.get(key).is_none_or(|found| found.changed != seq) {
+            return;
         }
-        self.subscribers.retain(|_, reads| !reads.is_empty());
+        for read in reads.extract_if(.., |read| read.seen < seq) {
+            let payload = response_to(read.id, machine.read(key), seq);
+            // Needs no flush: the update is on disk at a quorum and here.
+            out.send_past_flush(read.client, Message { group, payload });
+        }
+        if reads.is_empty() {
+            self.subscribers.remove(&key);
+        }
     }
 }

@@ -330,8 +330,8 @@ impl Replica {
             let response = self.machine.execute(next, &entry, remembers);
             self.accepted = next;
             if let ReplicaRole::Primary(state) = &mut self.role {
-                let response = (response, remembers);
-                state.on_executed(self.group, next, &self.machine, response, &newest, out);
+                let (executed, response) = ((next, &entry), (response, remembers));
+                state.on_executed(self.group, executed, &self.machine, response, &newest, out);
             }
         }
     }

@@ -1,11 +1,11 @@
 //! Replicated state machine of a group: its resources.
 
-use std::ops::Bound;
 use std::sync::Arc;
 
 use netsplit::kv::{self, Key, Revision, Value};
 use netsplit::process::Size;
-use netsplit::{NodeId, SortedMap, Time};
+use netsplit::{NodeId, Time};
+use netsplit_common::key_map::KeyMap;
 
 use super::log::{Command, Entry, Seq, UpdateId};
 use super::request::{Request, Response};
@@ -35,6 +35,13 @@ struct SessionEntry {
     response: Response,
 }
 
+impl SessionEntry {
+    /// See [`Resource::answered`].
+    fn answer(&self, id: UpdateId) -> Option<Option<Response>> {
+        (self.id >= id).then(|| (self.id == id).then_some(self.response))
+    }
+}
+
 /// Resources ordered by key, shared by the messages and records that carry them.
 pub type Resources = Arc<[(Key, Resource)]>;
 
@@ -47,7 +54,7 @@ pub(super) fn size_of_resources(resources: &Resources) -> usize {
 /// Resources of a group as of one log position.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct StateMachine {
-    resources: SortedMap<Key, HashedResource>,
+    resources: KeyMap<HashedResource>,
     /// Sum of the resources' hashes. Equal state machines have equal hashes; different ones almost certainly differ.
     hash: u64,
     /// First update that was executed out of order: the resource, the last position executed on it, and the position of the
@@ -92,9 +99,7 @@ impl Resource {
 
     /// Response to an update that was executed before; `Some(None)` if the client has sent a later update since.
     pub fn answered(&self, id: UpdateId) -> Option<Option<Response>> {
-        let place = self.session(id.client).ok()?;
-        let SessionEntry { id: last, response } = &self.sessions[place];
-        (*last >= id).then(|| (*last == id).then_some(*response))
+        self.sessions[self.session(id.client).ok()?].answer(id)
     }
 
     /// Number of clients whose last response is remembered.
@@ -107,12 +112,25 @@ impl Resource {
             .binary_search_by_key(&client, |entry| entry.id.client)
     }
 
-    fn remember(&mut self, id: UpdateId, response: Response) {
+    /// Executes an update unless it is [`Resource::answered`], and remembers the response.
+    fn execute_once(
+        &mut self,
+        id: UpdateId,
+        request: Request,
+        at: Time,
+        seq: Seq,
+    ) -> Option<Response> {
+        let place = self.session(id.client);
+        if let Some(answer) = place.ok().and_then(|place| self.sessions[place].answer(id)) {
+            return answer;
+        }
+        let response = self.execute(request, at, seq);
         let entry = SessionEntry { id, response };
-        match self.session(id.client) {
+        match place {
             Ok(place) => self.sessions[place] = entry,
             Err(place) => self.sessions.insert(place, entry),
         }
+        Some(response)
     }
 
     /// Response to a read.
@@ -193,25 +211,16 @@ impl StateMachine {
             return None;
         };
         let key = request.key();
-        let HashedResource { resource, hash } = self.resources.entry(key).or_default();
+        let HashedResource { resource, hash } = self
+            .resources
+            .get_or_insert_with(key, HashedResource::default);
         if resource.executed >= seq && self.out_of_order.is_none() {
             self.out_of_order = Some((key, resource.executed, seq));
         }
         resource.executed = seq;
-        let answered = if remembers {
-            resource.answered(id)
-        } else {
-            None
-        };
-        let response = match answered {
-            Some(response) => response,
-            None => {
-                let response = resource.execute(request, at, seq);
-                if remembers {
-                    resource.remember(id, response);
-                }
-                Some(response)
-            }
+        let response = match remembers {
+            true => resource.execute_once(id, request, at, seq),
+            false => Some(resource.execute(request, at, seq)),
         };
         let before = std::mem::replace(hash, resource.hash(key));
         self.hash = self.hash.wrapping_sub(before).wrapping_add(*hash);
@@ -220,7 +229,7 @@ impl StateMachine {
 
     /// Removes the remembered response to a client, for injected bugs.
     pub(super) fn forget_response(&mut self, key: Key, client: NodeId) {
-        if let Some(HashedResource { resource, .. }) = self.resources.get_mut(&key) {
+        if let Some(HashedResource { resource, .. }) = self.resources.get_mut(key) {
             resource.sessions.retain(|entry| entry.id.client != client);
         }
     }
@@ -233,7 +242,7 @@ impl StateMachine {
 
     /// Resource with this key, if any update was ever executed on it.
     pub fn get(&self, key: Key) -> Option<&Resource> {
-        self.resources.get(&key).map(|hashed| &hashed.resource)
+        self.resources.get(key).map(|hashed| &hashed.resource)
     }
 
     /// Response to a read of a resource.
@@ -244,18 +253,16 @@ impl StateMachine {
 
     /// Copies of the resources with keys greater than `after`, up to and including `upto`.
     pub fn resources(&self, after: Option<Key>, upto: Option<Key>) -> Resources {
-        let from = after.map_or(Bound::Unbounded, Bound::Excluded);
-        let to = upto.map_or(Bound::Unbounded, Bound::Included);
-        let copy = |(key, hashed): (&Key, &HashedResource)| (*key, hashed.resource.clone());
-        self.resources.range((from, to)).map(copy).collect()
+        let later = self.resources.after(after);
+        let part = later.take_while(|(key, _)| upto.is_none_or(|upto| *key <= upto));
+        part.map(|(key, it)| (key, it.resource.clone())).collect()
     }
 
     /// Last key of a part with `limit` resources behind `after`; none if no more resources follow the part.
     pub(super) fn end_of_part(&self, after: Option<Key>, limit: usize) -> Option<Key> {
-        let from = after.map_or(Bound::Unbounded, Bound::Excluded);
-        let mut keys = self.resources.range((from, Bound::Unbounded));
+        let mut keys = self.resources.after(after);
         let (key, _) = keys.nth(limit - 1)?;
-        keys.next().map(|_| *key)
+        keys.next().map(|_| key)
     }
 
     /// Number of resources.

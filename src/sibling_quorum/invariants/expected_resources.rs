@@ -5,6 +5,7 @@ use std::fmt;
 
 use netsplit::kv::{self, Key, Revision, Value};
 use netsplit::{NodeId, SortedMap, Time};
+use netsplit_common::key_map::KeyMap;
 
 use crate::log::{Command, Entry, Seq, UpdateId};
 use crate::request::{Request, Response};
@@ -13,7 +14,7 @@ use crate::state_machine::StateMachine;
 /// Resources of a group after the last accepted entry.
 #[derive(Default)]
 pub(super) struct ExpectedResources {
-    resources: SortedMap<Key, (ExpectedResource, Executed)>,
+    resources: KeyMap<(ExpectedResource, Executed)>,
 }
 
 /// Last update of each client, with its response.
@@ -38,7 +39,9 @@ impl ExpectedResources {
         let Command::Update { id, request, at } = entry.command else {
             return None;
         };
-        let (resource, executed) = self.resources.entry(request.key()).or_default();
+        let (resource, executed) = self
+            .resources
+            .get_or_insert_with(request.key(), Default::default);
         let last = executed.get(&id.client).copied();
         let answered = last.filter(|(last, _)| *last >= id);
         let answered = answered.unwrap_or_else(|| (id, resource.execute(request, at, seq)));
