@@ -147,19 +147,40 @@ fn waiting_changes(cluster: &impl Cluster<SessionData>) -> Result<(), String> {
     v5::convergence::waiting_changes(cluster)
 }
 
+/// Registrations that are each to be found once. A recovery is checked many times, and a map would move its entries at each removal.
+struct Checklist<V>(Vec<(RegisterId, Option<V>)>);
+
+impl<V> Checklist<V> {
+    /// A list of these registrations, which are in order.
+    fn of(all: impl IntoIterator<Item = (RegisterId, V)>) -> Checklist<V> {
+        Checklist(all.into_iter().map(|(id, it)| (id, Some(it))).collect())
+    }
+
+    /// Removes a registration.
+    fn take(&mut self, id: RegisterId) -> Option<V> {
+        let place = self.0.binary_search_by_key(&id, |(id, _)| *id).ok()?;
+        self.0[place].1.take()
+    }
+
+    /// The first registration that was not removed.
+    fn first_left(&self) -> Option<(RegisterId, &V)> {
+        self.0.iter().find_map(|(id, it)| Some((*id, it.as_ref()?)))
+    }
+}
+
 /// Checks that every client is connected, and that session servers hold exactly what clients want. Returns the
 /// registrations.
 fn clients_and_sessions(
     cluster: &impl Cluster<SessionData>,
 ) -> Result<ExpectedRegistrations, String> {
-    let mut wanted: SortedMap<RegisterId, Value> = SortedMap::new();
+    let mut wanted = Vec::new();
     for &id in cluster.clients() {
         let Some(client) = cluster.client(id).filter(|_| cluster.is_sound(id)) else {
             continue;
         };
         for (service, publication) in &client.publications {
             if let Some(value) = publication.value {
-                wanted.insert(client.id(*service), value);
+                wanted.push((client.id(*service), value));
             }
         }
         if let Some(service) = unacknowledged(client) {
@@ -168,12 +189,14 @@ fn clients_and_sessions(
             ));
         }
     }
-    let mut expected = ExpectedRegistrations::new();
+    wanted.sort_unstable_by_key(|(register, _)| *register);
+    let mut wanted = Checklist::of(wanted);
+    let mut expected = Vec::new();
     for (id, publishers) in publisher_stores(cluster) {
         for (register, entry) in publishers.iter() {
-            match wanted.remove(&register) {
+            match wanted.take(register) {
                 Some(value) if value == entry.value => {
-                    expected.insert(register, (value, entry.stamp));
+                    expected.push((register, (value, entry.stamp)));
                 }
                 Some(value) => {
                     return Err(format!(
@@ -189,8 +212,9 @@ fn clients_and_sessions(
             }
         }
     }
-    match wanted.first_key_value() {
-        None => Ok(expected),
+    expected.sort_unstable_by_key(|(register, _)| *register);
+    match wanted.first_left() {
+        None => Ok(expected.into_iter().collect()),
         Some((register, value)) => Err(format!("no session server holds {register}={value}")),
     }
 }
@@ -216,7 +240,7 @@ fn leaders(
     cluster: &impl Cluster<SessionData>,
     expected: &ExpectedRegistrations,
 ) -> Result<(), String> {
-    let mut missing = expected.clone();
+    let mut missing = Checklist::of(expected.iter().map(|(id, state)| (*id, *state)));
     let mut served: SortedMap<SlotId, NodeId> = SortedMap::new();
     let mut slots = 0;
     for (id, data) in data(cluster) {
@@ -229,7 +253,7 @@ fn leaders(
                 return Err(format!("both {id} and {other} serve {slot}"));
             }
             for one in replica.store.live() {
-                let found = missing.remove(&one.id);
+                let found = missing.take(one.id);
                 if found.map(|(value, stamp)| (Some(value), stamp))
                     != Some((one.content, one.stamp))
                 {
@@ -248,7 +272,7 @@ fn leaders(
             served.len()
         ));
     }
-    match missing.first_key_value() {
+    match missing.first_left() {
         None => Ok(()),
         Some((register, (value, _))) => Err(format!("no data server holds {register}={value}")),
     }

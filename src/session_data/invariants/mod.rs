@@ -7,6 +7,7 @@ mod meta;
 mod owners;
 mod recovery;
 mod session;
+mod stored_stamps;
 mod takeover;
 mod v5;
 
@@ -24,6 +25,7 @@ use self::delivery::{Calls, live_connections_kept};
 use self::meta::MetaLeaders;
 use self::owners::ConnectionOwners;
 use self::session::SessionServers;
+use self::stored_stamps::{Mark, StoredStamps};
 use self::takeover::{dead_copies_are_not_served, dead_owners, is_known, served_slot_is_complete};
 use self::v5::V5Servers;
 use super::SessionData;
@@ -34,9 +36,6 @@ use super::server::Server;
 use super::session::Session;
 use super::slot_state::SlotReplica;
 use super::store::StoredRegistration;
-
-/// Newest stamp that each data server has ever stored for each registration.
-type NewestStamps = SortedMap<(NodeId, RegisterId), Stamp>;
 
 netsplit::invariants! {
     stamps_never_go_back: "a data server replaces no registration by an older state",
@@ -81,8 +80,7 @@ netsplit::invariants! {
 pub struct SessionDataInvariants {
     /// Stores of the data servers at their last steps.
     last_seen: SortedMap<NodeId, Option<Box<DataServerView>>>,
-    /// Newest stamp of each registration that a data server has ever stored, in any incarnation.
-    newest: NewestStamps,
+    stamps: StoredStamps,
     /// Data server that served a slot under a leader epoch.
     served: SortedMap<(SlotId, Epoch), NodeId>,
     /// Content of every version that was fetched.
@@ -113,8 +111,8 @@ struct SlotView {
     gone: SortedMap<RegisterId, Stamp>,
     /// Owners of registrations whose session process was dead when this leader epoch began.
     dead: Vec<ProcessId>,
-    /// Newest stamps that any data server had stored when this leader epoch began.
-    stored: SortedMap<RegisterId, Stamp>,
+    /// Point among the stored stamps at which this leader epoch began.
+    began: Mark,
 }
 
 impl Invariants<SessionData> for SessionDataInvariants {
@@ -185,7 +183,7 @@ impl SessionDataInvariants {
             self.one_leader_per_slot_epoch(id, *slot, data, found);
             if let Some(known) = seen.slots.get(slot) {
                 let sessions = self.metas.sessions(data);
-                let stored = (&known.stored, &self.newest);
+                let stored = (&self.stamps, known.began);
                 served_slot_is_complete(cluster, (id, data), (*slot, &sessions), stored, found);
                 dead_copies_are_not_served((id, data), *slot, &known.dead, found);
             }
@@ -213,8 +211,7 @@ impl SessionDataInvariants {
                     self.owners.check((id, changed.id), &now, found);
                 }
                 known.held.insert(changed.id, now);
-                let newest = self.newest.entry((id, changed.id)).or_insert(now.stamp);
-                *newest = now.stamp.max(*newest);
+                self.stamps.add(id, changed.id, now.stamp);
             }
         }
         seen.calls.check(data, found);
@@ -224,7 +221,7 @@ impl SessionDataInvariants {
 
     /// Checks the leader epochs after a new slot table, and discards the history of dropped slots.
     fn check_leader_epochs(
-        &self,
+        &mut self,
         cluster: &impl Cluster<SessionData>,
         (id, data): (NodeId, &Data),
         seen: &mut DataServerView,
@@ -232,7 +229,7 @@ impl SessionDataInvariants {
     ) {
         seen.slots.retain(|slot, _| data.slots.contains_key(slot));
         seen.calls.on_slot_table(data);
-        let mut stored = None;
+        let mark = self.stamps.mark();
         for (slot, replica) in &data.slots {
             let known = seen.slots.entry(*slot).or_default();
             if known.leader_epoch > replica.leader_epoch {
@@ -245,21 +242,9 @@ impl SessionDataInvariants {
                 known.leader_epoch = replica.leader_epoch;
                 known.gone.clear();
                 known.dead = dead_owners(cluster, replica);
-                let all = stored.get_or_insert_with(|| self.stored(data.config.options.slots));
-                known.stored = all.remove(slot).unwrap_or_default();
+                known.began = mark;
             }
         }
-    }
-
-    /// Newest stamps that any data server has stored, by slot.
-    fn stored(&self, slots: u32) -> SortedMap<SlotId, SortedMap<RegisterId, Stamp>> {
-        let mut all: SortedMap<SlotId, SortedMap<RegisterId, Stamp>> = SortedMap::new();
-        for ((_, register), stamp) in &self.newest {
-            let of_slot = all.entry(SlotId::of(register.service, slots)).or_default();
-            let newest = of_slot.entry(*register).or_insert(*stamp);
-            *newest = (*newest).max(*stamp);
-        }
-        all
     }
 
     fn session(&mut self, id: NodeId, session: &Session, found: &mut Vec<InvariantViolation>) {
@@ -336,7 +321,7 @@ impl SessionDataInvariants {
                 BatchItem::ClientOff(_) => &[],
             };
             for (id, stamp) in all {
-                let newest = self.newest.get(&(leader, *id));
+                let newest = self.stamps.newest_at(leader, *id);
                 if newest.is_none_or(|newest| newest < stamp) {
                     let newest = newest.map_or("nothing".into(), Stamp::to_string);
                     let evidence = format!(

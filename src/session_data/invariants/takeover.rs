@@ -1,15 +1,16 @@
 //! Invariants of a data server that takes over a slot, at the step in which it starts to serve it.
 
+use netsplit::NodeId;
 use netsplit::invariant::{Cluster, InvariantViolation};
-use netsplit::{NodeId, SortedMap};
 
 use super::super::SessionData;
 use super::super::data::Data;
-use super::super::ids::{ProcessId, RegisterId, SlotId, Stamp};
+use super::super::ids::{ProcessId, SlotId, Stamp};
 use super::super::publisher_store::SlotPublishers;
 use super::super::server::Server;
 use super::super::slot_state::SlotReplica;
-use super::{NewestStamps, SessionDataInvariants};
+use super::SessionDataInvariants;
+use super::stored_stamps::{Mark, StoredStamps};
 
 impl SessionDataInvariants {
     /// `one_leader_per_slot_epoch`: no two data servers serve a slot under the same leader epoch.
@@ -50,7 +51,7 @@ pub(super) fn served_slot_is_complete(
     cluster: &impl Cluster<SessionData>,
     (id, data): (NodeId, &Data),
     (slot, sessions): (SlotId, &[ProcessId]),
-    (stored, newest): (&SortedMap<RegisterId, Stamp>, &NewestStamps),
+    (stamps, began): (&StoredStamps, Mark),
     found: &mut Vec<InvariantViolation>,
 ) {
     let rules = &data.config.options.rules;
@@ -69,11 +70,12 @@ pub(super) fn served_slot_is_complete(
         for (register, entry) in publishers.into_iter().flat_map(SlotPublishers::iter) {
             let is_newer = |stamp: &Stamp| *stamp >= entry.stamp;
             let held = replica.store.get(register).map(|held| held.stamp);
-            if held.as_ref().is_some_and(is_newer) || !stored.get(&register).is_some_and(is_newer) {
+            let was_stored = || stamps.newest_before(began, register).is_some_and(is_newer);
+            if held.as_ref().is_some_and(is_newer) || !was_stored() {
                 continue;
             }
             // A newer state has replaced this one, and expired with its session process.
-            if held.is_none() && newest.get(&(id, register)) > Some(&entry.stamp) {
+            if held.is_none() && stamps.newest_at(id, register) > Some(&entry.stamp) {
                 continue;
             }
             let held = held.map_or("nothing".into(), |held| held.to_string());

@@ -54,6 +54,9 @@ pub(in super::super) fn owners(
             _ => None,
         })
         .collect();
+    if all.is_empty() {
+        return Ok(());
+    }
     let mut missing = expected.clone();
     for (id, data) in &all {
         if !data.ring.servers().eq(all.keys().copied()) {
@@ -74,7 +77,7 @@ pub(in super::super) fn owners(
             }
         }
     }
-    match missing.first_key_value().filter(|_| !all.is_empty()) {
+    match missing.first_key_value() {
         None => Ok(()),
         Some((register, (value, _))) => Err(format!("no owner holds {register}={value}")),
     }
