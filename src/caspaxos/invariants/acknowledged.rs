@@ -9,14 +9,14 @@ use netsplit_common::register::{Ballot, ChangeId, ChangeOutcome, Version};
 use netsplit_common::round_robin::RoundRobin;
 
 use super::CasPaxosInvariants;
-use super::chosen_states::describe;
+use super::chosen_states::{RegisterHistory, describe};
 use crate::CasPaxos;
 use crate::server::{AnsweredChange, AnsweredRead, ChosenBallot, RecordedAnswer, Server};
 
 /// Answers that clients may have, and what was checked.
 #[derive(Default)]
 pub(super) struct Acknowledged {
-    /// Answered writes whose response has not reached the client yet.
+    /// Answered writes that no majority of disks recorded then, and whose response has not reached the client yet.
     writes: Vec<AnsweredChange>,
     /// Answered reads whose state was not yet on the disks of a quorum, with the server that answered and its acceptors.
     reads: Vec<(AnsweredRead, NodeId, Members)>,
@@ -53,14 +53,22 @@ impl OperatorChanges {
 }
 
 impl Acknowledged {
-    /// Records an answer of a server to a client.
-    pub(super) fn answered(&mut self, server: &Server, answer: &RecordedAnswer) {
+    /// Records an answer of a server to a client, given the history of its register.
+    pub(super) fn answered(
+        &mut self,
+        server: &Server,
+        answer: &RecordedAnswer,
+        history: Option<&RegisterHistory>,
+    ) {
         let RecordedAnswer { id, chosen, .. } = *answer;
         match &answer.outcome {
             ChangeOutcome::Decided(decision) => {
                 let (key, decision) = (chosen.key, decision.clone());
                 self.writes.retain(|other| other.id != id);
-                self.writes.push(AnsweredChange { key, id, decision });
+                // Each step looks at all of `writes`, and a decision that is on a majority of disks stays recorded.
+                if !history.is_some_and(|history| history.decided.contains_key(&id)) {
+                    self.writes.push(AnsweredChange { key, id, decision });
+                }
             }
             // The initial state is on every disk.
             ChangeOutcome::Read if chosen.ballot == Ballot::ZERO => self.set_durable(id, server.me),

@@ -122,7 +122,8 @@ impl Invariants<CasPaxos> for CasPaxosInvariants {
             }
             self.answered_is_chosen(cluster, node, answer.chosen, found);
             if answer.id.by != node {
-                self.acknowledged.answered(server, answer);
+                let history = self.registers.get(key);
+                self.acknowledged.answered(server, answer, history);
             }
         }
     }
