@@ -4,18 +4,18 @@ mod catch_up;
 pub(crate) mod failover;
 mod observer;
 
-use crate::Selection;
+use crate::Page;
 
-pub(crate) fn print(selection: &Selection) {
-    print!("{}", include_str!("introduction.md"));
-    if selection.starts("failover", "Failover time", include_str!("failover.md")) {
+pub(crate) fn measure(page: &mut Page) {
+    page.add(include_str!("introduction.md"));
+    if page.starts("failover", "Failover time", include_str!("failover.md")) {
         for fault in failover::FAULTS {
-            print!("{}", failover::row(fault));
+            page.add(&failover::row(fault));
         }
     }
     let title = "Catch-up of an empty replica";
-    if selection.starts("catch_up", title, include_str!("catch_up.md")) {
-        print!("{}", catch_up::log(1_000_000));
-        print!("{}", catch_up::snapshot(100_000));
+    if page.starts("catch_up", title, include_str!("catch_up.md")) {
+        page.add(&catch_up::log(1_000_000));
+        page.add(&catch_up::snapshot(100_000));
     }
 }

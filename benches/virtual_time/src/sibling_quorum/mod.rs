@@ -4,20 +4,20 @@ pub(crate) mod add_backup;
 pub(crate) mod failover;
 mod observer;
 
-use crate::Selection;
+use crate::Page;
 
-pub(crate) fn print(selection: &Selection) {
-    print!("{}", include_str!("introduction.md"));
-    if selection.starts("failover", "Failover time", include_str!("failover.md")) {
+pub(crate) fn measure(page: &mut Page) {
+    page.add(include_str!("introduction.md"));
+    if page.starts("failover", "Failover time", include_str!("failover.md")) {
         for stops in [false, true] {
             for (timeouts, _) in failover::TIMEOUTS {
-                print!("{}", failover::rows(timeouts, stops));
+                page.add(&failover::rows(timeouts, stops));
             }
         }
     }
-    if selection.starts("register", "Adding a backup", include_str!("add_backup.md")) {
+    if page.starts("register", "Adding a backup", include_str!("add_backup.md")) {
         for batch in [64, 512, 8192] {
-            print!("{}", add_backup::row(batch));
+            page.add(&add_backup::row(batch));
         }
     }
 }

@@ -5,12 +5,12 @@ pub(crate) mod partition;
 mod scale;
 pub(crate) mod steady;
 
-use crate::Selection;
+use crate::Page;
 use partition::{RECORDS, SEEDS};
 use steady::{SESSIONS, VARIANTS, WARM_UP, WINDOW};
 
-pub(crate) fn print(selection: &Selection) {
-    print!("{}", include_str!("introduction.md"));
+pub(crate) fn measure(page: &mut Page) {
+    page.add(include_str!("introduction.md"));
     let introduction = format!(
         "Clients on all nodes create and touch {SESSIONS} sessions of 53 bytes on the wire, once the nodes are connected: \
          {WARM_UP} s of warm-up, and {WINDOW} s that count.\n\n\
@@ -23,15 +23,15 @@ pub(crate) fn print(selection: &Selection) {
          | options | updates/s | nodes | staleness p50 | p99 | bytes | first backlog | last backlog |\n\
          |---|---:|---:|---:|---:|---:|---:|---:|"
     );
-    if selection.starts("steady", "Staleness and cost at steady load", &introduction) {
+    if page.starts("steady", "Staleness and cost at steady load", &introduction) {
         for (variant, _) in VARIANTS {
             for rate in [1_000, 10_000, 50_000] {
                 for nodes in [3, 10, 50] {
-                    print!("{}", steady::row(variant, rate, nodes));
+                    page.add(&steady::row(variant, rate, nodes));
                 }
             }
         }
-        print!("\n{}", include_str!("steady.md"));
+        page.add(concat!("\n", include_str!("steady.md")));
     }
     let introduction = format!(
         "Three nodes have the same {RECORDS} records of 53 bytes. One of them is partitioned for 60 to 66 s, and updates some of \
@@ -43,15 +43,15 @@ pub(crate) fn print(selection: &Selection) {
         f64::from(RECORDS) / 100.0 * 53.0 * 2.0 / 1e6,
         f64::from(RECORDS) * 53.0 * 2.0 / 1e6,
     );
-    if selection.starts("heal", "Recovery from a partition", &introduction) {
+    if page.starts("heal", "Recovery from a partition", &introduction) {
         for (variant, _) in VARIANTS {
             for percent in [1, 100] {
-                print!("{}", partition::row(variant, percent));
+                page.add(&partition::row(variant, percent));
             }
         }
-        print!("\n{}", include_str!("partition.md"));
+        page.add(concat!("\n", include_str!("partition.md")));
     }
-    if selection.starts("thousand", "Scale: 1,000 nodes", include_str!("scale.md")) {
-        print!("{}", scale::row());
+    if page.starts("thousand", "Scale: 1,000 nodes", include_str!("scale.md")) {
+        page.add(&scale::row());
     }
 }
