@@ -125,7 +125,9 @@ pub fn recover(
     disk: &[Result<Record, Damage>],
 ) -> Result<SortedMap<GroupId, Recovered>, RecoveryError> {
     let mut groups: SortedMap<GroupId, Recovered> = SortedMap::new();
-    for record in readable(disk, is_identity)? {
+    let mut records = readable(disk, is_identity)?.peekable();
+    let (mut parts, mut joined) = (Vec::new(), Vec::new());
+    while let Some(record) = records.next() {
         match record {
             Record::Identity(_) | Record::Register(..) => {}
             Record::Promise {
@@ -159,11 +161,41 @@ pub fn recover(
                     return Err(RecoveryError::Corrupt);
                 }
                 log.truncate_after(first.before());
-                log.append(first.before(), entries, Seq(0));
+                // Most records have one entry, and continue the one before. Each is a miss of the cache, and in a loop that
+                // does nothing but copy them the misses overlap.
+                let mut next = Seq(first.0 + entries.len() as u64);
+                parts.push(entries);
+                while let Some(entries) =
+                    records.peek().and_then(|it| it.entries_from(*group, next))
+                {
+                    next.0 += entries.len() as u64;
+                    parts.push(entries);
+                    records.next();
+                }
+                joined.clear();
+                parts
+                    .drain(..)
+                    .flat_map(|part| part.iter())
+                    .for_each(|entry| joined.push(*entry));
+                log.append(first.before(), &joined, Seq(0));
             }
         }
     }
     Ok(groups)
+}
+
+impl Record {
+    /// Its entries, if they are of this group and begin at this number.
+    fn entries_from(&self, of: GroupId, from: Seq) -> Option<&Entries> {
+        match self {
+            Record::Entries {
+                group,
+                first,
+                entries,
+            } if (*group, *first) == (of, from) => Some(entries),
+            _ => None,
+        }
+    }
 }
 
 impl Size for Record {
