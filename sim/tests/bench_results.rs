@@ -8,10 +8,16 @@ use netsplit::caspaxos::CasPaxos;
 use netsplit_sim::bench::matrix::{self, CLIENT, FLUSH, LINKS, LoadLevel, Parameter};
 use netsplit_sim::bench::{Figures, Results};
 use netsplit_sim::modes::SHIPPED;
+use netsplit_sim::report::throughput;
 
 use crate::outputs::{netsplit, run_line};
 
 const FIGURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../reports/throughput.json");
+
+fn committed() -> Results {
+    let text = fs::read_to_string(FIGURES).expect("the figures are committed");
+    serde_json::from_str(&text).expect("they are JSON")
+}
 
 /// `.ci/run` checks that the committed baseline passes.
 #[test]
@@ -39,8 +45,7 @@ fn bench_check_names_a_changed_figure() {
 
 #[test]
 fn measured_latency_respects_lower_bound() {
-    let text = fs::read_to_string(FIGURES).expect("the figures are committed");
-    let results: Results = serde_json::from_str(&text).expect("they are JSON");
+    let results = committed();
     for mode in SHIPPED {
         let (load, lower_bound) = (mode.load(), mode.load().least);
         for (link, setting) in Parameter::Links.points(load) {
@@ -79,4 +84,54 @@ fn values_that_are_never_replicated_get_no_throughput() {
         )
     };
     assert_eq!(results, Results::from(["4KiB", "64KiB"].map(empty)));
+}
+
+#[test]
+fn sync_figures_are_compared_only_if_the_baseline_has_them() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let check = |results: &Results| {
+        let text = serde_json::to_string(results).expect("it is JSON");
+        fs::write(folder.path().join("other.json"), text).expect("it is written");
+        run_line(folder.path(), "bench caspaxos --check other.json")
+    };
+    let (mut results, name) = (committed(), "caspaxos sync: base");
+    let figures = results.get_mut(name).expect("it is measured");
+    *figures.get_mut("replicated per s").expect("it is measured") *= 2;
+    let (code, text, _) = check(&results);
+    assert_eq!(code, Some(1), "{text}");
+    assert!(text.contains(name) && text.contains("(-50.0 %)"), "{text}");
+    results.remove(name);
+    let (code, text, _) = check(&results);
+    assert_eq!(code, Some(0), "{text}");
+}
+
+#[test]
+fn page_of_one_mode_names_no_other() {
+    let page = throughput::page(&[&CasPaxos], &committed());
+    assert!(page.contains("## By distance") && !page.contains("## By buffers"));
+    for mode in SHIPPED {
+        assert_eq!(page.contains(mode.name()), mode.name() == "caspaxos");
+    }
+}
+
+#[test]
+fn page_shows_each_of_its_pictures() {
+    let results = committed();
+    let page = throughput::page(&SHIPPED, &results);
+    let pictures = throughput::pictures(&SHIPPED, &results);
+    assert_eq!(page.matches("\n![").count(), pictures.len());
+    for picture in pictures {
+        assert!(page.contains(&format!("]({})", picture.file)));
+        assert_eq!(picture.svg.is_ok(), cfg!(feature = "plot"));
+    }
+}
+
+#[test]
+fn readme_has_the_headline_figures() {
+    let page = throughput::page(&SHIPPED, &committed());
+    let table = page.split("\n\n").find(|text| text.starts_with('|'));
+    let table = table.expect("the page has tables");
+    let readme = Path::new(env!("CARGO_MANIFEST_DIR")).join("../README.md");
+    let readme = fs::read_to_string(readme).expect("it is committed");
+    assert!(readme.contains(table), "the README should have:\n{table}");
 }

@@ -238,13 +238,17 @@ pub struct Case<'a> {
 impl Case<'_> {
     /// Reason why the mode cannot do its job in this case. Its figures would then count work that is left undone.
     pub fn misconfiguration(&self) -> Option<String> {
-        let scenario = self.mode.read(&self.source).ok()?;
-        let warning = scenario
-            .warnings()
-            .iter()
-            .find(|it| it.is_misconfiguration())?;
-        Some(warning.without_place())
+        misconfiguration(self.mode, &self.source)
     }
+}
+
+pub(super) fn misconfiguration(mode: &dyn AnyMode, source: &Source) -> Option<String> {
+    let scenario = mode.read(source).ok()?;
+    let warning = scenario
+        .warnings()
+        .iter()
+        .find(|it| it.is_misconfiguration())?;
+    Some(warning.without_place())
 }
 
 /// Name of a case without faults.
@@ -375,14 +379,14 @@ fn system(mode: &dyn AnyMode, setting: &Variant, length: u64) -> String {
     )
 }
 
-fn workload((clients, rate, keys): (u64, u64, u64), mix: &str, value: &str) -> String {
+pub(super) fn workload((clients, rate, keys): (u64, u64, u64), mix: &str, value: &str) -> String {
     format!(
         "[workload]\nclients = {clients}\nrate = \"{rate}/s\"\nkeys = {keys}\nvalue = \"{value}\"\nmix = {{ {mix} }}\n"
     )
 }
 
 /// Workload of a mode: its own, or else each write once, and with `looks` each read nine times as often.
-fn mix(mode: &dyn AnyMode, said: &str, looks: bool) -> String {
+pub(super) fn mix(mode: &dyn AnyMode, said: &str, looks: bool) -> String {
     if !said.is_empty() {
         return said.to_owned();
     }

@@ -7,7 +7,9 @@
 pub mod baseline;
 mod former_names;
 pub mod matrix;
+pub(crate) mod selection;
 pub(crate) mod sustainable;
+pub(crate) mod sync;
 
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
@@ -34,14 +36,22 @@ pub fn measure(
     threads: usize,
     done: impl Fn() + Sync,
 ) -> Result<Results, ScenarioError> {
-    let mut results = Ok(Results::new());
-    let work = |place: usize| {
+    collect(cases.len(), threads, |place| {
         let case: &Case<'_> = &cases[place];
         let figures = figures(case);
         done();
         (case.name.clone(), figures)
-    };
-    in_order(cases.len(), threads, work, |(name, figures)| {
+    })
+}
+
+/// Figures of cases that `work` measures and names by their places, or the first error.
+fn collect(
+    cases: usize,
+    threads: usize,
+    work: impl Fn(usize) -> (String, Result<Figures, ScenarioError>) + Sync,
+) -> Result<Results, ScenarioError> {
+    let mut results = Ok(Results::new());
+    in_order(cases, threads, work, |(name, figures)| {
         match (figures, &mut results) {
             (Ok(figures), Ok(results)) => {
                 results.insert(name, figures);

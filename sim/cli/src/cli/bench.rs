@@ -13,7 +13,8 @@ use super::bench_report::FIGURES;
 use super::exit_code::{SUCCESS, VIOLATION};
 use super::experiment::ExperimentArgs;
 use super::{Testbed, print, progress, threads};
-use crate::bench::{self, Results, baseline, matrix};
+use crate::bench::selection::Selection;
+use crate::bench::{Results, baseline};
 use crate::report::counted;
 
 #[derive(Args)]
@@ -78,9 +79,6 @@ impl Testbed<'_> {
                 miette::bail!("{} cannot be benchmarked: {reason}", mode.name());
             }
         }
-        let mut cases: Vec<matrix::Case<'_>> =
-            modes.iter().flat_map(|mode| matrix::of(*mode)).collect();
-        cases.retain(|case| case.is_watched || args.check.is_none());
         let committed = args
             .check
             .as_deref()
@@ -89,8 +87,12 @@ impl Testbed<'_> {
         if let Some(folder) = &args.out {
             super::try_folder(folder)?;
         }
-        let bar = progress(cases.len() as u64);
-        let results = bench::measure(&cases, threads(args.jobs), || bar.inc(1))?;
+        let selection = match &committed {
+            Some(baseline) => Selection::for_check(&modes, baseline),
+            None => Selection::for_report(&modes),
+        };
+        let bar = progress(selection.cases());
+        let results = selection.measure(threads(args.jobs), || bar.inc(1))?;
         bar.finish_and_clear();
         if let Some((path, committed)) = args.check.as_deref().zip(committed) {
             let Some(tolerance) = args.tolerance else {

@@ -8,13 +8,14 @@ use netsplit_testbed::modes::AnyMode;
 use super::exit_code::SUCCESS;
 use super::{Testbed, print, write};
 use crate::bench::Results;
+use crate::report::chart::NotDrawn;
 use crate::report::throughput;
 
 /// Name of the results in a folder of reports.
 pub(super) const FIGURES: &str = "throughput.json";
 
 impl Testbed<'_> {
-    /// Prints the page, or writes it into a folder with its chart and the results.
+    /// Prints the page, or writes it into a folder with its charts and the results.
     pub(super) fn write_bench_report(
         &self,
         modes: &[&dyn AnyMode],
@@ -23,32 +24,38 @@ impl Testbed<'_> {
     ) -> Result<u8, Report> {
         let page = throughput::page(modes, results);
         let Some(folder) = out else {
-            print(&page);
+            print(&without_pictures(&page));
             return Ok(SUCCESS);
         };
-        draw(&folder.join("throughput.svg"), modes, results)?;
+        let mut is_drawn = true;
+        for picture in throughput::pictures(modes, results) {
+            let path = folder.join(&picture.file);
+            match picture.svg {
+                Ok(svg) => write(&path, &svg)?,
+                Err(reason @ NotDrawn::Failed(_)) => {
+                    miette::bail!("{} could not be drawn: {reason}", path.display());
+                }
+                Err(reason) => {
+                    print(&format!("{} is not drawn: {reason}\n", path.display()));
+                    is_drawn &= reason != NotDrawn::FeatureOff;
+                }
+            }
+        }
+        let page = if is_drawn {
+            page
+        } else {
+            without_pictures(&page)
+        };
         write(&folder.join("throughput.md"), &page)?;
         write(&folder.join(FIGURES), &in_lines(results))?;
         Ok(SUCCESS)
     }
 }
 
-/// Draws the chart.
-#[cfg(feature = "plot")]
-fn draw(path: &Path, modes: &[&dyn AnyMode], results: &Results) -> Result<(), Report> {
-    let picture = throughput::draw(modes, results)
-        .map_err(|error| miette::miette!("the chart could not be drawn: {error}"))?;
-    write(path, &picture)
-}
-
-/// Says that there is no picture.
-#[cfg(not(feature = "plot"))]
-fn draw(path: &Path, _: &[&dyn AnyMode], _: &Results) -> Result<(), Report> {
-    print(&format!(
-        "{} is not drawn: this program was built without its feature `plot`\n",
-        path.display()
-    ));
-    Ok(())
+/// A page without the paragraphs that show a picture.
+fn without_pictures(page: &str) -> String {
+    let paragraphs = page.split_inclusive("\n\n");
+    paragraphs.filter(|text| !text.starts_with("![")).collect()
 }
 
 /// JSON with one line for each case, so that a change of a case is a change of one line.

@@ -8,8 +8,8 @@ use plotters::style::text_anchor::{HPos, Pos, VPos};
 use super::scale::Scale;
 use super::{Axis, Chart, Line, Spacing};
 
-/// Colours that people who see few can tell apart (Okabe and Ito, without yellow).
-const COLOURS: [RGBColor; 7] = [
+/// Colours that people who see few can tell apart (Okabe and Ito, without yellow), and two dark ones.
+const COLOURS: [RGBColor; 9] = [
     RGBColor(0, 114, 178),
     RGBColor(230, 159, 0),
     RGBColor(0, 158, 115),
@@ -17,8 +17,10 @@ const COLOURS: [RGBColor; 7] = [
     RGBColor(213, 94, 0),
     RGBColor(0, 0, 0),
     RGBColor(86, 180, 233),
+    RGBColor(102, 51, 153),
+    RGBColor(120, 100, 70),
 ];
-/// Lengths of a dash and of the gap behind it. The lengths of the three lists have no common divisor, so styles repeat late.
+/// Lengths of a dash and of the gap behind it. The three lists differ in length, so styles repeat late.
 const DASHES: [(f64, f64); 5] = [(1e5, 0.0), (9.0, 6.0), (2.0, 4.0), (15.0, 5.0), (5.0, 5.0)];
 /// Paths of each marker, around its point.
 const MARKERS: [&[&[At]]; 6] = [

@@ -142,7 +142,10 @@ fn number(value: f64) -> String {
     let text = format!("{size:.7}");
     let mut text = text.trim_end_matches('0').trim_end_matches('.').to_owned();
     let digits = text.find('.').unwrap_or(text.len());
-    for place in (1..digits).rev().filter(|it| (digits - it) % 3 == 0) {
+    for place in (1..digits)
+        .rev()
+        .filter(|it| (digits - it).is_multiple_of(3))
+    {
         text.insert(place, ',');
     }
     format!("{}{text}", if value < 0.0 { "-" } else { "" })
