@@ -1,0 +1,226 @@
+//! From the result of a world to a [`Run`]: the checks of its guarantees and of what its scenario expects, and its figures.
+
+use std::time::Duration;
+
+use netsplit::plural::counted;
+use netsplit::{Guarantee, Kinds, Mode, NodeId, OpKind, Span, Time, Violation};
+
+use super::{Run, hints};
+use crate::check::fault_log::FaultLog;
+use crate::check::outage::Outages;
+use crate::check::profile::linearizable_view;
+use crate::check::unchecked::{Requirement, unchecked_bounds};
+use crate::check::usage::GuaranteeUsage;
+use crate::check::violation_time::locate_with;
+use crate::check::{self, CheckResult, CheckerHistories};
+use crate::history::{Headers, History, outcomes_of};
+use crate::panics;
+use crate::scenario::Scenario;
+use crate::service::Service;
+use crate::world::runtime::Backend;
+use crate::world::{FORBIDDEN_EVENT, RunResult, SHORT_OUTAGES};
+
+/// Violations by events that must not occur, and did.
+fn forbidden_events(
+    never: &[usize],
+    names: &[&str],
+    counts: &[u64],
+    first: &[(usize, Time, NodeId)],
+) -> Vec<Violation> {
+    let forbidden = first.iter().filter(|(kind, ..)| never.contains(kind));
+    let found = forbidden.map(|&(kind, at, node)| {
+        let (name, times) = (names[kind], counted(counts[kind], "time"));
+        Violation {
+            broken: FORBIDDEN_EVENT,
+            at,
+            evidence: format!("event `{name}` occurred {times}, first at {node} (expected: never)"),
+        }
+    });
+    found.collect()
+}
+
+/// Checks the guarantees of a mode against a history, its faults, and whether the run reached its end. Returns their usage, and those
+/// with a bound that was not checked.
+fn check_guarantees<M: Mode>(
+    scenario: &Scenario<M>,
+    (history, log, complete): (&History<M>, &FaultLog, bool),
+    violations: &mut Vec<Violation>,
+    unknown: &mut Vec<String>,
+) -> (GuaranteeUsage, Vec<(&'static str, Requirement)>) {
+    let mut histories = CheckerHistories::new(history);
+    let guarantees = M::promises(&scenario.config);
+    let with_drift = |guarantee: &Guarantee<M>| {
+        let mut checker = check::checker_of(guarantee);
+        checker.allow_drift(&scenario.clock);
+        (guarantee.name(), checker)
+    };
+    let checkers: Vec<_> = guarantees.iter().map(with_drift).collect();
+    let usage = GuaranteeUsage::of(&guarantees, &mut histories);
+    if !guarantees.is_empty() && violations.is_empty() && !usage.is_any_used(&guarantees) {
+        unknown.push(
+            "no guarantee was checked: no operation that a checker can judge completed".into(),
+        );
+    }
+    let may_read_stale = linearizable_view(&guarantees).is_none();
+    let reads_waited = scenario.contract.final_reads_delay.is_some();
+    for (name, checker) in &checkers {
+        match check::run_checker(&**checker, &mut histories, log, complete) {
+            CheckResult::Holds => {}
+            CheckResult::Violated(mut evidence) => {
+                if may_read_stale && let Some(hint) = checker.stale_read_hint(history, reads_waited)
+                {
+                    evidence = evidence.and(hint.to_owned());
+                }
+                violations.push(locate_with((name, &**checker), history, log, evidence));
+            }
+            CheckResult::Unknown(why) => unknown.push(format!("{name}: {why}")),
+        }
+    }
+    let disabled = &scenario.contract.disabled_guarantees;
+    let phase_end = Time::ZERO + scenario.length;
+    let unchecked = unchecked_bounds(&checkers, disabled, history, log, phase_end);
+    (usage, unchecked)
+}
+
+/// Checks the guarantees of a finished run, and measures its service if that is asked for.
+pub(super) fn check_run<M: Mode>(
+    scenario: &Scenario<M>,
+    seed: u64,
+    backend: Backend,
+    result: RunResult<M>,
+    measures_service: bool,
+) -> Run {
+    let RunResult {
+        mut violations,
+        mut unknown,
+        history,
+        mut log,
+        converged,
+        ..
+    } = result;
+    let interval = Span::nanos(result.ended.as_nanos() / result.delivered.max(1));
+    log.set_usual_delays(scenario.usual_delays(interval, backend.least_latency()));
+    let missed = unknown.len();
+    let checked = (&history, &log, converged.is_some());
+    let (mut unchecked, mut usage) = (Vec::new(), GuaranteeUsage::default());
+    let panic = panics::of(&mut || {
+        (usage, unchecked) = check_guarantees(scenario, checked, &mut violations, &mut unknown);
+    });
+    hints::add(scenario, &log, &mut violations);
+    // Views and sequential models are code of the mode, and the service is measured through the same views.
+    let measures_service = measures_service && panic.is_none();
+    violations.extend(panic.map(|panic| Violation {
+        broken: "no_panic",
+        at: result.ended,
+        evidence: format!("the check of a guarantee panicked: {panic}"),
+    }));
+    let (never, names, first) = (&scenario.expect.never, M::Note::KINDS, &result.first_notes);
+    violations.extend(forbidden_events(never, names, &result.notes, first));
+    let (latencies, failed, open) = outcomes_of(&mut history.headers());
+    let ok = latencies.len();
+    let outages = outages_of_clients(scenario, &history, &log, &latencies);
+    violations.extend(long_outage(&outages, scenario.expect.unavailable));
+    unknown.extend(late_convergence(converged, scenario.expect.within));
+    if ok == 0 && violations.is_empty() {
+        unknown.push("no operation completed, so nothing was checked".into());
+    }
+    let service = measures_service.then(|| Service::of(scenario, &history, &log, outages));
+    let phase_end = Time::ZERO + scenario.length;
+    Run {
+        seed,
+        digest: result.digest,
+        usage: violations.is_empty().then_some(usage),
+        violations,
+        cause: result.cause,
+        unknown,
+        missed,
+        idle_faults: result.idle_faults,
+        blocked_faults: result.blocked_faults,
+        stopped_servers: result.stopped_servers,
+        unprovoked_stop: result.unprovoked_stop,
+        graceful_stops: result.graceful_stops,
+        unchecked_bounds: unchecked,
+        begun: begun_before(history.headers(), phase_end),
+        served: served_before(history.headers(), phase_end),
+        ok,
+        failed,
+        open,
+        latencies: latencies_before(history.headers(), phase_end),
+        outages,
+        service: service.unwrap_or_default(),
+        converged,
+        messages: result.guest_messages + result.messages.iter().map(|it| it.messages).sum::<u64>(),
+        sent_bytes: result.messages.iter().map(|sent| sent.bytes).sum(),
+        events: result.events,
+        notes: result.notes_under_faults,
+        goals: result.goals,
+        event_pairs: result.event_pairs,
+        gauges: result.gauges,
+        faults: result.faults,
+        ended: result.ended,
+        took: Duration::ZERO,
+    }
+}
+
+/// Outages of a run. Requests of operators count only if there are no others: an operator may be served while no client is.
+fn outages_of_clients<M: Mode>(
+    scenario: &Scenario<M>,
+    history: &History<M>,
+    log: &FaultLog,
+    latencies: &[Span],
+) -> Outages {
+    let is_admin = |operation: u8| M::OPERATIONS[usize::from(operation)].does == OpKind::Admin;
+    let only_admin = history.headers().all(|it| is_admin(it.operation));
+    let counts = |operation| only_admin || !is_admin(operation);
+    let mut operations = history.headers().filter(|it| counts(it.operation));
+    let mut outages = Outages::among(
+        &mut operations,
+        log,
+        &scenario.workload.silences(&counts),
+        scenario.length,
+        latencies,
+        scenario.expect.unavailable,
+    );
+    outages.interrupts_service = outages.longest.is_some_and(|longest| {
+        let mut responses = history.headers().filter_map(|it| it.returned());
+        responses.any(|moment| moment.at <= longest.from)
+    });
+    outages
+}
+
+/// Violation by an outage that is longer than the scenario allows.
+fn long_outage(outages: &Outages, limit: Option<Span>) -> Option<Violation> {
+    let (at, evidence) = outages.beyond(limit?)?;
+    Some(Violation {
+        broken: SHORT_OUTAGES,
+        at,
+        evidence,
+    })
+}
+
+/// Reason for an unknown verdict if the final reads have carried the recovery beyond the scenario's limit.
+///
+/// That is no violation, since reads can keep replicas from agreeing.
+fn late_convergence(converged: Option<Span>, limit: Option<Span>) -> Option<String> {
+    let (took, limit) = converged.zip(limit).filter(|(took, limit)| took > limit)?;
+    Some(format!(
+        "recovers: the replicas agreed {took} after the fault phase (expected: within {limit}), but the final reads may have \
+         delayed that; raise `recovers_within`, or lower `keys` to shorten the reads"
+    ))
+}
+
+/// Number of operations that clients began before an instant.
+fn begun_before(operations: Headers<'_>, end: Time) -> usize {
+    operations.filter(|it| it.invoked.at < end).count()
+}
+
+/// Latencies of the successful operations that began before an instant. The final reads can outnumber those of the workload.
+fn latencies_before(operations: Headers<'_>, end: Time) -> Vec<Span> {
+    outcomes_of(&mut operations.filter(|it| it.invoked.at < end)).0
+}
+
+/// Number of operations that succeeded before an instant.
+fn served_before(operations: Headers<'_>, end: Time) -> usize {
+    let responses = operations.filter_map(|it| it.returned());
+    responses.filter(|moment| moment.at < end).count()
+}
