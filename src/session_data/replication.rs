@@ -55,7 +55,7 @@ fn data_servers<'a>(
     data.filter_map(|id| Some((*id, replicas.server(*id)?)))
 }
 
-/// Data servers that should hold a service.
+/// Data servers that should hold a service. Followers come first, since a test ends at the first that lacks the write.
 fn holders(replicas: &Replicas<'_, SessionData>, service: Key, slot: SlotId) -> Vec<NodeId> {
     let newest = data_servers(replicas).max_by_key(|(_, server)| match server {
         Server::Data(data) => Some(data.heartbeats.table.epoch),
@@ -65,7 +65,7 @@ fn holders(replicas: &Replicas<'_, SessionData>, service: Key, slot: SlotId) -> 
     match newest {
         Some((_, Server::Data(data))) => {
             let assigned = data.heartbeats.table.slot(slot);
-            let all = assigned.and_then(|it| Some([&[it.leader?], &it.followers[..]].concat()));
+            let all = assigned.and_then(|it| Some([&it.followers[..], &[it.leader?]].concat()));
             all.unwrap_or_default()
         }
         Some((_, Server::V5Data(data))) => {

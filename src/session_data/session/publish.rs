@@ -213,11 +213,12 @@ impl Session {
             // No slot has a leader yet.
             return;
         }
-        let pending: Vec<SlotId> = self.calls.iter().filter_map(PendingCall::batch).collect();
+        let mut pending: Vec<SlotId> = self.calls.iter().filter_map(PendingCall::batch).collect();
+        pending.sort_unstable();
         let slots: Vec<SlotId> = self
             .write_queue
             .slots()
-            .filter(|slot| !pending.contains(slot))
+            .filter(|slot| pending.binary_search(slot).is_err())
             .collect();
         for slot in slots {
             if self.address(slot).is_some() {
