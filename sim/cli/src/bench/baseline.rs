@@ -7,6 +7,7 @@ use std::fmt::Write as _;
 use netsplit::SortedSet;
 
 pub(crate) use self::changes::{Better, Changes, number};
+use super::sync::REPLICATED;
 use super::{Figures, Results, former_names};
 
 /// Number of message kinds that are named as the cause of a difference.
@@ -40,6 +41,7 @@ pub(crate) fn changes(committed: &Results, measured: &Results, tolerance: f64) -
         add("ok/s", Better::Higher, &|it| {
             Some(get(it, "ok")? * 1e6 / get(it, "window us")?.max(1.0))
         });
+        add("replicated/s", Better::Higher, &|it| get(it, REPLICATED));
         // The other two times are settings.
         let is_time = |name: &&String| {
             name.ends_with(" us") && !["window us", "recovery timeout us"].contains(&name.as_str())

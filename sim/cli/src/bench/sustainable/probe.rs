@@ -28,6 +28,10 @@ const OPERATIONS: Range<f64> = 2_000.0..10_000.0;
 /// Time under load before the measured time, as a share of it.
 const SETTLING: f64 = 0.3;
 
+/// Factor by which a probe is lengthened to confirm that the backlog grows, if the network loses messages. A loss can hold writes back
+/// until a timeout that is longer than the probe, and the pilot has too few messages to show that.
+const CONFIRMATION: f64 = 8.0;
+
 /// Share of the largest probe that a scenario gets if it limits no link, disk or processor. Most such searches end at that probe.
 const UNLIMITED_SHARE: f64 = 0.25;
 
@@ -164,6 +168,23 @@ impl<'a> Prober<'a> {
         let most = OPERATIONS.end.min(self.most_operations / (1.0 + SETTLING));
         let window = windows.end.max(OPERATIONS.start / rate);
         let window = window.min(most / rate).max(windows.start);
+        let probe = self.probe_for(rate, window)?;
+        let longest = self.most_operations / (1.0 + SETTLING) / rate;
+        let longer = (window * CONFIRMATION).min(longest).min(PILOTS[0].1);
+        match probe.overload == Some(End::Backlog) && self.loses_messages() && longer > window {
+            true => self.probe_for(rate, longer),
+            false => Ok(probe),
+        }
+    }
+
+    fn loses_messages(&self) -> bool {
+        let chance = |key| self.document.at(&["network", key])?.as_float();
+        let mut chances = ["loss", "corrupt"].into_iter().filter_map(chance);
+        chances.any(|chance| chance > 0.0)
+    }
+
+    /// Runs the scenario at a rate, and measures it for so many seconds.
+    fn probe_for(&self, rate: f64, window: f64) -> Result<Probe, ScenarioError> {
         // Every server gets the same number of clients, where they are spread evenly.
         let wanted = ((rate * self.pause()).ceil() as u64).max(self.least_clients);
         let clients = wanted.next_multiple_of(self.servers).min(MOST_CLIENTS);
