@@ -74,7 +74,10 @@ fn assert_absent(folders: &[&str], words: &[&str], but_in: &[&str]) {
             continue;
         }
         for line in lines {
-            let said = words.iter().find(|word| line.contains(**word));
+            // A processor is no process.
+            let said = words
+                .iter()
+                .find(|word| line.replace("Processor", "").contains(**word));
             assert_eq!(said, None, "{path}: {line}");
         }
     }
