@@ -71,6 +71,9 @@ fn fault() -> impl Strategy<Value = String> {
     );
     let times = (0..2000_u32, 50..1500_u32, 1..1000_u32);
     (what, times).prop_map(|((what, whom, other, factor), (at, every, lasts))| {
+        // A node has no link to itself.
+        let is_same_node = whom == other && whom.starts_with('n');
+        let other = if is_same_node { "n3" } else { other };
         let what = what
             .replace("WHOM", whom)
             .replace("OTHER", other)
