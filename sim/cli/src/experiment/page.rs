@@ -120,10 +120,14 @@ fn plots(experiment: &Experiment) -> String {
             let chart = Chart::new(title, axis.clone(), Axis::linear(unit));
             chart.lines(lines.iter().map(|name| line(name, figure)))
         });
-        let _ = match chart::panels(&Vec::from_iter(charts)) {
-            Ok(svg) => writeln!(html, "<p>{svg}</p>"),
-            Err(why) => writeln!(html, "<p>No plots: {}.</p>", escaped(&why.to_string())),
-        };
+        // Each picture has the legend below it, so with one row in each the legend is always in view.
+        let charts = Vec::from_iter(charts.filter(|chart| !chart.is_empty()));
+        for row in charts.chunks(2) {
+            let _ = match chart::panels(row) {
+                Ok(svg) => writeln!(html, "<p>{svg}</p>"),
+                Err(why) => return format!("<p>No plots: {}.</p>\n", escaped(&why.to_string())),
+            };
+        }
     }
     html
 }
