@@ -64,6 +64,15 @@ pub trait Cluster<M: Mode> {
         Vec::new()
     }
 
+    /// A scratch process that has booted from the durable records of a server, up or down: what the server would know after a
+    /// power failure now. The run does not notice it. Each call costs a whole boot.
+    ///
+    /// It is `None` if the process stops in its boot. It is always `None` in the model checker, and for modes whose boot starts
+    /// foreign code: those with [`Mode::HOSTS_PROGRAMS`] or without [`Mode::HOLDS_EFFECTS`], such as async services.
+    fn boot_from_disk(&self, _server: NodeId) -> Option<M::Server> {
+        None
+    }
+
     /// Servers that are up, with their processes.
     fn up<'a>(&'a self) -> impl Iterator<Item = (NodeId, &'a M::Server)>
     where
@@ -91,6 +100,16 @@ pub trait Invariants<M: Mode>: Default {
         server: NodeId,
         found: &mut Vec<InvariantViolation>,
     );
+
+    /// Checks only those of its invariants that netsplit has ready-made. A run that measures what these find on their own calls
+    /// it instead of [`Invariants::after_step`], from its first step to its last.
+    fn after_step_ready_made(
+        &mut self,
+        _cluster: &impl Cluster<M>,
+        _server: NodeId,
+        _found: &mut Vec<InvariantViolation>,
+    ) {
+    }
 
     /// Checks the cluster once more at the end of the recovery phase, when nothing moves.
     fn after_calm(&mut self, _cluster: &impl Cluster<M>, _found: &mut Vec<InvariantViolation>) {}

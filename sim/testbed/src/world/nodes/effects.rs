@@ -88,6 +88,7 @@ impl<M: Mode> Nodes<'_, M> {
     #[inline(never)]
     fn check_invariants(&mut self, env: &mut Environment, slot: usize) {
         let view = View {
+            scenario: self.scenario,
             nodes: &self.all,
             events: &self.events,
             env,

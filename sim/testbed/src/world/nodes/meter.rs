@@ -131,8 +131,12 @@ impl<M: Mode> Nodes<'_, M> {
         let (track, operation) = (M::REPLICATION?, self.history.get(op)?);
         let meter = self.meter.as_mut();
         let meter = meter.filter(|it| env.now < it.readings.window.end)?;
-        let (nodes, events) = (&self.all, &self.events);
-        let view = View { nodes, events, env };
+        let view = View {
+            scenario: self.scenario,
+            nodes: &self.all,
+            events: &self.events,
+            env,
+        };
         let replicas = Replicas::new(&self.scenario.config, &view, client);
         let write = track(&replicas, &operation.request, operation.response()?)?;
         meter
@@ -156,8 +160,12 @@ impl<M: Mode> Nodes<'_, M> {
         let age = tested_age(env.now, next, waiting.len());
         let is_due = |index: usize| tests_all || env.now.since(readings.writes[index].acked) < age;
         let due = waiting.iter().rev().take_while(|it| is_due(it.0)).count();
-        let (nodes, events) = (&self.all, &self.events);
-        let view = View { nodes, events, env };
+        let view = View {
+            scenario: self.scenario,
+            nodes: &self.all,
+            events: &self.events,
+            env,
+        };
         let config = &self.scenario.config;
         let has_spread = |(index, client, write): &mut (usize, NodeId, TrackedWrite<M>)| {
             let holding = write.test(&Replicas::new(config, &view, *client));

@@ -67,8 +67,12 @@ pub(crate) struct Nodes<'a, M: Mode> {
 
 impl<M: Mode> Nodes<'_, M> {
     fn view<'v>(&'v self, env: &'v Environment) -> View<'v, M> {
-        let (nodes, events) = (&self.all, &self.events);
-        View { nodes, events, env }
+        View {
+            scenario: self.scenario,
+            nodes: &self.all,
+            events: &self.events,
+            env,
+        }
     }
 
     /// Hands an input to a process, and executes the effects of the step.
@@ -394,6 +398,7 @@ impl<M: Mode> Processes for Nodes<'_, M> {
             return;
         }
         let view = View {
+            scenario: self.scenario,
             nodes: &self.all,
             events: &self.events,
             env,
