@@ -24,6 +24,7 @@ pub mod real_bug;
 pub mod recovery;
 #[doc(hidden)]
 pub mod released;
+pub mod replicated_log;
 pub mod replication;
 pub mod retrying_client;
 pub mod sequential;
