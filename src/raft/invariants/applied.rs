@@ -103,11 +103,17 @@ impl AppliedLog {
         server: &Server,
         found: &mut Vec<InvariantViolation>,
     ) {
-        for place in self.read..group.committed.len() {
+        for place in self.read..group.log.committed().len() {
             let index = Index(place as u64 + 1);
-            self.check_execution(index, &group.committed[place].entry, node, server, found);
+            self.check_execution(
+                index,
+                &group.log.committed()[place].entry,
+                node,
+                server,
+                found,
+            );
         }
-        self.read = group.committed.len();
+        self.read = group.log.committed().len();
         self.compare_result(group, node, server, found);
     }
 
@@ -204,7 +210,7 @@ impl AppliedLog {
         found: &mut Vec<InvariantViolation>,
     ) {
         let last = snapshot.last;
-        if last.index.0 as usize > group.committed.len() {
+        if last.index.0 as usize > group.log.committed().len() {
             return;
         }
         let session_ttl = server.config.options.session_ttl_entries;
@@ -243,7 +249,11 @@ impl AppliedLog {
         let (mut at, mut state) = before.cloned().unwrap_or_default();
         while at < index {
             at = at.next();
-            state.apply(at, &group.committed[at.0 as usize - 1].entry, session_ttl);
+            state.apply(
+                at,
+                &group.log.committed()[at.0 as usize - 1].entry,
+                session_ttl,
+            );
         }
         self.checkpoints.insert(place, (index, state));
         let mut place = place;

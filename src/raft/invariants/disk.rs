@@ -49,7 +49,7 @@ impl DiskHistory {
             );
             report(found, "compaction_keeps_durable_state", evidence);
         }
-        let (has, all) = (&disk.log, &group.committed);
+        let (has, all) = (&disk.log, group.log.committed());
         let is_there = |index: usize| {
             let place = index.checked_sub(1);
             place.is_none_or(|place| has.get(place) == Some(&all[place].entry.term))
@@ -64,7 +64,7 @@ impl DiskHistory {
         }
         let upto = has.len().min(all.len());
         // Until the disk has the term of the commit, the leader of an earlier term may still replace the entry (Raft, figure 8).
-        if upto > known && is_there(upto) && all[upto - 1].term <= disk.term {
+        if upto > known && is_there(upto) && all[upto - 1].term <= disk.term.0 {
             self.committed = Index(upto as u64);
         }
     }

@@ -169,7 +169,7 @@ impl ServerInvariants {
         term: Term,
         found: &mut Vec<InvariantViolation>,
     ) {
-        let leader = self.group.leaders.get(&term).copied();
+        let leader = self.group.log.leaders().get(&term.0).copied();
         let has_asked = |id: NodeId| {
             let history = &self.servers[id.number() as usize - 1];
             // It may have crashed right after its request, before anything was observed.

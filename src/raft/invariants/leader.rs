@@ -102,8 +102,8 @@ impl LeaderHistory {
         found: &mut Vec<InvariantViolation>,
     ) {
         let term = self.term;
-        let newer = group.leaders.iter().rev();
-        let newer = newer.take_while(|(other, _)| **other > term).last();
+        let newer = group.log.leaders().iter().rev();
+        let newer = newer.take_while(|(other, _)| **other > term.0).last();
         let cause = if server.commit < leader.noop {
             format!("its first entry, {}, is not committed", leader.noop)
         } else if let Some((newer, other)) = newer {
@@ -342,10 +342,10 @@ impl LeaderHistory {
     ) {
         let rounds = &leader.rounds;
         let before = std::mem::replace(&mut self.round, rounds.last);
-        let newest = group.committed.last();
+        let newest = group.log.committed().last();
         if rounds.last > before
             && self.outdated.is_none()
-            && newest.is_some_and(|newest| newest.term > self.term)
+            && newest.is_some_and(|newest| newest.term > self.term.0)
         {
             self.outdated = Some(before + 1);
         }
@@ -505,8 +505,8 @@ pub(super) fn check_replaced(
         return;
     };
     let pending = leader.pending_conf_change.as_ref();
-    let newer = (Bound::Excluded(term), Bound::Unbounded);
-    let has_newer = group.leaders.range(newer).next().is_some();
+    let newer = (Bound::Excluded(term.0), Bound::Unbounded);
+    let has_newer = group.log.leaders().range(newer).next().is_some();
     if has_newer || !pending.is_some_and(|pending| pending.request.of_lost_disk) {
         return;
     }

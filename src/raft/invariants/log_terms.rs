@@ -2,18 +2,9 @@
 
 use std::ops::Deref;
 
-use netsplit::NodeId;
 use netsplit_common::history_variable::HistoryVariable;
 
-use super::super::log::{Entry, Position, Term};
-
-/// Committed entry, with the first server that committed it, and that server's term.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(super) struct Committed {
-    pub(super) entry: Entry,
-    pub(super) by: NodeId,
-    pub(super) term: Term,
-}
+use super::super::log::{Position, Term};
 
 /// The term of each entry of a log, from index 1 on.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
@@ -37,22 +28,27 @@ impl LogTerms {
     }
 
     /// Length of the longest prefix that has the terms of the committed log, which only grows.
-    pub(super) fn committed_prefix(&mut self, committed: &[Committed]) -> usize {
+    fn committed_prefix<C>(&mut self, committed: &[C], term_of: impl Fn(&C) -> Term) -> usize {
         let from = self.compared.0;
         let pairs = self.terms[from..].iter().zip(&committed[from..]);
         self.compared.0 += pairs
-            .take_while(|(term, one)| **term == one.entry.term)
+            .take_while(|(term, one)| **term == term_of(one))
             .count();
         self.compared.0
     }
 
     /// Replaces the log by the committed one up to `base`.
-    pub(super) fn reset_to(&mut self, base: Position, committed: &[Committed]) {
+    pub(super) fn reset_to<C>(
+        &mut self,
+        base: Position,
+        committed: &[C],
+        term_of: impl Fn(&C) -> Term,
+    ) {
         let length = base.index.0 as usize;
-        let kept = self.committed_prefix(committed).min(length);
+        let kept = self.committed_prefix(committed, &term_of).min(length);
         self.truncate(kept);
         let missing = &committed[kept..length.min(committed.len())];
-        self.terms.extend(missing.iter().map(|one| one.entry.term));
+        self.terms.extend(missing.iter().map(term_of));
         // A leader may commit and compact an entry in one step, before it is recorded as committed.
         self.terms.resize(length, base.term);
     }
@@ -75,10 +71,9 @@ pub(super) fn has_entry(log: &[Term], entry: Position) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use netsplit::NodeId;
     use proptest::prelude::*;
 
-    use super::super::super::log::{Command, Entry, Index};
+    use super::super::super::log::Index;
     use super::*;
 
     proptest! {
@@ -87,7 +82,7 @@ mod tests {
             let (mut log, mut simple, mut committed) = (LogTerms::default(), Vec::new(), Vec::new());
             for (step, term, length) in steps {
                 let term = Term(term);
-                let terms = committed.iter().map(|one: &Committed| one.entry.term);
+                let terms = committed.iter().copied();
                 match step {
                     0 => {
                         log.push(term);
@@ -98,17 +93,14 @@ mod tests {
                         simple.truncate(length);
                     }
                     2 => {
-                        log.reset_to(Position { term, index: Index(length as u64) }, &committed);
+                        log.reset_to(Position { term, index: Index(length as u64) }, &committed, |term| *term);
                         simple = terms.chain(std::iter::repeat(term)).take(length).collect();
                     }
                     3 => {
                         let equal = terms.zip(&simple).take_while(|(one, other)| one == *other);
-                        prop_assert_eq!(log.committed_prefix(&committed), equal.count());
+                        prop_assert_eq!(log.committed_prefix(&committed, |term| *term), equal.count());
                     }
-                    _ => {
-                        let entry = Entry { term, command: Command::Noop };
-                        committed.push(Committed { entry, by: NodeId::server(1), term });
-                    }
+                    _ => committed.push(term),
                 }
                 prop_assert_eq!(&*log, &simple[..]);
             }

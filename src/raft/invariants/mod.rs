@@ -3,8 +3,8 @@
 //! Durable state is read from the disks, not from the servers' memory. The committed log is recorded from the first server that
 //! commits each entry. Each check looks only at what has changed, so that a step without changes costs a few comparisons.
 //!
-//! Sources: the Raft paper, figure 3 (election safety, log matching, leader completeness, state machine safety), and
-//! the TLA+ specifications of Raft for the rest. A voter's log need not be a prefix of its candidate's log, so that is not checked.
+//! [`LogInvariants`] checks those of the Raft paper's figure 3, and `committed_is_durable`. The rest are from the TLA+
+//! specifications of Raft. A voter's log need not be a prefix of its candidate's log, so that is not checked.
 //!
 //! [`ServerInvariants`] adds those of the fields of [`super::Server`].
 
@@ -21,13 +21,15 @@ mod membership;
 mod reads;
 mod rejoin;
 mod server;
+mod shown_log;
 mod timeouts;
 
 use self::changes::{Changed, Changes};
-use self::log_terms::{Committed, LogTerms, has_entry};
+use self::log_terms::LogTerms;
 use self::membership::{CommittedMembers, count_voters};
 pub(crate) use self::server::ALL_CONSEQUENCES;
 pub use self::server::ServerInvariants;
+use self::shown_log::ShownLog;
 use super::convergence::leader;
 use super::inspect::{InspectReplica, RaftSystem};
 use super::log::{Entry, Index, Position, Term};
@@ -36,6 +38,7 @@ use super::state_machine::StateMachine;
 use super::storage::Record;
 use netsplit::invariant::{Cluster, InvariantViolation, Invariants};
 use netsplit::process::Damage;
+use netsplit::replicated_log::LogInvariants;
 use netsplit::{Incarnation, NodeId, SortedMap};
 
 netsplit::invariants! {
@@ -61,20 +64,9 @@ pub struct RaftInvariants {
     changes: Changes,
     /// The last observed state of each server, by its number.
     servers: Vec<Observed>,
-    leaders: SortedMap<Term, NodeId>,
-    /// The committed log.
-    committed: Vec<Committed>,
+    /// The ready-made invariants, with the leaders and the committed log.
+    log: LogInvariants<Entry>,
     members: CommittedMembers,
-    /// Every entry ever observed in a log. The entries of one term have consecutive indexes, as one leader appends them.
-    appended: SortedMap<Term, TermEntries>,
-}
-
-/// Entries of one term.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-struct TermEntries {
-    first: Index,
-    /// Each entry, with the term of the one before it.
-    entries: Vec<(Term, Entry)>,
 }
 
 /// Last observed state of a server.
@@ -84,8 +76,6 @@ struct Observed {
     term: Term,
     commit: Index,
     is_leader: bool,
-    /// The terms of the entries in its log. For compacted ones, those of the committed log.
-    log: LogTerms,
     disk: ObservedDisk,
 }
 
@@ -124,12 +114,28 @@ impl<M: RaftSystem> Invariants<M> for RaftInvariants {
         self.check_changes(cluster, node, changed, found);
     }
 
+    fn after_step_ready_made(
+        &mut self,
+        cluster: &impl Cluster<M>,
+        node: NodeId,
+        found: &mut Vec<InvariantViolation>,
+    ) {
+        if let Some(server) = cluster.server(node) {
+            let log_of = |booted| ShownLog(Box::new(booted));
+            self.log
+                .check_all(cluster, node, &ShownLog(server), log_of, found);
+        }
+    }
+
     fn after_calm(&mut self, cluster: &impl Cluster<M>, found: &mut Vec<InvariantViolation>) {
         let members =
             leader(cluster).map_or(ServerSet::default(), |(_, server)| server.members().all());
         let mut first: Option<(NodeId, &StateMachine)> = None;
         for (id, server) in cluster.up() {
-            self.check_whole_log(id, server, found);
+            self.log.read_again(id, 1);
+            self.log
+                .check(id, cluster.life(id), &ShownLog(server), found);
+            membership::check_newest(id, &server.durable().log, found);
             if !cluster.is_sound(id) || !members.contains(id) {
                 continue;
             }
@@ -150,9 +156,7 @@ impl<M: RaftSystem> Invariants<M> for RaftInvariants {
 impl RaftInvariants {
     /// The committed entry at an index, if there is one.
     pub(super) fn committed(&self, index: Index) -> Option<&Entry> {
-        let place = (index.0 as usize).checked_sub(1)?;
-        let committed = self.committed.get(place)?;
-        Some(&committed.entry)
+        Some(&self.log.committed_at(index.0)?.entry)
     }
 
     /// Checks a server that has changed.
@@ -176,24 +180,25 @@ impl RaftInvariants {
         if observed.life != life {
             // A restart keeps only durable state.
             let disk = std::mem::take(&mut observed.disk);
-            let (term, log) = (disk.term, std::mem::take(&mut observed.log));
+            let term = disk.term;
             *observed = Observed {
                 life,
                 term,
-                log,
                 disk,
                 ..Observed::default()
             };
         }
         self.check_term(node, server, found);
-        self.check_log(node, server, found);
+        let known = self.log.committed().len();
+        self.log.check(node, life, &ShownLog(server), found);
+        membership::check_newest(node, &server.durable().log, found);
         let is_leader = server.is_leader();
         let was_leader = std::mem::replace(&mut self.observed(node).is_leader, is_leader);
         if is_leader && !was_leader {
             self.check_new_leader(cluster, node, server, found);
         }
         if server.commit() != self.observed(node).commit {
-            self.check_commit(cluster, node, server, found);
+            self.check_commit(cluster, node, server, known, found);
         }
         self.check_compaction(node, server, found);
         self.members.check((node, life), server, found);
@@ -246,7 +251,7 @@ impl RaftInvariants {
                     // Nobody counts on what the former self of a new member has promised.
                     (disk.wiped, disk.lost) = (false, false);
                     disk.votes.clear();
-                    disk.rejoined = self.committed.last().map_or(Term(0), |last| last.term);
+                    disk.rejoined = Term(self.log.committed().last().map_or(0, |last| last.term));
                 }
                 Record::NewMember { since, is_voter } => {
                     disk.new_member = Some((*since, *is_voter));
@@ -255,7 +260,8 @@ impl RaftInvariants {
                 Record::Base(base, members) => {
                     self.members.on_base(base.index, *members);
                     disk.log = std::mem::take(&mut former);
-                    disk.log.reset_to(*base, &self.committed);
+                    disk.log
+                        .reset_to(*base, self.log.committed(), |it| it.entry.term);
                 }
                 // After a gap, which a lost flush has left: recovery never reads these.
                 Record::Entries { first, .. } if first.before().0 > disk.log.len() as u64 => {}
@@ -298,74 +304,16 @@ impl RaftInvariants {
         found: &mut Vec<InvariantViolation>,
     ) {
         let base = server.durable().log.base();
-        let Some(place) = (base.index.0 as usize).checked_sub(1) else {
-            return;
-        };
-        let committed = self.committed.get(place);
-        if committed.is_none_or(|committed| committed.entry.term != base.term) {
+        if base.index > Index(0)
+            && self
+                .committed(base.index)
+                .is_none_or(|entry| entry.term != base.term)
+        {
             let evidence = format!(
                 "{node} has compacted its log up to {base}, but no server has committed that entry"
             );
             report(found, "only_committed_entries_are_compacted", evidence);
         }
-    }
-
-    /// Checks that logs with an entry of the same index and term are equal up to there.
-    fn check_log(
-        &mut self,
-        node: NodeId,
-        server: &impl InspectReplica,
-        found: &mut Vec<InvariantViolation>,
-    ) {
-        let log = &server.durable().log;
-        let observed = &mut self.servers[node.number() as usize - 1];
-        let known = Position {
-            term: observed.log.last().copied().unwrap_or_default(),
-            index: Index(observed.log.len() as u64),
-        };
-        let base = log.base();
-        // Entries that stay behind an installed snapshot can end where the log ended before.
-        let has_base = has_entry(&observed.log, base);
-        if log.last() == known && has_base {
-            return;
-        }
-        if !has_base {
-            // The server has installed a snapshot, or has compacted entries that were appended in the same step.
-            observed.log.reset_to(base, &self.committed);
-        }
-        // Find the last entry that has not changed. By this invariant, those before it have not changed either.
-        observed.log.truncate(log.last().index.0 as usize);
-        let mut unchanged = Index(observed.log.len() as u64);
-        while unchanged > base.index
-            && log.term_at(unchanged) != Some(observed.log[unchanged.0 as usize - 1])
-        {
-            unchanged = unchanged.before();
-        }
-        observed.log.truncate(unchanged.0 as usize);
-        let mut term_before = log.term_at(unchanged).unwrap_or_default();
-        for entry in log.slice(unchanged.next(), usize::MAX) {
-            let index = Index(observed.log.len() as u64 + 1);
-            if let Some(conflict) = record_entry(&mut self.appended, index, term_before, entry) {
-                let evidence = format!(
-                    "entry {index} of term {} in the log of {node} is {}, after an entry of term {term_before}, but {conflict}",
-                    entry.term, entry.command
-                );
-                report(found, "log_matching", evidence);
-            }
-            observed.log.push(entry.term);
-            term_before = entry.term;
-        }
-        membership::check_newest(node, log, found);
-    }
-
-    fn check_whole_log(
-        &mut self,
-        node: NodeId,
-        server: &impl InspectReplica,
-        found: &mut Vec<InvariantViolation>,
-    ) {
-        self.observed(node).log.truncate(0);
-        self.check_log(node, server, found);
     }
 
     fn check_new_leader<M: RaftSystem>(
@@ -376,12 +324,6 @@ impl RaftInvariants {
         found: &mut Vec<InvariantViolation>,
     ) {
         let term = server.durable().term;
-        let other = *self.leaders.entry(term).or_insert(node);
-        if other != node {
-            let evidence = format!("{other} and {node} are both leader of term {term}");
-            report(found, "at_most_one_leader_per_term", evidence);
-        }
-
         // A voter that crashed right after it sent its vote has taken no step since, so its disk was not read yet.
         let servers = cluster.servers();
         for id in servers {
@@ -409,61 +351,9 @@ impl RaftInvariants {
             );
             report(found, "leader_appends_noop", evidence);
         }
-
-        // Only entries that were committed in earlier terms. A server can win an older term late, after a newer leader has
-        // committed entries. It lacks them, and can commit nothing.
-        let compacted = log.base().index.before().0;
-        let mut kept = self
-            .committed
-            .iter()
-            .skip(compacted as usize)
-            .zip(compacted + 1..);
-        let missing = kept.find(|(committed, index)| {
-            committed.term < term && log.term_at(Index(*index)) != Some(committed.entry.term)
-        });
-        if let Some((Committed { entry, by, .. }, index)) = missing {
-            let evidence = format!(
-                "{node} is leader of term {term}, but its log lacks entry {index} of term {} ({}), which {by} has committed",
-                entry.term, entry.command
-            );
-            report(found, "leader_completeness", evidence);
-        }
     }
 }
 
 fn report(found: &mut Vec<InvariantViolation>, invariant: &'static str, evidence: String) {
     found.push(InvariantViolation::new(invariant, evidence));
-}
-
-/// Records an entry of a log. Returns a description of the conflict if another log has a different entry in its place.
-#[inline]
-fn record_entry(
-    appended: &mut SortedMap<Term, TermEntries>,
-    index: Index,
-    term_before: Term,
-    entry: &Entry,
-) -> Option<String> {
-    let of_term = appended.entry(entry.term).or_insert_with(|| TermEntries {
-        first: index,
-        entries: Vec::new(),
-    });
-    let place = index.0.checked_sub(of_term.first.0);
-    match place.map(|place| place as usize) {
-        Some(place) if place < of_term.entries.len() => {
-            let (other_before, other) = &of_term.entries[place];
-            let differs = *other_before != term_before || other != entry;
-            differs.then(|| {
-                let command = other.command;
-                format!("in another log it is {command}, after an entry of term {other_before}")
-            })
-        }
-        Some(place) if place == of_term.entries.len() => {
-            of_term.entries.push((term_before, *entry));
-            None
-        }
-        _ => Some(format!(
-            "other entries of term {} start at index {}, with a gap",
-            entry.term, of_term.first
-        )),
-    }
 }

@@ -37,7 +37,7 @@ impl ForwardedReadHistory {
         }
         if reads.count != self.count {
             self.count = reads.count;
-            let committed = Index(group.committed.len() as u64);
+            let committed = Index(group.log.committed().len() as u64);
             self.pending.push_back((reads.count, committed));
         }
         let (known, index) = reads.known;

@@ -113,6 +113,15 @@ impl Invariants<Raft> for ServerInvariants {
         }
     }
 
+    fn after_step_ready_made(
+        &mut self,
+        cluster: &impl Cluster<Raft>,
+        node: NodeId,
+        found: &mut Vec<InvariantViolation>,
+    ) {
+        self.group.after_step_ready_made(cluster, node, found);
+    }
+
     fn after_calm(&mut self, cluster: &impl Cluster<Raft>, found: &mut Vec<InvariantViolation>) {
         self.group.after_calm(cluster, found);
     }
