@@ -10,7 +10,7 @@ use netsplit::{
 
 use crate::bugs;
 use crate::client::Client;
-use crate::invariants::DecidedLog;
+use crate::invariants::{self, DecidedLog};
 use crate::options::Options;
 use crate::protocol::OmniPaxos;
 use crate::server::Server;
@@ -24,6 +24,7 @@ impl Mode for OmniPaxos {
     const STREAMS: bool = true;
     const CLIENT_STREAMS: bool = false;
     const BUGS: &'static [InjectedBug<Server>] = bugs::ALL;
+    const CONSEQUENCES: &'static [&'static str] = invariants::CONSEQUENCES;
     const OPTION_DOCS: &'static str = include_str!("options.rs");
     const GENERATOR: GeneratorConfig = GeneratorConfig {
         options: &[

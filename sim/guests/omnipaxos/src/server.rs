@@ -21,16 +21,16 @@ use crate::storage::{Command, PersistentState, Record, Round, SharedStorage};
 
 /// A server.
 pub(crate) struct Server {
-    me: NodeId,
+    pub(crate) me: NodeId,
     config: Arc<Config<OmniPaxos>>,
-    paxos: omnipaxos::OmniPaxos<Command, SharedStorage>,
+    pub(crate) paxos: omnipaxos::OmniPaxos<Command, SharedStorage>,
     pub(crate) storage: SharedStorage,
     links: Links,
     pub(crate) state_machine: StateMachine,
 }
 
 /// Converts a server's name to an id of the crate.
-fn pid(server: NodeId) -> u64 {
+pub(crate) fn pid(server: NodeId) -> u64 {
     u64::from(server.number())
 }
 
