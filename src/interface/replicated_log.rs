@@ -33,6 +33,7 @@
 //! commit, and not only when a power failure happens to hit it.
 
 mod appended;
+mod committed;
 mod durability;
 mod invariants;
 #[cfg(test)]
@@ -40,7 +41,8 @@ mod tests;
 
 use std::fmt::Display;
 
-pub use self::invariants::{Committed, LogInvariants};
+pub use self::committed::Committed;
+pub use self::invariants::LogInvariants;
 use crate::NodeId;
 use crate::recovery::majority;
 

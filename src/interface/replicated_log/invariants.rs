@@ -6,9 +6,9 @@ use std::convert::identity;
 use std::fmt::Display;
 use std::hash::{Hash, Hasher};
 
-use super::ReplicatedLog;
 use super::appended::{Appended, after};
 use super::durability::Disks;
+use super::{Committed, ReplicatedLog};
 use crate::{Cluster, Incarnation, InvariantViolation, Invariants, Mode, NodeId, SortedMap};
 
 crate::invariants! {
@@ -33,22 +33,6 @@ pub struct LogInvariants<E> {
     /// Leaders that were elected before an older leader's last commit, and have not been compared with it.
     overtaking: Vec<NodeId>,
     disks: Disks,
-}
-
-/// A committed entry, as the first server that committed it has shown it.
-#[derive(Clone, PartialEq, Eq, Hash, Debug)]
-#[non_exhaustive]
-pub struct Committed<E> {
-    /// Its index.
-    pub index: u64,
-    /// Its content.
-    pub entry: E,
-    /// Its own term, if entries have one.
-    pub entry_term: Option<u64>,
-    /// The first server that committed it.
-    pub by: NodeId,
-    /// The term of that server then. Leaders of all later terms have the entry.
-    pub term: u64,
 }
 
 /// State of a server at its last check.
@@ -87,25 +71,6 @@ fn term_at(log: &impl ReplicatedLog, index: u64) -> Option<u64> {
         Some(0)
     } else {
         log.term_at(index)
-    }
-}
-
-impl<E: PartialEq> Committed<E> {
-    /// Whether a log has this entry, or a snapshot that covers it.
-    #[inline]
-    pub(super) fn is_in(&self, log: &impl ReplicatedLog<Entry = E>) -> bool {
-        let terms = log.term_at(self.index).zip(self.entry_term);
-        terms.is_none_or(|(one, other)| one == other)
-            && (self.index < log.first_index()
-                || log.entry(self.index).as_ref() == Some(&self.entry))
-    }
-
-    /// `entry 7 of term 2`.
-    pub(super) fn name(&self) -> String {
-        match self.entry_term {
-            Some(term) => format!("entry {} of term {term}", self.index),
-            None => format!("entry {}", self.index),
-        }
     }
 }
 
