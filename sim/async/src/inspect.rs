@@ -101,4 +101,13 @@ impl<S: Service> Invariants<Async<S>> for ServiceInvariants<S> {
     ) {
         S::after_step(cluster, server, &mut self.memory, found);
     }
+
+    fn after_step_ready_made(
+        &mut self,
+        cluster: &impl Cluster<Async<S>>,
+        server: NodeId,
+        found: &mut Vec<InvariantViolation>,
+    ) {
+        S::after_step_ready_made(cluster, server, &mut self.memory, found);
+    }
 }

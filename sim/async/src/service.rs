@@ -157,6 +157,15 @@ pub trait Service: Sized + 'static {
     ) {
     }
 
+    /// Checks only those of its invariants that netsplit has ready-made, as in [`netsplit::Invariants::after_step_ready_made`].
+    fn after_step_ready_made(
+        _cluster: &impl Cluster<Async<Self>>,
+        _server: NodeId,
+        _memory: &mut Memory,
+        _found: &mut Vec<InvariantViolation>,
+    ) {
+    }
+
     /// Whether the servers have converged, as far as they must recover ([`Cluster::is_sound`]), when all operations of the
     /// recovery phase are done; with a [`Service::FINAL_READS_DELAY`], also before the final reads. Like invariants, it reads exposed
     /// state. Default: any state will do.

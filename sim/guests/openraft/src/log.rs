@@ -131,10 +131,16 @@ impl Log {
         self.writes.is_closed()
     }
 
-    /// Id of the entry at an index.
-    pub(crate) fn id_at(&self, index: u64) -> Option<LogId> {
+    /// The entry at an index.
+    pub(crate) fn get(&self, index: u64) -> Option<Entry> {
+        self.content.borrow().entries.get(&index).cloned()
+    }
+
+    /// Id of the last entry, also if it is purged.
+    pub(crate) fn last(&self) -> Option<LogId> {
         let content = self.content.borrow();
-        content.entries.get(&index).map(RaftEntry::log_id)
+        let last = content.entries.values().next_back().map(RaftEntry::log_id);
+        last.or(content.purged)
     }
 
     /// Whether an entry is on disk, or was until a snapshot contained it.
@@ -244,11 +250,9 @@ impl RaftLogStorage<Types> for Log {
     type LogReader = Log;
 
     async fn get_log_state(&mut self) -> io::Result<LogState<Types>> {
-        let content = self.content.borrow();
-        let last = content.entries.values().next_back().map(RaftEntry::log_id);
         Ok(LogState {
-            last_purged_log_id: content.purged,
-            last_log_id: last.or(content.purged),
+            last_purged_log_id: self.purged(),
+            last_log_id: self.last(),
         })
     }
 

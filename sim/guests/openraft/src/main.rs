@@ -29,6 +29,7 @@ mod options;
 mod replica;
 mod runtime;
 mod server;
+mod shown_log;
 mod state_machine;
 mod store;
 #[cfg(test)]

@@ -116,7 +116,20 @@ impl Service for OpenRaft {
     ) {
         if let Some(replica) = Replica::of(cluster, server) {
             let invariants: &mut RaftInvariants = memory.get();
-            invariants.check(server, &replica, found);
+            invariants.check(cluster, server, &replica, found);
+        }
+    }
+
+    fn after_step_ready_made(
+        cluster: &impl Cluster<Async<OpenRaft>>,
+        server: NodeId,
+        memory: &mut Memory,
+        found: &mut Vec<InvariantViolation>,
+    ) {
+        if let Some(replica) = Replica::of(cluster, server) {
+            let applied = replica.machine.take_history();
+            let invariants: &mut RaftInvariants = memory.get();
+            invariants.check_log(cluster, server, &replica, &applied, found);
         }
     }
 
