@@ -6,7 +6,7 @@ use std::path::Path;
 const TESTBED: &str = "sim/testbed/src/";
 
 /// Modules of the testbed and the command line, from the bottom up.
-const LAYERS: &str = "sort history random panics workload check workloads faults setup world performance scenario service generate \
+const LAYERS: &str = "sort debug_text history random panics workload check workloads faults setup world performance scenario service generate \
     small_world run modes explore bench report experiment cli testing";
 
 /// Lines of code below some paths, each with its file, without comments and tests.

@@ -2,6 +2,7 @@
 
 mod architecture;
 mod bench_results;
+mod black_box;
 mod budget;
 mod ci_reports;
 mod cluster_scripts;

@@ -283,7 +283,7 @@ fn merge_says_if_this_build_does_not_repeat_a_failure() {
     let (path, _) = sweep(
         folder.path(),
         "a",
-        &["--seeds", "0..5", "--bug", "counts_too_few"],
+        &["--seeds", "0..8", "--bug", "counts_too_few"],
     );
     let (code, said, _) = run(&["merge", &path]);
     assert!(code == 1 && !said.contains(WARNING), "{said}");

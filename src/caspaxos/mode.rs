@@ -56,6 +56,7 @@ impl Mode for CasPaxos {
     const UNAFFECTED_BY: &'static [&'static str] = &["step_clock", "freeze_clock"];
     const GENERATOR: GeneratorConfig = generator::GENERATOR;
     const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = generator::BANDWIDTH_LIMITS;
+    const ACCEPTS_EQUAL_VALUES: bool = true;
     const THEMES: &'static [Theme] = generator::THEMES;
     const BENCH: BenchProfile = generator::BENCH;
     const REPLICATION: Option<Tracker<CasPaxos>> = Some(replication::track);

@@ -1,7 +1,7 @@
 //! Requests and responses of a key-value store, shared by the modes that are one.
 //!
 //! A [`Value`] is a name and a size: the simulation carries its weight without its bytes. Every write of a workload has a
-//! unique value, and every response names the [`Revision`] that it read or made, for absent keys too, so that checkers are
+//! unique value, unless a scenario asks for equal ones, and every response names the [`Revision`] that it read or made, for absent keys too, so that checkers are
 //! fast.
 
 mod operations;

@@ -35,9 +35,9 @@ pub use crate::guarantee::{
 ///   [`Self::HOSTS_PROGRAMS`], [`Self::classes`], [`Self::has_clients`], [`Self::site`].
 /// - **Fault model:** [`Self::EXCLUDED_FAULTS`], [`Self::BUGS`], [`Self::REAL_BUGS`], [`Self::CONSEQUENCES`],
 ///   [`Self::fault_model`], [`Self::needed_disks`], [`Self::needs_disk_space`], [`Self::can_make_progress`], [`Self::backlog`],
-///   [`Self::final_reads_delay`], [`Self::startup_time`], [`Self::holds_despite`].
+///   [`Self::final_reads_delay`], [`Self::startup_time`], [`Self::holds_despite`], [`Self::FORGETTABLE_FIELDS`].
 /// - **Generator and benchmarks:** [`Self::GENERATOR`], [`Self::UNAFFECTED_BY`], [`Self::THEMES`], [`Self::BANDWIDTH_LIMITS`],
-///   [`Self::BENCH`], [`Self::REPLICATION`].
+///   [`Self::ACCEPTS_EQUAL_VALUES`], [`Self::BENCH`], [`Self::REPLICATION`].
 /// - **Descriptions:** [`Self::OPTION_DOCS`], [`Self::MESSAGE_DOCS`], [`Self::EVENT_DOCS`], [`Self::FORMER_NAMES`],
 ///   [`Self::FORMER_OPTIONS`], [`Self::message_label`].
 pub trait Mode: Protocol {
@@ -227,6 +227,9 @@ pub trait Mode: Protocol {
     /// the scenario only without it. See [`invariants!`](crate::invariants).
     const CONSEQUENCES: &'static [&'static str] = &[];
 
+    /// Fields of a server that a rewrite of its disk may lose, as the violation of `rewrite_keeps_state` names them: `stats.writes`.
+    const FORGETTABLE_FIELDS: &'static [&'static str] = &[];
+
     /// Faults that it survives, and how many at once. Default: none of those that [`FaultModel`] lists.
     fn fault_model(config: &Config<Self>) -> FaultModel {
         Self::envelope(config)
@@ -291,7 +294,10 @@ pub trait Mode: Protocol {
     /// Keys of faults that cannot affect it, such as `step_clock` if no process reads [`Now::wall`](crate::Now::wall). Generated
     /// scenarios have other faults in their place. Those of disks need not be named if [`Protocol::Record`] is [`crate::Never`].
     const UNAFFECTED_BY: &'static [&'static str] = &[];
-    /// Themes of generated scenarios, of which every second one has one.
+    /// Whether a write may have the value that its key holds already. Some generated scenarios then have such writes. It is for
+    /// linearizable stores that take no value for the id of a request; the checkers of weaker guarantees need unique values.
+    const ACCEPTS_EQUAL_VALUES: bool = false;
+    /// Themes of generated scenarios, of which most have one.
     const THEMES: &'static [Theme] = &[];
     /// Slow links and disks, for every ninth generated scenario: `sweep --shard 9/9` runs only these.
     const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = &[];
@@ -556,7 +562,7 @@ pub enum OpKind {
 pub struct OpArgs {
     /// Key.
     pub key: kv::Key,
-    /// Value; unique among the writes of a run.
+    /// Value; unique among the writes of a run, unless the mode has [`Mode::ACCEPTS_EQUAL_VALUES`].
     pub value: kv::Value,
     /// Value that any client last saw at the key, for operations that compare.
     pub known: Option<kv::Value>,

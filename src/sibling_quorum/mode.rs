@@ -72,6 +72,7 @@ impl Mode for SiblingQuorum {
     const REAL_BUGS: &'static [RealBug] = bugs::real::ALL;
     const GENERATOR: GeneratorConfig = generator::GENERATOR;
     const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = generator::BANDWIDTH_LIMITS;
+    const ACCEPTS_EQUAL_VALUES: bool = true;
     const THEMES: &'static [Theme] = generator::THEMES;
     const BENCH: BenchProfile = generator::BENCH;
     const REPLICATION: Option<Tracker<SiblingQuorum>> = Some(tracking::track);

@@ -31,6 +31,7 @@ mod run;
 mod shipped;
 mod shrink;
 mod stdout;
+mod stored_failure;
 mod summary;
 mod sweep;
 mod watchdog;

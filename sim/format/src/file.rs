@@ -221,6 +221,14 @@ pub struct WorkloadFile {
     /// Size of a value. Default 16B.
     #[schemars(with = "Option<Size>")]
     pub value: Option<Spanned<String>>,
+    /// Sizes that half of the values have in place of `value`, such as `["0B", "511B", "513B"]`. Default none.
+    #[serde(default)]
+    #[schemars(with = "Vec<Size>")]
+    pub other_values: Vec<Spanned<String>>,
+    /// Share of the writes that write the value again that was last seen at their key. Only for modes that accept equal values.
+    /// Default 0: each value is written once.
+    #[schemars(with = "Option<Probability>")]
+    pub equal_values: Option<Spanned<f64>>,
 }
 
 impl WorkloadFile {
@@ -232,6 +240,8 @@ impl WorkloadFile {
             keys: Spanned::new(0..0, 0),
             mix: Spanned::new(0..0, BTreeMap::new()),
             value: None,
+            other_values: Vec::new(),
+            equal_values: None,
         }
     }
 
@@ -264,6 +274,14 @@ pub struct ExpectFile {
     /// judged. Default true.
     #[schemars(with = "Option<bool>")]
     pub invariants: Option<Spanned<bool>>,
+    /// Whether the ready-made invariants that the mode uses, those of a replicated log, are checked in spite of `invariants = false`.
+    /// Default false.
+    #[schemars(with = "Option<bool>")]
+    pub ready_made_invariants: Option<bool>,
+    /// Whether `rewrite_keeps_state` is checked: a server that boots after a rewrite of its disk knows what it would have known
+    /// before. Generated scenarios turn it on. Default: only if `violated` names it.
+    #[schemars(with = "Option<bool>")]
+    pub rewrites: Option<bool>,
     /// Guarantees, keys of faults and operations that the scenario is known not to test; `"workload"` if nothing succeeds or
     /// writes, `"settings"` for warnings about the file. `run` then leaves them out of its notes, and `--strict` accepts them. They are checked all the same.
     #[schemars(with = "Option<Untested>")]

@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use netsplit::{BenchProfile, Guarantee, Mode, NodeId, OpKind, RealBug, Span};
 use netsplit_sim::check::Call;
-use netsplit_sim::generate::Overrides;
+use netsplit_sim::generate::{BlackBox, Overrides};
 use netsplit_sim::performance::Performance;
 use netsplit_sim::run::{Measured, measure};
 use netsplit_sim::run::{Run, Runnable};
@@ -62,6 +62,15 @@ impl<S: Service> AnyMode for Madsim<S> {
 
     fn draw_with(&self, seed: u64, overrides: Overrides) -> Result<Source, ScenarioError> {
         unsupported::leave_out(&Self::mode().draw_with(seed, overrides)?)
+    }
+
+    fn draw_black_box(
+        &self,
+        seed: u64,
+        overrides: Overrides,
+        checks: BlackBox,
+    ) -> Result<Source, ScenarioError> {
+        unsupported::leave_out(&Self::mode().draw_black_box(seed, overrides, checks)?)
     }
 
     fn name(&self) -> &'static str {

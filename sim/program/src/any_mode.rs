@@ -1,7 +1,7 @@
 //! The mode as the command line sees it.
 
 use netsplit::{BenchProfile, Mode, OpKind};
-use netsplit_testbed::generate::Overrides;
+use netsplit_testbed::generate::{BlackBox, Overrides};
 use netsplit_testbed::run::Runnable;
 use netsplit_testbed::scenario::ScenarioError;
 use netsplit_testbed::{AnyMode, Source};
@@ -42,6 +42,16 @@ impl AnyMode for Programs {
     ) -> Result<Box<dyn Runnable>, ScenarioError> {
         let scenario = self.read(&sweep::scenario(seed, overrides));
         scenario.map_err(|error| error.within("scenario generated with --option"))
+    }
+
+    /// A program is a black box in any case: the invariants only say that it keeps running.
+    fn draw_black_box(
+        &self,
+        seed: u64,
+        overrides: Overrides,
+        _: BlackBox,
+    ) -> Result<Source, ScenarioError> {
+        self.draw_with(seed, overrides)
     }
 
     fn goals(&self) -> Vec<(&'static str, usize)> {

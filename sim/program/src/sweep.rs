@@ -2,9 +2,9 @@
 
 use std::fmt::Write;
 
-use netsplit::Span;
+use netsplit::{NodeId, Span, SpanRange};
 use netsplit_testbed::Source;
-use netsplit_testbed::generate::Overrides;
+use netsplit_testbed::generate::{DenseFaults, Overrides};
 use netsplit_testbed::random::{Key, Purpose, Stream};
 
 use crate::names::Workload;
@@ -157,15 +157,37 @@ pub(crate) fn scenario(seed: u64, overrides: Overrides<'_>) -> Source {
          [workload]\nclients = {clients}\nrate = \"{rate}/s\"\n"
     );
     if seed % FAULT_FREE != FAULT_FREE - 1 {
-        text += &faults(
-            &mut choices,
-            &options.survives.names(),
-            nodes,
-            seconds * 1000,
-        );
+        let named = options.survives.names();
+        text += &match is_dense(seed) {
+            true => dense_faults(seed, &named, nodes, Span::secs(seconds)),
+            false => faults(&mut choices, &named, nodes, seconds * 1000),
+        };
         text += "\n[expect]\nall_faults = false\n";
     }
     Source::new(format!("program-{seed}.toml"), text)
+}
+
+/// Whether the scenario of a seed has [`DenseFaults`].
+pub(crate) fn is_dense(seed: u64) -> bool {
+    seed % 3 == 1
+}
+
+/// Many short faults, after a first quarter without any.
+fn dense_faults(seed: u64, named: &[&str], nodes: u64, duration: Span) -> String {
+    let usual = fault_names().0;
+    let survives = |key: &str| {
+        let name = if key == "late_duplicate" {
+            "duplicate"
+        } else {
+            key
+        };
+        usual.contains(&name) || named.contains(&name)
+    };
+    let within = SpanRange::new(duration / 4, duration);
+    let servers = Vec::from_iter((1..=nodes as u32).map(|it| NodeId::server(it).previous()));
+    let mut faults = DenseFaults::new(&servers, within, Span::secs(1), &survives);
+    faults.has_disks = named.contains(&"crash");
+    faults.generate(seed)
 }
 
 /// One to four faults. The first quarter of the time has none, so that each kind of operation can succeed.

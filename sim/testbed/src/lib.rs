@@ -10,6 +10,7 @@
 //! Runs are samples; [`small_world`] visits every state of a system that is small enough.
 
 pub mod check;
+mod debug_text;
 pub mod faults;
 pub mod generate;
 pub mod history;

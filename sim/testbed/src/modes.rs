@@ -6,7 +6,7 @@ use netsplit::{BenchProfile, Config, Kinds, Mode, NodeClass, OpKind, RealBug};
 use netsplit_format::{kind_docs, option_docs};
 use serde_json::{Map, Value};
 
-use crate::generate::{self, Overrides};
+use crate::generate::{self, BlackBox, Overrides};
 use crate::run::Runnable;
 use crate::scenario::schema::of_mode;
 use crate::scenario::{
@@ -51,6 +51,18 @@ pub trait AnyMode: Sync {
                 "--option needs an implementation of `AnyMode::draw_with`",
             )),
         }
+    }
+    /// Generates the scenario of a seed without the themes and invariants of the mode.
+    ///
+    /// # Errors
+    /// If the mode refuses every generated scenario.
+    fn draw_black_box(
+        &self,
+        seed: u64,
+        overrides: Overrides,
+        checks: BlackBox,
+    ) -> Result<Source, ScenarioError> {
+        checks.apply(self.draw_with(seed, overrides)?)
     }
     /// Generates the scenario of a seed, and reads it.
     ///
@@ -139,6 +151,15 @@ impl<M: Mode> AnyMode for M {
         generate::first_accepted(&ModeInfo::of::<M>(), seed, overrides, &|source| {
             self.read(&source)
         })
+    }
+
+    fn draw_black_box(
+        &self,
+        seed: u64,
+        overrides: Overrides,
+        checks: BlackBox,
+    ) -> Result<Source, ScenarioError> {
+        checks.draw(ModeInfo::of::<M>(), seed, overrides)
     }
 
     fn refused_choices(&self) -> Vec<String> {

@@ -7,14 +7,19 @@ use std::sync::Mutex;
 use clap::Args;
 use indicatif::ProgressBar;
 use miette::Report;
+use netsplit::SortedMap;
+use netsplit_testbed::generate::Overrides;
 use netsplit_testbed::modes::AnyMode;
 
 use super::exit_code::{SUCCESS, UNKNOWN, VIOLATION};
 use super::interrupt::{self, lock};
-use super::sweep::known_bug;
+use super::sweep::{BlackBoxArgs, known_bug};
 use super::{Testbed, print, threads, write};
 use crate::explore::bug_detection::{self, Detection};
+use crate::explore::convictions::Trial;
+use crate::explore::generator::{Generator, flags};
 use crate::explore::shrink::Shrinker;
+use crate::report::verdict::BUILD;
 use crate::report::{self, counted};
 
 #[derive(Args)]
@@ -24,9 +29,15 @@ pub(super) struct DetectBugsArgs {
     /// Only this bug.
     #[arg(long, alias = "mistake", value_name = "NAME", requires = "mode")]
     bug: Option<String>,
-    /// First seed of the sweeps. Results from several first seeds are less a matter of chance.
-    #[arg(long, alias = "from", value_name = "SEED", default_value_t = 0, value_parser = clap::value_parser!(u64).range(..u64::MAX))]
-    first_seed: u64,
+    /// First seed of the sweeps. Results from several first seeds are less a matter of chance. Default: 0; with --events one
+    /// that each build has anew, so that no generator is tuned to its seeds.
+    #[arg(long, alias = "from", value_name = "SEED", value_parser = clap::value_parser!(u64).range(..u64::MAX))]
+    first_seed: Option<u64>,
+    /// Count the failing seeds of each bug within so many simulation events, such as 5000000, in place of the seeds until the first.
+    #[arg(long, value_name = "COUNT", conflicts_with_all = ["seeds", "learn"], value_parser = clap::value_parser!(u64).range(1..))]
+    events: Option<u64>,
+    #[command(flatten)]
+    black_box: BlackBoxArgs,
     /// Number of seeds after which a bug counts as not found.
     #[arg(long, value_name = "COUNT", default_value_t = bug_detection::SEEDS, value_parser = seed_count)]
     seeds: u64,
@@ -45,6 +56,74 @@ pub(super) struct DetectBugsArgs {
 fn seed_count(text: &str) -> Result<u64, &'static str> {
     let count = text.parse().ok().filter(|count| *count > 0);
     count.ok_or("expected a count of at least 1, such as 400; --first-seed sets the start")
+}
+
+impl DetectBugsArgs {
+    fn generator<'a>(&self, mode: &'a dyn AnyMode) -> Generator<'a> {
+        Generator {
+            black_box: self.black_box.checks(),
+            ..Generator::new(mode, Overrides::default())
+        }
+    }
+
+    fn put_page(&self, mode: &dyn AnyMode, page: &str) -> Result<(), Report> {
+        match &self.out {
+            None => print(page),
+            Some(folder) => write(&folder.join(format!("{}.md", mode.name())), page)?,
+        }
+        Ok(())
+    }
+}
+
+/// Counts the convictions of each bug within a number of events, and prints or writes a page for each mode.
+fn count_convictions(
+    modes: &[&dyn AnyMode],
+    only: Option<&str>,
+    events: u64,
+    args: &DetectBugsArgs,
+) -> Result<u8, Report> {
+    let work = || {
+        let mut has_missed = false;
+        for mode in modes {
+            let mut trial = Trial {
+                generator: args.generator(*mode),
+                first_seed: args.first_seed.unwrap_or(*BUILD % 1_000_000 * 1_000_000),
+                events,
+                threads: threads(args.jobs),
+                controls: SortedMap::new(),
+            };
+            let mut bugs = Vec::new();
+            for bug in bugs_to_find(*mode, only) {
+                let found = trial.run(bug)?;
+                let (count, seeds) = (
+                    counted(found.count(), "conviction"),
+                    counted(found.seeds, "seed"),
+                );
+                eprintln!("{} {bug}: {count} in {seeds}", mode.name());
+                has_missed |= found.count() == 0;
+                bugs.push((bug, found));
+            }
+            args.put_page(*mode, &report::convictions::render(&trial, only, &bugs))?;
+        }
+        Ok(if has_missed { VIOLATION } else { SUCCESS })
+    };
+    interrupt::abandonable(work, |ended| {
+        ended.unwrap_or_else(|| {
+            print("\ninterrupted: the other bugs have no result\n");
+            Ok(UNKNOWN)
+        })
+    })
+}
+
+/// The bugs of a mode, or `only` one. Warns of what a search for them cannot test.
+fn bugs_to_find(mode: &dyn AnyMode, only: Option<&str>) -> Vec<&'static str> {
+    let mut bugs = mode.bugs();
+    if bugs.is_empty() {
+        eprintln!("{} has no injected bugs (`Mode::BUGS`)", mode.name());
+    }
+    super::sweep::warn_of_refused_choices(mode);
+    bugs.retain(|name| only.is_none_or(|only| only == *name));
+    bugs
 }
 
 /// Results so far.
@@ -71,7 +150,11 @@ impl Testbed<'_> {
         if let Some(folder) = &args.out {
             super::try_folder(folder)?;
         }
-        let seeds = args.first_seed..args.first_seed.saturating_add(args.seeds);
+        if let Some(events) = args.events {
+            return count_convictions(&modes, bug, events, args);
+        }
+        let first = args.first_seed.unwrap_or(0);
+        let seeds = first..first.saturating_add(args.seeds);
         let found = Mutex::default();
         let work = || self.detect_in(&modes, bug, &seeds, args, &found);
         interrupt::abandonable(work, |ended| {
@@ -80,8 +163,8 @@ impl Testbed<'_> {
             if !is_whole {
                 // A page in the folder has all bugs of its mode.
                 if !found.detections.is_empty() {
-                    print(&report::bug_detection::render(
-                        found.mode,
+                    print(&report::bug_detection::render_with_flags(
+                        (found.mode, &flags(args.black_box.checks())),
                         bug,
                         &found.detections,
                         &seeds,
@@ -115,15 +198,15 @@ impl Testbed<'_> {
             enough: &|| args.learn,
         };
         for mode in modes {
-            if mode.bugs().is_empty() {
-                eprintln!("{} has no injected bugs (`Mode::BUGS`)", mode.name());
-            }
-            super::sweep::warn_of_refused_choices(*mode);
             lock(found).mode = mode.name();
-            let is_wanted = |name: &&str| bug.is_none_or(|bug| bug == *name);
-            for bug in mode.bugs().into_iter().filter(is_wanted) {
+            for bug in bugs_to_find(*mode, bug) {
                 let watch = ProgressBar::hidden();
-                let detection = bug_detection::detect(*mode, bug, seeds.clone(), &shrinker)?;
+                let detection = bug_detection::detect_with(
+                    args.generator(*mode),
+                    bug,
+                    seeds.clone(),
+                    &shrinker,
+                )?;
                 let seconds = watch.elapsed().as_secs_f32();
                 if args.learn {
                     let runs =
@@ -144,11 +227,10 @@ impl Testbed<'_> {
                 continue;
             }
             let detections = std::mem::take(&mut lock(found).detections);
-            let page = report::bug_detection::render(mode.name(), bug, &detections, seeds, "");
-            match &args.out {
-                None => print(&page),
-                Some(folder) => write(&folder.join(format!("{}.md", mode.name())), &page)?,
-            }
+            let command = (mode.name(), &*flags(args.black_box.checks()));
+            let page =
+                report::bug_detection::render_with_flags(command, bug, &detections, seeds, "");
+            args.put_page(*mode, &page)?;
         }
         Ok(())
     }

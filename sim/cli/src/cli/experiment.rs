@@ -117,9 +117,18 @@ impl Testbed<'_> {
         }
     }
 
-    /// One scenario, with the keys of `--option`.
-    pub(super) fn one_with(&self, path: &Path, args: &OptionArgs) -> Result<Source, Report> {
-        let (matrix, file) = (Matrix::parse(&args.options, &[])?, self.one(path)?);
+    /// One scenario, with the keys of `--option`. Of a file of results it is that of the failure with this seed.
+    pub(super) fn one_with(
+        &self,
+        path: &Path,
+        seed: Option<u64>,
+        args: &OptionArgs,
+    ) -> Result<Source, Report> {
+        let matrix = Matrix::parse(&args.options, &[])?;
+        let file = match super::stored_failure::is_results(path) {
+            true => super::stored_failure::scenario(path, seed)?,
+            false => self.one(path)?,
+        };
         if args.options.is_empty() {
             return Ok(file);
         }

@@ -9,16 +9,19 @@ use clap::Args;
 use hashbrown::HashMap;
 use hashbrown::hash_map::Entry;
 use miette::Report;
-use netsplit_testbed::generate::Overrides;
+use netsplit_format::source::shell_word;
+use netsplit_testbed::generate::{BlackBox, Overrides};
+use netsplit_testbed::modes;
 use netsplit_testbed::run::Verdict;
-use netsplit_testbed::scenario::seed_range;
+use netsplit_testbed::scenario::{Source, seed_range};
 use netsplit_testbed::world::runtime::Backend;
 use rustc_hash::FxBuildHasher;
 
 use super::exit_code::{SUCCESS, UNKNOWN, VIOLATION};
 use super::summary::SweepSummary;
-use super::{Testbed, print, threads, try_folder, try_reports, write};
+use super::{Testbed, print, stored_failure, threads, try_folder, try_reports, write};
 use crate::explore::failure_groups::{FailureGroup, FailureGroups};
+use crate::explore::generator::flags;
 use crate::explore::result_lines;
 use crate::explore::sweep::SeedResult;
 use crate::report::{list_item, markdown};
@@ -72,6 +75,7 @@ struct Merged {
     mode: String,
     bug: Option<String>,
     options: Vec<String>,
+    black_box: Option<BlackBox>,
     /// First digest and worst verdict of each seed.
     seeds: HashMap<u64, (u64, Verdict), FxBuildHasher>,
     /// Seeds with several digests.
@@ -86,6 +90,7 @@ impl Merged {
             mode: result.mode.clone(),
             bug: result.bug.clone(),
             options: result.options.clone(),
+            black_box: result.black_box,
             seeds: HashMap::default(),
             differing: Vec::new(),
             summary: SweepSummary::default(),
@@ -94,7 +99,10 @@ impl Merged {
     }
 
     fn is_of(&self, result: &SeedResult) -> bool {
-        self.mode == result.mode && self.bug == result.bug && self.options == result.options
+        self.mode == result.mode
+            && self.bug == result.bug
+            && self.options == result.options
+            && self.black_box == result.black_box
     }
 
     fn add(&mut self, result: &SeedResult, goals: &[(&str, usize)]) -> Result<(), String> {
@@ -122,7 +130,12 @@ impl Merged {
     /// Name of the mode, with the overrides.
     fn title(&self) -> String {
         let (bug, options) = (self.bug.as_deref(), &self.options);
-        format!("{}{}", self.mode, Overrides { bug, options })
+        format!(
+            "{}{}{}",
+            self.mode,
+            flags(self.black_box),
+            Overrides { bug, options }
+        )
     }
 
     /// Warning about seeds without a result; empty without any.
@@ -222,7 +235,9 @@ impl Testbed<'_> {
             code = UNKNOWN;
         }
         let groups = all.iter().flat_map(|merged| merged.failures.iter());
-        let groups: Vec<_> = groups.map(|it| (it, self.describe(it))).collect();
+        let groups: Vec<_> = groups
+            .map(|it| (it, self.describe(it, &args.files)))
+            .collect();
         for (_, text) in &groups {
             let _ = write!(markdown, "\n{}", markdown::block("text", text));
         }
@@ -276,12 +291,19 @@ impl Testbed<'_> {
             ));
         }
         let mut all: Vec<Merged> = all.into_iter().map(|(merged, _)| merged).collect();
-        all.sort_by(|a, b| (&a.mode, &a.bug, &a.options).cmp(&(&b.mode, &b.bug, &b.options)));
+        all.sort_by_cached_key(|it| {
+            (
+                it.mode.clone(),
+                it.bug.clone(),
+                it.options.clone(),
+                it.black_box,
+            )
+        });
         Ok((all, incomplete))
     }
 
     /// A group of failures, and how to replay its smallest.
-    fn describe(&self, group: &FailureGroup) -> String {
+    fn describe(&self, group: &FailureGroup, files: &[PathBuf]) -> String {
         let (smallest, count) = (&group.smallest, group.count);
         let mut text = format!(
             "{}, {count} failing, the smallest is seed {}:\n",
@@ -290,20 +312,53 @@ impl Testbed<'_> {
         for (broken, evidence) in &smallest.violated {
             let _ = writeln!(text, "{}", list_item(&format!("{broken} {evidence}")));
         }
-        text += &self.replay_line(smallest);
+        let generated = self.generated(smallest).ok().map(|it| it.text);
+        text += &match &smallest.scenario {
+            Some(stored) if Some(stored) != generated.as_ref() => {
+                self.replay_stored(smallest, files)
+            }
+            _ => self.replay_line(smallest),
+        };
         if !super::interrupt::asked() && !self.reproduces(smallest) {
             text += "  this build does not repeat that run: replay it with the build that ran the sweep\n";
         }
         text
     }
 
+    /// Command that shows a failure whose seed now gives another scenario.
+    fn replay_stored(&self, result: &SeedResult, files: &[PathBuf]) -> String {
+        let has_it = |path: &&PathBuf| {
+            let stored = || stored_failure::scenario(path, Some(result.seed)).ok();
+            stored_failure::is_results(path) && stored().map(|it| it.text) == result.scenario
+        };
+        let file = files.iter().find(has_it);
+        let file = file.map_or("FILE.jsonl".into(), |it| shell_word(&it.to_string_lossy()));
+        format!(
+            "  replay: {} replay {file} --seed {} --trace\n",
+            self.program, result.seed
+        )
+    }
+
+    /// The scenario that this build generates for the seed of a result.
+    fn generated(&self, result: &SeedResult) -> Result<Source, Report> {
+        Ok(result
+            .generator(self.mode(&result.mode)?)
+            .draw(result.seed)?)
+    }
+
+    /// The scenario of a failure. A line of an earlier release has none.
+    fn scenario_of(&self, result: &SeedResult) -> Result<Source, Report> {
+        let path = format!("{}-{}.toml", result.mode, result.seed);
+        let stored = result.scenario.clone().map(|text| Source::new(path, text));
+        stored.map_or_else(|| self.generated(result), Ok)
+    }
+
     /// Returns true if the seed of a failure fails here with the same digest. Another build can
     /// generate another scenario, whose pass would look like a fix.
     fn reproduces(&self, result: &SeedResult) -> bool {
-        let (seed, overrides) = (result.seed, result.overrides());
-        let mode = self.mode(&result.mode).ok();
-        let scenario = mode.and_then(|mode| mode.read_generated(seed, overrides).ok());
-        let run = scenario.map(|scenario| scenario.run(seed, Backend::Default));
+        let source = self.scenario_of(result).ok();
+        let scenario = source.and_then(|source| modes::read(self.modes, &source).ok());
+        let run = scenario.map(|scenario| scenario.run(result.seed, Backend::Default));
         let digest = u64::from_str_radix(&result.digest, 16);
         run.is_some_and(|run| Ok(run.digest) == digest && run.verdict() == Verdict::Violated)
     }
@@ -325,11 +380,8 @@ impl Testbed<'_> {
             print("  interrupted, so it is not shrunk\n");
             return Ok(());
         }
-        let SeedResult { mode, seed, .. } = &group.smallest;
-        let source = self
-            .mode(mode)?
-            .draw_with(*seed, group.smallest.overrides())?;
-        match self.smallest(&source, *seed, limit, threads(None), &|_| {})? {
+        let source = self.scenario_of(&group.smallest)?;
+        match self.smallest(&source, group.smallest.seed, limit, threads(None), &|_| {})? {
             Some(text) => {
                 write(&path, &text)?;
                 print(&format!("  shrunk: {}\n", path.display()));

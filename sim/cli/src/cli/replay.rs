@@ -22,7 +22,7 @@ use crate::report::{TimeRange, list_item, tested, timeline, verdict};
 
 #[derive(Args)]
 pub(super) struct ReplayArgs {
-    /// The scenario file; `-` for standard input.
+    /// The scenario file; `-` for standard input. Or a `.jsonl` file of `sweep --json`, with a failure in it.
     file: PathBuf,
     #[command(flatten)]
     options: super::experiment::OptionArgs,
@@ -116,7 +116,7 @@ impl ReplayArgs {
 
 impl Testbed<'_> {
     pub(super) fn replay(&self, args: &ReplayArgs) -> Result<u8, Report> {
-        let source = &self.one_with(&args.file, &args.options)?;
+        let source = &self.one_with(&args.file, args.seed, &args.options)?;
         let scenario = modes::read(self.modes, source)?;
         check_filters(&*scenario, args)?;
         // Beside a flag that conflicts with --html, clap does not require it.

@@ -24,7 +24,7 @@ const REPEAT_TIME: Duration = Duration::from_secs(1);
 
 #[derive(Args)]
 pub(super) struct ShrinkArgs {
-    /// The scenario file; `-` for standard input.
+    /// The scenario file; `-` for standard input. Or a `.jsonl` file of `sweep --json`, with a failure in it.
     file: PathBuf,
     #[command(flatten)]
     options: super::experiment::OptionArgs,
@@ -130,7 +130,7 @@ fn size(failure: &Failure) -> String {
 
 impl Testbed<'_> {
     pub(super) fn shrink(&self, args: &ShrinkArgs) -> Result<u8, Report> {
-        let source = self.one_with(&args.file, &args.options)?;
+        let source = self.one_with(&args.file, args.seed, &args.options)?;
         if let Some(path) = &args.out {
             super::files::refuse_results(path)?;
             super::try_target(path)?;

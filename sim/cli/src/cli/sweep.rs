@@ -1,30 +1,29 @@
 //! `netsplit sweep`: runs generated scenarios.
 
-use std::fs::{File, OpenOptions};
-use std::io::{self, IsTerminal, Read, Seek, SeekFrom, Write};
+mod results_file;
+
+use std::io::{self, IsTerminal};
 use std::ops::{ControlFlow, Range};
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 use std::time::Duration;
 
 use clap::Args;
-use hashbrown::HashMap;
 use miette::Report;
 use netsplit_format::source::{quoted, shell_word};
-use netsplit_testbed::generate::{Overrides, parse_options};
+use netsplit_testbed::generate::{BlackBox, Overrides, parse_options};
 use netsplit_testbed::modes::AnyMode;
-use netsplit_testbed::run::{Runnable, Verdict};
+use netsplit_testbed::run::Runnable;
 use netsplit_testbed::scenario::{Source, mode_of, seed_range};
 use netsplit_testbed::world::runtime::Backend;
-use rustc_hash::FxBuildHasher;
 
+use self::results_file::{Earlier, ResumedSeeds, earlier, this_build, write_line};
 use super::determinism;
 use super::exit_code::{SUCCESS, UNKNOWN};
 use super::summary::SweepSummary;
 use super::{Testbed, event_pairs, find_mode, interrupt, print, progress, threads};
-use crate::explore::result_lines::{self, Encoding};
+use crate::explore::generator::{Generator, flags};
 use crate::explore::sweep::{self, SeedResult, Shard};
-use crate::report::verdict::BUILD;
 use crate::report::{list_item, tested};
 
 /// Default seeds.
@@ -54,6 +53,8 @@ pub(super) struct SweepArgs {
     /// links that need another value are left out. An option with a known weakness can make seeds fail.
     #[arg(long = "option", value_name = "KEY=VALUE")]
     options: Vec<String>,
+    #[command(flatten)]
+    black_box: BlackBoxArgs,
     /// End with exit code 2 if no seed has tested a guarantee, or a kind of fault never had an effect.
     #[arg(long)]
     strict: bool,
@@ -63,7 +64,7 @@ pub(super) struct SweepArgs {
     /// List the pairs of events that never happened close together: what the sweep has not tried.
     #[arg(long)]
     event_pairs: bool,
-    /// Write the result of each seed to this file, as JSON lines; `-` for standard output. Without --resume, a former file is kept as
+    /// Write the result of each seed to this file, as JSON lines; `-` for standard output. `replay` and `shrink` take the file. Without --resume, a former file is kept as
     /// `FILE.1`, or under the next free number.
     #[arg(long, value_name = "FILE")]
     json: Option<PathBuf>,
@@ -81,6 +82,27 @@ pub(super) struct SweepArgs {
     /// Whether the command is `explore`, which also prints each failing scenario, or writes it as `MODE-SEED.toml`.
     #[arg(skip)]
     is_explore: bool,
+}
+
+#[derive(Args, Default)]
+pub(super) struct BlackBoxArgs {
+    /// Leave out the themes and invariants of the mode. That shows what a sweep finds in code that brings neither.
+    #[arg(long)]
+    black_box: bool,
+    /// With --black-box, still check the ready-made invariants that the mode uses: those of a replicated log.
+    #[arg(long, requires = "black_box")]
+    ready_made: bool,
+}
+
+impl BlackBoxArgs {
+    pub(super) fn checks(&self) -> Option<BlackBox> {
+        let checks = if self.ready_made {
+            BlackBox::ReadyMade
+        } else {
+            BlackBox::Guarantees
+        };
+        self.black_box.then_some(checks)
+    }
 }
 
 /// Arguments of `explore`, which release 0.1.0 had: a sweep for some minutes.
@@ -107,6 +129,7 @@ impl From<&ExploreArgs> for SweepArgs {
             jobs: args.jobs,
             bug: args.bug.clone(),
             options: Vec::new(),
+            black_box: BlackBoxArgs::default(),
             strict: false,
             verbose: false,
             event_pairs: false,
@@ -135,138 +158,6 @@ pub(super) fn warn_of_refused_choices(mode: &dyn AnyMode) {
     for refused in mode.refused_choices() {
         eprintln!("warning: {refused}");
     }
-}
-
-/// Worst verdict of each seed in a resumed file.
-type ResumedSeeds = HashMap<u64, Verdict, FxBuildHasher>;
-
-/// Results of an earlier part of the sweep, and the file that new ones go to.
-struct Earlier {
-    /// Its results.
-    sum: SweepSummary,
-    /// Its seeds.
-    done: ResumedSeeds,
-    /// File of results.
-    lines: Option<Box<dyn Write + Send>>,
-}
-
-/// Opens the file of results. With `--resume` its results count.
-fn earlier(args: &SweepArgs, mode: &dyn AnyMode, overrides: Overrides) -> Result<Earlier, Report> {
-    let (mut sum, mut done) = (SweepSummary::default(), ResumedSeeds::default());
-    let goals = mode.goals();
-    let lines = match &args.json {
-        Some(path) if args.resume && path.exists() => Some(resume(path, |earlier| {
-            if earlier.mode != mode.name() || earlier.overrides() != overrides {
-                let stored = sweep_name(&earlier.mode, earlier.overrides());
-                let asked = sweep_name(mode.name(), overrides);
-                return Err(format!(
-                    "this is a result of another sweep: {stored}, not {asked}"
-                ));
-            }
-            check_build(&earlier)?;
-            if done.is_empty() {
-                check_repeatable(mode, &earlier)?;
-            }
-            if let Some(counted) = done.get_mut(&earlier.seed) {
-                sum.keep_worse(counted, &earlier);
-            } else {
-                sum.add(&earlier, &goals);
-                done.insert(earlier.seed, earlier.verdict);
-            }
-            Ok(())
-        })?),
-        Some(path) => {
-            super::files::refuse_scenario(path)?;
-            Some(super::create(path)?)
-        }
-        None => None,
-    };
-    Ok(Earlier { sum, done, lines })
-}
-
-fn sweep_name(mode: &str, overrides: Overrides) -> String {
-    match overrides == Overrides::default() {
-        true => format!("{mode} without a bug or --option"),
-        false => format!("{mode}{overrides}"),
-    }
-}
-
-fn this_build() -> String {
-    format!("{:08x}", *BUILD)
-}
-
-/// Refuses a result that names another build. A digest does not show a new invariant, or a change that only other seeds reach.
-fn check_build(stored: &SeedResult) -> Result<(), String> {
-    match &stored.build {
-        Some(build) if *build != this_build() => Err(format!(
-            "this is a result of build {build}, and this program is build {}",
-            this_build()
-        )),
-        _ => Ok(()),
-    }
-}
-
-/// Runs the seed of a stored result again. The results of another version would count as tests of this one.
-fn check_repeatable(mode: &dyn AnyMode, stored: &SeedResult) -> Result<(), String> {
-    let seed = stored.seed;
-    let scenario = mode.read_generated(seed, stored.overrides());
-    let scenario = scenario.map_err(|error| error.in_one_line())?;
-    let digest = scenario.run(seed, Backend::Default).digest;
-    if u64::from_str_radix(&stored.digest, 16) == Ok(digest) {
-        return Ok(());
-    }
-    Err(format!(
-        "seed {seed} has the digest {} in the file, and {digest:016x} in this build: another version wrote the file, or the run is not deterministic",
-        stored.digest
-    ))
-}
-
-fn write_line(lines: &mut (dyn Write + Send), swept: &SeedResult) -> io::Result<()> {
-    serde_json::to_writer(&mut *lines, swept)?;
-    lines.write_all(b"\n")
-}
-
-/// Reads the results in a file, and opens it for more. A part of a line at its end is removed.
-fn resume(
-    path: &Path,
-    take: impl FnMut(SeedResult) -> Result<(), String>,
-) -> Result<Box<dyn Write + Send>, Report> {
-    check_appendable(path)?;
-    let read = result_lines::read(path, take).map_err(|why| {
-        let help = "--resume goes on with the file of the same mode, bug, options and build; for a new sweep name a new file";
-        miette::miette!(help = help, "{why}")
-    })?;
-    let open = || {
-        let mut file = OpenOptions::new().read(true).write(true).open(path)?;
-        file.set_len(read.whole_bytes)?;
-        let end = file.seek(SeekFrom::End(0))?;
-        let mut last = [b'\n'];
-        if end > 0 {
-            file.seek(SeekFrom::End(-1))?;
-            file.read_exact(&mut last)?;
-        }
-        if last != [b'\n'] {
-            file.write_all(b"\n")?;
-        }
-        Ok(file)
-    };
-    let file = open().map_err(|error| super::wrong(path, &error))?;
-    Ok(Box::new(io::LineWriter::new(file)))
-}
-
-/// Refuses a file that lines in UTF-8 would corrupt.
-fn check_appendable(path: &Path) -> Result<(), Report> {
-    let encoding = File::open(path).and_then(|file| Encoding::of(&mut io::BufReader::new(file)));
-    let (cause, remedy) = match encoding.map_err(|error| super::wrong(path, &error))? {
-        Encoding::Utf8 => return Ok(()),
-        Encoding::Gzip => ("packed by gzip", "unpack it first"),
-        Encoding::Utf16 => ("in UTF-16", "convert it to UTF-8 first"),
-    };
-    let path = path.display();
-    Err(miette::miette!(
-        help = remedy,
-        "--resume cannot append to {path}, which is {cause}"
-    ))
 }
 
 /// Parses a number of minutes.
@@ -307,16 +198,19 @@ impl Testbed<'_> {
         let bug = args.bug.as_deref();
         let bug = bug.map(|name| known_bug(mode, name)).transpose()?;
         let options = &parse_options(&options).map_err(|why| miette::miette!("--option: {why}"))?;
-        let overrides = Overrides { bug, options };
+        let generator = Generator {
+            black_box: args.black_box.checks(),
+            ..Generator::new(mode, Overrides { bug, options })
+        };
         if let Some(seed) = args.print_scenario {
-            print(&mode.draw_with(seed, overrides)?.text);
+            print(&generator.draw(seed)?.text);
             return Ok(SUCCESS);
         }
         if !options.is_empty() || mode.sweeps_files() {
             // A wrong option is refused before the file of --json is replaced.
-            mode.read_generated(0, overrides)?;
+            generator.read(0)?;
         }
-        self.run_sweep(args, mode, overrides)
+        self.run_sweep(args, generator)
     }
 
     /// The mode of this name; or that of this file, with the options that name the file.
@@ -351,12 +245,8 @@ impl Testbed<'_> {
         self.mode(mode_of(source, &known)?)
     }
 
-    fn run_sweep(
-        &self,
-        args: &SweepArgs,
-        mode: &dyn AnyMode,
-        overrides: Overrides,
-    ) -> Result<u8, Report> {
+    fn run_sweep(&self, args: &SweepArgs, generator: Generator) -> Result<u8, Report> {
+        let mode = generator.mode;
         let goals = mode.goals();
         let endless = args.minutes.map(|_| 0..u64::MAX);
         let seeds = args.seeds.clone().or(endless).unwrap_or(SEEDS);
@@ -365,7 +255,7 @@ impl Testbed<'_> {
         if let Some(folder) = &args.artifacts {
             super::try_folder(folder)?;
         }
-        let Earlier { sum, done, lines } = earlier(args, mode, overrides)?;
+        let Earlier { sum, done, lines } = earlier(args, generator)?;
         let bar = progress((seeds.end - seeds.start) / args.shard.of);
         let shared = Mutex::new((sum, lines, None));
         let take = |mut swept: SeedResult| {
@@ -383,17 +273,8 @@ impl Testbed<'_> {
         };
         let (part, is_done) = ((seeds, args.shard), |seed| done.contains_key(&seed));
         let threads = threads(args.jobs);
-        let work = || {
-            sweep::sweep_until(
-                &interrupt::asked,
-                mode,
-                part,
-                is_done,
-                overrides,
-                threads,
-                take,
-            )
-        };
+        let work =
+            || sweep::sweep_until(&interrupt::asked, generator, part, is_done, threads, take);
         interrupt::abandonable(work, |ended| {
             // The lock keeps abandoned runs out.
             let (sum, _, broken) = &*interrupt::lock(&shared);
@@ -402,7 +283,7 @@ impl Testbed<'_> {
                 bar.finish_and_clear();
                 return Err(miette::miette!("the results could not be written: {error}"));
             }
-            self.report_sweep(args, (mode, overrides), sum, &done, &bar)
+            self.report_sweep(args, generator, sum, &done, &bar)
         })
     }
 
@@ -410,11 +291,12 @@ impl Testbed<'_> {
     fn report_sweep(
         &self,
         args: &SweepArgs,
-        (mode, overrides): (&dyn AnyMode, Overrides),
+        generator: Generator,
         sum: &SweepSummary,
         done: &ResumedSeeds,
         bar: &indicatif::ProgressBar,
     ) -> Result<u8, Report> {
+        let mode = generator.mode;
         let (goals, rate, seconds) = (mode.goals(), bar.per_sec(), bar.elapsed().as_secs());
         bar.finish_and_clear();
         if io::stderr().is_terminal() {
@@ -445,9 +327,9 @@ impl Testbed<'_> {
         if !interrupt::asked() {
             interrupt::reported(code);
         }
-        self.tell_swept(mode, overrides, &sum.shown, done)?;
+        self.tell_swept(generator, &sum.shown, done)?;
         interrupt::reported(code);
-        self.keep_failures(args, mode, overrides, &sum.shown)?;
+        self.keep_failures(args, generator, &sum.shown)?;
         Ok(match code {
             SUCCESS if interrupt::asked() => UNKNOWN,
             code => code,
@@ -458,12 +340,11 @@ impl Testbed<'_> {
     fn keep_failures(
         &self,
         args: &SweepArgs,
-        mode: &dyn AnyMode,
-        overrides: Overrides,
+        generator: Generator,
         shown: &[SeedResult],
     ) -> Result<(), Report> {
         for swept in shown {
-            let scenario = mode.read_generated(swept.seed, overrides)?;
+            let scenario = generator.read(swept.seed)?;
             let source = scenario.source();
             if let Some(folder) = &args.artifacts {
                 self.keep_generated_run(folder, &*scenario, swept.seed)?;
@@ -480,14 +361,13 @@ impl Testbed<'_> {
     /// Repeats failures in fresh processes, and prints how to replay them.
     fn tell_swept(
         &self,
-        mode: &dyn AnyMode,
-        overrides: Overrides,
+        generator: Generator,
         shown: &[SeedResult],
         resumed: &ResumedSeeds,
     ) -> Result<(), Report> {
         for swept in shown {
             let seed = swept.seed;
-            let mut text = format!("\n{}, seed {seed}:\n", mode.name());
+            let mut text = format!("\n{}, seed {seed}:\n", swept.mode);
             for (broken, evidence) in &swept.violated {
                 text += &list_item(&format!("{broken} {evidence}"));
                 text.push('\n');
@@ -497,7 +377,7 @@ impl Testbed<'_> {
                 continue;
             }
             print(&std::mem::take(&mut text));
-            let scenarios: [Box<dyn Runnable>; 1] = [mode.read_generated(seed, overrides)?];
+            let scenarios: [Box<dyn Runnable>; 1] = [generator.read(seed)?];
             let mut run = scenarios[0].run(seed, Backend::Default);
             // The fresh process must reproduce the digest of the sweep.
             run.digest = u64::from_str_radix(&swept.digest, 16).unwrap_or(run.digest);
@@ -523,7 +403,8 @@ impl Testbed<'_> {
         let (program, mode, seed) = (&self.program, &swept.mode, swept.seed);
         let bug = swept.bug.iter().map(|name| format!(" --bug {name}"));
         let option = |line: &String| format!(" --option {}", shell_word(line));
-        let flags: String = bug.chain(swept.options.iter().map(option)).collect();
+        let overrides: String = bug.chain(swept.options.iter().map(option)).collect();
+        let flags = flags(swept.black_box) + &overrides;
         format!(
             "  replay: {program} sweep {mode}{flags} --print-scenario {seed} | {program} replay - --trace\n"
         )

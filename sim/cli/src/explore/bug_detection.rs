@@ -10,6 +10,7 @@ use netsplit_testbed::scenario::ScenarioError;
 use netsplit_testbed::world::runtime::Backend;
 use rustc_hash::FxHasher;
 
+use super::generator::Generator;
 use super::in_order;
 use super::shrink::Shrinker;
 use super::sweep::{self, Shard};
@@ -34,8 +35,8 @@ pub struct Detection {
 }
 
 /// Control run: whether the scenario of a seed passes without the bug.
-fn holds_without(mode: &dyn AnyMode, seed: u64) -> Result<bool, ScenarioError> {
-    let scenario = mode.read_generated(seed, Overrides::default())?;
+fn holds_without(generator: Generator, seed: u64) -> Result<bool, ScenarioError> {
+    let scenario = generator.read(seed)?;
     Ok(scenario.run(seed, Backend::Default).violations.is_empty())
 }
 
@@ -82,18 +83,34 @@ pub fn detect(
     seeds: Range<u64>,
     shrinker: &Shrinker<'_>,
 ) -> Result<Option<Detection>, ScenarioError> {
+    detect_with(
+        Generator::new(mode, Overrides::default()),
+        bug,
+        seeds,
+        shrinker,
+    )
+}
+
+/// The same with the scenarios of a generator that injects no bug.
+pub(crate) fn detect_with(
+    generator: Generator,
+    bug: &str,
+    seeds: Range<u64>,
+    shrinker: &Shrinker<'_>,
+) -> Result<Option<Detection>, ScenarioError> {
     let (mut first, mut wrong) = (None, None);
-    let from = seeds.start;
-    sweep::sweep(
-        mode,
+    let (from, buggy) = (seeds.start, generator.with_bug(Some(bug)));
+    sweep::sweep_until(
+        &|| false,
+        buggy,
         (seeds, Shard::WHOLE),
-        Some(bug),
+        |_| false,
         shrinker.threads,
         |swept| {
             if swept.verdict != Verdict::Violated {
                 return ControlFlow::Continue(());
             }
-            match holds_without(mode, swept.seed) {
+            match holds_without(generator, swept.seed) {
                 // A failure that also occurs without the bug is no detection.
                 Ok(false) => return ControlFlow::Continue(()),
                 Ok(true) => first = Some(swept.seed),
@@ -106,7 +123,7 @@ pub fn detect(
         return Err(problem);
     }
     let Some(seed) = first else { return Ok(None) };
-    let failure = shrinker.first(&mode.draw(seed, Some(bug))?, seed)?;
+    let failure = shrinker.first(&buggy.draw(seed)?, seed)?;
     let smallest = failure.map(|failure| shrinker.shrink(failure, |_| {}));
     Ok(smallest.map(|smallest| Detection {
         seeds: seed - from + 1,

@@ -2,9 +2,11 @@
 
 pub mod budget;
 pub mod bug_detection;
+pub(crate) mod convictions;
 pub mod coverage;
 pub mod failure_groups;
 pub(crate) mod figures;
+pub(crate) mod generator;
 pub mod result_lines;
 pub(crate) mod settings;
 pub mod shrink;

@@ -3,16 +3,17 @@
 use std::ops::{ControlFlow, Range};
 
 use netsplit_testbed::check::usage::GuaranteeUsage;
-use netsplit_testbed::generate::Overrides;
+use netsplit_testbed::generate::{BlackBox, Overrides};
 use netsplit_testbed::modes::AnyMode;
 use netsplit_testbed::run::{Run, Verdict};
-use netsplit_testbed::scenario::ScenarioError;
+use netsplit_testbed::scenario::{ScenarioError, Source};
 use netsplit_testbed::world::GracefulStops;
 use netsplit_testbed::world::event_pairs::EventPairs;
 use netsplit_testbed::world::runtime::Backend;
 use serde::{Deserialize, Serialize};
 
 use super::coverage::SeedCoverage;
+use super::generator::Generator;
 use super::{IsInterrupted, in_order_until};
 
 /// A part of the seeds, so that machines can share a sweep.
@@ -62,6 +63,9 @@ pub struct SeedResult {
     /// Lines of `[options]` that the sweep has fixed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub options: Vec<String>,
+    /// What was checked, if the sweep ran without the themes and invariants of the mode.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub black_box: Option<BlackBox>,
     /// `holds`, `violated` or `unknown`.
     pub verdict: Verdict,
     /// Violated guarantees and invariants, with evidence.
@@ -104,6 +108,9 @@ pub struct SeedResult {
     /// Fingerprint of the program, if it ran with `--resume`. Other sweeps leave it out, so that two builds can be compared with `diff`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub build: Option<String>,
+    /// Text of the scenario, if it has failed. A later generator may give another one for the seed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub scenario: Option<String>,
 }
 
 #[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes references")]
@@ -142,6 +149,8 @@ impl SeedResult {
             digest: String::new(),
             events,
             build: None,
+            black_box: None,
+            scenario: None,
         }
     }
 
@@ -153,8 +162,17 @@ impl SeedResult {
         }
     }
 
+    /// The generator of the sweep that gave this result, in its mode.
+    pub(crate) fn generator<'a>(&'a self, mode: &'a dyn AnyMode) -> Generator<'a> {
+        Generator {
+            black_box: self.black_box,
+            ..Generator::new(mode, self.overrides())
+        }
+    }
+
     /// Result of a run. A generated scenario passes even if a fault had no matching target.
-    fn of(mode: &str, overrides: Overrides, run: Run) -> SeedResult {
+    fn of(generator: Generator, scenario: &Source, run: Run) -> SeedResult {
+        let (mode, overrides) = (generator.mode.name(), generator.overrides);
         let unknown = run.unknown[run.missed..].to_vec();
         let verdict = match run.verdict() {
             Verdict::Violated => Verdict::Violated,
@@ -167,6 +185,8 @@ impl SeedResult {
             .then(|| SeedCoverage::of(&run.tested));
         let violated = run.violations.into_iter();
         SeedResult {
+            black_box: generator.black_box,
+            scenario: (verdict == Verdict::Violated).then(|| scenario.text.clone()),
             bug: overrides.bug.map(str::to_owned),
             options: overrides.options.to_vec(),
             violated: violated
@@ -228,16 +248,16 @@ pub fn sweep_rest(
     threads: usize,
     take: impl FnMut(SeedResult) -> ControlFlow<()> + Send,
 ) -> Result<(), ScenarioError> {
-    sweep_until(&|| false, mode, seeds, is_done, overrides, threads, take)
+    let generator = Generator::new(mode, overrides);
+    sweep_until(&|| false, generator, seeds, is_done, threads, take)
 }
 
 /// The same as [`sweep_rest`]. After an interruption results come in any order.
 pub(crate) fn sweep_until(
     is_interrupted: IsInterrupted<'_>,
-    mode: &dyn AnyMode,
+    generator: Generator,
     (seeds, shard): (Range<u64>, Shard),
     is_done: impl Fn(u64) -> bool + Sync,
-    overrides: Overrides,
     threads: usize,
     mut take: impl FnMut(SeedResult) -> ControlFlow<()> + Send,
 ) -> Result<(), ScenarioError> {
@@ -249,9 +269,9 @@ pub(crate) fn sweep_until(
         if is_done(seed) {
             return Ok(None);
         }
-        let scenario = mode.read_generated(seed, overrides)?;
+        let scenario = generator.read(seed)?;
         let run = scenario.run(seed, Backend::Default);
-        Ok(Some(SeedResult::of(mode.name(), overrides, run)))
+        Ok(Some(SeedResult::of(generator, scenario.source(), run)))
     };
     let mut wrong = None;
     in_order_until(is_interrupted, count, threads, play, |swept| match swept {

@@ -15,8 +15,19 @@ pub fn render(
     seeds: &Range<u64>,
     inputs: &str,
 ) -> String {
+    render_with_flags((mode, ""), only, bugs, seeds, inputs)
+}
+
+/// The same for a command with further flags.
+pub(crate) fn render_with_flags(
+    (mode, flags): (&str, &str),
+    only: Option<&str>,
+    bugs: &[(&str, Option<Detection>)],
+    seeds: &Range<u64>,
+    inputs: &str,
+) -> String {
     let (first, most) = (seeds.start, seeds.end - seeds.start);
-    let mut command = format!("netsplit detect-bugs {mode} --seeds {most}");
+    let mut command = format!("netsplit detect-bugs {mode} --seeds {most}{flags}");
     command.extend((first > 0).then(|| format!(" --first-seed {first}")));
     command.extend(only.map(|bug| format!(" --bug {bug}")));
     let found: Vec<&Detection> = bugs

@@ -3,6 +3,7 @@
 pub mod bug_detection;
 pub mod chart;
 pub mod ci;
+pub(crate) mod convictions;
 pub mod editor_schema;
 pub(crate) mod fresh_thread;
 pub(crate) mod history;

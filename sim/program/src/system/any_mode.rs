@@ -2,7 +2,7 @@
 
 use netsplit::{BenchProfile, Config, Mode, NodeId, OpKind};
 use netsplit_format::option_docs;
-use netsplit_testbed::generate::Overrides;
+use netsplit_testbed::generate::{BlackBox, Overrides};
 use netsplit_testbed::run::Runnable;
 use netsplit_testbed::scenario::{Contract, ScenarioError};
 use netsplit_testbed::world::runtime::Backend;
@@ -46,6 +46,16 @@ impl AnyMode for Systems {
             Some(why) => Err(ScenarioError::new(original.source(), None, why)),
             None => sweep::scenario(&original, seed),
         }
+    }
+
+    /// A program is a black box in any case: the invariants only say that it keeps running.
+    fn draw_black_box(
+        &self,
+        seed: u64,
+        overrides: Overrides,
+        _: BlackBox,
+    ) -> Result<Source, ScenarioError> {
+        self.draw_with(seed, overrides)
     }
 
     fn goals(&self) -> Vec<(&'static str, usize)> {

@@ -2,9 +2,10 @@
 
 use std::ops::RangeInclusive;
 
-use netsplit::Span;
+use netsplit::{Span, SpanRange};
 use netsplit_testbed::Source;
 use netsplit_testbed::check::external::InputLimit;
+use netsplit_testbed::generate::DenseFaults;
 use netsplit_testbed::scenario::ScenarioError;
 use netsplit_testbed::scenario::document::{Document, merge};
 use toml::{Table, Value};
@@ -12,7 +13,7 @@ use toml::{Table, Value};
 use super::driver::Drivers;
 use super::options::Options;
 use super::scenario::SystemScenario;
-use crate::sweep::Choices;
+use crate::sweep::{Choices, is_dense};
 
 /// Every so many seeds one has no faults.
 const FAULT_FREE: u64 = 16;
@@ -195,7 +196,10 @@ pub(super) fn scenario(original: &SystemScenario, seed: u64) -> Result<Source, S
     let seeds = format!("{seed}..{}", seed.saturating_add(1));
     document = document.with(&["seeds"], Some(seeds.into()));
     if seed % FAULT_FREE != FAULT_FREE - 1 {
-        let faults = faults(&mut choices, options, servers, original.duration());
+        let faults = match is_dense(seed) {
+            true => dense_faults(seed, options, servers, original.duration())?,
+            false => faults(&mut choices, options, servers, original.duration()),
+        };
         document = document
             .with_faults(faults)
             .with(&["expect", "all_faults"], Some(false.into()));
@@ -205,6 +209,26 @@ pub(super) fn scenario(original: &SystemScenario, seed: u64) -> Result<Source, S
         format!("system-{seed}.toml"),
         document.write(&story),
     ))
+}
+
+/// Many short faults, after a first fifth without any.
+fn dense_faults(
+    seed: u64,
+    options: &Options,
+    servers: &[netsplit::NodeId],
+    duration: Span,
+) -> Result<Vec<Table>, ScenarioError> {
+    let names = options.survives.names();
+    // These would take the disk of one server after another.
+    let survives = |key: &str| names.contains(&key) && !["wipe", "failed_fsync"].contains(&key);
+    let within = SpanRange::new(duration / 5, duration);
+    let mut faults = DenseFaults::new(servers, within, duration / 10, &survives);
+    faults.has_disks = options.guarantees.names().contains(&"durable");
+    let classes = options.nodes.values();
+    faults.roles = classes
+        .flat_map(|it| it.roles.keys().map(String::as_str))
+        .collect();
+    Ok(Document::read(&Source::new("", faults.generate(seed)))?.faults())
 }
 
 /// The first fifth of the time has no faults, so that the system can start.

@@ -23,6 +23,7 @@ mod step;
 mod streams;
 mod swizzle;
 pub mod target;
+pub(crate) mod world_event;
 
 #[cfg(test)]
 mod tests;
@@ -206,7 +207,7 @@ pub enum Fault {
 /// Event that a fault waits for.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct EventTrigger {
-    /// Kind of event.
+    /// Kind of event: those of the mode, and behind them those that the world sees in any server.
     pub kind: usize,
     /// Time from the event to the fault.
     pub delay: SpanRange,

@@ -238,3 +238,13 @@ fn messages_of_earlier_incarnation(rng: &mut Rng, mode: &ModeInfo, scenario: &Se
         rng.range(Span::millis(10), Span::millis(200)),
     )
 }
+
+/// All servers lose power at the end of the fault phase. So the final reads see what is on the disks, whenever it went wrong.
+pub(super) fn last_power_loss(mode: &ModeInfo, scenario: &Setup) -> String {
+    if !mode.has_disks || !is_possible(mode, scenario, "power_loss") {
+        return String::new();
+    }
+    let lasts = Span::millis(10).min(scenario.length / 2);
+    let at = scenario.length - lasts;
+    format!("\n[[fault]]\nat = \"{at}\"\nfor = \"{lasts}\"\npower_loss = \"all\"\n")
+}

@@ -40,9 +40,17 @@ pub(super) fn possible(mode: &ModeInfo, scenario: &Setup) -> Vec<&'static FaultK
     kinds().filter(is_possible).collect()
 }
 
+/// Keys of the faults that a scenario can have, and that can affect the mode.
+pub(super) fn possible_keys(mode: &ModeInfo, scenario: &Setup) -> Vec<&'static str> {
+    let kinds = possible(mode, scenario).into_iter();
+    kinds
+        .filter(|it| can_affect(mode, it))
+        .map(|it| it.key)
+        .collect()
+}
+
 pub(super) fn is_possible(mode: &ModeInfo, scenario: &Setup, key: &str) -> bool {
-    let is_it = |kind: &&FaultKind| kind.key == key && can_affect(mode, kind);
-    possible(mode, scenario).iter().any(is_it)
+    possible_keys(mode, scenario).contains(&key)
 }
 
 fn can_affect(mode: &ModeInfo, kind: &FaultKind) -> bool {

@@ -123,8 +123,8 @@ impl<'a> FaultGenerator<'a> {
         let companion = sampler.companion.take();
         let shared = |range: SpanRange| companion.map_or(range, |_| SpanRange::exactly(range.max));
         let again = self.repeats && sampler.rng.often(60) && (kind.may_repeat)(&sampler.system);
-        // A repeated fault starts early.
-        let upto = if again {
+        // A fault starts early if it repeats, or if it waits for an event that a short run may have only once.
+        let upto = if again || sampler.after.is_some() {
             duration / 4
         } else {
             duration - duration / 8

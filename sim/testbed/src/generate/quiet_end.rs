@@ -21,6 +21,11 @@ const PERIOD_OF_MEMBERSHIP: u64 = 3;
 /// Longest time without faults that a scenario waits for a checker.
 const LONGEST: Span = Span::secs(900);
 
+/// Whether a seed has a quiet end in any mode whose checkers need one.
+pub(super) fn is_due(seed: u64) -> bool {
+    seed % PERIOD == PERIOD - 1
+}
+
 /// Time without faults to add to the scenario of a seed, if any.
 ///
 /// Scenarios with limited bandwidth get none: bounds do not allow for the congestion that lasting load can cause on slow links.

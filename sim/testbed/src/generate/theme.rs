@@ -11,7 +11,7 @@ use super::option_lines::{lines_of, option_key, set_option};
 use crate::scenario::ModeInfo;
 
 /// Percentage of scenarios with a theme.
-const SHARE: usize = 50;
+const SHARE: usize = 90;
 /// Percentage of a theme's options that are set.
 const OPTIONS: usize = 75;
 

@@ -23,6 +23,27 @@ impl Rng {
         Rng(Key::new(seed, Purpose::Bandwidth).stream())
     }
 
+    /// Source for the length and size of a scenario.
+    pub(crate) fn of_scale(seed: u64) -> Rng {
+        Rng::of_theme(seed, u32::MAX)
+    }
+
+    /// Source for the dense faults of a scenario.
+    pub(crate) fn of_dense(seed: u64, attempt: u32) -> Rng {
+        Rng::new(seed, u32::MAX - attempt)
+    }
+
+    /// One of these, with chances in proportion to their weights; none if all are 0.
+    pub(crate) fn weighted<T: Copy>(&mut self, of: &[(T, usize)]) -> Option<T> {
+        let mut left = self.below(of.iter().map(|it| it.1).sum::<usize>().max(1));
+        let is_chosen = |(_, weight): &&(T, usize)| {
+            let is_chosen = left < *weight;
+            left = left.saturating_sub(*weight);
+            is_chosen
+        };
+        of.iter().find(is_chosen).map(|it| it.0)
+    }
+
     /// Uniform in `0..n`.
     pub(crate) fn below(&mut self, n: usize) -> usize {
         self.0.next_draw().below(n as u64) as usize

@@ -35,7 +35,8 @@ pub(super) fn conditions(setup: &Setup, mode: &ModeInfo) -> Conditions {
     let used = (0..mode.operations.len()).filter(|index| is_used(*index));
     let mut conditions = Conditions::default();
     conditions.operations = used.map(|index| mode.operations[index].name).collect();
-    conditions.value_bytes = workload.value_bytes;
+    let sizes = setup.value_edges.sizes.iter().copied();
+    conditions.value_bytes = sizes.fold(workload.value_bytes, u32::max);
     // Clients can be in zones too.
     let between = setup
         .network

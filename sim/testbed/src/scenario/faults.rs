@@ -10,6 +10,7 @@ use toml::Spanned;
 use super::ScenarioError;
 use super::validator::Validator;
 use crate::faults::target::Target;
+use crate::faults::world_event::WorldEvent;
 use crate::faults::{EventTrigger, Fault, FaultSpec, kinds};
 
 /// Shortest interval of a flapping fault.
@@ -98,7 +99,8 @@ impl Validator<'_> {
                 .help("add one: at = \"2s\"")),
             (Some(at), None, None) => Ok((at.clone(), None)),
             (at, Some(after), delay) => {
-                let kind = self.find(after.get_ref(), after.span(), "event", self.mode.events)?;
+                let events = WorldEvent::after(self.mode.events);
+                let kind = self.find(after.get_ref(), after.span(), "event", &events)?;
                 let delay = delay.as_ref();
                 let delay = delay.map_or(Span::ZERO.into(), |delay| *delay.get_ref());
                 let from_start = || Spanned::new(place, Span::ZERO.into());

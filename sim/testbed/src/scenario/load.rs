@@ -7,6 +7,7 @@ use toml::Spanned;
 use super::ScenarioError;
 use super::resources::decimal;
 use super::validator::Validator;
+use crate::workload::edges::ValueEdges;
 use crate::workload::{LoadInterval, LoadPhase, WorkloadConfig};
 
 /// Largest number of clients.
@@ -54,6 +55,22 @@ impl Validator<'_> {
             mix: self.mix(&file.mix)?,
             value_bytes,
             phases: self.load_phases(phases, clients, length)?,
+        })
+    }
+
+    pub(super) fn value_edges(&self, file: &WorkloadFile) -> Result<ValueEdges, ScenarioError> {
+        if let Some(share) = &file.equal_values
+            && !self.mode.accepts_equal_values
+        {
+            let message = format!("{} needs each value to be written once", self.mode.name);
+            let help =
+                "leave this out; a mode that can do without sets `Mode::ACCEPTS_EQUAL_VALUES`";
+            return Err(self.at(share.span(), message).help(help));
+        }
+        let sizes = file.other_values.iter().map(|size| self.bytes(size));
+        Ok(ValueEdges {
+            sizes: sizes.collect::<Result<_, _>>()?,
+            equal: self.chance(file.equal_values.as_ref())?,
         })
     }
 

@@ -49,7 +49,7 @@ impl<M: Mode> Scenario<M> {
     /// # Errors
     /// The first error, with its position in the file and what would be right.
     pub fn read(source: &Source) -> Result<Scenario<M>, ScenarioError> {
-        Self::read_as(source, None)
+        Self::read_as(source, None, Contract::of)
     }
 
     /// Reads a scenario of a mode that [hosts programs](Mode::HOSTS_PROGRAMS), with the names that its options define.
@@ -57,10 +57,14 @@ impl<M: Mode> Scenario<M> {
     /// # Errors
     /// As for [`Scenario::read`].
     pub fn read_with(source: &Source, names: &Vocabulary) -> Result<Scenario<M>, ScenarioError> {
-        Self::read_as(source, Some(names))
+        Self::read_as(source, Some(names), Contract::of)
     }
 
-    fn read_as(source: &Source, names: Option<&Vocabulary>) -> Result<Scenario<M>, ScenarioError> {
+    fn read_as(
+        source: &Source,
+        names: Option<&Vocabulary>,
+        contract: fn(&Config<M>) -> Contract,
+    ) -> Result<Scenario<M>, ScenarioError> {
         let (file, mut options) = file::read(source)?;
         let values = options::read::<M>(options.as_mut())?;
         let at_nodes = |why| ScenarioError::new(source, Some(file.nodes.span()), why);
@@ -82,7 +86,7 @@ impl<M: Mode> Scenario<M> {
             return Err(file::missing_workload(source));
         }
         let uses_key = |operation, keys| steps::uses_key(&config, operation, keys);
-        let (mut setup, bug) = checks.finish(file, Contract::of(&config), &uses_key)?;
+        let (mut setup, bug) = checks.finish(file, contract(&config), &uses_key)?;
         let terms = membership.map(|it| membership::terms(&it, &mode, &setup));
         setup.membership = terms.transpose()?;
         let conditions = effect::conditions(&setup, &mode);

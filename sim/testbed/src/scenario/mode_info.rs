@@ -17,7 +17,7 @@ use crate::faults::ModeFacts;
 use crate::panics;
 use crate::setup::bounds::PerformanceBounds;
 use crate::setup::resources::ClockSetup;
-use crate::world::guarantees::WORLD_GUARANTEES;
+use crate::world::guarantees::{REWRITE_KEEPS_STATE, WORLD_GUARANTEES};
 
 /// Number of servers of each class in descriptions of a mode, if it can have as many.
 pub(crate) const USUAL_SERVERS: u32 = 3;
@@ -53,6 +53,9 @@ pub(crate) struct ModeInfo {
     pub(crate) measures_replication: bool,
     /// Default options.
     pub(crate) options: fn() -> Value,
+    /// All options under some lines of TOML; null if they are invalid.
+    pub(crate) options_with: fn(&str) -> Value,
+    pub(crate) accepts_equal_values: bool,
     /// Whether the type of the options accepts lines of TOML.
     pub(crate) is_well_typed: fn(&str) -> bool,
     pub(crate) option_docs: &'static str,
@@ -67,7 +70,7 @@ pub(crate) struct ModeInfo {
     pub(crate) has_client_streams: bool,
     /// Its classes, and whether it has clients, under the options in these lines of TOML; `None` if they are invalid.
     pub(crate) cluster: fn(&str) -> Option<ClusterShape>,
-    /// Reads a scenario of this mode.
+    /// Reads a scenario of this mode for the generator, which needs no disabled guarantees.
     pub(crate) read: fn(&Source) -> Result<Setup, ScenarioError>,
 }
 
@@ -109,6 +112,16 @@ impl ActionInfo {
 impl Contract {
     /// The contract of a configured mode.
     pub fn of<M: Mode>(config: &Config<M>) -> Contract {
+        let disabled = disabled_guarantees::of(config);
+        Contract {
+            disabled_guarantees: disabled.iter().map(|it| it.guarantee).collect(),
+            disabled,
+            ..Contract::of_enabled(config)
+        }
+    }
+
+    /// The same without the guarantees that the options turn off. The search for their remedies can take as long as a short run.
+    pub(super) fn of_enabled<M: Mode>(config: &Config<M>) -> Contract {
         // A mode can give one guarantee to clients and another time to operators.
         let mut guarantees = Vec::new();
         let (promises, custom) = (M::promises(config), M::custom_guarantees(config));
@@ -136,13 +149,12 @@ impl Contract {
             final_reads = reads.map(|(index, _)| index).collect();
         }
         let is_eventual = custom.iter().any(CustomGuarantee::is_eventual);
-        let disabled = disabled_guarantees::of(config);
         Contract {
             fault_model: M::fault_model(config),
             needed_disks: M::needed_disks(config),
             guarantees,
-            disabled_guarantees: disabled.iter().map(|it| it.guarantee).collect(),
-            disabled,
+            disabled_guarantees: Vec::new(),
+            disabled: Vec::new(),
             fault_free_time: (promises.iter().map(time_needed))
                 .fold(bounds.unwrap_or_default(), Span::max),
             recovery_timeout: M::calm_budget(config),
@@ -207,6 +219,11 @@ impl ModeInfo {
             themes: M::THEMES,
             bandwidth_limits: M::BANDWIDTH_LIMITS,
             options: || serde_json::to_value(M::Options::default()).unwrap_or_default(),
+            options_with: |lines| {
+                serde_json::to_value(netsplit_format::options::parse::<M>(lines))
+                    .unwrap_or_default()
+            },
+            accepts_equal_values: M::ACCEPTS_EQUAL_VALUES,
             is_well_typed: netsplit_format::options::is_well_typed::<M>,
             option_docs: M::OPTION_DOCS,
             message_docs: M::MESSAGE_DOCS,
@@ -222,7 +239,7 @@ impl ModeInfo {
                 let options = netsplit_format::options::parse::<M>(lines)?;
                 Some((M::classes(&options).ok()?, M::has_clients(&options)))
             },
-            read: |source| Ok(Scenario::<M>::read(source)?.setup),
+            read: |source| Ok(Scenario::<M>::read_as(source, None, Contract::of_enabled)?.setup),
         }
     }
 
@@ -239,6 +256,7 @@ impl ModeInfo {
             &guarantees,
             self.invariants,
             &WORLD_GUARANTEES,
+            &[REWRITE_KEEPS_STATE],
             &PerformanceBounds::NAMES,
         ]
         .concat()

@@ -7,6 +7,7 @@ use netsplit_format::source::key;
 use serde_json::{Map, Value, json};
 
 use super::mode_info::{ModeInfo, USUAL_SERVERS};
+use crate::faults::world_event::WorldEvent;
 
 /// Path of release 0.1.0.
 #[doc(hidden)]
@@ -32,7 +33,7 @@ pub(crate) fn of_mode(mode: &ModeInfo) -> Map<String, Value> {
             json!({ "properties": mix, "additionalProperties": false }),
         ),
         ("Message", one_of(mode.messages)),
-        ("Event", one_of(mode.events)),
+        ("Event", one_of(&WorldEvent::after(mode.events))),
         ("Queue", one_of(mode.queues)),
         ("BugName", one_of(&bugs)),
         ("Promises", one_or_more_of(&mode.violable(&contract))),

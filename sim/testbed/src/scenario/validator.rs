@@ -14,6 +14,8 @@ use super::mode_info::ModeInfo;
 use super::{Contract, Expect, RecoveryScope, ScenarioError, Setup, Source};
 use crate::faults::target::Zones;
 use crate::faults::{FaultLimits, FaultSpec, Reader, kinds};
+use crate::setup::OptionalChecks;
+use crate::world::REWRITE_KEEPS_STATE;
 
 /// Fault model that allows every fault.
 const ANY_FAULT: FaultModel = FaultModel {
@@ -170,6 +172,8 @@ impl<'a> Validator<'a> {
             cpu,
             clock,
             workload,
+            value_edges: self.value_edges(&file.workload)?,
+            checks: optional_checks(&file.expect),
             expect: self.expect(file.expect, &self.mode.violable(&contract))?,
             contract,
             source: self.source.clone(),
@@ -306,6 +310,7 @@ impl<'a> Validator<'a> {
             .iter()
             .map(|place| names[*place])
             .find(|name| self.mode.invariants.contains(name));
+        let unchecked = unchecked.filter(|_| file.ready_made_invariants != Some(true));
         if let (Some(ignored), Some(name)) = (&ignored, unchecked) {
             let message = format!("`{name}` is an invariant, and none is checked here");
             return Err(self
@@ -378,6 +383,14 @@ impl<'a> Validator<'a> {
         };
         let find = |name: &String| self.find(name, names.span(), what, known);
         names.get_ref().0.iter().map(find).collect()
+    }
+}
+
+fn optional_checks(file: &ExpectFile) -> OptionalChecks {
+    let mut violated = file.violated.iter().flat_map(|it| &it.get_ref().0);
+    OptionalChecks {
+        ready_made: file.ready_made_invariants == Some(true),
+        rewrites: file.rewrites == Some(true) || violated.any(|it| it == REWRITE_KEEPS_STATE),
     }
 }
 

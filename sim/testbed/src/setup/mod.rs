@@ -15,6 +15,7 @@ use crate::check::fault_log::UsualDelays;
 use crate::check::membership;
 use crate::faults::{FaultSpec, target::Zones};
 use crate::workload::WorkloadConfig;
+use crate::workload::edges::ValueEdges;
 
 /// Name under `untested` for operations in general: that none succeeds, or that none writes.
 pub(crate) const WORKLOAD: &str = "workload";
@@ -60,6 +61,7 @@ pub struct Setup {
     pub clock: ClockSetup,
     /// Clients.
     pub workload: WorkloadConfig,
+    pub(crate) value_edges: ValueEdges,
     /// Faults.
     pub faults: Vec<FaultSpec>,
     /// For each of the faults its key, such as `crash`, or the operation if it is a step.
@@ -76,8 +78,18 @@ pub struct Setup {
     pub calm: RecoveryScope,
     /// Expected result.
     pub expect: Expect,
+    pub(crate) checks: OptionalChecks,
     /// Parts of the file that test less than they say.
     pub warnings: Vec<ScenarioError>,
+}
+
+/// Checks that a scenario has to ask for.
+#[derive(Clone, Copy)]
+pub(crate) struct OptionalChecks {
+    /// Ready-made invariants, where the others are off.
+    pub(crate) ready_made: bool,
+    /// The guarantee `rewrite_keeps_state`.
+    pub(crate) rewrites: bool,
 }
 
 /// Identity of a fault or step, which survives the removal of others and of its own repetitions.

@@ -1,12 +1,18 @@
 //! Workload: the operations of the clients, generated from the seed on demand, and those that must succeed in the
 //! recovery phase.
 
+pub(crate) mod edges;
+
 use std::collections::VecDeque;
 
 use netsplit::kv::{Key, Value};
 use netsplit::{NodeId, OpArgs, OpKind, Span, Time};
 
+use self::edges::ValueEdges;
 use crate::random::{self, Purpose, Stream};
+
+/// Keeps the draws for the edges of values apart from those of the first client.
+const EDGE_DRAWS: u64 = 0x6564_6765 << 32;
 
 /// Workload of a scenario.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -95,6 +101,7 @@ pub struct Workload {
     known: Vec<Option<Value>>,
     /// The operations of the recovery phase; none in the fault phase.
     recovery: Option<RecoveryOps>,
+    edges: Option<(ValueEdges, random::Key)>,
 }
 
 /// Operation of a step.
@@ -161,7 +168,15 @@ impl Workload {
             config: config.clone(),
             values: 0,
             recovery: None,
+            edges: None,
         }
+    }
+
+    /// Varies the values of the fault phase.
+    pub(crate) fn with_edges(mut self, seed: u64, edges: &ValueEdges) -> Workload {
+        let draws = random::Key::new(seed ^ EDGE_DRAWS, Purpose::Workload(0));
+        self.edges = (*edges != ValueEdges::default()).then(|| (edges.clone(), draws));
+        self
     }
 
     /// Returns true in a phase in which clients ask for nothing.
@@ -213,7 +228,16 @@ impl Workload {
             is_chosen
         });
         let key = Key(stream.next_draw().below(u64::from(self.config.keys)) as u32);
-        self.generate(operation.unwrap_or_default(), key)
+        let mut op = self.generate(operation.unwrap_or_default(), key);
+        if let Some((edges, draws)) = &self.edges
+            && matches!(
+                self.config.kinds[op.operation],
+                OpKind::Write | OpKind::ReadWrite
+            )
+        {
+            op.args.value = edges.vary(*draws, op.args.value, op.args.known);
+        }
+        op
     }
 
     /// The operation of a step, which a client invokes beside those of the workload.

@@ -7,7 +7,8 @@
 use netsplit::{OpId, SortedMap, Span, Time};
 
 use super::environment::{EnvEvent, Environment, Processes};
-use crate::workload::{GeneratedOp, Workload, WorkloadConfig};
+use crate::setup::Setup;
+use crate::workload::{GeneratedOp, Workload};
 
 /// Interval between checks for convergence. Once the recovery has taken long, the interval is that time divided by
 /// `CHECKS_PER_RECOVERY`, since each check reads the state of the whole cluster.
@@ -64,10 +65,10 @@ pub(crate) struct ClientDriver {
 }
 
 impl ClientDriver {
-    pub(crate) fn new(seed: u64, setup: &WorkloadConfig) -> ClientDriver {
-        let count = setup.clients as usize;
+    pub(crate) fn new(seed: u64, setup: &Setup) -> ClientDriver {
+        let count = setup.workload.clients as usize;
         ClientDriver {
-            workload: Workload::new(seed, setup),
+            workload: Workload::new(seed, &setup.workload).with_edges(seed, &setup.value_edges),
             open: vec![None; count],
             hosted: SortedMap::new(),
             watched_until: None,

@@ -23,6 +23,7 @@ use crate::workload::{GeneratedOp, Replica};
 use crate::world::host::lifecycle::{GracefulStops, StoppedProcess};
 use crate::world::host::machine::Machine;
 use crate::world::nemesis::FaultSchedule;
+use crate::world::nemesis::watch::Watch;
 use crate::world::net::clog::Clogs;
 use crate::world::net::dns::{DnsResponse, NameService};
 use crate::world::net::network::Network;
@@ -210,6 +211,7 @@ pub(crate) struct Environment<'a> {
     pub(crate) dns: NameService,
     pub(crate) clients: ClientDriver,
     pub(crate) schedule: FaultSchedule,
+    pub(crate) watch: Option<Box<Watch>>,
     pub(crate) log: FaultLog,
     pub(crate) stats: RunStats,
     pub(crate) violations: Vec<Violation>,
@@ -240,8 +242,9 @@ impl<'a> Environment<'a> {
             clogs: Clogs::default(),
             streams: Streams::new(setup.network.window, NodeIndex::new(&ids), ids.len()),
             dns: NameService::new(servers, ids.len()),
-            clients: ClientDriver::new(seed, &setup.workload),
+            clients: ClientDriver::new(seed, setup),
             schedule: FaultSchedule::new(seed, setup),
+            watch: Watch::of(setup),
             log: FaultLog::new(ids[..servers].to_vec()),
             stats: RunStats {
                 digest: FxHasher::default(),

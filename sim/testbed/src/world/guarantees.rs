@@ -13,6 +13,9 @@ pub const WORLD_GUARANTEES: [&str; 6] = [
 /// Guarantee that is violated if the system does not work again in time after the faults.
 pub const RECOVERS: &str = "recovers";
 
+/// Guarantee that is violated if a rewrite of a disk loses what a restart would have restored. A scenario has to ask for it.
+pub const REWRITE_KEEPS_STATE: &str = "rewrite_keeps_state";
+
 /// Guarantee that is violated if an event occurs that the scenario excludes.
 pub const FORBIDDEN_EVENT: &str = "forbidden_event";
 

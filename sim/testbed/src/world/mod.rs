@@ -38,7 +38,9 @@ use rustc_hash::FxHasher;
 
 use self::environment::{EnvEvent, Environment, Processes};
 pub use self::environment::{Gauges, Traffic};
-pub use self::guarantees::{FORBIDDEN_EVENT, RECOVERS, SHORT_OUTAGES, WORLD_GUARANTEES};
+pub use self::guarantees::{
+    FORBIDDEN_EVENT, RECOVERS, REWRITE_KEEPS_STATE, SHORT_OUTAGES, WORLD_GUARANTEES,
+};
 pub use self::host::lifecycle::{GracefulStops, StoppedProcess};
 pub use self::host::{clock, cpu, disk};
 pub use self::nemesis::{FaultCount, FaultPart, FaultRecord, StruckRepetition, director, recovery};
@@ -48,6 +50,7 @@ pub use self::nodes::Observer;
 use self::nodes::any_message::Boxes;
 use self::nodes::meter::{Meter, Readings};
 use self::nodes::node::Node;
+use self::nodes::rewrites::Rewrites;
 use self::runtime::Runtime;
 use self::scheduler::{Event, Scheduler};
 use crate::check::fault_log::FaultLog;
@@ -214,10 +217,12 @@ impl<'a, M: Mode> World<'a, M> {
             history: History::default(),
             invariants: M::Invariants::default(),
             found_violations: Vec::new(),
-            checked_servers: match scenario.expect.ignores_invariants {
+            checked_servers: match scenario.expect.ignores_invariants && !scenario.checks.ready_made
+            {
                 true => 0,
                 false => scenario.servers.len(),
             },
+            rewrites: scenario.checks.rewrites.then(Rewrites::new),
             out: Outbox::new(),
             boxes: Boxes::default(),
             observer: None,
@@ -244,6 +249,7 @@ impl<'a, M: Mode> World<'a, M> {
     #[must_use]
     pub fn without_checks(mut self) -> World<'a, M> {
         (self.nodes.checked_servers, self.recovers) = (0, false);
+        self.nodes.rewrites = None;
         self
     }
 

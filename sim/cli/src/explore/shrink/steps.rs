@@ -255,6 +255,14 @@ const NEEDED: [&str; 9] = [
     "mode", "nodes", "seeds", "duration", "workload", "fault", "expect", "bug", "latency",
 ];
 
+/// Keys within those that may be removed all the same.
+const OPTIONAL: [[&str; 2]; 4] = [
+    ["workload", "value"],
+    ["workload", "other_values"],
+    ["workload", "equal_values"],
+    ["expect", "rewrites"],
+];
+
 fn fewer_keys(document: &Document, keeps_options: bool) -> Vec<Document> {
     let mut fewer = Vec::new();
     let is_needed =
@@ -272,9 +280,8 @@ fn fewer_keys(document: &Document, keeps_options: bool) -> Vec<Document> {
             document.with(&["load"], Some(Value::Array(rest)))
         }));
     }
-    if document.at(&["workload", "value"]).is_some() {
-        fewer.push(document.with(&["workload", "value"], None));
-    }
+    let present = OPTIONAL.iter().filter(|path| document.at(*path).is_some());
+    fewer.extend(present.map(|path| document.with(path, None)));
     fewer
 }
 

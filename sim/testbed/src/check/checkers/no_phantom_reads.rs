@@ -26,7 +26,9 @@ pub fn check(calls: &[Call]) -> CheckResult {
     let mut writes: SortedMap<Value, (Key, u64)> = SortedMap::new();
     for call in calls {
         if let Request::Put(key, value) | Request::Cas(key, _, value) = call.request {
-            writes.insert(value, (key, call.invoked));
+            // A value may be written again at its key.
+            let first = writes.entry(value).or_insert((key, call.invoked));
+            first.1 = first.1.min(call.invoked);
         }
     }
     for call in calls {

@@ -233,6 +233,20 @@ impl<R: Clone + Size> Disk<R> {
         self.cache.len()
     }
 
+    /// The records as they would be after a flush; none if a rewrite waits for one.
+    pub(crate) fn with_appends(&self) -> Option<Vec<Result<R, Damage>>> {
+        let appended = self.cache.iter().map(|write| match write {
+            CachedWrite::Append(record) => Some(Ok(record.clone())),
+            CachedWrite::Replace(_) => None,
+        });
+        self.durable
+            .iter()
+            .cloned()
+            .map(Some)
+            .chain(appended)
+            .collect()
+    }
+
     /// Read-only view of the durable records.
     pub fn view(&self) -> DiskView<'_, R> {
         DiskView {

@@ -17,6 +17,7 @@ pub(super) mod log_terms;
 mod record;
 pub mod recovery;
 mod starts;
+pub(super) mod watch;
 
 use netsplit::{SortedMap, Span, SpanRange, Time};
 use tracing::info;
@@ -178,6 +179,12 @@ impl FaultSchedule {
         !self.triggers.is_empty()
     }
 
+    /// Whether a fault waits for an event of this kind.
+    fn awaits(&self, kind: usize) -> bool {
+        let mut awaited = self.triggers.iter().flat_map(|it| self.faults[*it].after);
+        awaited.any(|after| after.kind == kind)
+    }
+
     /// Steps that wait for a free client.
     fn waiting_steps(&self) -> impl Iterator<Item = usize> {
         let is_due = |fault: &ScheduledFault| fault.is_step() && fault.obstacle.is_some();
@@ -301,6 +308,9 @@ impl Environment<'_> {
     #[cold]
     pub(crate) fn event_happened(&mut self, nodes: &mut dyn Processes, slot: usize, kind: usize) {
         let schedule = &mut self.schedule;
+        if !schedule.awaits(kind) {
+            return;
+        }
         for fault in std::mem::take(&mut schedule.triggers) {
             let this = &mut schedule.faults[fault];
             match this.after.filter(|after| after.kind == kind) {

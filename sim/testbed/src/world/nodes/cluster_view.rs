@@ -3,7 +3,9 @@
 //! Invariants compare votes and committed entries with the records that are durable, so a missing flush is found at the
 //! first election or write, and not only when a crash happens to hit it.
 
-use netsplit::{Cluster, DiskView, Effect, Incarnation, Input, Mode, NodeId, Outbox, Process};
+use netsplit::{
+    Cluster, Damage, DiskView, Effect, Incarnation, Input, Mode, NodeId, Outbox, Process,
+};
 
 use super::node::{Node, QueuedInput};
 use crate::random::{Key, Purpose};
@@ -23,6 +25,37 @@ impl<M: Mode> View<'_, M> {
     #[inline]
     fn node(&self, id: NodeId) -> &Node<M> {
         &self.nodes[self.env.node_index.slot(id)]
+    }
+
+    /// A scratch process of a server that has booted from these records; none if it stops, or cannot be booted twice.
+    pub(super) fn boot(
+        &self,
+        server: NodeId,
+        durable: &[Result<M::Record, Damage>],
+    ) -> Option<M::Server> {
+        // Programs, async services and services for madsim start threads of control that outlive a scratch process.
+        if M::HOSTS_PROGRAMS || !M::HOLDS_EFFECTS {
+            return None;
+        }
+        // A new instance of the bug, since a boot can change the state of the server's own.
+        let changed = self.scenario.mistake.map(|injected| {
+            let mut records = durable.to_vec();
+            (injected.plant)().boot(&mut records);
+            records
+        });
+        let slot = self.env.node_index.slot(server);
+        let machine = &self.env.machines[slot];
+        let life = Incarnation(machine.incarnation.0 + 1);
+        let mut out = Outbox::new();
+        let draws = Key::new(self.env.seed, Purpose::Process(slot as u32));
+        *out.boot_seed() = draws.draw(life.0.into()).bits();
+        *out.client_count() = self.clients().len() as u32;
+        *out.host() = machine.host();
+        let (config, now) = (&self.scenario.config, machine.clock.read(self.env.now));
+        let records = changed.as_deref().unwrap_or(durable);
+        let process = M::Server::boot(config, server, life, now, records, &mut out);
+        let stops = (out.effects().iter()).any(|effect| matches!(effect, Effect::Stop(_)));
+        (!stops).then_some(process)
     }
 }
 
@@ -63,30 +96,7 @@ impl<M: Mode> Cluster<M> for View<'_, M> {
     }
 
     fn boot_from_disk(&self, server: NodeId) -> Option<M::Server> {
-        // Programs, async services and services for madsim start threads of control that outlive a scratch process.
-        if M::HOSTS_PROGRAMS || !M::HOLDS_EFFECTS {
-            return None;
-        }
-        let durable = self.disk(server).records;
-        // A new instance of the bug, since a boot can change the state of the server's own.
-        let changed = self.scenario.mistake.map(|injected| {
-            let mut records = durable.to_vec();
-            (injected.plant)().boot(&mut records);
-            records
-        });
-        let slot = self.env.node_index.slot(server);
-        let machine = &self.env.machines[slot];
-        let life = Incarnation(machine.incarnation.0 + 1);
-        let mut out = Outbox::new();
-        let draws = Key::new(self.env.seed, Purpose::Process(slot as u32));
-        *out.boot_seed() = draws.draw(life.0.into()).bits();
-        *out.client_count() = self.clients().len() as u32;
-        *out.host() = machine.host();
-        let (config, now) = (&self.scenario.config, machine.clock.read(self.env.now));
-        let records = changed.as_deref().unwrap_or(durable);
-        let process = M::Server::boot(config, server, life, now, records, &mut out);
-        let stops = (out.effects().iter()).any(|effect| matches!(effect, Effect::Stop(_)));
-        (!stops).then_some(process)
+        self.boot(server, self.disk(server).records)
     }
 
     fn messages_in_flight<'a>(&'a self, to: NodeId) -> Vec<&'a M::Message>

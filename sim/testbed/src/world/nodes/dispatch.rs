@@ -141,6 +141,12 @@ impl<M: Mode> Nodes<'_, M> {
         env.stats.flushes += 1;
         self.start_flush(env, slot);
         self.dispatch(env, slot, Input::Flushed(flush_id));
+        if self.rewrites.is_some()
+            && env.machines[slot].pause_faults == 0
+            && !self.is_busy(env, slot)
+        {
+            self.check_rewrite(env, slot);
+        }
         if let Some(late) = late.filter(|_| env.machines[slot].up) {
             trace!(target: "world", at = %env.now, node = %env.machines[slot].id, part = "disk", "the previous flush is reported again");
             self.dispatch(env, slot, Input::Flushed(late));
@@ -214,19 +220,6 @@ impl<M: Mode> Nodes<'_, M> {
 }
 
 impl Environment<'_> {
-    /// Traces a message that arrives at a host.
-    #[cold]
-    fn trace_arrival(&self, from: usize, to: usize, cut: bool, message: &dyn std::fmt::Display) {
-        let (sender, node) = (self.ids[from], self.ids[to]);
-        if cut {
-            debug!(target: "world", at = %self.now, %node, from = %sender, lost = "link cut", says = %message, "<- {sender}, link cut: {message}");
-        } else if self.machines[to].up {
-            trace!(target: "world", at = %self.now, %node, from = %sender, "<- {sender}: {message}");
-        } else {
-            trace!(target: "world", at = %self.now, %node, from = %sender, lost = "down", says = %message, "<- {sender}, node is down: {message}");
-        }
-    }
-
     /// Drops a message that arrived corrupt, as its receiver's checksum shows.
     #[cold]
     pub(crate) fn corrupt_message(&mut self, from: usize, to: usize) {

@@ -2,7 +2,6 @@
 //!
 //! Disk effects enter the cache at once. Outward effects wait for every flush that the node requested before them.
 
-use std::fmt::Display;
 use std::hash::{Hash, Hasher};
 
 use netsplit::plural::counted;
@@ -17,6 +16,7 @@ use super::cluster_view::View;
 use super::node::OutwardEffect;
 use super::participant::Participant;
 use crate::faults::CrashPoint;
+use crate::faults::world_event::WorldEvent;
 use crate::world::current_step;
 use crate::world::digest_tag;
 use crate::world::environment::{EnvEvent, Environment, RunStats, Traffic};
@@ -46,6 +46,10 @@ impl<M: Mode> Nodes<'_, M> {
         env.trace_status(self, slot);
         if env.setup.membership.is_some() {
             self.log_view(env, slot);
+        }
+        if env.watches(slot, WorldEvent::RoleChange) {
+            let is_boot = self.booting;
+            env.saw_step(self, slot, is_boot);
         }
         self.stepping_node = None;
         current_step::set(None);
@@ -93,8 +97,11 @@ impl<M: Mode> Nodes<'_, M> {
             events: &self.events,
             env,
         };
-        self.invariants
-            .after_step(&view, env.ids[slot], &mut self.found_violations);
+        let (id, found) = (env.ids[slot], &mut self.found_violations);
+        match env.setup.expect.ignores_invariants {
+            true => self.invariants.after_step_ready_made(&view, id, found),
+            false => self.invariants.after_step(&view, id, found),
+        }
         if !self.found_violations.is_empty() {
             self.report_violations(env);
         }
@@ -165,13 +172,16 @@ impl<M: Mode> Nodes<'_, M> {
                 machine.begin_write(env.now, &record, M::needs_disk_space(&record))?;
                 trace!(target: "world", at = %env.now, node = %machine.id, part = "disk", wrote = true, "writes {record}");
                 node.disk.write(record);
+                env.saw(self, slot, WorldEvent::Write);
                 self.after_write(env, slot);
             }
             Effect::Rewrite(records) => {
                 let needs_space = records.is_empty() || records.iter().any(M::needs_disk_space);
                 machine.begin_write(env.now, &"records in place of all", needs_space)?;
                 trace!(target: "world", at = %env.now, node = %machine.id, part = "disk", wrote = true, "writes {} in place of all", counted(records.len(), "record"));
-                node.disk.rewrite(records);
+                self.note_rewrite(env, slot, &records);
+                self.all[slot].disk.rewrite(records);
+                env.saw(self, slot, WorldEvent::Rewrite);
                 self.after_write(env, slot);
             }
             Effect::Flush(flush_id) => node.disk.flush(flush_id),
@@ -262,6 +272,9 @@ impl<M: Mode> Nodes<'_, M> {
 
     #[inline(always)]
     fn send(&mut self, env: &mut Environment, slot: usize, to: NodeId, message: M::Message) {
+        if env.watch.is_some() {
+            self.watch_send(env, slot, to, &message);
+        }
         let (kind, bytes) = (message.kind(), message.size());
         if let Some(sent_at) = self.begin_send(env, slot, kind, bytes) {
             let Some(receiver) = env.node_index.find(to) else {
@@ -274,6 +287,9 @@ impl<M: Mode> Nodes<'_, M> {
 
     #[inline]
     fn push(&mut self, env: &mut Environment, slot: usize, stream: StreamId, message: M::Message) {
+        if env.watch.is_some() {
+            self.watch_send(env, slot, stream.other(env.ids[slot]), &message);
+        }
         let message = AnyMessage::new(message, &mut self.boxes);
         let (kind, bytes) = (message.kind as usize, message.bytes as usize);
         if let Some(sent_at) = self.begin_send(env, slot, kind, bytes) {
@@ -453,44 +469,6 @@ fn counter<'a, C>(counts: &'a mut [C], kind: usize, known: &[&str]) -> &'a mut C
 #[cold]
 fn unknown_kind(kind: usize, known: &[&str]) -> ! {
     panic!("`Kinds::kind` is {kind}, and `KINDS` are {known:?}")
-}
-
-impl Environment<'_> {
-    /// Traces the delivery or loss of a message when it is sent.
-    #[cold]
-    fn trace_delivery(
-        &self,
-        from: usize,
-        to: usize,
-        kind: &str,
-        message: &dyn Display,
-        delivery: Delivery,
-    ) {
-        let (node, to) = (self.ids[from], self.ids[to]);
-        match delivery {
-            Delivery::Arrives(at, again) => {
-                trace!(target: "world", at = %self.now, %node, %to, kind, says = %message, arrives = %at, "-> {to}: {message}");
-                if let Some(again) = again {
-                    trace!(target: "world", at = %self.now, %node, %to, kind, says = %message, arrives = %again, "-> {to}, duplicate: {message}");
-                }
-            }
-            Delivery::Corrupt(at) => {
-                trace!(target: "world", at = %self.now, %node, %to, kind, says = %message, arrives = %at, lost = "corrupt", "-> {to}: {message}");
-            }
-            Delivery::Clogged => {
-                trace!(target: "world", at = %self.now, %node, %to, kind, says = %message, lost = "clogged", "-> {to}, clogged: {message}");
-            }
-            Delivery::QueueFull => {
-                debug!(target: "world", at = %self.now, %node, %to, kind, says = %message, lost = "queue full", "-> {to}, queue full: {message}");
-            }
-            Delivery::Cut => {
-                debug!(target: "world", at = %self.now, %node, %to, kind, says = %message, lost = "link cut", "-> {to}, link cut: {message}");
-            }
-            Delivery::Lost => {
-                debug!(target: "world", at = %self.now, %node, %to, kind, says = %message, lost = "lost", "-> {to}, lost: {message}");
-            }
-        }
-    }
 }
 
 #[cold]

@@ -5,12 +5,15 @@ pub(super) mod any_message;
 mod cluster_view;
 mod dispatch;
 mod effects;
+mod message_trace;
 pub(crate) mod meter;
 pub(super) mod node;
 mod participant;
 mod replica_reads;
+pub(super) mod rewrites;
 mod sites;
 mod views;
+mod watched;
 
 use netsplit::{
     Effect, Input, InvariantViolation, Invariants, Mode, NodeId, Outbox, Outcome, Role, Time,
@@ -53,6 +56,7 @@ pub(crate) struct Nodes<'a, M: Mode> {
     pub(crate) found_violations: Vec<InvariantViolation>,
     /// Number of servers after whose steps the invariants are checked: all or none.
     pub(crate) checked_servers: usize,
+    pub(crate) rewrites: Option<rewrites::Rewrites<M>>,
     pub(crate) out: Outbox<M>,
     pub(crate) boxes: Boxes<M::Message>,
     pub(crate) observer: Option<&'a mut dyn Observer<M>>,
@@ -78,6 +82,9 @@ impl<M: Mode> Nodes<'_, M> {
     /// Hands an input to a process, and executes the effects of the step.
     #[inline]
     pub(crate) fn step(&mut self, env: &mut Environment, slot: usize, input: Input<M>) {
+        if env.watch.is_some() {
+            self.watch_input(env, slot, &input);
+        }
         let node = &mut self.all[slot];
         let Some(process) = &mut node.process else {
             return;

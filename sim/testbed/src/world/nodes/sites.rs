@@ -4,6 +4,7 @@ use netsplit::{Input, Mode, NodeId, OpId, Outcome, Site};
 use tracing::debug;
 
 use super::Nodes;
+use crate::faults::world_event::WorldEvent;
 use crate::random::{Key, Purpose};
 use crate::world::environment::Environment;
 
@@ -83,6 +84,7 @@ impl<M: Mode> Nodes<'_, M> {
             let node = env.ids[slot];
             panic!("{node} ends {op}, which is not an open operation of its own");
         };
+        env.saw(self, slot, WorldEvent::Response);
         if env.clients.is_open(client, op) {
             self.respond(env, env.servers + client, op, outcome);
         }

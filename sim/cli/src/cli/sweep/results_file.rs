@@ -1,0 +1,155 @@
+//! The file of `sweep --json`: a new one, or one that `--resume` goes on with.
+
+use std::fs::{File, OpenOptions};
+use std::io::{self, Read, Seek, SeekFrom, Write};
+use std::path::Path;
+
+use hashbrown::HashMap;
+use miette::Report;
+use netsplit_testbed::generate::Overrides;
+use netsplit_testbed::modes::AnyMode;
+use netsplit_testbed::run::Verdict;
+use netsplit_testbed::world::runtime::Backend;
+use rustc_hash::FxBuildHasher;
+
+use super::SweepArgs;
+use crate::cli::summary::SweepSummary;
+use crate::cli::{create, files, wrong};
+use crate::explore::generator::{Generator, flags};
+use crate::explore::result_lines::{self, Encoding};
+use crate::explore::sweep::SeedResult;
+use crate::report::verdict::BUILD;
+
+/// Worst verdict of each seed in a resumed file.
+pub(super) type ResumedSeeds = HashMap<u64, Verdict, FxBuildHasher>;
+
+/// Results of an earlier part of the sweep, and the file that new ones go to.
+pub(super) struct Earlier {
+    /// Its results.
+    pub(super) sum: SweepSummary,
+    /// Its seeds.
+    pub(super) done: ResumedSeeds,
+    /// File of results.
+    pub(super) lines: Option<Box<dyn Write + Send>>,
+}
+
+/// Opens the file of results. With `--resume` its results count.
+pub(super) fn earlier(args: &SweepArgs, generator: Generator) -> Result<Earlier, Report> {
+    let mode = generator.mode;
+    let (mut sum, mut done) = (SweepSummary::default(), ResumedSeeds::default());
+    let goals = mode.goals();
+    let lines = match &args.json {
+        Some(path) if args.resume && path.exists() => Some(resume(path, |earlier| {
+            let stored = sweep_name(&earlier.mode, earlier.generator(mode));
+            let asked = sweep_name(mode.name(), generator);
+            if stored != asked {
+                return Err(format!(
+                    "this is a result of another sweep: {stored}, not {asked}"
+                ));
+            }
+            check_build(&earlier)?;
+            if done.is_empty() {
+                check_repeatable(mode, &earlier)?;
+            }
+            if let Some(counted) = done.get_mut(&earlier.seed) {
+                sum.keep_worse(counted, &earlier);
+            } else {
+                sum.add(&earlier, &goals);
+                done.insert(earlier.seed, earlier.verdict);
+            }
+            Ok(())
+        })?),
+        Some(path) => {
+            files::refuse_scenario(path)?;
+            Some(create(path)?)
+        }
+        None => None,
+    };
+    Ok(Earlier { sum, done, lines })
+}
+
+fn sweep_name(mode: &str, generator: Generator) -> String {
+    let (overrides, flags) = (generator.overrides, flags(generator.black_box));
+    match overrides == Overrides::default() {
+        true => format!("{mode}{flags} without a bug or --option"),
+        false => format!("{mode}{flags}{overrides}"),
+    }
+}
+
+pub(super) fn this_build() -> String {
+    format!("{:08x}", *BUILD)
+}
+
+/// Refuses a result that names another build. A digest does not show a new invariant, or a change that only other seeds reach.
+fn check_build(stored: &SeedResult) -> Result<(), String> {
+    match &stored.build {
+        Some(build) if *build != this_build() => Err(format!(
+            "this is a result of build {build}, and this program is build {}",
+            this_build()
+        )),
+        _ => Ok(()),
+    }
+}
+
+/// Runs the seed of a stored result again. The results of another version would count as tests of this one.
+fn check_repeatable(mode: &dyn AnyMode, stored: &SeedResult) -> Result<(), String> {
+    let seed = stored.seed;
+    let scenario = stored.generator(mode).read(seed);
+    let scenario = scenario.map_err(|error| error.in_one_line())?;
+    let digest = scenario.run(seed, Backend::Default).digest;
+    if u64::from_str_radix(&stored.digest, 16) == Ok(digest) {
+        return Ok(());
+    }
+    Err(format!(
+        "seed {seed} has the digest {} in the file, and {digest:016x} in this build: another version wrote the file, or the run is not deterministic",
+        stored.digest
+    ))
+}
+
+pub(super) fn write_line(lines: &mut (dyn Write + Send), swept: &SeedResult) -> io::Result<()> {
+    serde_json::to_writer(&mut *lines, swept)?;
+    lines.write_all(b"\n")
+}
+
+/// Reads the results in a file, and opens it for more. A part of a line at its end is removed.
+fn resume(
+    path: &Path,
+    take: impl FnMut(SeedResult) -> Result<(), String>,
+) -> Result<Box<dyn Write + Send>, Report> {
+    check_appendable(path)?;
+    let read = result_lines::read(path, take).map_err(|why| {
+        let help = "--resume goes on with the file of the same mode, bug, options and build; for a new sweep name a new file";
+        miette::miette!(help = help, "{why}")
+    })?;
+    let open = || {
+        let mut file = OpenOptions::new().read(true).write(true).open(path)?;
+        file.set_len(read.whole_bytes)?;
+        let end = file.seek(SeekFrom::End(0))?;
+        let mut last = [b'\n'];
+        if end > 0 {
+            file.seek(SeekFrom::End(-1))?;
+            file.read_exact(&mut last)?;
+        }
+        if last != [b'\n'] {
+            file.write_all(b"\n")?;
+        }
+        Ok(file)
+    };
+    let file = open().map_err(|error| wrong(path, &error))?;
+    Ok(Box::new(io::LineWriter::new(file)))
+}
+
+/// Refuses a file that lines in UTF-8 would corrupt.
+fn check_appendable(path: &Path) -> Result<(), Report> {
+    let encoding = File::open(path).and_then(|file| Encoding::of(&mut io::BufReader::new(file)));
+    let (cause, remedy) = match encoding.map_err(|error| wrong(path, &error))? {
+        Encoding::Utf8 => return Ok(()),
+        Encoding::Gzip => ("packed by gzip", "unpack it first"),
+        Encoding::Utf16 => ("in UTF-16", "convert it to UTF-8 first"),
+    };
+    let path = path.display();
+    Err(miette::miette!(
+        help = remedy,
+        "--resume cannot append to {path}, which is {cause}"
+    ))
+}

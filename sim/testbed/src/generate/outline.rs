@@ -1,0 +1,358 @@
+//! The text of one generated scenario: its cluster, environment, options and workload, and then its faults.
+
+use std::fmt::Write as _;
+
+use netsplit::{NodeClass, OpKind, Span, SpanRange};
+use netsplit_format::source::{key, quoted};
+
+use super::bandwidth::Limited;
+use super::option_lines::{lines_of, set_option};
+use super::scale::Scale;
+use super::theme::Themed;
+use super::{
+    ATTEMPTS, DenseFaults, Overrides, clocks, combined, edges, fault_kinds, faults, hot_key,
+    quiet_end,
+};
+use crate::random::rng::Rng;
+use crate::scenario::{ModeInfo, Setup, Source};
+use crate::setup::resources::ClockSetup;
+
+/// Percentage of dense scenarios that have the faults of their theme too.
+const THEME_AMONG_DENSE: usize = 15;
+
+/// Percentage of scenarios whose fault phase ends with a power loss of all servers.
+const LAST_POWER_LOSS: usize = 25;
+
+/// Head of the options.
+const OPTIONS: &str = "\n[options]\n";
+
+/// Largest number of clients.
+const MOST_CLIENTS: u32 = 8;
+
+/// Choices for an outline. Some depend on the configuration, and so on a first outline.
+#[derive(Clone, Copy, PartialEq, Default)]
+pub(super) struct Shape {
+    pub(super) scale: Scale,
+    pub(super) has_edges: bool,
+    pub(super) quiet_end: Option<Span>,
+    /// Whether the workload leaves out the requests of operators.
+    pub(super) omits_admin: bool,
+    pub(super) has_hot_key: bool,
+    pub(super) omits_packet_faults: bool,
+}
+
+impl Shape {
+    pub(super) fn without_admin(self) -> Shape {
+        Shape {
+            omits_admin: true,
+            ..self
+        }
+    }
+
+    pub(super) fn without_edges(self) -> Shape {
+        Shape {
+            has_edges: false,
+            ..self
+        }
+    }
+}
+
+/// Scenario whose faults are not chosen yet.
+pub(super) struct Outline {
+    pub(super) without_faults: Source,
+    /// Clocks that are not in the text yet, since their limits depend on the configuration.
+    pub(super) clock: ClockSetup,
+    rng: Rng,
+    pub(super) themed: Option<Themed>,
+    /// The mode without the faults that the theme excludes, and with the cluster of the options.
+    narrowed: Option<ModeInfo>,
+}
+
+impl Outline {
+    pub(super) fn new(
+        mode: &ModeInfo,
+        seed: u64,
+        overrides: Overrides,
+        attempt: u32,
+        shape: Shape,
+    ) -> Outline {
+        let mut rng = Rng::new(seed, attempt);
+        let duration = rng.span(mode.generator.storm.min, mode.generator.storm.max);
+        let duration = shape.scale.duration(duration) + shape.quiet_end.unwrap_or(Span::ZERO);
+        let limited =
+            Limited::choose(mode, seed).filter(|it| !overrides.contradict(it.limit.options));
+        let themed = Themed::choose(mode, seed, attempt, limited.as_ref());
+        let mut themed = themed.filter(|it| !overrides.contradict(it.theme.required_options));
+        let mut narrowed = themed.as_ref().and_then(|themed| themed.narrow(mode));
+        let usual = narrowed.as_ref().unwrap_or(mode);
+        let of_theme = themed.as_mut().and_then(Themed::nodes);
+        let mut numbers =
+            of_theme.map_or_else(|| nodes(usual, &mut rng, shape.scale), str::to_owned);
+        let environment = environment(usual, &mut rng, limited.as_ref(), shape);
+        let clock = clocks::draw(&mut rng);
+        let options = options(
+            usual,
+            &mut rng,
+            themed.as_mut(),
+            limited.as_ref(),
+            (overrides, shape.scale),
+        );
+        let cluster = options.strip_prefix(OPTIONS).and_then(mode.cluster);
+        if let Some((classes, has_clients)) =
+            cluster.filter(|it| *it != (mode.servers, mode.has_clients))
+        {
+            let configured = narrowed.get_or_insert_with(|| mode.clone());
+            configured.set_cluster(classes, has_clients);
+            numbers =
+                of_theme.map_or_else(|| nodes(configured, &mut rng, shape.scale), str::to_owned);
+        }
+        let mode = narrowed.as_ref().unwrap_or(mode);
+        let title = themed.as_ref().map_or(String::new(), Themed::title);
+        let mut text = format!(
+            "# Generated from seed {seed}{title}.\nmode = {}\nnodes = {numbers}\nseeds = \"{seed}..{}\"\nduration = \"{duration}\"\n",
+            quoted(mode.name),
+            seed.saturating_add(1),
+        );
+        if let Some(bug) = overrides.bug {
+            let _ = writeln!(text, "bug = {}", quoted(bug));
+        }
+        text += &(environment + &options);
+        if mode.has_clients && !mode.operations.is_empty() {
+            let lines = options.strip_prefix(OPTIONS).unwrap_or_default();
+            let edges = || edges::choose(mode, &mut Rng::of_dense(seed, ATTEMPTS), lines);
+            let edges = shape.has_edges.then(edges);
+            let keys = edges.as_ref().and_then(|it| it.keys);
+            text += &workload(
+                mode,
+                &mut rng,
+                themed.as_ref(),
+                limited.as_ref(),
+                (shape, keys),
+            );
+            text.extend(edges.map(|it| it.lines));
+        }
+        Outline {
+            without_faults: Source::new(format!("{}-{seed}.toml", mode.name), text),
+            clock,
+            rng,
+            themed,
+            narrowed,
+        }
+    }
+
+    /// The `[[fault]]`s of the scenario, whose other parts are in `setup`.
+    pub(super) fn faults(
+        &mut self,
+        mode: &ModeInfo,
+        setup: &Setup,
+        shape: Shape,
+        mut dense: Rng,
+    ) -> String {
+        let mode = self.narrowed.as_ref().unwrap_or(mode);
+        let mut text = match (&mut self.themed, shape.quiet_end) {
+            (themed, Some(quiet_end)) => {
+                let keys = themed.as_ref().map(|themed| themed.theme.faults);
+                faults::generate_once(&mut self.rng, mode, setup, keys.unwrap_or_default())
+                    + &quiet_end::dead_client(mode, setup, quiet_end)
+                    + &quiet_end::dead_member(&mut self.rng, mode, setup, quiet_end)
+            }
+            (themed, None) if shape.scale == Scale::Dense => {
+                let events = themed.as_ref().map_or(&[][..], |it| it.theme.after);
+                let mut text = dense_faults(mode, setup, events, &mut dense);
+                if let Some(themed) = themed
+                    .as_mut()
+                    .filter(|_| self.rng.often(THEME_AMONG_DENSE))
+                {
+                    text += &faults::generate_themed(themed, mode, setup);
+                }
+                text
+            }
+            (Some(themed), None) => faults::generate_themed(themed, mode, setup),
+            (None, None) => faults::generate(&mut self.rng, mode, setup),
+        };
+        if shape.quiet_end.is_none() && self.rng.often(LAST_POWER_LOSS) {
+            text += &combined::last_power_loss(mode, setup);
+        }
+        if shape.has_hot_key {
+            text += &hot_key::lossy_clients(mode, setup);
+        }
+        text
+    }
+}
+
+/// Dense faults, some of them behind these events, or else behind any of the mode.
+fn dense_faults(mode: &ModeInfo, setup: &Setup, events: &[&str], rng: &mut Rng) -> String {
+    let possible = fault_kinds::possible_keys(mode, setup);
+    let survives = |key: &str| match key {
+        "reorder" | "late_duplicate" => !mode.excludes(key),
+        _ => possible.contains(&key),
+    };
+    let within = SpanRange::new(Span::ZERO, setup.length);
+    let beat = mode.generator.storm.min / 10;
+    let faults = DenseFaults {
+        has_clients: setup.workload.clients > 0,
+        cuts_clients: setup.workload.clients > 1,
+        has_disks: mode.has_disks,
+        roles: mode
+            .generator
+            .target
+            .map_or(mode.roles.to_vec(), |it| vec![it]),
+        events: if events.is_empty() {
+            mode.events
+        } else {
+            events
+        }
+        .to_vec(),
+        messages: mode.messages.to_vec(),
+        ..DenseFaults::new(&setup.servers, within, beat, &survives)
+    };
+    faults.draw(rng)
+}
+
+/// Scope of the recovery, machines, network and disks.
+fn environment(mode: &ModeInfo, rng: &mut Rng, limited: Option<&Limited>, shape: Shape) -> String {
+    let mut text = String::new();
+    let mut line = |line: String| {
+        let _ = writeln!(text, "{line}");
+    };
+    // Servers outside of a core are paused, partitioned or down for good. `Mode::can_make_progress` vouches only for the last.
+    let allows = |key| !mode.excludes(key);
+    if rng.often(30) && allows("pause") && allows("partition") {
+        let one_way = allows("partition_one_way");
+        let scope = rng.one(&["core", if one_way { "core_one_way" } else { "core" }]);
+        line(format!("heal = \"{scope}\""));
+    }
+    if rng.often(20) {
+        line("machine = \"gce_8_vcpu\"".into());
+    }
+    if rng.often(20) {
+        line(format!("zones = {}", rng.between(2, 3)));
+    }
+    let latency = rng.one(mode.generator.latencies);
+    line(format!("\n[network]\nlatency = {latency}"));
+    if let Some(limited) = limited {
+        line(limited.network.join("\n"));
+    }
+    for (key, most) in [("loss", 20), ("duplicate", 50), ("reorder", 50)] {
+        if rng.often(20) && allows(key) {
+            // Drawn in any case, so that the later choices stay the same.
+            let share = rng.between(1, most);
+            if shape.quiet_end.is_none() && !shape.omits_packet_faults {
+                line(format!("{key} = 0.{share:03}"));
+            }
+        }
+    }
+    line(format!(
+        "\n[disk]\nflush = \"{}\"",
+        rng.one(&["100us..300us", "500us..1500us", "2ms..10ms"])
+    ));
+    if let Some(disk) = limited.and_then(|it| it.disk.clone()) {
+        line(disk);
+    }
+    text
+}
+
+fn options(
+    mode: &ModeInfo,
+    rng: &mut Rng,
+    themed: Option<&mut Themed>,
+    limited: Option<&Limited>,
+    (overrides, scale): (Overrides, Scale),
+) -> String {
+    let rows = mode.generator.options.iter();
+    let options: Vec<&str> = rows.map(|row| scale.option(rng, row)).collect();
+    let mut options: Vec<&str> = lines_of(&options).collect();
+    if let Some(themed) = themed {
+        themed.set_options(&mut options);
+    }
+    for option in limited.iter().flat_map(|it| lines_of(it.limit.options)) {
+        set_option(&mut options, option);
+    }
+    if options.is_empty() && overrides.options.is_empty() {
+        return String::new();
+    }
+    format!("{OPTIONS}{}\n", overrides.apply(&options))
+}
+
+/// Number of servers, or of each class.
+fn nodes(mode: &ModeInfo, rng: &mut Rng, scale: Scale) -> String {
+    if !mode.generator.nodes.is_empty() {
+        return scale.nodes(rng, mode.generator.nodes).to_owned();
+    }
+    let mut number = |class: &NodeClass| {
+        let (least, most) = (*class.number.start(), *class.number.end());
+        scale.servers(rng).clamp(least, most)
+    };
+    match mode.servers {
+        [class] => number(class).to_string(),
+        classes => {
+            let each = classes.iter();
+            let each = each.map(|class| format!("{} = {}", key(class.name), number(class)));
+            format!("{{ {} }}", each.collect::<Vec<_>>().join(", "))
+        }
+    }
+}
+
+fn workload(
+    mode: &ModeInfo,
+    rng: &mut Rng,
+    themed: Option<&Themed>,
+    limited: Option<&Limited>,
+    (shape, edge_keys): (Shape, Option<u32>),
+) -> String {
+    let mut clients = shape.scale.clients(rng, MOST_CLIENTS);
+    let (slow, fast) = (*mode.generator.rate.start(), *mode.generator.rate.end());
+    let mut rate = shape.scale.rate(rng, slow, fast);
+    let mut keys = edge_keys.unwrap_or(shape.scale.keys(rng, mode.generator.keys));
+    let mut mix: Vec<(&str, u32)> = Vec::new();
+    // The mix has a write, or the nearest to one that the mode has.
+    let has = |kind: &OpKind| mode.operations.iter().any(|it| it.does == *kind);
+    let mut kinds = [OpKind::Write, OpKind::ReadWrite, OpKind::Read].into_iter();
+    let needed = kinds.find(has).unwrap_or(OpKind::Admin);
+    loop {
+        let mut has_needed = false;
+        mix.clear();
+        for operation in &mode.operations {
+            if !rng.often(70) {
+                continue;
+            }
+            has_needed |= operation.does == needed;
+            let weight = match operation.does {
+                OpKind::Admin => shape.scale.admin_weight(rng),
+                _ => rng.one(&[3, 20, 50, 80]),
+            };
+            mix.push((operation.name, weight));
+        }
+        if has_needed {
+            break;
+        }
+    }
+    if shape.has_hot_key {
+        (clients, rate) = (MOST_CLIENTS, fast);
+        keys = mode.generator.keys.iter().copied().fold(keys, u32::min);
+        for operation in &mode.operations {
+            if let Some(weight) = hot_key::weight(operation.does) {
+                mix.retain(|(name, _)| *name != operation.name);
+                mix.push((operation.name, weight));
+            }
+        }
+    }
+    if let Some(themed) = themed {
+        themed.set_operations(&mut mix);
+    }
+    if shape.omits_admin {
+        for admin in mode.operations.iter().filter(|it| it.does == OpKind::Admin) {
+            mix.retain(|(name, _)| *name != admin.name);
+        }
+    }
+    let mix = mix
+        .iter()
+        .map(|(name, weight)| format!("{} = {weight}", key(name)));
+    let mix: Vec<String> = mix.collect();
+    let value = rng.one(mode.generator.values);
+    let value = limited.map_or(value, |it| it.limit.value);
+    format!(
+        "\n[workload]\nclients = {clients}\nrate = \"{rate}/s\"\nkeys = {keys}\nmix = {{ {} }}\nvalue = \"{value}\"\n",
+        mix.join(", ")
+    )
+}

@@ -1,0 +1,52 @@
+//! Reports of what servers do, for faults that wait for a [`WorldEvent`].
+
+use netsplit::{Input, Kinds, Mode, NodeId};
+
+use super::Nodes;
+use crate::faults::world_event::WorldEvent;
+use crate::world::environment::Environment;
+
+impl<M: Mode> Nodes<'_, M> {
+    /// Reports an input. A fault that waits for it begins behind the step.
+    #[inline(never)]
+    pub(super) fn watch_input(&mut self, env: &mut Environment, slot: usize, input: &Input<M>) {
+        match input {
+            Input::Flushed(_) => env.saw(self, slot, WorldEvent::Flush),
+            Input::Delivered(_, message) | Input::Arrived(_, message) => {
+                self.watch_kind(env, slot, WorldEvent::RareArrival, message);
+            }
+            _ => {}
+        }
+    }
+
+    /// Reports a message that leaves a process.
+    #[inline(never)]
+    pub(super) fn watch_send(
+        &mut self,
+        env: &mut Environment,
+        slot: usize,
+        to: NodeId,
+        message: &M::Message,
+    ) {
+        if to.is_client() {
+            env.saw(self, slot, WorldEvent::Response);
+        }
+        self.watch_kind(env, slot, WorldEvent::RareMessage, message);
+    }
+
+    fn watch_kind(
+        &mut self,
+        env: &mut Environment,
+        slot: usize,
+        event: WorldEvent,
+        message: &M::Message,
+    ) {
+        if env.watches(slot, event) {
+            let label = M::message_label(message);
+            let kind = label
+                .as_deref()
+                .or(M::Message::KINDS.get(message.kind()).copied());
+            env.saw_message(self, slot, (event, kind.unwrap_or_default()));
+        }
+    }
+}
