@@ -47,7 +47,7 @@ fn fault_strikes_in_the_instant_of_each_event_of_the_world() {
         ("a response", "-> c"),
         ("a rare message", "-> "),
         ("a rare arrival", "<- "),
-        ("a change of role", "pre-vote"),
+        ("a change of role", "request_pre_vote"),
     ] {
         let fault = format!("[[fault]]\nafter = \"{event}\"\nfor = \"1ms\"\npause = \"that_node\"");
         let text = format!(

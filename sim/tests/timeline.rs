@@ -44,7 +44,9 @@ fn page_shows_violation_and_is_deterministic() {
     let command = format!("netsplit replay {} --seed 0 --trace", source.path);
     assert_eq!(data["command"], command.as_str());
     assert!(self::page(&source).1 == page, "the same bytes");
-    assert!(page.len() < 200_000, "{} bytes", page.len());
+    let states = data["explanation"].to_string().len();
+    assert!(page.len() - states < 200_000, "{} bytes", page.len());
+    assert!(states < 200_000, "{states} bytes");
 }
 
 #[test]
@@ -83,8 +85,9 @@ fn script_reads_only_fields_that_the_data_has() {
     let tails = script.split("run.").skip(1);
     let fields =
         tails.filter_map(|tail| tail.split(|c: char| !c.is_alphabetic() && c != '_').next());
-    // Only the pages of a comparison have `differs` and `shared_kinds`.
-    for field in fields.filter(|field| !["", "differs", "shared_kinds"].contains(field)) {
+    // Only the pages of a comparison have these.
+    let of_comparison = ["", "differs", "shared_kinds", "compared"];
+    for field in fields.filter(|field| !of_comparison.contains(field)) {
         assert!(data.get(field).is_some(), "{field}");
     }
 }

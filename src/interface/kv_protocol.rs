@@ -196,11 +196,13 @@ impl<'a, P: KvProtocol> Context<'a, P> {
     }
 
     /// Sends a message to a server, which can be this one. It leaves when every flush before it is done.
+    #[track_caller]
     pub fn send(&mut self, to: NodeId, message: P::Message) {
         self.out.send(to, KvMessage::Peer(Payload(message)));
     }
 
     /// [Sends](Self::send) a message to all servers, this one included.
+    #[track_caller]
     pub fn broadcast(&mut self, message: P::Message) {
         for server in self.servers {
             self.send(*server, message.clone());
@@ -208,22 +210,26 @@ impl<'a, P: KvProtocol> Context<'a, P> {
     }
 
     /// Appends a record to the disk's cache.
+    #[track_caller]
     pub fn write(&mut self, record: P::Message) {
         self.out.write(Payload(record));
     }
 
     /// Makes all records durable. Later messages and responses wait for that. If the disk fails, the server restarts.
+    #[track_caller]
     pub fn flush(&mut self) {
         self.out.flush();
     }
 
     /// Responds to a client, when every flush before it is done. A store without revisions gives `Revision(0)` in all responses.
+    #[track_caller]
     pub fn respond(&mut self, caller: Caller, response: Response) {
         let message = KvMessage::Response(caller.op, response);
         self.out.send(caller.client, message);
     }
 
     /// Tells a client that its operation has no effect, now or later. The client turns to the next server.
+    #[track_caller]
     pub fn refuse(&mut self, caller: Caller) {
         self.out.send(caller.client, KvMessage::Refusal(caller.op));
     }

@@ -4,6 +4,7 @@ use std::fmt::{self, Display};
 use std::hash::{Hash, Hasher};
 use std::iter;
 use std::mem::{self, ManuallyDrop};
+use std::panic::Location;
 
 use crate::process::{Outcome, Protocol};
 use crate::{FlushId, Host, NodeId, OpId, SpanRange, StreamId, StreamIds};
@@ -56,6 +57,29 @@ pub enum Effect<P: Protocol> {
     Stop(&'static str),
 }
 
+impl<P: Protocol> Effect<P> {
+    /// Its [`EffectSource::kind`], if a trace shows its place in the code.
+    fn source_kind(&self) -> Option<&'static str> {
+        match self {
+            Effect::Send { .. } | Effect::Push { .. } => Some("send"),
+            Effect::Write(_) | Effect::Rewrite(_) => Some("write"),
+            Effect::Flush(_) => Some("flush"),
+            Effect::Note(_) => Some("event"),
+            _ => None,
+        }
+    }
+}
+
+/// Place in the code that has asked for an effect. A function that only passes an effect on can name its caller with `#[track_caller]`.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct EffectSource {
+    /// `send`, `write`, `flush` or `event`.
+    pub kind: &'static str,
+    /// File and line, as in `src/leader.rs:42`.
+    pub place: String,
+}
+
 /// The effects of one step, in order.
 #[derive(Clone, Debug)]
 pub struct Outbox<P: Protocol> {
@@ -65,6 +89,7 @@ pub struct Outbox<P: Protocol> {
     seed: u64,
     client_count: u32,
     host: Host,
+    sources: Option<Vec<EffectSource>>,
 }
 
 // A derive would ask for `P: Eq` and `P: Hash`, from which nothing follows for messages.
@@ -93,6 +118,7 @@ impl<P: Protocol> Default for Outbox<P> {
             seed: 0,
             client_count: 0,
             host: Host::default(),
+            sources: None,
         }
     }
 }
@@ -113,6 +139,40 @@ impl<P: Protocol> Outbox<P> {
         mem::forget(mem::replace(place, ManuallyDrop::into_inner(effect)));
     }
 
+    /// Adds an effect whose place in the code a trace can show.
+    #[inline(always)]
+    #[track_caller]
+    fn add_located(&mut self, effect: Effect<P>) {
+        self.add(effect);
+        if self.sources.is_some() {
+            self.locate_last(Location::caller());
+        }
+    }
+
+    #[cold]
+    fn locate_last(&mut self, caller: &Location<'_>) {
+        let kind = self.effects.last().and_then(Effect::source_kind);
+        if let (Some(sources), Some(kind)) = (&mut self.sources, kind) {
+            let place = format!("{}:{}", caller.file(), caller.line());
+            sources.push(EffectSource { kind, place });
+        }
+    }
+
+    /// Places of the effects so far, if they are kept. A world turns that on for a trace with sources.
+    #[doc(hidden)]
+    #[inline]
+    pub fn sources(&mut self) -> &mut Option<Vec<EffectSource>> {
+        &mut self.sources
+    }
+
+    /// Takes the place of an effect out of the [`Outbox::sources`]: the first of its kind.
+    #[doc(hidden)]
+    pub fn take_source(&mut self, effect: &Effect<P>) -> Option<String> {
+        let (sources, kind) = (self.sources.as_mut()?, effect.source_kind()?);
+        let first = sources.iter().position(|it| it.kind == kind)?;
+        Some(sources.remove(first).place)
+    }
+
     #[inline]
     fn add_placeholder(&mut self) -> &mut Effect<P> {
         let len = self.effects.len();
@@ -122,8 +182,9 @@ impl<P: Protocol> Outbox<P> {
 
     /// Sends a datagram once every flush asked for so far is done.
     #[inline(always)]
+    #[track_caller]
     pub fn send(&mut self, to: NodeId, message: P::Message) {
-        self.add(Effect::Send {
+        self.add_located(Effect::Send {
             to,
             message,
             pass: false,
@@ -132,8 +193,9 @@ impl<P: Protocol> Outbox<P> {
 
     /// Sends a datagram that depends on nothing in the cache, without waiting for flushes. Say why beside the call.
     #[inline(always)]
+    #[track_caller]
     pub fn send_past_flush(&mut self, to: NodeId, message: P::Message) {
-        self.add(Effect::Send {
+        self.add_located(Effect::Send {
             to,
             message,
             pass: true,
@@ -152,8 +214,9 @@ impl<P: Protocol> Outbox<P> {
     /// [`Opened`](crate::Input::Opened) and [`Credit`](crate::Input::Credit), so there is no push before `Opened`.
     ///
     /// Credit returns once the peer has read half a window. Split larger messages, or they can wait for ever.
+    #[track_caller]
     pub fn push(&mut self, stream: StreamId, message: P::Message) {
-        self.add(Effect::Push {
+        self.add_located(Effect::Push {
             stream,
             message,
             pass: false,
@@ -162,8 +225,9 @@ impl<P: Protocol> Outbox<P> {
 
     /// Pushes a message that depends on nothing in the cache, without waiting for flushes. Say why beside the call.
     /// It overtakes earlier pushes that wait for a flush.
+    #[track_caller]
     pub fn push_past_flush(&mut self, stream: StreamId, message: P::Message) {
-        self.add(Effect::Push {
+        self.add_located(Effect::Push {
             stream,
             message,
             pass: true,
@@ -191,22 +255,25 @@ impl<P: Protocol> Outbox<P> {
 
     /// Appends a record to the disk's cache.
     #[inline]
+    #[track_caller]
     pub fn write(&mut self, record: P::Record) {
-        self.add(Effect::Write(record));
+        self.add_located(Effect::Write(record));
     }
 
     /// Replaces all records on disk, also those of [`format`](crate::Process::format); atomic once flushed.
     #[inline]
+    #[track_caller]
     pub fn rewrite(&mut self, records: Vec<P::Record>) {
-        self.add(Effect::Rewrite(records));
+        self.add_located(Effect::Rewrite(records));
     }
 
     /// Makes durable all that was written so far; [`crate::Input::Flushed`] with this id, or a later one, confirms it.
     /// Every later [`send`](Self::send) waits for it, so an acknowledgement can follow in the same step.
     #[inline]
+    #[track_caller]
     pub fn flush(&mut self) -> FlushId {
         self.last_flush.0 += 1;
-        self.add(Effect::Flush(self.last_flush));
+        self.add_located(Effect::Flush(self.last_flush));
         self.last_flush
     }
 
@@ -224,8 +291,9 @@ impl<P: Protocol> Outbox<P> {
 
     /// Reports an event.
     #[inline]
+    #[track_caller]
     pub fn note(&mut self, note: P::Note) {
-        self.add(Effect::Note(note));
+        self.add_located(Effect::Note(note));
     }
 
     /// Stops the process until its supervisor restarts it. A process that stops in [`boot`](crate::Process::boot) stays down.

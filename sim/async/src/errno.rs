@@ -4,6 +4,8 @@
 
 use std::io::{self, ErrorKind};
 
+use netsplit::DiskError;
+
 const EIO: i32 = 5;
 const EBADF: i32 = 9;
 const EDESTADDRREQ: i32 = 89;
@@ -58,4 +60,12 @@ pub(crate) fn no_destination() -> io::Error {
 
 pub(crate) fn message_too_long() -> io::Error {
     uncategorized(EMSGSIZE, "Message too long")
+}
+
+/// The error that a call gets for a failure of the disk.
+pub(crate) fn io_error(error: DiskError) -> io::Error {
+    match error {
+        DiskError::Full => os_error(ErrorKind::StorageFull),
+        DiskError::Write | DiskError::Flush(_) => input_output(),
+    }
 }

@@ -100,6 +100,7 @@
 //!
 //! [`fs`], [`net`], [`time`] and [`task`] each list their limits: mistakes that pass here, and can fail with tokio on Linux.
 
+mod callers;
 mod class;
 pub mod collections;
 mod context;

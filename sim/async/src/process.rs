@@ -13,6 +13,7 @@ use netsplit::{
 };
 use rustc_hash::FxHasher;
 
+use crate::callers;
 use crate::class::Hosts;
 use crate::context::{Context, Entry, System};
 use crate::executor::Executor;
@@ -187,11 +188,17 @@ impl<S: Service> AsyncProcess<S> {
 
     /// Runs all ready tasks, and turns what they did into effects.
     fn run(&mut self, out: &mut Outbox<Async<S>>) {
+        if out.sources().is_some() {
+            callers::begin();
+        }
         if self.ended.is_some() || self.context.executor.has_ready() {
             self.run_tasks();
         }
         let before = out.effects().len();
         self.add_effects(out);
+        if let Some(sources) = out.sources() {
+            callers::end(sources);
+        }
         for effect in &out.effects()[before..] {
             // A rewrite repeats earlier writes, and is as large as all files.
             if !matches!(effect, Effect::Rewrite(_)) {

@@ -100,6 +100,11 @@ impl Key {
         Draw(mix(self.0 ^ ordinal))
     }
 
+    /// The key of the same purpose in another continuation of the run.
+    pub(crate) fn varied(self, salt: u64) -> Key {
+        Key(scramble(self.0 ^ salt))
+    }
+
     /// Stream of all draws, from the first ordinal.
     #[inline]
     pub fn stream(self) -> Stream {
@@ -111,6 +116,11 @@ impl Key {
 }
 
 impl Stream {
+    /// Goes on with the draws of another continuation of the run.
+    pub(crate) fn vary(&mut self, salt: u64) {
+        self.key = self.key.varied(salt);
+    }
+
     /// Shuffles a list.
     #[inline]
     pub fn shuffled<T>(&mut self, mut from: Vec<T>) -> Vec<T> {

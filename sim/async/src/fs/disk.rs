@@ -4,7 +4,7 @@
 //! So the next input of any other kind confirms all records of the last step, and a failure takes them all back.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::io::{self, ErrorKind};
+use std::io;
 use std::path::{Component, Path, PathBuf};
 use std::task::{Poll, Waker};
 use std::vec::Drain;
@@ -15,7 +15,7 @@ use netsplit::{Damage, DiskError, FlushId};
 use super::journal::Journal;
 use super::page_cache::{self, PageCache};
 use super::record::{Batch, DirtyId, FileId, Record};
-use crate::errno::{input_output, os_error};
+use crate::errno::io_error;
 use crate::splitmix::Random;
 
 #[derive(Default)]
@@ -86,13 +86,6 @@ pub(crate) struct Disk {
     journal: Journal,
     /// Whether the end of the process has tried to flush what a failure has left. One attempt lets it end under a lasting fault.
     has_tried_repair: bool,
-}
-
-pub(super) fn io_error(error: DiskError) -> io::Error {
-    match error {
-        DiskError::Full => os_error(ErrorKind::StorageFull),
-        DiskError::Write | DiskError::Flush(_) => input_output(),
-    }
 }
 
 /// A path without `.` and `..`. The working directory is the root.
@@ -192,6 +185,7 @@ impl Disk {
 
     /// Makes a change, which is on disk only after a sync.
     pub(crate) fn change(&mut self, record: Record) -> Batch {
+        crate::callers::note("write");
         if self.undo.is_empty() {
             self.undo.push(Undo::Cached(self.page_cache.last()));
         }
@@ -363,6 +357,7 @@ impl Disk {
 
     /// Writes a file back, and asks for a flush at the end of this step.
     pub(crate) fn sync(&mut self, file: FileId) -> Batch {
+        crate::callers::note("flush");
         if let Some(dirty) = self.page_cache.remove(file) {
             self.change(Record::WriteBack { file, dirty });
             self.undo.push(Undo::WriteBack(file, dirty));

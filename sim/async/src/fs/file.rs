@@ -11,11 +11,12 @@ use std::task::{Context, Poll, ready};
 use netsplit::DiskError;
 use tokio::io::{AsyncRead, AsyncSeek, AsyncWrite, ReadBuf};
 
-use super::disk::{Disk, io_error};
+use super::disk::Disk;
 use super::record::{Batch, FileId, Record};
 use super::stat::{FileType, Metadata, check_new_name, is_directory, no_file, resolved};
 use super::wait::{earlier_writes_ended, on_thread, view_is_confirmed, written};
 use crate::context::{system, try_system};
+use crate::errno::io_error;
 use crate::errno::{bad_descriptor, os_error};
 use crate::vectored::vectored_writes;
 

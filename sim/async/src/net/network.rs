@@ -269,6 +269,7 @@ impl Network {
     /// Sends data. Half of the time it joins a write to the same stream that directly precedes it in this step.
     #[inline]
     pub(crate) fn push_or_join(&mut self, peer: Peer, data: Vec<u8>, random: &mut Random) {
+        crate::callers::note("send");
         if let Some(Call::Push(last, Message::Data(earlier))) = self.calls.last_mut()
             && matches!(peer, Peer::Remote(_, Some(stream)) if stream == *last)
             && random.one_in(2)
@@ -444,6 +445,7 @@ impl Network {
         to: SocketAddr,
         data: &[u8],
     ) -> io::Result<()> {
+        crate::callers::note("send");
         let (node, data) = (self.route(from, to)?, data.to_vec());
         if node == self.me {
             let to = destination(to);

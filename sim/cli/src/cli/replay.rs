@@ -1,24 +1,31 @@
 //! `netsplit replay`: repeats one run and shows it.
 
-use std::path::PathBuf;
+mod debugger;
+mod explain;
+mod summary;
+
+use std::path::{Path, PathBuf};
 
 use clap::Args;
 use miette::Report;
-use netsplit::{Span, Time};
+use netsplit::{NodeId, Span, Time};
 use netsplit_testbed::modes;
-use netsplit_testbed::run::{Run, Runnable, Verdict};
+use netsplit_testbed::run::{Run, Runnable};
 use netsplit_testbed::scenario::Source;
-use netsplit_testbed::world::GracefulStops;
+use netsplit_testbed::world::probe::{Probe, States};
 use netsplit_testbed::world::runtime::Backend;
 
+use self::explain::{ExplainArgs, Failure};
+use self::summary::summary;
 use super::exit_code::code;
 use super::{Testbed, check, print, threads, write};
 use crate::experiment::table;
 use crate::explore::figures::Figures;
+use crate::explore::moment::Curve;
 use crate::explore::shrink::Shrinker;
 use crate::report::fresh_thread::on_fresh_thread;
 use crate::report::trace::{self, TraceFilter};
-use crate::report::{TimeRange, list_item, tested, timeline, verdict};
+use crate::report::{TimeRange, timeline};
 
 #[derive(Args)]
 pub(super) struct ReplayArgs {
@@ -45,7 +52,7 @@ pub(super) struct ReplayArgs {
     /// Show every event at this node, and what affects all: n3.
     #[arg(long)]
     node: Option<String>,
-    /// Show every event about this key, and what affects all: k7.
+    /// Show every event about this key, and all faults, restarts and changes of role: k7.
     #[arg(long)]
     key: Option<String>,
     /// Write the history of client operations to this file, for `netsplit check --model kv` and other checkers. It has
@@ -71,6 +78,8 @@ pub(super) struct ReplayArgs {
     /// Runtime of the nodes.
     #[arg(long, default_value = "world")]
     host: Backend,
+    #[command(flatten)]
+    explain: ExplainArgs,
 }
 
 impl ReplayArgs {
@@ -88,7 +97,8 @@ impl ReplayArgs {
         let logged = std::env::var(trace::VARIABLE)
             .ok()
             .filter(|directives| !directives.is_empty());
-        let added = if self.trace || self.payloads {
+        let is_asked = self.trace || self.payloads || self.explain.source;
+        let added = if is_asked {
             ",world=trace,note=trace"
         } else {
             ""
@@ -97,7 +107,7 @@ impl ReplayArgs {
         let range = self.range();
         let filters =
             self.node.is_some() || self.key.is_some() || range.from.or(range.until).is_some();
-        let filter = match (&logged, self.trace || self.payloads || filters) {
+        let filter = match (&logged, is_asked || filters) {
             (Some(directives), _) => Some(
                 TraceFilter::read(directives, mode).map_err(|wrong| miette::miette!("{wrong}"))?,
             ),
@@ -117,8 +127,8 @@ impl ReplayArgs {
 impl Testbed<'_> {
     pub(super) fn replay(&self, args: &ReplayArgs) -> Result<u8, Report> {
         let source = &self.one_with(&args.file, args.seed, &args.options)?;
-        let scenario = modes::read(self.modes, source)?;
-        check_filters(&*scenario, args)?;
+        let scenario = &*modes::read(self.modes, source)?;
+        check_filters(scenario, args)?;
         // Beside a flag that conflicts with --html, clap does not require it.
         if args.compare && args.html.is_none() {
             eprintln!("warning: --compare has no effect without --html");
@@ -127,51 +137,15 @@ impl Testbed<'_> {
         if let Some(refusal) = scenario.refuses(args.host) {
             return Err(miette::miette!("{refusal}"));
         }
-        let (range, wanted) = (args.range(), args.trace_filter(scenario.mode())?);
         let seed = args.seed.unwrap_or(scenario.seeds().start);
-        let traced_run = || on_fresh_thread(|| scenario.run_traced(seed, args.host));
+        if let Some(step) = args.explain.debug {
+            return debugger::start(scenario, seed, step);
+        }
         if args.announce_steps {
             super::escapes::announce_steps();
         }
-        let mut replication = None;
-        let run = match (&args.html, wanted) {
-            (Some(out), _) => {
-                let passing = args.compare.then(|| self.nearest(source, seed));
-                let (run, page) = match passing.transpose()? {
-                    Some((passing, without)) => {
-                        let both = [&*scenario, &*passing];
-                        timeline::beside_in_range(both, &without, seed, &self.program, range)
-                    }
-                    None => timeline::of_range(&*scenario, seed, &self.program, range),
-                };
-                if let Some(from) = range.from.filter(|from| *from > run.ended) {
-                    return Err(miette::miette!(
-                        help = "choose an earlier --from",
-                        "the run ended at {}, before {from}",
-                        run.ended
-                    ));
-                }
-                write(out, &page)?;
-                eprintln!("the page is in {}", out.display());
-                run
-            }
-            (None, None) if args.digest => traced_run(),
-            (None, None) => {
-                let (run, measured) = scenario.run_and_measure_performance(seed, args.host);
-                replication = measured.and_then(|it| table::replication(&[Figures::of(&it)]));
-                run
-            }
-            (None, Some(wanted)) => {
-                let wanted = TraceFilter {
-                    range,
-                    node: args.node.clone(),
-                    key: args.key.clone(),
-                    ..wanted
-                };
-                print_trace(wanted, traced_run)
-            }
-        };
-        if let Some(from) = range.from.filter(|from| *from > run.ended) {
+        let (run, replication) = self.show(scenario, seed, args)?;
+        if let Some(from) = args.range().from.filter(|from| *from > run.ended) {
             eprintln!("the run ended at {}, before --from {from}", run.ended);
         }
         if let Some(path) = &args.history {
@@ -180,13 +154,110 @@ impl Testbed<'_> {
         if args.digest {
             print(&format!("{:016x}\n", run.digest));
         } else {
-            print(&summary(&*scenario, &run, replication, args.verbose));
+            print(&summary(scenario, &run, replication, args.verbose));
         }
         Ok(code(Some(run.verdict())))
     }
-}
 
-impl Testbed<'_> {
+    /// Makes the run, and shows what the flags ask for. Returns it, with its line on replication if it was measured.
+    fn show(
+        &self,
+        scenario: &dyn Runnable,
+        seed: u64,
+        args: &ReplayArgs,
+    ) -> Result<(Run, Option<String>), Report> {
+        let (explain, wanted) = (&args.explain, args.trace_filter(scenario.mode())?);
+        let state = explain
+            .state
+            .as_ref()
+            .map(|it| node_named(scenario, it))
+            .transpose()?;
+        let mut curve = None;
+        if explain.why || explain.when {
+            let failure =
+                Failure::record(scenario, seed, if explain.why { "--why" } else { "--when" })?;
+            curve = explain.when.then(|| failure.print_moment(explain));
+            if explain.why {
+                failure.print_causes(args.verbose);
+            }
+            if args.html.is_none() {
+                return Ok((failure.run, None));
+            }
+        }
+        let mut probe = Probe::default();
+        (probe.shows_steps, probe.shows_sources) = (explain.source, explain.source);
+        if let Some(node) = state {
+            probe.states = States::Changes(node, args.range().from.unwrap_or(Time::ZERO));
+        }
+        let traced_run =
+            || on_fresh_thread(|| probe.during(|| scenario.run_traced(seed, args.host)));
+        let run = match (
+            &args.html,
+            wanted.filter(|_| explain.at.is_none()),
+            explain.trap_at,
+        ) {
+            (.., Some(step)) => debugger::run_with_trap(scenario, seed, step),
+            (Some(out), ..) => self.write_page(scenario, seed, args, (out, curve.as_ref()))?,
+            (None, None, _) if args.digest => traced_run(),
+            (None, None, _) => {
+                let (run, measured) = scenario.run_and_measure_performance(seed, args.host);
+                if let Some(node) = state {
+                    explain::print_state(scenario, &run, node, explain.at)?;
+                }
+                return Ok((
+                    run,
+                    measured.and_then(|it| table::replication(&[Figures::of(&it)])),
+                ));
+            }
+            (None, Some(wanted), _) => {
+                let (range, node, key) = (args.range(), args.node.clone(), args.key.clone());
+                print_trace(
+                    TraceFilter {
+                        range,
+                        node,
+                        key,
+                        ..wanted
+                    },
+                    traced_run,
+                )
+            }
+        };
+        Ok((run, None))
+    }
+
+    fn write_page(
+        &self,
+        scenario: &dyn Runnable,
+        seed: u64,
+        args: &ReplayArgs,
+        (out, curve): (&Path, Option<&Curve>),
+    ) -> Result<Run, Report> {
+        let (range, passing) = (
+            args.range(),
+            args.compare.then(|| self.nearest(scenario.source(), seed)),
+        );
+        let (run, page) = match passing.transpose()? {
+            Some((passing, without)) => timeline::beside_in_range(
+                [scenario, &*passing],
+                &without,
+                seed,
+                &self.program,
+                range,
+            ),
+            None => timeline::with_curve(scenario, seed, &self.program, range, curve),
+        };
+        if let Some(from) = range.from.filter(|from| *from > run.ended) {
+            return Err(miette::miette!(
+                help = "choose an earlier --from",
+                "the run ended at {}, before {from}",
+                run.ended
+            ));
+        }
+        write(out, &page)?;
+        eprintln!("the page is in {}", out.display());
+        Ok(run)
+    }
+
     /// Nearest passing scenario, and what it lacks.
     fn nearest(&self, source: &Source, seed: u64) -> Result<(Box<dyn Runnable>, String), Report> {
         let shrinker = Shrinker {
@@ -243,14 +314,7 @@ fn check_filters(scenario: &dyn Runnable, args: &ReplayArgs) -> Result<(), Repor
         ));
     }
     if let Some(node) = &args.node {
-        let nodes: Vec<String> = scenario.nodes().iter().map(ToString::to_string).collect();
-        if !nodes.contains(node) {
-            let help = format!("they are {}", nodes.join(", "));
-            return Err(miette::miette!(
-                help = help,
-                "there is no `{node}` in this scenario"
-            ));
-        }
+        node_named(scenario, node)?;
     }
     if let Some(key) = &args.key
         && key
@@ -265,83 +329,12 @@ fn check_filters(scenario: &dyn Runnable, args: &ReplayArgs) -> Result<(), Repor
     Ok(())
 }
 
-/// Says how far clients stayed behind the rate of the scenario, if it is more than a tenth.
-fn missed_rate(scenario: &dyn Runnable, run: &Run) -> Option<String> {
-    let phase = scenario.fault_phase().min(run.ended.since(Time::ZERO));
-    let asked = u128::from(scenario.rate()) * u128::from(phase.as_nanos()) / 1_000_000_000;
-    let (begun, rate) = (run.begun as u128, scenario.rate());
-    (begun + 1 < asked - asked / 10).then(|| {
-        format!("  clients began {begun} of the {asked} operations that {rate}/s would be: each has one at a time, and waits before its first")
+fn node_named(scenario: &dyn Runnable, name: &str) -> Result<NodeId, Report> {
+    let nodes = scenario.nodes();
+    let found = nodes.iter().find(|it| it.to_string() == name);
+    found.copied().ok_or_else(|| {
+        let names = Vec::from_iter(nodes.iter().map(ToString::to_string));
+        let help = format!("they are {}", names.join(", "));
+        miette::miette!(help = help, "there is no `{name}` in this scenario")
     })
-}
-
-/// A run in a few lines.
-fn summary(
-    scenario: &dyn Runnable,
-    run: &Run,
-    replication: Option<String>,
-    is_verbose: bool,
-) -> String {
-    let mut lines = vec![format!(
-        "{}, seed {}",
-        verdict::title(scenario.source()),
-        run.seed
-    )];
-    let end = Time::ZERO + scenario.fault_phase();
-    lines.extend(run.faults.iter().map(|fault| {
-        let lasted = fault.lasted(run.ended).map_or_else(String::new, |lasted| {
-            let cut = if run.ended >= end && fault.lasted_until(end) {
-                ", until the fault phase ended"
-            } else {
-                ""
-            };
-            format!(", for {lasted}{cut}")
-        });
-        format!("  {}  {}{lasted}", fault.at, fault.text)
-    }));
-    // Those of a run that passes are among its gaps.
-    lines.extend(run.idle_faults.iter().filter(|_| run.verdict() != Verdict::Holds).map(|line| {
-        format!(
-            "  the [[fault]] in line {line} affected nothing: no message, disk access or lookup that it applies to occurred"
-        )
-    }));
-    lines.extend(run.stop_warnings().iter().map(|line| format!("  {line}")));
-    let killed = GracefulStops::warning([run.graceful_stops]);
-    lines.extend(killed.map(|warning| format!("  {warning}")));
-    lines.extend(scenario.program().map(|it| format!("  started {it}")));
-    let warnings = scenario.warnings().iter();
-    lines.extend(warnings.map(|warning| format!("  {}", warning.in_one_line())));
-    lines.extend(missed_rate(scenario, run));
-    let service = verdict::service(scenario, run);
-    lines.extend(
-        service
-            .iter()
-            .chain(&replication)
-            .map(|line| format!("  {line}")),
-    );
-    lines.extend(verdict::gauges(run));
-    if let Some(converged) = run.converged {
-        let converged = converged.as_millis_f64();
-        lines.push(format!(
-            "  recovered {converged:.1} ms after the fault phase"
-        ));
-    }
-    if is_verbose {
-        lines.extend(tested::aligned(&tested::counts(&run.tested)));
-    }
-    lines.extend(
-        tested::all_violations(run).map(|violation| list_item(&format!("VIOLATED {violation}"))),
-    );
-    lines.extend(run.unknown.iter().map(|why| format!("  UNKNOWN {why}")));
-    if run.verdict() == Verdict::Holds {
-        let gaps = tested::gaps_of_run(scenario, run);
-        lines.extend(gaps.iter().map(|gap| format!("  not tested: {gap}")));
-        lines.push("  no violation".into());
-    }
-    lines.push(format!(
-        "  digest {:016x}, {}",
-        run.digest,
-        verdict::identity(scenario.source())
-    ));
-    lines.join("\n") + "\n"
 }

@@ -27,6 +27,9 @@ const FEW: usize = 3;
 
 const NOT_REPEATED: &str = "interrupted: not all runs were repeated";
 
+/// Failing scenarios whose operations and last steps are shown.
+const EXPLAINED: usize = 5;
+
 #[derive(Args)]
 pub(super) struct RunArgs {
     /// Scenario files, or folders of them; `-` for standard input. A name such as `raft/bridge` is looked up in `scenarios/`, and
@@ -245,7 +248,14 @@ impl Testbed<'_> {
             print(&tested::verbose(rows));
         }
         print(&verdict::unchecked_guarantees(rows));
-        print(&verdict::failures(rows, &self.program, args.host));
+        // After a signal nothing slow may precede the reports.
+        let most = if interrupt::asked() { 0 } else { EXPLAINED };
+        print(&verdict::explained_failures(
+            rows,
+            &self.program,
+            args.host,
+            most,
+        ));
     }
 
     /// Prints and writes what was found by the runs that were made, out of `all`.

@@ -90,6 +90,11 @@ impl SweepSummary {
         true
     }
 
+    /// Number of the runs that pass.
+    pub(super) fn held(&self) -> u64 {
+        self.runs - self.violated - self.unknown
+    }
+
     fn add_verdict(&mut self, swept: &SeedResult) {
         match swept.verdict {
             Verdict::Holds => {}
@@ -131,7 +136,7 @@ impl SweepSummary {
 
     /// The summary as text; `goals` are the mode's, with their numbers of steps.
     pub(super) fn words(&self, goals: &[(&str, usize)]) -> String {
-        let held = self.runs - self.violated - self.unknown;
+        let held = self.held();
         let mut lines = vec![format!(
             "{}: {held} pass, {} fail, {} unknown; in {} a fault never struck",
             counted(self.runs, "scenario"),

@@ -1,5 +1,6 @@
 //! `netsplit sweep`: runs generated scenarios.
 
+mod fix;
 mod results_file;
 
 use std::io::{self, IsTerminal};
@@ -13,17 +14,19 @@ use miette::Report;
 use netsplit_format::source::{quoted, shell_word};
 use netsplit_testbed::generate::{BlackBox, Overrides, parse_options};
 use netsplit_testbed::modes::AnyMode;
-use netsplit_testbed::run::Runnable;
+use netsplit_testbed::run::{Runnable, Verdict};
 use netsplit_testbed::scenario::{Source, mode_of, seed_range};
 use netsplit_testbed::world::runtime::Backend;
 
+use self::fix::EarlierSweep;
 use self::results_file::{Earlier, ResumedSeeds, earlier, this_build, write_line};
 use super::determinism;
-use super::exit_code::{SUCCESS, UNKNOWN};
+use super::exit_code::{SUCCESS, UNKNOWN, VIOLATION};
 use super::summary::SweepSummary;
 use super::{Testbed, event_pairs, find_mode, interrupt, print, progress, threads};
 use crate::explore::generator::{Generator, flags};
 use crate::explore::sweep::{self, SeedResult, Shard};
+use crate::report::steps::brief::Brief;
 use crate::report::{list_item, tested};
 
 /// Default seeds.
@@ -73,6 +76,10 @@ pub(super) struct SweepArgs {
     /// stored seed is compared.
     #[arg(long, requires = "json")]
     resume: bool,
+    /// Test a fix, given the file that --json wrote before it. Its failures are run again, and then as many new seeds as make the fix
+    /// credible. With fewer, by --seeds or --minutes, the exit code is 2.
+    #[arg(long, value_name = "FILE", conflicts_with_all = ["resume", "shard", "print_scenario"])]
+    verify_fix: Option<PathBuf>,
     /// Write the scenario, the trace and an HTML page of each failure that is shown into this folder.
     #[arg(long, value_name = "FOLDER")]
     artifacts: Option<PathBuf>,
@@ -135,10 +142,19 @@ impl From<&ExploreArgs> for SweepArgs {
             event_pairs: false,
             json: None,
             resume: false,
+            verify_fix: None,
             artifacts: args.out.clone(),
             print_scenario: None,
             is_explore: true,
         }
+    }
+}
+
+impl SweepArgs {
+    fn seeds(&self, before_fix: Option<&EarlierSweep>) -> Range<u64> {
+        let new = before_fix.map(|it| it.seeds.end..u64::MAX);
+        let endless = self.minutes.map(|_| 0..u64::MAX);
+        self.seeds.clone().or(new).or(endless).unwrap_or(SEEDS)
     }
 }
 
@@ -158,6 +174,18 @@ pub(super) fn warn_of_refused_choices(mode: &dyn AnyMode) {
     for refused in mode.refused_choices() {
         eprintln!("warning: {refused}");
     }
+}
+
+/// A list item for each violation of a result. The first has its operations and last steps, if they are known.
+fn violations(swept: &SeedResult, mut brief: Option<Brief>) -> String {
+    let item = |(broken, evidence): &(String, String)| {
+        let item = match brief.take().zip(evidence.split_once(": ")) {
+            Some((brief, (at, _))) => brief.item(&format!("{broken} {at}: ")),
+            None => list_item(&format!("{broken} {evidence}")),
+        };
+        item + "\n"
+    };
+    swept.violated.iter().map(item).collect()
 }
 
 /// Parses a number of minutes.
@@ -248,15 +276,25 @@ impl Testbed<'_> {
     fn run_sweep(&self, args: &SweepArgs, generator: Generator) -> Result<u8, Report> {
         let mode = generator.mode;
         let goals = mode.goals();
-        let endless = args.minutes.map(|_| 0..u64::MAX);
-        let seeds = args.seeds.clone().or(endless).unwrap_or(SEEDS);
+        let before_fix = args.verify_fix.as_ref();
+        let before_fix = before_fix
+            .map(|it| EarlierSweep::read(it, mode.name()))
+            .transpose()?;
+        if let Some(before_fix) = &before_fix
+            && before_fix.fails_again(generator)?
+        {
+            return Ok(VIOLATION);
+        }
+        let seeds = args.seeds(before_fix.as_ref());
+        let needed = before_fix.as_ref().map(EarlierSweep::needed);
         warn_of_empty_part(&seeds, args.shard);
         warn_of_refused_choices(mode);
         if let Some(folder) = &args.artifacts {
             super::try_folder(folder)?;
         }
         let Earlier { sum, done, lines } = earlier(args, generator)?;
-        let bar = progress((seeds.end - seeds.start) / args.shard.of);
+        let bar =
+            progress(((seeds.end - seeds.start) / args.shard.of).min(needed.unwrap_or(u64::MAX)));
         let shared = Mutex::new((sum, lines, None));
         let take = |mut swept: SeedResult| {
             let (sum, lines, broken) = &mut *interrupt::lock(&shared);
@@ -266,12 +304,23 @@ impl Testbed<'_> {
             *broken = lines
                 .as_mut()
                 .and_then(|lines| write_line(lines, &swept).err());
-            match broken.is_some() || args.minutes.is_some_and(|limit| bar.elapsed() >= limit) {
+            let is_decided =
+                needed.is_some_and(|it| sum.held() >= it || swept.verdict == Verdict::Violated);
+            match broken.is_some()
+                || is_decided
+                || args.minutes.is_some_and(|limit| bar.elapsed() >= limit)
+            {
                 true => ControlFlow::Break(()),
                 false => ControlFlow::Continue(()),
             }
         };
-        let (part, is_done) = ((seeds, args.shard), |seed| done.contains_key(&seed));
+        let is_known = |seed| {
+            before_fix
+                .as_ref()
+                .is_some_and(|it| it.seeds.contains(&seed))
+        };
+        let is_done = |seed| done.contains_key(&seed) || is_known(seed);
+        let part = (seeds, args.shard);
         let threads = threads(args.jobs);
         let work =
             || sweep::sweep_until(&interrupt::asked, generator, part, is_done, threads, take);
@@ -283,7 +332,10 @@ impl Testbed<'_> {
                 bar.finish_and_clear();
                 return Err(miette::miette!("the results could not be written: {error}"));
             }
-            self.report_sweep(args, generator, sum, &done, &bar)
+            let code = self.report_sweep(args, generator, sum, &done, &bar)?;
+            Ok(before_fix
+                .as_ref()
+                .map_or(code, |it| it.conclude(sum.held(), code)))
         })
     }
 
@@ -368,17 +420,20 @@ impl Testbed<'_> {
         for swept in shown {
             let seed = swept.seed;
             let mut text = format!("\n{}, seed {seed}:\n", swept.mode);
-            for (broken, evidence) in &swept.violated {
-                text += &list_item(&format!("{broken} {evidence}"));
-                text.push('\n');
-            }
             if interrupt::asked() {
-                print(&(text + &self.replay_line(swept)));
+                print(&(text + &violations(swept, None) + &self.replay_line(swept)));
                 continue;
             }
             print(&std::mem::take(&mut text));
             let scenarios: [Box<dyn Runnable>; 1] = [generator.read(seed)?];
             let mut run = scenarios[0].run(seed, Backend::Default);
+            let is_same = format!("{:016x}", run.digest) == swept.digest;
+            print(&violations(
+                swept,
+                is_same
+                    .then(|| Brief::of_run(&*scenarios[0], &run))
+                    .flatten(),
+            ));
             // The fresh process must reproduce the digest of the sweep.
             run.digest = u64::from_str_radix(&swept.digest, 16).unwrap_or(run.digest);
             let made = (&[(0, seed)][..], &[run][..]);

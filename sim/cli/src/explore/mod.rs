@@ -7,6 +7,7 @@ pub mod coverage;
 pub mod failure_groups;
 pub(crate) mod figures;
 pub(crate) mod generator;
+pub(crate) mod moment;
 pub mod result_lines;
 pub(crate) mod settings;
 pub mod shrink;

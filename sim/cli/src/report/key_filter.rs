@@ -1,9 +1,9 @@
 //! Selection of the events of a trace that belong to one key.
 //!
 //! Most of them name the key. The others follow from earlier events: those of a client that waits for the response to a request
-//! for the key, and the flushes or the crash of a node that has written it.
+//! for the key, and the flushes or the crash of a node that has written it. Crashes, restarts and changes of role belong to every key.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// An event of a node, with the fields that tell what happened.
 #[derive(Clone, Copy, Default, Debug)]
@@ -28,6 +28,8 @@ pub(super) enum Kind {
     /// A flush ends, and this number of writes is still not flushed.
     Flush(u64),
     Crash,
+    /// A process starts, or changes its role.
+    Upheaval,
 }
 
 /// State of the selection.
@@ -40,6 +42,8 @@ pub(super) struct KeyFilter {
     waiting: BTreeSet<String>,
     /// Nodes with a write of the key that is not flushed.
     unflushed: BTreeSet<String>,
+    /// The last role of each node; empty while it is down.
+    roles: BTreeMap<String, String>,
 }
 
 impl KeyFilter {
@@ -50,7 +54,14 @@ impl KeyFilter {
             debug_form: key.strip_prefix('k').map(|number| format!("Key({number})")),
             waiting: BTreeSet::new(),
             unflushed: BTreeSet::new(),
+            roles: BTreeMap::new(),
         }
+    }
+
+    /// Whether a node that is up had another role after its last step.
+    pub(super) fn has_new_role(&mut self, node: &str, role: &str) -> bool {
+        let before = self.roles.insert(node.to_owned(), role.to_owned());
+        !role.is_empty() && before.is_some_and(|it| !it.is_empty() && it != role)
     }
 
     /// Whether an event belongs to the key. The filter needs all events, in order.
@@ -75,7 +86,8 @@ impl KeyFilter {
             || is_waiting(node)
             || is_waiting(peer)
             || peer.is_empty() && words(text).any(is_waiting)
-            || matches!(kind, Kind::Flush(_) | Kind::Crash) && self.unflushed.contains(node);
+            || matches!(kind, Kind::Flush(_)) && self.unflushed.contains(node)
+            || matches!(kind, Kind::Crash | Kind::Upheaval);
         if matches!(kind, Kind::Crash | Kind::Response) {
             self.waiting.remove(node);
         }
@@ -154,15 +166,18 @@ mod tests {
     }
 
     #[test]
-    fn key_filter_keeps_timers_and_the_crash_that_loses_a_write() {
+    fn key_filter_keeps_timers_crashes_and_restarts() {
         let events = [
             ("n1", "", Kind::Other, "fires Fetch(Key(7))"),
             ("n1", "", Kind::Other, "fires Fetch(Key(70))"),
             ("n1", "", Kind::Write, "writes k7"),
             ("n1", "", Kind::Crash, "a"),
-            ("n1", "", Kind::Crash, "b"),
+            ("n2", "", Kind::Upheaval, "b"),
         ];
-        assert_eq!(accepted(&events), ["fires Fetch(Key(7))", "writes k7", "a"]);
+        assert_eq!(
+            accepted(&events),
+            ["fires Fetch(Key(7))", "writes k7", "a", "b"]
+        );
     }
 
     #[test]

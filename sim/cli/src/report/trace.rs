@@ -12,6 +12,7 @@ use std::sync::{Arc, LazyLock, Mutex, PoisonError};
 
 use netsplit::{Span, Time};
 use netsplit_testbed::world::current_step;
+use netsplit_testbed::world::probe::{SOURCE, STATE, STEP};
 use tracing::field::{Field, Visit};
 use tracing::level_filters::LevelFilter;
 use tracing::span::{Attributes, Id, Record};
@@ -23,6 +24,7 @@ use tracing_subscriber::layer::{Context, SubscriberExt};
 use tracing_subscriber::registry::Registry;
 
 use super::TimeRange;
+use super::fields;
 use super::key_filter::{KeyFilter, Kind, TraceEvent};
 
 /// Environment variable that selects events.
@@ -47,7 +49,7 @@ pub struct TraceFilter {
     /// Only events of this node, and those that affect all nodes.
     pub node: Option<String>,
     /// Only events about this key, and those that affect all nodes: requests for the key and all that their clients do until
-    /// the response, messages that name it, and flushes of its writes.
+    /// the response, messages that name it, and flushes of its writes. Crashes, restarts and changes of role stay too.
     pub key: Option<String>,
 }
 
@@ -190,21 +192,25 @@ pub fn of<R>(
     write(filter, into, work).0
 }
 
-/// Writes the trace of `work` on this thread, and also returns whether it has an event of any node.
+/// Writes the trace of `work` on this thread, and also returns whether an event in it names the key of the filter.
 pub(crate) fn write<R>(
     filter: TraceFilter,
     mut into: impl Write + Send + 'static,
     work: impl FnOnce() -> R,
 ) -> (R, bool) {
-    let has_node_event = Arc::new(AtomicBool::new(false));
-    let seen = Arc::clone(&has_node_event);
+    let names_key = Arc::new(AtomicBool::new(false));
+    let (seen, key) = (Arc::clone(&names_key), filter.key.clone());
     let write = move |entry: Entry| {
-        seen.fetch_or(!entry.node.is_empty(), Ordering::Relaxed);
+        let mut words = entry.message.split(|c: char| !c.is_alphanumeric());
+        seen.fetch_or(
+            words.any(|it| Some(it) == key.as_deref()),
+            Ordering::Relaxed,
+        );
         // The reader may have closed the pipe, as `head` does; the run goes on.
         let _ = writeln!(into, "{entry}");
     };
     let result = each(filter, write, work);
-    (result, has_node_event.load(Ordering::Relaxed))
+    (result, names_key.load(Ordering::Relaxed))
 }
 
 /// Writes the trace of `work` on this thread into a file, and returns the first error.
@@ -247,10 +253,19 @@ fn each<R>(
     let targets = filter.targets.clone().with_targets(for_key);
     // These events are for the timeline only.
     let targets = targets.with_targets([NODE_STATE, CLOG].map(|target| (target, LevelFilter::OFF)));
+    // A run has these only if a probe asks for them.
+    let targets =
+        targets.with_targets([STEP, SOURCE, STATE].map(|target| (target, LevelFilter::TRACE)));
+    let roles = filter
+        .key
+        .as_ref()
+        .map(|_| (NODE_STATE, LevelFilter::TRACE));
+    let targets = targets.with_targets(roles);
     let of_key = filter.key.as_deref().map(KeyFilter::of);
     let layer = Entries {
         filter,
         into: Mutex::new((Box::new(take), of_key)),
+        pending: Mutex::default(),
     };
     // `enabled!` does not ask the filter of a single layer.
     let has_payloads = targets.would_enable(PAYLOAD, &Level::TRACE);
@@ -286,6 +301,58 @@ struct Entries {
     filter: TraceFilter,
     /// Receiver, and the filter for a key.
     into: Mutex<(Take, Option<KeyFilter>)>,
+    pending: Mutex<Pending>,
+}
+
+/// What events of a probe have said about the next line.
+#[derive(Default)]
+struct Pending {
+    /// The step that it begins.
+    step: Option<u64>,
+    /// Its place in the code.
+    source: Option<String>,
+}
+
+impl Pending {
+    /// Takes in an event of a probe, or one about a role. Returns its line, if it has one.
+    fn take(&mut self, event: &Event<'_>, of_key: Option<&mut KeyFilter>) -> Option<Fields> {
+        let mut said = fields::Fields::default();
+        event.record(&mut said);
+        let (message, kind) = match event.metadata().target() {
+            STEP => {
+                (self.step, self.source) = (said.number("number"), None);
+                return None;
+            }
+            SOURCE => {
+                self.source = said.owned("place");
+                (said.is("flush").then(|| "flushes".to_owned())?, Kind::Other)
+            }
+            STATE => {
+                let changes = said.owned("changes").filter(|it| !it.is_empty())?;
+                (
+                    format!("= {}", changes.replace('\n', &format!("\n{:19}= ", ""))),
+                    Kind::Other,
+                )
+            }
+            _ => {
+                let role = said.text("role");
+                let is_new = of_key?.has_new_role(said.text("node"), role);
+                (is_new.then(|| format!("is {role}"))?, Kind::Upheaval)
+            }
+        };
+        let (at, node) = (said.text("at").to_owned(), said.text("node").to_owned());
+        let entry = Entry {
+            at,
+            node,
+            message,
+            ..Entry::default()
+        };
+        Some(Fields {
+            entry,
+            kind,
+            ..Fields::default()
+        })
+    }
 }
 
 #[derive(Default)]
@@ -309,6 +376,7 @@ impl Visit for Fields {
         match field.name() {
             "wrote" => self.kind = Kind::Write,
             "crashed" => self.kind = Kind::Crash,
+            "started" => self.kind = Kind::Upheaval,
             "fault" => self.entry.is_fault = true,
             "violation" => self.entry.is_violation = true,
             _ => {}
@@ -349,13 +417,28 @@ fn log_entry(event: &Event<'_>) -> Entry {
 impl<S: Subscriber> Layer<S> for Entries {
     fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
         let mut fields = Fields::default();
-        match event.metadata().target() {
+        let (target, level) = (event.metadata().target(), event.metadata().level());
+        let is_added = [STEP, SOURCE, STATE, NODE_STATE].contains(&target);
+        match target {
             "world" | "note" => event.record(&mut fields),
+            _ if is_added => {}
             _ => fields.entry = log_entry(event),
         }
-        let Fields { entry, peer, kind } = fields;
         let mut into = self.into.lock().unwrap_or_else(PoisonError::into_inner);
         let (take, of_key) = &mut *into;
+        let mut pending = self.pending.lock().unwrap_or_else(PoisonError::into_inner);
+        if is_added {
+            let Some(line) = pending.take(event, of_key.as_mut()) else {
+                return;
+            };
+            fields = line;
+        }
+        let Fields {
+            mut entry,
+            peer,
+            kind,
+        } = fields;
+        let source = pending.source.take();
         if !entry.node.is_empty() {
             let event = TraceEvent {
                 node: &entry.node,
@@ -369,14 +452,17 @@ impl<S: Subscriber> Layer<S> for Entries {
                 return;
             }
         }
-        let (target, level) = (event.metadata().target(), event.metadata().level());
-        if of_key.is_some() && !self.filter.targets.would_enable(target, level) {
+        if of_key.is_some() && !is_added && !self.filter.targets.would_enable(target, level) {
             return;
         }
         let range = self.filter.range;
         if range != TimeRange::default() && entry.time().is_some_and(|at| !range.contains(at)) {
             return;
         }
+        entry.message.extend(source.map(|it| format!("  [{it}]")));
+        entry
+            .message
+            .extend(pending.step.take().map(|it| format!("  (step {it})")));
         take(entry);
     }
 }

@@ -12,6 +12,7 @@ use netsplit_testbed::run::{Run, Runnable, Summary, Verdict, percentile, served_
 use netsplit_testbed::scenario::Source;
 use netsplit_testbed::world::runtime::Backend;
 
+use super::steps::brief::Brief;
 use super::{counted, list_item, tested};
 use crate::explore::settings::Origin;
 
@@ -193,6 +194,16 @@ pub fn unchecked_guarantees(rows: &[(&dyn Runnable, Summary)]) -> String {
 
 /// Everything that is not as expected, with the command that replays it.
 pub fn failures(rows: &[(&dyn Runnable, Summary)], program: &str, backend: Backend) -> String {
+    explained_failures(rows, program, backend, 0)
+}
+
+/// The same, with the operations and the last steps of the first `most` violations. Each of these takes another run.
+pub(crate) fn explained_failures(
+    rows: &[(&dyn Runnable, Summary)],
+    program: &str,
+    backend: Backend,
+    mut most: usize,
+) -> String {
     let mut text = String::new();
     for (scenario, summary) in rows {
         for why in summary
@@ -204,9 +215,16 @@ pub fn failures(rows: &[(&dyn Runnable, Summary)], program: &str, backend: Backe
         }
         if let Some((seed, found)) = &summary.first_failing {
             let _ = writeln!(text, "\n{}, seed {seed}:", title(scenario.source()));
-            found.iter().for_each(|what| {
-                let _ = writeln!(text, "{}", list_item(what));
-            });
+            let is_wanted =
+                most > 0 && summary.verdict == Verdict::Violated && backend != Backend::Madsim;
+            let brief = is_wanted
+                .then(|| Brief::of_seed(*scenario, *seed, found.first()?))
+                .flatten();
+            most -= usize::from(is_wanted);
+            for (place, what) in found.iter().enumerate() {
+                let item = brief.as_ref().filter(|_| place == 0).cloned();
+                let _ = writeln!(text, "{}", item.unwrap_or_else(|| list_item(what)));
+            }
             let again = replay(program, scenario.source(), *seed, backend);
             let _ = writeln!(text, "  {again}");
         }

@@ -15,8 +15,9 @@ use netsplit_testbed::world::runtime::Backend;
 use super::place::{self, Place};
 use crate::explore::in_order;
 use crate::explore::shrink::Shrinker;
+use crate::report::steps::brief::Brief;
 use crate::report::trace::{self, TraceFilter};
-use crate::report::{counted, diagnostic, timeline, verdict};
+use crate::report::{counted, diagnostic, list_item, timeline, verdict};
 
 /// Budget of weighted events for shrinking: some seconds, also without optimisation.
 const SHRINK_EVENTS: u64 = 3_000_000;
@@ -197,8 +198,15 @@ impl Trial<'_> {
         if let Some(line) = trace.lines().rfind(|it| it.contains(super::SERVER_ERROR)) {
             let _ = writeln!(text, "  {}", line.trim());
         }
+        let mut brief = Brief::of_run(scenario, &run);
         for violation in &run.violations {
-            let _ = writeln!(text, "  {}", violation.to_string().replace('\n', "\n    "));
+            let head = format!("{} at {}: ", violation.broken, violation.at);
+            let plain = || list_item(&violation.to_string());
+            let _ = writeln!(
+                text,
+                "{}",
+                brief.take().map_or_else(plain, |it| it.item(&head))
+            );
         }
         let page = self.place.write(&file.with_extension("html"), &page);
         let trace = self.place.write(&file.with_extension("txt"), &trace);

@@ -220,7 +220,9 @@ fn dense_faults(
 ) -> Result<Vec<Table>, ScenarioError> {
     let names = options.survives.names();
     // These would take the disk of one server after another.
-    let survives = |key: &str| names.contains(&key) && !["wipe", "failed_fsync"].contains(&key);
+    let survives = |key: &str| {
+        names.contains(&key) && !["wipe", "corrupt_disk", "failed_fsync"].contains(&key)
+    };
     let within = SpanRange::new(duration / 5, duration);
     let mut faults = DenseFaults::new(servers, within, duration / 10, &survives);
     faults.has_disks = options.guarantees.names().contains(&"durable");

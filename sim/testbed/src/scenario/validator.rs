@@ -181,10 +181,13 @@ impl<'a> Validator<'a> {
             zones: self.zones.clone(),
             warnings: self.warnings.take(),
         };
+        Ok((setup, file.bug.map(|name| self.bug(&name)).transpose()?))
+    }
+
+    /// Index of an injected bug.
+    fn bug(&self, name: &Spanned<String>) -> Result<usize, ScenarioError> {
         let bugs: Vec<&str> = self.mode.bugs.iter().map(|(name, _)| *name).collect();
-        let bug = file.bug.as_ref();
-        let bug = bug.map(|name| self.find(name.get_ref(), name.span(), "injected bug", &bugs));
-        Ok((setup, bug.transpose()?))
+        self.find(name.get_ref(), name.span(), "injected bug", &bugs)
     }
 
     fn duration(&self, length: &Spanned<Span>) -> Result<Span, ScenarioError> {

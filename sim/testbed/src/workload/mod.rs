@@ -179,6 +179,11 @@ impl Workload {
         self
     }
 
+    /// Goes on with other draws.
+    pub(crate) fn vary(&mut self, salt: u64) {
+        self.clients.iter_mut().for_each(|it| it.vary(salt));
+    }
+
     /// Returns true in a phase in which clients ask for nothing.
     pub fn is_quiet(&self, at: Time) -> bool {
         let (phase, _) = self.config.phase(at);

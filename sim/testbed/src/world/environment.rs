@@ -5,6 +5,7 @@
 //! event are `#[inline]`, so that they are optimised together with the protocol.
 
 use std::hash::Hasher;
+use std::sync::Arc;
 
 use netsplit::{NodeId, Role, StreamId, Time, Violation};
 use rustc_hash::FxHasher;
@@ -29,6 +30,7 @@ use crate::world::net::dns::{DnsResponse, NameService};
 use crate::world::net::network::Network;
 use crate::world::net::streams::{FirstSegment, Streams};
 use crate::world::nodes::any_message::AnyMessage;
+use crate::world::probe::{self, Probe};
 
 /// Event that depends on no protocol.
 pub(crate) enum EnvEvent {
@@ -212,6 +214,7 @@ pub(crate) struct Environment<'a> {
     pub(crate) clients: ClientDriver,
     pub(crate) schedule: FaultSchedule,
     pub(crate) watch: Option<Box<Watch>>,
+    pub(crate) probe: Option<Arc<Probe>>,
     pub(crate) log: FaultLog,
     pub(crate) stats: RunStats,
     pub(crate) violations: Vec<Violation>,
@@ -245,6 +248,7 @@ impl<'a> Environment<'a> {
             clients: ClientDriver::new(seed, setup),
             schedule: FaultSchedule::new(seed, setup),
             watch: Watch::of(setup),
+            probe: probe::attached(),
             log: FaultLog::new(ids[..servers].to_vec()),
             stats: RunStats {
                 digest: FxHasher::default(),

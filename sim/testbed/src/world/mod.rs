@@ -27,6 +27,7 @@ mod nemesis;
 mod net;
 mod node_index;
 pub(crate) mod nodes;
+pub mod probe;
 mod radix_heap;
 pub mod runtime;
 mod scheduler;
@@ -50,6 +51,7 @@ pub use self::nodes::Observer;
 use self::nodes::any_message::Boxes;
 use self::nodes::meter::{Meter, Readings};
 use self::nodes::node::Node;
+use self::nodes::probed::Probed;
 use self::nodes::rewrites::Rewrites;
 use self::runtime::Runtime;
 use self::scheduler::{Event, Scheduler};
@@ -180,6 +182,28 @@ impl<M: Mode> Nodes<'_, M> {
         self.stepping_node = None;
     }
 
+    /// Handles one event. Unless the run `recovers`, it ends with its fault phase.
+    #[inline(always)]
+    fn handle(&mut self, env: &mut Environment, event: Event<M>, recovers: bool) {
+        match event {
+            Event::Deliver {
+                from,
+                to,
+                bytes,
+                message,
+            } => self.deliver(env, (from, to), bytes, message),
+            Event::Segment(segment) => self.deliver_on_stream(env, segment),
+            Event::Timer {
+                host,
+                index,
+                incarnation,
+            } => self.timer_event(env, host, index, incarnation),
+            Event::Flushed { host, flush } => self.flushed(env, host as usize, flush),
+            Event::Env(EnvEvent::RecoveryStart) if !recovers => env.over = true,
+            Event::Env(event) => env.handle(self, event),
+        }
+    }
+
     /// Gauges of the servers, and the digest with the state of all processes.
     fn final_state(&self, env: &mut Environment) -> (Vec<(NodeId, Gauges)>, FxHasher) {
         let (mut gauges, mut digest) = (Vec::new(), env.stats.digest.clone());
@@ -210,7 +234,7 @@ impl<'a, M: Mode> World<'a, M> {
             }
             node
         });
-        let nodes = Nodes {
+        let mut nodes = Nodes {
             scenario,
             events: Scheduler::new(runtime.nodes(ids.len())),
             all: nodes.collect(),
@@ -230,9 +254,14 @@ impl<'a, M: Mode> World<'a, M> {
             stepping_node: None,
             booting: false,
             failed_writes: 0,
+            probed: Probed::default(),
         };
         let kinds = (M::Message::KINDS.len(), scenario.events.len());
         let mut env = Environment::new(scenario, seed, kinds);
+        // The effects of a program come from its host, whose lines would tell nothing.
+        if env.probe.as_ref().is_some_and(|it| it.shows_sources) && !M::HOSTS_PROGRAMS {
+            *nodes.out.sources() = Some(Vec::new());
+        }
         if let Scheduler::External(_) = nodes.events {
             env.network.use_external();
         }
@@ -302,6 +331,9 @@ impl<'a, M: Mode> World<'a, M> {
             let evidence = format!("{node} panicked: {panic}");
             self.env.violate("no_panic", &panic.location, evidence);
         }
+        if self.env.probe.is_some() {
+            panics::ignore(panic.as_ref(), &mut || self.nodes.end_probed_run(&self.env));
+        }
         let readings = self.nodes.meter.take().map(|meter| meter.readings);
         (self.finish(panic.as_ref()), readings.unwrap_or_default())
     }
@@ -329,6 +361,9 @@ impl<'a, M: Mode> World<'a, M> {
             let Some((at, event)) = nodes.events.pop() else {
                 break;
             };
+            if env.probe.is_some() && !nodes.begin_probed_step(env, at, *event_count + 1) {
+                break;
+            }
             if at > env.now {
                 if nodes.meter.is_some() {
                     nodes.read_meter(env, at);
@@ -345,23 +380,7 @@ impl<'a, M: Mode> World<'a, M> {
                 env.violate("no_livelock", "", event.livelock(&env.ids));
                 return;
             }
-            match event {
-                Event::Deliver {
-                    from,
-                    to,
-                    bytes,
-                    message,
-                } => nodes.deliver(env, (from, to), bytes, message),
-                Event::Segment(segment) => nodes.deliver_on_stream(env, segment),
-                Event::Timer {
-                    host,
-                    index,
-                    incarnation,
-                } => nodes.timer_event(env, host, index, incarnation),
-                Event::Flushed { host, flush } => nodes.flushed(env, host as usize, flush),
-                Event::Env(EnvEvent::RecoveryStart) if !*recovers => env.over = true,
-                Event::Env(event) => env.handle(nodes, event),
-            }
+            nodes.handle(env, event, *recovers);
             if let Some(orders) = &orders {
                 env.obey(nodes, orders);
             }

@@ -118,6 +118,9 @@ function listenToMouse() {
     pointAt(event);
     kept = keeps && !tip.hidden;
     tip.classList.toggle('kept', kept);
+    const { left, top } = stage.getBoundingClientRect();
+    const shape = under(event.clientX - left, event.clientY - top);
+    if (shape?.mark || shape?.one !== undefined) openStepOf(shape);
   });
   stage.addEventListener('pointerleave', () => { if (!kept) hideTip(); });
 }
@@ -226,16 +229,18 @@ function showHead() {
   find('open-scenario').addEventListener('click', () => find('scenario').showModal());
 }
 
+document.body.classList.toggle('compared', Boolean(run.compared));
 showHead();
 showFilters();
 filter();
 showEvidence();
 showOpening();
+startExplanation();
 startPlots();
 listenToMouse();
 listenToMap();
 listenToKeys();
 listenToNeighbour();
 find('list').addEventListener('scroll', showRows);
-new ResizeObserver(() => { showMap(); redraw(); }).observe(stage);
-matchMedia('(prefers-color-scheme: dark)').addEventListener('change', () => { showMap(); redraw(); showLegends(); });
+new ResizeObserver(() => { showMap(); showCurve(); redraw(); }).observe(stage);
+matchMedia('(prefers-color-scheme: dark)').addEventListener('change', () => { showMap(); showCurve(); redraw(); showLegends(); });

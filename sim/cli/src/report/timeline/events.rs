@@ -1,16 +1,15 @@
 //! Recording of a run from the fields of its `tracing` events.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::fmt::{self, Write as _};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use netsplit::Span;
+use netsplit_testbed::world::probe::SOURCE;
 use serde::{Serialize, Serializer};
-use tracing::field::{Field, Visit};
 use tracing::{Event, Metadata, Subscriber};
 use tracing_subscriber::Layer;
 use tracing_subscriber::layer::Context;
 
+use super::super::fields::Fields;
 use super::super::trace::{self, CLOG, NODE_STATE, PAYLOAD};
 use super::outline::Outline;
 use super::rows::{Mark, Message, NodeState, Operation};
@@ -36,6 +35,11 @@ pub(super) struct Recording {
     kinds: Texts,
     /// Reasons for the loss of messages.
     losses: Texts,
+    /// Places in the code.
+    sources: Texts,
+    /// Index of the place of the next message or event.
+    #[serde(skip)]
+    source: Option<usize>,
     #[serde(skip)]
     nodes: BTreeMap<String, usize>,
     /// Index of each node's latest state.
@@ -94,89 +98,49 @@ impl<S: Subscriber> Layer<S> for Recorder {
     }
 
     fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
-        let mut heard = Heard {
-            // The message has a field of its own where the line contains more than the message.
-            skips_line: event.metadata().fields().field("says").is_some(),
-            ..Heard::default()
-        };
+        let mut heard = Fields::default();
+        // The message has a field of its own where the line contains more than the message.
+        heard.skips_line = event.metadata().fields().field("says").is_some();
         event.record(&mut heard);
         let target = event.metadata().target();
         let mut recording = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        recording.take(target, heard);
-    }
-}
-
-/// Fields of an event.
-#[derive(Default)]
-struct Heard {
-    skips_line: bool,
-    texts: BTreeMap<&'static str, String>,
-    numbers: BTreeMap<&'static str, u64>,
-}
-
-impl Visit for Heard {
-    fn record_u64(&mut self, field: &Field, value: u64) {
-        self.numbers.insert(field.name(), value);
-    }
-
-    fn record_bool(&mut self, field: &Field, value: bool) {
-        self.record_u64(field, value.into());
-    }
-
-    fn record_str(&mut self, field: &Field, value: &str) {
-        self.texts.insert(field.name(), value.to_owned());
-    }
-
-    fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
-        if field.name() != "message" || !self.skips_line {
-            let text = self.texts.entry(field.name()).or_default();
-            let _ = write!(text, "{value:?}");
-        }
-    }
-}
-
-impl Heard {
-    fn text(&self, name: &str) -> &str {
-        self.texts.get(name).map_or("", String::as_str)
-    }
-
-    fn instant(&self, name: &str) -> Option<u64> {
-        let span: Span = self.texts.get(name)?.parse().ok()?;
-        Some(span.as_nanos() / 1000)
-    }
-
-    fn is(&self, name: &str) -> bool {
-        self.numbers.get(name) == Some(&1)
+        recording.take(target, &heard);
     }
 }
 
 impl Recording {
-    fn take(&mut self, target: &str, mut heard: Heard) {
+    fn take(&mut self, target: &str, heard: &Fields) {
         if target == CLOG {
             self.held_since = heard.instant("sent");
             return;
+        }
+        if target == SOURCE {
+            self.source = Some(self.sources.number(heard.text("place")));
+            if !heard.is("flush") {
+                return;
+            }
         }
         let at = heard.instant("at").unwrap_or_default();
         let node = self.nodes.get(heard.text("node")).copied();
         let other = |name| self.nodes.get(heard.text(name)).copied();
         let (to, from) = (other("to"), other("from"));
         match (node, to, from) {
-            (Some(node), Some(to), _) => return self.sends(at, (node, to), &heard),
-            (Some(node), _, Some(from)) => return self.arrives(at, (from, node), &heard),
+            (Some(node), Some(to), _) => return self.sends(at, (node, to), heard),
+            (Some(node), _, Some(from)) => return self.arrives(at, (from, node), heard),
             (Some(node), ..) if target == NODE_STATE => {
-                return self.record_state(at, node, &mut heard);
+                return self.record_state(at, node, heard);
             }
             _ => {}
         }
-        if let (Some(client), Some(op)) = (node, heard.numbers.get("invokes")) {
+        if let (Some(client), Some(op)) = (node, heard.number("invokes")) {
             let request = heard.text("request").to_owned();
             self.operations
-                .push(Operation(*op, client, at, request, None));
+                .push(Operation(op, client, at, request, None));
             return;
         }
-        if let Some(op) = heard.numbers.get("completes") {
+        if let Some(op) = heard.number("completes") {
             let mut open = self.operations.iter_mut().rev();
-            if let Some(operation) = open.find(|operation| operation.0 == *op) {
+            if let Some(operation) = open.find(|operation| operation.0 == op) {
                 operation.4 = Some((at, heard.text("outcome").to_owned()));
             }
             return;
@@ -186,12 +150,16 @@ impl Recording {
         }
         let part = match (target, heard.text("part")) {
             ("note", _) => "note",
-            (_, "disk") => "disk",
+            (SOURCE, _) | (_, "disk") => "disk",
             (_, "timer") => "timer",
             _ => "world",
         };
-        let text = self.texts.number(heard.text("message"));
-        let mark = Mark(at, node, part, text);
+        let text = if target == SOURCE {
+            "flushes"
+        } else {
+            heard.text("message")
+        };
+        let mark = Mark(at, node, part, self.texts.number(text), self.source.take());
         // A timer without a delay fires a million times at one instant.
         if part != "timer" || self.marks.last() != Some(&mark) {
             self.marks.push(mark);
@@ -212,10 +180,10 @@ impl Recording {
         kinds
     }
 
-    fn sends(&mut self, sent: u64, (from, to): (usize, usize), heard: &Heard) {
-        let lost = heard.texts.get("lost");
-        if let Some(stream) = heard.texts.get("stream") {
-            let way = (stream.clone(), from);
+    fn sends(&mut self, sent: u64, (from, to): (usize, usize), heard: &Fields) {
+        let lost = heard.owned("lost");
+        if let Some(stream) = heard.owned("stream") {
+            let way = (stream, from);
             let pushed = self.pushed.entry(way).or_default();
             pushed.push_back(self.messages.len());
         }
@@ -227,7 +195,8 @@ impl Recording {
             arrives: heard.instant("arrives"),
             kind: self.kinds.number(heard.text("kind")),
             says: self.texts.number(heard.text("says")),
-            lost: lost.map(|lost| self.losses.number(lost)),
+            source: self.source.take(),
+            lost: lost.map(|lost| self.losses.number(&lost)),
         };
         match held_since.and_then(|sent| self.held(sent, &message)) {
             Some(held) => (held.arrives, held.lost) = (message.arrives, message.lost),
@@ -248,16 +217,16 @@ impl Recording {
 
     /// Completes a message. The arrival time of a datagram is known when it is sent, but not whether its receiver is up;
     /// that of a stream message is known at its arrival.
-    fn arrives(&mut self, at: u64, (from, to): (usize, usize), heard: &Heard) {
-        if let Some(stream) = heard.texts.get("stream") {
-            let pushed = self.pushed.get_mut(&(stream.clone(), from));
+    fn arrives(&mut self, at: u64, (from, to): (usize, usize), heard: &Fields) {
+        if let Some(stream) = heard.owned("stream") {
+            let pushed = self.pushed.get_mut(&(stream, from));
             if let Some(first) = pushed.and_then(VecDeque::pop_front) {
                 self.messages[first].arrives = Some(at);
             }
-        } else if let Some(lost) = heard.texts.get("lost") {
+        } else if let Some(lost) = heard.owned("lost") {
             let (says, lost) = (
                 self.texts.number(heard.text("says")),
-                self.losses.number(lost),
+                self.losses.number(&lost),
             );
             let is_it = |message: &&mut Message| {
                 (message.from, message.to, message.says) == (from, to, says)
@@ -270,12 +239,9 @@ impl Recording {
         }
     }
 
-    fn record_state(&mut self, at: u64, node: usize, heard: &mut Heard) {
+    fn record_state(&mut self, at: u64, node: usize, heard: &Fields) {
         let (up, paused) = (heard.is("up"), heard.is("paused"));
-        let (role, rank) = (
-            heard.texts.remove("role"),
-            heard.numbers.get("rank").copied(),
-        );
+        let (role, rank) = (heard.owned("role"), heard.number("rank"));
         let now = NodeState(at, node, up, paused, role, rank);
         let before = self.latest.get(&node).map(|place| &self.states[*place]);
         let same = |before: &NodeState| {

@@ -6,6 +6,7 @@
 
 mod difference;
 mod events;
+mod explanation;
 mod outline;
 mod plots;
 mod rows;
@@ -19,16 +20,19 @@ use netsplit_testbed::world::runtime::Backend;
 use serde::Serialize;
 
 use self::events::Recording;
+use self::explanation::Explanation;
 use self::plots::Plots;
 use self::size::{Subject, micros};
 use super::{TimeRange, tested, verdict};
+use crate::explore::moment::Curve;
 use crate::report::fresh_thread::on_fresh_thread;
+use netsplit_testbed::world::probe::Probe;
 
 const PAGE: &str = include_str!("page.html");
 const PAIR: &str = include_str!("pair.html");
 const STYLE: &str = include_str!("page.css");
 /// Scripts, in the order of their dependencies.
-const SCRIPTS: [&str; 11] = [
+const SCRIPTS: [&str; 12] = [
     include_str!("model.js"),
     include_str!("traffic.js"),
     include_str!("scene.js"),
@@ -36,6 +40,7 @@ const SCRIPTS: [&str; 11] = [
     include_str!("canvas.js"),
     include_str!("overview.js"),
     include_str!("page.js"),
+    include_str!("explanation.js"),
     include_str!("plot_model.js"),
     include_str!("plot_canvas.js"),
     include_str!("plot_controls.js"),
@@ -54,10 +59,28 @@ pub fn of_range(
     program: &str,
     range: TimeRange,
 ) -> (Run, String) {
+    with_curve(scenario, seed, program, range, None)
+}
+
+/// Makes the page of [`of_range`]. With a curve of the moment of loss it opens at its jump.
+pub(crate) fn with_curve(
+    scenario: &dyn Runnable,
+    seed: u64,
+    program: &str,
+    range: TimeRange,
+    curve: Option<&Curve>,
+) -> (Run, String) {
     let (run, mut recording) = record(scenario, seed);
-    let subject = Subject::of(&run, &recording, run.ended, range);
+    let explanation = Explanation::of(scenario, &run, curve);
+    let mut subject = Subject::of(&run, &recording, run.ended, range);
+    subject
+        .instants
+        .splice(..0, explanation.as_ref().and_then(Explanation::jump));
     recording.fit(&subject, scenario.nodes().len());
-    let page = page(&Shown::of(scenario, &run, program, &recording));
+    let page = page(&Shown {
+        explanation,
+        ..Shown::of(scenario, &run, program, &recording)
+    });
     (run, page)
 }
 
@@ -114,6 +137,12 @@ pub fn beside_in_range(
     for shown in &mut shown {
         shown.differs = differ;
         shown.opens_on_plots = false;
+        shown.compared = Some(
+            run.violations
+                .iter()
+                .map(|it| it.evidence.clone())
+                .collect(),
+        );
         shown.shared_kinds = Some(one.kinds_with(&other));
         // The passing scenario has no file of its own.
         shown.page_command.clone_from(&page_command);
@@ -125,8 +154,10 @@ pub fn beside_in_range(
 }
 
 fn record(scenario: &dyn Runnable, seed: u64) -> (Run, Recording) {
+    let mut probe = Probe::default();
+    probe.shows_sources = true;
     events::record(&names(scenario), || {
-        on_fresh_thread(|| scenario.run_inline(seed))
+        on_fresh_thread(|| probe.during(|| scenario.run_inline(seed)))
     })
 }
 
@@ -179,6 +210,11 @@ struct Shown<'a> {
     /// Kinds of messages of both runs, in the order of their colours.
     #[serde(skip_serializing_if = "Option::is_none")]
     shared_kinds: Option<Vec<&'a str>>,
+    /// Evidence of the failing one of both runs. Each shows only the clients that it names.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    compared: Option<Vec<String>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    explanation: Option<Explanation>,
     faults: Vec<Fault<'a>>,
     /// None if the run could not be measured.
     plots: Option<Plots>,
@@ -260,6 +296,8 @@ impl<'a> Shown<'a> {
             ended: micros(run.ended),
             differs: None,
             shared_kinds: None,
+            compared: None,
+            explanation: None,
             faults: run
                 .faults
                 .iter()

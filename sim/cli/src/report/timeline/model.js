@@ -40,6 +40,7 @@ const messages = (() => {
     kind: new Uint16Array(count),
     says: new Uint32Array(count),
     lost: new Int16Array(count),
+    source: new Int32Array(count),
     shown: new Uint8Array(count),
     /** Number of shown messages before each. */
     before: new Uint32Array(count + 1),
@@ -61,6 +62,7 @@ const messages = (() => {
     columns.kind[one] = row[4];
     columns.says[one] = row[5];
     columns.lost[one] = row[6] ?? -1;
+    columns.source[one] = row[7] ?? -1;
   }
   return columns;
 })();
@@ -72,8 +74,8 @@ function underWay(from, until) {
   return [countWhile(end, (one) => latest[one] < from), end];
 }
 
-const marks = run.marks.map(([at, node, part, says]) => ({
-  at, from: at, until: at, node, part, text: run.texts[says], shown: true, told: part === 'note' || part === 'world',
+const marks = run.marks.map(([at, node, part, says, source]) => ({
+  source, at, from: at, until: at, node, part, text: run.texts[says], shown: true, told: part === 'note' || part === 'world',
 }));
 
 /** Of each node what it notes, and its accesses to the disk and alarms, which are many. */
@@ -228,6 +230,9 @@ function span(micros) {
   return `${Math.round(micros)} µs`;
 }
 
+/** The line with a place in the code, if there is one. */
+const describeSource = (source) => (run.sources[source] ? `\n${run.sources[source]}` : '');
+
 function describeMessage(one) {
   const { sent, lands, from, to, lost, arrives, says } = messages;
   const names = `${run.nodes[from[one]]} → ${run.nodes[to[one]]}`;
@@ -235,7 +240,7 @@ function describeMessage(one) {
     : !arrives[one] ? 'had not arrived when the run ended'
       : lands[one] > END ? 'under way when the run ended'
         : `arrives ${seconds(lands[one])}, after ${span(lands[one] - sent[one])}`;
-  return `${seconds(sent[one])}  ${names}\n${run.texts[says[one]]}\n${way}`;
+  return `${seconds(sent[one])}  ${names}\n${run.texts[says[one]]}\n${way}${describeSource(messages.source[one])}`;
 }
 
 function describeOperation({ id, node, from, until, request, answer }) {
@@ -249,4 +254,4 @@ function describeState({ node, from, until, up, paused, role, rank }) {
   return `${run.nodes[node]}: ${state}\n${seconds(from)} to ${seconds(until)}, ${span(until - from)}`;
 }
 
-const describeMark = ({ at, node, text }) => `${seconds(at)}  ${node === null ? '' : run.nodes[node]}\n${text}`;
+const describeMark = ({ at, node, text, source }) => `${seconds(at)}  ${node === null ? '' : run.nodes[node]}\n${text}${describeSource(source)}`;

@@ -36,7 +36,8 @@ function draw() {
   showPart();
   showRows();
   const took = performance.now() - began;
-  Object.assign(document.body.dataset, { drawn: scene.drawn, took: took.toFixed(2) });
+  const unseen = run.nodes.filter((_, node) => !isClient(node) && place.lanes[node]?.y + BAR > height).length;
+  Object.assign(document.body.dataset, { drawn: scene.drawn, unseen, from: view.from, until: view.until, took: took.toFixed(2) });
   const counted = scene.traffic.reduce((sum, { count }) => sum + count, 0);
   const messages = [
     counted && `${messageCount(counted)} from these servers`,
@@ -169,7 +170,9 @@ function showFailure() {
 
 function showEvidence() {
   const box = find('evidence');
-  box.hidden = !run.violations.length && !run.unknown.length;
+  box.hidden = !run.violations.length && !run.unknown.length && !run.compared;
+  box.classList.toggle('passes', run.verdict === 'pass');
+  if (run.verdict === 'pass') box.append(make('h2', 'no violation'));
   const lines = [];
   for (const violation of run.violations) {
     box.append(make('h2', `${violation.name.replaceAll('_', ' ')}: violated at ${seconds(violation.at)}`));
@@ -189,7 +192,7 @@ function showEvidence() {
     }
   }
   run.unknown.forEach((why) => box.append(make('p', why)));
-  find('untested').hidden = !run.untested.length;
+  find('untested').hidden = !run.untested.length || Boolean(run.compared);
   run.untested.forEach((gap) => find('untested').append(make('p', gap)));
   find('to-failure').hidden = !lines.length;
   find('to-fault').hidden = !faults.length;
@@ -297,6 +300,11 @@ function showFilters() {
   const nodes = run.nodes.map((_, node) => node);
   const update = chips(find('nodes'), nodes, hidden.nodes, (node) => [run.nodes[node]]);
   find('nodes').prepend(clientsChip(nodes.filter(isClient), update));
+  if (run.compared) {
+    const isNamed = (node) => run.compared.some((evidence) => finder(run.nodes[node])(evidence.split('\n')[0]));
+    nodes.filter((node) => isClient(node) && !isNamed(node)).forEach((node) => hidden.nodes.add(node));
+    update();
+  }
   chips(find('kinds'), kindsByCount, hidden.kinds, (kind) => {
     const dot = make('i');
     dot.style.background = `var(--${kindColour(kind)})`;

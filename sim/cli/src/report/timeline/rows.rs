@@ -11,29 +11,31 @@ pub(super) struct Message {
     pub(super) kind: usize,
     pub(super) says: usize,
     pub(super) lost: Option<usize>,
+    pub(super) source: Option<usize>,
 }
 
 impl Serialize for Message {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let took = self.arrives.map(|arrives| arrives - self.sent);
         let head = (self.sent, self.from, self.to, took, self.kind, self.says);
-        match self.lost {
-            None => head.serialize(serializer),
-            Some(lost) => {
-                let (sent, from, to, took, kind, says) = head;
-                (sent, from, to, took, kind, says, lost).serialize(serializer)
+        let (sent, from, to, took, kind, says) = head;
+        match (self.lost, self.source) {
+            (None, None) => head.serialize(serializer),
+            (lost, source) => {
+                (sent, from, to, took, kind, says, lost, source).serialize(serializer)
             }
         }
     }
 }
 
-/// Any other event: time, node if it has one, part of the node, text.
+/// Any other event: time, node if it has one, part of the node, text, place in the code.
 #[derive(PartialEq, Serialize)]
 pub(super) struct Mark(
     pub(super) u64,
     pub(super) Option<usize>,
     pub(super) &'static str,
     pub(super) usize,
+    pub(super) Option<usize>,
 );
 
 /// State of a node from an instant on: up, paused, role, rank.

@@ -17,8 +17,8 @@ function layout(width, height, wantedScroll) {
   const clients = nodes.filter(isClient);
   const servers = nodes.filter((node) => !isClient(node));
   const top = AXIS + faults.rows * FAULT + 6;
-  const room = Math.max(0, height - top - clients.length * 26 - 48);
-  const each = Math.min(150, Math.max(50, room / Math.max(1, servers.length)));
+  const room = Math.max(0, height - top - clients.length * 26 - (run.compared ? 14 : 48));
+  const each = Math.min(150, Math.max(run.compared ? 24 : 50, room / Math.max(1, servers.length)));
   const lanes = new Array(run.nodes.length).fill(null);
   let y = top;
   for (const node of clients) {

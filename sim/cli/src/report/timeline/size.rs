@@ -15,7 +15,7 @@ use super::rows::{Mark, NodeState};
 const MOST: usize = 10_000_000;
 
 /// Approximate size of an event without its text.
-const ROW: usize = 32;
+const ROW: usize = 40;
 
 /// Microseconds before and after a fault that are held before the next fault gets any.
 const MARGIN: u64 = 1_000_000;
@@ -41,16 +41,9 @@ impl Recording {
         }
     }
 
-    /// Beginnings of the operations that a text names, as in `#17`. The number in `c3.0/1#4` is part of another name.
+    /// Beginnings of the operations that a text names.
     fn operations_in(&self, evidence: &str) -> Vec<u64> {
-        let numbers = evidence.match_indices('#').filter_map(|(at, _)| {
-            if evidence[..at].ends_with(char::is_alphanumeric) {
-                return None;
-            }
-            let rest = &evidence[at + 1..];
-            let digits = rest.split(|c: char| !c.is_ascii_digit()).next()?;
-            digits.parse::<u64>().ok()
-        });
+        let numbers = super::super::steps::operations_in(evidence).into_iter();
         let named = numbers.filter_map(|number| self.operations.iter().find(|one| one.0 == number));
         named.map(|operation| operation.2).collect()
     }
@@ -145,7 +138,7 @@ impl Recording {
             *frequencies.entry(&kinds[mark.3]).or_default() += 1;
         }
         let mut rarest: BTreeMap<_, (usize, usize)> = BTreeMap::new();
-        for (place, Mark(at, node, part, text)) in self.marks.iter().enumerate() {
+        for (place, Mark(at, node, part, text, _)) in self.marks.iter().enumerate() {
             if !is_held(*at) && matches!(*part, "note" | "world") {
                 let this = (frequencies[&*kinds[*text]], place);
                 let step = rarest.entry((*node, grid.place(*at))).or_insert(this);
@@ -312,7 +305,7 @@ mod tests {
                 _ => format!("event {at}"),
             };
             let text = recording.texts.number(&text);
-            recording.marks.push(Mark(at, Some(0), "note", text));
+            recording.marks.push(Mark(at, Some(0), "note", text, None));
         }
         let state = |at| NodeState(at, 0, true, false, None, None);
         recording.states = [0, 7, 11, 30, 31].map(state).into();

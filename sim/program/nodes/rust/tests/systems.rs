@@ -81,6 +81,7 @@ fn wipe_loses_the_data_and_installs_anew() {
     let folder = store(&[(NO_FAULTS, &fault("wipe = 'n1'")), (SERVE, &init)]);
     folder.expect(RUN, 1, &["linearizable at"]);
     let trace = folder.expect(TRACE, 1, &[]);
+    let (trace, _) = trace.split_once("VIOLATED").expect("the verdict follows");
     assert_eq!(trace.matches("log: installed").count(), 2, "{trace}");
 }
 

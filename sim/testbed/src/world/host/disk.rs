@@ -247,6 +247,14 @@ impl<R: Clone + Size> Disk<R> {
             .collect()
     }
 
+    /// The unflushed writes: whether each replaces all records, and its records.
+    pub(crate) fn cached(&self) -> impl Iterator<Item = (bool, &[R])> {
+        self.cache.iter().map(|write| match write {
+            CachedWrite::Append(record) => (false, std::slice::from_ref(record)),
+            CachedWrite::Replace(records) => (true, &records[..]),
+        })
+    }
+
     /// Read-only view of the durable records.
     pub fn view(&self) -> DiskView<'_, R> {
         DiskView {

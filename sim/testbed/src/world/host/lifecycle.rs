@@ -55,7 +55,7 @@ impl Environment<'_> {
         records: usize,
     ) -> Now {
         let machine = &mut self.machines[slot];
-        debug!(target: "world", at = %self.now, node = %machine.id, "starts, incarnation {}, {}", machine.incarnation.0, counted(records, "record"));
+        debug!(target: "world", at = %self.now, node = %machine.id, started = true, "starts, incarnation {}, {}", machine.incarnation.0, counted(records, "record"));
         if machine.incarnation.0 == 0 || machine.powered_off {
             let up = Key::new(self.seed, Purpose::Uptime(slot as u32))
                 .draw(machine.incarnation.0.into());

@@ -64,6 +64,11 @@ impl<T: Copy + Eq + Hash> Timers<T> {
         }
     }
 
+    /// Goes on with other draws.
+    pub(crate) fn vary(&mut self, salt: u64) {
+        self.draws = self.draws.varied(salt);
+    }
+
     /// Sets a timer. Returns the index and time of the event to queue, if a new one is needed.
     pub(crate) fn set(
         &mut self,

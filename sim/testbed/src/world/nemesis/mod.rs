@@ -173,6 +173,14 @@ impl FaultSchedule {
         }
     }
 
+    /// Goes on with other draws. With `drops`, the faults that have not begun never do.
+    pub(crate) fn vary(&mut self, salt: u64, drops: bool) {
+        for fault in &mut self.faults {
+            fault.draws.vary(salt);
+            fault.is_ended |= drops && fault.began_at == Time::NEVER && !fault.is_step();
+        }
+    }
+
     /// Whether a fault waits for an event.
     #[inline]
     pub(crate) fn has_triggers(&self) -> bool {

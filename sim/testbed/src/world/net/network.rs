@@ -83,6 +83,11 @@ pub struct Network {
 }
 
 impl Network {
+    /// Goes on with other draws.
+    pub(crate) fn vary(&mut self, salt: u64) {
+        self.links.vary(salt);
+    }
+
     /// Creates the links between nodes with these zones; the first `servers` slots are servers.
     pub fn new(
         seed: u64,

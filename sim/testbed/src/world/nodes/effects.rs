@@ -43,7 +43,10 @@ impl<M: Mode> Nodes<'_, M> {
         } else {
             Ok(())
         };
-        env.trace_status(self, slot);
+        if env.traced {
+            env.trace_status(self, slot);
+            self.after_probed_step(env, slot);
+        }
         if env.setup.membership.is_some() {
             self.log_view(env, slot);
         }
@@ -71,6 +74,9 @@ impl<M: Mode> Nodes<'_, M> {
             && failed.is_none()
             && let Some(effect) = left.next()
         {
+            if env.traced {
+                self.before_probed_effect(env, slot, &effect);
+            }
             failed = self.execute_effect(env, slot, effect).err();
         }
         drop(left);
@@ -172,8 +178,7 @@ impl<M: Mode> Nodes<'_, M> {
                 machine.begin_write(env.now, &record, M::needs_disk_space(&record))?;
                 trace!(target: "world", at = %env.now, node = %machine.id, part = "disk", wrote = true, "writes {record}");
                 node.disk.write(record);
-                env.saw(self, slot, WorldEvent::Write);
-                self.after_write(env, slot);
+                self.after_write(env, slot, WorldEvent::Write);
             }
             Effect::Rewrite(records) => {
                 let needs_space = records.is_empty() || records.iter().any(M::needs_disk_space);
@@ -181,8 +186,7 @@ impl<M: Mode> Nodes<'_, M> {
                 trace!(target: "world", at = %env.now, node = %machine.id, part = "disk", wrote = true, "writes {} in place of all", counted(records.len(), "record"));
                 self.note_rewrite(env, slot, &records);
                 self.all[slot].disk.rewrite(records);
-                env.saw(self, slot, WorldEvent::Rewrite);
-                self.after_write(env, slot);
+                self.after_write(env, slot, WorldEvent::Rewrite);
             }
             Effect::Flush(flush_id) => node.disk.flush(flush_id),
             Effect::Arm(timer, within) => {
@@ -230,6 +234,9 @@ impl<M: Mode> Nodes<'_, M> {
             .map_or(FlushId(0), |(flush_id, _)| *flush_id);
         let flush_id = node.disk.barrier().unwrap_or(behind);
         node.held.push_back((flush_id, effect));
+        if env.traced {
+            node.held_sources.push_back(self.probed.source.take());
+        }
     }
 
     #[inline]
@@ -255,6 +262,9 @@ impl<M: Mode> Nodes<'_, M> {
             && *flush_id <= done
             && let Some((_, effect)) = self.all[slot].held.pop_front()
         {
+            if env.traced {
+                self.probed.source = self.all[slot].held_sources.pop_front().flatten();
+            }
             self.emit_now(env, slot, effect);
         }
     }
@@ -264,7 +274,8 @@ impl<M: Mode> Nodes<'_, M> {
         env.process_stopped(self, slot, reason, booting);
     }
 
-    fn after_write(&mut self, env: &mut Environment, slot: usize) {
+    fn after_write(&mut self, env: &mut Environment, slot: usize, event: WorldEvent) {
+        env.saw(self, slot, event);
         if env.machines[slot].has_crash_trigger() {
             env.crashes_at(self, slot, &|point| point == CrashPoint::BeforeFlush);
         }
@@ -311,6 +322,9 @@ impl<M: Mode> Nodes<'_, M> {
         let here = |point: CrashPoint| matches!(point, CrashPoint::BeforeSend { kind: on, .. } if on == kind);
         if env.machines[slot].has_crash_trigger() && env.crashes_at(self, slot, &here) {
             return None;
+        }
+        if env.traced {
+            self.trace_source(env, slot, false);
         }
         let sent: &mut Traffic = counter(&mut env.stats.messages, kind, M::Message::KINDS);
         sent.messages += 1;

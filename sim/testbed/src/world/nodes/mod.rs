@@ -9,6 +9,7 @@ mod message_trace;
 pub(crate) mod meter;
 pub(super) mod node;
 mod participant;
+pub(super) mod probed;
 mod replica_reads;
 pub(super) mod rewrites;
 mod sites;
@@ -67,6 +68,7 @@ pub(crate) struct Nodes<'a, M: Mode> {
     pub(crate) booting: bool,
     /// Number of nested steps that report a failed write.
     pub(crate) failed_writes: u8,
+    pub(crate) probed: probed::Probed,
 }
 
 impl<M: Mode> Nodes<'_, M> {
@@ -84,6 +86,9 @@ impl<M: Mode> Nodes<'_, M> {
     pub(crate) fn step(&mut self, env: &mut Environment, slot: usize, input: Input<M>) {
         if env.watch.is_some() {
             self.watch_input(env, slot, &input);
+        }
+        if env.traced {
+            self.before_probed_step(env, slot);
         }
         let node = &mut self.all[slot];
         let Some(process) = &mut node.process else {

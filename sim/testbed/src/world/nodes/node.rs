@@ -20,6 +20,8 @@ pub(crate) struct Node<M: Mode> {
     pub(crate) timers: Timers<M::Timer>,
     /// Outward effects that wait for a flush, with its id.
     pub(crate) held: VecDeque<(FlushId, OutwardEffect<M>)>,
+    /// Places in the code of each of these, in a traced run.
+    pub(crate) held_sources: VecDeque<Option<Box<str>>>,
     /// Inputs that arrived during a pause.
     pub(crate) paused: VecDeque<QueuedInput<M>>,
     /// Inputs that wait for the processor, in order.
@@ -80,6 +82,7 @@ impl<M: Mode> Node<M> {
             disk: Disk::formatted(Vec::new()),
             timers: Timers::new(Key::new(seed, Purpose::Timer(slot))),
             held: VecDeque::new(),
+            held_sources: VecDeque::new(),
             paused: VecDeque::new(),
             cpu_queue: VecDeque::new(),
         }
@@ -105,8 +108,13 @@ impl<M: Mode> Node<M> {
             .iter()
             .filter(|(flush_id, _)| waits_for_it(*flush_id));
         let broken: BTreeSet<_> = lost.filter_map(|(_, effect)| effect.stream()).collect();
+        let mut sources = std::mem::take(&mut self.held_sources);
         self.held.retain(|(flush_id, effect)| {
-            !waits_for_it(*flush_id) && effect.stream().is_none_or(|it| !broken.contains(&it))
+            let stays =
+                !waits_for_it(*flush_id) && effect.stream().is_none_or(|it| !broken.contains(&it));
+            self.held_sources
+                .extend(sources.pop_front().filter(|_| stays));
+            stays
         });
         broken
     }
@@ -123,6 +131,7 @@ impl<M: Mode> Node<M> {
     pub(crate) fn forget(&mut self) {
         self.process = None;
         self.held.clear();
+        self.held_sources.clear();
         self.paused.clear();
         self.cpu_queue.clear();
         self.timers.clear();

@@ -40,6 +40,7 @@ use clap::ValueEnum;
 use netsplit::Span;
 use tracing::dispatcher::{Dispatch, get_default, with_default};
 
+use super::probe;
 use super::scheduler::ExternalSimulator;
 use crate::world::net::network::NetworkSetup;
 
@@ -197,12 +198,13 @@ fn on_new_thread(
     network: &NetworkSetup,
     work: &mut (dyn FnMut(Runtime) + Send),
 ) {
-    let listener = get_default(Dispatch::clone);
+    let (listener, probe) = (get_default(Dispatch::clone), probe::attached());
     thread::scope(|scope| {
         let run = thread_builder()
             .name(format!("seed-{seed}"))
             .spawn_scoped(scope, || {
-                with_default(&listener, || run_on(seed, backend, network, work));
+                let run = || with_default(&listener, || run_on(seed, backend, network, work));
+                probe::inherit(probe, run);
             });
         let run = run.expect("a system that cannot start a thread cannot run a simulation");
         run.join()

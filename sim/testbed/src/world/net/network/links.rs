@@ -104,6 +104,14 @@ impl Links {
         }
     }
 
+    /// Goes on with other draws, also on links that do not exist yet.
+    pub(super) fn vary(&mut self, salt: u64) {
+        self.placement.seed ^= salt;
+        for link in &mut self.all {
+            link.draws = link.draws.varied(salt);
+        }
+    }
+
     /// Index into `client_links` of the link between a client and a server.
     #[inline]
     fn client_link(&self, from: usize, to: usize) -> usize {

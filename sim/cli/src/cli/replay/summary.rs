@@ -1,0 +1,96 @@
+//! The lines with which `replay` ends: the faults of a run, its service and its verdict.
+
+use netsplit::Time;
+use netsplit_testbed::run::{Run, Runnable, Verdict};
+use netsplit_testbed::world::GracefulStops;
+
+use crate::report::steps::brief::Brief;
+use crate::report::{list_item, tested, verdict};
+
+/// Says how far clients stayed behind the rate of the scenario, if it is more than a tenth.
+fn missed_rate(scenario: &dyn Runnable, run: &Run) -> Option<String> {
+    let phase = scenario.fault_phase().min(run.ended.since(Time::ZERO));
+    let asked = u128::from(scenario.rate()) * u128::from(phase.as_nanos()) / 1_000_000_000;
+    let (begun, rate) = (run.begun as u128, scenario.rate());
+    (begun + 1 < asked - asked / 10).then(|| {
+        format!("  clients began {begun} of the {asked} operations that {rate}/s would be: each has one at a time, and waits before its first")
+    })
+}
+
+/// A run in a few lines.
+pub(super) fn summary(
+    scenario: &dyn Runnable,
+    run: &Run,
+    replication: Option<String>,
+    is_verbose: bool,
+) -> String {
+    let mut lines = vec![format!(
+        "{}, seed {}",
+        verdict::title(scenario.source()),
+        run.seed
+    )];
+    let end = Time::ZERO + scenario.fault_phase();
+    lines.extend(run.faults.iter().map(|fault| {
+        let lasted = fault.lasted(run.ended).map_or_else(String::new, |lasted| {
+            let cut = if run.ended >= end && fault.lasted_until(end) {
+                ", until the fault phase ended"
+            } else {
+                ""
+            };
+            format!(", for {lasted}{cut}")
+        });
+        format!("  {}  {}{lasted}", fault.at, fault.text)
+    }));
+    // Those of a run that passes are among its gaps.
+    lines.extend(run.idle_faults.iter().filter(|_| run.verdict() != Verdict::Holds).map(|line| {
+        format!(
+            "  the [[fault]] in line {line} affected nothing: no message, disk access or lookup that it applies to occurred"
+        )
+    }));
+    lines.extend(run.stop_warnings().iter().map(|line| format!("  {line}")));
+    let killed = GracefulStops::warning([run.graceful_stops]);
+    lines.extend(killed.map(|warning| format!("  {warning}")));
+    lines.extend(scenario.program().map(|it| format!("  started {it}")));
+    let warnings = scenario.warnings().iter();
+    lines.extend(warnings.map(|warning| format!("  {}", warning.in_one_line())));
+    lines.extend(missed_rate(scenario, run));
+    let service = verdict::service(scenario, run);
+    lines.extend(
+        service
+            .iter()
+            .chain(&replication)
+            .map(|line| format!("  {line}")),
+    );
+    lines.extend(verdict::gauges(run));
+    if let Some(converged) = run.converged {
+        let converged = converged.as_millis_f64();
+        lines.push(format!(
+            "  recovered {converged:.1} ms after the fault phase"
+        ));
+    }
+    if is_verbose {
+        lines.extend(tested::aligned(&tested::counts(&run.tested)));
+    }
+    let mut brief = Brief::of_run(scenario, run);
+    lines.extend(
+        tested::all_violations(run).map(|violation| match brief.take() {
+            Some(brief) => brief.item(&format!(
+                "VIOLATED {} at {}: ",
+                violation.broken, violation.at
+            )),
+            None => list_item(&format!("VIOLATED {violation}")),
+        }),
+    );
+    lines.extend(run.unknown.iter().map(|why| format!("  UNKNOWN {why}")));
+    if run.verdict() == Verdict::Holds {
+        let gaps = tested::gaps_of_run(scenario, run);
+        lines.extend(gaps.iter().map(|gap| format!("  not tested: {gap}")));
+        lines.push("  no violation".into());
+    }
+    lines.push(format!(
+        "  digest {:016x}, {}",
+        run.digest,
+        verdict::identity(scenario.source())
+    ));
+    lines.join("\n") + "\n"
+}
