@@ -25,7 +25,7 @@ use crate::explore::moment::Curve;
 use crate::explore::shrink::Shrinker;
 use crate::report::fresh_thread::on_fresh_thread;
 use crate::report::trace::{self, TraceFilter};
-use crate::report::{TimeRange, timeline};
+use crate::report::{TimeRange, steps, timeline};
 
 #[derive(Args)]
 pub(super) struct ReplayArgs {
@@ -184,8 +184,12 @@ impl Testbed<'_> {
                 return Ok((failure.run, None));
             }
         }
-        let mut probe = Probe::default();
-        (probe.shows_steps, probe.shows_sources) = (explain.source, explain.source);
+        let mut probe = if explain.source {
+            steps::with_sources(scenario)
+        } else {
+            Probe::default()
+        };
+        probe.shows_steps = explain.source;
         if let Some(node) = state {
             probe.states = States::Changes(node, args.range().from.unwrap_or(Time::ZERO));
         }

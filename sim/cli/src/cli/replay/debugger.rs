@@ -37,8 +37,7 @@ pub(super) fn start(scenario: &dyn Runnable, seed: u64, step: Option<u64>) -> Re
             "a supervised program is traced already, so no debugger can attach to it"
         );
     }
-    let mut probe = Probe::default();
-    probe.shows_sources = true;
+    let probe = steps::with_sources(scenario);
     let (run, steps) = steps::record(scenario, seed, probe);
     let number = chosen_step(&run, &steps, step)?;
     let shown = steps.numbered(number);

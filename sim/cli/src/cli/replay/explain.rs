@@ -77,8 +77,7 @@ impl<'a> Failure<'a> {
                 run.events
             );
         }
-        let mut probe = Probe::default();
-        probe.shows_sources = true;
+        let probe = steps::with_sources(scenario);
         let (again, steps) = steps::record(scenario, seed, probe);
         if again.digest != run.digest || again.violations.is_empty() {
             let help = "`run --check-determinism` looks for the cause";

@@ -4,11 +4,10 @@ use std::fmt::Write as _;
 
 use netsplit::Violation;
 use netsplit_testbed::run::{Run, Runnable};
-use netsplit_testbed::world::probe::Probe;
 use netsplit_testbed::world::runtime::Backend;
 
 use super::evidence::{Accused, first_case};
-use super::{Steps, cut, record};
+use super::{Steps, cut, record, with_sources};
 
 /// Steps of the accused server that are shown.
 const LAST_STEPS: usize = 4;
@@ -34,8 +33,7 @@ impl Brief {
             .violations
             .first()
             .filter(|_| run.events <= MOST_EVENTS)?;
-        let mut probe = Probe::default();
-        probe.shows_sources = true;
+        let probe = with_sources(scenario);
         let (again, steps) = record(scenario, run.seed, probe);
         (again.digest == run.digest).then(|| Brief::of(violation, &steps))
     }
@@ -93,6 +91,11 @@ impl Brief {
 
 /// Replaces the description of an operation in a sentence, from `head` to its number in brackets, by that number. Returns the description.
 fn take_description(sentence: &mut String, head: &str, number: u64) -> Option<String> {
+    // Some checkers list their operations below the sentence, and the bars take the place of that.
+    let is_listed = |line: &&str| {
+        line.starts_with(' ') && line.trim_start().starts_with(&format!("#{number} "))
+    };
+    *sentence = Vec::from_iter(sentence.lines().filter(|it| !is_listed(it))).join("\n");
     let mark = format!(" (#{number})");
     let end = sentence.find(&mark)?;
     let start = sentence[..end]

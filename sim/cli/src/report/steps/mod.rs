@@ -10,7 +10,7 @@ use std::fmt::Write as _;
 use netsplit::{SortedMap, Time, Violation};
 
 pub(crate) use self::evidence::operations_in;
-pub(crate) use self::recorder::record;
+pub(crate) use self::recorder::{record, with_sources};
 
 /// Longest line of a step, in characters.
 const WIDTH: usize = 170;

@@ -16,6 +16,13 @@ use crate::report::fields::Fields;
 use crate::report::fresh_thread::on_fresh_thread;
 use crate::report::trace::{self, CLOG, NODE_STATE};
 
+/// A probe for the places of effects in the code. Those of a supervised program come from its host, whose lines would tell nothing.
+pub(crate) fn with_sources(scenario: &dyn Runnable) -> Probe {
+    let mut probe = Probe::default();
+    probe.shows_sources = scenario.program().is_none();
+    probe
+}
+
 /// Repeats a run with a probe, and records its steps.
 pub(crate) fn record(scenario: &dyn Runnable, seed: u64, mut probe: Probe) -> (Run, Steps) {
     probe.shows_steps = true;

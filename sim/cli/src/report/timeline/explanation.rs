@@ -72,8 +72,8 @@ impl Explanation {
         let near = (last.saturating_sub(NEAR)..=last).chain(near_jump);
         let wanted = SortedSet::from_iter(near.chain(causes.iter().copied()));
         let curve = curve.map(|curve| ShownCurve::of(curve, jump, &steps));
-        let mut probe = Probe::default();
-        (probe.shows_sources, probe.states) = (true, States::AtSteps(wanted.clone()));
+        let mut probe = steps::with_sources(scenario);
+        probe.states = States::AtSteps(wanted.clone());
         let mut steps = steps::record(scenario, run.seed, probe).1.all;
         steps.retain(|it| wanted.contains(&it.number) && !it.lines.is_empty());
         let mut room = MOST_STATE_BYTES;

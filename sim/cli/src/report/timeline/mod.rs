@@ -23,10 +23,9 @@ use self::events::Recording;
 use self::explanation::Explanation;
 use self::plots::Plots;
 use self::size::{Subject, micros};
-use super::{TimeRange, tested, verdict};
+use super::{TimeRange, steps, tested, verdict};
 use crate::explore::moment::Curve;
 use crate::report::fresh_thread::on_fresh_thread;
-use netsplit_testbed::world::probe::Probe;
 
 const PAGE: &str = include_str!("page.html");
 const PAIR: &str = include_str!("pair.html");
@@ -154,8 +153,7 @@ pub fn beside_in_range(
 }
 
 fn record(scenario: &dyn Runnable, seed: u64) -> (Run, Recording) {
-    let mut probe = Probe::default();
-    probe.shows_sources = true;
+    let probe = steps::with_sources(scenario);
     events::record(&names(scenario), || {
         on_fresh_thread(|| probe.during(|| scenario.run_inline(seed)))
     })
