@@ -13,8 +13,11 @@ use super::digest::Sum;
 use super::events::Event;
 use super::ids::{CallId, ProcessId, RegisterId, SESSION};
 use super::lock::Record;
+use super::marker::Marker;
 use super::message::{ClientRequest, Datum, Message, Timer};
+use super::options::Options;
 use super::request::{Request, Response};
+use super::self_preservation::Preserved;
 
 /// Range of all services.
 const ALL: RangeInclusive<Key> = Key(0)..=Key(u32::MAX);
@@ -48,7 +51,7 @@ pub struct Client {
 pub struct Publication {
     /// Number of changes that the client made.
     pub version: u64,
-    /// Registered value; `None` after a withdrawal.
+    /// Registered value; `None` after a withdrawal. With `self_preservation`, a withdrawal registers a reserved value instead.
     pub value: Option<Value>,
     /// Whether the session server has acknowledged this state over the current connection.
     pub acknowledged: bool,
@@ -63,12 +66,15 @@ pub struct Subscription {
     pub acknowledged: bool,
     /// Newest value that a read has returned of each registration, with its client's version.
     seen: SortedMap<RegisterId, (u64, Value)>,
+    /// Registrations that `self_preservation` keeps listed.
+    pub(super) preserved: Preserved,
 }
 
 impl Subscription {
-    /// Returns the content that was pushed last. If it has client versions, no registration is older than in an earlier read.
-    fn read(&mut self) -> Option<Response> {
-        let datum = self.datum.as_ref()?;
+    /// Returns the content that was pushed last, and what is preserved. If it has client versions, no registration is older than in an
+    /// earlier read.
+    fn read(&mut self, reader: RegisterId, options: &Options) -> Option<Response> {
+        let datum = self.preserved.added_to(self.datum.as_ref()?);
         let mut registered = Arc::clone(&datum.registered);
         let pushed = datum.registered.iter().zip(&datum.client_versions);
         for (position, (&(id, value), &version)) in pushed.enumerate() {
@@ -78,6 +84,12 @@ impl Subscription {
             } else {
                 *seen = (version, value);
             }
+        }
+        if options.preserves() || options.live_instances_stay_listed {
+            let instances = registered.iter().filter(|it| Marker::of(it.1).is_none());
+            let reader = (reader, Marker::Reader.value());
+            let reader = options.live_instances_stay_listed.then_some(reader);
+            registered = instances.copied().chain(reader).collect();
         }
         Some(Response::Shown(datum.version, registered))
     }
@@ -113,10 +125,11 @@ impl Process for Client {
         client
     }
 
-    fn step(&mut self, _: Now, input: Input<SessionData>, out: &mut Outbox<SessionData>) {
+    fn step(&mut self, now: Now, input: Input<SessionData>, out: &mut Outbox<SessionData>) {
+        self.age_preserved(now);
         match input {
             Input::Requested(op, request) => self.on_request(op, request, out),
-            Input::Delivered(from, message) => self.on_message(from, message, out),
+            Input::Delivered(from, message) => self.on_message(now, from, message, out),
             Input::Fired(timer) => self.on_timer(timer, out),
             Input::Opened { stream, .. } => {
                 if self
@@ -141,6 +154,21 @@ impl Process for Client {
 }
 
 impl Client {
+    /// Removes the preserved registrations whose time is over. It passes only while the client is connected. This needs no timer:
+    /// each read is a step, and so is each keep-alive.
+    fn age_preserved(&mut self, now: Now) {
+        let options = &self.config.options;
+        if !options.preserves() {
+            return;
+        }
+        for Subscription { preserved, .. } in self.subscriptions.values_mut() {
+            match self.connection.up() {
+                Some(_) => preserved.expire(now.mono, options.self_preservation),
+                None => preserved.renew(now.mono),
+            }
+        }
+    }
+
     fn on_request(&mut self, op: OpId, request: Request, out: &mut Outbox<SessionData>) {
         assert!(
             self.operation.is_none(),
@@ -166,14 +194,23 @@ impl Client {
             value: None,
             acknowledged: false,
         });
+        let version = publication.version + 1;
+        // Subscribers would preserve a registration that only disappears.
+        let needs_marker = self.config.options.preserves() && publication.value.is_some();
         *publication = Publication {
-            version: publication.version + 1,
-            value,
+            version,
+            value: value.or(needs_marker.then(|| Marker::Withdrawn(version).value())),
             acknowledged: false,
         };
     }
 
-    fn on_message(&mut self, from: NodeId, message: Message, out: &mut Outbox<SessionData>) {
+    fn on_message(
+        &mut self,
+        now: Now,
+        from: NodeId,
+        message: Message,
+        out: &mut Outbox<SessionData>,
+    ) {
         match message {
             Message::Registered {
                 connection,
@@ -200,7 +237,7 @@ impl Client {
                 datum,
             } if self.is_current(connection) => {
                 self.heard = Some(connection);
-                self.on_push(from, call, datum, out)
+                self.on_push(now, from, call, datum, out)
             }
             _ => {}
         }
@@ -245,6 +282,7 @@ impl Client {
     /// Handles a push. A delayed one can be older than the known content.
     fn on_push(
         &mut self,
+        now: Now,
         from: NodeId,
         call: CallId,
         datum: Arc<Datum>,
@@ -257,6 +295,11 @@ impl Client {
                 .as_ref()
                 .is_none_or(|known| known.version < datum.version)
         {
+            if self.config.options.preserves()
+                && let Some(old) = &subscription.datum
+            {
+                subscription.preserved.on_push(now.mono, old, &datum);
+            }
             subscription.datum = Some(datum);
             self.complete_operation(out);
         }
@@ -401,8 +444,9 @@ impl Client {
                 acknowledged.then_some(Response::Acknowledged)
             }
             Request::Look(service) => {
+                let reader = self.id(service);
                 let subscription = self.subscriptions.get_mut(&service);
-                subscription.and_then(Subscription::read)
+                subscription.and_then(|it| it.read(reader, &self.config.options))
             }
         };
         if let Some(response) = response {

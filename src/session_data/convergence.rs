@@ -307,7 +307,7 @@ fn followers(cluster: &impl Cluster<SessionData>) -> Result<(), String> {
     Ok(())
 }
 
-/// Checks that every subscriber was shown the expected registrations.
+/// Checks that every subscriber was shown the expected registrations, and preserves no others.
 fn subscribers(
     cluster: &impl Cluster<SessionData>,
     expected: &ExpectedRegistrations,
@@ -324,6 +324,11 @@ fn subscribers(
             continue;
         };
         for (service, subscription) in &client.subscriptions {
+            if let Some(register) = subscription.preserved.first() {
+                return Err(format!(
+                    "{id} still lists {register}, by `self_preservation`"
+                ));
+            }
             let registered = services.get(service).map_or(&[][..], Vec::as_slice);
             match &subscription.datum {
                 None => return Err(format!("{id} was never shown {service}")),

@@ -392,11 +392,13 @@ impl Data {
             live.filter_map(|one| Some((one.id, one.content?)))
                 .collect()
         });
+        let versions = group.filter(|_| self.config.options.preserves());
+        let versions = versions.map(|group| group.live().map(|one| one.stamp.version).collect());
         Ok(Arc::new(Datum {
             service,
             version,
             registered: registered.unwrap_or_default(),
-            client_versions: Vec::new(),
+            client_versions: versions.unwrap_or_default(),
         }))
     }
 

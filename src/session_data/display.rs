@@ -7,6 +7,7 @@ use netsplit::plural::counted;
 use netsplit::process::Kinds;
 
 use super::ids::{CallId, Version};
+use super::marker::ValueText;
 use super::message::{BatchItem, ClientRequest, Datum, Message, SlotAddress, SlotStatus};
 use super::request::shown_list;
 use super::store::Registration;
@@ -38,7 +39,7 @@ impl fmt::Display for ClientRequest {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             ClientRequest::Publish(service, version, value) => {
-                write!(f, "publish {service}={value} v{version}")
+                write!(f, "publish {service}={} v{version}", ValueText(*value))
             }
             ClientRequest::Withdraw(service, version) => write!(f, "withdraw {service} v{version}"),
             ClientRequest::Subscribe(service, _) => write!(f, "subscribe {service}"),
@@ -49,7 +50,7 @@ impl fmt::Display for ClientRequest {
 impl fmt::Display for Registration {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.content {
-            Some(value) => write!(f, "{}={value} {}", self.id, self.stamp),
+            Some(value) => write!(f, "{}={} {}", self.id, ValueText(value), self.stamp),
             None => write!(f, "{} withdrawn {}", self.id, self.stamp),
         }
     }

@@ -40,6 +40,23 @@ const RING: &str =
 /// Version 5 with renewals every few seconds and leases of less than a minute.
 const SHORT_RENEWALS: &str = "ring = { renew = \"10s\", first_renew_from = \"3s\", first_renew_to = \"6s\", silence = \"2s\", publish_retries = [\"1s\"], client_off_retries = [\"500ms\"], snapshot_retries = [\"1s\"], renew_retries = [\"1s\"], ttl = \"40s\", renew_enable = \"5s\", session_disconnect = \"6s\", client_off_delay = \"200ms\", sweep = \"20s\", clean_delay = \"10s\" }";
 
+/// Numbers of slots. One scenario in twelve preserves instances for longer than all of its faults last, and checks that live ones stay
+/// listed. Another one preserves them so briefly that they expire between faults.
+const SLOTS: &[&str] = &[
+    "slots = 8",
+    "slots = 8",
+    "slots = 8",
+    "slots = 8",
+    "slots = 8",
+    "slots = 8\nself_preservation = \"8m\"\nlive_instances_stay_listed = true",
+    "slots = 32",
+    "slots = 32",
+    "slots = 32",
+    "slots = 32",
+    "slots = 32",
+    "slots = 32\nself_preservation = \"10s\"",
+];
+
 /// Parameters of generated scenarios.
 pub(super) const GENERATOR: GeneratorConfig = GeneratorConfig {
     nodes: &[
@@ -51,7 +68,7 @@ pub(super) const GENERATOR: GeneratorConfig = GeneratorConfig {
         "{ session = 4, data = 4, meta = 3 }",
     ],
     options: &[
-        &["slots = 8", "slots = 32"],
+        SLOTS,
         &[
             "",
             "data.follower_compare_interval = \"20s\"",

@@ -39,7 +39,8 @@
 //! on its list, remembers the newer one (`holder_of_the_newer_value_is_evicted`), and servers are not partitioned.
 //! Version 5 has weaker guarantees ([`v5`]).
 //!
-//! *Not guaranteed:* that a registration is shown at every instant (it may lapse while its session server is unreachable);
+//! *Not guaranteed:* that a registration is shown at every instant (it may lapse while its session server is unreachable,
+//! unless subscribers [preserve it](#self-preservation));
 //! that a withdrawn one disappears at once; reads while a slot has no leader, or one that has not compared yet; that a
 //! client keeps its session server, which may fail or be restarted; that clients are spread evenly over session servers.
 //! Nor progress if a single message occupies its link for more than three timeouts of its call, or the reply to a comparison
@@ -57,6 +58,30 @@
 //! b3e89e92). [`options::Rules`] lists what this design adds, each with the weakness that shows without it. Two things are
 //! simpler: a fetch times out like every other call (3 s, not 5 s), and there is one queue of notifications for each
 //! session server, not one for each of its workers.
+//!
+//! # Self-preservation
+//!
+//! After all servers restart, subscribers can be pushed an empty list although every instance lives. Two options, both off by default
+//! and both for either version, find and prevent that:
+//!
+//! ```toml
+//! [options]
+//! live_instances_stay_listed = true  # checks the guarantee of this name
+//! self_preservation = "5m"           # keeps it
+//! ```
+//!
+//! The guarantee says that an instance which lives and has not withdrawn does not vanish from a subscriber's list. No fault excuses
+//! a violation. With `self_preservation`, a subscriber goes on listing a registration that disappears without a withdrawal, until it
+//! returns or that time is over. This covers restarts of any servers, however long they are all down, their power loss, and
+//! disconnected clients. A client that withdraws is removed as fast as without it.
+//!
+//! The price is that **a dead instance stays listed longer by the whole of `self_preservation`**, even if it is the only one:
+//! `dead_instance_stays_listed` shows it. [`options::Options::gone`], which is the bound of `service_registry`, and the recovery
+//! timeout grow by as much. A withdrawn registration also keeps an entry at the servers and in pushes for as long as its client is connected.
+//!
+//! An instance that is cut off for longer cannot be told from a dead one, and vanishes (`cut_off_for_longer_than_preserved`). So
+//! choose the longest such outage plus [`options::Options::recovery`], which is 202 s by default, and 673 s in version 5. A subscriber
+//! that starts during an outage has nothing to preserve.
 //!
 //! # Weaknesses of the real design
 //!
@@ -89,11 +114,11 @@
 //!
 //! 1. Vocabulary: [`ids`], [`digest`], [`slot_table`], [`request`], [`message`], [`events`], [`options`].
 //! 2. Communication: [`connection`], `server_connections`, [`pending_calls`], [`heartbeat`].
-//! 3. [`client`].
+//! 3. [`client`], `self_preservation`, `marker`.
 //! 4. Session servers: [`publisher_store`], [`write_queue`], [`session`], [`version_scan`].
 //! 5. Data servers: [`store`], [`slot_state`], [`data`], [`anti_entropy`], [`change_notifier`], `leases`.
 //! 6. Meta servers: [`lock`], [`slot_assignment`], [`meta`].
-//! 7. [`server`], [`invariants`], `replication`, `generator`, [`mode`].
+//! 7. [`server`], [`invariants`], `live_instances`, `replication`, `generator`, [`mode`].
 //! 8. [`v5`]: the design of version 5, for comparison.
 //!
 //! # Design decisions
@@ -129,7 +154,9 @@ pub mod heartbeat;
 pub mod ids;
 pub mod invariants;
 mod leases;
+mod live_instances;
 pub mod lock;
+mod marker;
 pub mod message;
 pub mod meta;
 pub mod mode;
@@ -139,6 +166,7 @@ mod protocol;
 pub mod publisher_store;
 mod replication;
 pub mod request;
+mod self_preservation;
 pub mod server;
 mod server_connections;
 pub mod session;

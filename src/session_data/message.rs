@@ -292,7 +292,7 @@ pub struct Datum {
     pub version: Version,
     /// All registrations, in order.
     pub registered: Arc<[(RegisterId, Value)]>,
-    /// The client's version of each registration. Empty except in version 5 with `rules.keep_newest_seen`.
+    /// The client's version of each registration. Empty except with `self_preservation`, or in version 5 with `rules.keep_newest_seen`.
     pub client_versions: Vec<u64>,
 }
 

@@ -7,8 +7,8 @@ use netsplit::real_bug::RealBug;
 use netsplit::recovery::majority;
 use netsplit::replication::Tracker;
 use netsplit::{
-    AnswerTimeout, BenchProfile, Cluster, Conditions, FaultModel, GeneratorConfig, Guarantee, Mode,
-    NodeClass, NodeId, OpKind, Operation, ServerFault, Span,
+    AnswerTimeout, BenchProfile, Cluster, Conditions, CustomGuarantee, FaultModel, GeneratorConfig,
+    Guarantee, Mode, NodeClass, NodeId, OpKind, Operation, ServerFault, Span,
 };
 use netsplit_common::availability;
 
@@ -19,7 +19,7 @@ use super::invariants::{self, SessionDataInvariants};
 use super::options::{Generation, Options};
 use super::request::{self, Request};
 use super::server::Server;
-use super::{bugs, former_names, generator, replication};
+use super::{bugs, former_names, generator, live_instances, replication};
 
 /// Name of release 0.1.0, in the module `cluster`.
 #[doc(hidden)]
@@ -108,6 +108,10 @@ impl Mode for SessionData {
             Guarantee::available(request::any_call, within, recovery),
             Guarantee::prompt(request::update_call, 8, 0, recovery),
         ]
+    }
+
+    fn custom_guarantees(config: &Config<SessionData>) -> Vec<CustomGuarantee<SessionData>> {
+        Vec::from_iter(live_instances::guarantee(&config.options))
     }
 
     /// Session and data servers keep nothing on disk. A meta server that lost its disk does not rejoin.

@@ -24,6 +24,13 @@ pub struct Options {
     pub slots: u32,
     /// Number of data servers that hold a slot: the leader and its followers. Default 2.
     pub replicas: u32,
+    /// Time for which a subscriber goes on listing a registration that disappears without a withdrawal, such as "5m". It counts anew
+    /// when the subscriber reconnects. Live instances then stay listed through restarts and disconnections, and dead ones stay listed
+    /// longer by this time. It includes `rules.keep_newest_seen`, in both versions. At most 24h. Default 0s: off.
+    pub self_preservation: Span,
+    /// Checks the guarantee `live_instances_stay_listed`: an instance that lives and has not withdrawn does not vanish from a
+    /// subscriber's list, under any fault. Without `self_preservation`, restarts and lost connections violate it. Default false.
+    pub live_instances_stay_listed: bool,
     /// Constants of meta servers.
     pub meta: Meta,
     /// Constants of session servers.
@@ -243,6 +250,8 @@ impl Default for Options {
             generation: Generation::default(),
             slots: 256,
             replicas: 2,
+            self_preservation: Span::ZERO,
+            live_instances_stay_listed: false,
             meta: Meta::default(),
             session: Session::default(),
             data: Data::default(),
@@ -400,13 +409,20 @@ impl Options {
         led + meta.heartbeat * 2 + connected + data.timeout * 4 + compared
     }
 
-    /// Time after a client's death until its registrations are removed everywhere, without faults.
+    /// Time after a client's death until its registrations are removed everywhere, without faults. Subscribers are the last, by
+    /// `self_preservation`.
     pub fn gone(&self) -> Span {
         let Options { session, data, .. } = self;
         if self.generation == Generation::V5 {
-            return self.ring.gone(self);
+            return self.ring.gone(self) + self.self_preservation;
         }
-        session.idle + session.sweep + data.lease + data.lease_check + self.lag()
+        let removed = session.idle + session.sweep + data.lease + data.lease_check;
+        removed + self.lag() + self.self_preservation
+    }
+
+    /// Whether subscribers preserve registrations that disappear.
+    pub(crate) fn preserves(&self) -> bool {
+        self.self_preservation > Span::ZERO
     }
 
     /// Largest clock drift, in parts per million, at which a lock outlasts its leader's lease.
@@ -451,6 +467,19 @@ impl Options {
     /// # Errors
     /// The key and its valid values, if a bound is zero where the protocol needs one, or durations do not fit each other.
     pub fn check(&self) -> Result<(), (&'static str, String)> {
+        if !(1..=65_536).contains(&self.slots) {
+            return Err(("slots", "slots must be from 1 to 65536".into()));
+        }
+        if self.self_preservation > Span::secs(24 * 3_600) {
+            let help = "self_preservation must be at most 24h, since a run waits until dead instances are removed";
+            return Err(("self_preservation", help.into()));
+        }
+        self.check_bounds()?;
+        self.check_order()?;
+        self.ring.check()
+    }
+
+    fn check_bounds(&self) -> Result<(), (&'static str, String)> {
         let Options {
             meta,
             session,
@@ -458,9 +487,6 @@ impl Options {
             client,
             ..
         } = self;
-        if !(1..=65_536).contains(&self.slots) {
-            return Err(("slots", "slots must be from 1 to 65536".into()));
-        }
         let bounds = [
             ("replicas", self.replicas as usize),
             ("session.batch", session.batch),
@@ -510,8 +536,7 @@ impl Options {
                 return Err((key, format!("{key} must be longer than 0s")));
             }
         }
-        self.check_order()?;
-        self.ring.check()
+        Ok(())
     }
 
     fn check_order(&self) -> Result<(), (&'static str, String)> {

@@ -8,6 +8,7 @@ use netsplit::kv::{self, Key, KvCall, Value};
 use netsplit::mode::RegistryCall;
 
 use super::ids::{RegisterId, Version};
+use super::marker::{Marker, ValueText};
 
 /// Operation that a client is asked to perform.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -36,8 +37,19 @@ pub fn update_call(request: &Request, response: Option<&Response>) -> Option<KvC
 pub enum Response {
     /// The session server has acknowledged the change.
     Acknowledged,
-    /// Registrations that were pushed last, with their version.
+    /// Registrations that were pushed last, with their version, and those that `self_preservation` keeps. With
+    /// `live_instances_stay_listed`, one more entry follows that names the reading process; [`registry`] leaves it out.
     Shown(Version, Arc<[(RegisterId, Value)]>),
+}
+
+/// Splits the list of a response into the registrations, and the id of [`Marker::Reader`] if it has one.
+pub(super) fn split_reader(
+    shown: &[(RegisterId, Value)],
+) -> (&[(RegisterId, Value)], Option<RegisterId>) {
+    match shown {
+        [listed @ .., (id, value)] if *value == Marker::Reader.value() => (listed, Some(*id)),
+        _ => (shown, None),
+    }
 }
 
 /// Converts an operation for the registry checker.
@@ -47,7 +59,7 @@ pub fn registry(request: &Request, response: Option<&Response>) -> Option<Regist
         Request::Withdraw(key) => RegistryCall::Withdraws { key },
         Request::Look(key) => {
             let shown = response.and_then(|response| match response {
-                Response::Shown(_, registered) => Some(registered),
+                Response::Shown(_, registered) => Some(split_reader(registered).0),
                 Response::Acknowledged => None,
             });
             let of = |(id, value): &(RegisterId, Value)| (id.client, *value);
@@ -70,7 +82,7 @@ pub(super) fn shown_list(
         return f.write_str(" none");
     }
     for (id, value) in registered.iter().take(MOST) {
-        write!(f, " {}={value}", id.client)?;
+        write!(f, " {}={}", id.client, ValueText(*value))?;
     }
     match registered.len().saturating_sub(MOST) {
         0 => Ok(()),
@@ -94,7 +106,7 @@ impl fmt::Display for Response {
             Response::Acknowledged => f.write_str("acknowledged"),
             Response::Shown(version, registered) => {
                 write!(f, "shown {version}:")?;
-                shown_list(f, registered)
+                shown_list(f, split_reader(registered).0)
             }
         }
     }

@@ -2,7 +2,9 @@
 
 mod client;
 mod data;
+mod live_instances;
 mod meta;
+mod self_preservation;
 mod session;
 mod write_queue;
 

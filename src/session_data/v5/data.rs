@@ -399,7 +399,8 @@ impl V5Data {
     fn datum(&self, service: Key) -> Arc<Datum> {
         let held = self.store.get(service);
         let publishers = || held.iter().flat_map(|held| held.publishers.values());
-        let has_versions = self.config.options.rules.keep_newest_seen;
+        let options = &self.config.options;
+        let has_versions = options.rules.keep_newest_seen || options.preserves();
         let versions = publishers().map(|one| one.stamp.version);
         Arc::new(Datum {
             service,

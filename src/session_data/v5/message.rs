@@ -9,6 +9,7 @@ use netsplit::{NodeId, StreamId};
 
 use super::super::digest::Sum;
 use super::super::ids::{CallId, Epoch, ProcessId, RegisterId, Stamp, Version};
+use super::super::marker::ValueText;
 
 /// Message between session and data servers of version 5.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -222,7 +223,7 @@ fn sizes(publishers: &[Publisher]) -> usize {
 
 impl fmt::Display for Publisher {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}={} {}", self.id, self.value, self.stamp)
+        write!(f, "{}={} {}", self.id, ValueText(self.value), self.stamp)
     }
 }
 
