@@ -34,6 +34,7 @@
 //!   that a restarted node made before its snapshot ([`rate_limit`]).
 //! - No request is refused while the level of one replication delay ago, with all admissions since, is at most `burst`, whichever
 //!   nodes restart.
+//! - Each node with lasting load admits at least half of its even share of a limit, however much the other nodes are asked for.
 //! - A sticky session keeps its server while it is used. A planned restart of a connected node moves nobody, and a crash at
 //!   most the sessions that the node had not sent yet ([`session_sync`]).
 //!
@@ -53,7 +54,8 @@
 //!   newer one wins, and one user moves.
 //! - A client that gets no response asks another node, so a request under a limit can count twice, and a user of a crashed
 //!   node waits for a timeout. No response time is guaranteed during a fault.
-//! - A limit is not divided among the clients of a key: one of them can use it up, and the others are refused.
+//! - A limit is not divided among the clients of a key: one of them can use it up, and the others at its node are refused.
+//!   Nor is it divided in proportion to the load: what the shares of the nodes leave over can go to one of them.
 //! - Nothing is guaranteed for keys beyond a zone's capacity, for records that are larger than a buffer or than half a
 //!   stream's window, and between nodes with different configurations.
 //!
@@ -76,7 +78,7 @@
 //! 1. messages: [`message`], [`request`], [`record`], [`frame`] with [`encode`] and [`decode`](mod@decode), [`events`];
 //! 2. a zone: [`zone`] with `record_table`, `key_index`, `sparse_index`, `change_log`, `expiry_queue` and `range_digest`;
 //!    [`hybrid_clock`]; [`storage`];
-//! 3. modules: [`module`], [`rate_limit`];
+//! 3. modules: [`module`], [`rate_limit`] with `fair_share`;
 //! 4. a node: [`node`], [`peer`], `connections`, `replicate`, [`anti_entropy`], `liveness`, `discovery`,
 //!    [`session_sync`], [`shutdown`];
 //! 5. the rest: [`client`], [`options`], [`mode`], [`invariants`], `convergence`, `replication`, `bugs`, `generator`.
@@ -106,6 +108,7 @@ mod discovery;
 pub mod encode;
 pub mod events;
 mod expiry_queue;
+mod fair_share;
 mod former_names;
 pub mod frame;
 mod generator;

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use netsplit::kv::Key;
 use netsplit::process::{Config, Damage, Input, Process};
 use netsplit::{Incarnation, LossyQueue, NodeId, Now, Outbox, Span, SpanRange, StreamId, Time};
 use netsplit_common::history_variable::HistoryVariable;
@@ -34,6 +35,8 @@ pub struct Node {
     /// Zones that the node shares with the others, in the order of [`Module::ALL`].
     pub shared: Vec<SharedZone>,
     pub(super) limiter: Limiter,
+    /// Key of the request under a limit that the last step has handled, and whether it was admitted. Invariants read it.
+    pub(super) last_call: HistoryVariable<Option<(Key, bool)>>,
     pub(super) clock: HybridClock,
     pub(super) state_file: StateFile,
     /// The other nodes.
@@ -85,7 +88,8 @@ impl Process for Node {
             shared: modules
                 .filter_map(|module| module.open(options, me))
                 .collect(),
-            limiter: Limiter::new(options.lag()),
+            limiter: Limiter::of_node(config, me),
+            last_call: HistoryVariable(None),
             clock: HybridClock::new(me, options.hybrid_clock, unit),
             state_file: StateFile::new(disk.len()),
             peers: Peers::of(me),
@@ -119,6 +123,7 @@ impl Process for Node {
 
     fn step(&mut self, now: Now, input: Input<ZoneSync>, out: &mut Outbox<ZoneSync>) {
         self.now.0 = now;
+        self.last_call.0 = None;
         self.latest_time.0 = self.latest_time.0.max(wall_micros(now));
         match input {
             Input::Delivered(
@@ -252,6 +257,9 @@ impl Node {
                     .request(zone, clock, me, request.key(), options, now)
             }
         };
+        if module == Module::Limit {
+            self.last_call.0 = Some((request.key(), response == Response::Admitted(me)));
+        }
         if let Some(written) = written {
             if module == Module::Sticky && matches!(response, Response::Written(_)) {
                 out.note(Event::NewSession(request.key()));

@@ -140,6 +140,9 @@ pub struct LimitOptions {
     /// Whether each node counts its admissions in a record of its own, and all records are added up. If not, the newest
     /// record of a key wins, and each node admits requests as if it were alone. Default true.
     pub per_node_counters: bool,
+    /// Whether a node admits its share of the rate even while its bucket is full. If not, one node can take the whole rate for
+    /// as long as an overload lasts, which violates `fair_share`. It needs `per_node_counters`. Default true.
+    pub fair_share: bool,
     /// Nodes on which the zone differs.
     pub overrides: Overrides,
 }
@@ -240,6 +243,7 @@ impl Default for LimitOptions {
             rate: 10,
             burst: 20,
             per_node_counters: true,
+            fair_share: true,
             overrides: Overrides::default(),
         }
     }

@@ -15,6 +15,8 @@
 //! requests. The node that admits the last request of the window has counted its own admissions at once, and those of the
 //! others up to `lag` ago. In that time each other node admitted at most `burst + 1 + rate * lag`.
 //!
+//! A node whose bucket is full still admits its share of the rate, so that one node cannot take all of it (`fair_share.rs`).
+//!
 //! # Counters that a node has not followed
 //!
 //! A node that has restarted, or was cut off, receives counters that grew for a long time. Most of that growth has leaked,
@@ -25,8 +27,10 @@
 //! so what has leaked since their stamps does not count.
 
 use netsplit::kv::Key;
-use netsplit::{NodeId, Now, SortedMap, Span, Time};
+use netsplit::{Config, NodeId, Now, SortedMap, Span, Time};
 
+use super::ZoneSync;
+use super::fair_share::{FairShares, ShareTimes};
 use super::hybrid_clock::{HybridClock, wall_micros};
 use super::module::Handled;
 use super::options::{LimitOptions, Options};
@@ -45,6 +49,10 @@ pub struct Limiter {
     lag: Span,
     /// First use, on the monotonic clock.
     since: Option<Time>,
+    /// `None` if only the buckets decide.
+    shares: Option<FairShares>,
+    /// Level up to which admissions within the share fill a bucket.
+    ceiling: u64,
 }
 
 /// Level of a bucket at a time.
@@ -114,13 +122,35 @@ pub(super) fn limited_key(counter: Key) -> Key {
 }
 
 impl Limiter {
-    /// Empty buckets, given the longest time until an admission at one node has reached the others.
+    /// Empty buckets, given the longest time until an admission at one node has reached the others. The limiter does not
+    /// know the size of the cluster, so it takes no fair share.
     pub fn new(lag: Span) -> Limiter {
         Limiter {
             buckets: SortedMap::new(),
             lag,
             since: None,
+            shares: None,
+            ceiling: 0,
         }
+    }
+
+    /// Empty buckets for a node of a cluster.
+    pub(super) fn of_node(config: &Config<ZoneSync>, me: NodeId) -> Limiter {
+        let options = &config.options;
+        Limiter::new(options.lag()).among(config.servers.len(), me, &options.limit)
+    }
+
+    /// The same with a fair share among this number of nodes, if the options ask for it.
+    pub(super) fn among(mut self, nodes: usize, me: NodeId, options: &LimitOptions) -> Limiter {
+        if options.fair_share && nodes > 1 {
+            let times = ShareTimes::new(nodes, options.rate, self.lag);
+            self.shares = Some(FairShares::new(me, times));
+            // Connected nodes stay below it. A peer that does not hear this node takes the whole rate, and the share would
+            // fill the bucket without end.
+            let others = self.max_growth(options).saturating_mul(nodes as u64 - 1);
+            self.ceiling = others.saturating_add(full_level(options));
+        }
+        self
     }
 
     /// Admits or refuses a request under the limit of a key.
@@ -136,9 +166,17 @@ impl Limiter {
         if !options.per_node_counters {
             return request_under_shared_bucket(zone, clock, me, key, options, now);
         }
-        let level = self.level(key, options, now).saturating_add(REQUEST);
-        if level > (u64::from(options.burst) + 1) * REQUEST {
-            return (Response::Refused(me), None);
+        let before = self.level(key, options, now);
+        let mut level = before.saturating_add(REQUEST);
+        if level > full_level(options) {
+            let shares = self.shares.as_ref();
+            if !shares.is_some_and(|shares| shares.has_room(key, now.mono)) {
+                return (Response::Refused(me), None);
+            }
+            level = level.min(self.ceiling).max(before);
+        }
+        if let Some(shares) = &mut self.shares {
+            shares.on_admission(key, now.mono);
         }
         let lag = self.lag;
         self.since.get_or_insert(now.mono);
@@ -148,7 +186,8 @@ impl Limiter {
         let counter = counter_key(key, me);
         let usage = Usage {
             total: total(zone.get(counter, wall_micros(now))).saturating_add(1),
-            excess: (level - REQUEST) / (REQUEST / 1000),
+            // A node that takes this level over needs to know no more than that the bucket is full.
+            excess: (level.min(full_level(options)) - REQUEST) / (REQUEST / 1000),
             recent: bucket.recent.total(),
         };
         let ttl = Options::in_micros(options.ttl);
@@ -178,6 +217,9 @@ impl Limiter {
             return;
         }
         let key = limited_key(record.key);
+        if let Some(shares) = &mut self.shares {
+            shares.on_update(key, record.stamp.writer, now.mono);
+        }
         let level = self.level(key, options, now);
         let previous = previous.filter(|previous| wall_micros(now) < previous.deadline());
         // A smaller counter was restarted from 0.
@@ -231,7 +273,7 @@ impl Limiter {
     fn max_growth(&self, options: &LimitOptions) -> u64 {
         u64::from(options.rate)
             .saturating_mul(self.lag.as_nanos())
-            .saturating_add((u64::from(options.burst) + 1) * REQUEST)
+            .saturating_add(full_level(options))
     }
 
     pub(super) fn level(&self, key: Key, options: &LimitOptions, now: Now) -> u64 {
@@ -264,7 +306,15 @@ impl Limiter {
             bucket.level_at(options.rate, now.mono) > 0
                 || bucket.recent.at(lag, now.mono).total() > 0
         });
+        if let Some(shares) = &mut self.shares {
+            shares.remove_idle(now.mono);
+        }
     }
+}
+
+/// Level of a bucket that has admitted a whole burst.
+fn full_level(options: &LimitOptions) -> u64 {
+    (u64::from(options.burst) + 1) * REQUEST
 }
 
 fn total(record: Option<&Record>) -> u64 {

@@ -66,7 +66,7 @@ pub(super) fn admits_everyone(message: &mut Message) -> bool {
 
 pub(super) fn empties_its_buckets(node: &mut Node, now: Now, input: In, out: &mut Out) {
     if input == Input::Fired(Timer::Interval) {
-        node.limiter = Limiter::new(node.config.options.lag());
+        node.limiter = Limiter::of_node(&node.config, node.me);
     }
     node.step(now, input, out);
 }

@@ -6,6 +6,7 @@ mod records;
 mod relays;
 mod replication;
 mod sessions;
+mod shares;
 mod state_file;
 mod zone_history;
 
@@ -18,6 +19,7 @@ use self::records::{SeenZone, WrittenRecords};
 use self::relays::{SeenReports, SeenSilence};
 use self::replication::Link;
 use self::sessions::SessionsAtStart;
+use self::shares::SeenShares;
 use self::state_file::SeenStateFile;
 use super::ZoneSync;
 use super::module::{Module, SharedZone};
@@ -51,6 +53,7 @@ netsplit::invariants! {
     #[consequence] idle_buckets_removed: "the bucket of a limit is removed when its requests have leaked, and not before",
     #[consequence] comparisons_go_on: "a connected node compares its records with a peer at least once in each `anti_entropy_interval`",
     #[consequence] leaked_requests_do_not_count: "a counter of another node fills a bucket only with requests that have not leaked yet",
+    #[consequence] fair_share: "a node under lasting load admits at least half of its even share of a limit: the rate, divided by the nodes that were asked for the key",
 }
 
 /// Invariants, with the history that they compare with.
@@ -60,6 +63,7 @@ pub struct ZoneSyncInvariants {
     /// State of each node at the last check. A check takes it out while it reads that of the others.
     seen: ByNode<Option<Box<Seen>>>,
     written: WrittenRecords,
+    shares: SeenShares,
     /// For each node those whose frames are on their way to it: their records are checked when all have arrived.
     due: ByNode<SortedSet<NodeId>>,
 }
@@ -149,6 +153,7 @@ impl Invariants<ZoneSync> for ZoneSyncInvariants {
             }
         }
         seen.reports.check(id, node, found);
+        self.shares.check((id, cluster.life(id)), node, found);
         if !node.closed_peers.0.is_empty() && !std::mem::replace(&mut seen.is_stopping, true) {
             replication::check_shutdown(id, node, found);
         }

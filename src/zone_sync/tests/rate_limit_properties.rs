@@ -106,7 +106,11 @@ fn at_time(time: Time) -> Now {
 
 /// Times at which a mesh admits requests, given the bursts and the lag of updates.
 fn admissions(nodes: usize, options: &LimitOptions, lag: Span, bursts: &[Burst]) -> Vec<Time> {
-    let new = |number| LimiterNode::new(number, lag);
+    let new = |number| {
+        let mut node = LimiterNode::new(number, lag);
+        node.limiter = node.limiter.among(nodes, node.me, options);
+        node
+    };
     let mut mesh: Vec<LimiterNode> = (1..=nodes as u32).map(new).collect();
     let mut updates: Vec<(Time, usize, Record)> = Vec::new();
     let (mut admitted, mut time) = (Vec::new(), Time::from_nanos(1_000_000_000));
@@ -176,6 +180,27 @@ proptest! {
     }
 
     #[test]
+    fn shares_keep_the_documented_bound_while_loads_come_and_go(
+        nodes in 2..=4_usize,
+        (rate, burst) in (1..=20_u32, 0..=3_u32),
+        lag in 0..1_000_u64,
+        phases in prop::collection::vec((1..16_usize, 1..150_usize, any_burst()), 1..8),
+    ) {
+        // In each phase a set of nodes is asked for more than the limit.
+        let phase = |(loaded, length, first): (usize, usize, Burst)| {
+            let loaded = (0..4).filter(move |node| loaded >> node & 1 == 1).cycle();
+            let pause = Span::millis(250) / u64::from(rate);
+            let rest = loaded.take(length).map(move |node| Burst { pause, node, ..first });
+            std::iter::once(first).chain(rest)
+        };
+        let bursts: Vec<Burst> = phases.into_iter().flat_map(phase).collect();
+        let lag = Span::millis(lag);
+        let options = limit(rate, burst, lag);
+        let admitted = admissions(nodes, &options, lag, &bursts);
+        prop_assert_eq!(excess(nodes, &options, lag, &admitted), None);
+    }
+
+    #[test]
     fn single_node_equals_a_leaky_bucket(
         (rate, burst) in (1..=20_u32, 0..=12_u32),
         pauses in prop::collection::vec(prop_oneof![Just(0), 0..400_000_000_u64], 0..100),
@@ -223,7 +248,11 @@ fn shared_bucket_exceeds_the_documented_bound() {
 /// Two nodes receive each other's first update after both have used up their bursts.
 #[test]
 fn first_counter_of_a_node_is_added_to_local_admissions() {
-    let (lag, options) = (Span::millis(100), limit(10, 10, Span::millis(100)));
+    let lag = Span::millis(100);
+    let options = LimitOptions {
+        fair_share: false,
+        ..limit(10, 10, lag)
+    };
     let burst = |pause, node| Burst {
         pause,
         node,

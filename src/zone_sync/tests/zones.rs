@@ -282,6 +282,23 @@ fn merge_drops_an_expired_record() {
 }
 
 #[test]
+fn newer_record_that_has_expired_leaves_the_older_one() {
+    let mut zone = Zone::new(nginx_config());
+    let older = value(1, 1, at(10, 1));
+    let newer = Record {
+        ttl: 5,
+        ..value(1, 2, at(20, 2))
+    };
+    zone.merge(older, 10);
+    assert_eq!(zone.merge(newer, 25), MergeResult::Expired);
+    assert_eq!(zone.get(Key(1), 25), Some(&older));
+    assert!(matches!(
+        zone.merge(newer, 24),
+        MergeResult::Replaced { .. }
+    ));
+}
+
+#[test]
 fn record_with_the_largest_ttl_never_expires() {
     let mut zone = Zone::new(nginx_config());
     zone.write(Key(1), Content::Value(v(1)), at(10, 1), u64::MAX);

@@ -16,6 +16,7 @@ mod anti_entropy;
 mod boot;
 mod client;
 mod discovery;
+mod fair_share;
 mod history_mapping;
 mod hybrid_clock;
 mod rate_limit;

@@ -11,7 +11,13 @@ const LEAK_TIME: Span = Span::millis(100);
 fn with_counters(per_node_counters: bool) -> Options {
     let mut options = Options::default();
     options.limit.per_node_counters = per_node_counters;
+    options.limit.fair_share = false;
     options
+}
+
+/// A connected node at which only the bucket decides, so that its admissions show the level.
+fn connected(nodes: u32) -> TestNode<Node> {
+    connected_with(nodes, with_counters(true))
 }
 
 /// The number of admitted requests out of fifty at once.
