@@ -7,12 +7,14 @@ use std::sync::Arc;
 
 use netsplit::kv::{Key, ValueList};
 use netsplit::process::{Config, Input};
-use netsplit::{Incarnation, NodeId, Now, Outbox, SortedMap, Time};
+use netsplit::{Incarnation, NodeId, Now, Outbox, SortedMap, Span, SpanRange, Time};
 use netsplit_common::history_variable::HistoryVariable;
 
 use super::StickySession;
 use super::events::Event;
-use super::message::{FillLease, Message, QueryId};
+use super::ids::{DATABASE, LogPosition};
+use super::invalidations::{IfRepeated, InvalidationCursor};
+use super::message::{FillLease, Message, QueryId, Timer};
 
 /// A cache.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -24,6 +26,7 @@ pub struct Cache {
     /// Leases to store a room, each with its end.
     pub(super) leases: SortedMap<Key, (FillLease, Time)>,
     pub(super) last_lease: u64,
+    cursor: IfRepeated<InvalidationCursor>,
     /// Change by the last message.
     pub(super) last_change: HistoryVariable<Option<CacheChange>>,
     /// Room that the last message has read, and the time, for invariants.
@@ -52,7 +55,20 @@ pub(super) struct CachedRoom {
 }
 
 impl Cache {
-    pub(super) fn boot(config: &Arc<Config<StickySession>>, incarnation: Incarnation) -> Cache {
+    pub(super) fn boot(
+        config: &Arc<Config<StickySession>>,
+        incarnation: Incarnation,
+        out: &mut Outbox<StickySession>,
+    ) -> Cache {
+        let options = &config.options.cache;
+        let cursor = options.repeat_invalidations.then_some(InvalidationCursor {
+            incarnation,
+            position: LogPosition::default(),
+            trusted_until: Time::ZERO,
+        });
+        if cursor.is_some() {
+            out.arm(Timer::Heartbeat, SpanRange::new(Span::ZERO, options.poll));
+        }
         Cache {
             config: Arc::clone(config),
             epoch: 0,
@@ -60,6 +76,7 @@ impl Cache {
             leases: SortedMap::new(),
             // Leases of different incarnations differ.
             last_lease: u64::from(incarnation.0) << 32,
+            cursor: IfRepeated(cursor),
             last_change: HistoryVariable::default(),
             last_hit: HistoryVariable::default(),
         }
@@ -104,9 +121,64 @@ impl Cache {
                 self.leases.remove(&room);
                 self.last_change = HistoryVariable(Some(CacheChange::Deleted(room)));
             }
+            Input::Delivered(
+                _,
+                Message::Invalidations {
+                    up_to,
+                    rooms,
+                    asked,
+                },
+            ) => {
+                self.on_invalidations(up_to, rooms.as_deref(), asked);
+            }
+            Input::Fired(Timer::Heartbeat) => self.poll(now, out),
             Input::Quit => out.stop("was asked to quit"),
-            // A cache sets no timer and writes nothing.
+            // A cache has no stream and writes nothing.
             _ => {}
+        }
+    }
+
+    /// Asks for invalidations. The cache does not know which database is the master, and the replica ignores the request.
+    fn poll(&self, now: Time, out: &mut Outbox<StickySession>) {
+        let Some(cursor) = self.cursor.0 else {
+            return;
+        };
+        out.arm(Timer::Heartbeat, self.config.options.cache.poll);
+        let (after, asked) = (cursor.position, (cursor.incarnation, now));
+        let nodes = self.config.servers.iter();
+        for database in nodes.filter(|id| id.letter() == DATABASE) {
+            out.send(*database, Message::GetInvalidations { after, asked });
+        }
+    }
+
+    /// Deletes these rooms, or all, and makes their leases void. The cache is then as fresh as its request, however late the
+    /// response is.
+    fn on_invalidations(
+        &mut self,
+        up_to: LogPosition,
+        rooms: Option<&[Key]>,
+        (incarnation, asked): (Incarnation, Time),
+    ) {
+        self.enter_epoch(up_to.epoch);
+        let Some(cursor) = &mut self.cursor.0 else {
+            return;
+        };
+        if incarnation != cursor.incarnation || up_to.epoch < self.epoch {
+            return;
+        }
+        let until = asked + self.config.options.cache_staleness();
+        cursor.trusted_until = cursor.trusted_until.max(until);
+        if up_to <= cursor.position {
+            return;
+        }
+        cursor.position = up_to;
+        let Some(rooms) = rooms else {
+            self.rooms.clear();
+            return self.leases.clear();
+        };
+        for room in rooms {
+            self.rooms.remove(room);
+            self.leases.remove(room);
         }
     }
 
@@ -125,6 +197,10 @@ impl Cache {
         (from, query, room, epoch): (NodeId, QueryId, Key, u32),
         out: &mut Outbox<StickySession>,
     ) {
+        // The cache may have missed invalidations for too long. It gives no lease, since it could not show the room.
+        if self.cursor.0.is_some_and(|it| it.trusted_until <= now) {
+            return out.send(from, Message::Miss(query, room, None));
+        }
         if let Some(cached) = self.rooms.get(&room).filter(|it| now < it.expires) {
             let posts = cached.posts.clone();
             self.last_hit = HistoryVariable(Some((room, now)));

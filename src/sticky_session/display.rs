@@ -84,6 +84,11 @@ impl Message {
                 counted(posts.len(), "post")
             ),
             Message::Delete(room, epoch) => write!(f, "{name} {room}, epoch {epoch}"),
+            Message::GetInvalidations { after, .. } => write!(f, "{name} after {after}"),
+            Message::Invalidations { up_to, rooms, .. } => match rooms {
+                Some(rooms) => write!(f, "{name} up to {up_to}, {}", counted(rooms.len(), "room")),
+                None => write!(f, "{name} up to {up_to}, all rooms"),
+            },
             Message::ReplicaPosition {
                 position,
                 wants_more,

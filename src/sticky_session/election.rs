@@ -10,6 +10,7 @@ use super::StickySession;
 use super::database::Database;
 use super::events::Event;
 use super::ids::LogPosition;
+use super::invalidations::PendingInvalidations;
 use super::master::MasterState;
 use super::master_lease::MasterLease;
 use super::message::{Message, Timer};
@@ -363,14 +364,17 @@ impl Database {
                 WorkerIds::new(before.ids_until + 1, now.mono + wait)
             }
         };
+        let first = self.log.next_position(lease.epoch);
+        let repeats = self.config.options.cache.repeat_invalidations;
         let master = self.master.insert(MasterState::new(
             lease.epoch,
             (now.mono, until),
             (worker_ids, lease.ids_until),
             self.servers(),
+            repeats.then(|| PendingInvalidations::new(&self.config.servers, first)),
         ));
         if before.epoch > 0 {
-            master.replica.inherited = self.log.next_position(lease.epoch);
+            master.replica.inherited = first;
         }
         let timeline = lease.timeline;
         self.append(now, Change::NewMaster { timeline }, out);

@@ -14,6 +14,8 @@ const SHORTER_LEASES: &str =
 const IMPATIENT_MASTER: &str = "database.replication_interval = \"400ms\"\ndatabase.max_lag = \"500ms\"\ndatabase.replica_timeout = \"500ms\"";
 /// Restores, with recent backups.
 const RESTORES: &str = "database.restore = true\ndatabase.backup = \"5s\"";
+/// Caches whose rooms outlive most faults, so that only invalidations keep them fresh.
+const REPEATED_INVALIDATIONS: &str = "cache.ttl = \"30s\"\ncache.repeat_invalidations = true";
 /// Worker ids that often change hands.
 const FEW_WORKER_IDS: &str = "ids.worker_ids = 4\nids.worker_id_lease = \"25s\"";
 
@@ -28,7 +30,7 @@ pub(super) const GENERATOR: GeneratorConfig = GeneratorConfig {
         &["session_timeout = \"20s\"", "session_timeout = \"5s\""],
         &["", "routing = \"address\""],
         &["", "database.synchronous_commit = false"],
-        &["", "cache.ttl = \"30s\""],
+        &["", "", "cache.ttl = \"30s\"", REPEATED_INVALIDATIONS],
         &["", "", "client.changes_address = true"],
         &["", "", "database.compact = 20"],
         &["", SHORT_LEASES, SHORTER_LEASES],

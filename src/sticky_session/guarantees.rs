@@ -12,6 +12,7 @@ use super::request;
 pub(super) fn of(options: &Options) -> Vec<Guarantee<StickySession>> {
     let recovery = options.recovery();
     let view = request::log_call;
+    let by_expiry = options.cache.ttl + options.cache.lease;
     let mut guarantees = vec![
         Guarantee::ExactlyOnce(view),
         Guarantee::BoundedLoss {
@@ -21,7 +22,7 @@ pub(super) fn of(options: &Options) -> Vec<Guarantee<StickySession>> {
         },
         Guarantee::Fresh {
             view,
-            cached: options.cache_staleness(),
+            cached: options.cache_staleness().min(by_expiry),
             told: options.notification_lag(),
             recovery,
         },

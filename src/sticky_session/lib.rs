@@ -33,7 +33,8 @@
 //! * With synchronous commit (the default), acknowledged writes survive the loss of any one disk while the replica is complete.
 //!   Progress after that needs `database.restore`. Without synchronous commit, a failover may lose the last writes,
 //!   no more than the replica may lack, and their clients are told.
-//! * No client reads an older state than before, nor a stale copy for long.
+//! * No client reads an older state than before, nor a stale copy for long. A cache that misses a delete shows the old room
+//!   until it expires. With `cache.repeat_invalidations` it does so for at most `cache.max_staleness`, under any fault.
 //! * The list of connected clients includes the caller at once, other clients after a bounded time, and no client twice.
 //! * Ids are unique, and those with the same worker id grow. A server may get another worker id.
 //! * A client stays at its server while that is up, also when another one joins. If load balancers go by addresses, a server
@@ -44,6 +45,7 @@
 //! * progress without a master, or without a majority of the backup stores once the master's lease has run out;
 //! * acknowledged writes of the last moments before a failover, without synchronous commit;
 //! * a session that had no connection for longer than its timeout. Its client is told;
+//! * with `cache.repeat_invalidations`, hits of a cache that has not heard a master for `cache.max_staleness`;
 //! * an equal number of clients at each server;
 //! * reads of a room that cannot cross two links within `client.give_up`, behind the rooms for other clients of its server,
 //!   or that delays heartbeats beyond their timeout: a room is one message. With `cache.on_write = "set"` each retry of a post
@@ -68,7 +70,7 @@
 //! 1. [`ids`], [`request`], [`message`], [`events`], [`options`]: names, messages and options;
 //! 2. [`client`], with its [`client_queue`];
 //! 3. [`balancer`], with [`routing`];
-//! 4. [`app_server`], with [`snowflake`] ids; [`cache`];
+//! 4. [`app_server`], with [`snowflake`] ids; [`cache`], with `invalidations`;
 //! 5. [`store`], the state of the databases, and its [`log`];
 //! 6. [`database`], the replica's part; `election`; [`master`], with `master_requests`, [`replica_status`],
 //!    [`delivery_window`] and [`worker_ids`];
@@ -105,6 +107,7 @@ mod former_names;
 mod generator;
 mod guarantees;
 pub mod ids;
+mod invalidations;
 pub mod invariants;
 mod large_replies;
 pub mod log;

@@ -16,6 +16,7 @@ use super::database::Database;
 use super::delivery_window::DeliveryWindow;
 use super::events::Event;
 use super::ids::{ConnectionId, LogPosition, ProcessId, SERVER, SessionId};
+use super::invalidations::{IfRepeated, PendingInvalidations};
 use super::large_replies::{LargeReplies, ReplyId};
 use super::log::Record;
 use super::message::{Message, Reply, ResponseMeta};
@@ -51,6 +52,8 @@ pub struct MasterState {
     pub(super) worker_ids: WorkerIds,
     /// Position of the newest snapshot at each backup store.
     backups: SortedMap<NodeId, LogPosition>,
+    /// Invalidations that the caches have not acknowledged.
+    pub(super) invalidations: IfRepeated<PendingInvalidations>,
 }
 
 /// Work of a master in one step, for invariants.
@@ -82,6 +85,7 @@ impl MasterState {
         (now, lease_until): (Time, Time),
         (worker_ids, ids_until): (WorkerIds, u64),
         servers: impl Iterator<Item = NodeId>,
+        invalidations: Option<PendingInvalidations>,
     ) -> MasterState {
         MasterState {
             epoch,
@@ -99,6 +103,7 @@ impl MasterState {
             deliveries: SortedMap::new(),
             worker_ids,
             backups: SortedMap::new(),
+            invalidations: IfRepeated(invalidations),
         }
     }
 
@@ -136,6 +141,9 @@ impl Database {
             change,
         };
         master.replica.on_append(entry.position, now.mono);
+        if let Some(invalidations) = &mut master.invalidations.0 {
+            invalidations.on_append(&entry);
+        }
         if options.synchronous_commit && master.replica.is_alive(now.mono, options) {
             if master.replica.sync_from.is_none() && self.transfers.is_busy(self.peer) {
                 // The replica is catching up, and the next backlog would send the entry a second time.

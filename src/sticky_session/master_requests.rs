@@ -79,6 +79,9 @@ impl Database {
                 wants_more,
             } => self.on_replica_position(now, (incarnation, position, wants_more), out),
             Message::BackupStored(position) => self.on_backup_stored(now, (from, position), out),
+            Message::GetInvalidations { after, asked } => {
+                self.on_get_invalidations(now, (from, after), asked, out);
+            }
             _ => {}
         }
     }

@@ -145,6 +145,23 @@ pub enum Message {
     Marker(u64),
     /// To a database: its marker has arrived.
     MarkerAck(u64),
+
+    /// Cache to both databases, with `cache.repeat_invalidations`: acknowledges invalidations, and asks for later ones.
+    GetInvalidations {
+        /// Position up to which the cache has deleted the rooms of all posts.
+        after: LogPosition,
+        /// Incarnation of the cache, and the send time by its monotonic clock.
+        asked: (Incarnation, Time),
+    },
+    /// Master to cache: all invalidations that the cache has not acknowledged.
+    Invalidations {
+        /// Position of the master's log.
+        up_to: LogPosition,
+        /// The rooms to delete; none if the master cannot tell, and all must be deleted.
+        rooms: Option<Arc<[Key]>>,
+        /// Incarnation and send time from the request.
+        asked: (Incarnation, Time),
+    },
 }
 
 /// Fields by which a load balancer chooses a server.
@@ -330,6 +347,8 @@ netsplit::kinds! { Message {
     "new_timeline" => Self::Downstream(_, Reply::NewTimeline { .. }),
     "marker" => Self::Marker(_),
     "marker_ack" => Self::MarkerAck(_),
+    "get_invalidations" => Self::GetInvalidations { .. },
+    "invalidations" => Self::Invalidations { .. },
 } }
 
 /// Timers of all nodes.
@@ -339,7 +358,7 @@ pub enum Timer {
     Resend,
     /// Client: end an operation that takes too long.
     OperationTimeout,
-    /// Client, server, load balancer: send a heartbeat or health check.
+    /// Client, server, load balancer: send a heartbeat or health check. Cache: ask for invalidations.
     Heartbeat,
     /// Client: check whether the server was silent for too long.
     ServerTimeout,

@@ -1,5 +1,7 @@
 //! Options of the system, and timeouts that follow from them.
 
+use std::hash::{Hash, Hasher};
+
 use netsplit::{Now, Span, Time};
 use netsplit_common::register::Timeouts;
 use serde::{Deserialize, Serialize};
@@ -108,7 +110,7 @@ pub struct Database {
 }
 
 /// Options of caches.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Cache {
     /// How long a room is cached. Default 10s.
@@ -117,6 +119,16 @@ pub struct Cache {
     pub lease: Span,
     /// Update of the cache after a post in a room. Default "delete".
     pub on_write: OnWrite,
+    /// Whether the master repeats the invalidation of a room until its cache acknowledges it. Otherwise a cache that misses a
+    /// delete shows the old room for its `ttl`. The price: a cache that has not heard a master for `max_staleness` gives no
+    /// hits, so reads wait for a failover; a new master empties the caches; a post can cost a second miss. Default false.
+    pub repeat_invalidations: bool,
+    /// Interval at which a cache asks the master for invalidations, with `repeat_invalidations`. Default 1s.
+    pub poll: Span,
+    /// Age of an acknowledged post from which on `bounded_staleness` expects it in a cache, under any fault. Less than `ttl`
+    /// and `lease` together holds only with `repeat_invalidations`. Default 0s, which stands for five times `poll` with that
+    /// option, and for `ttl` and `lease` together without it.
+    pub max_staleness: Span,
 }
 
 /// How a server updates the cache after a post.
@@ -246,7 +258,39 @@ impl Default for Cache {
             ttl: Span::secs(10),
             lease: Span::secs(2),
             on_write: OnWrite::default(),
+            repeat_invalidations: false,
+            poll: Span::secs(1),
+            max_staleness: Span::ZERO,
         }
+    }
+}
+
+/// Leaves out the options that no process reads, so that the digest of a run does not depend on them.
+impl Hash for Cache {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        (self.ttl, self.lease, self.on_write).hash(state);
+        if self.repeat_invalidations {
+            (self.poll, self.max_staleness).hash(state);
+        }
+    }
+}
+
+impl Cache {
+    /// Checks that the other options allow `repeat_invalidations`, if it is set.
+    fn check_repeats(&self) -> Result<(), (&'static str, String)> {
+        if !self.repeat_invalidations {
+            return Ok(());
+        }
+        if self.on_write == OnWrite::Set {
+            let why = "a late \"set\" stores an old room after its invalidation: with cache.repeat_invalidations, write \"delete\"";
+            return Err(("cache.on_write", why.into()));
+        }
+        if self.max_staleness != Span::ZERO && self.max_staleness <= self.poll {
+            let poll = self.poll;
+            let why = format!("cache.max_staleness must be longer than cache.poll, {poll}");
+            return Err(("cache.max_staleness", why));
+        }
+        Ok(())
     }
 }
 
@@ -351,10 +395,15 @@ impl Options {
         self.client.resend_max
     }
 
-    /// Bound on the age of an acknowledged write that a cache does not show, whatever the faults: a server read the room just
-    /// before, and stored it at the end of its lease.
+    /// Bound on the age of an acknowledged write that a cache does not show, whatever the faults. By expiry alone, a server
+    /// read the room just before, and stored it at the end of its lease.
     pub fn cache_staleness(&self) -> Span {
-        self.cache.ttl + self.cache.lease
+        let cache = &self.cache;
+        match cache.max_staleness {
+            Span::ZERO if cache.repeat_invalidations => cache.poll * 5,
+            Span::ZERO => cache.ttl + cache.lease,
+            asked => asked,
+        }
     }
 
     /// Bound on the time that a dead client is listed as connected, while there is no fault.
@@ -421,6 +470,7 @@ impl Options {
             ("database.backup", database.backup),
             ("cache.ttl", cache.ttl),
             ("cache.lease", cache.lease),
+            ("cache.poll", cache.poll),
             ("ids.worker_id_lease", ids.worker_id_lease),
         ];
         for (key, span) in spans {
@@ -444,6 +494,7 @@ impl Options {
                 format!("ids.worker_ids must be from 1 to {WORKER_IDS}"),
             ));
         }
+        cache.check_repeats()?;
         self.check_order()
     }
 

@@ -51,7 +51,7 @@ impl Process for Server {
         match node.letter() {
             BALANCER => Server::Balancer(Balancer::boot(config, now, out)),
             DATABASE => Server::Database(Box::new(Database::boot(config, me, disk, out))),
-            CACHE => Server::Cache(Cache::boot(config, incarnation)),
+            CACHE => Server::Cache(Cache::boot(config, incarnation, out)),
             BACKUP => Server::BackupStore(Box::new(BackupStore::boot(config, me, disk, out))),
             _ => Server::AppServer(AppServer::boot(config, me, now, out)),
         }

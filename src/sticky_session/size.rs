@@ -30,6 +30,10 @@ impl Size for Message {
             Message::Miss(..) => 33,
             Message::Fill { posts, .. } => 21 + posts.bytes() as usize,
             Message::Delete(..) => 8,
+            Message::GetInvalidations { .. } => 24,
+            Message::Invalidations { rooms, .. } => {
+                25 + 4 * rooms.as_ref().map_or(0, |it| it.len())
+            }
             Message::Marker(_) | Message::MarkerAck(_) => 8,
             Message::ReplicaPosition { .. } => 17,
             Message::LogEntries { entries, .. } => 16 + total_size(entries),

@@ -3,13 +3,13 @@ use netsplit::{OpId, Span};
 use super::*;
 use crate::message::{FillLease, QueryId};
 
-fn get(op: u32, epoch: u32) -> Message {
+pub(super) fn get(op: u32, epoch: u32) -> Message {
     let connection = connection(C1, 1);
     let op = OpId(op);
     Message::Get(QueryId { connection, op }, ROOM, epoch)
 }
 
-fn fill(names: &[u64], epoch: u32, lease: Option<u64>) -> Message {
+pub(super) fn fill(names: &[u64], epoch: u32, lease: Option<u64>) -> Message {
     Message::Fill {
         room: ROOM,
         epoch,

@@ -6,6 +6,7 @@ mod cache;
 mod client;
 mod database;
 mod helpers;
+mod invalidations;
 mod large_replies;
 mod master;
 mod mode;
