@@ -79,8 +79,9 @@ pub enum ProposerEvent {
 
 /// A member of a register.
 ///
-/// Every member is an acceptor, and a proposer for the changes that it is asked for. It proposes one change at a time. A host
-/// whose acceptors change sets them with [`Register::set_acceptors`]; a member that is none of them only proposes.
+/// Every member is an acceptor, and a proposer for the changes that it is asked for. It proposes one change at a time, unless
+/// it batches them. A host whose acceptors change sets them with [`Register::set_acceptors`]; a member that is none of them only
+/// proposes.
 ///
 /// The fields are public for injected bugs and invariants; a host uses the methods.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -153,6 +154,33 @@ impl<V: Clone + Eq> Register<V> {
             pending.id.by != id.by || pending.id.sequence() >= id.sequence()
         };
         self.proposer.queue.retain(stays);
+    }
+
+    /// Gives up all changes, and returns the actions that end the proposal. They get no answer. As after a crash, another proposal
+    /// can still complete the one in progress.
+    #[must_use]
+    pub fn withdraw_all(&mut self) -> Vec<Action<V>> {
+        self.proposer.queue.clear();
+        let proposal = self.proposer.proposal.take();
+        proposal.map(|_| Action::Disarm).into_iter().collect()
+    }
+
+    /// Sets whether a proposal takes along all changes that are queued when its phase 2 begins. They apply in their order, and
+    /// each answer has the state after the last of them. It suits hosts whose authors wait for one answer at a time: of two writes
+    /// of an author, the earlier is answered as superseded. At first a proposal has one change.
+    pub fn set_batching(&mut self, batches: bool) {
+        self.proposer.batches.0 = batches;
+    }
+
+    /// Changes that have no answer yet, oldest first.
+    pub fn pending(&self) -> impl Iterator<Item = &PendingChange<V>> {
+        let proposed = self.proposer.proposal.iter().map(|it| &it.pending);
+        proposed.chain(&self.proposer.queue)
+    }
+
+    /// Ballot of the proposal in progress, in any phase.
+    pub fn own_ballot(&self) -> Option<Ballot> {
+        self.proposer.proposal.as_ref().map(|it| it.ballot)
     }
 
     /// Like [`Register::on_alarm`], but first gives up the changes whose authors no longer wait. They get no answer. As after a crash,

@@ -1,4 +1,4 @@
-//! The proposer: brings one change at a time through the two phases of Paxos.
+//! The proposer: brings one change or batch at a time through the two phases of Paxos.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -10,6 +10,7 @@ use super::ballot::{Ballot, ChangeId};
 use super::member::{Action, ProposerEvent, Register};
 use super::message::Message;
 use super::state::{Answer, Change, ChangeOutcome, RegisterState};
+use crate::optional_state::OptionalState;
 
 /// State of a proposer.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -20,6 +21,8 @@ pub struct Proposer<V> {
     pub queue: VecDeque<PendingChange<V>>,
     /// Proposal in progress.
     pub proposal: Option<Proposal<V>>,
+    /// True if a proposal takes the queued changes along.
+    pub(super) batches: OptionalState<bool>,
 }
 
 /// A change that a host has asked for.
@@ -44,6 +47,8 @@ pub struct Proposal<V> {
     refused: Vec<NodeId>,
     /// Phase that it is in.
     pub phase: Phase<V>,
+    /// Queued changes that the proposed state includes. They stay in the queue until the state is chosen.
+    batch: OptionalState<Vec<ChangeId>>,
 }
 
 /// Phase of a proposal.
@@ -79,6 +84,7 @@ impl<V> Proposer<V> {
             highest_count: 0,
             queue: VecDeque::new(),
             proposal: None,
+            batches: OptionalState(false),
         }
     }
 
@@ -151,6 +157,7 @@ impl<V: Clone + Eq> Register<V> {
                 held: Arc::clone(&self.acceptor.held),
                 unanimous: true,
             },
+            batch: OptionalState::default(),
         });
         self.count_promises(actions);
     }
@@ -226,6 +233,11 @@ impl<V: Clone + Eq> Register<V> {
         if next.is_none() && matches!(outcome, ChangeOutcome::Decided(_)) {
             actions.push(Action::Note(ProposerEvent::AlreadyDecided(*id)));
         }
+        if self.proposer.batches.0 && !self.proposer.queue.is_empty() {
+            let first = next.map_or_else(|| Arc::clone(held), Arc::new);
+            let last = self.apply_queue(first);
+            return self.send_accepts(last, outcome, actions);
+        }
         let next = match next {
             // The state stays the same, and a majority had accepted this very ballot last: it is chosen already, so phase 2
             // can be skipped. The read is not stale either. A state that was answered before this proposal began was chosen
@@ -247,6 +259,22 @@ impl<V: Clone + Eq> Register<V> {
             Some(next) => Arc::new(next),
         };
         self.send_accepts(next, outcome, actions);
+    }
+
+    /// Applies the queued changes in their order, as the batch of the proposal, and returns the resulting state.
+    ///
+    /// A batch never skips phase 2. A read may have been queued after the promises were given, and only the acceptances show that no
+    /// newer state was chosen by then.
+    fn apply_queue(&mut self, mut held: Arc<RegisterState<V>>) -> Arc<RegisterState<V>> {
+        let Some(proposal) = &mut self.proposer.proposal else {
+            return held;
+        };
+        for PendingChange { id, change } in &self.proposer.queue {
+            let (next, _) = held.apply(*id, change);
+            held = next.map_or(held, Arc::new);
+            proposal.batch.push(*id);
+        }
+        held
     }
 
     fn send_accepts(
@@ -323,7 +351,8 @@ impl<V: Clone + Eq> Register<V> {
         }
     }
 
-    /// Answers the change: the state is chosen. The answer waits for the flush of the own record, which the majority includes.
+    /// Answers the change and its batch: the state is chosen. An answer waits for the flush of the own record, which the majority
+    /// includes.
     fn finish(
         &mut self,
         ballot: Ballot,
@@ -341,8 +370,23 @@ impl<V: Clone + Eq> Register<V> {
             id: proposal.pending.id,
             outcome,
             ballot,
-            held,
+            held: Arc::clone(&held),
         }));
+        for id in proposal.batch.0 {
+            let queue = &mut self.proposer.queue;
+            // The host may have withdrawn the change.
+            let place = queue.iter().position(|pending| pending.id == id);
+            if let Some(pending) = place.and_then(|place| queue.remove(place)) {
+                // The state remembers the decision, as it does for a retry.
+                let (_, outcome) = held.apply(id, &pending.change);
+                actions.push(Action::Answer(Answer {
+                    id,
+                    outcome,
+                    ballot,
+                    held: Arc::clone(&held),
+                }));
+            }
+        }
     }
 
     pub(crate) fn on_refused(
