@@ -21,11 +21,14 @@
 //!
 //! *Guarantees:* every key is a linearizable register. An acknowledged write survives any crash, power loss or partition of any
 //! number of nodes, as long as disks keep what they flushed. With a majority up and connected the store makes progress.
-//! *Not guaranteed:* progress without a majority; short waits when many clients change one key at once; cheap reads;
+//! *Not guaranteed:* progress without a majority; short waits while a key becomes contended; cheap reads;
 //! transactions over several keys; bounded memory. A deleted key keeps its register, and each key keeps a record of every
-//! client that changed it. Competing proposers can preempt each other without end unless the longest backoff, 16 times the
-//! upper end of `backoff`, lasts several round trips and flushes. The bounds of `available` and `recovers` assume at most eight
-//! clients at one key; in the recovery phase all clients are active at once, whatever the `rate`.
+//! client that changed it.
+//!
+//! Competing proposers back off. If a request waits for long all the same, the servers forward the requests for its key to the last
+//! proposer, which decides them in batches (option `forwarding`). With the default timeouts, `available` then holds for 500 clients
+//! of one key at a latency of 50 ms, and for 20 at 125 ms. From about 150 ms on a forwarded request takes longer than servers wait for
+//! it, and they compete again: raise `retry`. In the recovery phase all clients are active at once, whatever the `rate`.
 //!
 //! *Invariants:* see [`invariants`].
 //!
@@ -33,8 +36,8 @@
 //! acceptors change as in its section 2.3, which copies each key by an identity transition, with the joint quorums of Raft's
 //! paper (section 6) in between: so any number of acceptors can change at once.
 //!
-//! In reading order: [`request`], [`message`], [`events`], [`configuration`], [`storage`], [`server`], `overdue`, `acceptor_change`,
-//! `key_copy`, `configuration_sync`, [`client`], [`options`], [`invariants`], `replication`, `bugs`, [`mode`].
+//! In reading order: [`request`], [`message`], [`events`], [`configuration`], [`storage`], [`server`], `overdue`, `contention`,
+//! `acceptor_change`, `key_copy`, `configuration_sync`, [`client`], [`options`], [`invariants`], `replication`, `bugs`, [`mode`].
 //!
 //! # Changes of the acceptors
 //!
@@ -86,6 +89,7 @@ pub mod client;
 mod compaction;
 pub mod configuration;
 mod configuration_sync;
+mod contention;
 pub mod events;
 mod former_names;
 mod generator;

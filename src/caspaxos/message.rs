@@ -8,7 +8,7 @@ use netsplit::kv::{Key, Request, Response};
 use netsplit::plural::counted;
 use netsplit::process::{Kinds, Size};
 use netsplit_common::membership::{Members, ServerSet};
-use netsplit_common::register::{self, ProposerEvent, RegisterHost};
+use netsplit_common::register::{self, Ballot, ChangeId, ProposerEvent, RegisterHost};
 
 use super::CasPaxos;
 use super::configuration::{Configuration, SenderConfiguration};
@@ -87,10 +87,19 @@ pub enum Message {
         /// Reason of a refusal.
         error: Option<ChangeError>,
     },
+    /// Server to the last proposer of a contended key: requests of clients, for it to propose and to respond to.
+    Forward {
+        /// Key of all the requests.
+        key: Key,
+        /// Ballot of the receiver, the highest that the sender knows of.
+        ballot: Ballot,
+        /// The requests. Each identifier names the client.
+        requests: Vec<(ChangeId, Request)>,
+    },
 }
 
 impl Message {
-    /// Configuration of the sender. The outer `None` is for messages from and to clients.
+    /// Configuration of the sender. The outer `None` is for requests of clients, forwarded or not, and their responses.
     pub fn configuration(&self) -> Option<&SenderConfiguration> {
         match self {
             Message::Register(configuration, ..)
@@ -183,6 +192,7 @@ impl Kinds for Message {
         "admin_request",
         "admin_response",
         "copy_progress",
+        "forward",
     ];
 
     fn kind(&self) -> usize {
@@ -197,6 +207,7 @@ impl Kinds for Message {
             Message::AdminRequest { .. } => 10,
             Message::AdminResponse { .. } => 11,
             Message::CopyProgress { .. } => 12,
+            Message::Forward { .. } => 13,
         }
     }
 }
@@ -216,6 +227,10 @@ impl Size for Message {
                 Message::Configuration(configuration) => configuration.size(),
                 Message::AdminRequest { .. } => 14,
                 Message::AdminResponse { .. } => 13,
+                Message::Forward { requests, .. } => {
+                    let sizes = requests.iter().map(|(_, request)| 16 + request.size());
+                    20 + sizes.sum::<usize>()
+                }
             }
     }
 }
@@ -247,6 +262,14 @@ impl fmt::Display for Message {
                 None => write!(f, "admin response {seq}: done"),
                 Some(error) => write!(f, "admin response {seq}: refused: {error}"),
             },
+            Message::Forward {
+                key,
+                ballot,
+                requests,
+            } => {
+                write!(f, "{key} forward to {ballot}:")?;
+                requests.iter().try_for_each(|(id, _)| write!(f, " {id}"))
+            }
         }?;
         match self.configuration() {
             Some(Some(configuration)) => write!(f, ", epoch {}", configuration.epoch),

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use netsplit::kv::{Key, Request, Response, Revision};
 use netsplit::process::{Config, Damage, Input, Process, Role};
 use netsplit::recovery::RecoveryError;
-use netsplit::{FlushId, Incarnation, NodeId, Now, Outbox};
+use netsplit::{FlushId, Incarnation, NodeId, Now, Outbox, Time};
 use netsplit_common::history_variable::HistoryVariable;
 use netsplit_common::key_map::KeyMap;
 use netsplit_common::membership::Members;
@@ -17,6 +17,7 @@ use netsplit_common::register::{
 use super::CasPaxos;
 use super::acceptor_change::ChangeState;
 use super::configuration::{initial_acceptors, initial_members};
+use super::contention::Contention;
 use super::events::Event;
 use super::message::{KeyRegister, Message, Timer};
 use super::overdue::OverdueKeys;
@@ -43,7 +44,9 @@ pub struct Server {
     pub(super) compact_at: FlushId,
     /// Last flush that is done.
     pub(super) flushed: FlushId,
-    overdue: OverdueKeys,
+    pub(super) overdue: OverdueKeys,
+    /// Contended keys, and the requests by which it detects them.
+    pub(super) contention: Contention,
 }
 
 /// An answer of a proposer, for the invariants.
@@ -104,6 +107,7 @@ impl Process for Server {
             compact_at: FlushId(u64::MAX),
             flushed: *out.last_flush(),
             overdue: OverdueKeys::default(),
+            contention: Contention::default(),
         };
         if disk.last() == Some(&Err(Damage::Torn)) {
             out.note(Event::TornTail);
@@ -150,6 +154,7 @@ impl Process for Server {
                 };
                 let actions = self.overdue.on_timeout(key, register, &self.config.options);
                 self.carry_out(key, actions, out);
+                self.resolve_contention(now.mono, key, out);
             }
             Input::Fired(Timer::ConfigurationRegister) => {
                 let actions = self.configuration_register().on_alarm();
@@ -243,13 +248,22 @@ impl Server {
     fn on_message(&mut self, now: Now, from: NodeId, message: Message, out: &mut Outbox<CasPaxos>) {
         match message {
             Message::Register(_, key, message) => {
+                self.expire_contention(now.mono, key);
+                self.contention.on_message(now.mono, key, &message);
                 let actions = self.register(key).on_message(from, message);
                 self.carry_out(key, actions, out);
+                self.resolve_contention(now.mono, key, out);
             }
             Message::Request { life, seq, request } => {
-                let by = from;
-                self.on_request(ChangeId { by, life, seq }, request, out);
+                let (by, key) = (from, request.key());
+                self.expire_contention(now.mono, key);
+                self.on_requests(now.mono, key, &[(ChangeId { by, life, seq }, request)], out);
             }
+            Message::Forward {
+                key,
+                ballot,
+                requests,
+            } => self.on_forward(now.mono, (key, ballot), &requests, out),
             Message::ConfigurationRegister(_, message) => {
                 let before = self.configuration_ballots();
                 let actions = self.configuration_register().on_message(from, message);
@@ -285,14 +299,31 @@ impl Server {
         (register.promised(), register.accepted_ballot())
     }
 
-    fn on_request(&mut self, id: ChangeId, request: Request, out: &mut Outbox<CasPaxos>) {
-        let key = request.key();
-        self.overdue.on_request(id);
-        let register = self.register(key);
-        // A client waits for one response at a time.
-        register.withdraw_before(id);
-        let actions = register.ask(id, change(request));
-        self.carry_out(key, actions, out);
+    /// Proposes or forwards requests for one key.
+    pub(super) fn on_requests(
+        &mut self,
+        now: Time,
+        key: Key,
+        requests: &[(ChangeId, Request)],
+        out: &mut Outbox<CasPaxos>,
+    ) {
+        let options = &self.config.options;
+        for &(id, request) in requests {
+            self.overdue.on_request(id);
+            if options.forwarding {
+                self.contention.on_request(now, id, request, options);
+            }
+        }
+        if !self.forward(now, key, requests, out) {
+            for &(id, request) in requests {
+                let register = self.register(key);
+                // A client waits for one response at a time.
+                register.withdraw_before(id);
+                let actions = register.ask(id, change(request));
+                self.carry_out(key, actions, out);
+            }
+        }
+        self.resolve_contention(now, key, out);
     }
 
     pub(super) fn carry_out(
@@ -306,6 +337,7 @@ impl Server {
         let configuration = &self.change.configuration;
         for answer in carry_out(actions, &KeyRegister { key, configuration }, out) {
             self.overdue.on_answer(key);
+            self.contention.on_answer(answer.id);
             let ballot = answer.ballot;
             let chosen = ChosenBallot { key, ballot };
             self.answered = (self.answered.0 + 1, Some(chosen));

@@ -15,6 +15,7 @@ use super::{Content, Message, Options, Record, Server};
 mod acceptor;
 mod acceptor_change;
 mod client;
+mod contention;
 mod key_copy;
 mod options;
 mod properties;
