@@ -58,7 +58,7 @@ impl Replica {
             let payload = Payload::StaleReplica(id);
             return self.send_unflushed(from, payload, out);
         }
-        if !self.has_lease(now, out) {
+        if !self.is_confirmed_by_all(now) && !self.has_lease(now, out) {
             // Needs no flush: a rejection promises nothing.
             let payload = Payload::NotPrimary {
                 id,
@@ -95,7 +95,7 @@ impl Replica {
     }
 
     /// Responds with the accepted value. Needs no flush: a quorum has it on disk.
-    fn respond_to_read(&self, read: &PendingRead, out: &mut Outbox<SiblingQuorum>) {
+    pub(super) fn respond_to_read(&self, read: &PendingRead, out: &mut Outbox<SiblingQuorum>) {
         let payload = response_to(read.id, self.machine.read(read.key), self.accepted);
         self.send_unflushed(read.client, payload, out);
     }
@@ -105,9 +105,13 @@ impl Replica {
             return;
         };
         // A client waits for one response at a time, and repeats its request until it has it.
-        let waiting = state.pending_reads.entry(read.client).or_insert(read);
-        if waiting.id < read.id {
-            *waiting = read;
+        let waiting = state.pending_reads.get(&read.client);
+        if waiting.is_none_or(|waiting| waiting.id < read.id) {
+            state.pending_reads.insert(read.client, read);
+            if self.config.options.failsafe {
+                let log_end = self.durable.log.last().seq;
+                state.failsafe.log_ends.insert(read.client, log_end);
+            }
         }
         self.answer_pending_reads(now, out);
     }
@@ -183,6 +187,8 @@ impl Replica {
             for read in std::mem::take(&mut state.pending_reads).values() {
                 self.respond_to_read(read, out);
             }
+        } else if !has_lease && !state.pending_reads.is_empty() {
+            self.answer_reads_without_lease(now, out);
         }
     }
 }

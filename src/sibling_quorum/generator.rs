@@ -27,7 +27,7 @@ pub(super) const GENERATOR: GeneratorConfig = GeneratorConfig {
         ],
         &["", "", "backups = 2", "backups = 3"],
         &["", "", "groups = 2"],
-        &["", "", "", "locations = 2"],
+        &["", "", "failsafe = true", "locations = 2"],
         &["", "", "compact_after = 10", "batch = 2\nwindow = 1"],
         &["", "copy_batch = 4", "copy_batch = 4\nadmin_targets = [3]"],
     ],

@@ -49,7 +49,8 @@
 //! *Not guaranteed:*
 //!
 //! * progress after the lease has expired while the controllers of the primary's location are down (as in the source, only
-//!   they can promote a node);
+//!   they can promote a node). With the option `failsafe` the primary goes on while all backups confirm it; one that has
+//!   restarted, or was never promoted, does not;
 //! * progress while the controllers hear the primary but its backups do not;
 //! * a failover after the primary has lost its disk, if `confirmations` is below a majority: a state transfer replaces the copy of a
 //!   lagging backup before the new one is recorded (`copies_are_replaced_before_they_are_recorded`);
@@ -86,7 +87,7 @@
 //!
 //! In reading order: [`quorum`], [`log`], [`request`], [`state_machine`], [`group_config`], [`message`], [`events`],
 //! [`storage`], [`server`]; managing nodes: [`node`], [`replica`], [`backup`], [`state_transfer`], `transfer_probe`, `compaction`; the primary:
-//! [`primary`], `client_requests`, [`membership`], [`progress`], `replication`; controllers: [`controller`], [`failover`],
+//! [`primary`], `client_requests`, `failsafe`, [`membership`], [`progress`], `replication`; controllers: [`controller`], [`failover`],
 //! `config_register`, `admin_requests`; clients: [`client`], [`routing`]; then [`options`], [`invariants`],
 //! `convergence`, `tracking`, `bugs`, `generator`, [`mode`], and the bounded [`model`] with [`model_invariants`].
 //!
@@ -113,6 +114,7 @@ pub mod controller;
 mod convergence;
 pub mod events;
 pub mod failover;
+mod failsafe;
 mod former_names;
 mod generator;
 pub mod group_config;

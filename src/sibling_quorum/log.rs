@@ -31,7 +31,8 @@ pub struct UpdateId {
 /// Command of a log entry.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Command {
-    /// No-op: first entry of an epoch, with which the primary accepts the entries of earlier epochs.
+    /// No-op: first entry of an epoch, with which the primary accepts the entries of earlier epochs. With `failsafe`, a read
+    /// without a lease waits for one too.
     Noop,
     /// Update by a client.
     Update {

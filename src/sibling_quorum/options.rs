@@ -3,13 +3,15 @@
 //! The source specifies no times; the defaults are this project's. The [`Rules`] are missing in the source or in its
 //! prototype. Each is an option, so that a scenario can show which failure it prevents.
 
+use std::hash::{Hash, Hasher};
+
 use netsplit::kv::Value;
 use netsplit::{Span, SpanRange};
 use netsplit_common::register::Timeouts;
 use serde::{Deserialize, Serialize};
 
 /// Options of a scenario, under `[options]`.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Options {
     /// Number of replication groups, from 1 to 16. Resource `k` belongs to group `k` modulo this number. The groups begin
@@ -43,6 +45,10 @@ pub struct Options {
     pub lease: Span,
     /// Clock tolerance: time that controllers wait in addition to the lease. Default 500ms.
     pub lease_margin: Span,
+    /// Whether a primary without a lease goes on while all its backups have confirmed it within `lease`, as in Patroni's failsafe
+    /// mode. It stays linearizable. The price: an expired lease no longer stops a primary that the controllers are replacing, only
+    /// their fence does; and without a lease each read costs as much as an update. Default false.
+    pub failsafe: bool,
     /// Timeout of a controller for the votes of the others; below two round trips they can preempt each other. Default 200ms.
     /// A longer one also lengthens their backoff.
     pub register_timeout: Span,
@@ -147,6 +153,65 @@ pub enum TruncateLog {
     Never,
 }
 
+/// Leaves out `failsafe`, so that runs without it keep their digests. Where it is on, the state of a primary shows that.
+impl Hash for Options {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        let Options {
+            groups,
+            backups,
+            confirmations,
+            locations,
+            admin_targets,
+            resources,
+            resource_bytes,
+            compact_after,
+            heartbeat,
+            lease,
+            lease_margin,
+            failsafe: _,
+            register_timeout,
+            failure_timeout,
+            reported_failure_timeout,
+            takeover,
+            resend_min,
+            resend_max,
+            batch,
+            window,
+            copy_batch,
+            request_timeout,
+            redirect,
+            watch,
+            operation_timeout,
+            rules,
+        } = self;
+        groups.hash(state);
+        backups.hash(state);
+        confirmations.hash(state);
+        locations.hash(state);
+        admin_targets.hash(state);
+        resources.hash(state);
+        resource_bytes.hash(state);
+        compact_after.hash(state);
+        heartbeat.hash(state);
+        lease.hash(state);
+        lease_margin.hash(state);
+        register_timeout.hash(state);
+        failure_timeout.hash(state);
+        reported_failure_timeout.hash(state);
+        takeover.hash(state);
+        resend_min.hash(state);
+        resend_max.hash(state);
+        batch.hash(state);
+        window.hash(state);
+        copy_batch.hash(state);
+        request_timeout.hash(state);
+        redirect.hash(state);
+        watch.hash(state);
+        operation_timeout.hash(state);
+        rules.hash(state);
+    }
+}
+
 impl Default for Options {
     fn default() -> Options {
         Options {
@@ -161,6 +226,7 @@ impl Default for Options {
             heartbeat: Span::secs(1),
             lease: Span::secs(5),
             lease_margin: Span::millis(500),
+            failsafe: false,
             register_timeout: Timeouts::LOCAL,
             failure_timeout: Span::secs(10),
             reported_failure_timeout: Span::millis(2_500),

@@ -4,10 +4,12 @@ use std::collections::VecDeque;
 
 use netsplit::kv::Key;
 use netsplit::{FlushId, NodeId, Now, Outbox, SortedMap};
+use netsplit_common::optional_state::OptionalState;
 
 use super::SiblingQuorum;
 use super::client_requests::PendingRead;
 use super::events::Event;
+use super::failsafe::FailsafeState;
 use super::group_config::{CopyId, GroupConfig};
 use super::lease::Lease;
 use super::log::{Command, Entries, Entry, Epoch, Seq};
@@ -53,6 +55,8 @@ pub struct PrimaryState {
     flushes: VecDeque<(FlushId, Seq)>,
     /// Its lease.
     pub(super) lease: Lease,
+    /// What it needs to serve without a lease; empty unless `failsafe` is on.
+    pub(super) failsafe: OptionalState<FailsafeState>,
     /// Reads that wait for the no-op entry or the lease, by client.
     pub(super) pending_reads: SortedMap<NodeId, PendingRead>,
     /// Clients that wait for the next update of a resource.
@@ -174,6 +178,7 @@ impl Replica {
             durable: next.before(),
             flushes: VecDeque::new(),
             lease: Lease::new(now.mono),
+            failsafe: OptionalState::default(),
             pending_reads: SortedMap::new(),
             subscribers: SortedMap::new(),
             hashes: VecDeque::from([self.machine.hash()]),
@@ -319,6 +324,9 @@ impl Replica {
                 out.note(Event::Serves(epoch));
                 self.answer_pending_reads(now, out);
             }
+        }
+        if self.config.options.failsafe {
+            self.answer_pending_reads(now, out);
         }
         self.advance_change(out);
     }

@@ -174,7 +174,11 @@ impl Replica {
             (backup.copy, backup.member_state) = (copy, MemberState::Learner);
         }
         // Most confirmations of heartbeats bring nothing new.
-        if (backup.matched, backup.copy) != before {
+        let is_new = (backup.matched, backup.copy) != before;
+        if self.config.options.failsafe {
+            state.failsafe.last_confirmed.insert(from, now.mono);
+        }
+        if is_new {
             self.advance(now, out);
         }
         self.replicate_to(from, out);

@@ -25,6 +25,8 @@ pub(super) struct PrimaryHistory {
     last_heard: Time,
     /// Number of reads that wait.
     reads: usize,
+    /// End of the log when the first of them arrived, if `failsafe` is on.
+    oldest_read: Option<Seq>,
     membership: MembershipHistory,
 }
 
@@ -143,6 +145,7 @@ impl PrimaryHistory {
     }
 
     /// Without a lease another primary may have been promoted, and before the no-op entry the former one may have accepted more.
+    /// With `failsafe`, an accepted entry that was logged after the read stands in for the lease.
     fn check_reads(
         &mut self,
         replica: &Replica,
@@ -150,10 +153,16 @@ impl PrimaryHistory {
         found: &mut Vec<InvariantViolation>,
     ) {
         let before = std::mem::replace(&mut self.reads, state.pending_reads.len());
+        let log_ends = state
+            .pending_reads
+            .keys()
+            .filter_map(|client| state.failsafe.log_ends.get(client).copied());
+        let oldest = std::mem::replace(&mut self.oldest_read, log_ends.min());
         if before <= self.reads {
             return;
         }
-        let missing = if state.lease.until.is_none() && replica.rules().lease {
+        let is_confirmed = oldest.is_some_and(|log_end| log_end < replica.accepted);
+        let missing = if state.lease.until.is_none() && replica.rules().lease && !is_confirmed {
             "it has a lease"
         } else if state.noop > replica.accepted {
             "its no-op entry is accepted"

@@ -6,6 +6,7 @@ mod backup;
 mod client;
 mod controller;
 mod failover;
+mod failsafe;
 mod fence;
 mod join;
 mod membership;
