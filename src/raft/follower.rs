@@ -146,6 +146,7 @@ impl Server {
         let Some(mut written) = self.accept_leader(from, term, prev.index, out) else {
             return;
         };
+        self.respond_past_slow_flush(from, round, out);
         let response = if prev.index < self.commit {
             // The leader's log contains every entry that is committed here. If the append reaches further, the leader sends
             // the rest again.

@@ -12,8 +12,15 @@ pub(super) const GENERATOR: GeneratorConfig = GeneratorConfig {
             "snapshot_interval = 200\ncatch_up_entries = 50",
             "snapshot_interval = 20\ncatch_up_entries = 5",
         ],
-        &["", "", "batch = 2", "batch_bytes = 512", "window = 1"],
-        &["", "follower_reads = true"],
+        &[
+            "",
+            "",
+            "batch = 2\nheartbeats_past_flush = false",
+            "batch_bytes = 512",
+            "window = 1",
+        ],
+        // The short timeout lets leaders give way during a stall of their disk.
+        &["", "follower_reads = true\ndisk_timeout = \"600ms\""],
         &["", "", "", "lease_reads = true"],
         &["", "", "joint_consensus = false"],
         &["", "", "", "session_ttl_entries = 500"],

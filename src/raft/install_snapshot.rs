@@ -66,6 +66,7 @@ impl Server {
         let matched = self.commit;
         if last.index <= matched {
             self.snapshot_receiver = None;
+            self.respond_past_slow_flush(from, round, out);
             out.send(from, self.append_ok(matched, round));
             return self.answer_forwarded_reads(out);
         }

@@ -275,6 +275,7 @@ impl Server {
         leader.backlog_end = if has_backlog { last } else { Index(0) };
         out.arm(Timer::Heartbeat, self.config.options.heartbeat);
         self.start_round(out);
+        self.give_way_if_disk_hangs(out);
     }
 
     /// Steps down if no quorum has responded since the last check, since another leader may exist by now (Raft thesis,

@@ -1,4 +1,5 @@
-//! Leadership transfer (Raft thesis, section 3.10): on an operator's request, or because the leader was asked to quit.
+//! Leadership transfer (Raft thesis, section 3.10): on an operator's request, or because the leader was asked to quit or its disk
+//! hangs.
 
 use netsplit::{NodeId, Outbox};
 
@@ -14,7 +15,7 @@ use super::server::{Role, Server};
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(super) struct TransferTarget {
     pub(super) id: NodeId,
-    /// None if the leader was asked to quit.
+    /// None if the leader was asked to quit, or its disk hangs.
     pub(super) requester: Option<Requester>,
 }
 
@@ -44,6 +45,16 @@ impl Server {
             respond(requester, committed, Some(AdminError::NotAVoter), out);
         } else if target.as_ref().is_none_or(|target| target.id != id) {
             let requester = Some(requester);
+            self.start_transfer(TransferTarget { id, requester }, out);
+        }
+    }
+
+    /// Transfers leadership to the most up-to-date voter, unless a transfer is in progress.
+    pub(super) fn transfer_to_best_voter(&mut self, out: &mut Outbox<Raft>) {
+        if matches!(&self.role, Role::Leader(leader) if leader.transfer_target.is_none())
+            && let Some(id) = self.most_up_to_date_voter()
+        {
+            let requester = None;
             self.start_transfer(TransferTarget { id, requester }, out);
         }
     }

@@ -21,6 +21,7 @@
 //! Also implemented:
 //! - pre-vote, and leader stickiness: servers ignore candidates while they hear a leader (`candidate`, `follower`);
 //! - check quorum: a leader that hears no majority steps down (`leader`);
+//! - responses to heartbeats that do not wait for a slow disk, and a leader that gives way if its disk hangs (`slow_disk`);
 //! - membership changes by joint consensus or by single steps, with learners that catch up before they vote
 //!   ([`membership`], `conf_change`);
 //! - leadership transfer (`leader_transfer`);
@@ -49,7 +50,7 @@
 //!
 //! In reading order: [`request`], [`message`], [`events`], [`membership`], [`log`], [`state_machine`], [`shard_ownership`],
 //! [`snapshot`], [`storage`], [`server`], [`follower`], [`candidate`], [`leader`] with `progress`, `read_index`, `conf_change`,
-//! `install_snapshot`, `leader_transfer` and [`rejoin`], [`client`], [`options`], [`inspect`], [`convergence`], `liveness`, [`replication`], [`invariants`], `bugs`,
+//! `install_snapshot`, `leader_transfer`, `slow_disk` and [`rejoin`], [`client`], [`options`], [`inspect`], [`convergence`], `liveness`, [`replication`], [`invariants`], `bugs`,
 //! [`mode`], [`model`].
 //!
 //! # Design decisions
@@ -102,6 +103,7 @@ pub mod replication;
 pub mod request;
 pub mod server;
 pub mod shard_ownership;
+mod slow_disk;
 pub mod snapshot;
 pub mod state_machine;
 pub mod storage;

@@ -51,7 +51,8 @@ pub enum Message {
     AppendOk {
         /// The follower's term.
         term: Term,
-        /// The last index that the append covered.
+        /// The last index that the append covered. In a response that does not wait for a slow disk, the last committed entry that
+        /// is durable.
         matched: Index,
         /// The append's round.
         round: u64,

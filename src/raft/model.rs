@@ -11,6 +11,7 @@ use super::message::{Message, Timer};
 use super::options::Options;
 use super::request::AdminRequest;
 use super::server::{Role, Server};
+use super::slow_disk::FlushMonitor;
 use super::storage::{Record, recover};
 
 /// A Raft group with a few puts and a few terms.
@@ -155,8 +156,10 @@ impl SmallWorld for RaftModel {
     }
 
     /// Resets the rounds, which only grow. They decide when reads are answered, of which the model has none, and whether a
-    /// future voter has responded, which matters only if a server joins.
+    /// future voter has responded, which matters only if a server joins. Resets the monitor of flushes too: without time no disk is
+    /// slow.
     fn tidy_server(&self, server: &mut Server) {
+        server.flush_monitor = FlushMonitor::default();
         if !self.joins
             && let Role::Leader(leader) = &mut server.role
         {

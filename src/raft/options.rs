@@ -75,6 +75,13 @@ pub struct Options {
     /// Timeout of a client's operation: a read has failed then, the result of a write is unknown. Below five times `retry` or `election`,
     /// `available` is not checked for operators, and for clients it adds up the waits of operations that fail in a row. Default 5s.
     pub give_up: Span,
+    /// Whether a follower with a slow disk also responds to its leader at once, with what is durable already, so that the leader keeps
+    /// its quorum. A disk is slow if a flush takes more than half the shortest `election`. Default true. Votes wait for the disk in any
+    /// case, so an election still needs two flushes within `election`.
+    pub heartbeats_past_flush: bool,
+    /// How long a server waits for a flush before its disk counts as hung, at least twice the longest `election`. A leader then
+    /// transfers leadership, and a follower no longer responds past the flush. Default 10s.
+    pub disk_timeout: Span,
 }
 
 impl Default for Options {
@@ -103,6 +110,8 @@ impl Default for Options {
             retry: SpanRange::new(Span::millis(200), Span::millis(400)),
             redirect: SpanRange::new(Span::millis(1), Span::millis(5)),
             give_up: Span::secs(5),
+            heartbeats_past_flush: true,
+            disk_timeout: Span::secs(10),
         }
     }
 }

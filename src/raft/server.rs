@@ -5,7 +5,7 @@ use std::sync::Arc;
 use netsplit::lossy_queue::LossyQueue;
 use netsplit::process::{self, Config, Damage, DiskError, Input, Process};
 use netsplit::recovery::RecoveryError;
-use netsplit::{Incarnation, NodeId, Now, Outbox, Time};
+use netsplit::{FlushId, Incarnation, NodeId, Now, Outbox, Time};
 
 use super::Raft;
 use super::candidate::VoteTally;
@@ -19,6 +19,7 @@ use super::options::initial_voters;
 use super::read_index::ForwardedReads;
 use super::rejoin::{Rejoin, new_state};
 use super::request::RejoinStage;
+use super::slow_disk::FlushMonitor;
 use super::snapshot::SnapshotReceiver;
 use super::state_machine::{Applied, ApplyResult, StateMachine};
 use super::storage::{PersistentState, Record, new_member, recover};
@@ -55,6 +56,8 @@ pub struct Server {
     pub(super) refused_as_learner: Option<Position>,
     /// Leadership transfer that was in progress when it was deposed, until it knows the next leader.
     pub(super) unanswered_transfer: Option<TransferTarget>,
+    /// Progress of its flushes.
+    pub(super) flush_monitor: FlushMonitor,
 }
 
 /// Role in the current term, with its state.
@@ -141,12 +144,14 @@ impl Process for Server {
             member_since: new_member.map_or(Position::default(), |(since, _)| since),
             refused_as_learner: None,
             unanswered_transfer: None,
+            flush_monitor: FlushMonitor::new(*out.last_flush()),
         };
         server.ask_to_rejoin(out);
         server
     }
 
     fn step(&mut self, now: Now, input: Input<Raft>, out: &mut Outbox<Raft>) {
+        self.monitor_flushes(*out.last_flush(), now.mono.since(self.now));
         self.now = now.mono;
         if self.rejoin.is_some() && !self.on_rejoin_input(&input, out) {
             return;
@@ -157,11 +162,7 @@ impl Process for Server {
             Input::Fired(Timer::Heartbeat) => self.on_heartbeat_timer(out),
             Input::Fired(Timer::CheckQuorum) => self.on_check_quorum(out),
             Input::Fired(Timer::Transfer) => self.on_transfer_timeout(out),
-            Input::Flushed(flush) => match &self.role {
-                Role::Follower { .. } => {}
-                Role::Candidate(_) => self.on_own_vote_flushed(flush, out),
-                Role::Leader(_) => self.on_own_log_flushed(flush, out),
-            },
+            Input::Flushed(flush) => self.on_flushed(flush, out),
             Input::Failed(error) => on_disk_error(error, out),
             Input::Quit => self.on_quit(out),
             // Raft uses datagrams between servers that are configured.
@@ -198,6 +199,16 @@ fn on_disk_error(error: DiskError, out: &mut Outbox<Raft>) {
 }
 
 impl Server {
+    #[inline(always)]
+    fn on_flushed(&mut self, flush: FlushId, out: &mut Outbox<Raft>) {
+        self.flush_monitor.on_flushed(flush);
+        match &self.role {
+            Role::Follower { .. } => {}
+            Role::Candidate(_) => self.on_own_vote_flushed(flush, out),
+            Role::Leader(_) => self.on_own_log_flushed(flush, out),
+        }
+    }
+
     #[inline(always)]
     fn on_message(&mut self, from: NodeId, message: Message, out: &mut Outbox<Raft>) {
         match message {

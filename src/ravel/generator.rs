@@ -21,7 +21,8 @@ pub(super) const GENERATOR: GeneratorConfig = GeneratorConfig {
             "snapshot_interval = 300\ncatch_up_entries = 50",
             "snapshot_interval = 50\ncatch_up_entries = 10",
         ],
-        &["", "max_concurrent_moves = 2"],
+        // The short timeout lets leaders give way during a stall of their disk.
+        &["", "max_concurrent_moves = 2\ndisk_timeout = \"600ms\""],
         &["", "", "batch_bytes = 512"],
         &["", "", "takeover_delay = \"100ms\""],
     ],

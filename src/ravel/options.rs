@@ -68,6 +68,12 @@ pub struct Options {
     pub pause: SpanRange,
     /// Time after which a client gives up: a read has failed then, the outcome of a write is unknown. Default 5s.
     pub operation_timeout: Span,
+    /// Whether a follower with a slow disk also responds to its leader at once, with what is durable already, so that the leader keeps
+    /// its quorum. A disk is slow if a flush takes more than half the shortest `election`. Default true.
+    pub heartbeats_past_flush: bool,
+    /// How long a replica waits for a flush before its disk counts as hung, at least twice the longest `election`. A leader then
+    /// transfers leadership, and a follower no longer responds past the flush. Default 10s.
+    pub disk_timeout: Span,
 }
 
 impl Default for Options {
@@ -97,6 +103,8 @@ impl Default for Options {
             retry: raft.retry,
             pause: SpanRange::new(Span::millis(10), Span::millis(30)),
             operation_timeout: raft.give_up,
+            heartbeats_past_flush: raft.heartbeats_past_flush,
+            disk_timeout: raft.disk_timeout,
         }
     }
 }
@@ -120,6 +128,8 @@ impl Options {
             session_ttl_entries: u64::MAX,
             retry: self.retry,
             give_up: self.operation_timeout,
+            heartbeats_past_flush: self.heartbeats_past_flush,
+            disk_timeout: self.disk_timeout,
             ..raft::Options::default()
         }
     }

@@ -115,6 +115,7 @@ impl Replica {
         out: &mut Outbox<Ravel>,
     ) {
         let mut effects = Outbox::new();
+        *effects.last_flush() = *out.last_flush();
         let server = raft::Server::boot(&self.raft, self.me, self.life, now, records, &mut effects);
         self.clusters.insert(cluster, server);
         self.carry_out(cluster, effects, out);

@@ -4,20 +4,19 @@ use std::sync::Arc;
 
 use netsplit::injected_bug::{Bug, Found};
 use netsplit::kv::Request;
-use netsplit::{Effect, Input, Now, Process};
+use netsplit::{Input, Now, Process};
 
 use super::super::log::{Command, Entries, Entry, Index, Position, Session, Term};
 use super::super::message::{Message, Timer};
 use super::super::server::{Role, Server};
 use super::super::storage::Record;
-use super::shared::{In, Out, is_leader};
+use super::shared::{In, Out, drop_flushes, is_leader};
 
 pub(super) fn loses_vote_flush(server: &mut Server, now: Now, input: In, out: &mut Out) {
     let is_request = matches!(input, Input::Delivered(_, Message::RequestVote { .. }));
     server.step(now, input, out);
     if is_request {
-        out.effects_mut()
-            .retain(|effect| !matches!(effect, Effect::Flush(_)));
+        drop_flushes(out);
     }
 }
 

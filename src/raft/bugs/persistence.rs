@@ -11,7 +11,7 @@ use super::super::message::Message;
 use super::super::progress::ReplicationState;
 use super::super::server::{Role, Server};
 use super::super::storage::Record;
-use super::shared::{In, Out, is_leader};
+use super::shared::{In, Out, drop_flushes, is_leader};
 
 /// The records of each new file that a step writes.
 fn new_files(out: &mut Out) -> impl Iterator<Item = &mut Vec<Record>> {
@@ -137,8 +137,7 @@ pub(super) fn no_flush_of_term(server: &mut Server, now: Now, input: In, out: &m
     server.step(now, input, out);
     let has_entries = |effect: &Effect<_>| matches!(effect, Effect::Write(Record::Entries { .. }));
     if is_append && !out.effects().iter().any(has_entries) {
-        out.effects_mut()
-            .retain(|effect| !matches!(effect, Effect::Flush(_)));
+        drop_flushes(out);
     }
 }
 

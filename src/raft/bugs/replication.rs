@@ -13,14 +13,13 @@ use super::super::progress::ReplicationState;
 use super::super::server::{Role, Server};
 use super::super::state_machine::{Applied, ApplyResult};
 use super::super::storage::Record;
-use super::shared::{In, Out, is_leader};
+use super::shared::{In, Out, drop_flushes, is_leader};
 
 pub(super) fn loses_append_flush(server: &mut Server, now: Now, input: In, out: &mut Out) {
     let append = matches!(input, Input::Delivered(_, Message::Append { .. }));
     server.step(now, input, out);
     if append {
-        out.effects_mut()
-            .retain(|effect| !matches!(effect, Effect::Flush(_)));
+        drop_flushes(out);
     }
 }
 
@@ -116,18 +115,17 @@ pub(super) fn no_noop_on_election(server: &mut Server, now: Now, input: In, out:
     if !was_leader && is_leader(server) {
         server.durable.log.pop();
         let is_noop = |effect: &Effect<Raft>| {
-            matches!(
-                effect,
-                Effect::Write(Record::Entries { .. }) | Effect::Flush(_)
-            ) || matches!(
-                effect,
-                Effect::Send {
-                    message: Message::Append { .. },
-                    ..
-                }
-            )
+            matches!(effect, Effect::Write(Record::Entries { .. }))
+                || matches!(
+                    effect,
+                    Effect::Send {
+                        message: Message::Append { .. },
+                        ..
+                    }
+                )
         };
         out.effects_mut().retain(|effect| !is_noop(effect));
+        drop_flushes(out);
     }
 }
 

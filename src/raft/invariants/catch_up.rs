@@ -76,6 +76,12 @@ fn lacks_acknowledged_items(cluster: &impl Cluster<Raft>, follower: &Progress) -
     server.commit < last.index && received < transfer.acknowledged
 }
 
+/// Whether a follower confirms rounds while its acknowledgements wait for its disk.
+fn waits_for_slow_disk(cluster: &impl Cluster<Raft>, follower: &Progress) -> bool {
+    let is_slow = |server: &Server| server.flush_monitor.is_slow(&server.config.options);
+    cluster.server(follower.id).is_some_and(is_slow)
+}
+
 impl CatchUpHistory {
     /// Checks a leader that has just started a round.
     pub(super) fn check(
@@ -106,6 +112,9 @@ impl CatchUpHistory {
                 *stall = Stall::new(follower, life, last_round);
             } else if follower.round >= stall.round {
                 stall.round = last_round;
+                if waits_for_slow_disk(cluster, follower) {
+                    continue;
+                }
                 stall.round_trips += 1;
                 stall.overestimated += 1;
                 if !lacks_acknowledged_items(cluster, follower) {

@@ -56,8 +56,10 @@ fn forgets_to_flush(server: &mut Server, now: Now, input: In, out: &mut Out) {
     );
     server.step(now, input, out);
     if is_append {
-        let effects = out.effects_mut();
-        effects.retain(|effect| !matches!(effect, Effect::Flush(_)));
+        let is_flush = |effect: &mut Effect<_>| matches!(effect, Effect::Flush(_));
+        let dropped = out.effects_mut().extract_if(.., is_flush).count();
+        // Their ids go too, or the replica would wait for them as for a slow disk.
+        out.last_flush().0 -= dropped as u64;
     }
 }
 

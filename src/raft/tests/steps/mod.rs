@@ -11,4 +11,5 @@ mod leader_transfer;
 mod pre_votes;
 mod reads;
 mod rejoin;
+mod slow_disk;
 mod snapshots;
