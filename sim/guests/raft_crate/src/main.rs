@@ -57,13 +57,23 @@ const EXCLUDED: &[(&str, &str)] = &[
     ),
     (
         "scenarios/weakness/raft/snapshots_overload_the_disk.toml",
-        "the crate recovers from the overload of its one seed",
+        "the crate recovers from the overload of its first seed",
     ),
     (
         "scenarios/weakness/raft/deaf_server_without_pre_vote.toml",
         "the crate recovers with its one seed",
     ),
+    ("scenarios/raft/leader_with_a_hung_disk.toml", SLOW_DISKS),
+    ("scenarios/raft/follower_with_a_hung_disk.toml", SLOW_DISKS),
+    ("scenarios/raft/slow_disks_and_snapshots.toml", SLOW_DISKS),
+    ("scenarios/weakness/raft/no_disk_timeout.toml", SLOW_DISKS),
+    (
+        "scenarios/weakness/raft/election_on_slow_disks.toml",
+        SLOW_DISKS,
+    ),
 ];
+
+const SLOW_DISKS: &str = "the guest has neither `heartbeats_past_flush` nor `disk_timeout`";
 
 /// Scenarios for the crate only.
 const CRATE_ONLY: &[(&str, &str)] = &[
