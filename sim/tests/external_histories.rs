@@ -92,6 +92,30 @@ fn recorded_history_can_be_checked_again() {
     assert!(said.contains("on 3 keys by 8 processes"), "{said}");
 }
 
+#[test]
+fn every_mode_writes_its_history() {
+    let folder = tempfile::tempdir().expect("a folder for the history");
+    for mode in netsplit_sim::modes::SHIPPED.map(|it| it.name()) {
+        let scenario = format!("{mode}/everything");
+        let (said, code) = netsplit(folder.path(), &["replay", &scenario, "--history", mode]);
+        assert_eq!(code, Some(0), "{said}");
+        let text = fs::read_to_string(folder.path().join(mode)).expect("it is written");
+        let (mut open, mut time, mut values) = (std::collections::BTreeSet::new(), 0, 0);
+        for line in text.lines() {
+            let event: serde_json::Value = serde_json::from_str(line).expect("JSON");
+            let process = event["process"].as_u64().expect("a number");
+            let alternates = match event["type"] == "invoke" {
+                true => open.insert(process),
+                false => open.remove(&process),
+            };
+            assert!(alternates && event["time"].as_u64() >= Some(time), "{line}");
+            time = event["time"].as_u64().expect("a number");
+            values += usize::from(event["key"].is_u64() && !event["value"].is_null());
+        }
+        assert!(values > 20, "{mode}: {values}");
+    }
+}
+
 /// A file below `cases/histories`: the options, the exit code, and what the output contains.
 type Case = (&'static str, &'static [&'static str], i32, &'static str);
 

@@ -184,6 +184,16 @@ impl<S: Service> Runnable for OnMadsim<S> {
         Some(calls)
     }
 
+    fn history_text(&self, seed: u64) -> Option<String> {
+        let export = |runtime| self.0.export_history(seed, runtime, |_, _| None);
+        Some(runtime::start(
+            seed,
+            Backend::Madsim,
+            &self.0.network,
+            export,
+        ))
+    }
+
     fn source(&self) -> &Source {
         self.0.source()
     }

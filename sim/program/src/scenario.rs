@@ -236,6 +236,13 @@ impl Runnable for ProgramScenario {
         None
     }
 
+    /// The `history.edn` of Maelstrom, which `netsplit check` reads with the model of the workload.
+    fn history_text(&self, seed: u64) -> Option<String> {
+        let (_, _, session) = self.checked_run(seed, Some(Recording::default()), false);
+        let history = session.borrow_mut().recording.take()?.history;
+        Some(history.unwrap_or_default().0)
+    }
+
     fn source(&self) -> &Source {
         self.scenario.source()
     }

@@ -1,6 +1,7 @@
 //! Running a scenario under one seed.
 
 mod drift;
+pub mod export;
 mod hints;
 pub mod in_progress;
 mod judge;
@@ -22,6 +23,7 @@ pub use self::summary::{CONSEQUENCES, Summary, served_per_second};
 use self::tested::Tested;
 pub use self::waits::{PartialOutage, Waits};
 use crate::check::Call;
+use crate::check::external::json_lines;
 use crate::check::outage::Outages;
 use crate::check::profile::linearizable_view;
 use crate::check::unchecked::Requirement;
@@ -230,6 +232,10 @@ pub trait Runnable: Send + Sync {
     }
     /// History of client operations for an external checker of linearizability; `None` if the mode does not guarantee it.
     fn history(&self, seed: u64) -> Option<Vec<Call>>;
+    /// History of client operations as the text of a file: see [`export`]. Default: that of [`Runnable::history`], if there is one.
+    fn history_text(&self, seed: u64) -> Option<String> {
+        self.history(seed).map(|calls| json_lines::write(&calls))
+    }
     /// Cost of a run for budgets of events, in events of a protocol that is a state machine: about half a microsecond each. A
     /// mode whose events take far longer returns a multiple. It must depend on the run alone, and not on the machine.
     fn weighted_events(&self, run: &Run) -> u64 {
@@ -373,6 +379,10 @@ impl<M: Mode> Runnable for Scenario<M> {
         // A run with the same seed is the same run.
         let result = World::new(self, seed, Runtime::plain()).run();
         Some(result.history.calls(view))
+    }
+
+    fn history_text(&self, seed: u64) -> Option<String> {
+        Some(self.export_history(seed, Runtime::plain(), |_, _| None))
     }
 }
 

@@ -1,12 +1,12 @@
 //! `netsplit check`: checks histories that were recorded elsewhere.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Mutex;
 
 use clap::Args;
 use miette::Report;
-use netsplit_testbed::check::external::{self, CheckOptions, json_lines};
-use netsplit_testbed::check::{Call, CheckResult};
+use netsplit_testbed::check::CheckResult;
+use netsplit_testbed::check::external::{self, CheckOptions};
 use netsplit_testbed::scenario::ScenarioError;
 
 use super::check_inputs::{self, Input};
@@ -163,15 +163,4 @@ fn report(args: &CheckArgs, total: usize, progress: &Progress) -> Result<u8, Rep
     json.transpose().and(html.transpose())?;
     interrupt::reported(code);
     Ok(code)
-}
-
-/// Writes the history of a run, if its mode guarantees linearizability.
-pub(super) fn write(path: &Path, calls: Option<Vec<Call>>) -> Result<(), Report> {
-    let calls = calls.ok_or_else(|| {
-        miette::miette!(
-            help = "`netsplit list MODE` names the guarantees of a mode",
-            "--history writes operations on a key-value store, and needs a mode with the guarantee `linearizable`"
-        )
-    })?;
-    files::write(path, &json_lines::write(&calls))
 }

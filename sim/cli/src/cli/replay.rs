@@ -18,7 +18,7 @@ use netsplit_testbed::world::runtime::Backend;
 use self::explain::{ExplainArgs, Failure};
 use self::summary::summary;
 use super::exit_code::code;
-use super::{Testbed, check, print, threads, write};
+use super::{Testbed, print, threads, write};
 use crate::experiment::table;
 use crate::explore::figures::Figures;
 use crate::explore::moment::Curve;
@@ -55,8 +55,8 @@ pub(super) struct ReplayArgs {
     /// Show every event about this key, and all faults, restarts and changes of role: k7.
     #[arg(long)]
     key: Option<String>,
-    /// Write the history of client operations to this file, for `netsplit check --model kv` and other checkers. It has
-    /// no revisions, so `check` misses a violation that only they show.
+    /// Write the history of client operations to this file, for `netsplit check` and other checkers: as JSON lines, or as EDN for
+    /// a Maelstrom node.
     #[arg(long, value_name = "FILE", conflicts_with = "host")]
     history: Option<PathBuf>,
     /// Write the run as an HTML page, with a timeline and plots of latency, throughput and lag. Of a long run it shows each event
@@ -149,7 +149,9 @@ impl Testbed<'_> {
             eprintln!("the run ended at {}, before --from {from}", run.ended);
         }
         if let Some(path) = &args.history {
-            check::write(path, on_fresh_thread(|| scenario.history(seed)))?;
+            let text = on_fresh_thread(|| scenario.history_text(seed));
+            let lacking = || miette::miette!("the mode `{}` keeps no history", scenario.mode());
+            write(path, &text.ok_or_else(lacking)?)?;
         }
         if args.digest {
             print(&format!("{:016x}\n", run.digest));

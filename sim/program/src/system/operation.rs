@@ -4,6 +4,7 @@ use std::fmt;
 
 use netsplit::NodeId;
 use netsplit::kv::{self, Key, Value};
+use netsplit_testbed::run::export::Exported;
 
 use crate::text::joined;
 
@@ -87,6 +88,20 @@ impl Request {
             _ => None,
         }
     }
+}
+
+/// An operation as the models `kv`, `set-full` and `counter` of `netsplit check` read it.
+pub(super) fn exported(request: &Request, response: Option<&Response>) -> Option<Exported> {
+    let (name, key) = (request.operation()?, request.key()?);
+    let value = match response {
+        Some(Response::Found(value)) => value.map(|it| it.name).into(),
+        Some(Response::Elements(all)) => all.iter().map(|it| it.name).collect(),
+        Some(Response::Sum(sum)) => (*sum).into(),
+        _ if name == "cas" => serde_json::json!([request.old(), request.number()]),
+        _ => request.number().into(),
+    };
+    let name = if name == "get" { "read" } else { name };
+    Some(Exported::named(name, key, value))
 }
 
 impl fmt::Display for Request {

@@ -15,14 +15,14 @@ use netsplit_testbed::run::{Measured, Run, Runnable, in_progress};
 use netsplit_testbed::scenario::{Scenario, ScenarioError};
 use netsplit_testbed::world::RECOVERS;
 use netsplit_testbed::world::fault::FaultSpec;
-use netsplit_testbed::world::runtime::Backend;
+use netsplit_testbed::world::runtime::{Backend, Runtime};
 use rustc_hash::FxBuildHasher;
 
 use super::description::{Description, invalid};
 use super::driver::Drivers;
 use super::mode::{NAMES, System};
 use super::options::Options;
-use super::{client, shared, vocabulary};
+use super::{client, operation, shared, vocabulary};
 use crate::file;
 use crate::identity::Identity;
 use crate::supervised::{self, STOPS};
@@ -224,6 +224,11 @@ impl Runnable for SystemScenario {
 
     fn history(&self, seed: u64) -> Option<Vec<Call>> {
         self.within_run(seed, || self.scenario.history(seed)).0
+    }
+
+    fn history_text(&self, seed: u64) -> Option<String> {
+        let export = || (self.scenario).export_history(seed, Runtime::plain(), operation::exported);
+        Some(self.within_run(seed, export).0)
     }
 
     fn weighted_events(&self, run: &Run) -> u64 {

@@ -1,0 +1,183 @@
+//! The history of a run as JSON lines, for `replay --history`.
+//!
+//! A linearizable store writes the calls of that guarantee, for `netsplit check --model kv`. Any other mode writes every operation under
+//! its own name. The key and the value come from the view of a guarantee, and `text` has the request or the response as a trace shows it.
+
+use netsplit::kv::{self, Key, KvCall};
+use netsplit::mode::{LogCall, LogOp, RegistryCall};
+use netsplit::{Guarantee, Mode, NodeId, Outcome, SortedMap};
+use serde_json::{Value, json};
+
+use crate::check::external::json_lines;
+use crate::check::profile::{CheckedOperations, CheckerProfile, linearizable_view};
+use crate::history::Moment;
+use crate::scenario::Scenario;
+use crate::sort::SortByNumber;
+use crate::world::World;
+use crate::world::runtime::Runtime;
+
+/// What an event of a history says of its operation.
+#[derive(Clone, PartialEq, Debug)]
+#[non_exhaustive]
+pub struct Exported {
+    /// Name in place of that of the mode's operation.
+    pub name: Option<&'static str>,
+    /// The object.
+    pub key: Key,
+    /// What is written or read.
+    pub value: Value,
+}
+
+impl Exported {
+    /// An operation on a key, under the name that a model of `netsplit check` has for it.
+    pub fn named(name: &'static str, key: Key, value: Value) -> Exported {
+        let name = Some(name);
+        Exported { name, key, value }
+    }
+
+    fn of(key: Key, value: Value) -> Exported {
+        let name = None;
+        Exported { name, key, value }
+    }
+}
+
+/// View of the operations that no [`Guarantee`] of a mode translates.
+pub type ExportView<M> = fn(
+    &<M as netsplit::Protocol>::Request,
+    Option<&<M as netsplit::Protocol>::Response>,
+) -> Option<Exported>;
+
+/// An invocation or a completion, of any mode.
+struct Event {
+    moment: Moment,
+    kind: &'static str,
+    text: Option<String>,
+    exported: Option<Exported>,
+}
+
+impl<M: Mode> Scenario<M> {
+    /// Makes a run, and returns its history as JSON lines.
+    pub fn export_history(&self, seed: u64, runtime: Runtime, own: ExportView<M>) -> String {
+        let history = World::new(self, seed, runtime).run().history;
+        let guarantees = M::promises(&self.config);
+        if let Some(view) = linearizable_view(&guarantees) {
+            return json_lines::write(&history.calls(view));
+        }
+        let mut lines = Lines::of(self.workload.clients);
+        for operation in history.operations() {
+            let (request, response) = (&operation.request, operation.response());
+            let event = |moment, kind, text, response| Event {
+                moment,
+                kind,
+                text,
+                exported: own(request, response)
+                    .or_else(|| guarantees.iter().find_map(|it| view(it, request, response))),
+            };
+            let invoked = event(operation.invoked, "invoke", Some(request.to_string()), None);
+            let ended = operation.ended.as_ref().map(|(moment, outcome)| {
+                let kind = match outcome {
+                    Outcome::Ok(_) => "ok",
+                    Outcome::Failed => "fail",
+                    Outcome::Unknown => "info",
+                };
+                event(*moment, kind, response.map(ToString::to_string), response)
+            });
+            let name = self.operations[usize::from(operation.operation)];
+            lines.add(operation.client, name, invoked, ended);
+        }
+        lines.finish()
+    }
+}
+
+/// An operation as a guarantee about its data sees it.
+fn view<M: Mode>(
+    guarantee: &Guarantee<M>,
+    request: &M::Request,
+    response: Option<&M::Response>,
+) -> Option<Exported> {
+    if let Guarantee::Limited { view, .. } = guarantee {
+        return view(request, response).map(|it| Exported::of(it.key, it.admitted.into()));
+    }
+    match CheckerProfile::of(guarantee).operations {
+        CheckedOperations::Store(view, _) => view(request, response).map(of_store),
+        CheckedOperations::Log(view, _) => view(request, response).map(of_log),
+        CheckedOperations::Registry(view) => view(request, response).map(of_registry),
+        CheckedOperations::Answers(_) | CheckedOperations::ResponseTimes(_) => None,
+    }
+}
+
+fn of_store(call: KvCall) -> Exported {
+    let name = |value: Option<kv::Value>| json!(value.map(|it| it.name));
+    let value = match (call.request, call.response) {
+        (_, Some(kv::Response::Found(found, _))) => name(found),
+        (kv::Request::Get(_) | kv::Request::Delete(_), _) => Value::Null,
+        (kv::Request::Put(_, value), _) => value.name.into(),
+        (kv::Request::Cas(_, old, new), _) => json!([name(old), new.name]),
+    };
+    Exported::of(call.request.key(), value)
+}
+
+fn of_log(call: LogCall) -> Exported {
+    let value = match call.deed {
+        LogOp::Appends(value) => Some(value.name.into()),
+        LogOp::Reads { values, .. } => values.map(|it| it.iter().map(|it| it.name).collect()),
+        LogOp::Looks { shown, .. } => shown.map(|it| it.iter().map(|it| it.name).collect()),
+    };
+    Exported::of(call.key, value.unwrap_or_default())
+}
+
+fn of_registry(call: RegistryCall) -> Exported {
+    match call {
+        RegistryCall::Publishes { key, value } => Exported::of(key, value.name.into()),
+        RegistryCall::Withdraws { key } => Exported::of(key, Value::Null),
+        RegistryCall::Sees { key, shown } => {
+            let entry = |(client, value): (NodeId, kv::Value)| (client.to_string(), value.name);
+            let shown = shown.map(|it| Value::from_iter(it.into_iter().map(entry)));
+            Exported::of(key, shown.unwrap_or_default())
+        }
+    }
+}
+
+/// Lines of a history, each with its place in the order of events.
+struct Lines {
+    clients: u32,
+    /// Operations of unknown outcome so far. After each, a client goes on under a new process number, as in Jepsen.
+    unknown: SortedMap<NodeId, u32>,
+    all: Vec<(u64, String)>,
+}
+
+impl Lines {
+    fn of(clients: u32) -> Lines {
+        Lines {
+            clients,
+            unknown: SortedMap::new(),
+            all: Vec::new(),
+        }
+    }
+
+    fn add(&mut self, client: NodeId, name: &str, invoked: Event, ended: Option<Event>) {
+        let unknown = self.unknown.entry(client).or_default();
+        let process = client.number() + *unknown * self.clients;
+        *unknown += u32::from(ended.as_ref().is_none_or(|it| it.kind == "info"));
+        // Some views translate only an operation with a response.
+        let object = (invoked.exported.clone()).or_else(|| ended.as_ref()?.exported.clone());
+        for event in [invoked].into_iter().chain(ended) {
+            let name = object.as_ref().and_then(|it| it.name).unwrap_or(name);
+            let mut line = json!({ "process": process, "type": event.kind, "f": name });
+            if let Some(object) = &object {
+                line["key"] = object.key.0.into();
+            }
+            line["value"] = event.exported.map(|it| it.value).unwrap_or_default();
+            line["time"] = event.moment.at.as_nanos().into();
+            if let Some(text) = event.text {
+                line["text"] = text.into();
+            }
+            self.all.push((event.moment.order, format!("{line}\n")));
+        }
+    }
+
+    fn finish(mut self) -> String {
+        self.all.sort_by_number(|(order, _)| *order);
+        self.all.into_iter().map(|(_, line)| line).collect()
+    }
+}
