@@ -1,10 +1,14 @@
 //! Faults that strike behind events, and steps: operations at a time.
 #![cfg(feature = "modes")]
 
+use netsplit::{Mode, OpKind};
 use netsplit_sim::modes;
 use netsplit_sim::run::Run;
 use netsplit_sim::scenario::Source;
 use netsplit_sim::world::runtime::Backend;
+
+use crate::external_histories::netsplit;
+use crate::mode_list::map_modes;
 
 /// The error of a Raft scenario with these tables, or its first run.
 fn run(tables: &str) -> Result<Run, String> {
@@ -124,4 +128,66 @@ fn wrong_steps_and_triggers_are_refused_with_what_would_be_right() {
     ] {
         assert!(message.contains(part), "{message}");
     }
+}
+
+fn unnamed_requests_of_operators<M: Mode>(_: &M) -> Vec<&'static str> {
+    let of_operators = M::OPERATIONS.iter().filter(|it| it.does == OpKind::Admin);
+    let is_unnamed = |name: &&str| M::ACTIONS.iter().all(|it| it.operation != *name);
+    of_operators.map(|it| it.name).filter(is_unnamed).collect()
+}
+
+#[test]
+fn every_request_of_an_operator_can_name_its_servers() {
+    assert_eq!(map_modes!(unnamed_requests_of_operators).concat(), [""; 0]);
+}
+
+/// The trace of a scenario with these steps, one a second.
+fn trace_of_steps(cluster: &str, actions: &[&str]) -> String {
+    let mut text = format!(
+        "{cluster}\nseeds = '0..1'\nduration = '12s'\n\
+         workload = {{ clients = 2, keys = 4, rate = '10/s', mix = {{ put = 1, get = 1 }} }}\n"
+    );
+    for (second, action) in (3..).zip(actions) {
+        text += &format!("[[step]]\nat = '{second}s'\ndo = '{action}'\n");
+    }
+    let folder = tempfile::tempdir().expect("a folder");
+    std::fs::write(folder.path().join("a.toml"), text).expect("a file");
+    let (said, code) = netsplit(folder.path(), &["replay", "a.toml", "--trace"]);
+    assert_eq!(code, Some(0), "{said}");
+    assert!(!said.contains("does not fit"), "{said}");
+    said
+}
+
+#[test]
+fn step_names_a_backup_and_the_key_of_its_group() {
+    let cluster = "mode = 'sibling_quorum'\nnodes = { managing = 4, controllers = 3 }\noptions = { groups = 2 }";
+    let trace = trace_of_steps(cluster, &["remove m4 k1", "register k1 m4"]);
+    for part in [
+        "remove m4 from k1",
+        "register m4 for k1",
+        "removes backup m4",
+    ] {
+        assert!(trace.contains(part), "{part}");
+    }
+}
+
+#[test]
+fn steps_name_the_replicas_of_a_new_cluster_and_of_one_to_dissolve() {
+    let cluster = "mode = 'ravel'\nnodes = { admin = 1, replica = 7 }\noptions = { clusters = 1 }";
+    let actions = [
+        "found n3 n4 n5",
+        "found n5 n6",
+        "found n5 n6 n7",
+        "dissolve n2",
+    ];
+    let trace = trace_of_steps(cluster, &actions);
+    let nodes_that = |event: &str| {
+        let lines = trace.lines().filter(|it| it.contains(event));
+        let nodes = lines.filter_map(|it| it.split_whitespace().nth(1));
+        Vec::from_iter(std::collections::BTreeSet::from_iter(nodes)).join(" ")
+    };
+    assert!(trace.contains("refused: too few replicas are without a cluster"));
+    assert!(trace.contains("refused: the cluster would have too few or too many"));
+    assert_eq!(nodes_that(" joins "), "n1 n2 n3 n5 n6 n7");
+    assert_eq!(nodes_that("which is dissolved"), "n1 n2 n3");
 }

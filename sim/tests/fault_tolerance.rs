@@ -212,3 +212,40 @@ fn core_of_sticky_session_always_lacks_a_server_and_can_lack_any() {
     }
     assert_eq!(broken.len(), 10, "{broken:?}");
 }
+
+const WIPES_THE_PRIMARY: &str = "
+    mode = 'sibling_quorum'
+    nodes = { managing = 3, controllers = 3 }
+    seeds = '0..1'
+    duration = '10s'
+    options = { confirmations = 1, lease = '3s' }
+    workload = { clients = 2, rate = '10/s', mix = { put = 1, get = 1 } }
+    fault = [{ at = '3s', wipe = 'primary', for = '1s' }]
+";
+
+#[test]
+fn refusal_beyond_the_fault_model_names_only_the_option_that_causes_it() {
+    let refusal = Scenario::<SiblingQuorum>::read(&Source::new("a.toml", WIPES_THE_PRIMARY));
+    let refusal = refusal.map(drop).expect_err("refused").in_one_line();
+    for part in ["since `confirmations`", "beyond_fault_model = true"] {
+        assert!(refusal.contains(part), "{refusal}");
+    }
+    assert!(!refusal.contains("lease"), "{refusal}");
+}
+
+#[test]
+fn failure_beyond_the_fault_model_is_a_failure_and_says_so() {
+    let text = "
+        mode = 'raft'
+        nodes = 3
+        seeds = '0..1'
+        duration = '6s'
+        workload = { clients = 2, rate = '20/s', mix = { put = 1, get = 1 } }
+        fault = [{ at = '3s', wipe = 'all', for = '1s' }]
+        expect = { beyond_fault_model = true }
+    ";
+    let scenario = Scenario::<Raft>::read(&Source::new("a.toml", text)).expect("accepted");
+    let run = scenario.run(0, Backend::Default);
+    let evidence = &run.violations.first().expect("all data is lost").evidence;
+    assert!(evidence.contains("beyond the fault model"), "{evidence}");
+}

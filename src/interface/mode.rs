@@ -32,7 +32,8 @@ pub use crate::guarantee::{
 ///   [`Self::COMPARES_FLUSHES`], [`Self::HOLDS_EFFECTS`], [`Self::READS_SYSTEM_CLOCK`], [`Self::validate`],
 ///   [`Self::option_warnings`], [`Self::answer_timeouts`], [`Self::uses_dns`], [`Self::observed_value`],
 ///   [`Self::refusal`], [`Self::gives_up_early`], [`Self::NUMBERS_FROM_ZERO`], [`Self::CLIENTS_CHOOSE`], [`Self::choose_request`],
-///   [`Self::HOSTS_PROGRAMS`], [`Self::classes`], [`Self::has_clients`], [`Self::site`].
+///   [`Self::HOSTS_PROGRAMS`], [`Self::classes`], [`Self::has_clients`], [`Self::site`], [`Self::KEY_OF_ACTION`],
+///   [`Self::note_named_server`].
 /// - **Fault model:** [`Self::EXCLUDED_FAULTS`], [`Self::BUGS`], [`Self::REAL_BUGS`], [`Self::CONSEQUENCES`],
 ///   [`Self::fault_model`], [`Self::needed_disks`], [`Self::needs_disk_space`], [`Self::can_make_progress`], [`Self::backlog`],
 ///   [`Self::final_reads_delay`], [`Self::startup_time`], [`Self::holds_despite`], [`Self::FORGETTABLE_FIELDS`].
@@ -125,6 +126,9 @@ pub trait Mode: Protocol {
 
     /// Operations for which a scenario can name the servers, as in `do = "lead n2"`.
     const ACTIONS: &'static [Action<Self>] = &[];
+    /// Gives the request of one of the [`Mode::ACTIONS`] its key, for a system in which each key has its own members:
+    /// `do = "remove m3 k1"`. Default none: they take no key.
+    const KEY_OF_ACTION: Option<WithKey<Self>> = None;
     /// All roles that the processes report ([`Process::role`]). Faults can target them.
     const ROLES: &'static [&'static str] = &[];
     /// Names of the in-memory queues that its processes expose ([`Process::queues`]).
@@ -142,6 +146,10 @@ pub trait Mode: Protocol {
     /// Whether its processes may read the time from the system, as code of other crates does. Under `--cfg madsim` that clock then
     /// follows the simulated time, which costs a tenth of a simple event. Processes that use only [`crate::Now`] turn it off.
     const READS_SYSTEM_CLOCK: bool = true;
+
+    /// Tells the options of a server that a `[[step]]` names, before anything else reads them. It is for a mode whose fault model or
+    /// recovery depends on which servers operators change. Default: nothing.
+    fn note_named_server(_options: &mut Self::Options, _server: NodeId) {}
 
     /// Checks the options for values that the type alone does not exclude.
     ///
@@ -540,6 +548,9 @@ pub struct Action<M: Mode> {
     /// Makes the request for these servers, of which there is at least one.
     pub request: fn(&Config<M>, &[NodeId]) -> M::Request,
 }
+
+/// Function that returns a request for another key.
+pub type WithKey<P> = fn(<P as Protocol>::Request, kv::Key) -> <P as Protocol>::Request;
 
 /// Whether an operation reads or writes.
 ///

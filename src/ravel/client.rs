@@ -160,8 +160,12 @@ impl Client {
         if self.is_pending(request)
             && let Some(pending) = self.pending.take()
         {
-            if let Request::Operator(OperatorRequest::Create | OperatorRequest::Dissolve(_)) =
-                pending.request
+            if let Request::Operator(
+                OperatorRequest::Create
+                | OperatorRequest::CreateOf(_)
+                | OperatorRequest::Dissolve(_)
+                | OperatorRequest::DissolveOf(_),
+            ) = pending.request
                 && response == Response::Done
             {
                 self.last_done.0 = Some(request);

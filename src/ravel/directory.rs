@@ -156,27 +156,51 @@ impl Directory {
                 spec.members = spec.members.without(node);
             }
             OperatorRequest::Create => {
-                let all = self.clusters.values().map(|spec| spec.members);
-                let busy = all.fold(ServerSet::default(), ServerSet::union);
-                let replicas = replicas.iter().copied();
-                let spare = replicas.filter(|node| !busy.contains(*node));
-                let members: ServerSet = spare.take(size).collect();
+                let members: ServerSet = self.spares(replicas).take(size).collect();
                 if members.len() < size {
                     return Err(OperatorError::TooFewSpares);
                 }
                 next.create_cluster(members);
             }
-            OperatorRequest::Dissolve(number) => {
-                let open = next.clusters.values_mut().filter(|spec| !spec.dissolving);
-                let mut open: Vec<&mut ClusterSpec> = open.collect();
-                if open.len() < 2 {
-                    return Err(OperatorError::LastCluster);
+            OperatorRequest::CreateOf(members) => {
+                let spares = self.spares(replicas).filter(|it| members.contains(*it));
+                if !(size..=MAX_VOTERS).contains(&members.len()) {
+                    return Err(OperatorError::ClusterSize);
+                } else if spares.count() < members.len() {
+                    return Err(OperatorError::TooFewSpares);
                 }
-                let index = number as usize % open.len();
-                open[index].dissolving = true;
+                next.create_cluster(members);
+            }
+            OperatorRequest::Dissolve(number) => next.dissolve(number as usize)?,
+            OperatorRequest::DissolveOf(node) => {
+                let mut open = self.clusters.values().filter(|spec| !spec.dissolving);
+                let Some(index) = open.position(|spec| spec.members.contains(node)) else {
+                    return Ok(None);
+                };
+                next.dissolve(index)?;
             }
         }
         Ok(Some(next))
+    }
+
+    /// Those of the replicas that belong to no cluster.
+    fn spares(&self, replicas: &[NodeId]) -> impl Iterator<Item = NodeId> {
+        let all = self.clusters.values().map(|spec| spec.members);
+        let busy = all.fold(ServerSet::default(), ServerSet::union);
+        let replicas = replicas.iter().copied();
+        replicas.filter(move |node| !busy.contains(*node))
+    }
+
+    /// Begins to dissolve one of the clusters that are not dissolving, by its index modulo their count.
+    fn dissolve(&mut self, index: usize) -> Result<(), OperatorError> {
+        let open = self.clusters.values_mut().filter(|spec| !spec.dissolving);
+        let mut open: Vec<&mut ClusterSpec> = open.collect();
+        if open.len() < 2 {
+            return Err(OperatorError::LastCluster);
+        }
+        let index = index % open.len();
+        open[index].dissolving = true;
+        Ok(())
     }
 
     /// Records the progress of migrations. Once all are finished, it plans the next ones, or removes the clusters that are to

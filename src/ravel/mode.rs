@@ -53,7 +53,7 @@ const fn operations() -> [Operation<Ravel>; 8] {
     );
     let dissolve = Operation::new(
         "dissolve",
-        "a random cluster moves its keys to others, and is removed",
+        "a cluster, that of the named replica or a random one, moves its keys to others, and is removed",
         OpKind::Admin,
         request::dissolve,
     );
@@ -77,20 +77,7 @@ impl Mode for Ravel {
     ];
     const READS_SYSTEM_CLOCK: bool = false;
     const OPERATIONS: &'static [Operation<Ravel>] = &operations();
-    const ACTIONS: &'static [Action<Ravel>] = &[
-        Action {
-            operation: "join",
-            class: 'n',
-            takes_several: false,
-            request: |_, servers| Request::Operator(OperatorRequest::Join(servers[0])),
-        },
-        Action {
-            operation: "leave",
-            class: 'n',
-            takes_several: false,
-            request: |_, servers| Request::Operator(OperatorRequest::Leave(servers[0])),
-        },
-    ];
+    const ACTIONS: &'static [Action<Ravel>] = request::ACTIONS;
     const COMPARES_FLUSHES: bool = true;
     const ROLES: &'static [&'static str] = &["leader", "follower", "candidate", "admin"];
     const QUEUES: &'static [&'static str] = &["reads"];

@@ -4,7 +4,8 @@ use std::fmt;
 
 use netsplit::hash::mix;
 use netsplit::kv;
-use netsplit::{Config, Incarnation, NodeId, OpArgs};
+use netsplit::{Action, Config, Incarnation, NodeId, OpArgs};
+use raft::membership::ServerSet;
 
 use super::Ravel;
 use super::roles::replicas;
@@ -32,6 +33,10 @@ pub enum OperatorRequest {
     Create,
     /// Moves all shards of a cluster to others and removes it. The number selects one of the clusters, modulo their count.
     Dissolve(u32),
+    /// Creates a cluster of these replicas, which must belong to none.
+    CreateOf(ServerSet),
+    /// Dissolves the cluster of this replica.
+    DissolveOf(NodeId),
 }
 
 /// A response.
@@ -57,6 +62,36 @@ pub enum OperatorError {
 }
 
 netsplit_common::kv_view!(pub(super) Request, Response);
+
+/// Requests of operators for named replicas: `do = "found n4 n5 n6"`.
+pub(super) const ACTIONS: &[Action<Ravel>] = &[
+    Action {
+        operation: "join",
+        class: 'n',
+        takes_several: false,
+        request: |_, servers| Request::Operator(OperatorRequest::Join(servers[0])),
+    },
+    Action {
+        operation: "leave",
+        class: 'n',
+        takes_several: false,
+        request: |_, servers| Request::Operator(OperatorRequest::Leave(servers[0])),
+    },
+    Action {
+        operation: "found",
+        class: 'n',
+        takes_several: true,
+        request: |_, servers| {
+            Request::Operator(OperatorRequest::CreateOf(servers.iter().copied().collect()))
+        },
+    },
+    Action {
+        operation: "dissolve",
+        class: 'n',
+        takes_several: false,
+        request: |_, servers| Request::Operator(OperatorRequest::DissolveOf(servers[0])),
+    },
+];
 
 /// Replica that the random value of an operation selects.
 fn replica(config: &Config<Ravel>, args: OpArgs) -> NodeId {
@@ -97,6 +132,8 @@ impl fmt::Display for OperatorRequest {
             OperatorRequest::Leave(node) => write!(f, "leave {node}"),
             OperatorRequest::Create => f.write_str("create a cluster"),
             OperatorRequest::Dissolve(_) => f.write_str("dissolve a cluster"),
+            OperatorRequest::CreateOf(members) => write!(f, "create a cluster of {members}"),
+            OperatorRequest::DissolveOf(node) => write!(f, "dissolve the cluster of {node}"),
         }
     }
 }

@@ -3,13 +3,14 @@
 use netsplit::generator::{BandwidthLimit, Theme};
 use netsplit::injected_bug::InjectedBug;
 use netsplit::kv::{Key, Value};
+use netsplit::mode::WithKey;
 use netsplit::process::Config;
 use netsplit::real_bug::RealBug;
 use netsplit::recovery::majority;
 use netsplit::replication::Tracker;
 use netsplit::{
-    AnswerTimeout, BenchProfile, Cluster, Conditions, FaultModel, GeneratorConfig, Guarantee, Mode,
-    NodeClass, NodeId, Operation, ServerFault, Span,
+    Action, AnswerTimeout, BenchProfile, Cluster, Conditions, FaultModel, GeneratorConfig,
+    Guarantee, Mode, NodeClass, NodeId, Operation, ServerFault, Span,
 };
 use netsplit_common::availability::with_operators;
 
@@ -53,6 +54,8 @@ impl Mode for SiblingQuorum {
     ];
     const READS_SYSTEM_CLOCK: bool = false;
     const OPERATIONS: &'static [Operation<SiblingQuorum>] = request::OPERATIONS;
+    const ACTIONS: &'static [Action<SiblingQuorum>] = request::ACTIONS;
+    const KEY_OF_ACTION: Option<WithKey<SiblingQuorum>> = Some(request::with_key);
     const COMPARES_FLUSHES: bool = true;
     const ROLES: &'static [&'static str] = &[
         "primary",
@@ -83,6 +86,12 @@ impl Mode for SiblingQuorum {
 
     fn validate(options: &Options) -> Result<(), (&'static str, String)> {
         options.validate()
+    }
+
+    fn note_named_server(options: &mut Options, server: NodeId) {
+        if !options.admin_targets.contains(&server.number()) {
+            options.admin_targets.push(server.number());
+        }
     }
 
     fn observed_value(request: &Request, response: &Response) -> Option<(Key, Option<Value>)> {

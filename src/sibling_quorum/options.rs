@@ -28,8 +28,8 @@ pub struct Options {
     /// if the new primary is elsewhere. Only the controllers of the primary's location start a failover, so there is none while
     /// that location is down. There are never more locations than controllers. Default 1.
     pub locations: u32,
-    /// Numbers of the managing nodes that the operations `register` and `remove` concern; without any they are refused.
-    /// Default none.
+    /// Numbers of the managing nodes that the operations `register` and `remove` concern, unless a step names its node.
+    /// Those that steps name are added. Without any the operations are refused. Default none.
     pub admin_targets: Vec<u32>,
     /// Number of resources that each group is formatted with, beside those of the workload. Default 0.
     pub resources: u32,

@@ -4,11 +4,12 @@ use std::fmt;
 
 use netsplit::Incarnation;
 use netsplit::kv::{self, Key, KvCall, Revision, Value};
-use netsplit::mode::{OpKind, Operation};
+use netsplit::mode::{Action, OpKind, Operation};
 use netsplit::plural::counted;
 use netsplit::process::Size;
 
 use super::SiblingQuorum;
+use super::group_config::MANAGING;
 use super::ids::Seq;
 
 /// Request of a client or an operator.
@@ -91,17 +92,42 @@ pub const OPERATIONS: &[Operation<SiblingQuorum>] = &[
     ),
     Operation::new(
         "register",
-        "add a node of the option `admin_targets` as a backup",
+        "add a backup: the node that a step names, or one of the option `admin_targets`",
         OpKind::Admin,
         |config, args| Request::Register(args.key, config.options.admin_target(args.value)),
     ),
     Operation::new(
         "remove",
-        "remove a backup that the option `admin_targets` names",
+        "remove a backup: the node that a step names, or one of the option `admin_targets`",
         OpKind::Admin,
         |config, args| Request::Remove(args.key, config.options.admin_target(args.value)),
     ),
 ];
+
+/// Requests of operators for a named node: `do = "remove m3"`.
+pub(super) const ACTIONS: &[Action<SiblingQuorum>] = &[
+    Action {
+        operation: "register",
+        class: MANAGING,
+        takes_several: false,
+        request: |_, nodes| Request::Register(Key(0), nodes[0].number()),
+    },
+    Action {
+        operation: "remove",
+        class: MANAGING,
+        takes_several: false,
+        request: |_, nodes| Request::Remove(Key(0), nodes[0].number()),
+    },
+];
+
+/// The request of an operator for the group of this resource.
+pub(super) fn with_key(request: Request, key: Key) -> Request {
+    match request {
+        Request::Register(_, node) => Request::Register(key, node),
+        Request::Remove(_, node) => Request::Remove(key, node),
+        _ => request,
+    }
+}
 
 /// Any operation on a resource as a checker sees it, including reads that may be stale.
 pub fn any_call(request: &Request, response: Option<&Response>) -> Option<KvCall> {

@@ -282,6 +282,10 @@ pub struct ExpectFile {
     /// before. Generated scenarios turn it on. Default: only if `violated` names it.
     #[schemars(with = "Option<bool>")]
     pub rewrites: Option<bool>,
+    /// Whether the scenario has faults that the mode does not claim to survive, such as too many lost disks, on purpose. All
+    /// guarantees are checked as usual. `violated` permits such faults too. Default false.
+    #[schemars(with = "Option<bool>")]
+    pub beyond_fault_model: Option<bool>,
     /// Guarantees, keys of faults and operations that the scenario is known not to test; `"workload"` if nothing succeeds or
     /// writes, `"settings"` for warnings about the file. `run` then leaves them out of its notes, and `--strict` accepts them. They are checked all the same.
     #[schemars(with = "Option<Untested>")]

@@ -5,6 +5,7 @@ use std::ops::Range;
 use netsplit_format::fault_file::StepClockFile;
 
 use super::prelude::*;
+use super::reader::ON_PURPOSE;
 
 kinds! {
     step_clock: Clock => read_step,
@@ -31,14 +32,13 @@ fn read_step(reader: &Reader, step: &StepClockFile) -> Read {
     let apart = reader.within.apart + Span::nanos(by.unsigned_abs());
     if let Some(most) = promised.filter(|most| apart > *most) {
         let what = format!("wall clocks with a difference of {apart}");
-        let problem = reader.beyond_fault_model(step.by.span(), &what);
         let offsets = match reader.within.apart {
             Span::ZERO => String::new(),
             apart => format!(", and `offset` under [clock] takes {apart} of that"),
         };
-        return Err(problem.help(format!(
-            "up to {most}{offsets}; or name under [expect] what it violates: violated = \"...\""
-        )));
+        let limit = format!("It survives up to {most}{offsets}.");
+        let permits = |it: &netsplit::FaultModel| it.clocks_apart.is_none_or(|it| it >= apart);
+        return Err(reader.beyond_fault_model(step.by.span(), (&what, &limit), &permits));
     }
     let fault = ClockFault::Step(by);
     Ok(Fault::Clock { on, fault })
@@ -75,7 +75,7 @@ impl Reader<'_> {
                 "wall clocks can be {apart} apart, and {} survives up to {most}",
                 self.mode.name
             );
-            let help = "a violation is then no bug: stay within that, or name it under [expect]: violated = \"...\"";
+            let help = format!("A violation is then no bug: stay within that. {ON_PURPOSE}");
             self.warn(self.at(place, message).help(help).misconfiguration());
         }
     }

@@ -33,8 +33,10 @@ fn read(reader: &Reader, names: &Spanned<Names>, how: CrashKind) -> Read {
     let on = reader.group(names)?;
     let lost = matches!(how, CrashKind::Wipe | CrashKind::Corrupt) && !has_only_clients(&on);
     if lost && reader.within.fault_model.lost_servers == 0 {
-        let what = "the loss of a server's disk with these `nodes` and options";
-        return Err(reader.beyond_fault_model(names.span(), what));
+        let what = "the loss of a server's disk with these `nodes`";
+        let limit = "Its `fault_model` allows none.";
+        let permits = |it: &netsplit::FaultModel| it.lost_servers > 0;
+        return Err(reader.beyond_fault_model(names.span(), (what, limit), &permits));
     }
     Ok(Fault::Crash { on, how })
 }

@@ -38,7 +38,8 @@ fn read(reader: &Reader, names: &Spanned<Names>, fault: DiskFault) -> Read {
     let on = reader.group(names)?;
     let lies = fault == DiskFault::LyingFsync && !has_only_clients(&on);
     if lies && !reader.within.fault_model.lying_flushes {
-        return Err(reader.beyond_fault_model(names.span(), "a lying fsync"));
+        let fault = ("a lying fsync", "Its `fault_model` allows none.");
+        return Err(reader.beyond_fault_model(names.span(), fault, &|it| it.lying_flushes));
     }
     Ok(Fault::Disk { on, fault })
 }

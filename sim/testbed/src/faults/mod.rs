@@ -50,7 +50,7 @@ pub use self::kind::{Facility, FaultKind};
 pub(crate) use self::kind::{Read, Timing};
 pub(crate) use self::link::PACKET_FAULTS;
 use self::link_rule::{LinkFault, LinkRule};
-pub(crate) use self::reader::{FaultLimits, ModeFacts, Reader};
+pub(crate) use self::reader::{FaultLimits, FindsRemedy, ModeFacts, Reader, Remedy};
 pub(crate) use self::sampler::{Sampler, System};
 use self::target::{Candidates, Group, PartitionShape};
 pub use self::{

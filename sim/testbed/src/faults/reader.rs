@@ -39,7 +39,7 @@ pub(crate) struct ModeFacts {
 pub(crate) struct FaultLimits {
     /// Whether processing takes time.
     pub(crate) costs: bool,
-    /// Faults that the mode survives; all in a scenario that expects a violation.
+    /// Faults that the mode survives; all in a scenario that expects a violation, or goes beyond them on purpose.
     pub(crate) fault_model: FaultModel,
     /// Duration of the fault phase.
     pub(crate) length: Span,
@@ -49,6 +49,20 @@ pub(crate) struct FaultLimits {
     pub(crate) apart: Span,
 }
 
+/// Options that keep a mode from surviving a fault.
+pub(crate) struct Remedy {
+    /// Their values, as a clause.
+    pub(crate) cause: String,
+    /// Sentences that say what to write instead, each behind a space.
+    pub(crate) advice: String,
+}
+
+/// Search for the options with which the fault model passes a test.
+pub(crate) type FindsRemedy<'a> = &'a dyn Fn(&dyn Fn(&FaultModel) -> bool) -> Option<Remedy>;
+
+/// The ways to run a scenario that goes beyond the fault model.
+pub(super) const ON_PURPOSE: &str = "To test it all the same, write under [expect] `beyond_fault_model = true`, or what it violates: `violated = \"...\"`.";
+
 /// File, mode and nodes of the scenario that is being read.
 pub(crate) struct Reader<'a> {
     pub(crate) source: &'a Source,
@@ -57,6 +71,7 @@ pub(crate) struct Reader<'a> {
     pub(crate) clients: u32,
     pub(crate) zones: Zones,
     pub(crate) within: FaultLimits,
+    pub(crate) remedy: FindsRemedy<'a>,
     /// Parts of the file that test less than they say.
     pub(crate) warnings: RefCell<Vec<ScenarioError>>,
 }
@@ -145,9 +160,20 @@ impl Reader<'_> {
         })
     }
 
-    pub(crate) fn beyond_fault_model(&self, place: Range<usize>, what: &str) -> ScenarioError {
-        self.at(place, format!("{} does not survive {what}", self.mode.name))
-            .help("name under [expect] what it violates: violated = \"...\"; or, if the mode is yours, widen its `fault_model`")
+    /// Refusal of a fault that only a fault model which `permits` it survives. `limit` is a sentence on what the mode survives, or empty.
+    pub(crate) fn beyond_fault_model(
+        &self,
+        place: Range<usize>,
+        (what, limit): (&str, &str),
+        permits: &dyn Fn(&FaultModel) -> bool,
+    ) -> ScenarioError {
+        let (since, advice) = match (self.remedy)(permits) {
+            Some(it) => (format!(", since {}", it.cause), it.advice),
+            None => Default::default(),
+        };
+        let message = format!("{} does not survive {what}{since}", self.mode.name);
+        let help = format!("{limit}{advice} {ON_PURPOSE}");
+        self.at(place, message).help(help.trim_start())
     }
 
     /// A kind of message: its index and name.

@@ -10,7 +10,12 @@ pub(super) fn add(setup: &Setup, log: &FaultLog, violations: &mut [Violation]) {
     if setup.expect.violated.is_empty()
         && let Some(first) = violations.first_mut()
     {
-        let hints = [clocks_apart(setup, log), slow_flushes(setup, first.broken)];
+        let beyond = "the scenario goes beyond the fault model, so this need not be a bug";
+        let hints = [
+            setup.checks.beyond_fault_model.then(|| beyond.to_owned()),
+            clocks_apart(setup, log),
+            slow_flushes(setup, first.broken),
+        ];
         for hint in hints.into_iter().flatten() {
             first.evidence.extend(["\n", &hint]);
         }

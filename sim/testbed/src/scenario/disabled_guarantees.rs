@@ -7,7 +7,7 @@ use netsplit::{Config, CustomGuarantee, Guarantee, Mode};
 use serde::Deserialize;
 use serde_json::Value;
 
-use super::option_remedy::{self, Change};
+use super::option_remedy::{self, Change, advice, causes, list};
 use crate::check::final_reads::SAMPLE;
 use crate::check::profile::{CheckedOperations, CheckerProfile};
 use crate::panics;
@@ -103,7 +103,7 @@ pub(super) fn of<M: Mode>(config: &Config<M>) -> Vec<DisabledGuarantee> {
     names.into_iter().filter_map(disabled).collect()
 }
 
-fn is_valid<M: Mode>(options: &M::Options) -> bool {
+pub(super) fn is_valid<M: Mode>(options: &M::Options) -> bool {
     let mut is_valid = false;
     panics::of(&mut || is_valid = M::validate(options).is_ok());
     is_valid
@@ -126,36 +126,12 @@ fn describe(
     let text = if remedy.is_empty() {
         format!("`{guarantee}` {extent} with these options. Use the default ones.")
     } else {
-        let causes = list(remedy.iter().map(Change::cause));
+        let causes = causes(remedy);
         format!("`{guarantee}` {extent}, since {causes}.{}", advice(remedy))
     };
     DisabledGuarantee {
         guarantee,
         text,
         operations,
-    }
-}
-
-/// Sentences that say what to write under `[options]`, each behind a space.
-fn advice(remedy: &[Change]) -> String {
-    let quoted = |it| format!("`{it}`");
-    let set = list(remedy.iter().filter_map(Change::line).map(quoted));
-    let removed = remedy.iter().filter(|it| it.line().is_none());
-    let removed = list(removed.map(Change::name).map(quoted));
-    let sentences = [("Set", set), ("Remove", removed)].into_iter();
-    let needed = sentences.filter(|(_, items)| !items.is_empty());
-    needed.fold(String::new(), |text, (verb, items)| {
-        format!("{text} {verb} {items}.")
-    })
-}
-
-/// Joins items as in "a, b and c".
-fn list(items: impl Iterator<Item = String>) -> String {
-    let mut items: Vec<String> = items.collect();
-    let last = items.pop().unwrap_or_default();
-    if items.is_empty() {
-        last
-    } else {
-        format!("{} and {last}", items.join(", "))
     }
 }

@@ -4,6 +4,7 @@ mod bounds;
 mod declaration;
 mod disabled_guarantees;
 mod effect;
+mod fault_model;
 mod faults;
 mod identities;
 mod limits;
@@ -19,7 +20,7 @@ mod vocabulary;
 
 use std::sync::Arc;
 
-use netsplit::{Config, InjectedBug, Mode};
+use netsplit::{Config, FaultModel, InjectedBug, Mode};
 pub use netsplit_format::source::{ScenarioError, Source};
 pub use netsplit_format::{document, schema_docs};
 use netsplit_format::{file, options};
@@ -66,7 +67,7 @@ impl<M: Mode> Scenario<M> {
         contract: fn(&Config<M>) -> Contract,
     ) -> Result<Scenario<M>, ScenarioError> {
         let (file, mut options) = file::read(source)?;
-        let values = options::read::<M>(options.as_mut())?;
+        let mut values = options::read::<M>(options.as_mut())?;
         let at_nodes = |why| ScenarioError::new(source, Some(file.nodes.span()), why);
         let mut mode = ModeInfo::of::<M>();
         mode.set_cluster(
@@ -77,6 +78,9 @@ impl<M: Mode> Scenario<M> {
             mode = names.rename(mode);
         }
         let checks = Validator::begin(source, &mode, &file)?;
+        for server in steps::named_servers(&file, &checks.servers) {
+            M::note_named_server(&mut values, server);
+        }
         let config = Config {
             servers: checks.servers.clone(),
             options: values,
@@ -86,7 +90,8 @@ impl<M: Mode> Scenario<M> {
             return Err(file::missing_workload(source));
         }
         let uses_key = |operation, keys| steps::uses_key(&config, operation, keys);
-        let (mut setup, bug) = checks.finish(file, contract(&config), &uses_key)?;
+        let remedy = |permits: &dyn Fn(&FaultModel) -> bool| fault_model::remedy(&config, permits);
+        let (mut setup, bug) = checks.finish(file, contract(&config), &uses_key, &remedy)?;
         let terms = membership.map(|it| membership::terms(&it, &mode, &setup));
         setup.membership = terms.transpose()?;
         let conditions = effect::conditions(&setup, &mode);

@@ -97,6 +97,7 @@ pub(crate) struct ActionInfo {
     /// With `None`, it takes servers of any class.
     pub(crate) class: Option<char>,
     pub(crate) takes_several: bool,
+    pub(crate) takes_key: bool,
 }
 
 impl ActionInfo {
@@ -105,6 +106,7 @@ impl ActionInfo {
             name: action.operation,
             class: Some(action.class),
             takes_several: action.takes_several,
+            takes_key: M::KEY_OF_ACTION.is_some(),
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Search for few changes of the options with which a mode gives a guarantee again.
+//! Search for few changes of the options with which a mode gives a guarantee again, or survives a fault.
 //!
 //! It first finds the options that have to return to their defaults. But a user has chosen their values on purpose, so it then tries
 //! to do with less: the least value of the option that is enough, or a longer timeout elsewhere that suits it.
@@ -43,6 +43,35 @@ impl Change {
     /// The line for `[options]`; `None` if the option has to be left out.
     pub(super) fn line(&self) -> Option<String> {
         (!self.to.is_null()).then(|| format!("{} = {}", self.name(), written(&self.to)))
+    }
+}
+
+/// The values that are in the way, as a clause.
+pub(super) fn causes(remedy: &[Change]) -> String {
+    list(remedy.iter().map(Change::cause))
+}
+
+/// Sentences that say what to write under `[options]`, each behind a space.
+pub(super) fn advice(remedy: &[Change]) -> String {
+    let quoted = |it| format!("`{it}`");
+    let set = list(remedy.iter().filter_map(Change::line).map(quoted));
+    let removed = remedy.iter().filter(|it| it.line().is_none());
+    let removed = list(removed.map(Change::name).map(quoted));
+    let sentences = [("Set", set), ("Remove", removed)].into_iter();
+    let needed = sentences.filter(|(_, items)| !items.is_empty());
+    needed.fold(String::new(), |text, (verb, items)| {
+        format!("{text} {verb} {items}.")
+    })
+}
+
+/// Joins items as in "a, b and c".
+pub(super) fn list(items: impl Iterator<Item = String>) -> String {
+    let mut items: Vec<String> = items.collect();
+    let last = items.pop().unwrap_or_default();
+    if items.is_empty() {
+        last
+    } else {
+        format!("{} and {last}", items.join(", "))
     }
 }
 

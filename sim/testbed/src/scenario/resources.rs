@@ -336,10 +336,10 @@ impl Validator<'_> {
             )? as u32;
             let most = self.within.fault_model.drift_ppm;
             if drift_ppm > most {
-                let message = format!("a drift of {drift_ppm}ppm is more than the mode survives");
-                return Err(self.at(drift.span(), message).help(format!(
-                    "up to {most}ppm; or name under [expect] what it violates: violated = \"...\""
-                )));
+                let what = format!("a drift of {drift_ppm}ppm");
+                let limit = format!("It survives up to {most}ppm.");
+                let permits = |it: &netsplit::FaultModel| it.drift_ppm >= drift_ppm;
+                return Err(self.beyond_fault_model(drift.span(), (&what, &limit), &permits));
             }
         }
         if let Some(offset) = &file.offset {

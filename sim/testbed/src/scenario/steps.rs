@@ -1,11 +1,12 @@
 //! Steps: operations that a scenario asks for at a time, or behind an event.
 
 use netsplit::kv::Key;
-use netsplit::{Config, Mode, OpArgs, Span};
-use netsplit_format::file::StepFile;
+use netsplit::{Config, Mode, NodeId, OpArgs, Span};
+use netsplit_format::file::{File, StepFile};
 use toml::Spanned;
 
 use super::ScenarioError;
+use super::mode_info::ActionInfo;
 use super::validator::{UsesKey, Validator};
 use crate::check::final_reads::SAMPLE;
 use crate::faults::target::{Target, has_only_clients};
@@ -20,6 +21,21 @@ pub(super) fn uses_key<M: Mode>(config: &Config<M>, operation: usize, keys: u32)
     // The run reports a panic of the mode.
     panics::of(&mut || differ = (1..keys.max(2)).any(|key| request(Key(key)) != request(Key(0))));
     differ
+}
+
+fn words(action: &str) -> impl Iterator<Item = &str> {
+    action.split([' ', ',']).filter(|word| !word.is_empty())
+}
+
+/// Those of the servers that any step names.
+pub(super) fn named_servers(file: &File, servers: &[NodeId]) -> Vec<NodeId> {
+    let actions = file.step.iter().map(|it| it.get_ref().action.get_ref());
+    let named = Vec::from_iter(actions.flat_map(|it| words(it).skip(1)));
+    let is_named = |server: &NodeId| named.contains(&server.to_string().as_str());
+    match named.is_empty() {
+        true => Vec::new(),
+        false => servers.iter().copied().filter(is_named).collect(),
+    }
 }
 
 impl Validator<'_> {
@@ -73,8 +89,7 @@ impl Validator<'_> {
     /// An operation with its key or its servers.
     fn action(&self, text: &Spanned<String>) -> Result<StepAction, ScenarioError> {
         let place = || text.span();
-        let mut words = text.get_ref().split([' ', ',']);
-        let mut words = words.by_ref().filter(|word| !word.is_empty());
+        let mut words = words(text.get_ref());
         let known: Vec<&'static str> = self.mode.operations.iter().map(|one| one.name).collect();
         let name = words.next().unwrap_or_default();
         let operation = self.find(name, place(), "kind of operation", &known)?;
@@ -88,7 +103,8 @@ impl Validator<'_> {
         let for_servers = self.mode.actions.iter().find(|action| action.name == name);
         for word in words {
             let key = word.strip_prefix('k').and_then(|key| key.parse().ok());
-            if let Some(takes) = for_servers {
+            let is_key = |it: &&ActionInfo| it.takes_key && key.is_some() && it.class != Some('k');
+            if let Some(takes) = for_servers.filter(|it| !is_key(it)) {
                 let example = takes.class.unwrap_or(self.servers[0].letter());
                 let help = format!("write \"{name} {example}1\"");
                 if takes

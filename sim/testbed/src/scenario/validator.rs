@@ -13,7 +13,7 @@ use super::identities::IdentityKeys;
 use super::mode_info::ModeInfo;
 use super::{Contract, Expect, RecoveryScope, ScenarioError, Setup, Source};
 use crate::faults::target::Zones;
-use crate::faults::{FaultLimits, FaultSpec, Reader, kinds};
+use crate::faults::{FaultLimits, FaultSpec, FindsRemedy, Reader, kinds};
 use crate::setup::OptionalChecks;
 use crate::world::REWRITE_KEEPS_STATE;
 
@@ -92,6 +92,7 @@ impl<'a> Validator<'a> {
             clients: *file.workload.clients.get_ref(),
             zones: Zones::default(),
             within: FaultLimits::default(),
+            remedy: &|_| None,
             warnings: RefCell::default(),
         };
         let keys = *file.workload.keys.get_ref();
@@ -112,7 +113,10 @@ impl<'a> Validator<'a> {
         file: File,
         mut contract: Contract,
         uses_key: UsesKey,
+        remedy: FindsRemedy<'a>,
     ) -> Result<(Setup, Option<usize>), ScenarioError> {
+        self.reader.remedy = remedy;
+        let checks = optional_checks(&file.expect);
         let identity_keys = IdentityKeys::of(&file);
         let length = self.duration(&file.duration)?;
         let workload = self.workload(&file.workload, &file.load, length)?;
@@ -122,8 +126,8 @@ impl<'a> Validator<'a> {
         self.reader.within = FaultLimits {
             costs: cpu.counts(),
             fault_model: match file.expect.violated {
-                None => contract.fault_model,
-                Some(_) => ANY_FAULT,
+                None if !checks.beyond_fault_model => contract.fault_model,
+                _ => ANY_FAULT,
             },
             length,
             uses_dns: contract.uses_dns,
@@ -173,7 +177,7 @@ impl<'a> Validator<'a> {
             clock,
             workload,
             value_edges: self.value_edges(&file.workload)?,
-            checks: optional_checks(&file.expect),
+            checks,
             expect: self.expect(file.expect, &self.mode.violable(&contract))?,
             contract,
             source: self.source.clone(),
@@ -299,7 +303,9 @@ impl<'a> Validator<'a> {
         {
             let message =
                 "`violated` names nothing, but permits faults that the mode does not survive";
-            let warning = self.at(empty.span(), message).help("leave it out");
+            let warning = self
+                .at(empty.span(), message)
+                .help("leave it out; or, to test such faults, write beyond_fault_model = true");
             self.warn(warning.misconfiguration());
         }
         let place = file
@@ -392,6 +398,7 @@ impl<'a> Validator<'a> {
 fn optional_checks(file: &ExpectFile) -> OptionalChecks {
     let mut violated = file.violated.iter().flat_map(|it| &it.get_ref().0);
     OptionalChecks {
+        beyond_fault_model: file.beyond_fault_model == Some(true),
         ready_made: file.ready_made_invariants == Some(true),
         rewrites: file.rewrites == Some(true) || violated.any(|it| it == REWRITE_KEEPS_STATE),
     }

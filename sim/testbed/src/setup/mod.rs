@@ -83,9 +83,11 @@ pub struct Setup {
     pub warnings: Vec<ScenarioError>,
 }
 
-/// Checks that a scenario has to ask for.
+/// Checks and faults that a scenario has to ask for.
 #[derive(Clone, Copy)]
 pub(crate) struct OptionalChecks {
+    /// Faults that the mode does not claim to survive.
+    pub(crate) beyond_fault_model: bool,
     /// Ready-made invariants, where the others are off.
     pub(crate) ready_made: bool,
     /// The guarantee `rewrite_keeps_state`.

@@ -14,8 +14,7 @@ use crate::world::environment::{EnvInput, Environment, Processes};
 use crate::world::net::streams::StreamStall;
 
 /// Reason why a fault is left out that would take one disk too many.
-pub(super) const BEYOND_FAULT_MODEL: &str =
-    "more disks would be lost than the mode survives, which needs `violated` under [expect]";
+pub(super) const BEYOND_FAULT_MODEL: &str = "more disks would be lost than the mode survives, which needs `beyond_fault_model` or `violated` under [expect]";
 
 /// Way in which an action ends if it outlasts the fault phase.
 pub(super) enum Healing {
@@ -88,9 +87,9 @@ impl Environment<'_> {
     }
 
     /// Whether the protocol's fault model permits that these servers lose their disks as well. A scenario that expects a
-    /// violation permits everything.
+    /// violation, or goes beyond the fault model on purpose, permits everything.
     fn may_lose_disks(&self, slots: &[usize]) -> bool {
-        if !self.setup.expect.violated.is_empty() {
+        if self.setup.checks.beyond_fault_model || !self.setup.expect.violated.is_empty() {
             return true;
         }
         let needed = &self.setup.contract.needed_disks;

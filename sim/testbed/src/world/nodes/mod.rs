@@ -319,7 +319,10 @@ impl<M: Mode> Processes for Nodes<'_, M> {
                     None => return,
                 }
             }
-            Some(action) => (action.request)(config, servers),
+            Some(action) => {
+                let with_key = M::KEY_OF_ACTION.unwrap_or(|request, _| request);
+                with_key((action.request)(config, servers), generated.args.key)
+            }
             None => (generated.replica)
                 .and_then(|it| replica_reads::request(config, generated.args.key, it))
                 .unwrap_or_else(|| (operation.request)(config, generated.args)),
