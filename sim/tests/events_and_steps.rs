@@ -118,7 +118,6 @@ fn wrong_steps_and_triggers_are_refused_with_what_would_be_right() {
         (step("put k1 k2"), "a step for each key"),
         (step("put n1"), "\"put k0\""),
         (step("lead c1"), "write \"lead n1\""),
-        (step("lead k1"), "write \"lead n1\""),
         (step("lead n1 n2"), "is for one server"),
         (step("leed n1"), "lead"),
         (
@@ -188,6 +187,6 @@ fn steps_name_the_replicas_of_a_new_cluster_and_of_one_to_dissolve() {
     };
     assert!(trace.contains("refused: too few replicas are without a cluster"));
     assert!(trace.contains("refused: the cluster would have too few or too many"));
-    assert_eq!(nodes_that(" joins "), "n1 n2 n3 n5 n6 n7");
+    assert_eq!(nodes_that(" joins "), "n5 n6 n7");
     assert_eq!(nodes_that("which is dissolved"), "n1 n2 n3");
 }

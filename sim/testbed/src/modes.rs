@@ -230,7 +230,14 @@ fn describe(mode: &ModeInfo) -> Vec<(&'static str, Vec<String>)> {
     let operations = mode.operations.iter();
     let operations = operations.map(|operation| (operation.name, operation.about));
     let explained = |(name, about): (&str, &str)| format!("{name}: {about}");
-    let contract = (mode.contract)(USUAL_SERVERS);
+    let guarantees = (mode.contract)(USUAL_SERVERS).guarantees.into_iter();
+    let optional = (mode.optional_guarantees)().into_iter();
+    let optional = optional.map(|it| {
+        format!(
+            "{}: {}; only with `{} = true`",
+            it.name, it.about, it.option
+        )
+    });
     vec![
         ("about", vec![mode.about.to_owned()]),
         ("nodes", mode.servers.iter().map(number).collect()),
@@ -245,7 +252,7 @@ fn describe(mode: &ModeInfo) -> Vec<(&'static str, Vec<String>)> {
         ("events", kind_docs::describe(mode.events, mode.event_docs)),
         (
             "guarantees",
-            contract.guarantees.into_iter().map(explained).collect(),
+            guarantees.map(explained).chain(optional).collect(),
         ),
         (
             "invariants",

@@ -1,4 +1,4 @@
-//! Guarantees that a mode gives with its default options, and not with those of a scenario.
+//! Guarantees that a mode gives with its default options, and not with those of a scenario; and the reverse.
 //!
 //! A mode says only which guarantees it gives. The cause and the remedy are found by asking it again with other options, so they
 //! cannot disagree with its code.
@@ -11,7 +11,7 @@ use super::option_remedy::{self, Change, advice, causes, list};
 use crate::check::final_reads::SAMPLE;
 use crate::check::profile::{CheckedOperations, CheckerProfile};
 use crate::panics;
-use crate::setup::DisabledGuarantee;
+use crate::setup::{Contract, DisabledGuarantee};
 
 /// The checks that a mode has of one guarantee.
 struct Coverage {
@@ -101,6 +101,52 @@ pub(super) fn of<M: Mode>(config: &Config<M>) -> Vec<DisabledGuarantee> {
         Some(describe(name, is_partial, lacking.collect(), &remedy))
     };
     names.into_iter().filter_map(disabled).collect()
+}
+
+/// A guarantee that a scenario asks for by turning an option on.
+pub(crate) struct OptionalGuarantee {
+    pub(crate) name: &'static str,
+    pub(crate) about: &'static str,
+    pub(crate) option: String,
+}
+
+/// The guarantees that the default options lack, and that one switch among them adds.
+pub(super) fn optional<M: Mode>(defaults: &Config<M>) -> Vec<OptionalGuarantee> {
+    let guarantees = |options: &Value| {
+        let mut all = Vec::new();
+        if let Ok(options) = M::Options::deserialize(options) {
+            let servers = defaults.servers.clone();
+            let config = Config::<M> { servers, options };
+            panics::of(&mut || all = Contract::of_enabled(&config).guarantees);
+        }
+        all
+    };
+    let options = serde_json::to_value(&defaults.options).unwrap_or_default();
+    added_by_switches(&options, &guarantees)
+}
+
+fn added_by_switches(
+    defaults: &Value,
+    guarantees: &dyn Fn(&Value) -> Vec<(&'static str, &'static str)>,
+) -> Vec<OptionalGuarantee> {
+    let (mut known, mut added) = (guarantees(defaults), Vec::new());
+    let options = defaults.as_object().into_iter().flatten();
+    for (option, _) in options.filter(|(_, value)| **value == false) {
+        let mut changed = defaults.clone();
+        changed[option] = true.into();
+        for (name, about) in guarantees(&changed) {
+            if known.iter().all(|it| it.0 != name) {
+                known.push((name, about));
+                let option = option.clone();
+                added.push(OptionalGuarantee {
+                    name,
+                    about,
+                    option,
+                });
+            }
+        }
+    }
+    added
 }
 
 pub(super) fn is_valid<M: Mode>(options: &M::Options) -> bool {

@@ -64,6 +64,8 @@ pub(crate) struct ModeInfo {
     pub(crate) invariant_docs: &'static [&'static str],
     /// Contract in the [`default_config`] with this number of servers of each class.
     pub(crate) contract: fn(u32) -> Contract,
+    /// Guarantees beyond that contract.
+    pub(crate) optional_guarantees: fn() -> Vec<disabled_guarantees::OptionalGuarantee>,
     /// Whether it has guarantees about operations in the [`default_config`].
     pub(crate) judges_operations: fn() -> bool,
     /// [`Mode::CLIENT_STREAMS`], which holds only under options with clients.
@@ -232,6 +234,9 @@ impl ModeInfo {
             event_docs: M::EVENT_DOCS,
             measures_replication: M::REPLICATION.is_some(),
             contract: |number| Contract::of(&default_config::<M>(number)),
+            optional_guarantees: || {
+                disabled_guarantees::optional(&default_config::<M>(USUAL_SERVERS))
+            },
             judges_operations: || {
                 let config = default_config::<M>(USUAL_SERVERS);
                 !M::promises(&config).is_empty() || !M::custom_guarantees(&config).is_empty()

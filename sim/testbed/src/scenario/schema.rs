@@ -22,7 +22,8 @@ pub(crate) fn of_mode(mode: &ModeInfo) -> Map<String, Value> {
         (operation.name.to_owned(), weight)
     });
     let mix: Map<String, Value> = mix.collect();
-    let contract = (mode.contract)(USUAL_SERVERS);
+    let mut violable = mode.violable(&(mode.contract)(USUAL_SERVERS));
+    violable.extend((mode.optional_guarantees)().iter().map(|it| it.name));
     let mut options = option(mode, &[], &(mode.options)());
     option_docs::describe(&mut options, mode.option_docs);
     let words = [
@@ -36,7 +37,7 @@ pub(crate) fn of_mode(mode: &ModeInfo) -> Map<String, Value> {
         ("Event", one_of(&WorldEvent::after(mode.events))),
         ("Queue", one_of(mode.queues)),
         ("BugName", one_of(&bugs)),
-        ("Promises", one_or_more_of(&mode.violable(&contract))),
+        ("Promises", one_or_more_of(&violable)),
         ("Notes", one_or_more_of(mode.events)),
     ];
     let words = words.map(|(name, schema)| (name.to_owned(), schema));

@@ -6,7 +6,6 @@ use netsplit_format::file::{File, StepFile};
 use toml::Spanned;
 
 use super::ScenarioError;
-use super::mode_info::ActionInfo;
 use super::validator::{UsesKey, Validator};
 use crate::check::final_reads::SAMPLE;
 use crate::faults::target::{Target, has_only_clients};
@@ -55,11 +54,15 @@ impl Validator<'_> {
         self.check_start(&at, file.every.as_ref())?;
         let action = self.action(&file.action)?;
         let (operation, name) = action.operation;
-        if let Some(key) = action.key.filter(|_| !uses_key(operation, self.keys)) {
+        let has_effect = || match self.mode.actions.iter().find(|it| it.name == name) {
+            Some(named) if !action.servers.is_empty() => named.takes_key,
+            _ => uses_key(operation, self.keys),
+        };
+        if let Some(key) = action.key.filter(|_| !has_effect()) {
             let message = format!("`{name}` is not for a key, so `{key}` has no effect");
             self.warn(
                 self.at(file.action.span(), message)
-                    .help(format!("write \"{name}\"")),
+                    .help(format!("leave `{key}` out")),
             );
         }
         let by = match &file.client {
@@ -103,8 +106,8 @@ impl Validator<'_> {
         let for_servers = self.mode.actions.iter().find(|action| action.name == name);
         for word in words {
             let key = word.strip_prefix('k').and_then(|key| key.parse().ok());
-            let is_key = |it: &&ActionInfo| it.takes_key && key.is_some() && it.class != Some('k');
-            if let Some(takes) = for_servers.filter(|it| !is_key(it)) {
+            let is_server = || self.servers.iter().any(|it| it.to_string() == word);
+            if let Some(takes) = for_servers.filter(|_| key.is_none() || is_server()) {
                 let example = takes.class.unwrap_or(self.servers[0].letter());
                 let help = format!("write \"{name} {example}1\"");
                 if takes
