@@ -508,3 +508,23 @@ fn list_prints_all_names_of_a_mode() {
     assert_eq!(output.status.code(), Some(0));
     assert_snapshot!(String::from_utf8_lossy(&output.stdout));
 }
+
+#[test]
+fn completions_and_man_pages_know_every_command() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let netsplit = |args: &[&str]| {
+        let (said, code) = crate::external_histories::netsplit(folder.path(), args);
+        assert_eq!(code, Some(0), "{said}");
+        said
+    };
+    for shell in ["bash", "zsh", "fish", "powershell", "elvish"] {
+        assert!(netsplit(&["completions", shell]).contains("verify-fix"));
+    }
+    assert!(netsplit(&["man"]).contains("netsplit\\-replay(1)"));
+    netsplit(&["man", "--out", "man1"]);
+    for (page, flag) in [("replay", "\\-\\-why"), ("maelstrom-test", "\\-\\-nemesis")] {
+        let page = folder.path().join(format!("man1/netsplit-{page}.1"));
+        let text = std::fs::read_to_string(page).expect("it is written");
+        assert!(text.contains(flag), "{flag}");
+    }
+}

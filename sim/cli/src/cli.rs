@@ -23,6 +23,8 @@ mod exit_code;
 mod experiment;
 mod files;
 mod former;
+#[cfg(feature = "help-files")]
+mod help_files;
 mod interrupt;
 mod maelstrom;
 mod merge;
@@ -111,6 +113,12 @@ enum Command {
         #[expect(clippy::option_option, reason = "a flag whose value can be omitted")]
         readme: Option<Option<String>>,
     },
+    /// Print the script that completes commands and flags in a shell.
+    #[cfg(feature = "help-files")]
+    Completions(help_files::CompletionsArgs),
+    /// Print the man page, or write one for each command.
+    #[cfg(feature = "help-files")]
+    Man(help_files::ManArgs),
 }
 
 /// Context of a command.
@@ -193,6 +201,10 @@ fn dispatch(testbed: &Testbed<'_>, command: Option<Command>) -> Result<u8, Repor
         Some(Command::Schema { mode, readme }) => {
             print_form(modes, mode.as_deref(), readme.as_ref())
         }
+        #[cfg(feature = "help-files")]
+        Some(Command::Completions(args)) => Ok(help_files::completions(&testbed.program, &args)),
+        #[cfg(feature = "help-files")]
+        Some(Command::Man(args)) => help_files::man(&testbed.program, &args),
     }
 }
 
