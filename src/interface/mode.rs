@@ -504,6 +504,9 @@ pub enum ServerFault {
     Other(NodeId),
     /// The link between two servers has any fault, in one direction or both.
     Link(NodeId, NodeId),
+    /// The cluster is not up yet ([`Mode::startup_time`]). Unless a registry holds despite that, an update that it acknowledges so
+    /// early has the whole `recovery` to arrive.
+    Start,
 }
 
 /// An operation that clients can be asked for.

@@ -214,6 +214,8 @@ impl Mode for SessionData {
                     && config.options.rules.monotonic_versions
             }
             ServerFault::Disk(node) => node.letter() != META,
+            // In version 5 the retries of a publish run out before a data server is known, and only a renewal repairs that.
+            ServerFault::Start => config.options.generation == Generation::V6,
             _ => false,
         }
     }

@@ -430,7 +430,8 @@ impl<'a> RegistryChecker<'a> {
         let (publisher, watcher) = (latest.client, read.client);
         let (since, until) = (earlier(read.invoked.at, self.bounds.lag), read.returned.at);
         let is_excused = self.is_disturbed([publisher, watcher], since, until)
-            || self.faults.has_crashed(publisher, latest.invoked.at, until);
+            || self.faults.has_crashed(publisher, latest.invoked.at, until)
+            || since < self.faults.due_from(acknowledged.at, self.bounds.recovery);
         let age = read.invoked.at.since(acknowledged.at);
         let found = describe(found);
         (!is_excused).then(|| {

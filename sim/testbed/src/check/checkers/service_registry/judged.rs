@@ -15,14 +15,15 @@ pub(super) fn count(history: &RegistryHistory, run: FinishedRun<'_>, bounds: Bou
         recovery,
     } = bounds;
     let fault_free = FaultFree::new(run.faults, recovery);
-    // For each key the first acknowledgement, and the first crash of a client that had published under it.
+    // For each key the first time from which `lag` counts, and the first crash of a client that had published under it.
     let mut firsts: SortedMap<Key, (Time, Time)> = SortedMap::new();
     for update in &history.updates {
         let Some(Moment { at, .. }) = update.acknowledged else {
             continue;
         };
-        let (acknowledged, crashed) = firsts.entry(update.key).or_insert((at, Time::NEVER));
-        *acknowledged = at.min(*acknowledged);
+        let begins = run.faults.due_from(at, recovery);
+        let (first, crashed) = firsts.entry(update.key).or_insert((begins, Time::NEVER));
+        *first = begins.min(*first);
         let crashes = run.faults.crashes_in(update.client, at, *crashed);
         if let (Some(_), Some(crash)) = (update.value, crashes.first()) {
             *crashed = *crash;

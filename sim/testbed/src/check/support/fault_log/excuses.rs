@@ -31,6 +31,8 @@ pub(crate) enum Cause {
 struct Terms {
     /// Time from the start of the run until their bounds begin.
     startup: Option<Span>,
+    /// Whether they hold despite [`ServerFault::Start`].
+    tolerates_start: bool,
     /// Faults of the run despite which they hold.
     tolerated: SortedSet<(Scope, Cause)>,
 }
@@ -47,6 +49,8 @@ pub(super) struct Excuses {
     terms: SortedMap<&'static str, Terms>,
     /// In the log of one guarantee: [`Terms::startup`].
     startup: Option<Span>,
+    /// In the log of one guarantee: [`Terms::tolerates_start`].
+    tolerates_start: bool,
     /// In the log of one guarantee: the periods that suspend it, if it depends on all servers.
     pub(super) suspensions: Option<Vec<Period>>,
 }
@@ -92,8 +96,10 @@ impl FaultLog {
         let terms = self.excuses.terms.entry(guarantee);
         let terms = terms.or_insert_with(|| Terms {
             startup,
+            tolerates_start: true,
             tolerated: all.collect(),
         });
+        terms.tolerates_start &= holds_despite(ServerFault::Start);
         terms.startup = terms
             .startup
             .zip(startup)
@@ -124,6 +130,16 @@ impl FaultLog {
         self.excuses.startup.map_or(recovery, |it| it.min(recovery))
     }
 
+    /// The time from which a bound counts for an update. One that the start may have lost has the whole `recovery` to be repaired.
+    pub(crate) fn due_from(&self, acknowledged: Time, recovery: Span) -> Time {
+        let is_early = acknowledged <= Time::ZERO + self.startup(recovery);
+        if is_early && !self.excuses.tolerates_start {
+            Time::ZERO + recovery
+        } else {
+            acknowledged
+        }
+    }
+
     /// The log for the checker of a guarantee.
     pub(crate) fn for_guarantee(&self, guarantee: &str) -> Cow<'_, FaultLog> {
         let Some((_, terms)) = self.excuses.terms.iter().find(|(it, _)| **it == guarantee) else {
@@ -131,6 +147,7 @@ impl FaultLog {
         };
         let mut log = self.clone();
         log.excuses.startup = terms.startup;
+        log.excuses.tolerates_start = terms.tolerates_start;
         if terms.tolerated.is_empty() {
             return Cow::Owned(log);
         }
