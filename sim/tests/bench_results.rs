@@ -4,13 +4,13 @@
 use std::fs;
 use std::path::Path;
 
-use netsplit::caspaxos::CasPaxos;
 use netsplit_sim::bench::matrix::{self, CLIENT, FLUSH, LINKS, LoadLevel, Parameter};
 use netsplit_sim::bench::{Figures, Results};
 use netsplit_sim::modes::SHIPPED;
 use netsplit_sim::report::throughput;
 
 use crate::outputs::{netsplit, run_line};
+use crate::trace_util::shipped_mode;
 
 const FIGURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../reports/throughput.json");
 
@@ -24,8 +24,8 @@ fn committed() -> Results {
 fn bench_check_names_a_changed_figure() {
     let folder = tempfile::tempdir().expect("a folder");
     let folder = folder.path();
-    let name = matrix::lost(&CasPaxos);
-    let mut cases = matrix::of(&CasPaxos);
+    let name = matrix::lost(shipped_mode("caspaxos"));
+    let mut cases = matrix::of(shipped_mode("caspaxos"));
     cases.retain(|case| case.name == name);
     let mut results = netsplit_sim::bench::measure(&cases, 1, || {}).expect("it is valid");
     let figures: &mut Figures = results.get_mut(&name).expect("it is measured");
@@ -107,7 +107,7 @@ fn sync_figures_are_compared_only_if_the_baseline_has_them() {
 
 #[test]
 fn page_of_one_mode_names_no_other() {
-    let page = throughput::page(&[&CasPaxos], &committed());
+    let page = throughput::page(&[shipped_mode("caspaxos")], &committed());
     assert!(page.contains("## By distance") && !page.contains("## By buffers"));
     for mode in SHIPPED {
         assert_eq!(page.contains(mode.name()), mode.name() == "caspaxos");

@@ -6,11 +6,11 @@ use std::path::Path;
 use std::process::Command;
 
 use netsplit::Time;
-use netsplit::raft::Raft;
-use netsplit_sim::AnyMode;
 use netsplit_sim::scenario::Source;
 use netsplit_sim::world::probe::{Fork, Probe};
 use netsplit_sim::world::runtime::Backend;
+
+use crate::trace_util::shipped_mode;
 
 /// Followers acknowledge entries that they have not flushed, and all servers lose power. Only a client can tell.
 const LOST_WRITE: &str = r#"mode = "raft"
@@ -107,7 +107,7 @@ fn run_is_lost_when_the_power_fails_and_the_page_opens_there() {
 
 #[test]
 fn fork_keeps_the_steps_before_it_and_changes_later_ones() {
-    let scenario = Raft
+    let scenario = shipped_mode("raft")
         .read(&Source::new("lost.toml", LOST_WRITE))
         .expect("it is valid");
     let run = |fork, until| {

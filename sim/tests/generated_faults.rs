@@ -4,11 +4,10 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-use netsplit::raft::Raft;
-use netsplit::sibling_quorum::SiblingQuorum;
-use netsplit::zone_sync::ZoneSync;
 use netsplit_sim::AnyMode;
 use toml::{Table, Value};
+
+use crate::trace_util::shipped_mode;
 
 fn scenario_of(mode: &dyn AnyMode, seed: u64) -> Table {
     let source = mode.draw(seed, None).expect("it is drawn");
@@ -37,8 +36,8 @@ fn no_link_leads_from_a_node_to_itself() {
             .any(|link| is_named(link, "from") && is_named(link, "to"))
     };
     // Such a fault is rare, and each new kind of fault moves it to other seeds.
-    assert!(faults_in(&Raft, 0..20_000).any(|fault| is_between(&fault, "any")));
-    for fault in faults_of(&Raft) {
+    assert!(faults_in(shipped_mode("raft"), 0..20_000).any(|fault| is_between(&fault, "any")));
+    for fault in faults_of(shipped_mode("raft")) {
         assert!(
             !is_between(&fault, "leader") && !is_between(&fault, "that_node"),
             "{fault}"
@@ -48,7 +47,7 @@ fn no_link_leads_from_a_node_to_itself() {
 
 #[test]
 fn class_may_crash_but_not_lose_all_its_disks() {
-    let faults = faults_of(&SiblingQuorum);
+    let faults = faults_of(shipped_mode("sibling_quorum"));
     let class = Value::from("controllers");
     let hits_class = |key| faults.iter().any(|fault| fault.get(key) == Some(&class));
     assert!(hits_class("crash"));
@@ -57,7 +56,7 @@ fn class_may_crash_but_not_lose_all_its_disks() {
 
 #[test]
 fn stale_dns_reaches_clients_and_begins_with_the_removal_of_a_server() {
-    let faults = faults_of(&ZoneSync);
+    let faults = faults_of(shipped_mode("zone_sync"));
     let is_stale = |dns: &Value| dns["answer"].as_str() == Some("stale");
     let pairs = faults.iter().zip(&faults[1..]);
     let mut pairs = pairs
@@ -77,14 +76,14 @@ fn stale_dns_reaches_clients_and_begins_with_the_removal_of_a_server() {
 
 #[test]
 fn clusters_have_every_size_from_a_single_server() {
-    let size = |seed| scenario_of(&Raft, seed)["nodes"].as_integer();
+    let size = |seed| scenario_of(shipped_mode("raft"), seed)["nodes"].as_integer();
     let sizes: BTreeSet<i64> = (0..400).filter_map(size).collect();
     assert_eq!(sizes, (1..=7).collect());
 }
 
 #[test]
 fn servers_restart_within_a_round_trip() {
-    let restarts = faults_of(&Raft)
+    let restarts = faults_of(shipped_mode("raft"))
         .into_iter()
         .filter(|it| it.contains_key("power_loss"));
     let instant = restarts.filter(|it| it["for"].as_str() == Some("1ms"));
@@ -94,7 +93,7 @@ fn servers_restart_within_a_round_trip() {
 
 #[test]
 fn isolated_leader_loses_both_directions_at_one_time() {
-    let mut faults = faults_of(&Raft);
+    let mut faults = faults_of(shipped_mode("raft"));
     faults.retain(|it| it.get("flaky_link").and_then(|link| link.get("loss")) == Some(&1.0.into()));
     assert!(!faults.is_empty());
     for pair in faults.chunks(2) {

@@ -1,5 +1,5 @@
 //! `netsplit run --check-determinism` finds processes that use ambient randomness or the iteration order of a hash map.
-//! This program has its own command line with three such modes, and with modes that print, stop or end a run.
+//! This program has its own command line with a mode that has such leaks, and can print, stop or end a run.
 
 use std::fmt;
 use std::hint::black_box;
@@ -15,28 +15,43 @@ use netsplit::{
 use netsplit_sim::Source;
 use netsplit_sim::modes::AnyMode;
 use netsplit_sim::report::trace::{self, TraceFilter};
+use serde::{Deserialize, Serialize};
 
-/// Nodes that send beats. `LEAK` selects the source of nondeterminism, or another mistake.
+/// Nodes that send beats.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-struct Leaky<const LEAK: usize>;
+struct Leaky;
 
-const NOTHING: usize = 0;
-const RANDOMNESS: usize = 1;
-const MAP_ORDER: usize = 2;
-const UNKNOWN_RECEIVER: usize = 3;
-const ZERO_DELAY: usize = 4;
-/// Ambient randomness in a mode that never recovers, so that every run fails.
-const FAILING_RANDOMNESS: usize = 5;
-/// Beats to all servers in the order of a hash map, which changes no arrival.
-const SEND_ORDER: usize = 6;
-const EXIT: usize = 7;
-/// Prints and logs at each start.
-const PRINTS: usize = 8;
-const LARGE_STACK: usize = 9;
-const STOPPING_CLIENT: usize = 10;
+#[derive(Clone, Default, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+struct Options {
+    leak: Leak,
+}
+
+/// The source of nondeterminism, or another mistake.
+#[derive(Clone, Copy, Default, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+enum Leak {
+    #[default]
+    Nothing,
+    Randomness,
+    MapOrder,
+    UnknownReceiver,
+    ZeroDelay,
+    /// Ambient randomness in a cluster that never recovers, so that every run fails.
+    FailingRandomness,
+    /// Beats to all servers in the order of a hash map, which changes no arrival.
+    SendOrder,
+    Exit,
+    /// Prints and logs at each start.
+    Prints,
+    LargeStack,
+    StoppingClient,
+}
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-struct Node<const LEAK: usize>(Vec<NodeId>);
+struct Node {
+    servers: Vec<NodeId>,
+    leak: Leak,
+}
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct Beat;
@@ -51,14 +66,14 @@ netsplit::kinds! { Beat { "beat" => Self } }
 
 impl Size for Beat {}
 
-impl<const LEAK: usize> Protocol for Leaky<LEAK> {
+impl Protocol for Leaky {
     type Message = Beat;
     type Timer = ();
     type Record = Never;
     type Request = u64;
     type Response = u64;
     type Note = Never;
-    type Options = ();
+    type Options = Options;
 }
 
 #[expect(clippy::disallowed_types, reason = "this is the leak")]
@@ -82,53 +97,56 @@ fn use_stack(kibibytes: u32) {
     black_box(&frame);
 }
 
-impl<const LEAK: usize> Process for Node<LEAK> {
-    type Protocol = Leaky<LEAK>;
+impl Process for Node {
+    type Protocol = Leaky;
 
     fn boot(
-        config: &Arc<Config<Leaky<LEAK>>>,
+        config: &Arc<Config<Leaky>>,
         me: NodeId,
         incarnation: Incarnation,
         _: Now,
         _: &[Result<Never, Damage>],
-        out: &mut Outbox<Leaky<LEAK>>,
+        out: &mut Outbox<Leaky>,
     ) -> Self {
-        if LEAK == PRINTS {
+        let leak = config.options.leak;
+        if leak == Leak::Prints {
             print!("starting\nlistening");
             tracing::info!(port = 7000, "listening");
         }
-        let has_timer = match LEAK {
-            STOPPING_CLIENT => me.is_client() && incarnation.0 == 0,
+        let has_timer = match leak {
+            Leak::StoppingClient => me.is_client() && incarnation.0 == 0,
             _ => !me.is_client(),
         };
         if has_timer {
             out.arm((), Span::millis(10));
         }
-        Node(config.servers.clone())
+        let servers = config.servers.clone();
+        Node { servers, leak }
     }
 
-    fn step(&mut self, _: Now, input: Input<Leaky<LEAK>>, out: &mut Outbox<Leaky<LEAK>>) {
+    fn step(&mut self, _: Now, input: Input<Leaky>, out: &mut Outbox<Leaky>) {
+        let leak = self.leak;
         match input {
-            Input::Fired(()) if LEAK == UNKNOWN_RECEIVER => out.send(NodeId::server(6), Beat),
-            Input::Fired(()) if LEAK == ZERO_DELAY => out.arm((), Span::ZERO),
-            Input::Fired(()) if LEAK == EXIT => std::process::exit(0),
-            Input::Fired(()) if LEAK == LARGE_STACK => use_stack(4096),
-            Input::Fired(()) if LEAK == STOPPING_CLIENT => out.stop("it gives up"),
-            Input::Fired(()) if LEAK == SEND_ORDER => {
-                for peer in in_map_order(&self.0) {
+            Input::Fired(()) if leak == Leak::UnknownReceiver => out.send(NodeId::server(6), Beat),
+            Input::Fired(()) if leak == Leak::ZeroDelay => out.arm((), Span::ZERO),
+            Input::Fired(()) if leak == Leak::Exit => std::process::exit(0),
+            Input::Fired(()) if leak == Leak::LargeStack => use_stack(4096),
+            Input::Fired(()) if leak == Leak::StoppingClient => out.stop("it gives up"),
+            Input::Fired(()) if leak == Leak::SendOrder => {
+                for peer in in_map_order(&self.servers) {
                     out.send(peer, Beat);
                 }
             }
             Input::Fired(()) => {
-                let wait = if LEAK == RANDOMNESS || LEAK == FAILING_RANDOMNESS {
+                let wait = if leak == Leak::Randomness || leak == Leak::FailingRandomness {
                     ambient_randomness() % 10_000_000
                 } else {
                     5_000_000
                 };
-                let peer = if LEAK == MAP_ORDER {
-                    in_map_order(&self.0)[0]
+                let peer = if leak == Leak::MapOrder {
+                    in_map_order(&self.servers)[0]
                 } else {
-                    self.0[0]
+                    self.servers[0]
                 };
                 out.arm((), Span::millis(10) + Span::nanos(wait));
                 out.send(peer, Beat);
@@ -139,20 +157,8 @@ impl<const LEAK: usize> Process for Node<LEAK> {
     }
 }
 
-impl<const LEAK: usize> Mode for Leaky<LEAK> {
-    const NAME: &'static str = [
-        "tight",
-        "leaks_randomness",
-        "leaks_map_order",
-        "unknown_receiver",
-        "zero_delay",
-        "fails_with_randomness",
-        "leaks_send_order",
-        "exits",
-        "prints",
-        "large_stack",
-        "stopping_client",
-    ][LEAK];
+impl Mode for Leaky {
+    const NAME: &'static str = "leaky";
     const ABOUT: &'static str = "beats with nondeterministic times or receivers";
     const SERVERS: &'static [NodeClass] = &[NodeClass::alike(1..=9)];
     const OPERATIONS: &'static [Operation<Self>] = &[Operation {
@@ -162,8 +168,8 @@ impl<const LEAK: usize> Mode for Leaky<LEAK> {
         request: |_, args| args.value.name,
     }];
 
-    type Server = Node<LEAK>;
-    type Client = Node<LEAK>;
+    type Server = Node;
+    type Client = Node;
     type Invariants = ();
 
     fn promises(_: &Config<Self>) -> Vec<Guarantee<Self>> {
@@ -174,34 +180,23 @@ impl<const LEAK: usize> Mode for Leaky<LEAK> {
         Span::secs(1)
     }
 
-    fn settled(_: &impl Cluster<Self>) -> Result<(), String> {
-        if LEAK == FAILING_RANDOMNESS {
+    fn settled(cluster: &impl Cluster<Self>) -> Result<(), String> {
+        let first = cluster.server(cluster.servers()[0]);
+        if first.is_some_and(|node| node.leak == Leak::FailingRandomness) {
             return Err("the beats go on".into());
         }
         Ok(())
     }
 }
 
-const MODES: [&dyn AnyMode; 11] = [
-    &Leaky::<NOTHING>,
-    &Leaky::<RANDOMNESS>,
-    &Leaky::<MAP_ORDER>,
-    &Leaky::<UNKNOWN_RECEIVER>,
-    &Leaky::<ZERO_DELAY>,
-    &Leaky::<FAILING_RANDOMNESS>,
-    &Leaky::<SEND_ORDER>,
-    &Leaky::<EXIT>,
-    &Leaky::<PRINTS>,
-    &Leaky::<LARGE_STACK>,
-    &Leaky::<STOPPING_CLIENT>,
-];
+const MODES: [&dyn AnyMode; 1] = [&Leaky];
 
 /// Set for a program whose fresh processes end without a result.
 const FAILING_REPLAY: &str = "FAILING_REPLAY";
 
 fn failed_process_is_no_divergence() -> Result<(), Failed> {
     let folder = tempfile::tempdir()?;
-    fs::write(folder.path().join("a.toml"), scenario("tight"))?;
+    fs::write(folder.path().join("a.toml"), scenario("Nothing"))?;
     let output = Command::new(env::current_exe()?)
         .args(["run", "a.toml", "--check-determinism"])
         .env(FAILING_REPLAY, "1")
@@ -217,7 +212,7 @@ fn exit_in_a_step_is_a_failure() -> Result<(), Failed> {
     let folder = tempfile::tempdir()?;
     let [junit, summary] =
         ["junit.xml", "summary.md"].map(|name| folder.path().join(name).display().to_string());
-    let output = output_of("exits", &["run", "--junit", &junit, "--summary", &summary])?;
+    let output = output_of("Exit", &["run", "--junit", &junit, "--summary", &summary])?;
     let printed = String::from_utf8_lossy(&output.stderr);
     let is_right = output.status.code() == Some(1)
         && printed.contains("leak.toml, seed 0: `std::process::exit`")
@@ -229,7 +224,7 @@ fn exit_in_a_step_is_a_failure() -> Result<(), Failed> {
 #[cfg(unix)]
 fn prints_go_to_standard_error() -> Result<(), Failed> {
     for target in ["-", "/dev/stdout"] {
-        let output = output_of("prints", &["run", "--check-determinism", "--junit", target])?;
+        let output = output_of("Prints", &["run", "--check-determinism", "--junit", target])?;
         let [out, errors] = [&output.stdout, &output.stderr].map(|it| String::from_utf8_lossy(it));
         assert!(output.status.success(), "{output:?}");
         assert_eq!(out.matches("<?xml").count(), 1, "{out}");
@@ -245,7 +240,7 @@ fn prints_go_to_standard_error() -> Result<(), Failed> {
 fn standard_output_and_error_are_two_targets() -> Result<(), Failed> {
     let folder = tempfile::tempdir()?;
     let [file, out, errors] = ["a.toml", "out", "errors"].map(|it| folder.path().join(it));
-    fs::write(&file, scenario("tight"))?;
+    fs::write(&file, scenario("Nothing"))?;
     let status = Command::new(env::current_exe()?)
         .args(["run", "--junit", "/dev/stdout", "--summary", "/dev/stderr"])
         .arg(file)
@@ -258,9 +253,9 @@ fn standard_output_and_error_are_two_targets() -> Result<(), Failed> {
 }
 
 fn log_has_time_node_and_fields() -> Result<(), Failed> {
-    let scenario = MODES[PRINTS].read(&Source::new("a.toml", scenario("prints")))?;
+    let scenario = MODES[0].read(&Source::new("a.toml", scenario("Prints")))?;
     // The mode has the name of this crate, or another one.
-    for mode in ["leaks", "prints"] {
+    for mode in ["leaks", "leaky"] {
         let filter = TraceFilter::read("leaks=info", mode)?;
         let (_, text) = trace::text(filter, || scenario.run_inline(0));
         assert!(
@@ -271,13 +266,13 @@ fn log_has_time_node_and_fields() -> Result<(), Failed> {
     Ok(())
 }
 
-/// Set for a program that only calls `assert_scenario` with this mode.
-const ASSERTED_MODE: &str = "ASSERTED_MODE";
+/// Set for a program that only calls `assert_scenario` with this leak.
+const ASSERTED_LEAK: &str = "ASSERTED_LEAK";
 
 fn assert_scenario_prints_warnings() -> Result<(), Failed> {
-    for (mode, warns) in [("tight", false), ("stopping_client", true)] {
+    for (leak, warns) in [("Nothing", false), ("StoppingClient", true)] {
         let output = Command::new(env::current_exe()?)
-            .env(ASSERTED_MODE, mode)
+            .env(ASSERTED_LEAK, leak)
             .output()?;
         let printed = String::from_utf8_lossy(&output.stderr);
         assert!(output.status.success(), "{output:?}");
@@ -292,12 +287,13 @@ const EMBEDS: &str = "EMBEDS";
 fn file_that_is_not_embedded_is_named() -> Result<(), Failed> {
     let folder = tempfile::tempdir()?;
     fs::create_dir(folder.path().join("scenarios"))?;
-    for (mode, is_named) in [
-        ("tight", false),
-        ("of_another_program", false),
-        ("zero_delay", true),
+    let of_another_program = scenario("Nothing").replace("leaky", "other");
+    for (text, is_named) in [
+        (scenario("Nothing"), false),
+        (of_another_program, false),
+        (scenario("ZeroDelay"), true),
     ] {
-        fs::write(folder.path().join("scenarios/b.toml"), scenario(mode))?;
+        fs::write(folder.path().join("scenarios/b.toml"), text)?;
         let output = Command::new(env::current_exe()?)
             .env(EMBEDS, "1")
             .current_dir(&folder)
@@ -313,15 +309,15 @@ fn file_that_is_not_embedded_is_named() -> Result<(), Failed> {
 }
 
 fn main() -> ExitCode {
-    if let Some(mode) = env::var_os(ASSERTED_MODE) {
+    if let Some(leak) = env::var_os(ASSERTED_LEAK) {
         netsplit_sim::assert_scenario(
             &MODES,
-            &Source::new("a.toml", scenario(&mode.to_string_lossy())),
+            &Source::new("a.toml", scenario(&leak.to_string_lossy())),
         );
         return ExitCode::SUCCESS;
     }
     if env::var_os(EMBEDS).is_some() {
-        return netsplit_sim::main(&MODES, &[Source::new("a.toml", scenario("tight"))]);
+        return netsplit_sim::main(&MODES, &[Source::new("a.toml", scenario("Nothing"))]);
     }
     if env::var_os(FAILING_REPLAY).is_some() && env::args().any(|arg| arg == "replay") {
         return ExitCode::FAILURE;
@@ -360,57 +356,57 @@ fn trials() -> Vec<Trial> {
             file_that_is_not_embedded_is_named,
         ),
         Trial::test("run_has_the_stack_of_a_main_thread", || {
-            expect("large_stack", 0, "pass")
+            expect("LargeStack", 0, "pass")
         }),
         Trial::test("deterministic_mode_passes", || {
             expect(
-                "tight",
+                "Nothing",
                 0,
                 "each of 3 runs gave the same digest in a fresh process",
             )
         }),
         Trial::test("ambient_randomness_is_found", || {
-            expect("leaks_randomness", 1, "NOT DETERMINISTIC")
+            expect("Randomness", 1, "NOT DETERMINISTIC")
         }),
         Trial::test("nondeterministic_scenario_fails_in_the_table", || {
-            expect("leaks_randomness", 1, "  FAIL  ")
+            expect("Randomness", 1, "  FAIL  ")
         }),
         Trial::test("hash_map_order_is_found_with_first_differing_event", || {
-            expect("leaks_map_order", 1, "  - ")
+            expect("MapOrder", 1, "  - ")
         }),
         Trial::test("order_of_sends_in_one_step_is_found", || {
-            expect("leaks_send_order", 1, "NOT DETERMINISTIC")
+            expect("SendOrder", 1, "NOT DETERMINISTIC")
         }),
         Trial::test("unknown_receiver_is_named_with_the_message", || {
-            expect_violation("unknown_receiver", "sends `beat` to n6, but there is no n6")
+            expect_violation("UnknownReceiver", "sends `beat` to n6, but there is no n6")
         }),
         Trial::test("timer_with_zero_delay_is_a_livelock", || {
-            expect_violation("zero_delay", "a delay of zero; the last is a timer of n")
+            expect_violation("ZeroDelay", "a delay of zero; the last is a timer of n")
         }),
         Trial::test("shrink_warns_only_of_a_nondeterministic_failure", || {
             let warning = "seed 0: NOT DETERMINISTIC";
-            expect_warning("fails_with_randomness", "0", warning, true)?;
-            expect_warning("unknown_receiver", "0", warning, false)
+            expect_warning("FailingRandomness", "0", warning, true)?;
+            expect_warning("UnknownReceiver", "0", warning, false)
         }),
         Trial::test("shrink_warns_only_of_a_time_limit_that_it_reached", || {
-            expect_warning("unknown_receiver", "0", "time is up", true)?;
-            expect_warning("unknown_receiver", "3600", "time is up", false)
+            expect_warning("UnknownReceiver", "0", "time is up", true)?;
+            expect_warning("UnknownReceiver", "3600", "time is up", false)
         }),
     ]
 }
 
-/// Scenario of a mode with five servers and no faults.
-fn scenario(mode: &str) -> String {
+/// Scenario with a [`Leak`], five servers and no faults.
+fn scenario(leak: &str) -> String {
     format!(
-        "mode = '{mode}'\nnodes = 5\nseeds = '0..3'\nduration = '1s'\n\
+        "mode = 'leaky'\noptions.leak = '{leak}'\nnodes = 5\nseeds = '0..3'\nduration = '1s'\n\
          workload = {{ clients = 1, rate = '5/s', mix = {{ echo = 1 }} }}\n"
     )
 }
 
-/// Output of a command of this program for seed 0 of a mode's scenario.
-fn output_of(mode: &str, args: &[&str]) -> Result<Output, Failed> {
+/// Output of a command of this program for seed 0 of the scenario with a leak.
+fn output_of(leak: &str, args: &[&str]) -> Result<Output, Failed> {
     let folder = tempfile::tempdir()?;
-    fs::write(folder.path().join("leak.toml"), scenario(mode))?;
+    fs::write(folder.path().join("leak.toml"), scenario(leak))?;
     let output = Command::new(env::current_exe()?)
         .args(args)
         .args(["leak.toml", "--seed", "0", "--jobs", "1"])
@@ -419,9 +415,9 @@ fn output_of(mode: &str, args: &[&str]) -> Result<Output, Failed> {
     Ok(output)
 }
 
-/// Checks that a run of a mode fails with this evidence.
-fn expect_violation(mode: &str, evidence: &str) -> Result<(), Failed> {
-    let output = output_of(mode, &["run"])?;
+/// Checks that a run with a leak fails with this evidence.
+fn expect_violation(leak: &str, evidence: &str) -> Result<(), Failed> {
+    let output = output_of(leak, &["run"])?;
     let printed = String::from_utf8_lossy(&output.stdout);
     if output.status.code() == Some(1) && printed.contains(evidence) {
         return Ok(());
@@ -430,8 +426,8 @@ fn expect_violation(mode: &str, evidence: &str) -> Result<(), Failed> {
 }
 
 /// Checks that `shrink` succeeds with a time limit, and whether it prints a warning.
-fn expect_warning(mode: &str, seconds: &str, warning: &str, warns: bool) -> Result<(), Failed> {
-    let output = output_of(mode, &["shrink", "--seconds", seconds])?;
+fn expect_warning(leak: &str, seconds: &str, warning: &str, warns: bool) -> Result<(), Failed> {
+    let output = output_of(leak, &["shrink", "--seconds", seconds])?;
     let printed = String::from_utf8_lossy(&output.stderr);
     if output.status.success() && printed.contains(warning) == warns {
         return Ok(());
@@ -439,11 +435,11 @@ fn expect_warning(mode: &str, seconds: &str, warning: &str, warns: bool) -> Resu
     Err(format!("{output:?}").into())
 }
 
-/// Runs a scenario of a mode with this program, and checks the exit code, the output and the JUnit file.
-fn expect(mode: &str, code: i32, text: &str) -> Result<(), Failed> {
+/// Runs a scenario with a leak in this program, and checks the exit code, the output and the JUnit file.
+fn expect(leak: &str, code: i32, text: &str) -> Result<(), Failed> {
     let folder = tempfile::tempdir()?;
     let file = folder.path().join("leak.toml");
-    fs::write(&file, scenario(mode))?;
+    fs::write(&file, scenario(leak))?;
     let output = Command::new(env::current_exe()?)
         .arg("run")
         .arg(&file)

@@ -26,7 +26,6 @@ mod faults;
 mod full_size;
 mod fuzz_regressions;
 mod generated_faults;
-mod grow_only_set;
 mod history_models;
 mod history_results;
 mod ineffective_scenarios;

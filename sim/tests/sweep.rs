@@ -4,11 +4,6 @@
 use std::ops::{ControlFlow, Range};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
-use netsplit::caspaxos::CasPaxos;
-use netsplit::raft::Raft;
-use netsplit::session_data::SessionData;
-use netsplit::sibling_quorum::SiblingQuorum;
-use netsplit::zone_sync::ZoneSync;
 use netsplit::{Kinds, Mode};
 use netsplit_sim::explore::shrink::Shrinker;
 use netsplit_sim::explore::sweep::{SeedResult, Shard, sweep};
@@ -21,6 +16,7 @@ use walkdir::WalkDir;
 
 use crate::full_size::quick_or_full;
 use crate::mode_list::map_modes;
+use crate::trace_util::shipped_mode;
 
 fn sweep_results(
     mode: &dyn AnyMode,
@@ -40,10 +36,7 @@ fn sweep_results(
 /// Seed 34716 had a late copy of a registration, which undid a withdrawal in version 5 after the fault phase.
 #[test]
 fn theme_leaves_out_the_faults_that_it_excludes() {
-    let mut shipped = modes::SHIPPED.iter();
-    let mode = shipped
-        .find(|mode| mode.name() == SessionData::NAME)
-        .expect("it is shipped");
+    let mode = shipped_mode("session_data");
     let texts = (34_600..34_800).map(|seed| mode.draw(seed, None).expect("it is drawn").text);
     let (of_version_5, others): (Vec<String>, Vec<String>) =
         texts.partition(|text| text.contains("version 5"));
@@ -56,7 +49,12 @@ fn theme_leaves_out_the_faults_that_it_excludes() {
 /// Seed 3201407 had frequent snapshots without the short log that belongs to them, which overloaded its disks.
 #[test]
 fn theme_sets_the_lines_of_one_string_together() {
-    let texts = (3_201_200..3_201_500).map(|seed| Raft.draw(seed, None).expect("it is drawn").text);
+    let texts = (3_201_200..3_201_500).map(|seed| {
+        shipped_mode("raft")
+            .draw(seed, None)
+            .expect("it is drawn")
+            .text
+    });
     let mut frequent = texts
         .filter(|text| text.contains("snapshot_interval = 3\n"))
         .peekable();
@@ -67,7 +65,10 @@ fn theme_sets_the_lines_of_one_string_together() {
 #[test]
 fn theme_has_its_required_options_in_every_scenario() {
     for seed in 0..300 {
-        let text = SessionData.draw(seed, None).expect("it is drawn").text;
+        let text = shipped_mode("session_data")
+            .draw(seed, None)
+            .expect("it is drawn")
+            .text;
         assert_eq!(
             text.contains("version 5"),
             text.contains("generation = \"ring\""),
@@ -78,7 +79,12 @@ fn theme_has_its_required_options_in_every_scenario() {
 
 #[test]
 fn generated_workload_has_operators_only_if_the_options_allow_their_requests() {
-    let texts = (0..100).map(|seed| SiblingQuorum.draw(seed, None).expect("it is drawn").text);
+    let texts = (0..100).map(|seed| {
+        shipped_mode("sibling_quorum")
+            .draw(seed, None)
+            .expect("it is drawn")
+            .text
+    });
     let has_operators =
         |text: &String| text.contains(" register = ") || text.contains(" remove = ");
     let mut operated = texts.filter(has_operators).peekable();
@@ -123,11 +129,12 @@ fn last_of_nine_shards_has_limited_bandwidth() {
 #[test]
 fn sweep_in_shards_finds_the_same() {
     let count = quick_or_full(10, 40);
-    let whole = sweep_results(&CasPaxos, 0..count, Shard::WHOLE, 2);
+    let whole = sweep_results(shipped_mode("caspaxos"), 0..count, Shard::WHOLE, 2);
     assert_eq!(whole.len() as u64, count);
     for of in [2, 7] {
-        let parts =
-            (1..=of).flat_map(|number| sweep_results(&CasPaxos, 0..count, Shard { number, of }, 1));
+        let parts = (1..=of).flat_map(|number| {
+            sweep_results(shipped_mode("caspaxos"), 0..count, Shard { number, of }, 1)
+        });
         let mut parts: Vec<SeedResult> = parts.collect();
         parts.sort_by_key(|one| one.seed);
         assert_eq!(parts, whole);
@@ -207,7 +214,12 @@ fn mended_scenarios_pass() {
 #[test]
 fn generated_scenarios_of_version_5_have_the_rules_against_older_states() {
     let seeds = (0..300).chain([92_012_398, 787_043]);
-    let drawn = seeds.map(|seed| SessionData.draw(seed, None).expect("it is drawn").text);
+    let drawn = seeds.map(|seed| {
+        shipped_mode("session_data")
+            .draw(seed, None)
+            .expect("it is drawn")
+            .text
+    });
     let ring: Vec<String> = drawn.filter(|text| text.contains("\"ring\"")).collect();
     assert!(ring.len() > 10, "{}", ring.len());
     for text in ring {
@@ -226,15 +238,18 @@ fn generated_faults_of_streams_name_clients_only_if_they_open_them() {
         };
         drawn.any(|text| text.lines().any(names))
     };
-    assert!(has(&SessionData, "from") && !has(&SessionData, "to"));
-    assert!(!has(&ZoneSync, "from") && !has(&ZoneSync, "to"));
-    assert!(has(&SessionData, "power_loss") && !has(&ZoneSync, "power_loss"));
+    assert!(has(shipped_mode("session_data"), "from") && !has(shipped_mode("session_data"), "to"));
+    assert!(!has(shipped_mode("zone_sync"), "from") && !has(shipped_mode("zone_sync"), "to"));
+    assert!(
+        has(shipped_mode("session_data"), "power_loss")
+            && !has(shipped_mode("zone_sync"), "power_loss")
+    );
 }
 
 #[test]
 fn only_a_scenario_with_a_quiet_end_checks_all_bounds_of_the_registry() {
     let unchecked = |seed| {
-        let scenario = SessionData
+        let scenario = shipped_mode("session_data")
             .read_generated(seed, Overrides::default())
             .expect("it is drawn");
         scenario.run(seed, Backend::Default).unchecked_bounds
@@ -256,7 +271,10 @@ fn quiet_end_keeps_a_client_down_only_if_the_mode_removes_dead_clients() {
         let mut parts = faults.iter().flat_map(|fault| &fault.parts);
         parts.any(|part| part.until == end && part.groups[0][0].is_client())
     };
-    assert!(has_dead_client(&SessionData) && !has_dead_client(&ZoneSync));
+    assert!(
+        has_dead_client(shipped_mode("session_data"))
+            && !has_dead_client(shipped_mode("zone_sync"))
+    );
 }
 
 fn shrinker_with_budget(events: u64) -> Shrinker<'static> {
@@ -277,7 +295,9 @@ fn shrink_bug(bug: &str, threads: usize) -> Source {
         enough: &|| false,
     };
     let failure = (0..100).find_map(|seed| {
-        let source = CasPaxos.draw(seed, Some(bug)).expect("it is drawn");
+        let source = shipped_mode("caspaxos")
+            .draw(seed, Some(bug))
+            .expect("it is drawn");
         shrinker.first(&source, seed).expect("it can be read")
     });
     let failure = failure.expect("the bug is found");
@@ -458,7 +478,7 @@ fn injected_bug_is_expected_although_time_is_up() {
         enough: &|| true,
     };
     let failure = (0..100).find_map(|seed| {
-        let source = CasPaxos
+        let source = shipped_mode("caspaxos")
             .draw(seed, Some("reads_locally"))
             .expect("it is drawn");
         shrinker.first(&source, seed).expect("it can be read")
@@ -472,7 +492,7 @@ fn injected_bug_is_expected_although_time_is_up() {
 #[test]
 fn shrinker_ignores_passing_scenario() {
     let shrinker = shrinker_with_budget(1);
-    let source = CasPaxos.draw(0, None).expect("it is drawn");
+    let source = shipped_mode("caspaxos").draw(0, None).expect("it is drawn");
     assert!(
         shrinker
             .first(&source, 0)
@@ -522,7 +542,7 @@ fn nearest_passing(text: &str, seed: u64) -> (Source, String) {
 fn fixed_option_is_in_every_generated_scenario() {
     let options = &["window = 3".to_owned()];
     for seed in 0..100 {
-        let source = Raft.draw_with(seed, Overrides { bug: None, options });
+        let source = shipped_mode("raft").draw_with(seed, Overrides { bug: None, options });
         let text = source.expect("it is drawn").text;
         assert!(text.contains("\nwindow = 3\n"), "{text}");
     }
@@ -533,7 +553,7 @@ fn former_name_of_a_fixed_option_gives_the_same_scenarios() {
     for seed in 0..10 {
         let [former, today] = ["snapshot = 20", "snapshot_interval = 20"].map(|line| {
             let options = &[line.to_owned()];
-            let source = Raft.draw_with(seed, Overrides { bug: None, options });
+            let source = shipped_mode("raft").draw_with(seed, Overrides { bug: None, options });
             source.expect("it is drawn").text
         });
         assert_eq!(former, today);

@@ -2,13 +2,14 @@
 //! that recording a timeline does not change the run.
 #![cfg(feature = "modes")]
 
-use netsplit::raft::Raft;
 use netsplit::{Span, Time};
 use netsplit_sim::report::{TimeRange, timeline};
 use netsplit_sim::run::Run;
 use netsplit_sim::world::runtime::Backend;
-use netsplit_sim::{AnyMode, Source, shipped};
+use netsplit_sim::{Source, shipped};
 use serde_json::Value;
+
+use crate::trace_util::shipped_mode;
 
 /// Start and end of a page's data.
 const DATA: [&str; 2] = [r#"<script id="run" type="application/json">"#, "</script>"];
@@ -20,7 +21,7 @@ fn shipped(path: &str) -> Source {
 }
 
 fn page(source: &Source) -> (Run, String) {
-    let scenario = Raft
+    let scenario = shipped_mode("raft")
         .read(source)
         .unwrap_or_else(|problem| panic!("{problem}"));
     timeline::of(&*scenario, 0, "netsplit")
@@ -118,7 +119,7 @@ fn page_contains_all_messages_and_operations() {
 #[test]
 fn page_of_range_holds_its_messages_and_counts_the_others() {
     let source = shipped("scenarios/raft/quiet.toml");
-    let scenario = Raft.read(&source).expect("it is sound");
+    let scenario = shipped_mode("raft").read(&source).expect("it is sound");
     let [from, until] = [500, 900].map(|at| Some(Time::ZERO + Span::millis(at)));
     let (run, page) = timeline::of_range(&*scenario, 0, "netsplit", TimeRange { from, until });
     let data = data(&page);
@@ -143,10 +144,10 @@ fn page_of_range_holds_its_messages_and_counts_the_others() {
 #[test]
 fn comparison_shows_failing_and_nearest_passing_run() {
     let source = shipped("scenarios/must_fail/raft/loses_append_flush.toml");
-    let fails = Raft.read(&source).expect("it is sound");
+    let fails = shipped_mode("raft").read(&source).expect("it is sound");
     let mut passing = source.clone();
     passing.text = source.text.replace("bug = \"loses_append_flush\"", "");
-    let passing = Raft.read(&passing).expect("it is sound");
+    let passing = shipped_mode("raft").read(&passing).expect("it is sound");
     let (run, page) = timeline::beside([&*fails, &*passing], "the injected bug", 0, "netsplit");
     assert_eq!(run.violations[0].broken, "committed_is_durable");
     let (_, rest) = page
@@ -226,7 +227,7 @@ fn lag_and_backlog_grow_while_a_replica_is_down() {
     for (at, lag, _) in lags.iter().filter(|it| it.0 >= 1_000_000) {
         assert!(at + lag.expect("it arrived") >= 2_000_000, "{at}");
     }
-    let scenario = Raft.read(&source).expect("it is sound");
+    let scenario = shipped_mode("raft").read(&source).expect("it is sound");
     let (_, measured) = scenario.run_and_measure_performance(0, Backend::Plain);
     let measured = measured.expect("it is measured");
     let largest = backlog.iter().max().map(|most| *most as usize);
@@ -246,7 +247,7 @@ fn page_opens_on_plots_unless_it_has_a_violation_or_a_range() {
         from: Some(Time::ZERO + Span::millis(500)),
         until: None,
     };
-    let scenario = Raft.read(&passes).expect("it is sound");
+    let scenario = shipped_mode("raft").read(&passes).expect("it is sound");
     let (_, part) = timeline::of_range(&*scenario, 0, "netsplit", range);
     assert_eq!(data(&part)["opens_on_plots"], false);
 }

@@ -6,6 +6,12 @@ use netsplit_sim::report::trace::{self, TraceFilter};
 use netsplit_sim::run::{Run, Runnable};
 use netsplit_sim::scenario::Source;
 
+/// A shipped mode as the library has compiled it. To name its type instead would compile the whole testbed for it again.
+pub(crate) fn shipped_mode(name: &str) -> &'static dyn netsplit_sim::AnyMode {
+    let mut modes = netsplit_sim::modes::SHIPPED.into_iter();
+    modes.find(|it| it.name() == name).expect("it is shipped")
+}
+
 /// Line of a trace.
 pub(crate) struct Line {
     /// Time in microseconds.

@@ -123,6 +123,7 @@ impl<'a> Validator<'a> {
         self.reader.zones = self.zones(file.zones)?;
         let machine = self.machine(file.machine.as_ref())?;
         let cpu = machine.cpu(&file.cpu);
+        let offset = file.clock.offset.as_ref();
         self.reader.within = FaultLimits {
             costs: cpu.counts(),
             fault_model: match file.expect.violated {
@@ -131,11 +132,7 @@ impl<'a> Validator<'a> {
             },
             length,
             uses_dns: contract.uses_dns,
-            apart: file
-                .clock
-                .offset
-                .as_ref()
-                .map_or(Span::ZERO, |offset| *offset.get_ref() * 2),
+            apart: offset.map_or(Span::ZERO, |offset| *offset.get_ref() * 2),
         };
         let faults = file.fault.iter().map(|fault| self.fault(fault));
         let steps = file.step.into_iter().map(|step| self.step(step, uses_key));
