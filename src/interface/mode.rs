@@ -38,7 +38,7 @@ pub use crate::guarantee::{
 ///   [`Self::fault_model`], [`Self::needed_disks`], [`Self::needs_disk_space`], [`Self::can_make_progress`], [`Self::backlog`],
 ///   [`Self::final_reads_delay`], [`Self::startup_time`], [`Self::holds_despite`], [`Self::FORGETTABLE_FIELDS`].
 /// - **Generator and benchmarks:** [`Self::GENERATOR`], [`Self::UNAFFECTED_BY`], [`Self::THEMES`], [`Self::BANDWIDTH_LIMITS`],
-///   [`Self::ACCEPTS_EQUAL_VALUES`], [`Self::BENCH`], [`Self::REPLICATION`].
+///   [`Self::ACCEPTS_EQUAL_VALUES`], [`Self::SMALLEST_VALUE`], [`Self::BENCH`], [`Self::REPLICATION`].
 /// - **Descriptions:** [`Self::OPTION_DOCS`], [`Self::MESSAGE_DOCS`], [`Self::EVENT_DOCS`], [`Self::FORMER_NAMES`],
 ///   [`Self::FORMER_OPTIONS`], [`Self::message_label`].
 pub trait Mode: Protocol {
@@ -305,6 +305,9 @@ pub trait Mode: Protocol {
     /// Whether a write may have the value that its key holds already. Some generated scenarios then have such writes. It is for
     /// linearizable stores that take no value for the id of a request; the checkers of weaker guarantees need unique values.
     const ACCEPTS_EQUAL_VALUES: bool = false;
+    /// Fewest bytes of the values of unusual size that some generated scenarios have. Raise it if a value travels as so many real
+    /// bytes, which have to hold its name.
+    const SMALLEST_VALUE: u32 = 0;
     /// Themes of generated scenarios, of which most have one.
     const THEMES: &'static [Theme] = &[];
     /// Slow links and disks, for every ninth generated scenario: `sweep --shard 9/9` runs only these.

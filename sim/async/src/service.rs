@@ -411,6 +411,8 @@ impl<S: Service> Mode for Async<S> {
     const NAME: &'static str = S::NAME;
     const ABOUT: &'static str = S::ABOUT;
     const OPTION_DOCS: &'static str = S::OPTION_DOCS;
+    // An adapter may fill a value's name up to its size, and take the size from what it reads.
+    const SMALLEST_VALUE: u32 = 16;
     const SERVERS: &'static [NodeClass] = &[NodeClass::alike(S::SERVERS)];
     const OPERATIONS: &'static [netsplit::Operation<Self>] = S::OPERATIONS;
     const ROLES: &'static [&'static str] = S::ROLES;

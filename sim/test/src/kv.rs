@@ -23,17 +23,25 @@ pub(crate) struct KvClients {
     pub(crate) cas: Option<Call<(Option<String>, String), bool>>,
 }
 
-/// The digits of its name, filled up to its size.
-fn text(value: Value) -> String {
-    format!("{:x<1$}", value.name, value.bytes as usize)
+/// The digits of its name, filled up to its size. A size that is too small for them follows them after an `s`.
+fn text(Value { name, bytes }: Value) -> String {
+    let filled = format!("{name:x<0$}", bytes as usize);
+    if filled.len() > bytes as usize {
+        format!("{name}s{bytes}")
+    } else {
+        filled
+    }
 }
 
 fn value(text: &str) -> Value {
-    let name = text.trim_end_matches('x').parse().unwrap_or_else(|_| {
+    let (name, bytes) = match text.split_once('s') {
+        Some((name, bytes)) => (name, bytes.parse().ok()),
+        None => (text.trim_end_matches('x'), Some(text.len() as u32)),
+    };
+    let Some((name, bytes)) = name.parse().ok().zip(bytes) else {
         let start = String::from_iter(text.chars().take(80));
         panic!("`get` has returned {start:?}, which no client has written")
-    });
-    let bytes = text.len() as u32;
+    };
     Value { name, bytes }
 }
 
@@ -96,6 +104,19 @@ impl KvClients {
                     }
                 }
             }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn value_of_any_size_is_read_as_it_was_written() {
+        for bytes in [0, 1, 3, 4, 16] {
+            let written = Value { name: 123, bytes };
+            assert_eq!(value(&text(written)), written);
         }
     }
 }

@@ -47,7 +47,8 @@ pub(super) fn choose(mode: &ModeInfo, rng: &mut Rng, options: &str) -> Edges {
         sizes.extend([limit - 1, limit, limit + 1]);
         sizes.extend([(); 3].map(|()| limit.saturating_sub(rng.between(2, HEADER_BYTES))));
     }
-    let sizes = Vec::from_iter(sizes.iter().map(|it| format!("\"{it}B\"")));
+    let sizes = sizes.iter().map(|it| mode.smallest_value.max(*it));
+    let sizes = Vec::from_iter(sizes.map(|it| format!("\"{it}B\"")));
     let mut lines = format!("other_values = [{}]\n", sizes.join(", "));
     if mode.accepts_equal_values {
         lines += &format!("equal_values = 0.{}\n", rng.between(1, 5));
@@ -86,5 +87,14 @@ mod tests {
         assert!(edges.iter().all(|it| it.lines.starts_with(start)));
         let keys = std::collections::BTreeSet::from_iter(edges.iter().flat_map(|it| it.keys));
         assert_eq!(Vec::from_iter(keys), [7, 8, 9]);
+    }
+
+    #[test]
+    fn no_value_is_smaller_than_the_mode_can_send() {
+        let mut mode = ModeInfo::of_test(&[]);
+        mode.options_with = |_| Value::Null;
+        mode.smallest_value = 16;
+        let lines = choose(&mode, &mut Rng::new(0, 0), "").lines;
+        assert!(lines.starts_with("other_values = [\"16B\"]\n"), "{lines}");
     }
 }

@@ -56,6 +56,7 @@ pub(crate) struct ModeInfo {
     /// All options under some lines of TOML; null if they are invalid.
     pub(crate) options_with: fn(&str) -> Value,
     pub(crate) accepts_equal_values: bool,
+    pub(crate) smallest_value: u32,
     /// Whether the type of the options accepts lines of TOML.
     pub(crate) is_well_typed: fn(&str) -> bool,
     pub(crate) option_docs: &'static str,
@@ -228,6 +229,7 @@ impl ModeInfo {
                     .unwrap_or_default()
             },
             accepts_equal_values: M::ACCEPTS_EQUAL_VALUES,
+            smallest_value: M::SMALLEST_VALUE,
             is_well_typed: netsplit_format::options::is_well_typed::<M>,
             option_docs: M::OPTION_DOCS,
             message_docs: M::MESSAGE_DOCS,
