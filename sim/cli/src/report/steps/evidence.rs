@@ -1,8 +1,11 @@
 //! What the evidence of a violation names: operations as `#17`, and nodes.
 
-use netsplit::Violation;
+use netsplit::{Span, Violation};
 
 use super::Steps;
+
+/// Times are traced in whole microseconds.
+const TICK: Span = Span::micros(1);
 
 /// The words of a text, such as `k7` or `n1`.
 pub(super) fn words(text: &str) -> impl Iterator<Item = &str> {
@@ -44,8 +47,7 @@ pub(super) struct Accused {
 impl Accused {
     pub(super) fn of(violation: &Violation, steps: &Steps) -> Accused {
         let evidence = first_case(&violation.evidence);
-        // Times are traced in whole microseconds.
-        let end = steps.count_until(violation.at + netsplit::Span::micros(1));
+        let end = steps.count_until(violation.at + TICK);
         let mut operations = operations_in(evidence);
         operations.retain(|it| steps.operations.get(it).is_some_and(|it| it.invoked < end));
         let is_server = |node: &str| !node.is_empty() && !node.starts_with('c');
@@ -63,8 +65,11 @@ impl Accused {
             is_server(word) && word.len() <= 4 && word.ends_with(|c: char| c.is_ascii_digit())
         };
         let mut named = Vec::from_iter(words(evidence).filter(is_name).filter_map(last_of));
-        // An invariant is checked behind the step that breaks it.
-        named.sort_by_key(|it| steps.all[*it].number != steps.all[end - 1].number);
+        // An invariant is checked behind the step that breaks it. A bound passes between steps, and the last of them means nothing.
+        named.sort_by_key(|it| {
+            let step = &steps.all[*it];
+            step.number != steps.all[end - 1].number || violation.at.since(step.at) >= TICK
+        });
         let any = steps.all[..end]
             .iter()
             .rposition(|it| is_server(&it.node) && !it.lines.is_empty());
@@ -86,7 +91,38 @@ impl Accused {
 
 #[cfg(test)]
 mod tests {
+    use netsplit::Time;
+
+    use super::super::{Line, LineKind, Step};
     use super::*;
+
+    #[test]
+    fn last_step_is_accused_only_if_the_violation_follows_at_once() {
+        let step = |number: u64, node: &str| Step {
+            number,
+            at: Time::ZERO + Span::secs(number),
+            node: node.to_owned(),
+            lines: vec![Line {
+                kind: LineKind::Input,
+                text: "fires Tick".to_owned(),
+                source: None,
+            }],
+            ..Step::default()
+        };
+        let steps = Steps {
+            all: vec![step(1, "n2"), step(2, "n4")],
+            ..Steps::default()
+        };
+        for (later, accused) in [(Span::nanos(700), "n4"), (Span::millis(90), "n2")] {
+            let violation = Violation {
+                broken: "dead_detected",
+                at: Time::ZERO + Span::secs(2) + later,
+                evidence: "the view of n2 is [n2 n4]".to_owned(),
+            };
+            let first = Accused::of(&violation, &steps).last_steps[0];
+            assert_eq!(steps.all[first].node, accused);
+        }
+    }
 
     #[test]
     fn operations_are_named_once_and_not_within_other_names() {
