@@ -67,6 +67,12 @@ pub(crate) fn absolute(path: &Path) -> Option<PathBuf> {
     Some(path.parent()?.canonicalize().ok()?.join(path.file_name()?))
 }
 
+/// The folder in which the relative paths of a scenario begin. For one that is built into the program, that is the working directory.
+pub(crate) fn folder_of(source: &Source) -> PathBuf {
+    let folder = Path::new(&source.path).parent().filter(|it| it.is_dir());
+    Path::new(".").join(folder.unwrap_or(Path::new("")))
+}
+
 /// The identity of a program. Files among its arguments count as part of its binary, since one is the script of an interpreter.
 pub(crate) fn identity(program: &Program, arguments: &[String]) -> Identity {
     let found = program.identity();
@@ -92,7 +98,7 @@ impl Command {
             let at = place(source, &["options", "command"]).or_else(|| place(source, &["options"]));
             ScenarioError::new(source, at, message)
         };
-        let folder = Path::new(".").join(Path::new(&source.path).parent().unwrap_or(Path::new("")));
+        let folder = folder_of(source);
         let mut words: Vec<String> = match written {
             Words::List(words) => words.clone(),
             Words::Text(text) if folder.join(text).is_file() => vec![text.clone()],

@@ -18,7 +18,7 @@ use super::options::{Class, Options};
 use super::programs::{Command, DIRECTORY};
 use super::templates::{self, Node, Variables};
 use super::vocabulary::event_of;
-use crate::file::place;
+use crate::file::{folder_of, place};
 use crate::values::Words;
 
 /// The second byte of the addresses of clients. That of servers is the number of their class.
@@ -103,9 +103,7 @@ impl Description {
             )
         };
         let origin = Some(PathBuf::from(&options.origin.folder)).filter(|it| it.is_dir());
-        let folder = origin.unwrap_or_else(|| {
-            Path::new(".").join(Path::new(&source.path).parent().unwrap_or(Path::new("")))
-        });
+        let folder = origin.unwrap_or_else(|| folder_of(source));
         let mut system = Description {
             folder: folder.canonicalize().unwrap_or(folder),
             nodes: ids.iter().map(node).collect(),

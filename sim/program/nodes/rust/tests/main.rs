@@ -34,7 +34,8 @@ use trials;
 
 fn main() -> ExitCode {
     if env::var_os(AS_COMMAND_LINE).is_some() {
-        return netsplit_cli::main(&[netsplit_program::MODE, netsplit_program::SYSTEM], &[]);
+        let modes = [netsplit_program::MODE, netsplit_program::SYSTEM];
+        return netsplit_cli::main(&modes, &systems::built_in());
     }
     let modules = [
         workloads::all,

@@ -1,8 +1,10 @@
 //! The mode `system`, with the server of this package. `.ci/systems` runs real ones.
 
 use libtest_mimic::Trial;
+use netsplit_testbed::Source;
 
 use crate::folder::Folder;
+use crate::scenario::Scenario;
 
 const STORE: &str = r#"mode = "system"
 nodes = 1
@@ -33,6 +35,14 @@ fn store(changes: &[(&str, &str)]) -> Folder {
     Folder::with_file("store.toml", &changed)
 }
 
+/// The scenarios that the command line of these tests has built in.
+pub(crate) fn built_in() -> [Source; 2] {
+    [
+        Source::new("built_in/store.toml", STORE),
+        Source::new("built_in/node.toml", Scenario::of("echo").text()),
+    ]
+}
+
 const RUN: &str = "run store.toml";
 const TRACE: &str = "replay store.toml --trace";
 const NO_FAULTS: &str = "fault = []";
@@ -50,6 +60,10 @@ fn fault(what: &str) -> String {
 fn synced_writes_survive_power_loss_and_the_run_repeats() {
     let texts = ["1 passed", "gave the same digest in a fresh process"];
     store(&[POWER_LOSS]).expect("run store.toml --check-determinism", 0, &texts);
+}
+
+fn built_in_scenarios_run_without_their_folder() {
+    Folder::new().expect("run built_in", 0, &["2 passed"]);
 }
 
 fn unsynced_writes_survive_a_crash_but_no_power_loss() {
@@ -263,6 +277,7 @@ fn mistakes_are_named_with_their_line() {
 pub(crate) fn all() -> Vec<Trial> {
     crate::trials![
         synced_writes_survive_power_loss_and_the_run_repeats,
+        built_in_scenarios_run_without_their_folder,
         unsynced_writes_survive_a_crash_but_no_power_loss,
         name_of_a_new_file_needs_a_sync_of_its_directory_except_on_ext4,
         stop_sends_the_signal_of_the_class,
