@@ -217,10 +217,15 @@ fn runs(keys: &str) -> Vec<Run> {
 }
 
 fn runs_with_clients(clients: u32, keys: &str) -> Vec<Run> {
+    runs_with_crash((clients, 8, "1.5s"), keys)
+}
+
+/// Runs with so many clients and keys, in which all servers are down for half a second from this time on.
+fn runs_with_crash((clients, key_count, at): (u32, u32, &str), keys: &str) -> Vec<Run> {
     let text = format!(
         "mode = 'gossip'\nnodes = 3\nseeds = '0..8'\nduration = '2s'\n{keys}\n\
-         workload = {{ clients = {clients}, keys = 8, rate = '100/s', mix = {{ put = 1 }} }}\n\
-         fault = [{{ at = '1.5s', for = '500ms', crash = 'all' }}]"
+         workload = {{ clients = {clients}, keys = {key_count}, rate = '100/s', mix = {{ put = 1 }} }}\n\
+         fault = [{{ at = '{at}', for = '500ms', crash = 'all' }}]"
     );
     let scenario = Gossip.read(&Source::new("gossip.toml", text));
     let scenario = scenario.expect("it is valid");
@@ -294,6 +299,22 @@ fn lost_writes_are_found_after_convergence() {
 fn recovery_does_not_overwrite_all_losses_with_a_client_for_each_key() {
     for run in runs_with_clients(8, "options.delay = '0s'\nbug = 'skips_writes'") {
         assert_eq!(run.violations[0].broken, "durable");
+    }
+}
+
+#[test]
+fn loss_is_found_before_the_recovery_or_the_workload_overwrites_it() {
+    for cluster in [(3, 1, "1.5s"), (3, 2, "500ms")] {
+        for run in runs_with_crash(cluster, "options.delay = '0s'\nbug = 'skips_writes'") {
+            assert_eq!(
+                run.violations.first().map(|it| it.broken),
+                Some("durable"),
+                "{cluster:?}"
+            );
+        }
+        for run in runs_with_crash(cluster, "options.delay = '0s'") {
+            assert_eq!(run.violations, [], "{cluster:?}");
+        }
     }
 }
 

@@ -178,22 +178,35 @@ fn client_that_restarts_in_the_recovery_goes_on_at_once() {
 }
 
 #[test]
-fn server_that_stays_down_with_an_intact_disk_is_named() {
-    let notes = |options, fault| {
-        let scenario = with_fault(
-            options,
-            &format!("at = '100ms', for = '100ms', {fault} = 'n1'"),
-        );
-        let mut summary = Summary::of(&*scenario, &[scenario.run(0, Backend::Default)], true);
-        summary.forget_gaps();
-        summary.why
+fn server_that_stays_down_with_an_intact_disk_makes_the_run_unknown() {
+    let run = |options, fault| {
+        let fault = format!("at = '100ms', for = '100ms', {fault} = 'n1'");
+        with_fault(options, &fault).run(0, Backend::Default)
     };
-    let named = "seed 0: n1 is down at the end, though no fault wiped or corrupted its disk; it stopped at 0.200000s: its lock file exists";
-    assert_eq!(notes("options.server_stops = false", "crash"), [""; 0]);
-    assert_eq!(notes("options.server_stops = true", "crash"), [named]);
-    assert_eq!(notes("options.server_stops = true", "wipe"), [""; 0]);
-    let in_core = notes("options.server_stops = true\nheal = 'core'", "crash");
-    assert_eq!(in_core, [named]);
+    let is_missed = |options, fault| {
+        let named = "recovers: n1 never came back, though no fault wiped or corrupted its disk: its lock file exists";
+        run(options, fault)
+            .unknown
+            .iter()
+            .any(|why| why.starts_with(named))
+    };
+    assert!(!is_missed("options.server_stops = false", "crash"));
+    assert!(is_missed("options.server_stops = true", "crash"));
+    assert!(is_missed(
+        "options.server_stops = true\nheal = 'core'",
+        "crash"
+    ));
+    assert!(!is_missed(
+        "options.server_stops = true\nexpect.untested = 'recovers'",
+        "crash"
+    ));
+    assert!(!is_missed("options.server_stops = true", "wipe"));
+    assert!(
+        run("options.server_stops = true", "wipe")
+            .tested
+            .left_out
+            .is_some()
+    );
 }
 
 #[test]

@@ -215,37 +215,6 @@ fn sweep_names_guarantees_without_operations_and_run_does_not() {
 }
 
 #[test]
-fn run_and_replay_name_unchecked_bounds() {
-    let folder = tempfile::tempdir().expect("a folder for the scenarios");
-    let write = |name: &str, loss: &str| {
-        let path = folder.path().join(name);
-        let text = scenario("raft", 3, &format!("network.loss = {loss}")).text;
-        std::fs::write(&path, text).expect("the scenario is written");
-        path.display().to_string()
-    };
-    let (lossy, other, clean) = (
-        write("a.toml", "0.01"),
-        write("b.toml", "0.02"),
-        write("c.toml", "0.0"),
-    );
-    let line_of = |args: &[&str]| {
-        let output = crate::command_line::netsplit(args);
-        assert!(output.status.success(), "{output:?}");
-        let text = String::from_utf8_lossy(&output.stdout);
-        let line = text
-            .lines()
-            .find(|line| line.contains("`available`, `prompt` judged no operation"));
-        line.map(str::to_owned)
-    };
-    assert_eq!(line_of(&["run", &clean]), None);
-    assert!(line_of(&["replay", &lossy, "--seed", "0"]).is_some());
-    let page = folder.path().join("summary.md").display().to_string();
-    let line =
-        line_of(&["run", &lossy, &other, &clean, "--summary", &page]).expect("the bound is named");
-    assert!(std::fs::read_to_string(page).is_ok_and(|page| page.contains(line.trim())));
-}
-
-#[test]
 fn slow_recovery_is_told_from_a_stuck_one() {
     let evidence = |limit: &str| {
         let rest =

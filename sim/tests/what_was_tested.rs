@@ -20,14 +20,10 @@ fn raft(rest: &str) -> Summary {
 
 /// Text of the only gap with this name.
 fn gap(summary: &Summary, name: &str) -> String {
-    assert_eq!(
-        summary.verdict,
-        Verdict::Holds,
-        "{:?}",
-        summary.first_failing
-    );
+    assert_eq!(summary.first_failing, None);
     let named = Vec::from_iter(summary.gaps.iter().filter(|it| it.name == name));
     assert_eq!(named.len(), 1, "{:?}", summary.gaps);
+    assert_eq!(summary.verdict == Verdict::Unknown, named[0].is_essential);
     named[0].text.clone()
 }
 
@@ -76,10 +72,85 @@ fn refused_steps_are_counted_with_their_reason() {
 }
 
 #[test]
-fn workload_without_writes_is_named() {
+fn workload_without_writes_is_unknown() {
     let mut source = scenario("raft", 3, "");
     source.text = source.text.replace("put = 1, ", "");
-    assert!(gap(&summary(&source), "workload").contains("no write in the whole run"));
+    let summary = summary(&source);
+    assert_eq!(summary.verdict, Verdict::Unknown);
+    assert!(gap(&summary, "workload").contains("no write in the whole run"));
+}
+
+#[test]
+fn workload_that_never_succeeds_is_unknown_unless_accepted() {
+    const DOWN: &str = "fault = [{ at = '0s', for = '20s', crash = 'majority' }]";
+    let (code, text) = command(&scenario("raft", 3, DOWN).text, "run FILE");
+    assert_eq!(code, Some(2), "{text}");
+    assert!(
+        text.contains("no operation succeeds in the fault phase"),
+        "{text}"
+    );
+    assert_eq!(
+        command(&scenario("raft", 3, DOWN).text, "replay FILE").0,
+        Some(2)
+    );
+    assert!(catch_unwind(|| assert_scenario(&modes::SHIPPED, &scenario("raft", 3, DOWN))).is_err());
+    let accepted = raft(&format!("{DOWN}\nexpect.untested = 'workload'"));
+    assert_eq!((accepted.verdict, accepted.why.len()), (Verdict::Holds, 0));
+}
+
+#[test]
+fn reads_without_any_successful_write_are_unknown() {
+    let text = "mode = 'raft'\nnodes = 3\nseeds = '0..2'\nduration = '6s'\n\
+        workload = { clients = 3, rate = '20/s', mix = { get = 1 } }\n\
+        load = [{ at = '3s', for = '3s', mix = { put = 1 } }]\n\
+        fault = [{ at = '2900ms', for = '3100ms', crash = 'majority' }]";
+    let summary = summary(&Source::new("mine.toml", text));
+    assert_eq!(summary.verdict, Verdict::Unknown);
+    assert!(gap(&summary, "workload").contains("no write succeeds"));
+}
+
+#[test]
+fn bound_without_time_is_listed_and_no_gap() {
+    let text = scenario("raft", 3, "network.loss = 0.01").text;
+    let (code, said) = command(&text, "run FILE --strict");
+    assert_eq!(code, Some(0), "{said}");
+    assert!(!said.contains("available"), "{said}");
+    let said = command(&text, "run FILE --verbose").1;
+    let line = said.lines().find(|it| it.trim().starts_with("available"));
+    assert!(
+        line.is_some_and(|it| it.contains("judged 0 of") && it.contains("without faults")),
+        "{said}"
+    );
+}
+
+#[test]
+fn sweep_without_a_scenario_is_unknown() {
+    assert_eq!(
+        command("", "sweep raft --seeds 0..2 --shard 3/3").0,
+        Some(2)
+    );
+}
+
+#[test]
+fn skipped_scenario_is_unknown() {
+    let livelock = scenario("raft", 3, "expect.violated = 'no_livelock'").text;
+    let (code, said) = command(&livelock, "run FILE --host madsim");
+    assert_eq!(code, Some(2), "{said}");
+    assert!(
+        said.contains("mine is skipped") && said.contains("0 passed, 0 failed, 1 unknown"),
+        "{said}"
+    );
+}
+
+#[test]
+fn reads_do_not_hide_an_outage_of_writes() {
+    // Reads go on, since they need no disk.
+    let stalled = "fault = [{ at = '5s', for = '8s', stall_disk = 'all' }]\noptions.give_up = '300ms'\nexpect.unavailable = '6s'";
+    let (_, found) = raft(stalled).first_failing.expect("no put succeeds");
+    assert!(
+        found[0].starts_with("short_outages") && found[0].contains("no `put` succeeded for"),
+        "{found:?}"
+    );
 }
 
 #[test]

@@ -18,7 +18,7 @@ use crate::report::{diagnostic, verdict};
 
 /// Asserts that a scenario of one of these modes ends as it expects, on its own seeds.
 ///
-/// What it has not tested, such as a fault that affects nothing, goes to standard error. [`assert_scenario_strict`] fails for that.
+/// It fails if the scenario proves nothing, as when no operation succeeds in its fault phase. Whatever else it has not tested, such as a fault that affects nothing, goes to standard error. [`assert_scenario_strict`] fails for that.
 ///
 /// Without optimisation a run takes five to ten times as long: set `opt-level = 1` under `[profile.dev]`.
 ///

@@ -287,16 +287,17 @@ pub struct ExpectFile {
     #[schemars(with = "Option<bool>")]
     pub beyond_fault_model: Option<bool>,
     /// Guarantees, keys of faults and operations that the scenario is known not to test; `"workload"` if nothing succeeds or
-    /// writes, `"settings"` for warnings about the file. `run` then leaves them out of its notes, and `--strict` accepts them. They are checked all the same.
+    /// writes, `"recovers"` for a server that never comes back, `"settings"` for warnings about the file. They then get no note, and make
+    /// no result unknown. They are checked all the same.
     #[schemars(with = "Option<Untested>")]
     pub untested: Option<Spanned<Names>>,
     /// Whether each fault and step must take effect in each run, or the result is unknown. Generated scenarios turn it off. Default true.
     #[schemars(with = "Option<bool>")]
     pub all_faults: Option<bool>,
-    /// Longest outage: time in which clients ask, and no operation succeeds. The start of the cluster counts only while a fault is
+    /// Longest outage: time in which clients ask, and no operation of some kind succeeds. The start of the cluster counts only while a fault is
     /// active, and the wait of some clients does not while others are served. Operators do not count. Nor does the time in which
     /// clients are paused, down, or idle since their restart; the waits before and after it add up. An answer from a client's
-    /// cache, such as that of `look`, is a success: `replay` names longer outages of single operations. Default: any.
+    /// cache, such as that of `look`, is a success of that kind. Default: any.
     #[schemars(with = "Option<Length>")]
     pub unavailable: Option<Span>,
     /// Recovery timeout, if it is to be shorter than the mode's.

@@ -171,6 +171,11 @@ impl<P: Protocol> History<P> {
         self.first_final_read.get_or_insert(op);
     }
 
+    /// Records that the run goes on behind the reads that were marked.
+    pub(crate) fn unmark_final_reads(&mut self) {
+        self.first_final_read = None;
+    }
+
     pub(crate) fn is_final_read(&self, op: OpId) -> bool {
         self.first_final_read.is_some_and(|first| op.0 >= first.0)
     }

@@ -47,6 +47,8 @@ pub enum Purpose {
     Bandwidth,
     /// Random numbers that a process draws itself, by host; the ordinal is its incarnation.
     Process(u32),
+    /// Choice of the crashes whose last write is not overwritten.
+    SparedKeys,
 }
 
 /// Key of all draws of one purpose.
@@ -89,6 +91,7 @@ impl Key {
             Purpose::Theme(attempt) => (12, attempt, 0),
             Purpose::Process(host) => (13, host, 0),
             Purpose::Bandwidth => (14, 0, 0),
+            Purpose::SparedKeys => (15, 0, 0),
         };
         let place = u64::from(a) << 32 | u64::from(b);
         Key(scramble(scramble(seed ^ scramble(tag)) ^ scramble(!place)))

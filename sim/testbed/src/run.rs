@@ -129,18 +129,25 @@ pub struct Run {
 impl Run {
     /// Warnings of servers that are down at the end, or else of a process that stopped without a fault, since its restart hides the stop.
     pub fn stop_warnings(&self) -> Vec<String> {
-        let down_at_end = |StoppedProcess { node, at, reason }: &StoppedProcess| {
+        let down_at_end = |StoppedProcess {
+                               node, at, reason, ..
+                           }: &StoppedProcess| {
             format!(
                 "{node} is down at the end, though no fault wiped or corrupted its disk; it stopped at {at}: {reason}"
             )
         };
         match &self.unprovoked_stop {
-            Some(StoppedProcess { node, at, reason }) if self.stopped_servers.is_empty() => {
+            Some(StoppedProcess {
+                node, at, reason, ..
+            }) if self.stopped_servers.is_empty() => {
                 vec![format!(
                     "{node} stopped at {at}, with no [[fault]] or [[step]] since its start: {reason}"
                 )]
             }
-            _ => self.stopped_servers.iter().map(down_at_end).collect(),
+            // One that is down for good makes the verdict unknown.
+            _ => (self.stopped_servers.iter().filter(|it| !it.is_for_good))
+                .map(down_at_end)
+                .collect(),
         }
     }
 

@@ -42,7 +42,7 @@ pub(super) struct RunArgs {
     /// A range of seeds instead of the file's, without the last: 0..1000. A violation that the file expects then fails too.
     #[arg(long, value_parser = scenario_seeds, value_name = "A..B")]
     seeds: Option<Range<u64>>,
-    /// Count a scenario as unknown, with exit code 2, if it has not tested one of its guarantees, faults or steps.
+    /// Count a scenario as unknown, with exit code 2, for any gap: also for one fault, step or operation that tested nothing.
     #[arg(long)]
     strict: bool,
     /// List each guarantee with the operations that it judged, and how often each fault struck.
@@ -176,11 +176,7 @@ impl Testbed<'_> {
             refused.push(Skipped { source, why });
             false
         });
-        let scenarios: Scenarios = accepted.unzip();
-        if scenarios.1.is_empty() {
-            return Err(vec![miette::miette!("{}", Skipped::lines(refused))]);
-        }
-        Ok((matrix, scenarios))
+        Ok((matrix, accepted.unzip()))
     }
 
     /// Runs scenarios on the requested seeds or their own, and prints the table.
@@ -315,7 +311,7 @@ impl Testbed<'_> {
         };
         self.write_reports(&args.ci, &rows, backend, missing)?;
         args.experiment.write(&experiment(&rows))?;
-        if twice && interruption.is_none() && !checked.has_diverged {
+        if twice && all > 0 && interruption.is_none() && !checked.has_diverged {
             let which = match all {
                 1 => "the run".to_owned(),
                 _ => format!("each of {all} runs"),
@@ -327,10 +323,11 @@ impl Testbed<'_> {
         if !skipped.is_empty() {
             print(&format!("\n{}\n", Skipped::lines(skipped)));
         }
-        print(&overview::last_line(&rows, took));
+        print(&overview::last_line(&rows, skipped.len(), took));
         let worst = rows.iter().map(|(_, summary)| summary.verdict).max();
         // What was not run is not known.
-        let code = code(worst.max(interruption.map(|_| Verdict::Unknown)));
+        let is_partial = is_interrupted || !skipped.is_empty();
+        let code = code(worst.max(is_partial.then_some(Verdict::Unknown)));
         interrupt::reported(code);
         self.write_slow_reports(&args.ci, &rows, is_interrupted)?;
         Ok(code)

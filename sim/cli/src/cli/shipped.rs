@@ -120,7 +120,7 @@ impl Testbed<'_> {
         if code == SUCCESS {
             print(&overview::what_to_try(&rows, self.modes, &self.program));
         }
-        print(&overview::last_line(&rows, took));
+        print(&overview::last_line(&rows, 0, took));
         code
     }
 

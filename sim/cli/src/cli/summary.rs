@@ -23,6 +23,8 @@ pub(super) struct SweepSummary {
     violated: u64,
     unknown: u64,
     missed: u64,
+    /// Whether the user has set options for all scenarios.
+    has_fixed_options: bool,
     /// Seeds by violated guarantee.
     broken: SortedMap<String, Vec<u64>>,
     /// Seeds by reason of an unknown verdict.
@@ -44,8 +46,10 @@ pub(super) struct SweepSummary {
 impl SweepSummary {
     pub(super) fn add(&mut self, swept: &SeedResult, goals: &[(&str, usize)]) {
         self.runs += 1;
+        self.has_fixed_options |= !swept.options.is_empty();
         self.missed += u64::from(swept.missed);
         let warning = match (swept.server_stopped, swept.stopped_early) {
+            _ if swept.verdict == Verdict::Unknown => None,
             (true, _) => Some("a server is down at the end, though its disk is intact"),
             (false, true) => Some("a process stopped, with no fault since its start"),
             (false, false) => None,
@@ -120,16 +124,25 @@ impl SweepSummary {
 
     pub(super) fn code(&self) -> u8 {
         match (self.violated, self.unknown) {
-            (0, 0) => SUCCESS,
+            (0, 0) if self.missing_evidence().is_empty() => SUCCESS,
             (0, _) => UNKNOWN,
             _ => VIOLATION,
+        }
+    }
+
+    /// The reasons why the sweep proves nothing, whatever the verdicts of its seeds are.
+    fn missing_evidence(&self) -> Vec<&str> {
+        match (self.runs, self.violated) {
+            (0, _) => vec!["no scenario was run"],
+            (_, 0) => Vec::from_iter(self.coverage.missing_evidence().map(String::as_str)),
+            _ => Vec::new(),
         }
     }
 
     /// The exit code with `--strict`.
     pub(super) fn strict_code(&self) -> u8 {
         match self.code() {
-            SUCCESS if self.runs == 0 || !self.coverage.gaps().is_empty() => UNKNOWN,
+            SUCCESS if !self.coverage.gaps(self.has_fixed_options).is_empty() => UNKNOWN,
             code => code,
         }
     }
@@ -144,8 +157,10 @@ impl SweepSummary {
             self.unknown,
             self.missed
         )];
-        let gaps = self.coverage.gaps();
-        if held == self.runs && self.runs >= 100 {
+        let gaps = self.coverage.gaps(self.has_fixed_options);
+        let missing = self.missing_evidence();
+        lines.extend(missing.iter().map(|why| format!("  UNKNOWN: {why}")));
+        if self.code() == SUCCESS && self.runs >= 100 {
             // The rule of three: with a higher rate, so many runs would show no failure in less than one of twenty sweeps.
             let one_in = self.runs / 3;
             let but = match self.coverage.least_tested() {
@@ -158,12 +173,6 @@ impl SweepSummary {
             ));
         }
         lines.extend(gaps.iter().map(|gap| format!("  not tested: {gap}")));
-        if let off @ [_, ..] = &self.coverage.sometimes_off()[..] {
-            lines.push(format!(
-                "  turned off by generated options, which --verbose names: {}",
-                off.join(", ")
-            ));
-        }
         if let missed @ [_, ..] = &self.coverage.missed()[..] {
             lines.push(format!("  faults without effect: {}", missed.join(", ")));
         }
@@ -220,6 +229,7 @@ fn escaped(text: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::explore::coverage::SeedCoverage;
 
     #[test]
     fn long_sweep_without_failure_bounds_the_rate_above_zero() {
@@ -247,6 +257,33 @@ mod tests {
           never covered: an election (at most 0 of 1 event in order)
           violated in 1: durable: seed 3
         ");
+    }
+
+    #[test]
+    fn sweep_is_unknown_until_one_scenario_has_the_evidence() {
+        let mut summary = SweepSummary::default();
+        let mut code_after = |missing: &[&str]| {
+            let mut tested = SeedCoverage::default();
+            let missing = missing
+                .iter()
+                .map(|name| ((*name).to_owned(), format!("no {name}")));
+            tested.missing.extend(missing);
+            let tested = Some(tested);
+            summary.add(
+                &SeedResult {
+                    tested,
+                    ..SeedResult::new("raft", 4, Verdict::Holds, 0)
+                },
+                &[],
+            );
+            (
+                summary.code(),
+                summary.words(&[]).contains("UNKNOWN: no durable"),
+            )
+        };
+        assert_eq!(code_after(&["workload", "durable"]), (UNKNOWN, true));
+        assert_eq!(code_after(&["durable"]), (UNKNOWN, true));
+        assert_eq!(code_after(&["workload"]), (SUCCESS, false));
     }
 
     #[test]

@@ -58,7 +58,7 @@ impl Row {
         let mode = scenario.mode();
         let note = match (lacks(Figure::Ok), lacks(Figure::Replicated)) {
             (true, _) => Some("does not implement `Runnable::run_and_measure_performance`"),
-            (false, true) => Some("sets no `Mode::REPLICATION`, so replication is not measured"),
+            (false, true) => Some("does not measure replication"),
             (false, false) => None,
         };
         Row {

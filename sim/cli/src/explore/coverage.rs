@@ -20,6 +20,9 @@ pub struct SeedCoverage {
     /// Guarantees that the options turn off, each with cause and remedy.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub off: BTreeMap<String, String>,
+    /// Why the scenario alone proves nothing, by the name with which `untested` would accept that.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub missing: BTreeMap<String, String>,
 }
 
 impl SeedCoverage {
@@ -35,6 +38,9 @@ impl SeedCoverage {
                 .map(|it| (it.name.to_owned(), it.judged))
                 .collect(),
             struck,
+            missing: (tested.missing_evidence().into_iter())
+                .map(|gap| (gap.name.to_owned(), gap.text))
+                .collect(),
             off: disabled
                 .map(|it| (it.guarantee.to_owned(), it.text.clone()))
                 .collect(),
@@ -61,10 +67,17 @@ pub(crate) struct Coverage {
     /// For each guarantee, the number of scenarios in which it is off, and the shortest reason: that names the fewest options
     /// which only happen to be generated with it.
     off: BTreeMap<String, (u64, String)>,
+    /// The evidence that every scenario so far lacks.
+    missing: BTreeMap<String, String>,
 }
 
 impl Coverage {
     pub(crate) fn add(&mut self, seed: &SeedCoverage) {
+        if self.scenarios == 0 {
+            self.missing.clone_from(&seed.missing);
+        }
+        self.missing
+            .retain(|name, _| seed.missing.contains_key(name));
         self.scenarios += 1;
         for (sums, counts) in [
             (&mut self.guarantees, &seed.judged),
@@ -89,29 +102,41 @@ impl Coverage {
         }
     }
 
-    /// Guarantees and kinds of faults that no scenario has tested, each with its remedy.
-    pub(crate) fn gaps(&self) -> Vec<String> {
+    /// The reasons why all scenarios together prove nothing.
+    pub(crate) fn missing_evidence(&self) -> impl Iterator<Item = &String> {
+        self.missing.values()
+    }
+
+    /// Guarantees and kinds of faults that no scenario has tested, each with its remedy. Options are named only if the user has
+    /// fixed some: the others are generated.
+    pub(crate) fn gaps(&self, has_fixed_options: bool) -> Vec<String> {
+        let scenarios = counted(self.scenarios, "scenario");
         let always_off = self
             .off
             .iter()
             .filter(|(_, (count, _))| *count == self.scenarios);
-        let mut gaps = Vec::from_iter(always_off.map(|(_, (_, why))| why.clone()));
+        let mut gaps = Vec::from_iter(always_off.map(|(name, (_, why))| match has_fixed_options {
+            true => why.clone(),
+            false => {
+                format!("`{name}` is not checked, or only in part, in {scenarios}: run more seeds")
+            }
+        }));
         let unused = |all: &BTreeMap<String, Count>, is_meant: fn(&str) -> bool| {
-            let unused = all
-                .iter()
-                .filter(|(name, count)| count.effective == 0 && is_meant(name));
+            let unused = all.iter().filter(|(name, count)| {
+                count.effective == 0 && is_meant(name) && !self.missing.contains_key(*name)
+            });
             let names = Vec::from_iter(unused.map(|(name, _)| format!("`{name}`")));
             (!names.is_empty()).then(|| names.join(", "))
         };
-        let scenarios = counted(self.scenarios, "scenario");
         gaps.extend(unused(&self.guarantees, |it| unit_of(it) != "operation").map(|names| {
             format!("{names} judged nothing in {scenarios}: run more seeds, or check that the mode survives crashes or pauses, and that its bounds are shorter than faults last")
         }));
-        gaps.extend(unused(&self.guarantees, |it| unit_of(it) == "operation").map(|names| {
-            format!("{names} judged no operation in {scenarios}: run more seeds, or check that the view translates some")
-        }));
+        gaps.extend(
+            unused(&self.guarantees, |it| unit_of(it) == "operation")
+                .map(|names| format!("{names} judged no operation in {scenarios}: run more seeds")),
+        );
         gaps.extend(unused(&self.faults, |_| true).map(|names| {
-            format!("{names} affected nothing in {scenarios}: run more seeds, or name it in `Mode::UNAFFECTED_BY`")
+            format!("{names} affected nothing in {scenarios}: run more seeds, unless the system does not use what the fault hits")
         }));
         gaps
     }
@@ -124,16 +149,6 @@ impl Coverage {
             .map(|(name, it)| (name.as_str(), it.effective));
         let rare = tested.filter(|(_, count)| (1..self.scenarios / 2).contains(count));
         rare.min_by_key(|(_, count)| *count)
-    }
-
-    /// Guarantees that the options of some scenarios turn off, though not of all: `prompt in 87`.
-    pub(crate) fn sometimes_off(&self) -> Vec<String> {
-        let some = self
-            .off
-            .iter()
-            .filter(|(_, (count, _))| *count < self.scenarios);
-        some.map(|(name, (count, _))| format!("{name} in {count}"))
-            .collect()
     }
 
     /// Kinds of faults that had no effect in some of their scenarios, the most frequent first: `drop in 12 of 80`.
@@ -175,8 +190,15 @@ impl Coverage {
             )
         });
         let off = self.off.iter();
-        let off = off
-            .map(|(name, (count, why))| (name.clone(), format!("off in {count}, such as: {why}")));
+        let off = off.map(|(name, (count, _))| {
+            (
+                name.clone(),
+                format!(
+                    "turned off, or in part, by the options of {}",
+                    counted(*count, "scenario")
+                ),
+            )
+        });
         let faults = self.faults.iter();
         let faults = faults.map(|(name, it)| {
             (

@@ -95,11 +95,15 @@ pub(crate) fn what_to_try(
     )
 }
 
-/// As in `41 passed, 0 failed, 1 unknown in 3.2 s`. A scenario that shows its expected violation has passed.
-pub(crate) fn last_line(rows: &[(&dyn Runnable, Summary)], took: Duration) -> String {
+/// As in `41 passed, 0 failed, 1 unknown in 3.2 s`. A scenario that shows its expected violation has passed. A skipped one is unknown.
+pub(crate) fn last_line(
+    rows: &[(&dyn Runnable, Summary)],
+    skipped: usize,
+    took: Duration,
+) -> String {
     let verdicts = [Verdict::Holds, Verdict::Violated, Verdict::Unknown];
     let [passed, failed, unknown] =
         verdicts.map(|it| rows.iter().filter(|row| row.1.verdict == it).count());
-    let seconds = took.as_secs_f64();
+    let (unknown, seconds) = (unknown + skipped, took.as_secs_f64());
     format!("\n{passed} passed, {failed} failed, {unknown} unknown in {seconds:.1} s\n")
 }

@@ -6,6 +6,7 @@ use std::fmt::Write as _;
 use netsplit::Violation;
 use netsplit_testbed::run::tested::{FaultCount, GuaranteeCount, OperationCount, Tested, unit_of};
 use netsplit_testbed::run::{Run, Runnable, Summary, Verdict};
+use netsplit_testbed::world::RECOVERS;
 use serde_json::{Value, json};
 
 use super::verdict::title;
@@ -62,11 +63,8 @@ pub(crate) fn notes(rows: &[(&dyn Runnable, Summary)]) -> String {
 
 /// What a single run has not tested, if it passes.
 pub(crate) fn gaps_of_run(scenario: &dyn Runnable, run: &Run) -> Vec<String> {
-    let mut summary = Summary::of(scenario, std::slice::from_ref(run), false);
-    let mut notes = summary.why.clone();
-    summary.forget_gaps();
-    notes.retain(|it| !summary.why.contains(it));
-    notes
+    let summary = Summary::of(scenario, std::slice::from_ref(run), false);
+    summary.gaps.into_iter().map(|gap| gap.text).collect()
 }
 
 /// Violations of a run, and then those that did not end it.
@@ -101,7 +99,14 @@ pub(crate) fn counts(tested: &Tested) -> Vec<(String, String)> {
     let operations = operations.map(|it| (format!("operation {}", it.name), operation(it)));
     let violations = tested.also_violated.iter();
     let violations = violations.map(|it| ("also violated".to_owned(), it.to_string()));
-    let all = guarantees.chain(disabled).chain(faults);
+    let left_out = tested.left_out.iter().map(|it| {
+        let text = format!(
+            "without {}, which never came back from its damaged disk: {}",
+            it.node, it.reason
+        );
+        (RECOVERS.to_owned(), text)
+    });
+    let all = guarantees.chain(left_out).chain(disabled).chain(faults);
     all.chain(operations).chain(violations).collect()
 }
 

@@ -110,12 +110,14 @@ pub(super) fn eventual(config: &Config<System>) -> Vec<CustomGuarantee<System>> 
 fn replicas_agree(history: &ClientHistory<'_, System>) -> Judgement {
     let mut first = BTreeMap::<Key, _>::new();
     let mut judged = 0;
+    let nothing = &Response::Found(None);
     for read in history.operations.iter().filter(|it| it.is_final_read) {
         let (Request::GetAt(key, server), Some(found)) = (read.request, read.response()) else {
             continue;
         };
         let (id, other, expected) = *first.entry(*key).or_insert((read.id, server, found));
-        judged += u64::from(id != read.id);
+        // Servers that were never connected agree that a key is absent.
+        judged += u64::from(id != read.id && [found, expected] != [nothing; 2]);
         if found != expected {
             let evidence = format!(
                 "the servers end with different values of {key}: {other} {expected}, and {server} {found}"

@@ -10,7 +10,6 @@ use super::waits::{Requests, fault_times};
 use super::{Run, hints};
 use crate::check::fault_log::FaultLog;
 use crate::check::judged::{Judged, judged};
-use crate::check::outage::Outages;
 use crate::check::profile::{CheckedOperations, linearizable_view};
 use crate::check::unchecked::Requirement;
 use crate::check::usage::GuaranteeUsage;
@@ -21,7 +20,7 @@ use crate::panics;
 use crate::scenario::{Scenario, Setup};
 use crate::service::Service;
 use crate::world::runtime::Backend;
-use crate::world::{FORBIDDEN_EVENT, RECOVERS, RunResult, SHORT_OUTAGES};
+use crate::world::{FORBIDDEN_EVENT, RECOVERS, RunResult, StoppedProcess};
 
 /// Violations by events that must not occur, and did.
 fn forbidden_events(
@@ -74,7 +73,8 @@ fn check_guarantees<M: Mode>(
             "no guarantee was checked: no operation that a checker can judge completed".into(),
         );
     }
-    let may_read_stale = linearizable_view(&guarantees).is_none();
+    // The hints are about the code of a mode, and that of real servers is not the user's.
+    let may_read_stale = linearizable_view(&guarantees).is_none() && !M::HOSTS_PROGRAMS;
     let reads_waited = scenario.contract.final_reads_delay.is_some();
     for (name, checker) in &checkers {
         match check::run_checker(&**checker, &mut histories, log, complete) {
@@ -96,14 +96,13 @@ fn check_guarantees<M: Mode>(
             judged,
             lacks,
         } = judged(&**checker, &mut histories, log, phase_end);
+        let operations = checker.profile().operations;
         tested.add_checker(GuaranteeCount {
-            name,
-            concerned,
-            judged,
             lacks,
+            is_about_times: matches!(operations, CheckedOperations::ResponseTimes(_)),
+            ..GuaranteeCount::new(name, concerned, judged)
         });
-        tested.needs_no_writes |=
-            judged > 0 && matches!(checker.profile().operations, CheckedOperations::Answers(_));
+        tested.needs_no_writes |= judged > 0 && matches!(operations, CheckedOperations::Answers(_));
     }
     for count in custom_counts {
         tested.add_checker(count);
@@ -127,12 +126,7 @@ fn check_custom<M: Mode>(
         }
         CheckResult::Unknown(why) => unknown.push(format!("{name}: {why}")),
     }
-    GuaranteeCount {
-        name,
-        concerned: judged,
-        judged,
-        lacks: None,
-    }
+    GuaranteeCount::new(name, judged, judged)
 }
 
 /// Checks the views of a membership protocol. The recovery has lasted until they were right.
@@ -151,10 +145,8 @@ fn check_membership(
         violations.extend(finding.violation);
         let is_unjudged = finding.concerned > 0 && finding.judged == 0;
         tested.add_checker(GuaranteeCount {
-            name: finding.name,
-            concerned: finding.concerned,
-            judged: finding.judged,
             lacks: is_unjudged.then_some(Requirement::FaultFree(finding.bound)),
+            ..GuaranteeCount::new(finding.name, finding.concerned, finding.judged)
         });
     }
     let (Some(converged), Some(took)) = (converged, agreed.map(|it| it.since(phase_end))) else {
@@ -218,6 +210,13 @@ fn judge<M: Mode>(
     let (never, names, first) = (&scenario.expect.never, scenario.events, &result.first_notes);
     violations.extend(forbidden_events(never, names, &result.notes, first));
     tested.disabled.clone_from(&scenario.contract.disabled);
+    let mut stopped = result.stopped_servers.iter();
+    tested.left_out = stopped
+        .find(|it| it.is_for_good && it.has_damaged_disk)
+        .cloned();
+    for count in &mut tested.guarantees {
+        count.is_named = scenario.contract.named_guarantees.contains(&count.name);
+    }
     tested.accepted.clone_from(&scenario.expect.untested);
     tested.faults = std::mem::take(&mut result.fault_counts);
     tested.also_violated = std::mem::take(&mut result.also_violated);
@@ -229,6 +228,9 @@ fn complete_log<M: Mode>(scenario: &Scenario<M>, backend: Backend, result: &mut 
     let interval = Span::nanos(result.ended.as_nanos() / result.delivered.max(1));
     let delays = scenario.usual_delays(interval, backend.least_latency());
     result.log.has_early_timeouts = M::gives_up_early(&scenario.config);
+    result.log.is_audited = scenario.contract.is_audited;
+    let has_one_key = scenario.workload.keys == 1;
+    result.log.all_overwritten_after = has_one_key.then_some(Time::ZERO + scenario.length);
     result.log.set_usual_delays(delays);
 }
 
@@ -257,12 +259,13 @@ pub(super) fn check_run<M: Mode>(
         latencies: &latencies,
     };
     let (outages, mut waits) = requests.outages();
-    violations.extend(long_outage(&outages, scenario.expect.unavailable));
+    violations.extend(requests.long_outage(&outages));
     // Without the expected violation, those beside it are what is wrong with the run.
     if violations.is_empty() {
         violations.clone_from(&tested.also_violated);
     }
     unknown.extend(late_convergence(converged, scenario.expect.within));
+    unknown.extend(missing_server(scenario, &result.stopped_servers));
     if ok == 0 && scenario.workload.clients > 0 && violations.is_empty() {
         unknown.push("no operation completed, so nothing was checked".into());
     }
@@ -271,6 +274,7 @@ pub(super) fn check_run<M: Mode>(
         Service::of(scenario, &history, (&log, fault_times), outages)
     });
     let phase_end = Time::ZERO + scenario.length;
+    result.stopped_servers.retain(|it| !it.has_damaged_disk);
     Run {
         seed,
         digest: result.digest,
@@ -309,14 +313,18 @@ pub(super) fn check_run<M: Mode>(
     }
 }
 
-/// Violation by an outage that is longer than the scenario allows.
-fn long_outage(outages: &Outages, limit: Option<Span>) -> Option<Violation> {
-    let (at, evidence) = outages.beyond(limit?)?;
-    Some(Violation {
-        broken: SHORT_OUTAGES,
-        at,
-        evidence,
-    })
+/// Reason for an unknown verdict if a server with a sound disk never came back. The run has left it out of the recovery and of the
+/// final reads. It may have refused to start on purpose, so this is no violation.
+fn missing_server(setup: &Setup, stopped: &[StoppedProcess]) -> Option<String> {
+    let mut missing = stopped
+        .iter()
+        .filter(|it| it.is_for_good && !it.has_damaged_disk);
+    let is_accepted = setup.expect.untested.contains(&RECOVERS);
+    let StoppedProcess { node, reason, .. } = missing.next().filter(|_| !is_accepted)?;
+    Some(format!(
+        "{RECOVERS}: {node} never came back, though no fault wiped or corrupted its disk: {reason}. \
+         If that is intended, write under [expect]: untested = \"{RECOVERS}\""
+    ))
 }
 
 /// Reason for an unknown verdict if the final reads have carried the recovery beyond the scenario's limit.

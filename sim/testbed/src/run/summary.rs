@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use netsplit::{Span, Time, Violation};
 
-use super::tested::{Gap, Tested, gaps, sentences};
+use super::tested::{Gap, Tested, gaps};
 use super::{Run, Runnable, Verdict, Waits};
 use crate::check::bounded_loss::LostAppends;
 use crate::check::outage::Outages;
@@ -75,7 +75,7 @@ pub struct Summary {
     pub usage: GuaranteeUsage,
     /// What all runs together have tested, and the violations beside the expected ones.
     pub tested: Tested,
-    /// What a scenario that passes set out to test, and did not. [`Summary::why`] has sentences about them.
+    /// What a scenario without a violation set out to test, and did not. [`Summary::why`] has their texts.
     pub gaps: Vec<Gap>,
     /// Longest waits of clients that are no outage of the system.
     pub waits: Waits,
@@ -219,16 +219,24 @@ impl Summary {
             &self.tested,
             scenario.rate() > 0 && runs.iter().all(is_starved),
         );
-        self.why.extend(sentences(&self.gaps));
+        self.why.extend(self.gaps.iter().map(Gap::to_string));
+        if self.gaps.iter().any(|gap| gap.is_essential) {
+            self.refuse_gaps();
+        }
     }
 
     /// Removes the gaps, as for a part of the seeds: the others may test what these have not.
     pub fn forget_gaps(&mut self) {
-        let told = sentences(&std::mem::take(&mut self.gaps));
-        self.why.retain(|it| !told.contains(it));
+        let gaps = std::mem::take(&mut self.gaps);
+        self.why
+            .retain(|why| gaps.iter().all(|gap| gap.text != *why));
+        // Only runs that pass have gaps.
+        if !gaps.is_empty() {
+            (self.verdict, self.cause) = (Verdict::Holds, None);
+        }
     }
 
-    /// Makes the verdict of a passing scenario unknown if it has a gap, as `--strict` does.
+    /// Makes the verdict of a passing scenario unknown if it has any gap, as `--strict` does.
     pub fn refuse_gaps(&mut self) {
         if let (Verdict::Holds, Some(gap)) = (self.verdict, self.gaps.first()) {
             (self.verdict, self.cause) = (Verdict::Unknown, Some(gap.to_string()));

@@ -2,15 +2,17 @@
 //! succeeded. A pass is worth only that much, and [`Gap`]s name what is missing.
 
 mod count;
+mod evidence;
 mod gaps;
 
 use netsplit::{Membership, OpKind, Violation};
 
 pub(super) use self::count::{operations, steps};
+pub(super) use self::gaps::gaps;
 pub use self::gaps::{Gap, Subject};
-pub(super) use self::gaps::{gaps, sentences};
 use crate::check::unchecked::Requirement;
 use crate::setup::DisabledGuarantee;
+use crate::world::StoppedProcess;
 pub use crate::world::{FaultCount, StruckRepetition};
 
 /// What one run, or all runs of a scenario, have tested.
@@ -27,6 +29,8 @@ pub struct Tested {
     pub operations: Vec<OperationCount>,
     /// Whether a guarantee has judged answers that can be wrong without any write, such as a list of connected clients.
     pub needs_no_writes: bool,
+    /// A server that never came back from a damaged disk, if every run has one.
+    pub left_out: Option<StoppedProcess>,
     /// Names under `untested` in the file: gaps that its author knows of.
     pub accepted: Vec<&'static str>,
     /// First violation of each invariant that ended no run, since the scenario expects another violation.
@@ -45,6 +49,10 @@ pub struct GuaranteeCount {
     pub judged: u64,
     /// What every run lacked, if one of its rules has judged nothing.
     pub lacks: Option<Requirement>,
+    /// Whether the scenario names it, so that it cannot pass unless it has judged something.
+    pub is_named: bool,
+    /// Whether it judges only how long responses take.
+    pub is_about_times: bool,
 }
 
 /// Outcomes of one kind of operation in the fault phase.
@@ -77,6 +85,17 @@ pub fn unit_of(guarantee: &str) -> &'static str {
 }
 
 impl GuaranteeCount {
+    pub(super) fn new(name: &'static str, concerned: u64, judged: u64) -> GuaranteeCount {
+        GuaranteeCount {
+            name,
+            concerned,
+            judged,
+            lacks: None,
+            is_named: false,
+            is_about_times: false,
+        }
+    }
+
     /// Whether it is a guarantee of a membership protocol, which judges no operations.
     pub fn is_about_members(&self) -> bool {
         unit_of(self.name) != "operation"
@@ -131,6 +150,7 @@ impl Tested {
             faults.for_each(|(sum, more)| sum.add(more));
             let operations = sum.operations.iter_mut().zip(&run.operations);
             operations.for_each(|(sum, more)| sum.add(more));
+            sum.left_out.take_if(|_| run.left_out.is_none());
             sum.needs_no_writes |= run.needs_no_writes;
             for violation in &run.also_violated {
                 sum.add_violation(violation);

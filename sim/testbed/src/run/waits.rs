@@ -4,13 +4,13 @@ use std::fmt;
 use std::ops::Range;
 
 use netsplit::plural::counted;
-use netsplit::{NodeId, OpKind, SortedMap, Span, Time};
+use netsplit::{NodeId, OpKind, SortedMap, Span, Time, Violation};
 
 use crate::check::fault_log::FaultLog;
 use crate::check::outage::{Conditions, Outage, Outages};
 use crate::history::{Header, Headers};
 use crate::setup::Setup;
-use crate::world::FaultRecord;
+use crate::world::{FaultRecord, SHORT_OUTAGES};
 
 /// Largest number of clients that a sentence names.
 const NAMED: usize = 4;
@@ -99,7 +99,7 @@ impl Requests<'_> {
         &self,
         operations: &mut dyn Iterator<Item = Header>,
         counts: &dyn Fn(u8) -> bool,
-        limit: Option<Span>,
+        (limit, is_one_kind): (Option<Span>, bool),
     ) -> (Outages, Option<Time>) {
         let conditions = Conditions {
             faults: self.log,
@@ -107,6 +107,7 @@ impl Requests<'_> {
             silences: &self.setup.workload.silences(counts),
             phase: self.setup.length,
             limit,
+            is_one_kind,
         };
         Outages::among(operations, &conditions, self.latencies)
     }
@@ -117,8 +118,11 @@ impl Requests<'_> {
         let only_admin = self.headers.clone().all(|it| self.is_admin(it.operation));
         let counts = |operation| only_admin || !self.is_admin(operation);
         let mut operations = self.headers.clone().filter(|it| counts(it.operation));
-        let (mut outages, started) =
-            self.outages_among(&mut operations, &counts, self.setup.expect.unavailable);
+        let (mut outages, started) = self.outages_among(
+            &mut operations,
+            &counts,
+            (self.setup.expect.unavailable, false),
+        );
         outages.interrupts_service = outages.longest.is_some_and(|longest| {
             let mut responses = self.headers.clone().filter_map(|it| it.returned());
             responses.any(|moment| moment.at <= longest.from)
@@ -128,6 +132,27 @@ impl Requests<'_> {
             of_some_clients: None,
         };
         (outages, waits)
+    }
+
+    /// Violation by an outage that is longer than the scenario allows: of all operations, or else of one kind, since reads from a
+    /// replica may go on while no write succeeds.
+    pub(super) fn long_outage(&self, whole: &Outages) -> Option<Violation> {
+        let limit = self.setup.expect.unavailable?;
+        let of_kind = |(kind, name): (u8, &&str)| {
+            let mut operations = self.headers.clone().filter(|it| it.operation == kind);
+            let (outages, _) =
+                self.outages_among(&mut operations, &|it| it == kind, (Some(limit), true));
+            outages.beyond(limit, &format!("`{name}`"))
+        };
+        let kinds = (0..=u8::MAX).zip(&self.setup.operations);
+        let kinds = kinds.filter(|(kind, _)| !self.is_admin(*kind));
+        let (at, evidence) =
+            (whole.beyond(limit, "operation")).or_else(|| kinds.filter_map(of_kind).min())?;
+        Some(Violation {
+            broken: SHORT_OUTAGES,
+            at,
+            evidence,
+        })
     }
 
     /// The longest outage of a single client, if it is much longer than those of all, with the clients that shared it.
@@ -152,7 +177,7 @@ impl Requests<'_> {
                 ..*self
             };
             Some((
-                own.outages_among(&mut group.into_iter(), &counts, None)
+                own.outages_among(&mut group.into_iter(), &counts, (None, false))
                     .0
                     .longest?,
                 client,

@@ -16,7 +16,7 @@ impl Validator<'_> {
             && !self.mode.measures_replication
         {
             let message = format!("{} does not measure replication", self.mode.name);
-            let help = "leave this out, or set `Mode::REPLICATION` in the mode";
+            let help = "leave this out; `rate` and `latency` bound what the clients see";
             return Err(self.at(place, message).help(help));
         }
         let rate = |rate: &Option<Spanned<String>>| rate.as_ref().map(|it| self.least_rate(it));

@@ -154,7 +154,15 @@ impl Contract {
             final_reads = reads.map(|(index, _)| index).collect();
         }
         let is_eventual = custom.iter().any(CustomGuarantee::is_eventual);
+        let is_durable = promises
+            .iter()
+            .any(|it| matches!(it, Guarantee::Durable(_)));
+        let options = serde_json::to_value(&config.options).unwrap_or_default();
+        let names = guarantees.iter().map(|(name, _)| *name);
         Contract {
+            named_guarantees: names.filter(|name| mentions(&options, name)).collect(),
+            // Linearizability judges the reads before the writes too.
+            is_audited: is_eventual || is_durable && !promises.iter().any(is_linearizable),
             fault_model: M::fault_model(config),
             needed_disks: M::needed_disks(config),
             guarantees,
@@ -179,6 +187,19 @@ impl Contract {
         self.recovery_timeout = clock.on_slowest(self.recovery_timeout);
         self.final_reads_delay = self.final_reads_delay.map(|it| clock.on_slowest(it));
         self.fault_model.queue_missed = clock.on_slowest(self.fault_model.queue_missed);
+    }
+}
+
+/// Whether options name a guarantee: as a value, or as a switch that is on.
+fn mentions(options: &serde_json::Value, guarantee: &str) -> bool {
+    match options {
+        serde_json::Value::String(text) => text.split_whitespace().any(|word| word == guarantee),
+        serde_json::Value::Array(items) => items.iter().any(|item| mentions(item, guarantee)),
+        serde_json::Value::Object(keys) => keys.iter().any(|(key, value)| {
+            // A table below them describes something else, such as the command of a server.
+            key == guarantee && *value == true || !value.is_object() && mentions(value, guarantee)
+        }),
+        _ => false,
     }
 }
 

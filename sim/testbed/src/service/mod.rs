@@ -70,25 +70,27 @@ fn partial_outages(
 ) -> Vec<(String, Outage)> {
     let whole = whole.longest.map_or(Span::ZERO, |outage| outage.lasted);
     let mut found = Vec::new();
-    let mut measure = |name: String, counts: &dyn Fn(u8) -> bool, group: Vec<Header>| {
-        let silences = &setup.workload.silences(counts);
-        let returns = group.iter().filter_map(|it| Some((it, it.returned()?)));
-        let latencies = returns.map(|(it, returned)| returned.at.since(it.invoked.at));
-        let (latencies, mut group) = (latencies.collect::<Vec<_>>(), group.into_iter());
-        let conditions = Conditions {
-            faults,
-            fault_times,
-            silences,
-            phase: setup.length,
-            limit: None,
+    let mut measure =
+        |name: String, is_one_kind, counts: &dyn Fn(u8) -> bool, group: Vec<Header>| {
+            let silences = &setup.workload.silences(counts);
+            let returns = group.iter().filter_map(|it| Some((it, it.returned()?)));
+            let latencies = returns.map(|(it, returned)| returned.at.since(it.invoked.at));
+            let (latencies, mut group) = (latencies.collect::<Vec<_>>(), group.into_iter());
+            let conditions = Conditions {
+                faults,
+                fault_times,
+                silences,
+                phase: setup.length,
+                limit: None,
+                is_one_kind,
+            };
+            let longest = Outages::among(&mut group, &conditions, &latencies)
+                .0
+                .longest;
+            // With fewer requests, the longest time without a success is somewhat longer by chance.
+            let longer = longest.filter(|outage| outage.lasted > whole + whole / 4);
+            found.extend(longer.map(|outage| (name, outage)));
         };
-        let longest = Outages::among(&mut group, &conditions, &latencies)
-            .0
-            .longest;
-        // With fewer requests, the longest time without a success is somewhat longer by chance.
-        let longer = longest.filter(|outage| outage.lasted > whole + whole / 4);
-        found.extend(longer.map(|outage| (name, outage)));
-    };
     // One pass for all kinds: a long history does not fit into the processor's cache.
     let mut kinds: Vec<Vec<Header>> = mode.operations.iter().map(|_| Vec::new()).collect();
     for header in operations.clone() {
@@ -96,13 +98,14 @@ fn partial_outages(
     }
     for (index, (operation, group)) in mode.operations.iter().zip(kinds).enumerate() {
         let name = format!("`{}`", operation.name);
-        measure(name, &|it| usize::from(it) == index, group);
+        measure(name, true, &|it| usize::from(it) == index, group);
     }
     for (zone, index) in setup.zones.names.iter().zip(0..) {
         let name = format!("operation of a client in {zone}");
         let is_inside = |it: &Header| setup.zones.of(it.client) == Some(index);
         measure(
             name,
+            false,
             &|_| true,
             operations.clone().filter(is_inside).collect(),
         );

@@ -2,6 +2,7 @@
 //! recovery phase.
 
 pub(crate) mod edges;
+mod spared;
 
 use std::collections::VecDeque;
 
@@ -9,6 +10,7 @@ use netsplit::kv::{Key, Value};
 use netsplit::{NodeId, OpArgs, OpKind, Span, Time};
 
 use self::edges::ValueEdges;
+use self::spared::SparedKeys;
 use crate::random::{self, Purpose, Stream};
 
 /// Keeps the draws for the edges of values apart from those of the first client.
@@ -102,6 +104,9 @@ pub struct Workload {
     /// The operations of the recovery phase; none in the fault phase.
     recovery: Option<RecoveryOps>,
     edges: Option<(ValueEdges, random::Key)>,
+    /// Whether a client has observed the state of a key.
+    has_registers: bool,
+    pub(crate) spared: SparedKeys,
 }
 
 /// Operation of a step.
@@ -156,6 +161,8 @@ struct RecoveryOps {
     rounds: VecDeque<Vec<GeneratedOp>>,
     /// The number of final rounds, which read every key.
     final_rounds: usize,
+    /// The number of rounds before them that write.
+    write_rounds: usize,
 }
 
 impl Workload {
@@ -169,6 +176,8 @@ impl Workload {
             values: 0,
             recovery: None,
             edges: None,
+            has_registers: false,
+            spared: SparedKeys::default(),
         }
     }
 
@@ -233,7 +242,18 @@ impl Workload {
             is_chosen
         });
         let key = Key(stream.next_draw().below(u64::from(self.config.keys)) as u32);
-        let mut op = self.generate(operation.unwrap_or_default(), key);
+        let operation = operation.unwrap_or_default();
+        let (operation, key) = match self.config.kinds[operation] {
+            OpKind::Write | OpKind::ReadWrite if self.spared.must_read_first(key) => {
+                let read = self.config.kinds.iter().position(|it| *it == OpKind::Read);
+                (read.unwrap_or(operation), key)
+            }
+            OpKind::Write | OpKind::ReadWrite => {
+                (operation, self.spared.writable(key, self.config.keys))
+            }
+            _ => (operation, key),
+        };
+        let mut op = self.generate(operation, key);
         if let Some((edges, draws)) = &self.edges
             && matches!(
                 self.config.kinds[op.operation],
@@ -287,6 +307,13 @@ impl Workload {
     /// Stores the value that a client observed at a key.
     pub fn observe(&mut self, key: Key, value: Option<Value>) {
         self.known[key.0 as usize] = value;
+        self.has_registers = true;
+        self.spared.on_observed(key);
+    }
+
+    /// Whether a write replaces what its key holds, as far as the responses so far show. One to a set or a counter does not.
+    pub(crate) fn has_registers(&self) -> bool {
+        self.has_registers
     }
 
     /// Ends the fault phase, and generates the operations of the recovery phase. The operations with the indexes `final_reads`
@@ -298,6 +325,7 @@ impl Workload {
             open: 0,
             rounds: VecDeque::new(),
             final_rounds: 0,
+            write_rounds: 0,
         });
         let (clients, keys) = (self.config.clients, self.config.keys);
         if clients == 0 {
@@ -321,6 +349,7 @@ impl Workload {
             .skip(1)
             .map(|(operation, ..)| (operation, 1, keys));
         let written = if spares_keys { keys.div_ceil(2) } else { keys };
+        let write_rounds = writes.len();
         let writes = writes.iter().map(|operation| (operation, 0, written));
         for (operation, shift, keys) in reads.chain(others).chain(writes) {
             let key = |client| Key((client + shift) % keys);
@@ -334,7 +363,7 @@ impl Workload {
         }
         if let Some(recovery) = &mut self.recovery {
             recovery.final_rounds = rounds.len() - first_rounds;
-            recovery.rounds = rounds;
+            (recovery.rounds, recovery.write_rounds) = (rounds, write_rounds);
         }
     }
 
@@ -370,6 +399,28 @@ impl Workload {
                 && recovery.rounds.len() == recovery.final_rounds
         };
         self.recovery.as_ref().is_some_and(is_before)
+    }
+
+    /// Returns true if the writes of the recovery are next, and have not begun.
+    pub(crate) fn is_before_writes(&self) -> bool {
+        self.recovery.as_ref().is_some_and(|recovery| {
+            recovery.pending_count + recovery.open == 0
+                && recovery.write_rounds > 0
+                && recovery.rounds.len() == recovery.write_rounds + recovery.final_rounds
+        })
+    }
+
+    /// Makes copies of the final rounds the next ones, but for those that write.
+    pub(crate) fn read_every_key_first(&mut self) {
+        let Some(recovery) = &mut self.recovery else {
+            return;
+        };
+        let is_read = |op: &GeneratedOp| self.config.kinds[op.operation] == OpKind::Read;
+        let last = recovery.rounds.iter().rev().take(recovery.final_rounds);
+        let reads = Vec::from_iter(last.filter(|round| round.iter().all(is_read)).cloned());
+        for round in reads {
+            recovery.rounds.push_front(round);
+        }
     }
 
     /// Returns true in the recovery phase.

@@ -3,9 +3,11 @@
 //! In the recovery every client first reads, then writes, and then every key is read. Reads come first because a read
 //! must not need another client's write to make progress. Every client must finish its own operations: otherwise a client
 //! that is locked out for ever would go unnoticed. Where reads can be stale, the final ones wait until the replicas agree.
+//! Where only they can show a lost write, an [audit](super::audit) precedes the writes.
 
-use netsplit::{OpId, SortedMap, Span, Time};
+use netsplit::{OpId, OpKind, SortedMap, Span, Time};
 
+use super::audit::Audit;
 use super::environment::{EnvEvent, Environment, Processes};
 use crate::setup::Setup;
 use crate::workload::{GeneratedOp, Workload};
@@ -62,6 +64,9 @@ pub(crate) struct ClientDriver {
     recheck: Time,
     /// Whether an operation of the recovery has ended since the clients were last asked for their own requests.
     has_ended: bool,
+    pub(crate) audit: Audit,
+    /// Duration of the audit, which is no part of the recovery.
+    pub(crate) audit_took: Span,
 }
 
 impl ClientDriver {
@@ -86,12 +91,19 @@ impl ClientDriver {
             next_check: Time::ZERO,
             recheck: Time::ZERO,
             has_ended: false,
+            audit: Audit::Due,
+            audit_took: Span::ZERO,
         }
     }
 
     /// Whether a client waits for the end of this operation.
     pub(crate) fn is_open(&self, client: usize, op: OpId) -> bool {
         self.open[client].is_some_and(|(open, _)| open == op)
+    }
+
+    /// Whether the operations are reads of every key, by which the final state is judged.
+    pub(crate) fn reads_every_key(&self) -> bool {
+        self.workload.is_in_final_reads() || self.audit.is_reading()
     }
 
     /// Whether a step may take a client. With an overdue operation, `invoke_next` decides which goes first.
@@ -174,6 +186,11 @@ impl Environment<'_> {
         succeeded: bool,
     ) {
         let clients = &mut self.clients;
+        let kind = self.setup.workload.kinds[generated.operation];
+        if succeeded && matches!(kind, OpKind::Write | OpKind::ReadWrite) {
+            let spared = &mut clients.workload.spared;
+            spared.on_acknowledged_write(generated.args.key);
+        }
         if clients.workload.is_recovering() {
             clients.has_ended = true;
             clients
@@ -185,7 +202,7 @@ impl Environment<'_> {
                 clients.failures += 1;
             }
             // The time to read every key grows with the number of keys, so progress extends the deadline.
-            if succeeded && clients.workload.is_in_final_reads() {
+            if succeeded && clients.reads_every_key() {
                 clients.deadline = self.now + self.setup.recovery_timeout();
             }
             let instant = nodes.external().map_or(Span::ZERO, |_| EXTERNAL_INSTANT);
@@ -213,24 +230,10 @@ impl Environment<'_> {
         if nodes.clients_choose() {
             return self.check_chosen_recovery(nodes);
         }
-        let was_in_final_reads = self.clients.workload.is_in_final_reads();
-        for client in 0..self.clients.open.len() {
-            // This runs for every operation that ends, and there may be as many as clients.
-            if !self.clients.workload.has_recovery_op() || self.holds_final_reads() {
-                break;
-            }
-            if self.clients.open[client].is_none()
-                && self.machines[self.servers + client].up
-                && self.clients.attempted[client] <= self.now
-                && let Some(generated) = self.clients.workload.next_recovery_op(client)
-            {
-                self.clients.attempted[client] = self.now;
-                nodes.invoke(self, client, generated, &[]);
-            }
+        if !self.audit(nodes) {
+            return;
         }
-        if !was_in_final_reads && self.clients.workload.is_in_final_reads() {
-            self.clients.deadline = self.now + self.setup.recovery_timeout();
-        }
+        self.invoke_recovery_ops(nodes);
         let is_held = self.holds_final_reads();
         if is_held && self.clients.final_reads_from.is_some() {
             return;
@@ -240,7 +243,7 @@ impl Environment<'_> {
         if is_done && self.now < self.clients.recheck.min(self.clients.deadline) {
             return;
         }
-        let since = self.now.since(Time::ZERO + self.setup.length);
+        let since = self.now.since(Time::ZERO + self.setup.length) - self.clients.audit_took;
         // To read every key takes long if there are many, and is no part of the recovery.
         if !is_done
             && self.clients.agreed.is_none()
@@ -275,6 +278,31 @@ impl Environment<'_> {
                 nodes.schedule(self.clients.recheck, EnvEvent::CheckRecovery);
             }
             Err(_) => self.sample_backlog(nodes),
+        }
+    }
+
+    /// Hands each idle client its next operation of the recovery.
+    fn invoke_recovery_ops(&mut self, nodes: &mut dyn Processes) {
+        let was_in_final_reads = self.clients.workload.is_in_final_reads();
+        for client in 0..self.clients.open.len() {
+            // This runs for every operation that ends, and there may be as many as clients.
+            if !self.clients.workload.has_recovery_op()
+                || self.holds_final_reads()
+                || self.holds_writes()
+            {
+                break;
+            }
+            if self.clients.open[client].is_none()
+                && self.machines[self.servers + client].up
+                && self.clients.attempted[client] <= self.now
+                && let Some(generated) = self.clients.workload.next_recovery_op(client)
+            {
+                self.clients.attempted[client] = self.now;
+                nodes.invoke(self, client, generated, &[]);
+            }
+        }
+        if !was_in_final_reads && self.clients.workload.is_in_final_reads() {
+            self.clients.deadline = self.now + self.setup.recovery_timeout();
         }
     }
 

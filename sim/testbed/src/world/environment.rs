@@ -137,6 +137,9 @@ pub(crate) trait Processes {
     fn can_make_progress(&self, env: &Environment, core: &[NodeId]) -> bool;
     /// The final reads at single servers that the custom guarantees ask for.
     fn replica_reads(&self, env: &Environment) -> Vec<(netsplit::kv::Key, Replica)>;
+    /// Whether the reads of an [audit](super::audit) violate a guarantee about the final state. They stay the final reads of the
+    /// history only if they do, and are the last.
+    fn audit_shows_loss(&mut self, is_last: bool) -> bool;
     /// Checks that the replicas have converged.
     ///
     /// # Errors

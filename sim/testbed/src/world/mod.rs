@@ -14,6 +14,7 @@
 //! Traces and the timeline page are `tracing` events with structured fields. A run without a subscriber records nothing,
 //! and tracing cannot change a run.
 
+mod audit;
 mod client_driver;
 pub mod current_step;
 mod digest_tag;

@@ -11,13 +11,18 @@
 //! A store without revisions gives revision 0 to every write. There a write is lost if all writes of the value that the last read
 //! found had returned before it began. A store may also name revision 0 only in all reads of values, or in all reads of absent keys.
 //! There the writes of the value found are compared by their revisions, and by that rule where those are equal.
+//!
+//! A later write hides a loss from the last read. So a run spares some keys after a crash, and reads every key before its recovery
+//! writes. A single server has no replica that could be ahead of it: there the first read after each crash counts as a last read too,
+//! unless a later one shows the write again.
 
 use std::cell::LazyCell;
 
 use netsplit::kv::{Key, Response, Revision, Value};
-use netsplit::{SortedMap, SortedSet};
+use netsplit::{NodeId, SortedMap, SortedSet, Time};
 
 use super::prelude::*;
+use crate::check::kv_calls::by_key;
 
 /// Revision of a write that no response names.
 const UNKNOWN: Revision = Revision(u64::MAX);
@@ -35,8 +40,18 @@ impl<P: Protocol> Checker<P> for Durable<P> {
         CheckerProfile::of_reads(self.0, properties)
     }
 
-    fn check(&self, histories: &mut CheckerHistories<'_, P>, _: &FaultLog) -> CheckResult {
-        check(histories.calls(self.0))
+    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> CheckResult {
+        let calls = histories.calls(self.0);
+        match (check(calls), faults.servers()) {
+            (CheckResult::Holds, [server]) if faults.is_audited => {
+                check_crashes(calls, *server, faults.crashes(*server))
+            }
+            (result, _) => result,
+        }
+    }
+
+    fn judged(&self, histories: &mut CheckerHistories<'_, P>, _: FinishedRun<'_>) -> Judged {
+        judged(histories.calls(self.0))
     }
 
     fn stale_read_hint(&self, history: &History<P>, reads_waited: bool) -> Option<&'static str> {
@@ -55,8 +70,85 @@ const STALE_READ_HINT: &str =
 /// The same where the reads did wait, and the lost write may only have lost a conflict.
 const REVISION_HINT: &str = "without revisions the later write must win: if the store resolves conflicts otherwise, report its order as revisions";
 
+/// Counts the reads, and those that follow an acknowledged write of their key. No other can show a loss.
+fn judged(calls: &[Call]) -> Judged {
+    let mut written: SortedMap<Key, u64> = SortedMap::new();
+    for call in calls
+        .iter()
+        .filter(|call| call.written_revision().is_some())
+    {
+        let first = written.entry(call.request.key()).or_insert(call.returned);
+        *first = call.returned.min(*first);
+    }
+    let reads = calls.iter().filter(|call| call.read_revision().is_some());
+    Judged::some(reads.map(|read| {
+        let first = written.get(&read.request.key());
+        first.is_some_and(|returned| *returned < read.invoked)
+    }))
+}
+
 /// Checks a history in which every key was read in the recovery phase.
 pub fn check(calls: &[Call]) -> CheckResult {
+    let lost = lost_writes(calls);
+    let Some((write, read)) = lost.first() else {
+        return CheckResult::Holds;
+    };
+    let writes = acknowledged(lost.len());
+    CheckResult::violated(format!(
+        "{writes} lost at the end: {write}, but the last read was {read}"
+    ))
+}
+
+/// Checks the first read of each key after each crash of the only server.
+fn check_crashes(calls: &[Call], server: NodeId, crashes: &[Time]) -> CheckResult {
+    let keys = by_key(calls);
+    for (&crash, key) in crashes
+        .iter()
+        .flat_map(|at| keys.values().map(move |key| (at, key)))
+    {
+        let is_read_after =
+            |call: &&&Call| call.invoked_at > crash && call.read_revision().is_some();
+        let mut reads = key.calls.iter().filter(is_read_after);
+        let Some(first) = reads.next() else {
+            continue;
+        };
+        // A write that began before the read returned may be what it found.
+        let is_earlier = |call: &&&Call| {
+            let may_write = call.read_revision().is_none()
+                || call.read_value() == call.value_to_write() && !call.request.is_read();
+            call.invoked < first.returned && may_write
+        };
+        let earlier = key.calls.iter().filter(is_earlier).chain([first]);
+        let earlier = Vec::from_iter(earlier.map(|call| **call));
+        let mut lost = lost_writes(&earlier);
+        lost.retain(|(write, _)| write.returned_at.is_some_and(|at| at <= crash));
+        let is_back = |read: &&Call| {
+            let found = read.read_value();
+            found.is_some()
+                && lost
+                    .iter()
+                    .any(|(write, _)| write.value_to_write() == found)
+        };
+        if let Some((write, read)) = lost.last().filter(|_| !reads.any(is_back)) {
+            let writes = acknowledged(lost.len());
+            return CheckResult::violated(format!(
+                "{writes} lost in the crash of {server} at {crash}: {write}, but the next read was {read}"
+            ));
+        }
+    }
+    CheckResult::Holds
+}
+
+/// As in `2 acknowledged writes are`.
+fn acknowledged(writes: usize) -> String {
+    match writes {
+        1 => "1 acknowledged write is".to_owned(),
+        _ => format!("{writes} acknowledged writes are"),
+    }
+}
+
+/// The acknowledged writes that the last read of their key lacks, each with that read.
+fn lost_writes(calls: &[Call]) -> Vec<(&Call, &Call)> {
     let mut last: SortedMap<Key, (&Call, Option<Value>, Revision)> = SortedMap::new();
     let mut removable = SortedSet::new();
     // Whether any read of an absent key names a revision, and whether any read of a value does.
@@ -95,21 +187,10 @@ pub fn check(calls: &[Call]) -> CheckResult {
             *seen < written || *found != call.value_to_write()
         };
         if call.returned < read.invoked && is_missing {
-            lost.push((call, read));
+            lost.push((call, *read));
         }
     }
-    let Some((write, read)) = lost.first() else {
-        return CheckResult::Holds;
-    };
-    let number = lost.len();
-    let writes = if number == 1 {
-        "write is"
-    } else {
-        "writes are"
-    };
-    CheckResult::violated(format!(
-        "{number} acknowledged {writes} lost at the end: {write}, but the last read was {read}"
-    ))
+    lost
 }
 
 /// [`check`] as in release 0.1.0.
@@ -137,8 +218,8 @@ fn last_writes(calls: &[Call]) -> SortedMap<(Key, Option<Value>), (u64, Revision
 
 #[cfg(test)]
 mod tests {
+    use netsplit::OpId;
     use netsplit::kv::{KvCall, Request};
-    use netsplit::{NodeId, OpId, Time};
 
     use super::*;
 
@@ -255,6 +336,64 @@ mod tests {
         assert!(!is_violated(&[write, get(2, Some(7), 3), removal, read]));
         assert!(is_violated(&[write, removal, get(4, None, 4), read]));
         assert!(is_violated(&[write, removal, put(4, 8, 5), read]));
+    }
+
+    #[test]
+    fn only_server_loses_a_write_in_a_crash_unless_it_shows_it_again() {
+        // The crash falls between the operations 2 and 4.
+        let is_lost = |calls: &[Call]| {
+            assert!(!is_violated(calls));
+            check_crashes(calls, NodeId::server(1), &[Time::from_nanos(6)]) != CheckResult::Holds
+        };
+        let (first, second) = (put(1, 6, 0), put(2, 7, 0));
+        let (last, last_read) = (put(8, 8, 0), get(9, Some(8), 0));
+        for found in [None, Some(6)] {
+            assert!(is_lost(&[first, second, get(4, found, 0), last, last_read]));
+            let again = get(5, Some(7), 0);
+            assert!(!is_lost(&[
+                first,
+                second,
+                get(4, found, 0),
+                again,
+                last,
+                last_read
+            ]));
+        }
+        assert!(!is_lost(&[
+            first,
+            second,
+            get(4, Some(7), 0),
+            last,
+            last_read
+        ]));
+        assert!(!is_lost(&[
+            first,
+            delete(2, 0),
+            get(4, None, 0),
+            last,
+            last_read
+        ]));
+        assert!(!is_lost(&[
+            first.unanswered(),
+            second,
+            get(4, Some(6), 0),
+            last,
+            last_read
+        ]));
+        // This read is stale, and the write has met no crash.
+        assert!(!is_lost(&[
+            first,
+            put(4, 7, 0),
+            get(5, Some(6), 0),
+            last,
+            last_read
+        ]));
+    }
+
+    #[test]
+    fn read_is_judged_only_after_an_acknowledged_write() {
+        let count = judged(&[get(1, None, 0), put(2, 7, 3), get(3, Some(7), 3)]);
+        assert_eq!((count.concerned, count.judged), (2, 1));
     }
 
     #[test]

@@ -56,7 +56,11 @@ impl<P: Protocol> Checker<P> for LastWriteWins<P> {
     }
 
     fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> CheckResult {
-        check(histories.calls(self.view), faults, self.settles)
+        let calls = histories.calls(self.view);
+        match check(calls, faults, self.settles) {
+            CheckResult::Holds => check(before_overwrite(calls, faults), faults, self.settles),
+            result => result,
+        }
     }
 
     fn judged(&self, histories: &mut CheckerHistories<'_, P>, run: FinishedRun<'_>) -> Judged {
@@ -86,6 +90,15 @@ impl<P: Protocol> Checker<P> for LastWriteWins<P> {
 pub fn check(calls: &[Call], faults: &FaultLog, settles: Span) -> CheckResult {
     let violations = for_final_reads(calls, faults, settles, |read, calls| read.check(calls));
     CheckResult::from_violations(violations)
+}
+
+/// The calls until the recovery begins to write, if it overwrites every key: their last reads are the last that can show a loss.
+fn before_overwrite<'a>(calls: &'a [Call], faults: &FaultLog) -> &'a [Call] {
+    let overwrites = |call: &Call| {
+        let from = faults.all_overwritten_after;
+        !call.request.is_read() && from.is_some_and(|from| call.invoked_at >= from)
+    };
+    &calls[..calls.iter().position(overwrites).unwrap_or(0)]
 }
 
 /// The results of a function for the last read of each key.

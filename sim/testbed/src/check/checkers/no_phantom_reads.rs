@@ -19,6 +19,13 @@ impl<P: Protocol> Checker<P> for NoPhantomReads<P> {
     fn check(&self, histories: &mut CheckerHistories<'_, P>, _: &FaultLog) -> CheckResult {
         check(histories.calls(self.0))
     }
+
+    /// A read that finds nothing cannot be a phantom.
+    fn judged(&self, histories: &mut CheckerHistories<'_, P>, _: FinishedRun<'_>) -> Judged {
+        let calls = histories.calls(self.0).iter();
+        let reads = calls.filter(|call| call.read_revision().is_some());
+        Judged::some(reads.map(|read| read.read_value().is_some()))
+    }
 }
 
 /// Checks a history.

@@ -64,6 +64,10 @@ pub struct FaultLog {
     pub(crate) drift_ppm: u32,
     /// Whether clients can give up before the bound of `available`, so that a timeout needs no fault to explain it.
     pub(crate) has_early_timeouts: bool,
+    /// Whether no checker of linearizability judges the reads, so that `durable` has to find each loss itself.
+    pub(crate) is_audited: bool,
+    /// End of the fault phase, if the recovery overwrites every key.
+    pub(crate) all_overwritten_after: Option<Time>,
     pub(crate) queue_drops: QueueDrops,
     pub(crate) views: ViewLog,
     usual_delays: Option<UsualDelays>,

@@ -1,9 +1,11 @@
-//! Choice of the operations that read every key at the end of a run.
+//! The operations that read every key at the end of a run: their choice, and whether they show a loss.
 
 use netsplit::kv::{Key, Value};
 use netsplit::{Config, Guarantee, LogOp, Mode, OpArgs, OpKind};
 
 use super::profile::{CheckedOperations, CheckerProfile, Property};
+use crate::check::{CheckResult, custom, durable};
+use crate::history::History;
 
 /// Arguments of requests that are only inspected, and never sent.
 pub(crate) const SAMPLE: OpArgs = OpArgs {
@@ -30,6 +32,18 @@ pub(crate) fn choose<M: Mode>(config: &Config<M>, guarantees: &[Guarantee<M>]) -
     chosen.sort_unstable();
     chosen.dedup();
     chosen
+}
+
+/// Whether a history would violate `durable`, or a custom guarantee about the final state, if it ended here.
+pub(crate) fn show_loss<M: Mode>(config: &Config<M>, history: &History<M>) -> bool {
+    let durable = M::promises(config).into_iter().filter_map(|it| match it {
+        Guarantee::Durable(view) => Some(durable::check(&history.calls(view))),
+        _ => None,
+    });
+    let customs = M::custom_guarantees(config).into_iter();
+    let eventual = customs.filter(|it| it.is_eventual());
+    let mut results = durable.chain(eventual.map(|it| custom::check(&it, history, true).0));
+    results.any(|it| matches!(it, CheckResult::Violated(_)))
 }
 
 /// Whether the response to a read shows all that a guarantee needs of the final state of its key.

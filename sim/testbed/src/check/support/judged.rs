@@ -46,6 +46,14 @@ impl Judged {
         }
     }
 
+    /// Counts operations under a rule without a bound in time, given whether each could have violated it.
+    pub(crate) fn some(are_judged: impl IntoIterator<Item = bool>) -> Judged {
+        Judged {
+            lacks: None,
+            ..Judged::count(are_judged, || Requirement::Operation)
+        }
+    }
+
     /// Operations under a rule that nothing excuses.
     pub(crate) fn all(operations: usize) -> Judged {
         Judged {

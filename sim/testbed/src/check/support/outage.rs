@@ -56,6 +56,9 @@ pub(crate) struct Conditions<'a> {
     pub(crate) phase: Span,
     /// Limit of the scenario. An outage beyond it counts, however short it is.
     pub(crate) limit: Option<Span>,
+    /// Whether the operations are those of one kind. A client that was refused goes on with any kind, so the service may have been
+    /// back long before the next request of this one.
+    pub(crate) is_one_kind: bool,
 }
 
 impl Outages {
@@ -68,9 +71,9 @@ impl Outages {
         let Conditions {
             faults,
             fault_times,
-            silences,
             phase,
             limit,
+            ..
         } = *conditions;
         let mut latencies = latencies.to_vec();
         let middle = latencies.len() / 2;
@@ -92,7 +95,7 @@ impl Outages {
                 clients.add(operation, faults);
             }
         });
-        let intervals = intervals(&mut operations, faults, silences, end, shortest);
+        let intervals = intervals(&mut operations, conditions, shortest);
         waits.finish(faults.run_end());
         let first_fault = fault_times.iter().map(|it| it.start).min();
         let mut started = waits.first_success();
@@ -131,11 +134,11 @@ impl Outages {
         (found, started)
     }
 
-    /// The end of an outage that was longer than a scenario allows, with the evidence.
-    pub fn beyond(&self, limit: Span) -> Option<(Time, String)> {
+    /// The end of an outage that was longer than a scenario allows, with the evidence. `what` names the operations.
+    pub fn beyond(&self, limit: Span, what: &str) -> Option<(Time, String)> {
         let outage = self.longest.filter(|outage| outage.lasted > limit)?;
         let evidence = format!(
-            "no operation succeeded for {} from {} on, though clients asked (expected: at most {limit})",
+            "no {what} succeeded for {} from {} on, though clients asked (expected: at most {limit})",
             outage.lasted, outage.from
         );
         Some((outage.until, evidence))
@@ -199,11 +202,13 @@ fn changes(
 /// for an outage and no request follows soon.
 fn intervals(
     operations: &mut dyn Iterator<Item = Header>,
-    faults: &FaultLog,
-    silences: &[Range<Time>],
-    end: Time,
+    conditions: &Conditions<'_>,
     shortest: Span,
 ) -> Vec<Range<Time>> {
+    let (faults, silences) = (conditions.faults, conditions.silences);
+    let end = Time::ZERO + conditions.phase;
+    // The last time without an open operation, if none has failed since.
+    let mut idle: Option<Range<Time>> = None;
     let (mut open, mut since, mut last, mut found) = (0_u64, None, end, Vec::new());
     // A refused client asks again, so an outage goes on although no operation is open.
     let mut is_refused = false;
@@ -227,6 +232,17 @@ fn intervals(
         {
             found.push(from..silence.start.max(previous));
             (since, is_refused) = (None, false);
+        }
+        match (change, since.zip(idle.take())) {
+            (Change::Asked, _) if open == 0 => {
+                idle = (conditions.is_one_kind && since.is_some()).then_some(previous..at)
+            }
+            (Change::Asked, known) => idle = known.map(|(_, idle)| idle),
+            (Change::Succeeded, Some((from, idle))) => {
+                found.push(from..idle.start.max(from));
+                since = Some(idle.end);
+            }
+            _ => {}
         }
         previous = at;
         last = last.max(at);
@@ -283,6 +299,14 @@ mod tests {
     }
 
     fn with_silences(operations: &[(u64, u64, bool)], silences: &[Range<Time>]) -> Outages {
+        among(operations, silences, false)
+    }
+
+    fn among(
+        operations: &[(u64, u64, bool)],
+        silences: &[Range<Time>],
+        is_one_kind: bool,
+    ) -> Outages {
         let mut moments: Vec<(u64, usize, bool)> = Vec::new();
         for (number, (invoked, ended, _)) in operations.iter().enumerate() {
             moments.extend([(*invoked, number, true), (*ended, number, false)]);
@@ -307,6 +331,7 @@ mod tests {
         faults.run_ended(ms(1000));
         let conditions = Conditions {
             silences,
+            is_one_kind,
             ..always_faulty(&faults)
         };
         Outages::among(&mut history.headers(), &conditions, &latencies).0
@@ -321,6 +346,7 @@ mod tests {
             silences: &[],
             phase: Span::secs(1),
             limit: None,
+            is_one_kind: false,
         }
     }
 
@@ -337,8 +363,32 @@ mod tests {
         assert_eq!(found.share, 500);
         assert_eq!(found.to_string(), "500ms 50%");
         assert!(
-            found.beyond(Span::millis(499)).is_some() && found.beyond(Span::millis(500)).is_none()
+            found.beyond(Span::millis(499), "get").is_some()
+                && found.beyond(Span::millis(500), "get").is_none()
         );
+    }
+
+    #[test]
+    fn outage_of_one_kind_ends_with_its_last_failure() {
+        let lasted = |operations| among(operations, &[], true).longest.map(|it| it.lasted);
+        assert_eq!(
+            lasted(&[(0, 5, true), (10, 15, false), (900, 905, true)]),
+            None
+        );
+        let refused_twice = [
+            (0, 5, true),
+            (10, 15, false),
+            (400, 410, false),
+            (900, 905, true),
+        ];
+        assert_eq!(lasted(&refused_twice), Some(Span::millis(400)));
+        let slow = [
+            (0, 5, true),
+            (5, 10, true),
+            (10, 15, false),
+            (600, 900, true),
+        ];
+        assert_eq!(lasted(&slow), Some(Span::millis(300)));
     }
 
     #[test]

@@ -27,6 +27,13 @@ pub enum Requirement {
     Options,
 }
 
+impl Requirement {
+    /// Whether the run lacked only a time in which the bound applies: without faults, or without queues.
+    pub fn is_time(self) -> bool {
+        !matches!(self, Self::LongerTtl | Self::Options)
+    }
+}
+
 impl fmt::Display for Requirement {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

@@ -2,8 +2,8 @@
 
 use std::fmt;
 
+use netsplit::Membership;
 use netsplit::plural::counted;
-use netsplit::{Membership, OpKind, Span};
 
 use super::{FaultCount, GuaranteeCount, OperationCount, Tested, unit_of};
 use crate::check::unchecked::Requirement;
@@ -33,8 +33,19 @@ pub struct Gap {
     pub name: &'static str,
     /// What is missing, why, and the remedy.
     pub text: String,
-    /// Time without faults that is all that a guarantee has lacked to judge any operation.
-    calm_needed: Option<Span>,
+    /// Whether there is no pass with it, since the runs prove nothing.
+    pub is_essential: bool,
+}
+
+impl Gap {
+    pub(super) fn essential(subject: Subject, name: &'static str, text: String) -> Gap {
+        Gap {
+            subject,
+            name,
+            text,
+            is_essential: true,
+        }
+    }
 }
 
 impl fmt::Display for Gap {
@@ -43,14 +54,14 @@ impl fmt::Display for Gap {
     }
 }
 
-/// Gaps of runs without a violation, but for those that the file accepts. `is_starved` says that clients had service for a twentieth
-/// of the fault phase at most.
+/// Gaps of runs without a violation, but for those that the file accepts; the essential ones first. `is_starved` says that clients had
+/// service for a twentieth of the fault phase at most.
 pub(in crate::run) fn gaps(tested: &Tested, is_starved: bool) -> Vec<Gap> {
     let gap = |subject, name, text| Gap {
         subject,
         name,
         text,
-        calm_needed: None,
+        is_essential: false,
     };
     let of_workload = workload(tested, is_starved).into_iter();
     let mut gaps =
@@ -61,53 +72,28 @@ pub(in crate::run) fn gaps(tested: &Tested, is_starved: bool) -> Vec<Gap> {
     }));
     let disabled = tested.disabled.iter();
     gaps.extend(disabled.map(|it| gap(Subject::Guarantee, it.guarantee, it.text.clone())));
-    // Without operations no bound is checked, and that has been said.
-    if tested.operations.iter().any(|it| it.succeeded > 0) {
-        let unchecked = |it: &GuaranteeCount| {
-            let calm_needed = match (it.judged, it.lacks) {
-                (0, Some(Requirement::FaultFree(span))) => Some(span),
-                _ => None,
-            };
-            Some(Gap {
-                calm_needed,
-                ..gap(Subject::Guarantee, it.name, guarantee(it)?)
-            })
+    gaps.extend(tested.guarantees.iter().filter_map(|it| {
+        let text = if it.is_about_members() {
+            membership(it)
+        } else {
+            guarantee(it)
         };
-        let counts = tested.guarantees.iter().filter(|it| !it.is_about_members());
-        gaps.extend(counts.filter_map(unchecked));
-    }
-    let counts = tested.guarantees.iter().filter(|it| it.is_about_members());
-    gaps.extend(counts.filter_map(|it| Some(gap(Subject::Guarantee, it.name, membership(it)?))));
-    gaps.retain(|gap| !tested.accepted.contains(&gap.name));
-    gaps
-}
-
-/// A sentence for each gap. The guarantees that lack only time without faults have one remedy, and share a sentence.
-pub(in crate::run) fn sentences(gaps: &[Gap]) -> Vec<String> {
-    let (timed, others): (Vec<&Gap>, Vec<&Gap>) =
-        gaps.iter().partition(|it| it.calm_needed.is_some());
-    let longest = timed.iter().filter_map(|it| it.calm_needed).max();
-    let Some(longest) = longest.filter(|_| timed.len() > 1) else {
-        return gaps.iter().map(Gap::to_string).collect();
+        Some(gap(Subject::Guarantee, it.name, text?))
+    }));
+    let mut essential = tested.missing_evidence();
+    // An idle workload explains each of its operations.
+    let is_told = |gap: &Gap| {
+        let mut all = essential.iter();
+        all.any(|it| it.subject == gap.subject && (it.name == gap.name || it.name == WORKLOAD))
     };
-    let names = Vec::from_iter(timed.iter().map(|it| it.name)).join("`, `");
-    let shared = format!(
-        "`{names}` judged no operation: to check all needs {}",
-        Requirement::FaultFree(longest)
-    );
-    others
-        .into_iter()
-        .map(Gap::to_string)
-        .chain([shared])
-        .collect()
+    gaps.retain(|gap| !tested.accepted.contains(&gap.name) && !is_told(gap));
+    essential.append(&mut gaps);
+    essential
 }
 
+/// A bound for which the faults or the queues of a scenario leave no time is no gap: the scenario is about something else.
 fn guarantee(count: &GuaranteeCount) -> Option<String> {
-    // A scenario that models queues is about them, and no bound on latency applies to it.
-    let (name, needed) = (
-        count.name,
-        count.lacks.filter(|it| *it != Requirement::NoQueues)?,
-    );
+    let (name, needed) = (count.name, count.lacks.filter(|it| !it.is_time())?);
     Some(match count.judged {
         0 => format!(
             "`{name}` judged none of {}: it needs {needed}",
@@ -209,42 +195,16 @@ fn step(count: &FaultCount) -> Option<String> {
 /// Operations that tested nothing, each with its name under `untested`.
 fn workload(tested: &Tested, is_starved: bool) -> Vec<(&'static str, String)> {
     let all = &tested.operations;
-    let invoked: u64 = all.iter().map(|it| it.invoked).sum();
-    // Only a scenario without `[workload]` has no mix.
-    if all.iter().all(|it| !it.is_in_mix) {
+    // That nothing succeeded is an essential gap.
+    if all.iter().all(|it| !it.is_in_mix) || all.iter().all(|it| it.succeeded == 0) {
         return Vec::new();
-    }
-    if invoked == 0 {
-        let text = "no operation is invoked in the fault phase of any seed, so only the recovery is tested. Raise `rate` or `duration`";
-        return vec![(WORKLOAD, text.into())];
-    }
-    if all.iter().all(|it| it.succeeded == 0) {
-        let text = format!(
-            "no operation succeeds in the fault phase of any seed ({invoked} were invoked), so only the recovery is tested. \
-             End the faults earlier, or raise `duration`"
-        );
-        return vec![(WORKLOAD, text)];
     }
     if is_starved {
         let text = "the start or an outage fills the fault phase of every seed. End the faults earlier, or raise `duration`";
         return vec![(WORKLOAD, text.into())];
     }
     let in_mix = all.iter().filter(|it| it.is_in_mix);
-    let mut gaps = Vec::from_iter(in_mix.filter_map(|it| Some((it.name, operation(it)?))));
-    let mut writes = all
-        .iter()
-        .filter(|it| matches!(it.kind, OpKind::Write | OpKind::ReadWrite));
-    if !tested.needs_no_writes
-        && writes.clone().all(|it| it.invoked == 0 && !it.is_in_mix)
-        && let Some(write) = writes.next()
-    {
-        let name = write.name;
-        let text = format!(
-            "there is no write in the whole run, so no read can be wrong. Add `{name}` to `mix`"
-        );
-        gaps.push((WORKLOAD, text));
-    }
-    gaps
+    Vec::from_iter(in_mix.filter_map(|it| Some((it.name, operation(it)?))))
 }
 
 fn operation(count: &OperationCount) -> Option<String> {

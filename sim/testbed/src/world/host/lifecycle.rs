@@ -4,6 +4,7 @@ use netsplit::plural::counted;
 use netsplit::{NodeId, Now, SortedSet, Span, Time};
 use tracing::{debug, info, trace};
 
+use super::machine::Machine;
 use crate::random::{Key, Purpose};
 use crate::world::digest_tag;
 use crate::world::environment::{EnvEvent, Environment, Processes};
@@ -23,6 +24,24 @@ pub struct StoppedProcess {
     pub at: Time,
     /// Reason that its process gave.
     pub reason: String,
+    /// Whether it stopped while it booted, so that it is never started again.
+    pub is_for_good: bool,
+    /// Whether a fault had wiped or corrupted its disk.
+    pub has_damaged_disk: bool,
+}
+
+impl StoppedProcess {
+    /// The last stop of the process of a machine.
+    fn of(machine: &Machine) -> Option<StoppedProcess> {
+        let (at, reason) = machine.last_stop.clone()?;
+        Some(StoppedProcess {
+            node: machine.id,
+            at,
+            reason,
+            is_for_good: machine.boot_failed,
+            has_damaged_disk: machine.disk_ever_damaged,
+        })
+    }
 }
 
 /// Outcomes of the graceful stops of servers.
@@ -94,8 +113,7 @@ impl Environment<'_> {
             self.log.stopped_gracefully(machine.id, self.now);
             self.stats.graceful_stops.completed += 1;
         } else if self.stats.unprovoked_stop.is_none() && !self.fault_explains_stop(slot) {
-            let (node, at, reason) = (self.ids[slot], self.now, reason.to_owned());
-            self.stats.unprovoked_stop = Some(StoppedProcess { node, at, reason });
+            self.stats.unprovoked_stop = StoppedProcess::of(&self.machines[slot]);
         }
         let host = slot as u32;
         nodes.schedule(self.now + RESTART_DELAY, EnvEvent::Restart { host });
@@ -113,7 +131,7 @@ impl Environment<'_> {
             })
     }
 
-    /// Servers that are down after the recovery by their own stop, and whose disks no fault has wiped or corrupted.
+    /// Servers that are down after the recovery by their own stop.
     pub(crate) fn stopped_servers(&self) -> Vec<StoppedProcess> {
         if self.clients.converged.is_none() {
             return Vec::new();
@@ -122,12 +140,7 @@ impl Environment<'_> {
         servers
             // A server that failed to boot is never in the core, so it counts as broken.
             .filter(|machine| machine.boot_failed || !machine.up && !machine.broken)
-            .filter(|machine| !machine.disk_ever_damaged)
-            .filter_map(|machine| {
-                let (at, reason) = machine.last_stop.clone()?;
-                let node = machine.id;
-                Some(StoppedProcess { node, at, reason })
-            })
+            .filter_map(StoppedProcess::of)
             .collect()
     }
 
@@ -144,6 +157,7 @@ impl Environment<'_> {
         }
         if slot < self.servers {
             self.log_progress(nodes, &[slot], false);
+            self.spare_last_write();
         }
         let machine = &mut self.machines[slot];
         machine.up = false;
@@ -171,6 +185,22 @@ impl Environment<'_> {
             self.clients.hosted.retain(|_, (host, _)| *host != slot);
         }
         self.trace_status(nodes, slot);
+    }
+
+    /// Keeps the workload from overwriting what a crash may have lost, if only the final reads can show that.
+    fn spare_last_write(&mut self) {
+        let workload = &mut self.clients.workload;
+        if !self.setup.contract.is_audited || !workload.has_registers() {
+            return;
+        }
+        let (keys, draws) = (
+            self.setup.workload.keys,
+            Key::new(self.seed, Purpose::SparedKeys),
+        );
+        match self.servers {
+            1 => workload.spared.on_crash_of_only_server(),
+            _ => workload.spared.on_crash(self.now, keys, draws),
+        }
     }
 
     /// Starts a process that is down, unless a fault keeps it down or paused.

@@ -330,8 +330,9 @@ impl<M: Mode> Processes for Nodes<'_, M> {
         let id = env.ids[slot];
         let history = &mut self.history;
         let op = history.invoke_operation(env.now, id, generated.operation, request.clone());
-        let workload = &env.clients.workload;
-        if workload.is_in_final_reads() || M::CLIENTS_CHOOSE && workload.is_recovering() {
+        if env.clients.reads_every_key()
+            || M::CLIENTS_CHOOSE && env.clients.workload.is_recovering()
+        {
             history.mark_final_read(op);
         }
         debug!(target: "world", at = %env.now, node = %id, invokes = op.0, %request, "invokes {op}: {request}");
@@ -394,6 +395,14 @@ impl<M: Mode> Processes for Nodes<'_, M> {
         let sound = servers.filter(|it| it.is_sound()).map(|it| it.id);
         let keys = self.scenario.workload.keys;
         replica_reads::all(&self.scenario.config, keys, &Vec::from_iter(sound))
+    }
+
+    fn audit_shows_loss(&mut self, is_last: bool) -> bool {
+        let shows_loss = crate::check::final_reads::show_loss(&self.scenario.config, &self.history);
+        if !(shows_loss && is_last) {
+            self.history.unmark_final_reads();
+        }
+        shows_loss
     }
 
     fn check_convergence(&self, env: &Environment) -> Result<(), String> {
