@@ -22,8 +22,6 @@ jobs:
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5
-        with:
-          fetch-depth: 0 # .ci/released reads the commits of releases
       - run: git config --global --add safe.directory "$PWD"
       - uses: mamba-org/setup-micromamba@v2
       - uses: dtolnay/rust-toolchain@stable
@@ -80,7 +78,11 @@ jobs:
       - uses: Swatinem/rust-cache@v2
       - run: cargo build --release
       - id: list
-        run: echo "names=$(target/release/netsplit list | sed -n 's/^mode //p' | jq -Rnc '[inputs]')" >> "$GITHUB_OUTPUT"
+        shell: bash # with pipefail, so that an empty list fails here
+        # `program` and `system` run programs of the user, and have nothing to sweep without one.
+        run: |
+          names=$(target/release/netsplit list | sed -n 's/^mode //p' | grep -vx 'program\|system' | jq -Rnc '[inputs]')
+          echo "names=$names" >> "$GITHUB_OUTPUT"
 
   sweep:
     needs: modes
@@ -123,9 +125,11 @@ jobs:
         with:
           path: night
       - run: target/release/netsplit merge night/*/*.jsonl --summary "$GITHUB_STEP_SUMMARY" --shrink smallest
-      # A shard that aborted has written only the seeds before that.
+      # `merge` names a shard that is missing or cut short, but it cannot know of a mode that has left no file at all.
       - if: needs.sweep.result != 'success'
-        run: echo "### A shard failed without a failing seed; see its log" >> "$GITHUB_STEP_SUMMARY"
+        run: |
+          echo "### A shard failed without a failing seed; see its log" >> "$GITHUB_STEP_SUMMARY"
+          exit 2
       - uses: actions/upload-artifact@v7
         if: always()
         with:

@@ -17,14 +17,15 @@ defaults:
 jobs:
   build:
     runs-on: ${{ matrix.runner }}
+    container: ${{ matrix.container }}
     timeout-minutes: 45
     strategy:
       fail-fast: false
       matrix:
         include:
-          # An old runner, so that the program needs no new glibc.
-          - { runner: ubuntu-22.04, target: x86_64-unknown-linux-gnu }
-          - { runner: ubuntu-22.04-arm, target: aarch64-unknown-linux-gnu }
+          # Built in Ubuntu 22.04, the program needs no glibc after 2.35. Its container stays when a runner retires.
+          - { runner: ubuntu-latest, container: "buildpack-deps:jammy", target: x86_64-unknown-linux-gnu }
+          - { runner: ubuntu-24.04-arm, container: "buildpack-deps:jammy", target: aarch64-unknown-linux-gnu }
           - { runner: macos-latest, target: aarch64-apple-darwin }
           - { runner: macos-15-intel, target: x86_64-apple-darwin }
           - { runner: windows-latest, target: x86_64-pc-windows-msvc }
@@ -56,7 +57,7 @@ jobs:
           for digests in dist/*.digests; do diff dist/x86_64-unknown-linux-gnu.digests "$digests"; done
           rm dist/*.digests
       - name: draft the release
-        if: github.ref_type == 'tag'
+        if: github.event_name == 'push'
         env:
           GH_TOKEN: ${{ github.token }}
         run: |

@@ -37,7 +37,14 @@ part="for try in 1 2 3 4 5 6 7 8 9 10; do $part; status=\$?; [ \$status -gt 128 
 
 # A part that ends with an error, or is killed at each try, leaves a marker. Otherwise the results of an earlier sweep in the
 # folder would pass for its own.
-rm -f "$folder"/part-*.failed "$folder/report.txt" "$folder/report.md" "$folder/report.status"
+rm -f "$folder"/part-*.failed "$folder/report.status"
+# So would an earlier report, which is kept as netsplit keeps a file.
+for former in "$folder/report.txt" "$folder/report.md"; do
+  [ -s "$former" ] || continue
+  number=1
+  while [ -e "$former.$number" ]; do number=$((number + 1)); done
+  mv "$former" "$former.$number"
+done
 part+="; [ \$status -le 2 ] || touch $results\$SLURM_ARRAY_TASK_ID.failed; exit \$status"
 printf -v check 'for marker in %s*.failed; do [ ! -e "$marker" ] || { tail -v "${marker%%.failed}.log"; exit 3; }; done' "$results"
 

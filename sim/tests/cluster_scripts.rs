@@ -86,6 +86,7 @@ fn slurm_script_merges_all_parts_or_prints_the_error_of_one() {
     assert_eq!(output.status.code(), Some(0));
     assert!(results.join("report.md").exists());
     assert_refused("raft", "this is a result of another sweep");
+    assert!(results.join("report.md.1").exists() && !results.join("report.md").exists());
 }
 
 #[test]

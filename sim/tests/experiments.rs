@@ -182,7 +182,8 @@ fn failing_cell_is_replayed_and_shrunk_with_its_workload() {
     let (out, _) = folder.run(line, 1);
     let (_, command) = out.split_once("replay: netsplit ").expect("one cell fails");
     let (command, _) = command.split_once(" --trace").expect("it is a command");
-    assert!(command.contains("--option election=1s..2s"), "{command}");
+    assert!(command.contains("--option 'election=1s..2s'"), "{command}");
+    let command = &command.replace('\'', "");
     assert!(folder.run(command, 1).0.contains("VIOLATED rate"));
     folder.run(
         &(command.replacen("replay", "shrink", 1) + " --out small.toml"),
@@ -201,11 +202,11 @@ fn bad_setting_is_named_before_anything_runs() {
     let many = |key| format!("--vary {key}=1,2,3,4,5,6,7,8,9,10,11");
     let matrix = ["nodes", "workload.keys", "workload.clients"].map(many);
     for (flags, expected) in [
-        ("--vary nodes=3,0", "--vary nodes=0: 0 nodes"),
+        ("--vary nodes=3,0", "--vary 'nodes=0': 0 nodes"),
         ("--option electon=1s", "did you mean `election`?"),
         (
             "--option nodes=5 --vary heartbeat=30ms,soon",
-            "error: --vary heartbeat=soon",
+            "error: --vary 'heartbeat=soon'",
         ),
         ("--option netwrk.loss=0.1", "did you mean `network`"),
         ("--vary nodes", "write KEY=A,B,C"),

@@ -48,6 +48,7 @@ mod proptest_config;
 mod quorum_accounting;
 mod quorum_register;
 mod released_names;
+mod replaced_files;
 mod replication;
 mod scenario_errors;
 mod shared_sweeps;

@@ -13,7 +13,7 @@ pub(crate) fn netsplit(folder: &Path, args: &[&str]) -> Output {
 }
 
 /// A failing scenario, with markup in its comment.
-const FAILS: &str = r#"# <script>alert(1)</script> & more
+pub(crate) const FAILS: &str = r#"# <script>alert(1)</script> & more
 mode = "caspaxos"
 nodes = 3
 seeds = "0..4"
@@ -402,7 +402,8 @@ fn page_of_bug_detection_names_the_command_that_made_it() {
 #[test]
 fn resume_leaves_a_file_that_it_cannot_append_to() {
     let command = "sweep raft --seeds 0..2 --resume --json a";
-    let wide: Vec<u8> = RESULT.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    let marked = format!("\u{feff}{RESULT}");
+    let wide: Vec<u8> = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
     assert_refused(command, &wide, "in UTF-16");
     assert_refused(command, &[0x1f, 0x8b, 8, 0], "packed by gzip");
     assert_refused(command, br#"{"other":"data"}"#, "a, line 1");

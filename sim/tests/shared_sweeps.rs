@@ -146,10 +146,10 @@ fn merge_names_files_that_are_cut_off_or_empty() {
     let cut = results_of_one_seed(&folder.path().join("cut"), &[HOLDS], "{\"mode\":\"cas");
     let empty = results_of_one_seed(&folder.path().join("empty"), &[], "");
     let whole = results_of_one_seed(&folder.path().join("whole"), &[HOLDS], "");
-    for (seeds, expected) in [(&[][..], 2), (&["--seeds", "0..1"], 0)] {
-        for (file, warning) in [
-            (&cut, "cut, line 2 is cut off"),
-            (&empty, "empty has no results"),
+    for (seeds, if_cut) in [(&[][..], 2), (&["--seeds", "0..1"], 0)] {
+        for (file, expected, warning) in [
+            (&cut, if_cut, "cut, line 2 is cut off"),
+            (&empty, 2, "empty has no results"),
         ] {
             let (code, text, _) = run(&[&["merge", &whole, file], seeds].concat());
             assert_eq!(code, expected, "{text}");
@@ -159,20 +159,74 @@ fn merge_names_files_that_are_cut_off_or_empty() {
 }
 
 #[test]
-fn failed_merge_replaces_only_an_earlier_summary() {
+fn merge_without_results_leaves_no_passing_summary() {
     let folder = tempfile::tempdir().expect("a folder");
-    let passed = results_of_one_seed(&folder.path().join("passed"), &[HOLDS], "");
     let empty = results_of_one_seed(&folder.path().join("empty"), &[], "");
-    let summary = results_of_one_seed(&folder.path().join("summary"), &[], "notes");
+    let invalid = results_of_one_seed(&folder.path().join("invalid"), &[], "notes");
+    let summary = results_of_one_seed(&folder.path().join("summary"), &[], "all pass");
     for (input, code, expected) in [
-        (&empty, 3, "notes"),
-        (&passed, 0, "1 pass"),
-        (&empty, 3, "Nothing was merged"),
+        (&invalid, 3, "Nothing was merged"),
+        (&empty, 2, "empty has no results"),
     ] {
         assert_eq!(run(&["merge", input, "--summary", &summary]).0, code);
         let text = fs::read_to_string(&summary).expect("a file");
         assert!(text.contains(expected), "{text}");
     }
+    assert_eq!(fs::read(summary + ".1").expect("a copy"), b"all pass");
+}
+
+#[test]
+fn merge_names_a_shard_that_is_missing_or_cut_short() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let shards = ["1/3", "2/3", "3/3"];
+    let parts = shards.map(|it| sweep(folder.path(), &it[..1], &["--seeds=0..6", "--shard", it]));
+    let assert_names = |files: &[&str], gap: String| {
+        let (code, summary, text) = run(&[&["merge", "--summary", "-"], files].concat());
+        assert!(code == 2 && text.contains(&gap), "{code}: {text}");
+        assert!(summary.contains(&gap), "{summary}");
+    };
+    for (lost, shard) in shards.iter().enumerate() {
+        let [(path, lines), (one, _), (other, _)] = [0, 1, 2].map(|it| &parts[(lost + it) % 3]);
+        assert_names(&[one, other], format!("shard {shard} is missing"));
+        fs::write(path, lines.lines().next().expect("a line")).expect("a file");
+        let gap = format!("shard {shard} is cut short: seed {}", lost + 3);
+        assert_names(&[one, other, path], gap);
+        fs::write(path, lines).expect("a file");
+    }
+    for (path, lines) in &parts {
+        let without_plan = lines.replace(r#","plan":{"start":0,"end":6,"shards":3}"#, "");
+        assert_ne!(without_plan, *lines);
+        fs::write(path, without_plan).expect("a file");
+    }
+    assert_names(&[&parts[0].0, &parts[1].0], "shard 3/3 is missing".into());
+    let (_, text, _) = run(&["merge", &parts[0].0, &parts[1].0, &parts[2].0]);
+    assert!(
+        text.contains("6 pass") && !text.contains("INCOMPLETE"),
+        "{text}"
+    );
+}
+
+#[test]
+fn empty_file_of_a_shard_without_seeds_is_no_loss() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let (one, _) = sweep(folder.path(), "a", &["--seeds=0..1", "--shard=1/2"]);
+    let empty = results_of_one_seed(&folder.path().join("empty"), &[], "");
+    assert_eq!(run(&["merge", &one, &empty]).0, 0);
+    assert_eq!(run(&["merge", &one, &empty, &empty]).0, 2);
+}
+
+#[test]
+fn shard_that_its_time_has_ended_is_complete() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let part = |name, shard| sweep(folder.path(), name, &["--minutes=0", "--shard", shard]).0;
+    let (one, other) = (part("a", "1/2"), part("b", "2/2"));
+    let (_, text, _) = run(&["merge", &one, &other]);
+    assert!(
+        text.contains("2 pass") && !text.contains("INCOMPLETE"),
+        "{text}"
+    );
+    let (code, text, _) = run(&["merge", &one]);
+    assert!(code == 2 && text.contains("shard 2/2 is missing"), "{text}");
 }
 
 #[test]

@@ -21,7 +21,7 @@ mod escapes;
 mod event_pairs;
 mod exit_code;
 mod experiment;
-mod files;
+pub(crate) mod files;
 mod former;
 #[cfg(feature = "help-files")]
 mod help_files;
@@ -54,7 +54,7 @@ use netsplit_testbed::scenario::{Source, scenario_seeds};
 use self::exit_code::{INVALID, SUCCESS};
 use self::files::{create, file, try_folder, try_reports, try_target, write, wrong};
 use self::stdout::print;
-use crate::report::terminal::printable;
+use crate::report::terminal::for_log;
 use crate::report::{diagnostic, editor_schema, list, manual, schema, verdict};
 
 /// A deterministic simulation testbed for replication protocols.
@@ -161,7 +161,7 @@ pub fn run(
             let wrong = error.use_stderr();
             let is_plain = |word: &OsString| {
                 let word = word.to_string_lossy();
-                printable(&word) == word
+                for_log(&word) == word
             };
             if wrong && !args.iter().all(is_plain) {
                 eprintln!("{}", error.to_string().trim_end());
@@ -214,6 +214,7 @@ fn exit_code_of(done: Result<u8, Report>) -> u8 {
         diagnostic::print(report.as_ref());
         INVALID
     });
+    former::name_the_rest();
     match stdout::finish() {
         None => code,
         Some(error) => {

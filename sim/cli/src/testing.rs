@@ -14,6 +14,7 @@ use netsplit_testbed::world::runtime::Backend;
 use self::place::Place;
 use self::trial::Trial;
 use crate::explore;
+use crate::report::terminal::for_log;
 use crate::report::{diagnostic, verdict};
 
 /// Asserts that a scenario of one of these modes ends as it expects, on its own seeds.
@@ -42,7 +43,7 @@ pub fn assert_scenario_strict(modes: &[&dyn AnyMode], source: &Source) {
 fn assert_summary(modes: &[&dyn AnyMode], source: &Source, adjust: fn(&mut Summary)) {
     let scenario = match modes::read(modes, source) {
         Ok(scenario) => scenario,
-        Err(error) => panic!("{}", diagnostic::plain(&error)),
+        Err(error) => panic!("{}", for_log(&diagnostic::plain(&error))),
     };
     let asked = place::asked_seeds();
     let seeds = asked.clone().unwrap_or_else(|| scenario.seeds());
@@ -59,10 +60,11 @@ fn assert_summary(modes: &[&dyn AnyMode], source: &Source, adjust: fn(&mut Summa
         let failed = runs.iter().find(|it| !it.violations.is_empty());
         let again = Place::of_caller().command(failed.map(|it| it.seed));
         let hint = "`cargo run` needs a `main` that calls `netsplit_sim::main`. Without one";
-        panic!("{}{notes}{failures}{hint}: {again}", verdict::table(&rows));
+        let text = format!("{}{notes}{failures}{hint}: {again}", verdict::table(&rows));
+        panic!("{}", for_log(&text));
     }
     // The test harness would hide an `eprintln!` of a test that passes.
-    let _ = write!(io::stderr(), "{notes}");
+    let _ = write!(io::stderr(), "{}", for_log(&notes));
 }
 
 /// Words in a line of a trace that say why a server has ended. The message of a failure shows the last such line.

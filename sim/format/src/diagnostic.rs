@@ -7,6 +7,8 @@ use annotate_snippets::{
 };
 use miette::{Diagnostic, LabeledSpan, SourceCode};
 
+use crate::ci_log;
+
 /// The longest line that is shown whole, in bytes. The renderer panics on columns past 65,535, and JSON may be one line
 /// of any length.
 const LONGEST_LINE: usize = 400;
@@ -29,7 +31,11 @@ pub fn print(diagnostic: &dyn Diagnostic) {
     )]
     let no_graphics = std::env::var("NO_GRAPHICS").is_ok_and(|value| value != "0");
     let renderer = Renderer::styled().no_graphics(no_graphics);
-    anstream::eprintln!("{}\n", render(diagnostic, &renderer, !no_graphics));
+    let styled = render(diagnostic, &renderer, !no_graphics);
+    // A log has no colours, whose codes could hide a command from the search.
+    let plain = anstream::adapter::strip_str(&styled).to_string();
+    let inert = ci_log::inert(&plain);
+    anstream::eprintln!("{}\n", if inert == plain { &*styled } else { &*inert });
 }
 
 fn render(diagnostic: &dyn Diagnostic, renderer: &Renderer, graphics: bool) -> String {

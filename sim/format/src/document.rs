@@ -6,6 +6,7 @@ use toml::{Table, Value};
 
 use super::{ScenarioError, Source, deserializer};
 
+use crate::ci_log;
 use crate::source::key;
 
 const LONGEST_INLINE_TABLE: usize = 200;
@@ -108,7 +109,7 @@ impl Document {
             _ => true,
         };
         for (key, value) in self.0.iter().filter(|(key, value)| is_line(key, value)) {
-            let _ = writeln!(text, "{key} = {value}");
+            let _ = writeln!(text, "{key} = {}", written(value));
         }
         for (key, value) in self.0.iter().filter(|(key, value)| !is_line(key, value)) {
             match value {
@@ -125,6 +126,30 @@ impl Document {
     }
 }
 
+/// A value as TOML. A scenario is also printed, where a command to a CI is spelled out, and only a string in double quotes has escapes.
+fn written(value: &Value) -> String {
+    let usual = value.to_string();
+    if ci_log::inert(&usual) == usual {
+        return usual;
+    }
+    match value {
+        Value::String(text) => {
+            // TOML has the escapes of JSON, and needs one more.
+            let quoted = serde_json::Value::from(&**text).to_string();
+            ci_log::inert(&quoted).replace('\u{7f}', r"\u007f")
+        }
+        Value::Array(all) => format!("[{}]", Vec::from_iter(all.iter().map(written)).join(", ")),
+        Value::Table(table) => {
+            let entry = |(name, value): (&String, _)| format!("{} = {}", key(name), written(value));
+            format!(
+                "{{ {} }}",
+                Vec::from_iter(table.iter().map(entry)).join(", ")
+            )
+        }
+        _ => usual,
+    }
+}
+
 fn write_section<'a>(
     text: &mut String,
     head: &str,
@@ -132,7 +157,7 @@ fn write_section<'a>(
 ) {
     let _ = writeln!(text, "\n{head}");
     for (name, value) in entries {
-        let _ = writeln!(text, "{} = {value}", key(name));
+        let _ = writeln!(text, "{} = {}", key(name), written(value));
     }
 }
 
@@ -193,5 +218,16 @@ partition = [["n1", "n2"], "others"]
         assert_eq!(changed.at(&["workload", "mix", "get"]), None);
         assert_eq!(changed.at(&["network", "loss"]), Some(&Value::Float(0.5)));
         assert_eq!(changed.with_faults(Vec::new()).at(&["fault"]), None);
+    }
+
+    #[test]
+    fn command_to_a_ci_keeps_its_meaning_in_a_printed_scenario() {
+        let text = "a = [{ b = 'echo \"${x##[a-z]}\"' }, 1]\nc = \"\\\\\\n::error::\"\n";
+        let document = Document::read(&Source::new("a", text)).unwrap();
+        let printed = crate::ci_log::inert(&document.write("##[error]")).into_owned();
+        assert_eq!(
+            Document::read(&Source::new("a", printed)).unwrap(),
+            document
+        );
     }
 }

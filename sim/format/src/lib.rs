@@ -3,6 +3,7 @@
 //! [`file::read`] checks the form of a file. The testbed validates what it means for a mode.
 
 pub mod alternatives;
+pub mod ci_log;
 mod deserializer;
 pub mod diagnostic;
 pub mod document;
@@ -15,6 +16,7 @@ pub mod options;
 pub mod schema;
 pub mod schema_docs;
 pub mod source;
+pub mod text;
 mod toml_errors;
 mod values;
 pub mod words;

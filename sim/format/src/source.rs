@@ -198,10 +198,14 @@ impl Diagnostic for ScenarioError {
 
 /// A path or a value as one word of a command that the user copies into a shell.
 pub fn shell_word(text: &str) -> String {
-    let is_plain =
-        |c: char| c.is_alphanumeric() || "=-_.:,".contains(c) || std::path::is_separator(c);
-    match !text.is_empty() && text.chars().all(is_plain) {
-        true => text.to_owned(),
-        false => format!("'{}'", text.replace('\'', "'\\''")),
-    }
+    let quoted = shlex::Quoter::new().allow_nul(true).quote(text);
+    quoted.expect("only NUL is ever refused").into_owned()
+}
+
+/// The words of a command, as a shell splits them.
+///
+/// # Errors
+/// If a quote is not closed.
+pub fn shell_words(command: &str) -> Result<Vec<String>, &'static str> {
+    shlex::split(command).ok_or("a quote is not closed")
 }

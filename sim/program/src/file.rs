@@ -102,7 +102,7 @@ impl Command {
         let mut words: Vec<String> = match written {
             Words::List(words) => words.clone(),
             Words::Text(text) if folder.join(text).is_file() => vec![text.clone()],
-            Words::Text(text) => text.split_whitespace().map(str::to_owned).collect(),
+            Words::Text(text) => netsplit_format::source::shell_words(text).map_err(error)?,
         };
         if words.first().is_none_or(String::is_empty) {
             let help = "write command = [\"./node\", \"argument\"] under [options], or give `--option command=./node`";

@@ -175,11 +175,13 @@ fn keep(panics: &mut Vec<Panic>, panic: Panic, run: &str) {
 
 /// Prints why the program ends in a run, and the panics before that.
 fn print_end(run: &str, cause: &str, panics: &[Panic]) {
+    use netsplit_format::ci_log::inert;
+
     let mut stderr = std::io::stderr().lock();
     let heading = if panics.is_empty() { "" } else { "; panics:" };
-    let _ = writeln!(stderr, "error: {run}{cause}{heading}");
+    let _ = writeln!(stderr, "error: {}{cause}{heading}", inert(run));
     for panic in panics {
-        let _ = writeln!(stderr, "  {panic}");
+        let _ = writeln!(stderr, "  {}", inert(&panic.to_string()));
     }
 }
 

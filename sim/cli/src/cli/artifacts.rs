@@ -10,6 +10,7 @@ use netsplit_testbed::modes;
 use netsplit_testbed::run::Runnable;
 use netsplit_testbed::scenario::Source;
 
+use super::files::move_to;
 use super::{Testbed, print, write, wrong};
 use crate::explore::settings::Origin;
 use crate::report::fresh_thread::on_fresh_thread;
@@ -17,12 +18,14 @@ use crate::report::trace::{self, TraceFilter};
 use crate::report::{timeline, verdict};
 
 const SCENARIO: &str = "scenario.toml";
+const TRACE: &str = "trace.txt";
+const PAGE: &str = "run.html";
 
 /// Bytes of the varied keys in the name of a folder. File systems allow 255 in all.
 const LONGEST_SETTINGS: usize = 120;
 
 impl Testbed<'_> {
-    /// Writes the artifacts of scenario files, each with its seed. They replace those of earlier versions of the files.
+    /// Writes the artifacts of scenario files, each with its seed. Those of earlier versions of the files are kept beside them.
     pub(super) fn keep_runs(
         &self,
         folder: &Path,
@@ -50,22 +53,26 @@ impl Testbed<'_> {
         (name, visible): (&str, &str),
         (scenario, seed): (&dyn Runnable, u64),
     ) -> Result<(), Report> {
-        let whole = folder.join(visible);
-        let part = whole.with_added_extension("part");
-        self.write_artifacts(&part, &whole, scenario, seed)
-            .inspect_err(|_| drop(remove(&part)))?;
-        replace(&part, &whole).map_err(|error| wrong(&whole, &error))?;
+        let write_into = |whole: &Path| {
+            let part = whole.with_added_extension("part");
+            self.write_artifacts(&part, whole, scenario, seed)
+                .and_then(|()| replace(&part, whole))
+                .inspect_err(|_| drop(remove(&part)))
+        };
+        write_into(&folder.join(visible))?;
         if visible_name(name) == name {
             return Ok(());
         }
         let hidden = folder.join(name);
-        remove(&hidden).map_err(|error| wrong(&hidden, &error))?;
+        if hidden.is_symlink() {
+            remove(&hidden).map_err(|error| wrong(&hidden, &error))?;
+        }
         #[cfg(unix)]
         if std::os::unix::fs::symlink(visible, &hidden).is_ok() {
             return Ok(());
         }
-        // Not every file system has links.
-        self.write_artifacts(&hidden, &hidden, scenario, seed)
+        // Not every file system has links, and an archive turns them into folders.
+        write_into(&hidden)
     }
 
     /// Writes the artifacts of a generated scenario. If their folder holds another scenario, the name gets the bug, and then a
@@ -97,7 +104,7 @@ impl Testbed<'_> {
                 if is_taken(&whole) {
                     continue;
                 }
-                replace(&part, &whole).map_err(|error| wrong(&whole, &error))?;
+                replace(&part, &whole).inspect_err(|_| drop(remove(&part)))?;
             }
             if whole != usual {
                 let (usual, whole) = (usual.display(), whole.display());
@@ -123,7 +130,7 @@ impl Testbed<'_> {
         remove(part).map_err(|error| wrong(part, &error))?;
         write(&part.join(SCENARIO), &source.text)?;
         let run = || drop(on_fresh_thread(|| scenario.run_inline(seed)));
-        fs::File::create(part.join("trace.txt"))
+        fs::File::create(part.join(TRACE))
             .and_then(|file| trace::save(TraceFilter::everything(), file, run))
             .map_err(|error| wrong(whole, &error))?;
         // The commands on the page need a file, and a generated scenario has none but this copy.
@@ -133,7 +140,7 @@ impl Testbed<'_> {
         };
         let shown = modes::read(self.modes, &Source::new(path, source.text.clone()))?;
         let (_, page) = timeline::of(&*shown, seed, &self.program);
-        write(&part.join("run.html"), &page)
+        write(&part.join(PAGE), &page)
     }
 }
 
@@ -159,17 +166,15 @@ fn visible_name(name: &str) -> String {
     "_".repeat(name.len() - rest.len()) + rest
 }
 
-/// Puts a folder in the place of another one, whose files stay if a user has added them.
-fn replace(part: &Path, whole: &Path) -> io::Result<()> {
-    if whole.is_dir() && !whole.is_symlink() {
-        for entry in fs::read_dir(part)? {
-            let name = entry?.file_name();
-            fs::rename(part.join(&name), whole.join(&name))?;
-        }
-        return fs::remove_dir(part);
+/// Gives a folder its final name. If that is taken, each file replaces its namesake there as any output does.
+fn replace(part: &Path, whole: &Path) -> Result<(), Report> {
+    if fs::rename(part, whole).is_ok() {
+        return Ok(());
     }
-    remove(whole)?;
-    fs::rename(part, whole)
+    for name in [SCENARIO, TRACE, PAGE] {
+        move_to(&whole.join(name), &part.join(name))?;
+    }
+    fs::remove_dir(part).map_err(|error| wrong(part, &error))
 }
 
 /// Removes a folder or a link, if there is one.

@@ -1,6 +1,6 @@
 //! Files that a run leaves for CI.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use clap::Args;
 use miette::Report;
@@ -8,7 +8,7 @@ use netsplit_format::diagnostic;
 use netsplit_testbed::run::{Runnable, Summary, Verdict};
 use netsplit_testbed::world::runtime::Backend;
 
-use super::files::{refuse_toml, replaced_file};
+use super::files::{refuse_toml, write_placeholder};
 use super::{Testbed, write};
 use crate::report::{ci, results};
 
@@ -32,17 +32,13 @@ pub(super) struct CiArgs {
 }
 
 impl CiArgs {
-    /// Writes JUnit XML in the requested form.
-    fn write_junit(&self, path: &Path, xml: Result<String, std::fmt::Error>) -> Result<(), Report> {
+    /// JUnit XML in the requested form.
+    fn junit_text(&self, xml: Result<String, std::fmt::Error>) -> Result<String, Report> {
         let xml = xml.map_err(no_xml)?;
-        write(
-            path,
-            &if self.junit_plain {
-                ci::plain_junit(&xml)
-            } else {
-                xml
-            },
-        )
+        Ok(match self.junit_plain {
+            true => ci::plain_junit(&xml),
+            false => xml,
+        })
     }
 
     /// Files that are written.
@@ -68,7 +64,8 @@ impl Testbed<'_> {
         let plain = |error: &Report| diagnostic::plain(error.as_ref());
         let errors: Vec<String> = errors.iter().map(plain).collect();
         if let Some(path) = &args.junit {
-            args.write_junit(path, ci::junit_of_errors(&errors, &self.program))?;
+            let xml = ci::junit_of_errors(&errors, &self.program);
+            write(path, &args.junit_text(xml)?)?;
         }
         if let Some(path) = &args.summary {
             write(path, &ci::summary_of_errors(&errors))?;
@@ -79,18 +76,16 @@ impl Testbed<'_> {
     /// Marks the reports as unfinished, so that a program that aborts leaves no passing ones of an earlier run.
     fn write_unfinished(&self, args: &CiArgs) -> Result<(), Report> {
         let text = "the runs have not finished: see the output of the command";
-        // A stream could not take the mark back.
-        let is_replaced = |path: &&PathBuf| replaced_file(path).is_some();
-        if let Some(path) = args.junit.as_ref().filter(is_replaced) {
+        if let Some(path) = &args.junit {
             let missing = ci::Missing {
                 interruption: Some(text),
                 skipped: &[],
             };
             let xml = ci::junit_so_far(&[], &self.program, Backend::Default, missing);
-            args.write_junit(path, xml)?;
+            write_placeholder(path, &args.junit_text(xml)?)?;
         }
-        if let Some(path) = args.summary.as_ref().filter(is_replaced) {
-            write(path, &format!("## netsplit\n\n### {text}\n"))?;
+        if let Some(path) = &args.summary {
+            write_placeholder(path, &format!("## netsplit\n\n### {text}\n"))?;
         }
         Ok(())
     }
@@ -105,7 +100,7 @@ impl Testbed<'_> {
     ) -> Result<(), Report> {
         if let Some(path) = &args.junit {
             let xml = ci::junit_so_far(rows, &self.program, backend, missing);
-            args.write_junit(path, xml)?;
+            write(path, &args.junit_text(xml)?)?;
         }
         if let Some(path) = &args.summary {
             let summary = ci::summary(rows, &self.program, backend);

@@ -180,7 +180,7 @@ fn difference(scenario: &dyn Runnable, seed: u64, backend: Backend) -> String {
     let causes = scenario
         .program()
         .map_or(USUAL_CAUSES, |_| CAUSES_IN_PROGRAMS);
-    first_difference(&here, &there) + "\n" + causes
+    first_difference(&crate::report::terminal::for_log(&here), &there) + "\n" + causes
 }
 
 /// This program, and the arguments with which it replays the scenario on its standard input.

@@ -32,7 +32,7 @@ const LARGEST_SCENARIO_BYTES: u64 = 4 << 20;
 const MOST_LINKS: usize = 40;
 
 /// Text of a scenario.
-pub(super) fn file(path: &Path) -> Result<Source, Report> {
+pub(crate) fn file(path: &Path) -> Result<Source, Report> {
     read(path, InputLimit::SCENARIO)
 }
 
@@ -75,10 +75,12 @@ fn is_toml(path: &Path) -> bool {
     extension.is_some_and(|extension| extension.eq_ignore_ascii_case("toml"))
 }
 
-/// Regular file that output to a path replaces or creates, behind any links. Standard output, pipes and devices have none,
-/// and are written in place.
-pub(super) fn replaced_file(path: &Path) -> Option<PathBuf> {
-    if path == Path::new("-") || path.exists() && !path.is_file() {
+/// Regular file that output to a path replaces or creates, behind any links. Standard output, pipes, devices and the summary of a
+/// step of GitHub Actions have none: output is added to them.
+fn replaced_file(path: &Path) -> Option<PathBuf> {
+    // All commands of a step share that file, and GitHub would not show a kept one.
+    let is_step_summary = std::env::var_os("GITHUB_STEP_SUMMARY").is_some_and(|it| it == path);
+    if path == Path::new("-") || is_step_summary || path.exists() && !path.is_file() {
         return None;
     }
     if !path.is_symlink() {
@@ -92,10 +94,10 @@ pub(super) fn replaced_file(path: &Path) -> Option<PathBuf> {
             return None;
         }
         let Ok(target) = file.read_link() else {
-            // A link can lead to a writable file in a folder of another user.
+            // A link can lead to a writable file in a folder of another user, where nothing can be kept.
             let is_denied = probe(&part_of(&file))
                 .is_err_and(|error| error.kind() == io::ErrorKind::PermissionDenied);
-            return (!is_denied).then_some(file);
+            return (!is_denied || !former::is_empty(&file)).then_some(file);
         };
         file = folder.join(target);
     }
@@ -109,20 +111,46 @@ fn part_of(file: &Path) -> PathBuf {
 
 /// Writes a file, with its folders. A regular file is written whole or not at all, and keeps its permissions. Its former content
 /// stays beside it: see [`former`].
-pub(super) fn write(path: &Path, text: &str) -> Result<(), Report> {
+pub(crate) fn write(path: &Path, text: &str) -> Result<(), Report> {
     let Some(target) = replaced_file(path) else {
         let mut file = open_in_place(path)?;
         let written = file.write_all(text.as_bytes()).and_then(|()| file.flush());
         return written.map_err(|error| wrong(path, &error));
     };
-    let (part, _whole) = (part_of(&target), interrupt::postpone());
-    let written = make_room(path).and_then(|()| fs::write(&part, text));
+    replace(path, &target, &|part| fs::write(part, text), former::keep)
+}
+
+/// Writes a text that stands in for a report until [`write()`] replaces it. A stream gets none, since it could not take it back.
+pub(super) fn write_placeholder(path: &Path, text: &str) -> Result<(), Report> {
+    let fill = |part: &Path| fs::write(part, text);
+    replaced_file(path).map_or(Ok(()), |it| replace(path, &it, &fill, former::keep_for_now))
+}
+
+/// The same as [`write()`] with the content of a file, which is removed.
+pub(super) fn move_to(path: &Path, from: &Path) -> Result<(), Report> {
+    let target = replaced_file(path);
+    let target = target.ok_or_else(|| miette::miette!("{} is no regular file", path.display()))?;
+    // A link can lead to another file system.
+    let copy = |part: &Path| fs::copy(from, part).and_then(|_| fs::remove_file(from));
+    let fill = |part: &Path| fs::rename(from, part).or_else(|_| copy(part));
+    replace(path, &target, &fill, former::keep)
+}
+
+/// Replaces `target`, which `path` leads to, by a file that `fill` has written, and lets `keep` see both first.
+fn replace(
+    path: &Path,
+    target: &Path,
+    fill: &dyn Fn(&Path) -> io::Result<()>,
+    keep: fn(&Path, &Path) -> io::Result<()>,
+) -> Result<(), Report> {
+    let (part, _whole) = (part_of(target), interrupt::postpone());
+    let written = make_room(path).and_then(|()| fill(&part));
+    let written = written.and_then(|()| keep(target, &part));
     if let Ok(before) = path.metadata() {
         // Not every file system has permissions.
         let _ = fs::set_permissions(&part, before.permissions());
     }
-    let written = written.and_then(|()| former::keep(&target, text));
-    let written = written.and_then(|()| fs::rename(&part, &target));
+    let written = written.and_then(|()| fs::rename(&part, target));
     if written.is_err() {
         let _ = fs::remove_file(&part);
     }
@@ -131,19 +159,19 @@ pub(super) fn write(path: &Path, text: &str) -> Result<(), Report> {
 
 /// Opens a file that is written line by line, or standard output. An interrupted run leaves whole lines.
 pub(super) fn create(path: &Path) -> Result<Box<dyn Write + Send>, Report> {
-    let has_content = || path.metadata().is_ok_and(|it| it.len() > 0);
-    if stdout::undiverted(|| replaced_file(path).is_some() && has_content()) {
+    if stdout::undiverted(|| replaced_file(path).is_some() && !former::is_empty(path)) {
         write(path, "")?;
     }
     open_in_place(path)
 }
 
+/// Opens a file so that what it holds stays.
 fn open_in_place(path: &Path) -> Result<Box<dyn Write + Send>, Report> {
-    if path == Path::new("-") {
-        stdout::reserve();
-        return Ok(stdout::original());
+    if let Some(stream) = stdout::named_by(path) {
+        return Ok(stream);
     }
-    let file = make_room(path).and_then(|()| stdout::undiverted(|| fs::File::create(path)));
+    let open = || fs::File::options().append(true).create(true).open(path);
+    let file = make_room(path).and_then(|()| stdout::undiverted(open));
     let file = file.map_err(|error| wrong(path, &error))?;
     Ok(Box::new(io::LineWriter::new(file)))
 }
@@ -229,7 +257,7 @@ pub(super) fn would_overwrite(path: &Path, content: &str) -> Report {
 }
 
 fn is_scenario(path: &Path) -> bool {
-    let is_around_key = |c: char| c.is_whitespace() || "\u{feff}\"'".contains(c);
+    let is_around_key = |c: char| c.is_whitespace() || "\"'".contains(c);
     let sets_mode = |line: &str| {
         line.split_once('=')
             .is_some_and(|(key, _)| key.trim_matches(is_around_key) == "mode")

@@ -1,64 +1,112 @@
-//! Files that an output replaces. Each is kept beside the new one, unless it is a report that any run writes again.
+//! Files that an output replaces. Each is kept beside the new one, unless it is empty or has the same content.
 
+use std::collections::BTreeMap;
 use std::fs::{self, File};
-use std::io::{self, Read};
+use std::io::{self, BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
+use std::sync::Mutex;
 
-/// Bytes at the start of a file that show whether it is a report.
+use netsplit_format::text::Text;
+
+use super::interrupt::lock;
+
+/// Bytes at the start of a file that show what it holds.
 const HEAD_BYTES: u64 = 1024;
 
-/// First lines of the summaries for CI.
-const SUMMARIES: [&str; 2] = ["## netsplit\n", "## Sweeps\n"];
-/// Start of JUnit XML, up to the name of the program.
-const JUNIT: &str = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites name=\"";
-/// Mark in the head of each HTML page.
-const GENERATOR: &str = r#"<meta name="generator" content="netsplit">"#;
+/// The placeholders that this command has written, by their file.
+static PLACEHOLDERS: Mutex<BTreeMap<PathBuf, Placeholder>> = Mutex::new(BTreeMap::new());
 
-/// Keeps the file that `text` is about to replace as `FILE.1`, or under the next free number, and says so. The caller has to
+/// Text that stands in a file until its report is ready. Only the report shows whether the former file has to be kept.
+struct Placeholder {
+    text: String,
+    kept: Option<PathBuf>,
+}
+
+/// Keeps the file that `new` is about to replace as `FILE.1`, or under the next free number, and says so. The caller has to
 /// replace the file by renaming, since the kept one can be a hard link.
-pub(super) fn keep(file: &Path, text: &str) -> io::Result<()> {
-    let length = file.metadata().map_or(0, |it| it.len());
-    if length == 0
-        || length == text.len() as u64 && fs::read(file).is_ok_and(|it| it == text.as_bytes())
-        || is_report(file, text)
-    {
-        return Ok(());
+pub(super) fn keep(file: &Path, new: &Path) -> io::Result<()> {
+    let mut is_ours = false;
+    if let Some(Placeholder { text, kept }) = lock(&PLACEHOLDERS).remove(file) {
+        is_ours = fs::read(file).is_ok_and(|it| it == text.as_bytes());
+        match kept {
+            Some(kept) if are_equal(&kept, new) => fs::remove_file(kept)?,
+            kept => name(file, kept),
+        }
     }
-    let kept = under_free_name(file).map_err(|error| {
+    if !is_ours {
+        name(file, keep_unless_equal(file, new)?);
+    }
+    Ok(())
+}
+
+/// The same as [`keep`] for a placeholder, which `new` holds. The report that replaces it names the kept file.
+pub(super) fn keep_for_now(file: &Path, new: &Path) -> io::Result<()> {
+    let (text, kept) = (fs::read_to_string(new)?, keep_unless_equal(file, new)?);
+    lock(&PLACEHOLDERS).insert(file.to_owned(), Placeholder { text, kept });
+    Ok(())
+}
+
+/// Names the kept files of the placeholders that are still there at the end of a command.
+pub(super) fn name_the_rest() {
+    for (file, placeholder) in std::mem::take(&mut *lock(&PLACEHOLDERS)) {
+        name(&file, placeholder.kept);
+    }
+}
+
+fn name(file: &Path, kept: Option<PathBuf>) {
+    if let Some(kept) = kept {
+        let (file, kept) = (file.display(), kept.display());
+        eprintln!("note: the former {file} is kept as {kept}");
+    }
+}
+
+fn keep_unless_equal(file: &Path, new: &Path) -> io::Result<Option<PathBuf>> {
+    if is_empty(file) || are_equal(file, new) {
+        return Ok(None);
+    }
+    under_free_name(file).map(Some).map_err(|error| {
         io::Error::new(
             error.kind(),
             format!("the former file cannot be kept: {error}"),
         )
-    })?;
-    eprintln!(
-        "note: the former {} is kept as {}",
-        file.display(),
-        kept.display()
-    );
-    Ok(())
+    })
+}
+
+/// Whether a file has nothing to lose.
+pub(super) fn is_empty(file: &Path) -> bool {
+    match file.metadata() {
+        Ok(file) => file.len() == 0,
+        Err(error) => error.kind() == io::ErrorKind::NotFound,
+    }
+}
+
+/// Whether two files can be read, and have the same bytes. A trace can be larger than the memory.
+fn are_equal(one: &Path, other: &Path) -> bool {
+    let compare = || -> io::Result<bool> {
+        if one.metadata()?.len() != other.metadata()?.len() {
+            return Ok(false);
+        }
+        let (mut one, mut other) = (BufReader::new(File::open(one)?), File::open(other)?);
+        let mut counterpart = Vec::new();
+        while let chunk @ [_, ..] = one.fill_buf()? {
+            counterpart.resize(chunk.len(), 0);
+            other.read_exact(&mut counterpart)?;
+            if chunk != counterpart {
+                return Ok(false);
+            }
+            one.consume(counterpart.len());
+        }
+        Ok(true)
+    };
+    compare().unwrap_or(false)
 }
 
 /// Start of a file; empty if it cannot be read.
 pub(super) fn head(file: &Path) -> String {
     let mut head = Vec::new();
-    let _ = File::open(file).and_then(|it| it.take(HEAD_BYTES).read_to_end(&mut head));
+    let text = File::open(file).and_then(Text::of);
+    let _ = text.and_then(|it| it.take(HEAD_BYTES).read_to_end(&mut head));
     String::from_utf8_lossy(&head).into_owned()
-}
-
-/// Whether a file is an earlier report of the kind of `text`.
-fn is_report(file: &Path, text: &str) -> bool {
-    let head = head(file);
-    let both_begin = |start: &str| head.starts_with(start) && text.starts_with(start);
-    let title = text.split_inclusive('\n').next().unwrap_or_default();
-    let is_page = file.extension().is_some_and(|it| it == "md") && title.starts_with("# ");
-    let program = text
-        .strip_prefix(JUNIT)
-        .and_then(|it| it.split_inclusive('"').next());
-    SUMMARIES.into_iter().any(both_begin)
-        || program.is_some_and(|name| both_begin(&format!("{JUNIT}{name}")))
-        || head.contains(GENERATOR) && text.contains(GENERATOR)
-        || both_begin("<svg ")
-        || is_page && both_begin(title)
 }
 
 /// Gives a file a second name that nothing has, even if another process does the same.
@@ -108,11 +156,11 @@ mod tests {
     }
 
     #[test]
-    fn report_replaces_only_a_report_of_its_kind() {
-        let texts = ["# Notes\n", "# Results\n1", "# Results\n2"];
-        assert_eq!(after("a.md", &texts), [texts[2], texts[0]]);
-        assert_eq!(after("a.toml", &texts).len(), 3);
-        assert_eq!(after("a", &["## Sweeps\n1", "## Sweeps\n2"]).len(), 1);
+    fn file_that_looks_like_a_report_is_kept() {
+        for start in ["## netsplit\n", "## Sweeps\n", "# Results\n", "<svg "] {
+            let (old, new) = (format!("{start}1"), format!("{start}2"));
+            assert_eq!(after("a.md", &[&old, &new]), [new, old]);
+        }
     }
 
     #[test]

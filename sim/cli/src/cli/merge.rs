@@ -22,6 +22,7 @@ use super::summary::SweepSummary;
 use super::{Testbed, print, stored_failure, threads, try_folder, try_reports, write};
 use crate::explore::failure_groups::{FailureGroup, FailureGroups};
 use crate::explore::generator::flags;
+use crate::explore::plan::Plans;
 use crate::explore::result_lines;
 use crate::explore::sweep::SeedResult;
 use crate::report::{list_item, markdown};
@@ -37,7 +38,7 @@ pub(super) struct MergeArgs {
     /// Files that `sweep --json` wrote, in any order; `-` for standard input. A seed that several of them have counts once.
     #[arg(required = true)]
     files: Vec<PathBuf>,
-    /// The seeds that were to run, without the last. Those without a result are reported, and the verdict is unknown.
+    /// The seeds that were to run, without the last. Default: those that the results name. If one has no result, the verdict is unknown.
     #[arg(long, value_parser = seed_range, value_name = "A..B")]
     seeds: Option<Range<u64>>,
     /// Write the results in Markdown too, such as to the step summary of a GitHub workflow.
@@ -57,16 +58,28 @@ pub(super) struct MergeArgs {
 struct IncompleteFiles {
     /// A line about each file.
     warnings: Vec<String>,
+    /// Number of the files without any result.
+    empty: u64,
+    has_cut_line: bool,
 }
 
 impl IncompleteFiles {
     fn check(&mut self, path: &Path, has_results: bool, cut_line: Option<u64>) {
         let name = path.display();
+        self.empty += u64::from(!has_results);
+        self.has_cut_line |= cut_line.is_some();
         if let Some(line) = cut_line {
             self.warnings.push(format!("{name}, line {line} is cut off and does not count; `sweep --resume` completes the file"));
         } else if !has_results {
             self.warnings.push(format!("{name} has no results"));
         }
+    }
+
+    /// Whether results may be lost with these files. One without results could be all that is left of another sweep. With --seeds it
+    /// is known whether another file has the seeds behind a cut line.
+    fn may_lack_results(&self, all: &[Merged], args: &MergeArgs) -> bool {
+        let idle = all.iter().map(|merged| merged.plans.idle_shards());
+        self.empty > idle.fold(0, u64::saturating_add) || self.has_cut_line && args.seeds.is_none()
     }
 }
 
@@ -80,6 +93,7 @@ struct Merged {
     seeds: HashMap<u64, (u64, Verdict), FxBuildHasher>,
     /// Seeds with several digests.
     differing: Vec<u64>,
+    plans: Plans,
     summary: SweepSummary,
     failures: FailureGroups,
 }
@@ -93,6 +107,7 @@ impl Merged {
             black_box: result.black_box,
             seeds: HashMap::default(),
             differing: Vec::new(),
+            plans: Plans::default(),
             summary: SweepSummary::default(),
             failures: FailureGroups::default(),
         }
@@ -108,6 +123,7 @@ impl Merged {
     fn add(&mut self, result: &SeedResult, goals: &[(&str, usize)]) -> Result<(), String> {
         let digest = u64::from_str_radix(&result.digest, 16)
             .map_err(|error| format!("the digest `{}` is invalid: {error}", result.digest))?;
+        self.plans.add(result.seed, result.plan);
         match self.seeds.entry(result.seed) {
             Entry::Vacant(place) => {
                 place.insert((digest, result.verdict));
@@ -138,8 +154,19 @@ impl Merged {
         )
     }
 
-    /// Warning about seeds without a result; empty without any.
-    fn missing(&self, seeds: &Range<u64>) -> String {
+    /// A line about the `asked` seeds without a result, and one about each shard that lacks some; empty without any.
+    fn missing(&self, asked: Option<&Range<u64>>) -> String {
+        let mut present = Vec::from_iter(self.seeds.keys().copied());
+        present.sort_unstable();
+        let mut text = asked.map_or_else(String::new, |it| self.missing_of(it));
+        for gap in self.plans.gaps(&present, asked.unwrap_or(&(0..u64::MAX))) {
+            let _ = writeln!(text, "  INCOMPLETE: {gap}");
+        }
+        text
+    }
+
+    /// Warning about seeds of a range without a result; empty without any.
+    fn missing_of(&self, seeds: &Range<u64>) -> String {
         let mut missing = seeds.clone().filter(|seed| !self.seeds.contains_key(seed));
         let Some(first) = missing.next() else {
             return String::new();
@@ -187,11 +214,8 @@ impl Testbed<'_> {
         }
         try_reports(&args.summary)?;
         let read = self.read_results(&args.files);
-        // A CI would show the summary of an earlier merge. Any other file stays, since it may be an input.
-        if let (Err(error), Some(path)) = (&read, &args.summary)
-            && path.is_file()
-            && super::former::head(path).starts_with(HEADING)
-        {
+        // A CI would show the summary of an earlier merge.
+        if let (Err(error), Some(path)) = (&read, &args.summary) {
             write(
                 path,
                 &format!(
@@ -205,8 +229,7 @@ impl Testbed<'_> {
         for merged in &mut all {
             let goals = self.mode(&merged.mode)?.goals();
             let (title, warning) = (merged.title(), merged.warning());
-            let seeds = args.seeds.iter();
-            let missing: String = seeds.map(|seeds| merged.missing(seeds)).collect();
+            let missing = merged.missing(args.seeds.as_ref());
             let words = merged.summary.words(&goals);
             print(&format!("{title}, {words}{missing}{warning}"));
             markdown += &merged.summary.markdown(&markdown::text(&title), &goals);
@@ -230,8 +253,7 @@ impl Testbed<'_> {
             print(&format!("{warning}\n"));
             let _ = writeln!(markdown, "\n{}", markdown::text(warning));
         }
-        // With --seeds it is known whether another file has the seeds that these lack.
-        if code == SUCCESS && !incomplete.warnings.is_empty() && args.seeds.is_none() {
+        if code == SUCCESS && incomplete.may_lack_results(&all, args) {
             code = UNKNOWN;
         }
         let groups = all.iter().flat_map(|merged| merged.failures.iter());
@@ -254,7 +276,7 @@ impl Testbed<'_> {
         Ok(code)
     }
 
-    /// Reads all files. Memory grows by some 45 bytes a seed.
+    /// Reads all files. Memory grows by some 50 bytes a seed.
     fn read_results(&self, files: &[PathBuf]) -> Result<(Vec<Merged>, IncompleteFiles), Report> {
         let mut all: Vec<(Merged, Vec<(&str, usize)>)> = Vec::new();
         let mut incomplete = IncompleteFiles::default();
@@ -282,13 +304,7 @@ impl Testbed<'_> {
                 miette::miette!(help = help, "{why}")
             })?;
             incomplete.check(path, has_results, end.cut_line);
-        }
-        if all.is_empty() {
-            return Err(miette::miette!(
-                help = "`sweep --json` writes a line for each seed",
-                "there are no results in these files:\n{}",
-                incomplete.warnings.join("\n")
-            ));
+            (all.iter_mut()).for_each(|(merged, _)| merged.plans.end_file());
         }
         let mut all: Vec<Merged> = all.into_iter().map(|(merged, _)| merged).collect();
         all.sort_by_cached_key(|it| {

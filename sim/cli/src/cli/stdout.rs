@@ -5,10 +5,13 @@
 
 use std::fs::File;
 use std::io::{self, LineWriter, Write};
+use std::path::Path;
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use crate::report::terminal::{Printable, printable};
+use netsplit_format::ci_log;
+
+use crate::report::terminal::{Filtered, for_log};
 
 /// First error of [`print()`].
 static ERROR: OnceLock<String> = OnceLock::new();
@@ -56,7 +59,7 @@ pub(super) fn undiverted<R>(work: impl FnOnce() -> R) -> R {
 }
 
 /// Standard output itself.
-pub(super) fn original() -> Box<dyn Write + Send> {
+fn original() -> Box<dyn Write + Send> {
     match ORIGINAL.get() {
         Some(file) => Box::new(LineWriter::new(file)),
         None => Box::new(io::stdout()),
@@ -68,17 +71,47 @@ pub(super) fn reserve() {
     IS_RESERVED.store(true, Ordering::Relaxed);
 }
 
+/// The standard stream that a path such as `-` or `/dev/stderr` names, for a file that is written there.
+pub(super) fn named_by(path: &Path) -> Option<Box<dyn Write + Send>> {
+    let stream: Box<dyn Write + Send> = if path == Path::new("-") {
+        reserve();
+        original()
+    } else {
+        Box::new(undiverted(|| descriptor_of(path))?)
+    };
+    Some(Box::new(LineWriter::new(Filtered(stream, ci_log::inert))))
+}
+
+/// A copy of descriptor 1 or 2, if the path leads to its file. Opened anew, that file would be written from another position.
+#[cfg(unix)]
+fn descriptor_of(path: &Path) -> Option<File> {
+    use std::os::fd::AsFd;
+    use std::os::unix::fs::MetadataExt;
+
+    let identity = |file: io::Result<std::fs::Metadata>| file.map(|it| (it.dev(), it.ino())).ok();
+    let wanted = identity(path.metadata())?;
+    let (out, error) = (io::stdout(), io::stderr());
+    let copies = [out.as_fd(), error.as_fd()].map(|it| it.try_clone_to_owned());
+    let mut files = copies.into_iter().flatten().map(File::from);
+    files.find(|file| identity(file.metadata()) == Some(wanted))
+}
+
+#[cfg(not(unix))]
+fn descriptor_of(_: &Path) -> Option<File> {
+    None
+}
+
 /// Where text for people goes.
 pub(super) fn for_text() -> Box<dyn Write + Send> {
     match IS_RESERVED.load(Ordering::Relaxed) {
-        true => Box::new(Printable(io::stderr())),
-        false => Box::new(Printable(original())),
+        true => Box::new(Filtered(io::stderr(), for_log)),
+        false => Box::new(Filtered(original(), for_log)),
     }
 }
 
 /// Prints a line to standard error.
 pub(super) fn print_error(line: &str) {
-    let _nobody_to_tell = writeln!(io::stderr(), "{}", printable(line));
+    let _nobody_to_tell = writeln!(io::stderr(), "{}", for_log(line));
 }
 
 /// Prints a text. The reader may have closed the pipe, as `head` does; any other error ends the program with exit code 3.

@@ -207,23 +207,11 @@ impl SweepSummary {
     /// The summary in Markdown: a section with a list.
     pub(super) fn markdown(&self, mode: &str, goals: &[(&str, usize)]) -> String {
         let words = self.words(goals);
-        let mut lines = words.lines().map(escaped);
+        let mut lines = words.lines().map(crate::report::markdown::text);
         let mut text = format!("\n### {mode}\n\n{}\n\n", lines.next().unwrap_or_default());
         lines.for_each(|line| text += &format!("- {}\n", line.trim_start()));
         text
     }
-}
-
-/// Text in which Markdown finds no markup.
-fn escaped(text: &str) -> String {
-    let mut escaped = String::new();
-    for c in text.chars() {
-        if "\\`*_<>[]|".contains(c) {
-            escaped.push('\\');
-        }
-        escaped.push(c);
-    }
-    escaped
 }
 
 #[cfg(test)]
@@ -342,7 +330,7 @@ mod tests {
         5 scenarios: 3 pass, 2 fail, 0 unknown; in 0 a fault never struck
 
         - covered in 4: a leader returns
-        - violated in 2: a\_value \<b\>: seeds 3, 7
+        - violated in 2: a_value &lt;b&gt;: seeds 3, 7
         ");
     }
 }

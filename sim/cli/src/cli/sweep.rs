@@ -25,6 +25,7 @@ use super::exit_code::{SUCCESS, UNKNOWN, VIOLATION};
 use super::summary::SweepSummary;
 use super::{Testbed, event_pairs, find_mode, interrupt, print, progress, threads};
 use crate::explore::generator::{Generator, flags};
+use crate::explore::plan::Plan;
 use crate::explore::sweep::{self, SeedResult, Shard};
 use crate::report::steps::brief::Brief;
 use crate::report::{list_item, tested};
@@ -301,15 +302,14 @@ impl Testbed<'_> {
             swept.build = args.resume.then(this_build);
             bar.inc(1);
             sum.add(&swept, &goals);
+            let is_decided =
+                needed.is_some_and(|it| sum.held() >= it || swept.verdict == Verdict::Violated);
+            let last = is_decided || args.minutes.is_some_and(|limit| bar.elapsed() >= limit);
+            swept.plan = Some(Plan::new(&seeds, args.shard, last));
             *broken = lines
                 .as_mut()
                 .and_then(|lines| write_line(lines, &swept).err());
-            let is_decided =
-                needed.is_some_and(|it| sum.held() >= it || swept.verdict == Verdict::Violated);
-            match broken.is_some()
-                || is_decided
-                || args.minutes.is_some_and(|limit| bar.elapsed() >= limit)
-            {
+            match broken.is_some() || last {
                 true => ControlFlow::Break(()),
                 false => ControlFlow::Continue(()),
             }
@@ -320,7 +320,7 @@ impl Testbed<'_> {
                 .is_some_and(|it| it.seeds.contains(&seed))
         };
         let is_done = |seed| done.contains_key(&seed) || is_known(seed);
-        let part = (seeds, args.shard);
+        let part = (seeds.clone(), args.shard);
         let threads = threads(args.jobs);
         let work =
             || sweep::sweep_until(&interrupt::asked, generator, part, is_done, threads, take);

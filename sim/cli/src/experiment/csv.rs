@@ -1,5 +1,6 @@
 //! An experiment as CSV (RFC 4180): a record for each scenario or cell.
 
+use csv::{QuoteStyle, Terminator, WriterBuilder};
 use toml::Value;
 
 use super::{Experiment, Outcome, Row, rounded};
@@ -13,7 +14,24 @@ pub(crate) fn records(experiment: &Experiment) -> String {
         rows.into_iter()
             .map(|row| row.into_iter().map(|it| it.1).collect()),
     );
-    lines.iter().map(|line| line.join(",") + "\r\n").collect()
+    table(&lines).expect("memory can be written")
+}
+
+fn table(lines: &[Vec<String>]) -> csv::Result<String> {
+    // Some spreadsheets also split at a semicolon or a tab, and would find a formula behind it.
+    let quotes = match lines.iter().flatten().any(|it| it.contains([';', '\t'])) {
+        true => QuoteStyle::NonNumeric,
+        false => QuoteStyle::Necessary,
+    };
+    let mut writer = WriterBuilder::new()
+        .terminator(Terminator::CRLF)
+        .quote_style(quotes)
+        .flexible(true)
+        .from_writer(Vec::new());
+    (lines.iter().filter(|line| !line.is_empty()))
+        .try_for_each(|line| writer.write_record(line))?;
+    writer.flush()?;
+    Ok(String::from_utf8_lossy(writer.get_ref()).into_owned())
 }
 
 /// Heading and content of each field of a row.
@@ -77,16 +95,12 @@ fn text(text: &str) -> String {
         && !text.starts_with(char::is_alphabetic)
         && ["", "e", "a", "p", "am", "pm"].contains(&letters.as_str());
     let mark = if is_formula || is_numeric { "'" } else { "" };
-    // Some spreadsheets also split at a semicolon or a tab.
-    match text.contains([',', ';', '\t', '"', '\r', '\n']) {
-        true => format!("\"{mark}{}\"", text.replace('"', "\"\"")),
-        false => format!("{mark}{text}"),
-    }
+    format!("{mark}{text}")
 }
 
 #[cfg(test)]
 mod tests {
-    use super::text;
+    use super::{table, text};
 
     #[test]
     fn text_stays_text_in_a_spreadsheet() {
@@ -98,6 +112,12 @@ mod tests {
         for plain in ["raft/bridge", "150ms..300ms", "200/s", "e1"] {
             assert_eq!(text(plain), plain);
         }
-        assert_eq!(text("=a,\"b\""), "\"'=a,\"\"b\"\"\"");
+    }
+
+    #[test]
+    fn separators_of_any_spreadsheet_are_quoted() {
+        let line = |field| table(&[vec![text(field), "1".into()]]).unwrap();
+        assert_eq!(line("=a,\"b\""), "\"'=a,\"\"b\"\"\",1\r\n");
+        assert_eq!(line("a;=b"), "\"a;=b\",1\r\n");
     }
 }

@@ -67,7 +67,7 @@ impl Baseline {
         for line in source.text.split_inclusive('\n') {
             let place = Some(start..start + line.trim_end().len());
             start += line.len();
-            let case = match serde_json::from_str(line.trim_start_matches('\u{feff}')) {
+            let case = match serde_json::from_str(line) {
                 Ok(value) => Case(value),
                 Err(_) if line.trim().is_empty() => continue,
                 Err(_) => return Err(wrong(place, "this line is not a JSON object".into())),

@@ -8,6 +8,7 @@ pub mod failure_groups;
 pub(crate) mod figures;
 pub(crate) mod generator;
 pub(crate) mod moment;
+pub mod plan;
 pub mod result_lines;
 pub(crate) mod settings;
 pub mod shrink;

@@ -1,11 +1,10 @@
 //! Files of result lines, which `sweep --json` writes.
 
 use std::fs::File;
-use std::io::{self, BufRead, BufReader, Cursor, Read};
+use std::io::{self, BufRead, BufReader, Read};
 use std::path::Path;
 
-use flate2::read::MultiGzDecoder;
-use netsplit_testbed::check::external::InputLimit;
+use netsplit_format::text::Text;
 
 use super::sweep::SeedResult;
 
@@ -18,13 +17,13 @@ const MOST_REPEATS: u32 = 10_000;
 /// End of a file of results.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct FileEnd {
-    /// Length of the whole lines.
-    pub whole_bytes: u64,
+    /// Length of the last line, if it is cut off; or else 0.
+    pub cut_bytes: u64,
     /// Number of the last line, if it is cut off.
     pub cut_line: Option<u64>,
 }
 
-/// Hands each result of a file to `take`. The file can be packed by gzip.
+/// Hands each result of a file to `take`. The file is read as a stream of [`Text`].
 ///
 /// A killed sweep can leave a part of a line at the end. Its seed has no result.
 ///
@@ -35,8 +34,8 @@ pub fn read(
     mut take: impl FnMut(SeedResult) -> Result<(), String>,
 ) -> Result<FileEnd, String> {
     let name = path.display();
-    let mut lines = open(path)?;
-    let (mut line, mut number, mut whole) = (Vec::new(), 0_u64, 0);
+    let mut lines = open(path).map_err(|error| format!("{name}: {error}"))?;
+    let (mut line, mut number) = (Vec::new(), 0_u64);
     let (mut room, mut last_seed, mut repeats) = (LONGEST_LINE_BYTES, None, 0);
     let mut take = |result: SeedResult| {
         let is_repeated = last_seed.replace(result.seed) == Some(result.seed);
@@ -55,7 +54,7 @@ pub fn read(
         let length = length.map_err(|error| format!("{name}, after line {number}: {error}"))?;
         if length == 0 {
             return Ok(FileEnd {
-                whole_bytes: whole,
+                cut_bytes: 0,
                 cut_line: None,
             });
         }
@@ -66,13 +65,13 @@ pub fn read(
                 "{name}, line {number}: no result ends within {limit} MiB, the limit for a line"
             )
         })?;
-        let text = line.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&line);
+        let text = &line[..];
         if !text.trim_ascii().is_empty() {
             let result = match serde_json::from_slice(text) {
                 Ok(result) => take(result),
                 Err(_) if is_cut_off(text) => {
                     return Ok(FileEnd {
-                        whole_bytes: whole,
+                        cut_bytes: length as u64,
                         cut_line: Some(number),
                     });
                 }
@@ -81,7 +80,6 @@ pub fn read(
             result.map_err(|why| format!("{name}, line {number}: {why}"))?;
             room = LONGEST_LINE_BYTES;
         }
-        whole += length as u64;
     }
 }
 
@@ -107,42 +105,21 @@ pub(crate) fn has_results(path: &Path) -> bool {
     found
 }
 
-/// How a file is stored.
-pub(crate) enum Encoding {
-    Utf8,
-    Gzip,
-    /// Some shells store the output of a program so.
-    Utf16,
+/// Whether lines in UTF-8 can be appended to a file. The marks of gzip and of UTF-16 are no UTF-8.
+pub(crate) fn is_appendable(path: &Path) -> io::Result<bool> {
+    let mut file = BufReader::new(File::open(path)?);
+    let error = str::from_utf8(file.fill_buf()?).err();
+    // A character may be cut off at the end.
+    Ok(error.is_none_or(|error| error.error_len().is_none() || error.valid_up_to() > 1))
 }
 
-impl Encoding {
-    /// Tells it from the first bytes, which stay unread.
-    pub(crate) fn of(file: &mut impl BufRead) -> io::Result<Encoding> {
-        Ok(match file.fill_buf()? {
-            [0x1f, 0x8b, ..] => Encoding::Gzip,
-            [0xff, 0xfe, ..] | [0xfe, 0xff, ..] | [b'{', 0, ..] | [0, b'{', ..] => Encoding::Utf16,
-            _ => Encoding::Utf8,
-        })
-    }
-}
-
-/// Opens a file, or standard input for `-`, and decodes it.
-fn open(path: &Path) -> Result<Box<dyn BufRead>, String> {
-    let wrong = |error| format!("{}: {error}", path.display());
-    let file: Box<dyn Read> = match path == Path::new("-") {
-        true => Box::new(io::stdin()),
-        false => Box::new(File::open(path).map_err(wrong)?),
+/// Opens a file, or standard input for `-`.
+fn open(path: &Path) -> io::Result<impl BufRead> {
+    let text = match path == Path::new("-") {
+        true => Text::of(io::stdin())?,
+        false => Text::of(File::open(path)?)?,
     };
-    let mut file = BufReader::new(file);
-    Ok(match Encoding::of(&mut file).map_err(wrong)? {
-        Encoding::Gzip => Box::new(BufReader::new(MultiGzDecoder::new(file))),
-        Encoding::Utf16 => {
-            let source = InputLimit::RESULTS.read(&path.display().to_string(), None, &mut file);
-            let source = source.map_err(|error| error.to_string())?;
-            Box::new(Cursor::new(source.text.into_bytes()))
-        }
-        Encoding::Utf8 => Box::new(file),
-    })
+    Ok(BufReader::new(text))
 }
 
 /// Prefix that names the field with an invalid value. It parses the line again, so that valid lines pay nothing for it.
@@ -181,7 +158,7 @@ mod tests {
             Ok(())
         });
         let read = read.map_err(|why| why.replace(&path.display().to_string(), "file"));
-        Ok((results, read?.whole_bytes))
+        Ok((results, bytes.len() as u64 - read?.cut_bytes))
     }
 
     #[test]
@@ -190,6 +167,8 @@ mod tests {
         let cut = format!("{RESULT}\n{}", &RESULT[..20]);
         assert_eq!(count(whole.as_bytes()), Ok((1, whole.len() as u64)));
         assert_eq!(count(cut.as_bytes()), Ok((1, whole.len() as u64)));
+        let marked = format!("\u{feff}{cut}");
+        assert_eq!(count(marked.as_bytes()), Ok((1, 3 + whole.len() as u64)));
         let without_end = whole.trim_end();
         assert_eq!(
             count(without_end.as_bytes()),

@@ -105,6 +105,9 @@ pub struct SeedResult {
     pub digest: String,
     /// Simulated events.
     pub events: u64,
+    /// The seeds and shards of the sweep, by which `merge` sees what is missing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub plan: Option<super::plan::Plan>,
     /// Fingerprint of the program, if it ran with `--resume`. Other sweeps leave it out, so that two builds can be compared with `diff`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub build: Option<String>,
@@ -148,6 +151,7 @@ impl SeedResult {
             graceful_stops: GracefulStops::default(),
             digest: String::new(),
             events,
+            plan: None,
             build: None,
             black_box: None,
             scenario: None,

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::{self, Write as _};
 
 use anstream::adapter::strip_str;
+use netsplit_format::ci_log;
 use netsplit_testbed::run::{Runnable, Summary, Verdict, percentile};
 use netsplit_testbed::scenario::Source;
 use netsplit_testbed::world::runtime::Backend;
@@ -264,21 +265,12 @@ fn count<'a>(cases: impl IntoIterator<Item = &'a Case>) -> String {
 
 /// Text for an element or an attribute, without colours and characters that XML 1.0 cannot represent.
 pub(crate) fn escaped(text: &str) -> String {
-    let text = strip_str(text).to_string();
-    let mut escaped = String::with_capacity(text.len());
-    for c in text.chars() {
-        match c {
-            '&' => escaped.push_str("&amp;"),
-            '<' => escaped.push_str("&lt;"),
-            '>' => escaped.push_str("&gt;"),
-            '"' => escaped.push_str("&quot;"),
-            '\'' => escaped.push_str("&apos;"),
-            '\t' | '\n' | '\r' => escaped.push(c),
-            '\0'..='\u{1f}' | '\u{fffe}' | '\u{ffff}' => {}
-            _ => escaped.push(c),
-        }
-    }
-    escaped
+    let is_forbidden =
+        |c| matches!(c, '\0'..='\u{1f}' | '\u{fffe}' | '\u{ffff}') && !"\t\n\r".contains(c);
+    let text = strip_str(text).to_string().replace(is_forbidden, "");
+    let text = html_escape::encode_quoted_attribute(&text);
+    // The file can go to standard output, where a reference keeps the text as it is.
+    ci_log::inert_with(&text, |c| format!("&#{};", u32::from(c))).into_owned()
 }
 
 /// Warnings that a passing scenario tests less than it says. Those of other scenarios stand with their failures.
@@ -425,7 +417,7 @@ mod tests {
                     <properties>
                         <property name="operations_ok" value="7"/>
                     </properties>
-                    <failure message="n1 read &quot;a&quot; &lt; &apos;b&apos; &amp; c">n1 read &quot;a&quot; &lt; &apos;b&apos; &amp; c
+                    <failure message="n1 read &quot;a&quot; &lt; &#x27;b&#x27; &amp; c">n1 read &quot;a&quot; &lt; &#x27;b&#x27; &amp; c
         replay: now</failure>
                 </testcase>
                 <testcase classname="raft" name="unknown" time="0.250">

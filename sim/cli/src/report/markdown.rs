@@ -27,15 +27,10 @@ pub(crate) fn text(text: &str) -> String {
             ':' => after.starts_with("//"),
             _ => false,
         };
-        match c {
-            '<' => escaped.push_str("&lt;"),
-            '>' => escaped.push_str("&gt;"),
-            '&' => escaped.push_str("&amp;"),
-            _ if is_markup => escaped.extend(['\\', c]),
-            _ => escaped.push(c),
-        }
+        escaped.extend(is_markup.then_some('\\'));
+        escaped.push(c);
     }
-    escaped
+    html_escape::encode_text(&escaped).into_owned()
 }
 
 /// The same as [`text`] for a comment, whose words in backticks stay code.

@@ -1,7 +1,10 @@
-//! Text of users on a terminal. It stays text: it moves no cursor, and sets no colour or title.
+//! Text of users on a terminal or in a log. It stays text: it moves no cursor, sets no colour or title, and commands no CI.
 
 use std::borrow::Cow;
+use std::fmt;
 use std::io::{self, Write};
+
+use netsplit_format::ci_log;
 
 /// Whether a terminal obeys a character instead of showing it: controls, and marks that reorder a line.
 fn is_command(c: char) -> bool {
@@ -24,14 +27,27 @@ pub(crate) fn printable(text: &str) -> Cow<'_, str> {
     shown.into()
 }
 
-/// A writer that makes its text [`printable`]. Each write has to hold whole characters.
-pub(crate) struct Printable<W>(pub(crate) W);
+/// The text for standard output or standard error: [`printable`], and without a command to a CI.
+pub(crate) fn for_log(text: &str) -> Cow<'_, str> {
+    match printable(text) {
+        Cow::Borrowed(text) => ci_log::inert(text),
+        Cow::Owned(text) => ci_log::inert(&text).into_owned().into(),
+    }
+}
 
-impl<W: Write> Write for Printable<W> {
+/// A writer that passes its text through a function such as [`for_log`]. No write may end within a character or a command.
+pub(crate) struct Filtered<W>(pub(crate) W, pub(crate) fn(&str) -> Cow<'_, str>);
+
+impl<W: Write> Write for Filtered<W> {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         let text = String::from_utf8_lossy(bytes);
-        self.0.write_all(printable(&text).as_bytes())?;
+        self.0.write_all(self.1(&text).as_bytes())?;
         Ok(bytes.len())
+    }
+
+    /// Formats first, since the pieces could join to a command.
+    fn write_fmt(&mut self, pieces: fmt::Arguments<'_>) -> io::Result<()> {
+        self.write_all(pieces.to_string().as_bytes())
     }
 
     fn flush(&mut self) -> io::Result<()> {

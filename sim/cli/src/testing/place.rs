@@ -81,9 +81,9 @@ impl Place {
         let written = fs::create_dir_all(&self.folder).and_then(|()| {
             let ignored = Path::new(FOLDER).join(".gitignore");
             if !ignored.exists() {
-                fs::write(ignored, "*.html\n*.txt\n")?;
+                fs::write(ignored, "*.html\n*.txt\n*.html.[0-9]*\n*.txt.[0-9]*\n")?;
             }
-            fs::write(file, text)
+            crate::cli::files::write(file, text).map_err(std::io::Error::other)
         });
         let path = std::path::absolute(file).unwrap_or_else(|_| file.to_owned());
         match written {

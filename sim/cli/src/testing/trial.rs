@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 use std::io::Write as _;
 use std::ops::{ControlFlow, Range};
 use std::path::Path;
-use std::{fs, io, thread};
+use std::{io, thread};
 
 use netsplit_testbed::modes::AnyMode;
 use netsplit_testbed::run::{Run, Runnable};
@@ -16,6 +16,7 @@ use super::place::{self, Place};
 use crate::explore::in_order;
 use crate::explore::shrink::Shrinker;
 use crate::report::steps::brief::Brief;
+use crate::report::terminal::for_log;
 use crate::report::trace::{self, TraceFilter};
 use crate::report::{counted, diagnostic, list_item, timeline, verdict};
 
@@ -56,7 +57,7 @@ impl Trial<'_> {
             None => self.run_saved().and_then(|()| self.run_seeds(seeds)),
         };
         if let Err(message) = result {
-            panic!("{message}");
+            panic!("{}", for_log(&message));
         }
     }
 
@@ -82,9 +83,8 @@ impl Trial<'_> {
     }
 
     fn read_saved(&self, file: &Path) -> Result<(Box<dyn Runnable>, u64), String> {
-        let path = file.display().to_string();
-        let text = fs::read_to_string(file).map_err(|error| format!("{path}: {error}"))?;
-        let scenario = self.mode.read(&Source::new(path, text)).map_err(|error| {
+        let source = crate::cli::files::file(file).map_err(|error| error.to_string())?;
+        let scenario = self.mode.read(&source).map_err(|error| {
             plain(error) + "\nThis is a saved failure of the test: correct it, or delete it."
         })?;
         let seed = scenario.seeds().start;
@@ -125,7 +125,7 @@ impl Trial<'_> {
         let note = format!("{} of {count} runs prove nothing; {reason}", unknown.len());
         // The test harness would hide an `eprintln!` of a test that passes.
         (unknown.len() < count)
-            .then(|| drop(writeln!(io::stderr(), "{note}")))
+            .then(|| drop(writeln!(io::stderr(), "{}", for_log(&note))))
             .ok_or(note)
     }
 

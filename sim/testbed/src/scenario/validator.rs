@@ -50,8 +50,7 @@ const MOST_SEEDS: u64 = 1_000_000;
 /// Comment at the top of the file, without its marks. Lines that begin with `#:` are for editors.
 fn story(text: &str) -> String {
     let is_before = |line: &&str| line.starts_with("#:") || line.trim().is_empty();
-    let lines = text.trim_start_matches('\u{feff}').lines();
-    let lines = lines.map(str::trim_start).skip_while(is_before);
+    let lines = text.lines().map(str::trim_start).skip_while(is_before);
     let lines = lines.take_while(|line| line.starts_with('#'));
     lines
         .map(|line| line.trim_start_matches('#').trim())

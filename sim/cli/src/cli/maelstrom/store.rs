@@ -73,24 +73,8 @@ fn relink(link: &Path, target: &Path) -> io::Result<()> {
 
 /// Milliseconds since 1970 in the basic format of ISO 8601, as in `20240229T235959.123Z`.
 fn timestamp(millis: u64) -> String {
-    let (seconds, millis) = (millis / 1000, millis % 1000);
-    let (mut day, mut year, mut month) = (seconds / 86_400, 1970_u64, 1);
-    loop {
-        let is_leap =
-            year.is_multiple_of(4) && !year.is_multiple_of(100) || year.is_multiple_of(400);
-        let days = match month {
-            2 => 28 + u64::from(is_leap),
-            4 | 6 | 9 | 11 => 30,
-            _ => 31,
-        };
-        if day < days {
-            break;
-        }
-        (day, year, month) = (day - days, year + month / 12, month % 12 + 1);
-    }
-    let (hour, minute, second) = (seconds / 3600 % 24, seconds / 60 % 60, seconds % 60);
-    let day = day + 1;
-    format!("{year}{month:02}{day:02}T{hour:02}{minute:02}{second:02}.{millis:03}Z")
+    let time = jiff::Timestamp::from_millisecond(millis as i64).unwrap_or_default();
+    time.strftime("%Y%m%dT%H%M%S%.3fZ").to_string()
 }
 
 #[cfg(test)]

@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use miette::Report;
+use netsplit_format::source::shell_words;
 use netsplit_testbed::run::{Run, Runnable};
 use netsplit_testbed::world::probe::{Probe, STEP};
 use netsplit_testbed::world::runtime::Backend;
@@ -131,7 +132,8 @@ fn run_debugger(place: Option<&str>, program: &[PathBuf]) -> Result<u8, Report> 
     else {
         miette::bail!(help = help, "there is no debugger");
     };
-    let mut words = command.split_whitespace();
+    let words = shell_words(command).map_err(|why| miette::miette!("{VARIABLE}: {why}"))?;
+    let mut words = words.iter().map(String::as_str);
     let name = words.next().unwrap_or_default();
     let status = Command::new(name)
         .args(words)

@@ -1,6 +1,6 @@
 //! The file of `sweep --json`: a new one, or one that `--resume` goes on with.
 
-use std::fs::{File, OpenOptions};
+use std::fs::OpenOptions;
 use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::path::Path;
 
@@ -16,7 +16,7 @@ use super::SweepArgs;
 use crate::cli::summary::SweepSummary;
 use crate::cli::{create, files, wrong};
 use crate::explore::generator::{Generator, flags};
-use crate::explore::result_lines::{self, Encoding};
+use crate::explore::result_lines;
 use crate::explore::sweep::SeedResult;
 use crate::report::verdict::BUILD;
 
@@ -123,7 +123,7 @@ fn resume(
     })?;
     let open = || {
         let mut file = OpenOptions::new().read(true).write(true).open(path)?;
-        file.set_len(read.whole_bytes)?;
+        file.set_len(file.metadata()?.len().saturating_sub(read.cut_bytes))?;
         let end = file.seek(SeekFrom::End(0))?;
         let mut last = [b'\n'];
         if end > 0 {
@@ -141,15 +141,12 @@ fn resume(
 
 /// Refuses a file that lines in UTF-8 would corrupt.
 fn check_appendable(path: &Path) -> Result<(), Report> {
-    let encoding = File::open(path).and_then(|file| Encoding::of(&mut io::BufReader::new(file)));
-    let (cause, remedy) = match encoding.map_err(|error| wrong(path, &error))? {
-        Encoding::Utf8 => return Ok(()),
-        Encoding::Gzip => ("packed by gzip", "unpack it first"),
-        Encoding::Utf16 => ("in UTF-16", "convert it to UTF-8 first"),
-    };
-    let path = path.display();
+    if result_lines::is_appendable(path).map_err(|error| wrong(path, &error))? {
+        return Ok(());
+    }
     Err(miette::miette!(
-        help = remedy,
-        "--resume cannot append to {path}, which is {cause}"
+        help = "unpack a file that is packed by gzip, and convert one in UTF-16",
+        "--resume cannot append to {}, which is not plain UTF-8",
+        path.display()
     ))
 }

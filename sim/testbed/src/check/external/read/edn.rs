@@ -39,7 +39,7 @@ impl<'a> Reader<'a> {
             let end = comment.find('\n').unwrap_or(comment.len());
             within = comment[end..].trim_start();
         }
-        let opens = |c: char| c.is_whitespace() || "\u{feff}[{".contains(c);
+        let opens = |c: char| c.is_whitespace() || "[{".contains(c);
         Reader {
             source,
             at: part.start,
@@ -398,7 +398,7 @@ impl<'a> Reader<'a> {
                 return;
             }
             let rest = self.rest();
-            let blank = |c: char| c.is_whitespace() || c == ',' || c == '\u{feff}';
+            let blank = |c: char| c.is_whitespace() || c == ',';
             let next = rest.trim_start_matches(blank);
             self.at += rest.len() - next.len();
             let is_comment = next.starts_with(';') || (self.json && next.starts_with("//"));

@@ -1,4 +1,4 @@
-//! Files as they are stored: packed by gzip, in UTF-8 or in UTF-16, with the line ends of any system.
+//! From a decoded file to its text, or to an error that says what it is instead.
 
 use netsplit_format::source::{ScenarioError, Source};
 
@@ -21,13 +21,11 @@ const OTHER_FORMATS: [(&[u8], &str); 5] = [
 /// # Errors
 /// If it is not text, a packed file is damaged, or it exceeds [`InputLimit::HISTORY`].
 pub fn decode(path: &str, bytes: Vec<u8>) -> Result<Source, ScenarioError> {
-    match bytes.starts_with(b"\x1f\x8b") {
-        true => InputLimit::HISTORY.read(path, None, &mut &bytes[..]),
-        false => decode_unpacked(path, bytes),
-    }
+    InputLimit::HISTORY.read(path, None, &mut std::io::Cursor::new(bytes))
 }
 
-pub(crate) fn decode_unpacked(path: &str, mut bytes: Vec<u8>) -> Result<Source, ScenarioError> {
+/// The text that [`Text`](netsplit_format::text::Text) has yielded, with the line ends of any system.
+pub(super) fn source_of(path: &str, bytes: Vec<u8>) -> Result<Source, ScenarioError> {
     let refuse = |message: String, help: &str| {
         let source = Source::new(path, String::new());
         Err(ScenarioError::new(&source, None, message).help(help))
@@ -39,46 +37,31 @@ pub(crate) fn decode_unpacked(path: &str, mut bytes: Vec<u8>) -> Result<Source, 
             "it has to be text, or text packed by gzip",
         );
     }
-    // Some editors put the mark of UTF-16 before text that they then write in UTF-8. In UTF-16 each ASCII character has a zero.
-    if (bytes.starts_with(b"\xff\xfe") || bytes.starts_with(b"\xfe\xff")) && !bytes.contains(&0) {
-        bytes.drain(..2);
-    }
-    let text = match &bytes[..] {
-        [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes),
-        [0xfe, 0xff, rest @ ..] => utf16(rest, u16::from_be_bytes),
-        // A history begins with an ASCII character.
-        [first, 0, ..] if *first != 0 => utf16(&bytes, u16::from_le_bytes),
-        [0, second, ..] if *second != 0 => utf16(&bytes, u16::from_be_bytes),
-        _ => match String::from_utf8(bytes) {
-            Ok(text) => Some(text),
-            Err(error) => {
-                let valid = error.utf8_error().valid_up_to();
-                let before = &error.as_bytes()[..valid];
-                let line = 1 + before.iter().filter(|&&byte| byte == b'\n').count();
-                let message = format!("line {line} is not in UTF-8: byte {}", valid + 1);
-                return refuse(message, "save the file as UTF-8");
-            }
-        },
+    let text = match String::from_utf8(bytes) {
+        Ok(text) => text,
+        Err(error) => {
+            let valid = error.utf8_error().valid_up_to();
+            let before = &error.as_bytes()[..valid];
+            let line = 1 + before.iter().filter(|&&byte| byte == b'\n').count();
+            let message = format!("line {line} is not in UTF-8: byte {}", valid + 1);
+            return refuse(message, "save the file as UTF-8");
+        }
     };
-    match text {
-        Some(text) if text.trim_start().starts_with("```") => refuse(
+    if text.chars().take(2).any(|c| c == '\0') {
+        return refuse(
+            "this is not text: it has the character NUL at its start".into(),
+            "save the file as UTF-8; UTF-16 needs its byte order mark",
+        );
+    }
+    if text.trim_start().starts_with("```") {
+        return refuse(
             "this is a code block of Markdown".into(),
             "delete the lines that begin with ```",
-        ),
-        // Line ends of the first Macintoshes, which some spreadsheets still write.
-        Some(text) if !text.contains('\n') && text.contains('\r') => {
-            Ok(Source::new(path, text.replace('\r', "\n")))
-        }
-        Some(text) => Ok(Source::new(path, text)),
-        None => refuse(
-            "this is not text in UTF-8 or UTF-16".into(),
-            "save the file as UTF-8",
-        ),
+        );
     }
-}
-
-fn utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Option<String> {
-    let (units, rest) = bytes.as_chunks::<2>();
-    let units: Vec<u16> = units.iter().map(|&pair| unit(pair)).collect();
-    String::from_utf16(&units).ok().filter(|_| rest.is_empty())
+    // Line ends of the first Macintoshes, which some spreadsheets still write.
+    match !text.contains('\n') && text.contains('\r') {
+        true => Ok(Source::new(path, text.replace('\r', "\n"))),
+        false => Ok(Source::new(path, text)),
+    }
 }

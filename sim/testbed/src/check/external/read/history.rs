@@ -53,7 +53,7 @@ impl Stamp {
         nanos: u64::MAX,
     };
 
-    pub(crate) fn new(at: &Range<usize>, line: u32, time: Option<Timestamp<'_>>) -> Stamp {
+    pub(crate) fn new(at: &Range<usize>, line: u32, time: Option<Timestamp>) -> Stamp {
         Stamp {
             start: at.start,
             length: u32::try_from(at.len()).unwrap_or(0),
@@ -204,8 +204,7 @@ pub(crate) fn line_ends(text: &str) -> u32 {
 
 /// The number of the event at a position, if its line holds several. The text may be malformed after it.
 pub(crate) fn number_of_event(text: &str, place: usize) -> Option<usize> {
-    let opens = |c: char| c.is_whitespace() || c == '\u{feff}';
-    let outer = usize::from(text.trim_start_matches(opens).starts_with(['[', '(']));
+    let outer = usize::from(text.trim_start().starts_with(['[', '(']));
     let (mut depth, mut number) = (0_usize, 0);
     // The event at the place, whether another one begins in its line, and the line of the last one.
     let (mut found, mut is_shared, mut line, mut last) = (None, false, 0, None);

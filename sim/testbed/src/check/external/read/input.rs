@@ -1,11 +1,11 @@
 //! Reading of files and streams within limits, so that an endless or a huge input is refused before it fills the memory.
 
-use std::io::{self, Read};
+use std::io::Read;
 
-use flate2::read::MultiGzDecoder;
 use netsplit_format::source::{ScenarioError, Source};
+use netsplit_format::text::Text;
 
-use super::file::decode_unpacked;
+use super::file::source_of;
 
 /// Bytes that are read at once.
 const CHUNK_BYTES: u64 = 64 << 10;
@@ -43,7 +43,7 @@ impl InputLimit {
         what: "results that are read at once",
         bytes: 256 << 20,
         record_bytes: 16 << 20,
-        help: "is this the right file? Result lines in UTF-8 can have any size",
+        help: "is this the right file? A baseline has a line for each case",
     };
 
     /// Returns the text of an input, as [`decode`](super::file::decode) does. `length` is that of a file, if it is known.
@@ -67,25 +67,16 @@ impl InputLimit {
         if length.is_some_and(|length| length > self.bytes) {
             return Err(too_large());
         }
-        let mut start = Vec::new();
-        input
-            .take(2)
-            .read_to_end(&mut start)
-            .map_err(|error| refuse(error.to_string()))?;
-        let is_packed = start == b"\x1f\x8b";
         // Packed data can be endless and unpack to nothing.
-        let stored = io::Cursor::new(start).chain(input).take(self.bytes + 1);
-        let mut input: Box<dyn Read> = match is_packed {
-            true => Box::new(MultiGzDecoder::new(stored)),
-            false => Box::new(stored),
-        };
+        let mut stored = input.take(self.bytes + 1);
+        let mut input = Text::of(&mut stored).map_err(|error| refuse(error.to_string()))?;
         let (mut bytes, mut chunk, mut record_start) = (Vec::new(), Vec::new(), 0);
         loop {
             chunk.clear();
             match input.by_ref().take(CHUNK_BYTES).read_to_end(&mut chunk) {
-                Ok(0) => return decode_unpacked(path, bytes),
+                Ok(0) => break,
                 Ok(_) => {}
-                Err(error) if is_packed => {
+                Err(error) if input.is_packed() => {
                     let message = format!("this gzip file cannot be unpacked: {error}");
                     return Err(refuse(message).help("is the file cut short?"));
                 }
@@ -110,6 +101,12 @@ impl InputLimit {
                     .help("is this the right file? A record ends with `}` or with its line"));
             }
         }
+        drop(input);
+        // UTF-16 is longer than its text.
+        match stored.limit() {
+            0 => Err(too_large()),
+            _ => source_of(path, bytes),
+        }
     }
 }
 
@@ -121,7 +118,7 @@ fn ends_record(chunk: &[u8]) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use std::io::Write;
+    use std::io::{self, Write};
 
     use super::*;
 
@@ -141,6 +138,8 @@ mod tests {
             assert!(error(io::repeat(byte)).contains("within 1 MiB"));
         }
         assert!(error(io::repeat(b'}')).contains("more than 4 MiB"));
+        let wide = [&b"\xff\xfe"[..], &b"}\0".repeat(2 << 20)].concat();
+        assert!(error(&wide[..]).contains("more than 4 MiB"));
         let mut packed = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
         packed.write_all(&vec![b' '; 2 << 20]).unwrap();
         assert!(error(&packed.finish().unwrap()[..]).contains("within 1 MiB"));

@@ -78,7 +78,7 @@ pub(crate) fn read<'a>(
     check_numbering(source, forms)?;
     let nothing = Form::nil(0..0);
     let (mut operations, mut places, mut is_etcd) = (Vec::new(), Vec::new(), false);
-    let mut times: Vec<(Timestamp<'a>, bool)> = Vec::new();
+    let mut times: Vec<(Timestamp, bool)> = Vec::new();
     let leases = etcd::Leases::of(forms);
     let is_ok_for_cas = is_ok_only_for_cas(forms);
     for (index, form) in forms.iter().enumerate() {
@@ -263,11 +263,11 @@ fn process<'a>(form: &Form<'a>) -> &'a str {
 }
 
 /// The times of an operation's call and return. They are of the same kind as the `first` time of the history.
-fn times_of<'a>(
+fn times_of(
     source: &Source,
-    form: &Form<'a>,
-    first: Option<Timestamp<'a>>,
-) -> Result<(Timestamp<'a>, Option<Timestamp<'a>>), ScenarioError> {
+    form: &Form<'_>,
+    first: Option<Timestamp>,
+) -> Result<(Timestamp, Option<Timestamp>), ScenarioError> {
     let refuse = |at: &Range<usize>, message: &str| {
         Err(ScenarioError::new(source, Some(at.clone()), message).help(OPERATION_HELP))
     };

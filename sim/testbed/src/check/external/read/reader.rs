@@ -100,9 +100,9 @@ fn sort_by_time<'a>(
     events: &mut Vec<Event<'a>>,
     unit: &str,
     notes: &mut Vec<String>,
-) -> Result<Option<Vec<Timestamp<'a>>>, ScenarioError> {
+) -> Result<Option<Vec<Timestamp>>, ScenarioError> {
     let time = |event: &Event<'a>| event.time.as_ref().and_then(Timestamp::of);
-    let timed: Vec<(usize, Timestamp<'a>)> = events
+    let timed: Vec<(usize, Timestamp)> = events
         .iter()
         .enumerate()
         .filter_map(|(index, event)| Some((index, time(event)?)))
@@ -117,7 +117,7 @@ fn sort_by_time<'a>(
         notes.push("the times are of several kinds, so the order of the file counts".to_owned());
         return Ok(None);
     }
-    let goes_back = |pair: &&[(usize, Timestamp<'a>)]| pair[1].1 < pair[0].1;
+    let goes_back = |pair: &&[(usize, Timestamp)]| pair[1].1 < pair[0].1;
     let Some(back) = timed.windows(2).find(goes_back) else {
         return Ok(None);
     };
@@ -137,7 +137,7 @@ fn sort_by_time<'a>(
     notes.push(format!(
         "the times go back in {unit} {at}, so the events are sorted by `time`"
     ));
-    let mut sorted: Vec<(Timestamp<'a>, Event<'a>)> = timed
+    let mut sorted: Vec<(Timestamp, Event<'a>)> = timed
         .into_iter()
         .map(|(_, time)| time)
         .zip(events.drain(..))

@@ -22,7 +22,7 @@ pub(crate) struct Pass<'a> {
     lines: Vec<u32>,
     has_own_lines: bool,
     last_start: usize,
-    last_time: Option<Timestamp<'a>>,
+    last_time: Option<Timestamp>,
 }
 
 impl<'a> Pass<'a> {

@@ -1,4 +1,6 @@
-//! Times of recorded events, compared as they are written.
+//! Times of recorded events: numbers of any unit, or dates.
+
+use jiff::fmt::temporal::Pieces;
 
 use super::edn::{Form, FormKind};
 
@@ -7,16 +9,18 @@ const DECIMAL_PLACES: i32 = 9;
 
 /// A point in time. Only times of one kind can be compared.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) enum Timestamp<'a> {
+pub(crate) enum Timestamp {
     /// A number of any unit, in billionths.
     Number(i128),
-    /// An ISO date: its time zone, and the rest.
-    Date(&'a str, &'a str),
+    /// An ISO date with its offset from UTC.
+    Instant(jiff::Timestamp),
+    /// An ISO date without one.
+    Local(jiff::civil::DateTime),
 }
 
-impl<'a> Timestamp<'a> {
+impl Timestamp {
     /// The time that a value is, if it is one.
-    pub(crate) fn of(form: &Form<'a>) -> Option<Timestamp<'a>> {
+    pub(crate) fn of(form: &Form<'_>) -> Option<Timestamp> {
         match form.kind {
             FormKind::Plain(text) => number(text),
             FormKind::Text(text) => number(text).or_else(|| date(text)),
@@ -29,21 +33,17 @@ impl<'a> Timestamp<'a> {
         const FACTOR: u64 = 10_u64.pow(DECIMAL_PLACES.unsigned_abs());
         match self {
             Timestamp::Number(number) => (number / i128::from(FACTOR)).try_into().ok(),
-            Timestamp::Date(..) => None,
+            Timestamp::Instant(_) | Timestamp::Local(_) => None,
         }
     }
 
-    pub(crate) fn is_comparable(self, other: Timestamp<'_>) -> bool {
-        match (self, other) {
-            (Timestamp::Number(_), Timestamp::Number(_)) => true,
-            (Timestamp::Date(one, _), Timestamp::Date(other, _)) => one == other,
-            _ => false,
-        }
+    pub(crate) fn is_comparable(self, other: Timestamp) -> bool {
+        std::mem::discriminant(&self) == std::mem::discriminant(&other)
     }
 }
 
 /// A decimal number, which may have an exponent.
-fn number<'a>(text: &str) -> Option<Timestamp<'a>> {
+fn number(text: &str) -> Option<Timestamp> {
     if let Ok(whole) = text.parse::<u64>() {
         let factor = 10_i128.pow(DECIMAL_PLACES.unsigned_abs());
         return Some(Timestamp::Number(i128::from(whole) * factor));
@@ -64,30 +64,23 @@ fn number<'a>(text: &str) -> Option<Timestamp<'a>> {
     }))
 }
 
-/// A date such as `2026-07-20T10:00:00.25Z`. Within one time zone dates are ordered as texts are.
-fn date(text: &str) -> Option<Timestamp<'_>> {
-    let (day, time) = text.split_once(['T', ' '])?;
-    let is_like = |text: &str, form: &str| {
-        let is_same = |(c, form): (char, char)| match form {
-            '0' => c.is_ascii_digit(),
-            _ => c == form,
-        };
-        text.len() == form.len() && text.chars().zip(form.chars()).all(is_same)
-    };
-    let zone = time.find(['Z', '+', '-']).unwrap_or(time.len());
-    let is_date =
-        is_like(day, "0000-00-00") && time.get(..8).is_some_and(|time| is_like(time, "00:00:00"));
-    let zone = text.len() - time.len() + zone;
-    let (local, zone) = text.split_at(zone);
-    let is_utc = ["+00:00", "+0000", "+00"].contains(&zone);
-    is_date.then_some(Timestamp::Date(if is_utc { "Z" } else { zone }, local))
+/// A date of ISO 8601 with its time, such as `2026-07-20T10:00:00.25Z`.
+fn date(text: &str) -> Option<Timestamp> {
+    // Go and Ruby print a space before the offset, and `UTC` behind it.
+    let text = (text.trim_end_matches(" UTC").replace(" +", "+")).replace(" -", "-");
+    let pieces = Pieces::parse(&text).ok()?;
+    let local = pieces.date().to_datetime(pieces.time()?);
+    Some(match pieces.to_numeric_offset() {
+        Some(offset) => Timestamp::Instant(offset.to_timestamp(local).ok()?),
+        None => Timestamp::Local(local),
+    })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn of(text: &str) -> Option<Timestamp<'_>> {
+    fn of(text: &str) -> Option<Timestamp> {
         let kind = FormKind::Text(text);
         Timestamp::of(&Form { kind, at: 0..0 })
     }
@@ -101,6 +94,8 @@ mod tests {
             ("1.7e9", "1700000001"),
             ("999.9", "1e3"),
             ("2026-07-20T10:00:00Z", "2026-07-20T10:00:00.5Z"),
+            ("2026-10-25T02:59:00+02:00", "2026-10-25T02:01:00+01:00"),
+            ("2026-07-20 10:00:00 +0000 UTC", "2026-07-20T10:00:01Z"),
             ("2026-07-20 10:00:00.25", "2026-07-20 10:00:00.3"),
         ] {
             let (earlier, later) = (of(earlier), of(later));
@@ -115,7 +110,17 @@ mod tests {
 
     #[test]
     fn other_values_are_no_times() {
-        for text in ["", "soon", "10:00:00", "1e99", "-", "2026-07-20", "é", "T"] {
+        for text in [
+            "",
+            "soon",
+            "10:00:00",
+            "1e99",
+            "-",
+            "2026-07-20",
+            "2026-02-30T10:00:00Z",
+            "é",
+            "T",
+        ] {
             assert_eq!(of(text), None, "{text}");
         }
     }

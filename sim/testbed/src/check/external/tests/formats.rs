@@ -167,7 +167,8 @@ fn text_and_logs_are_read_whatever_stands_before_an_event() {
             false => format!("{line}\r\n"),
         });
         let text: String = lines.collect();
-        for text in [format!("\u{feff}{text}"), text] {
+        for stored in [format!("\u{feff}{text}"), text] {
+            let text = decode("history", stored.into()).expect("it is text").text;
             assert_holds(Model::Register, &text);
             assert_violated(Model::Register, &text.replace(":read\t1", ":read\t2"));
         }
@@ -189,16 +190,16 @@ fn file_is_decoded_by_its_content() {
     for bytes in [
         text.as_bytes().to_vec(),
         marked.as_bytes().to_vec(),
-        utf16(u16::to_le_bytes, text),
-        utf16(u16::to_be_bytes, text),
         utf16(u16::to_le_bytes, &marked),
         utf16(u16::to_be_bytes, &marked),
-        [b"\xff\xfe", text.as_bytes()].concat(),
         [packed.clone(), packed.clone()].concat(),
         packed.clone(),
     ] {
         let source = decode("history", bytes.clone()).expect("it is text");
-        assert!(source.text.ends_with(text), "{bytes:?}");
+        assert!(
+            source.text == text || source.text == text.repeat(2),
+            "{bytes:?}"
+        );
     }
     let error = |bytes: &[u8]| match decode("history", bytes.to_vec()) {
         Ok(source) => panic!("{source:?}"),
@@ -214,6 +215,7 @@ fn file_is_decoded_by_its_content() {
      |
     help: save the file as UTF-8
     ");
+    assert!(error(&utf16(u16::to_le_bytes, "0 :ok")).contains("needs its byte order mark"));
     assert_snapshot!(error(b"```json\n{}\n```"), @"
     error: history: this is a code block of Markdown
      |
@@ -435,7 +437,7 @@ fn initial_value_is_suggested_if_reads_show_it_from_the_start() {
     );
     let evidence = assert_violated(Model::Register, &keys);
     assert!(
-        evidence.contains(r"--initial a=0 --initial 'c=it'\''s'"),
+        evidence.contains(r#"--initial 'a=0' --initial "c=it's""#),
         "{evidence}"
     );
 }

@@ -14,9 +14,7 @@ const LOGGERS: [&str; 2] = ["jepsen.util", "jepsen.print"];
 
 /// Returns true for a text with one event a line, which begins with a process or with the prefix of a log.
 pub(crate) fn is_lines(source: &Source) -> bool {
-    let text = source
-        .text
-        .trim_start_matches(|c: char| c.is_whitespace() || c == '\u{feff}');
+    let text = source.text.trim_start();
     let mut characters = text.chars();
     match (characters.next(), characters.next()) {
         // A log may begin with a date in brackets, or with a colour.
@@ -181,8 +179,7 @@ fn event_in(line: &str, is_log: bool, dialect: Dialect) -> Option<usize> {
         }
         false => line,
     };
-    let message =
-        message.trim_start_matches(|c: char| c.is_whitespace() || "-:\u{feff}".contains(c));
+    let message = message.trim_start_matches(|c: char| c.is_whitespace() || "-:".contains(c));
     let (process, rest) = message.split_once(char::is_whitespace)?;
     let mut words = rest.split_whitespace();
     let (kind, f) = (words.next()?, words.next().unwrap_or(""));
