@@ -18,13 +18,14 @@ use crate::mode::OPERATION;
 use crate::text::joined;
 use crate::values::Words;
 
-/// The place of the value at a path of keys.
+/// The place of the value at a path of keys, and of indexes into lists.
 pub(crate) fn place(source: &Source, path: &[&str]) -> Option<Range<usize>> {
     let file = DeTable::parse(&source.text).ok()?;
     let first = file.get_ref().get(path[0])?;
-    let value = path[1..]
-        .iter()
-        .try_fold(first, |table, key| table.get_ref().get(*key))?;
+    let value = path[1..].iter().try_fold(first, |outer, key| {
+        let item = || outer.get_ref().get(key.parse::<usize>().ok()?);
+        outer.get_ref().get(*key).or_else(item)
+    })?;
     Some(value.span())
 }
 

@@ -80,6 +80,10 @@ pub trait AnyMode: Sync {
     fn sweeps_files(&self) -> bool {
         false
     }
+    /// A sentence for each setting of the swept file that the generated scenarios lack.
+    fn left_out(&self, _overrides: Overrides) -> Vec<String> {
+        Vec::new()
+    }
     /// A sentence for each value in the constants of the generator that the mode always refuses, so that no sweep tests it.
     fn refused_choices(&self) -> Vec<String> {
         Vec::new()

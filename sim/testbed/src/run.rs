@@ -120,6 +120,10 @@ pub struct Run {
     pub gauges: Vec<(NodeId, Gauges)>,
     /// Faults that happened.
     pub faults: Vec<FaultRecord>,
+    /// Time from which the times of the scenario have counted: zero, or the end of the setup.
+    pub origin: Time,
+    /// Time at which the setup of real servers has ended.
+    pub set_up: Option<Time>,
     /// Time of the end.
     pub ended: Time,
     /// Real time that it took, for reports.
@@ -438,7 +442,17 @@ fn run_here<M: Mode>(
             }
             false => (world.run(), None),
         };
-    let mut run = check_run(of, seed, backend, result, measures >= Measures::Service);
+    let delayed = of.waits_for_setup.then(|| of.beginning_at(result.origin));
+    let checked = delayed.as_ref().unwrap_or(of);
+    let mut run = check_run(
+        checked,
+        seed,
+        backend,
+        result,
+        measures >= Measures::Service,
+    );
+    let setup = run.origin.since(Time::ZERO);
+    run.waits.first_success = run.waits.first_success.map(|it| it - it.min(setup));
     // A run that has ended early shows nothing about the rest of its fault phase.
     if let Some(measured) = performance.as_ref().filter(|it| it.duration() == of.length) {
         let bounds = &of.expect.performance;

@@ -239,6 +239,9 @@ impl Testbed<'_> {
             // A wrong option is refused before the file of --json is replaced.
             generator.read(0)?;
         }
+        for setting in mode.left_out(generator.overrides) {
+            eprintln!("warning: {setting}");
+        }
         self.run_sweep(args, generator)
     }
 

@@ -91,7 +91,7 @@ impl Figures {
         let mut figures = performance.map(Figures::of).unwrap_or_default();
         let outage = run.outages.longest.map(|it| it.lasted);
         let outage = outage
-            .or_else(|| longest_short_wait(performance?, Time::ZERO + run.waits.first_success?));
+            .or_else(|| longest_short_wait(performance?, run.origin + run.waits.first_success?));
         let outage = outage.unwrap_or(Span::ZERO);
         figures.set(Figure::Outage, Some(outage.as_millis_f64()));
         figures.set(

@@ -104,7 +104,7 @@ pub(crate) struct Search<'a> {
 fn horizon(scenario: &dyn Runnable, run: &Run) -> Option<Time> {
     let at = run.violations.first()?.at;
     let until = at + (at.since(Time::ZERO) / 8).max(Span::secs(2));
-    (until < Time::ZERO + scenario.fault_phase()).then_some(until)
+    (until < run.origin + scenario.fault_phase()).then_some(until)
 }
 
 /// Default budget of runs, for continuations that have about so many events.

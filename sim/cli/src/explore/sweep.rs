@@ -5,8 +5,8 @@ use std::ops::{ControlFlow, Range};
 use netsplit_testbed::check::usage::GuaranteeUsage;
 use netsplit_testbed::generate::{BlackBox, Overrides};
 use netsplit_testbed::modes::AnyMode;
-use netsplit_testbed::run::{Run, Verdict};
-use netsplit_testbed::scenario::{ScenarioError, Source};
+use netsplit_testbed::run::{Run, Runnable, Verdict};
+use netsplit_testbed::scenario::ScenarioError;
 use netsplit_testbed::world::GracefulStops;
 use netsplit_testbed::world::event_pairs::EventPairs;
 use netsplit_testbed::world::runtime::Backend;
@@ -175,7 +175,7 @@ impl SeedResult {
     }
 
     /// Result of a run. A generated scenario passes even if a fault had no matching target.
-    fn of(generator: Generator, scenario: &Source, run: Run) -> SeedResult {
+    fn of(generator: Generator, scenario: &dyn Runnable, run: Run) -> SeedResult {
         let (mode, overrides) = (generator.mode.name(), generator.overrides);
         let unknown = run.unknown[run.missed..].to_vec();
         let verdict = match run.verdict() {
@@ -183,14 +183,21 @@ impl SeedResult {
             _ if unknown.is_empty() => Verdict::Holds,
             _ => Verdict::Unknown,
         };
-        let tested = run
-            .violations
-            .is_empty()
-            .then(|| SeedCoverage::of(&run.tested));
+        let tested = run.violations.is_empty().then(|| {
+            let mut tested = SeedCoverage::of(&run.tested);
+            for kind in scenario.sometimes().iter().filter(|it| run.notes[**it] == 0) {
+                let event = scenario.notes()[*kind];
+                let why = format!(
+                    "event `{event}` under `sometimes` occurs in no scenario after its first fault: run more seeds, or add its cause to `survives`"
+                );
+                tested.missing.insert(format!("sometimes {event}"), why);
+            }
+            tested
+        });
         let violated = run.violations.into_iter();
         SeedResult {
             black_box: generator.black_box,
-            scenario: (verdict == Verdict::Violated).then(|| scenario.text.clone()),
+            scenario: (verdict == Verdict::Violated).then(|| scenario.source().text.clone()),
             bug: overrides.bug.map(str::to_owned),
             options: overrides.options.to_vec(),
             violated: violated
@@ -275,7 +282,7 @@ pub(crate) fn sweep_until(
         }
         let scenario = generator.read(seed)?;
         let run = scenario.run(seed, Backend::Default);
-        Ok(Some(SeedResult::of(generator, scenario.source(), run)))
+        Ok(Some(SeedResult::of(generator, &*scenario, run)))
     };
     let mut wrong = None;
     in_order_until(is_interrupted, count, threads, play, |swept| match swept {

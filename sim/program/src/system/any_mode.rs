@@ -48,6 +48,11 @@ impl AnyMode for Systems {
         }
     }
 
+    fn left_out(&self, overrides: Overrides) -> Vec<String> {
+        let original = sweep::original(overrides.options, self.0.clone());
+        original.map_or_else(|_| Vec::new(), |it| sweep::left_out(&it))
+    }
+
     /// A program is a black box in any case: the invariants only say that it keeps running.
     fn draw_black_box(
         &self,

@@ -10,6 +10,7 @@ use netsplit_supervisor::{Network, StartError};
 use netsplit_testbed::Source;
 use netsplit_testbed::scenario::{ScenarioError, Vocabulary};
 use regex_lite::Regex;
+use toml::Spanned;
 
 use super::client;
 use super::driver::Drivers;
@@ -208,6 +209,28 @@ impl Description {
         Command::find(words, &[], (&self.folder, &BTreeMap::new())).map_err(|it| it.to_string())
     }
 
+    /// Checks that the command of a step, such as `remove n2`, can be filled in with the servers that it names.
+    pub(super) fn check_step(
+        &self,
+        source: &Source,
+        step: &Spanned<String>,
+    ) -> Result<(), ScenarioError> {
+        let mut words = step.get_ref().split_whitespace();
+        let name = words.next().unwrap_or_default();
+        let named = Result::<Vec<NodeId>, _>::from_iter(words.map(str::parse));
+        let (Some(command), Ok(named)) = (self.options.commands.get(name), named) else {
+            return Ok(());
+        };
+        let variables = self.client_variables(NodeId::client(1), &named);
+        templates::render_words(command, &variables)
+            .map(drop)
+            .map_err(|help| {
+                let message =
+                    format!("the command `{name}` does not fit the servers that this step names");
+                ScenarioError::new(source, Some(step.span()), message).help(help)
+            })
+    }
+
     /// Keeps a command that was found. A program that is missing, and has a package, makes the scenario one to skip.
     fn keep(
         &mut self,
@@ -238,10 +261,11 @@ impl Description {
     }
 
     fn check_commands(&mut self, source: &Source, options: &Options) -> Result<(), ScenarioError> {
-        let setup = options.setup.iter().map(|it| (vec!["setup"], it));
+        let indexes = Vec::from_iter((0..options.setup.len()).map(|it| it.to_string()));
+        let setup =
+            (indexes.iter().zip(&options.setup)).map(|(index, it)| (vec!["setup", index], it));
         let steps = (options.commands.iter()).map(|(name, it)| (vec!["commands", name], it));
         let program = Some((vec!["client", "command"], &options.client.command));
-        let variables = self.client_variables(NodeId::client(1), &self.asked);
         let packages = options.nodes.values().map(|it| &it.package);
         let package = [&options.client.package]
             .into_iter()
@@ -251,6 +275,14 @@ impl Description {
             .chain(steps)
             .chain(program.filter(|it| !it.1.is_empty()))
         {
+            // Only a step names servers, and may name all.
+            let named = Vec::from_iter(
+                self.servers
+                    .keys()
+                    .copied()
+                    .filter(|_| path[0] == "commands"),
+            );
+            let variables = self.client_variables(NodeId::client(1), &named);
             let words = templates::render_words(command, &variables);
             let words = words.map_err(|help| invalid(source, &path, help))?;
             let found = Command::find(words, &[], (&self.folder, &BTreeMap::new()));
@@ -287,9 +319,10 @@ impl Description {
             rendered("files", &class.files)?,
         );
         let mut commands = Vec::new();
-        let init = class.init.iter().map(|it| ("init", it));
-        for (key, command) in init.chain([("command", &class.command)]) {
-            let path = ["nodes", name, key];
+        let indexes = Vec::from_iter((0..class.init.len()).map(|it| it.to_string()));
+        let init = (indexes.iter().zip(&class.init))
+            .map(|(index, it)| (vec!["nodes", name, "init", index], it));
+        for (path, command) in init.chain([(vec!["nodes", name, "command"], &class.command)]) {
             let words = templates::render_words(command, &variables);
             let words = words.map_err(|help| invalid(source, &path, help))?;
             let found = Command::find(words, &env, (&self.folder, &class.files));

@@ -66,7 +66,7 @@ pub(super) fn view(request: &Request, response: Option<&Response>) -> Option<KvC
         _ => return None,
     };
     let response = match response {
-        None => None,
+        None | Some(Response::Accepted) => None,
         Some(Response::Found(value)) => Some(kv::Response::Found(*value, Revision(0))),
         Some(Response::Done) => Some(kv::Response::Written(Revision(0))),
         Some(_) => return None,
@@ -138,6 +138,7 @@ fn as_set(
         Request::GetAt(key, server) => set::Request::ReadAt(key, server),
         _ => return None,
     };
+    let response = response.filter(|it| **it != Response::Accepted);
     let response = response.map(|it| match it {
         Response::Elements(elements) => set::Response::Elements(elements.clone()),
         _ => set::Response::Added,
@@ -155,6 +156,7 @@ fn as_counter(
         Request::GetAt(key, server) => counter::Request::ReadAt(key, server),
         _ => return None,
     };
+    let response = response.filter(|it| **it != Response::Accepted);
     let response = response.map(|it| match it {
         Response::Sum(sum) => counter::Response::Sum(*sum),
         _ => counter::Response::Added,

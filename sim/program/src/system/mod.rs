@@ -7,6 +7,7 @@
 //! | `storage` | their files on the world's disks |
 //! | `hosted`, `server` | a guest on a node, and a server with its role and its end |
 //! | `operation`, `guarantees`, `client/` | the workload, its checkers, and the ways to ask a server |
+//! | `evidence`, `trial`, `setup` | whether the requests do what their names say, and the setup has left time for a test |
 //! | `shared` | what the processes of a run share |
 //! | `mode`, `scenario`, `sweep`, `any_mode` | the mode; reading, running and generating its scenarios |
 
@@ -14,6 +15,7 @@ mod any_mode;
 mod client;
 mod description;
 pub mod driver;
+mod evidence;
 mod guarantees;
 mod hosted;
 mod links;
@@ -25,10 +27,12 @@ mod programs;
 mod scenario;
 mod schema;
 mod server;
+mod setup;
 mod shared;
 mod storage;
 mod sweep;
 mod templates;
+mod trial;
 mod vocabulary;
 
 pub(crate) use any_mode::Systems;

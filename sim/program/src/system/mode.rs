@@ -26,6 +26,8 @@ pub(crate) enum Timer {
     Wake(Owner),
     /// A client looks whether the servers have started.
     Poll,
+    /// The first client looks whether the setup has ended.
+    Setup,
     /// A client gives up its operation.
     Timeout,
     /// A client gives up a command.

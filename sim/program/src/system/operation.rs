@@ -34,6 +34,8 @@ pub(crate) enum Response {
     /// The value of a key. To a `cas` it says that nothing was written.
     Found(Option<Value>),
     Done,
+    /// The server has taken a write, and does not say whether it is done. The client is served, and the outcome is unknown.
+    Accepted,
     /// A `cas` has not written, and the server has not said what the key holds.
     Mismatch,
     Elements(Vec<Value>),
@@ -71,13 +73,20 @@ impl Request {
         }
     }
 
+    /// The value or the element that it writes.
+    pub(super) fn value(&self) -> Option<Value> {
+        match self {
+            Request::Kv(kv::Request::Put(_, value) | kv::Request::Cas(_, _, value))
+            | Request::Insert(_, value) => Some(*value),
+            _ => None,
+        }
+    }
+
     /// The number that it writes or adds.
     pub(super) fn number(&self) -> Option<i64> {
         match self {
-            Request::Kv(kv::Request::Put(_, value) | kv::Request::Cas(_, _, value))
-            | Request::Insert(_, value) => Some(value.name as i64),
             Request::Increase(_, amount) => Some(*amount),
-            _ => None,
+            _ => self.value().map(|it| it.name as i64),
         }
     }
 
@@ -101,7 +110,10 @@ pub(super) fn exported(request: &Request, response: Option<&Response>) -> Option
         _ => request.number().into(),
     };
     let name = if name == "get" { "read" } else { name };
-    Some(Exported::named(name, key, value))
+    Some(
+        Exported::named(name, key, value)
+            .with_unknown_outcome(response == Some(&Response::Accepted)),
+    )
 }
 
 impl fmt::Display for Request {
@@ -123,6 +135,7 @@ impl fmt::Display for Response {
             Response::Found(Some(value)) => write!(f, "found {value}"),
             Response::Found(None) => f.write_str("found nothing"),
             Response::Done => f.write_str("done"),
+            Response::Accepted => f.write_str("accepted"),
             Response::Mismatch => f.write_str("no match"),
             Response::Elements(elements) => write!(f, "{{{}}}", joined(elements, " ")),
             Response::Sum(sum) => write!(f, "{sum}"),

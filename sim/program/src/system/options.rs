@@ -30,6 +30,8 @@ pub(crate) struct Options {
     pub(crate) nodes: BTreeMap<String, Class>,
     /// Commands that the first client runs when all servers are ready, before any operation. One that fails is repeated.
     pub(crate) setup: Vec<Words>,
+    /// From when `duration` and the times of faults, steps and load count: the `start` of the servers, or the end of `setup`.
+    pub(crate) times_from: TimesFrom,
     /// Commands that a `[[step]]` can run on a client, by name.
     pub(crate) commands: BTreeMap<String, Words>,
     /// How clients ask the servers; required.
@@ -108,6 +110,14 @@ pub(crate) enum FileSystem {
     Ext4,
 }
 
+/// The beginning of the fault phase.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum TimesFrom {
+    Start,
+    Setup,
+}
+
 /// The protocol of the clients, and their requests.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -179,6 +189,7 @@ impl Default for Options {
             file_system: FileSystem::Posix,
             nodes: BTreeMap::new(),
             setup: Vec::new(),
+            times_from: TimesFrom::Start,
             commands: BTreeMap::new(),
             client: Client::default(),
             origin: Origin::default(),
@@ -220,6 +231,22 @@ impl Client {
     /// The port at which it asks; 0 for a program.
     pub(crate) fn port(&self) -> u16 {
         self.http.max(self.redis)
+    }
+}
+
+impl Exchange {
+    /// Its templates, each with the path of its key.
+    pub(crate) fn templates(&self) -> impl Iterator<Item = (Vec<&str>, &str)> {
+        let headers = self
+            .headers
+            .iter()
+            .map(|(name, it)| (vec!["headers", name], &**it));
+        [
+            (vec!["request"], &*self.request),
+            (vec!["body"], &*self.body),
+        ]
+        .into_iter()
+        .chain(headers)
     }
 }
 

@@ -12,7 +12,7 @@ use netsplit_testbed::Source;
 use netsplit_testbed::check::Call;
 use netsplit_testbed::performance::Performance;
 use netsplit_testbed::run::{Measured, Run, Runnable, in_progress};
-use netsplit_testbed::scenario::{Scenario, ScenarioError};
+use netsplit_testbed::scenario::{Scenario, ScenarioError, Setup};
 use netsplit_testbed::world::RECOVERS;
 use netsplit_testbed::world::fault::FaultSpec;
 use netsplit_testbed::world::runtime::{Backend, Runtime};
@@ -20,9 +20,10 @@ use rustc_hash::FxBuildHasher;
 
 use super::description::{Description, invalid};
 use super::driver::Drivers;
+use super::evidence::{Evidence, Examples};
 use super::mode::{NAMES, System};
-use super::options::Options;
-use super::{client, operation, shared, vocabulary};
+use super::options::{Options, TimesFrom};
+use super::{client, operation, setup, shared, trial, vocabulary};
 use crate::file;
 use crate::identity::Identity;
 use crate::supervised::{self, STOPS};
@@ -51,32 +52,41 @@ fn identity(system: &Description) -> Identity {
     }
 }
 
+/// The operations that the clients of a scenario do. Every run ends with reads.
+fn operations(scenario: &Scenario<System>, options: &Options) -> Vec<&'static str> {
+    let workload = &scenario.workload;
+    let mixes = workload.phases.iter().filter_map(|it| it.mix.as_ref());
+    let mixes = mixes.chain([&workload.mix]);
+    let is_used = |(index, name): &(usize, &str)| {
+        *name == "get"
+            || scenario.fault_keys.contains(name)
+            || mixes.clone().any(|mix| mix.get(*index) > Some(&0))
+    };
+    let all = options.client.exchanges().map(|it| it.0).into_iter();
+    all.enumerate().filter(is_used).map(|it| it.1).collect()
+}
+
 impl SystemScenario {
     pub(super) fn read(
         source: &Source,
         drivers: Option<Drivers>,
     ) -> Result<SystemScenario, ScenarioError> {
-        let (_, mut table) = netsplit_format::file::read(source)?;
+        let (file, mut table) = netsplit_format::file::read(source)?;
         let options = netsplit_format::options::read::<System>(table.as_mut())?;
         vocabulary::check(&options).map_err(|(path, help)| invalid(source, &path, help))?;
         let names = vocabulary::of(&options);
         let mut scenario = Scenario::<System>::read_with(source, &names)?;
         let system = Description::new(source, options, names, &scenario.setup.nodes(), drivers)?;
-        let workload = &scenario.workload;
-        let mixes = Vec::from_iter(
-            workload
-                .phases
-                .iter()
-                .filter_map(|it| it.mix.as_ref())
-                .chain([&workload.mix]),
-        );
-        for (index, (name, _)) in system.options.client.exchanges().into_iter().enumerate() {
-            if name == "get"
-                || scenario.fault_keys.contains(&name)
-                || mixes.iter().any(|mix| mix.get(index) > Some(&0))
-            {
-                client::check_operation(source, &system, name)?;
-            }
+        let used = operations(&scenario, &system.options);
+        for name in &used {
+            client::check_operation(source, &system, name)?;
+        }
+        client::check_padding(source, &system, &scenario, &used)?;
+        (file.step.iter()).try_for_each(|it| system.check_step(source, &it.get_ref().action))?;
+        scenario.waits_for_setup = system.options.times_from == TimesFrom::Setup;
+        if scenario.waits_for_setup && system.drivers.is_some() {
+            let help = "leave it out: the clients of a Rust test wait for the servers themselves";
+            return Err(invalid(source, &["times_from"], help));
         }
         let (identity, setup) = (identity(&system), &mut scenario.setup);
         supervised::give_latency(&mut setup.network);
@@ -110,6 +120,37 @@ impl SystemScenario {
         self.scenario.length
     }
 
+    pub(super) fn setup(&self) -> &Setup {
+        &self.scenario
+    }
+
+    /// Its operations whose effect a read can show. `delete` is last, since it needs one of the others.
+    pub(super) fn writes(&self) -> Vec<&'static str> {
+        let used = operations(&self.scenario, &self.system.options);
+        let mut writes = Vec::from_iter(
+            ["put", "add", "cas"]
+                .into_iter()
+                .filter(|it| used.contains(it)),
+        );
+        writes.extend((!writes.is_empty() && used.contains(&"delete")).then_some("delete"));
+        writes
+    }
+
+    /// Runs it as a trial, and judges the evidence. The error says what has kept it from a result.
+    pub(super) fn try_out<T>(&self, judge: impl FnOnce(&Evidence) -> T) -> Result<T, String> {
+        let work = || {
+            let examples = Examples::wanting(self.writes());
+            shared::current().borrow_mut().evidence.examples = Some(examples);
+            self.scenario.measure(0, Span::ZERO)
+        };
+        let (_, run) = self.within_run(0, work);
+        let run = run.borrow();
+        match run.failure.as_ref().filter(|_| !run.evidence.ends_trial()) {
+            Some(failure) => Err(failure.evidence.clone()),
+            None => Ok(judge(&run.evidence)),
+        }
+    }
+
     fn within_run<T>(&self, seed: u64, work: impl FnOnce() -> T) -> (T, shared::Shared) {
         let run = shared::Run::new(
             seed,
@@ -123,7 +164,7 @@ impl SystemScenario {
 }
 
 /// Adds to a result what only the processes of its run know.
-fn complete(mut run: Run, shared: &shared::Run) -> Run {
+fn complete(scenario: &SystemScenario, mut run: Run, shared: &shared::Run) -> Run {
     run.digest = netsplit::hash::mix(run.digest ^ shared.digest.finish());
     let starts = |node| {
         (
@@ -154,6 +195,8 @@ fn complete(mut run: Run, shared: &shared::Run) -> Run {
             None => violation.evidence += &complaints,
         }
     }
+    setup::judge(scenario.setup(), &mut run, shared, &complaints);
+    trial::judge(scenario, &mut run, shared);
     supervised::qualify(
         &mut run,
         shared.trouble.as_deref(),
@@ -209,12 +252,12 @@ impl Runnable for SystemScenario {
     fn run_and_measure_performance(&self, seed: u64, _: Backend) -> (Run, Option<Performance>) {
         let ((run, performance), shared) =
             self.within_run(seed, || self.scenario.run_inline_with_performance(seed));
-        (complete(run, &shared.borrow()), performance)
+        (complete(self, run, &shared.borrow()), performance)
     }
 
     fn run_inline(&self, seed: u64) -> Run {
         let (run, shared) = self.within_run(seed, || self.scenario.run_inline(seed));
-        complete(run, &shared.borrow())
+        complete(self, run, &shared.borrow())
     }
 
     fn measure(&self, seed: u64, from: Span) -> Measured {

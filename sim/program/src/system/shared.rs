@@ -8,10 +8,12 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use netsplit::{InvariantViolation, NodeId, StreamId};
+use netsplit_testbed::world::director::Orders;
 use rustc_hash::FxHasher;
 use tracing::{Level, enabled};
 
 use super::description::Description;
+use super::evidence::Evidence;
 use super::message::Payload;
 use super::storage::Storage;
 
@@ -68,6 +70,11 @@ pub(super) struct Run {
     pub(super) has_been_ready: bool,
     /// How many commands of the setup have succeeded.
     pub(super) setup_done: usize,
+    /// Whether the setup was still not over when the fault phase could wait no longer.
+    pub(super) is_setup_overdue: bool,
+    /// What the clients ask of the world.
+    pub(super) orders: Orders,
+    pub(super) evidence: Evidence,
     /// How many guests each node has started.
     pub(super) starts: BTreeMap<NodeId, u32>,
     /// What each node did not get done, as far as it is known: the likely causes if the run does not recover.
@@ -76,7 +83,7 @@ pub(super) struct Run {
     pub(super) digest: FxHasher,
     /// What has gone wrong first.
     pub(super) failure: Option<InvariantViolation>,
-    /// What has gone wrong on this machine, through no fault of the system.
+    /// What has gone wrong on this machine or in the scenario, through no fault of the system.
     pub(super) trouble: Option<String>,
     pub(super) unsupported_calls: BTreeSet<String>,
     /// How often the guests of each node have stopped for their supervisor.
@@ -99,6 +106,9 @@ impl Run {
             waiting,
             has_been_ready: false,
             setup_done: 0,
+            is_setup_overdue: false,
+            orders: Orders::default(),
+            evidence: Evidence::default(),
             starts: BTreeMap::new(),
             complaints: BTreeMap::new(),
             digest: FxHasher::default(),
@@ -135,7 +145,7 @@ impl Run {
         (self.failure).get_or_insert(InvariantViolation::new(invariant, evidence));
     }
 
-    /// Ends the run for a reason that lies with this machine.
+    /// Ends the run for a reason that lies with this machine or with the scenario.
     pub(super) fn give_up(&mut self, reason: String) {
         self.trouble.get_or_insert(reason.clone());
         self.fail(super::mode::KEEPS_RUNNING, reason);

@@ -1,8 +1,9 @@
 //! Scenarios from seeds: the system of a file, under random faults of the kinds that it should survive.
 
+use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
-use netsplit::{Span, SpanRange};
+use netsplit::{NodeId, Span, SpanRange};
 use netsplit_testbed::Source;
 use netsplit_testbed::check::external::InputLimit;
 use netsplit_testbed::generate::DenseFaults;
@@ -10,10 +11,13 @@ use netsplit_testbed::scenario::ScenarioError;
 use netsplit_testbed::scenario::document::{Document, merge};
 use toml::{Table, Value};
 
+use super::description::invalid;
 use super::driver::Drivers;
 use super::options::Options;
 use super::scenario::SystemScenario;
+use crate::file::place;
 use crate::sweep::{Choices, is_dense};
+use crate::text::joined;
 
 /// Every so many seeds one has no faults.
 const FAULT_FREE: u64 = 16;
@@ -168,38 +172,119 @@ pub(super) fn original(
     SystemScenario::read(&source, drivers)
 }
 
-/// The scenario of a seed. It keeps the servers, the workload and the steps of the original, and its duration.
-pub(super) fn scenario(original: &SystemScenario, seed: u64) -> Result<Source, ScenarioError> {
-    let (source, options, servers) = original.parts();
-    let mut choices = Choices::of(seed);
-    let mut document = Document::read(source)?;
-    document
-        .0
-        .retain(|key, _| !["expect", "fault"].contains(&key));
-    let defaults = [
+/// A sentence for each setting of a file that the scenarios of its sweep lack.
+pub(super) fn left_out(original: &SystemScenario) -> Vec<String> {
+    let ((source, options, servers), setup) = (original.parts(), original.setup());
+    let names = options.survives.names();
+    let quoted =
+        |names: BTreeSet<&str>| (!names.is_empty()).then(|| format!("`{}`", joined(names, "`, `")));
+    let is_generated = |key: &str| {
+        let mut ways = names.iter().flat_map(|name| ways(name, options, servers));
+        ways.any(|way| way.split(' ').next() == Some(key))
+    };
+    let own = setup.faults.iter().zip(&setup.fault_keys);
+    let own = own.filter(|(spec, key)| !spec.is_step() && !is_generated(key));
+    let is_written = place(source, &["options", "survives"]).is_some();
+    let unfit = names
+        .iter()
+        .filter(|it| is_written && ways(it, options, servers).is_empty());
+    let sentences = [
+        quoted(setup.expect.violated.iter().copied().collect()).map(|names| {
+            format!("the file expects its own faults to violate {names}; the sweep has others, and reports each violation as a failure")
+        }),
+        quoted(own.map(|it| *it.1).collect()).map(|names| {
+            format!("the sweep replaces the faults of the file by those under `survives`, and so has no {names}")
+        }),
+        quoted(unfit.copied().collect()).map(|names| format!("the sweep has no {names}: that needs more servers")),
+    ];
+    sentences.into_iter().flatten().collect()
+}
+
+/// The ways to write a kind of fault that fit a system.
+fn ways(name: &str, options: &Options, servers: &[NodeId]) -> Vec<&'static str> {
+    let needs_peer = |way: &str| {
+        ["others", "halves", "'all', to = 'all'"]
+            .iter()
+            .any(|it| way.contains(it))
+    };
+    // Another server may write nothing.
+    let is_durable = options.guarantees.names().contains(&"durable");
+    let fits = |way: &&str| {
+        (servers.len() > 1 || !needs_peer(way))
+            && (servers.len() > 2 || !way.contains("bridge"))
+            && (is_durable || !way.contains("crash_at"))
+    };
+    let all = FAULTS.iter().filter(|it| it.0 == name).flat_map(|it| it.1);
+    all.copied().filter(fits).collect()
+}
+
+/// Varies the latency and the time of a sync, unless the file sets them, or has a bound that depends on them.
+fn with_delays(mut document: Document, choices: &mut Choices) -> Document {
+    let has = |path: &[&str]| document.at(path).is_some();
+    let bounds = ["unavailable", "recovers_within", "rate", "latency"];
+    let is_fixed = has(&["machine"]) || bounds.iter().any(|it| has(&["expect", it]));
+    let has_latency = has(&["network", "latency"]);
+    let delays = [
         (
             ["network", "latency"],
             choices.one(&["100us..1ms", "1ms..5ms", "1ms..5ms", "5ms..20ms"]),
+            false,
         ),
-        // A slow way to the clients would hide stale reads.
-        (["network", "client_latency"], "100us..500us"),
+        // A slow way to the clients would hide stale reads. The `latency` of a file is that of its clients too.
+        (["network", "client_latency"], "100us..500us", has_latency),
         (
             ["disk", "flush"],
             choices.one(&["200us..1ms", "1ms..5ms", "5ms..30ms"]),
+            false,
         ),
     ];
-    for (path, value) in defaults {
-        if document.at(&path).is_none() && document.at(&["machine"]).is_none() {
+    for (path, value, is_implied) in delays {
+        if !is_fixed && !is_implied && document.at(&path).is_none() {
             document = document.with(&path, Some(value.into()));
         }
+    }
+    document
+}
+
+/// Gives faults the `id`s that no step has, if steps name theirs.
+fn give_ids(faults: &mut [Table], document: &Document) {
+    let steps = document.at(&["step"]).and_then(Value::as_array);
+    let steps = steps.map_or(&[][..], Vec::as_slice);
+    let ids = steps.iter().filter_map(|it| it.get("id")?.as_integer());
+    // A step without an `id` takes the one after that of the table before it.
+    if let Some(last) = ids.max() {
+        for (fault, id) in faults.iter_mut().zip(last + steps.len() as i64..) {
+            fault.insert("id".into(), id.into());
+        }
+    }
+}
+
+/// The scenario of a seed. It is the original with other faults, and without `violated`, which is about those of the file.
+pub(super) fn scenario(original: &SystemScenario, seed: u64) -> Result<Source, ScenarioError> {
+    let (source, options, servers) = original.parts();
+    let names = options.survives.names();
+    if !names.is_empty() && names.iter().all(|it| ways(it, options, servers).is_empty()) {
+        let help = "these faults need several servers: add servers, or a fault such as `crash`";
+        return Err(invalid(source, &["survives"], help));
+    }
+    let mut choices = Choices::of(seed);
+    let mut document = with_delays(
+        Document::read(source)?.with_faults(Vec::new()),
+        &mut choices,
+    );
+    if document.at(&["expect", "violated"]).is_some() {
+        document = document
+            .with(&["expect", "violated"], None)
+            .with(&["expect", "beyond_fault_model"], Some(true.into()));
     }
     let seeds = format!("{seed}..{}", seed.saturating_add(1));
     document = document.with(&["seeds"], Some(seeds.into()));
     if seed % FAULT_FREE != FAULT_FREE - 1 {
-        let faults = match is_dense(seed) {
+        let mut faults = match is_dense(seed) {
             true => dense_faults(seed, options, servers, original.duration())?,
             false => faults(&mut choices, options, servers, original.duration()),
         };
+        give_ids(&mut faults, &document);
         document = document
             .with_faults(faults)
             .with(&["expect", "all_faults"], Some(false.into()));
@@ -215,7 +300,7 @@ pub(super) fn scenario(original: &SystemScenario, seed: u64) -> Result<Source, S
 fn dense_faults(
     seed: u64,
     options: &Options,
-    servers: &[netsplit::NodeId],
+    servers: &[NodeId],
     duration: Span,
 ) -> Result<Vec<Table>, ScenarioError> {
     let names = options.survives.names();
@@ -237,25 +322,13 @@ fn dense_faults(
 fn faults(
     choices: &mut Choices,
     options: &Options,
-    servers: &[netsplit::NodeId],
+    servers: &[NodeId],
     duration: Span,
 ) -> Vec<Table> {
     let names = options.survives.names();
     // Each scenario leaves out some kinds, so that the others come more often (swarm testing).
-    let needs_peer = |way: &str| {
-        ["others", "halves", "'all', to = 'all'"]
-            .iter()
-            .any(|it| way.contains(it))
-    };
-    // Another server may write nothing.
-    let is_durable = options.guarantees.names().contains(&"durable");
-    let fits = |way: &&str| {
-        (servers.len() > 1 || !needs_peer(way))
-            && (servers.len() > 2 || !way.contains("bridge"))
-            && (is_durable || !way.contains("crash_at"))
-    };
-    let ways = |it: &(&str, &'static [&str])| Vec::from_iter(it.1.iter().copied().filter(fits));
-    let mut kinds = Vec::from_iter(FAULTS.iter().filter(|it| names.contains(&it.0)).map(ways));
+    let named = FAULTS.iter().filter(|it| names.contains(&it.0));
+    let mut kinds = Vec::from_iter(named.map(|it| ways(it.0, options, servers)));
     kinds.retain(|ways| !ways.is_empty());
     for _ in 0..choices.between(0, kinds.len().saturating_sub(1) as u64) {
         kinds.remove(choices.between(1, kinds.len() as u64) as usize - 1);

@@ -1,13 +1,14 @@
 //! Templates and expressions, in the language Jinja.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::net::Ipv4Addr;
 use std::sync::{Arc, LazyLock};
 
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
-use minijinja::value::{Enumerator, Object};
+use minijinja::machinery::{Instruction, get_compiled_template};
+use minijinja::value::{Enumerator, Object, ValueKind};
 use minijinja::{Environment, Error, ErrorKind, UndefinedBehavior, Value};
 use netsplit::NodeId;
 
@@ -31,8 +32,9 @@ fn environment(undefined: UndefinedBehavior) -> Environment<'static> {
     let mut environment = Environment::new();
     environment.set_undefined_behavior(undefined);
     environment.set_fuel(Some(FUEL));
+    environment.set_formatter(|out, _, value| Ok(out.write_str(&text_of(value))?));
     environment.add_filter("base64", |value: Value| {
-        BASE64_STANDARD.encode(value.to_string())
+        BASE64_STANDARD.encode(text_of(&value))
     });
     environment.add_filter("from_base64", |value: Value| -> Result<Value, Error> {
         let Some(text) = value.as_str() else {
@@ -43,6 +45,17 @@ fn environment(undefined: UndefinedBehavior) -> Environment<'static> {
         Ok(String::from_utf8_lossy(&bytes).into())
     });
     environment
+}
+
+/// A value as a template writes it. Jinja has Python's `None` and `True`, which are no JSON.
+fn text_of(value: &Value) -> String {
+    let is_node = value.downcast_object_ref::<Node>().is_some();
+    match value.kind() {
+        ValueKind::None | ValueKind::Bool | ValueKind::Seq | ValueKind::Map if !is_node => {
+            serde_json::to_string(value).unwrap_or_else(|_| value.to_string())
+        }
+        _ => value.to_string(),
+    }
 }
 
 /// A node in a template. By itself it is written as its name.
@@ -99,29 +112,108 @@ fn explain(error: &Error, text: &str) -> String {
     format!("{}{part}{detail}", error.kind())
 }
 
-/// Refuses the first of some names that is no variable and no function.
-fn check_names<'a>(
-    used: impl IntoIterator<Item = &'a String>,
-    variables: &Variables,
-) -> Result<(), String> {
-    let is_known =
-        |name: &str| variables.contains_key(name) || TEMPLATES.globals().any(|it| it.0 == name);
-    match used.into_iter().filter(|it| !is_known(it)).min() {
-        Some(name) => Err(format!(
-            "there is no variable `{name}` here, only {}",
-            joined(variables.keys(), ", ")
-        )),
-        None => Ok(()),
+/// Refuses a filter, test, function or method that does not exist.
+fn check_call(instruction: &Instruction, is_local: impl Fn(&str) -> bool) -> Result<(), String> {
+    let mut state = TEMPLATES.empty_state();
+    let is_missing = |error: Error| {
+        matches!(
+            error.kind(),
+            ErrorKind::UnknownFilter | ErrorKind::UnknownTest
+        )
+    };
+    let (what, name, help) = match *instruction {
+        Instruction::ApplyFilter(name, ..)
+            if state.apply_filter(name, &[]).is_err_and(is_missing) =>
+        {
+            (
+                "filter",
+                name,
+                "use one of Jinja, `base64` or `from_base64`",
+            )
+        }
+        Instruction::PerformTest(name, ..)
+            if state.perform_test(name, &[]).is_err_and(is_missing) =>
+        {
+            (
+                "test",
+                name,
+                "use one of Jinja, such as `defined` or `none`",
+            )
+        }
+        Instruction::CallFunction(name, _) if !is_global(name) && !is_local(name) => (
+            "function",
+            name,
+            "a conversion is a filter, as in `body | int`",
+        ),
+        // These are the methods of `loop`, and no other value has any.
+        Instruction::CallMethod(name, _) if !["cycle", "changed"].contains(&name) => {
+            ("method", name, "use a filter, as in `body | trim`")
+        }
+        _ => return Ok(()),
+    };
+    Err(format!("there is no {what} `{name}`: {help}"))
+}
+
+fn is_global(name: &str) -> bool {
+    TEMPLATES.globals().any(|it| it.0 == name)
+}
+
+/// Refuses a variable that does not exist, and such a field of a node. The path is as in `node.address`.
+fn check_variable(path: &str, variables: &Variables) -> Result<(), String> {
+    let mut names = path.split('.');
+    let name = names.next().unwrap_or_default();
+    let Some(value) = variables.get(name) else {
+        let known = joined(variables.keys(), ", ");
+        return Err(format!("there is no variable `{name}` here, only {known}"));
+    };
+    match value.downcast_object_ref::<Node>().and(names.next()) {
+        Some(field) if !Node::FIELDS.contains(&field) => {
+            let known = Node::FIELDS.join(", ");
+            Err(format!("a node has no `{field}`, only {known}"))
+        }
+        _ => Ok(()),
     }
 }
 
+/// Checks the syntax and all names of a template, also in branches that these variables do not take.
+pub(super) fn check(template: &str, variables: &Variables) -> Result<(), String> {
+    let compiled = TEMPLATES.template_from_str(template);
+    let compiled = compiled.map_err(|error| explain(&error, template))?;
+    let all = &get_compiled_template(&compiled).instructions;
+    let instructions = || (0..).map_while(|index| all.get(index));
+    let is_local = |name: &str| {
+        instructions().any(|it| match it {
+            Instruction::StoreLocal(local) => *local == name,
+            Instruction::PushLoop(_) => name == "loop",
+            _ => false,
+        })
+    };
+    instructions().try_for_each(|it| check_call(it, is_local))?;
+    let used = BTreeSet::from_iter(compiled.undeclared_variables(true));
+    let mut given = used.iter().filter(|path| {
+        let name = path.split('.').next().unwrap_or_default();
+        !is_local(name) && !is_global(name)
+    });
+    given.try_for_each(|path| check_variable(path, variables))
+}
+
+/// Whether a template has this variable.
+pub(super) fn uses(template: &str, variable: &str) -> bool {
+    template.contains(variable)
+        && (TEMPLATES.template_from_str(template))
+            .is_ok_and(|it| it.undeclared_variables(false).contains(variable))
+}
+
+/// [`check`]s a template, and fills it in.
 pub(super) fn render(template: &str, variables: &Variables) -> Result<String, String> {
-    let explained = |error| explain(&error, template);
-    let compiled = TEMPLATES.template_from_str(template).map_err(explained)?;
-    let mut text = compiled.render(context(variables)).map_err(|error| {
-        let unknown = check_names(&compiled.undeclared_variables(false), variables);
-        unknown.err().unwrap_or_else(|| explained(error))
-    })?;
+    check(template, variables)?;
+    fill(template, variables)
+}
+
+/// Fills in a template that has been checked.
+pub(super) fn fill(template: &str, variables: &Variables) -> Result<String, String> {
+    let text = TEMPLATES.render_str(template, context(variables));
+    let mut text = text.map_err(|error| explain(&error, template))?;
     // Jinja drops the last line end, which some files of configuration need.
     if template.ends_with('\n') {
         text.push('\n');
@@ -141,14 +233,78 @@ pub(super) fn split(line: &str) -> Result<Vec<String>, String> {
     shlex::split(line).ok_or_else(|| "a quote is not closed".to_owned())
 }
 
+/// Checks an expression. The variables stand for any response, so only errors count that no value can cause.
 pub(super) fn check_expression(text: &str, variables: &Variables) -> Result<(), String> {
     let compiled = EXPRESSIONS.compile_expression_owned(text.to_owned());
     let compiled = compiled.map_err(|error| explain(&error, text))?;
-    check_names(&compiled.undeclared_variables(false), variables)
+    check(&format!("{{{{ ({text}) }}}}"), variables)?;
+    let is_mistake = |error: &Error| {
+        use ErrorKind::{MissingArgument, TooManyArguments, UnknownFilter, UnknownTest};
+        matches!(
+            error.kind(),
+            MissingArgument | TooManyArguments | UnknownFilter | UnknownTest
+        )
+    };
+    let mistake = compiled.eval(context(variables)).err().filter(is_mistake);
+    mistake.map_or(Ok(()), |error| Err(explain(&error, text)))
 }
 
 pub(super) fn evaluate(text: &str, variables: &Variables) -> Result<Value, String> {
     let compiled = EXPRESSIONS.compile_expression_owned(text.to_owned());
     let value = compiled.and_then(|it| it.eval(context(variables)));
     value.map_err(|error| explain(&error, text))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn variables() -> Variables {
+        let node = Node {
+            id: NodeId::server(1),
+            address: Ipv4Addr::LOCALHOST,
+            class: "store",
+        };
+        Variables::from([("old", ().into()), ("node", node.value())])
+    }
+
+    #[test]
+    fn mistake_is_found_in_a_branch_that_is_not_taken() {
+        for (wrong, expected) in [
+            ("old | nothing", "no filter `nothing`"),
+            ("old is nothing", "no test `nothing`"),
+            ("int(old)", "no function `int`"),
+            ("old.strip()", "no method `strip`"),
+            ("odl", "no variable `odl`"),
+            ("node.adress", "no `adress`"),
+            ("old +", "syntax error"),
+        ] {
+            let template = format!("{{% if old %}}{{{{ {wrong} }}}}{{% endif %}}");
+            let expression = format!("old and ({wrong})");
+            for error in [
+                render(&template, &variables()).unwrap_err(),
+                check_expression(&expression, &variables()).unwrap_err(),
+            ] {
+                assert!(error.contains(expected), "{error}");
+            }
+        }
+        for wrong in ["[1] | map('nothing') | list", "'a' | upper(1, 2)"] {
+            assert!(check_expression(wrong, &variables()).is_err(), "{wrong}");
+        }
+    }
+
+    #[test]
+    fn names_of_the_template_itself_are_no_mistake() {
+        let template = "{% if old %}{% set a = 1 %}{% else %}{% set a = 2 %}{% endif %}\
+            {% for n in range(a) %}{{ loop.cycle(n, node.number + 1) }}{% endfor %}";
+        assert_eq!(render(template, &variables()).unwrap(), "02");
+    }
+
+    #[test]
+    fn values_are_written_as_in_json() {
+        let template = "{{ old }} {{ old is none }} {{ 1 > 2 }} {{ [old, 'a'] }} {{ node }}";
+        let text = render(template, &variables()).unwrap();
+        assert_eq!(text, r#"null true false [null,"a"] n1"#);
+        assert!(render("{{ [1][5] }}", &variables()).is_err());
+    }
 }

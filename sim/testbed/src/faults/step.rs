@@ -10,7 +10,8 @@ impl Fault {
 }
 
 impl FaultSpec {
-    pub(crate) fn is_step(&self) -> bool {
+    /// Whether it is a `[[step]]`.
+    pub fn is_step(&self) -> bool {
         matches!(self.kind, Fault::Step { .. })
     }
 }

@@ -26,18 +26,33 @@ pub struct Exported {
     pub key: Key,
     /// What is written or read.
     pub value: Value,
+    /// Whether the response leaves open if the operation was done.
+    is_unknown: bool,
 }
 
 impl Exported {
     /// An operation on a key, under the name that a model of `netsplit check` has for it.
     pub fn named(name: &'static str, key: Key, value: Value) -> Exported {
         let name = Some(name);
-        Exported { name, key, value }
+        Exported {
+            name,
+            ..Exported::of(key, value)
+        }
+    }
+
+    /// Says whether the response leaves open if the operation was done.
+    #[must_use]
+    pub fn with_unknown_outcome(self, is_unknown: bool) -> Exported {
+        Exported { is_unknown, ..self }
     }
 
     fn of(key: Key, value: Value) -> Exported {
-        let name = None;
-        Exported { name, key, value }
+        Exported {
+            name: None,
+            key,
+            value,
+            is_unknown: false,
+        }
     }
 }
 
@@ -76,6 +91,7 @@ impl<M: Mode> Scenario<M> {
             let invoked = event(operation.invoked, "invoke", Some(request.to_string()), None);
             let ended = operation.ended.as_ref().map(|(moment, outcome)| {
                 let kind = match outcome {
+                    _ if own(request, response).is_some_and(|it| it.is_unknown) => "info",
                     Outcome::Ok(_) => "ok",
                     Outcome::Failed => "fail",
                     Outcome::Unknown => "info",

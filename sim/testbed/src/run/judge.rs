@@ -308,6 +308,8 @@ pub(super) fn check_run<M: Mode>(
         event_pairs: result.event_pairs,
         gauges: result.gauges,
         faults: result.faults,
+        origin: result.origin,
+        set_up: result.set_up,
         ended: result.ended,
         took: Duration::ZERO,
     }

@@ -69,7 +69,9 @@ pub(super) fn metered<M: Mode>(
 ) -> (RunResult<M>, Performance) {
     let from = from.min(scenario.length);
     let readings = Readings::new(Time::ZERO + from..Time::ZERO + scenario.length);
-    let (result, readings) = world.run_metered(readings);
+    let (result, mut readings) = world.run_metered(readings);
+    // Only real servers have another origin, and of these the meter follows no writes.
+    readings.window = result.origin + from..result.origin + scenario.length;
     let (operations, readings) = (
         (&scenario.operations[..], result.history.headers()),
         (readings, M::REPLICATION.is_some()),

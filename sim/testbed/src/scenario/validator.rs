@@ -166,6 +166,7 @@ impl<'a> Validator<'a> {
             operations: self.mode.operations.iter().map(|it| it.name).collect(),
             seeds: self.seeds(&file.seeds)?,
             length,
+            waits_for_setup: false,
             calm: self.recovery_scope(file.heal.as_ref())?,
             network,
             disk: self.disk(&file.disk, &machine)?,

@@ -7,7 +7,9 @@ pub(crate) mod resources;
 use std::ops::{Deref, DerefMut, Range};
 use std::sync::Arc;
 
-use netsplit::{AnswerTimeout, Config, FaultModel, InjectedBug, Mode, NodeId, SortedSet, Span};
+use netsplit::{
+    AnswerTimeout, Config, FaultModel, InjectedBug, Mode, NodeId, SortedSet, Span, Time,
+};
 use netsplit_format::source::{ScenarioError, Source};
 
 use self::resources::{ClockSetup, CpuSetup, DiskSetup, NetworkSetup};
@@ -35,6 +37,7 @@ pub struct Scenario<M: Mode> {
 }
 
 /// A scenario without the types of its mode.
+#[derive(Clone)]
 pub struct Setup {
     /// File.
     pub source: Source,
@@ -49,6 +52,8 @@ pub struct Setup {
     /// Duration of the fault phase.
     #[doc(alias = "duration")]
     pub length: Span,
+    /// Whether the fault phase begins only when a process says that the system is set up, and its times count from there.
+    pub waits_for_setup: bool,
     /// Placement of nodes.
     pub zones: Zones,
     /// Links.
@@ -208,7 +213,27 @@ impl<M: Mode> DerefMut for Scenario<M> {
     }
 }
 
+impl<M: Mode> Scenario<M> {
+    /// The scenario as the checks see a run whose fault phase began at `origin`: it is that much longer, and begins in silence.
+    pub(crate) fn beginning_at(&self, origin: Time) -> Scenario<M> {
+        let (mut setup, delay) = (self.setup.clone(), origin.since(Time::ZERO));
+        setup.length = setup.length + delay;
+        setup.workload.delay(delay);
+        Scenario {
+            setup,
+            config: self.config.clone(),
+            mistake: self.mistake,
+        }
+    }
+}
+
 impl Setup {
+    /// Size of the largest value of the workload, in bytes.
+    pub fn largest_value(&self) -> u32 {
+        let others = self.value_edges.sizes.iter().copied();
+        others.fold(self.workload.value_bytes, u32::max)
+    }
+
     /// Servers, then clients.
     pub fn nodes(&self) -> Vec<NodeId> {
         let clients = (1..=self.workload.clients).map(NodeId::client);

@@ -37,6 +37,20 @@ pub struct WorkloadConfig {
 }
 
 impl WorkloadConfig {
+    /// Moves all load behind a silence.
+    pub(crate) fn delay(&mut self, by: Span) {
+        for phase in &mut self.phases {
+            (phase.from, phase.until) = (phase.from + by, phase.until + by);
+        }
+        let silence = LoadPhase {
+            from: Time::ZERO,
+            until: Time::ZERO + by,
+            interval: LoadInterval::Quiet,
+            mix: None,
+        };
+        self.phases.insert(0, silence);
+    }
+
     /// Times in which clients begin no operation that counts, in order. `counts` takes the index of an operation.
     pub(crate) fn silences(&self, counts: &dyn Fn(u8) -> bool) -> Vec<std::ops::Range<Time>> {
         let has_none = |mix: &Vec<u32>| {
@@ -186,6 +200,11 @@ impl Workload {
         let draws = random::Key::new(seed ^ EDGE_DRAWS, Purpose::Workload(0));
         self.edges = (*edges != ValueEdges::default()).then(|| (edges.clone(), draws));
         self
+    }
+
+    /// Moves all load behind a silence.
+    pub(crate) fn delay(&mut self, by: Span) {
+        self.config.delay(by);
     }
 
     /// Goes on with other draws.

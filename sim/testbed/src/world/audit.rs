@@ -91,7 +91,7 @@ impl Environment<'_> {
         }
         if is_last {
             info!(target: "world", at = %self.now, "the reads have shown a loss for {took}, so the run ends before a write hides it");
-            self.clients.converged = Some(begun.at.since(Time::ZERO + self.setup.length));
+            self.clients.converged = Some(begun.at.since(self.phase_end()));
             self.over = true;
         } else {
             let until = (self.now + took.max(FIRST_WAIT)).min(end).max(self.now);

@@ -171,7 +171,7 @@ impl Environment<'_> {
             return;
         };
         let delayed = self.log.views.delays.last().map(|(_, until)| *until);
-        let calm_from = (Time::ZERO + self.setup.length).max(delayed.unwrap_or_default());
+        let calm_from = self.phase_end().max(delayed.unwrap_or_default());
         let until = (calm_from + terms.final_calm()).max(self.now);
         self.clients.watched_until = Some(until);
         nodes.schedule(until, EnvEvent::CheckRecovery);
@@ -243,7 +243,7 @@ impl Environment<'_> {
         if is_done && self.now < self.clients.recheck.min(self.clients.deadline) {
             return;
         }
-        let since = self.now.since(Time::ZERO + self.setup.length) - self.clients.audit_took;
+        let since = self.now.since(self.phase_end()) - self.clients.audit_took;
         // To read every key takes long if there are many, and is no part of the recovery.
         if !is_done
             && self.clients.agreed.is_none()
@@ -309,7 +309,7 @@ impl Environment<'_> {
     /// The recovery of a mode whose clients choose their requests. It ends when none of them has a final one.
     fn check_chosen_recovery(&mut self, nodes: &mut dyn Processes) {
         let is_idle = |clients: &ClientDriver| clients.open.iter().all(Option::is_none);
-        let since = self.now.since(Time::ZERO + self.setup.length);
+        let since = self.now.since(self.phase_end());
         match self.clients.final_reads_from {
             Some(from) if self.now < from => {}
             Some(_) => {

@@ -201,6 +201,10 @@ pub(crate) struct Environment<'a> {
     pub(crate) setup: &'a Setup,
     pub(crate) seed: u64,
     pub(crate) now: Time,
+    /// Time from which the times of the scenario count.
+    pub(crate) origin: Time,
+    /// Time at which a process has said that the system is set up.
+    pub(crate) set_up: Option<Time>,
     /// Names of all nodes by slot: servers first, then clients.
     pub(crate) ids: Vec<NodeId>,
     pub(crate) servers: usize,
@@ -239,6 +243,8 @@ impl<'a> Environment<'a> {
         Environment {
             seed,
             now: Time::ZERO,
+            origin: Time::ZERO,
+            set_up: None,
             node_index: NodeIndex::new(&ids),
             machines: machines
                 .map(|(slot, id)| Machine::new(seed, slot, *id, setup.clock))
@@ -279,17 +285,47 @@ impl<'a> Environment<'a> {
         }
     }
 
-    /// Schedules faults and first operations, and boots all processes.
+    /// Boots all processes, and begins the fault phase unless that waits for the setup.
     pub(crate) fn begin(&mut self, nodes: &mut dyn Processes) {
-        for fault in 0..self.schedule.faults.len() {
-            nodes.schedule(self.schedule.faults[fault].at, EnvEvent::Fault(fault));
+        if !self.setup.waits_for_setup {
+            self.schedule_faults(nodes);
         }
-        nodes.schedule(Time::ZERO + self.setup.length, EnvEvent::RecoveryStart);
         self.log_clocks();
         self.log_packet_faults();
         (0..self.machines.len()).for_each(|slot| nodes.boot(self, slot));
+        if !self.setup.waits_for_setup {
+            self.schedule_first_operations(nodes);
+        }
+    }
+
+    /// Records the end of the setup, and begins a fault phase that has waited for it.
+    pub(crate) fn end_setup(&mut self, nodes: &mut dyn Processes) {
+        self.set_up = Some(self.now);
+        if self.setup.waits_for_setup {
+            self.origin = self.now;
+            let delay = self.now.since(Time::ZERO);
+            self.schedule.delay(delay);
+            self.clients.workload.delay(delay);
+            self.schedule_faults(nodes);
+            self.schedule_first_operations(nodes);
+        }
+    }
+
+    /// Planned end of the fault phase.
+    pub(crate) fn phase_end(&self) -> Time {
+        self.origin + self.setup.length
+    }
+
+    fn schedule_faults(&self, nodes: &mut dyn Processes) {
+        for (fault, scheduled) in self.schedule.faults.iter().enumerate() {
+            nodes.schedule(scheduled.at, EnvEvent::Fault(fault));
+        }
+        nodes.schedule(self.phase_end(), EnvEvent::RecoveryStart);
+    }
+
+    fn schedule_first_operations(&mut self, nodes: &mut dyn Processes) {
         for client in 0..self.clients.open.len() {
-            let first = self.clients.workload.next_time(client, Time::ZERO);
+            let first = self.clients.workload.next_time(client, self.origin);
             let client = client as u32;
             nodes.schedule(first, EnvEvent::Invoke { client });
         }

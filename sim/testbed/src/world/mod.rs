@@ -159,6 +159,10 @@ pub struct RunResult<M: Mode> {
     pub gauges: Vec<(NodeId, Gauges)>,
     /// Faults that happened.
     pub faults: Vec<FaultRecord>,
+    /// Time from which the times of the scenario have counted.
+    pub origin: Time,
+    /// Time at which a process has said that the system is set up.
+    pub set_up: Option<Time>,
     /// End of the run.
     pub ended: Time,
 }
@@ -462,6 +466,8 @@ impl<'a, M: Mode> World<'a, M> {
             event_pairs: env.stats.event_pairs.finish(),
             gauges,
             faults: env.schedule.records,
+            origin: env.origin,
+            set_up: env.set_up,
             ended: env.now,
         }
     }

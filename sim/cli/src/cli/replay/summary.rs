@@ -1,6 +1,5 @@
 //! The lines with which `replay` ends: the faults of a run, its service and its verdict.
 
-use netsplit::Time;
 use netsplit_testbed::run::{Run, Runnable, Verdict};
 use netsplit_testbed::world::GracefulStops;
 
@@ -9,7 +8,7 @@ use crate::report::{list_item, tested, verdict};
 
 /// Says how far clients stayed behind the rate of the scenario, if it is more than a tenth.
 fn missed_rate(scenario: &dyn Runnable, run: &Run) -> Option<String> {
-    let phase = scenario.fault_phase().min(run.ended.since(Time::ZERO));
+    let phase = scenario.fault_phase().min(run.ended.since(run.origin));
     let asked = u128::from(scenario.rate()) * u128::from(phase.as_nanos()) / 1_000_000_000;
     let (begun, rate) = (run.begun as u128, scenario.rate());
     (begun + 1 < asked - asked / 10).then(|| {
@@ -29,7 +28,7 @@ pub(super) fn summary(
         verdict::title(scenario.source()),
         run.seed
     )];
-    let end = Time::ZERO + scenario.fault_phase();
+    let end = run.origin + scenario.fault_phase();
     lines.extend(run.faults.iter().map(|fault| {
         let lasted = fault.lasted(run.ended).map_or_else(String::new, |lasted| {
             let cut = if run.ended >= end && fault.lasted_until(end) {

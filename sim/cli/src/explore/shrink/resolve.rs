@@ -10,12 +10,13 @@ use super::identities::id_of;
 /// Keys of a fault other than its effect.
 pub(super) const WHEN: [&str; 8] = ["at", "after", "delay", "every", "for", "flap", "only", "id"];
 
-/// Replaces the `[[fault]]`s of a scenario by the records of a run; `None` if that changes nothing.
+/// Replaces the `[[fault]]`s of a scenario by the records of a run whose times count from `origin`; `None` if that changes nothing.
 ///
 /// The first table that a fault becomes keeps its `id`, if it has one. The others get new ones, from `unused` on.
 pub(super) fn resolve(
     faults: &[Table],
     records: &[FaultRecord],
+    origin: Time,
     unused: i64,
 ) -> Option<Vec<Table>> {
     let (mut all, mut taken, mut new_ids) = (Vec::new(), SortedSet::new(), unused..);
@@ -36,7 +37,7 @@ pub(super) fn resolve(
             for (key, effect) in pin(key, effect, &part.groups) {
                 let mut one = Table::new();
                 let at = if is_conditional { record.at } else { part.from };
-                one.insert("at".into(), text(at.since(Time::ZERO)));
+                one.insert("at".into(), text(at.since(origin)));
                 if part.until < Time::NEVER {
                     one.insert("for".into(), text(part.until.since(part.from)));
                 } else if let Some(lasts) = fault.get("for") {
@@ -88,7 +89,7 @@ mod tests {
                 until: at(1700),
             }],
         };
-        resolve(&[fault], &[record], 1).expect("the targets have other names")
+        resolve(&[fault], &[record], Time::ZERO, 1).expect("the targets have other names")
     }
 
     fn line(faults: &[Table]) -> String {

@@ -73,7 +73,7 @@ impl Step {
             Step::Keys => fewer_keys(explicit, failure.keeps_options),
             Step::Targets => {
                 let unused = identities::unused(explicit);
-                let resolved = resolve(&explicit.faults(), &run.faults, unused);
+                let resolved = resolve(&explicit.faults(), &run.faults, run.origin, unused);
                 Vec::from_iter(resolved.map(|faults| explicit.with_faults(faults)))
             }
             Step::Length => shorter_run(explicit, run),
@@ -358,7 +358,7 @@ fn shorter_run(document: &Document, run: &Run) -> Vec<Document> {
         .filter(|it| *it < Time::NEVER)
         .max();
     let moments = healed.into_iter().chain([strikes::violated_at(run)]);
-    let ends = moments.map(|it| it.since(Time::ZERO) + Span::millis(1));
+    let ends = moments.map(|it| it.since(run.origin) + Span::millis(1));
     let ends = ends.chain([length / 8, length / 2, length - length / 4]);
     let ends: SortedSet<Span> = ends.map(two_digits).collect();
     let ends = ends

@@ -33,18 +33,18 @@ fn strikes_of(run: &Run, table: usize) -> &[StruckRepetition] {
 /// affected nothing or began after it. The later candidates are more careful, since a checker may also look at those.
 pub(super) fn without_needless(document: &Document, run: &Run) -> Vec<Document> {
     let violated = violated_at(run);
-    let end = two_digits(violated.since(Time::ZERO) + Span::millis(1)).max(SHORTEST);
+    let end = two_digits(violated.since(run.origin) + Span::millis(1)).max(SHORTEST);
     let end = duration(document).is_some_and(|it| end < it).then_some(end);
     let mut candidates = Vec::new();
     for (end, keeps_idle) in [(end, false), (end, true), (None, false), (None, true)] {
         let mut smaller = edited(document, |index, table| {
             let strikes = strikes_of(run, index).iter();
-            let in_phase = strikes.filter(|it| end.is_none_or(|end| it.at < Time::ZERO + end));
+            let in_phase = strikes.filter(|it| end.is_none_or(|end| it.at < run.origin + end));
             let in_phase: Vec<_> = in_phase.collect();
             let mut kept = in_phase.clone();
             kept.retain(|it| it.at <= violated && (keeps_idle || !it.is_idle));
             if let Some((end, first)) = end.zip(strikes_of(run, index).first()) {
-                start_before(table, end, first);
+                start_before(table, run.origin, end, first);
             }
             if kept.len() < in_phase.len() || table.contains_key("only") {
                 repeat_only(table, &kept);
@@ -70,10 +70,10 @@ fn ending(document: &Document, end: Span) -> Document {
 }
 
 /// Replaces a range of starts that reaches beyond the end of the fault phase, which is invalid, by the start in the run.
-fn start_before(table: &mut Table, end: Span, first: &StruckRepetition) {
+fn start_before(table: &mut Table, origin: Time, end: Span, first: &StruckRepetition) {
     let is_planned = first.repetition == 1 && !table.contains_key("after");
     if is_planned && range(table, "at").is_some_and(|at| at.max >= end) {
-        table.insert("at".into(), first.at.since(Time::ZERO).to_string().into());
+        table.insert("at".into(), first.at.since(origin).to_string().into());
     }
 }
 

@@ -1,8 +1,9 @@
 //! A store with a log on disk and HTTP at port 80, and its client, for the tests of the mode `system`.
 //!
-//! - `serve [no-sync] [no-name-sync] [strict]`: `strict` exits if its log is damaged
+//! - `serve [no-sync] [no-name-sync] [strict]`: `strict` exits if its log is damaged. A request to `/accept/..` gets 202 and is
+//!   done later, and `/moved/..` redirects with 307
 //! - `ask SERVER METHOD PATH BODY`: one request; fails unless the status is 200
-//! - `client`: takes operations as JSON lines
+//! - `client [no-delete]`: takes operations as JSON lines
 //! - `write FILE TEXT`, `exit CODE`
 
 use std::collections::BTreeMap;
@@ -10,6 +11,7 @@ use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::{TcpListener, TcpStream};
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 use std::{env, process, thread};
 
 use serde_json::{Value, json};
@@ -92,11 +94,29 @@ fn converse(stream: &TcpStream, store: &Mutex<Store>) -> io::Result<()> {
     loop {
         let (first, body) = receive(&mut reader)?;
         let words = Vec::from_iter(first.split(' '));
+        if let Some(path) = words[1].strip_prefix("/moved") {
+            send(
+                stream,
+                &format!("HTTP/1.1 307 Moved\r\nLocation: {path}"),
+                "",
+            )?;
+            continue;
+        }
+        let accepted = words[1].strip_prefix("/accept");
+        if accepted.is_some() {
+            send(stream, "HTTP/1.1 202 Accepted", "")?;
+            // The next request on this connection ends the wait.
+            stream.set_read_timeout(Some(Duration::from_millis(30)))?;
+            let _ = reader.fill_buf();
+            stream.set_read_timeout(None)?;
+        }
         let mut store = store.lock().expect("no thread panics");
-        let answer = store.answer(words[0], words[1], &body);
+        let answer = store.answer(words[0], accepted.unwrap_or(words[1]), &body);
         let answer = answer.unwrap_or_else(|error| fail(&error));
         drop(store);
-        send(stream, "HTTP/1.1 200 OK", &answer.to_string())?;
+        if accepted.is_none() {
+            send(stream, "HTTP/1.1 200 OK", &answer.to_string())?;
+        }
     }
 }
 
@@ -122,13 +142,14 @@ fn ask(server: &str, method: &str, path: &str, body: &str) -> io::Result<Value> 
     Ok(serde_json::from_str(&body)?)
 }
 
-fn client() -> io::Result<()> {
+fn client(flags: &[&str]) -> io::Result<()> {
     for line in io::stdin().lines() {
         let body = serde_json::from_str::<Value>(&line?)?["body"].take();
         let [kind, node, key] = ["type", "node", "key"].map(|it| body[it].as_str().unwrap_or(""));
         let (path, value) = (format!("/{key}"), body["value"].to_string());
         let answer = match kind {
             "init" => Ok(Value::Null),
+            "delete" if flags.contains(&"no-delete") => Ok(Value::Null),
             "read" => ask(node, "GET", &path, ""),
             _ => ask(node, "PUT", &path, &value),
         };
@@ -152,7 +173,7 @@ fn main() {
     let result = match Vec::from_iter(arguments.iter().map(String::as_str))[..] {
         ["serve", ref flags @ ..] => serve(flags),
         ["ask", server, method, path, body] => ask(server, method, path, body).map(drop),
-        ["client"] => client(),
+        ["client", ref flags @ ..] => client(flags),
         ["write", file, text] => fs::write(file, text),
         ["exit", code] => {
             eprintln!("last words");

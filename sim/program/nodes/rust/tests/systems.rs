@@ -195,7 +195,7 @@ fn client_program_stands_in_for_requests() {
     store(&[program, POWER_LOSS, NO_SYNC]).expect(RUN, 1, &["linearizable at"]);
     store(&[program, ("server client", "server exit 4")]).expect(
         RUN,
-        1,
+        2,
         &["has not answered `init`", "last words"],
     );
 }
@@ -234,13 +234,142 @@ fn server_that_exits_or_is_never_ready_fails_with_its_log() {
     store(&[("http = 80", "http = 81")]).expect(RUN, 1, &texts);
 }
 
-fn response_that_is_not_understood_fails() {
-    let folder = store(&[("json['values'][0]", "body")]);
-    folder.expect(
+const VALUE: &str = "json['values'][0]";
+
+fn request_that_does_not_work_is_named_with_its_response() {
+    let folder = store(&[(VALUE, "json.value")]);
+    let texts = [
+        "no `get` returns what `put` has written",
+        "to `GET /k0` n1 answered `200 {\"values\":[",
+    ];
+    folder.expect(RUN, 2, &texts);
+    folder.expect("sweep store.toml --seeds 0..2", 2, &texts);
+    store(&[(VALUE, "3")]).expect(RUN, 2, &texts);
+    store(&[(VALUE, "body")]).expect(RUN, 2, &["`get` is not understood", "is not a value"]);
+    store(&[(VALUE, "body | int")]).expect(RUN, 2, &["`client.get.value` fails"]);
+    for (mix, request, text) in [
+        (
+            "put = 1, cas = 1",
+            "cas = { request = 'GET /', swapped = 'json.done' }",
+            "no `cas` with the right old value swaps",
+        ),
+        (
+            "put = 1, delete = 1",
+            "delete = 'GET /'",
+            "absent after `delete`",
+        ),
+    ] {
+        let client = format!("http = 80\n{request}");
+        store(&[("put = 1", mix), ("http = 80", &client)]).expect(RUN, 2, &[text]);
+    }
+    for guarantee in ["eventual_set", "eventual_counter"] {
+        let changes = [
+            ("linearizable", guarantee),
+            (VALUE, "json.value"),
+            ("put = 1", "add = 1"),
+            ("put = {", "add = {"),
+        ];
+        store(&changes).expect(RUN, 2, &["what `add` has written"]);
+    }
+    let requests = &STORE[STORE.find("http = 80").expect("it has a port")..];
+    let changes = [
+        (requests, "command = 'server client'"),
+        ("put = 1", "put = 1, delete = 1"),
+    ];
+    let folder = store(&[
+        changes[0],
+        changes[1],
+        ("server client", "server client no-delete"),
+    ]);
+    folder.expect(RUN, 2, &["absent after `delete`", "delete_ok"]);
+}
+
+fn seed_without_evidence_passes_if_the_requests_work() {
+    // Hardly any `delete` is followed by a read of its key.
+    let delete = ("http = 80", "http = 80\ndelete = 'DELETE /{{ key }}'");
+    let step = (NO_FAULTS, "step = [{ at = '1s', do = 'delete k0' }]");
+    store(&[delete, step, ("get = 1, put = 1", "get = 1, put = 20")]).expect(RUN, 0, &[]);
+}
+
+fn response_that_is_not_understood_fails_if_the_requests_work() {
+    let step = (
+        NO_FAULTS,
+        "step = [{ at = '1s', every = '100ms', do = 'put k1' }]",
+    );
+    let body = ("{{ value }}", "{{ value if key == 'k0' else -1 }}");
+    store(&[step, body]).expect(
         RUN,
         1,
         &["valid_response", "is not a value of the workload"],
     );
+}
+
+fn write_that_is_only_accepted_may_take_effect_later() {
+    let accept = ("PUT /", "PUT /moved/accept/");
+    store(&[accept]).expect(RUN, 0, &[]);
+    let claimed = ("body =", "ok = 'status == 202', body =");
+    store(&[accept, claimed]).expect(RUN, 1, &["linearizable at"]);
+}
+
+fn values_keep_their_sizes_and_only_used_padding_is_limited() {
+    let large = ("keys = 2", "keys = 2, other_values = ['3000MiB']");
+    store(&[large]).expect(RUN, 0, &[]);
+    let padded = ("{{ value }}", "{{ value }}{{ padding }}");
+    store(&[large, padded]).expect(RUN, 3, &["store.toml:5:", "at most 16384KiB"]);
+}
+
+fn sweep_keeps_the_expectations_and_names_what_it_leaves_out() {
+    let sweep = "sweep store.toml --seeds 0..2";
+    store(&[(NO_FAULTS, "expect.never = 'is ready'")]).expect(sweep, 1, &["forbidden_event"]);
+    store(&[(NO_FAULTS, "expect.rate = '900/s'")]).expect(sweep, 1, &["at least 900/s"]);
+    let rare = (NO_FAULTS, "expect.sometimes = 'exits'");
+    store(&[rare]).expect(sweep, 2, &["`exits` under `sometimes`"]);
+    let own = "expect.violated = 'linearizable'\nnetwork.latency = '9ms'\nstep = [{ at = '1s', do = 'get', id = 2 }]\nseeds";
+    let folder = store(&[POWER_LOSS, ("seeds", own)]);
+    folder.expect(
+        sweep,
+        0,
+        &["to violate `linearizable`", "has no `power_loss`"],
+    );
+    let generated = folder.expect("sweep store.toml --print-scenario 0", 0, &["9ms"]);
+    assert!(!generated.contains("client_latency"), "{generated}");
+    let alone = ("recovery", "survives = 'partition'\nrecovery");
+    store(&[alone]).expect(sweep, 3, &["store.toml:10:", "need several servers"]);
+}
+
+fn times_can_count_from_the_end_of_the_setup() {
+    let changes = [
+        NO_SYNC,
+        POWER_LOSS,
+        ("recovery", "setup = ['sleep 3']\nrecovery"),
+    ];
+    store(&changes).expect(RUN, 2, &["outlasts the fault phase", "times_from"]);
+    let early = fault("power_loss = 'n1'");
+    let longer = [NO_SYNC, (NO_FAULTS, &early), changes[2], ("\"2s\"", "'5s'")];
+    store(&longer).expect(RUN, 2, &["outlasts the [[fault]] `power_loss` in line 6"]);
+    let key = (
+        "recovery",
+        "times_from = 'setup'\nsurvives = 'power_loss'\nrecovery",
+    );
+    let folder = store(&[&changes[..], &[key]].concat());
+    folder.expect("sweep store.toml --seeds 0..3", 1, &["linearizable"]);
+    folder.expect("shrink store.toml --events 400000 --out small.toml", 0, &[]);
+    assert!(folder.read("small.toml").contains("times_from"));
+    let load = "load = [{ at = '0s', for = '1s', rate = '0/s' }]\nstep = [{ at = '500ms', do = 'put k0' }]\nexpect.rate = '15/s'";
+    let folder = store(&[changes[2], key, (NO_FAULTS, load)]);
+    let trace = folder.expect(TRACE, 0, &[]);
+    let step = trace.lines().find(|it| it.contains("STEP"));
+    assert!(
+        step.is_some_and(|it| it.trim().starts_with("3.5")),
+        "{trace}"
+    );
+}
+
+fn setup_that_never_ends_convicts_no_server() {
+    for key in ["start", "setup"] {
+        let setup = format!("setup = ['server exit 4']\ntimes_from = '{key}'\nrecovery");
+        store(&[("recovery", &setup)]).expect(RUN, 2, &["`setup` has not ended", "last words"]);
+    }
 }
 
 fn missing_server_is_skipped_with_its_package_and_never_passes() {
@@ -267,6 +396,19 @@ fn mistakes_are_named_with_their_line() {
         ("recovery = \"5s\"", "survives = 'fire'", 10, "power_loss"),
         ("http = 80", "", 15, "`redis = PORT`"),
         ("json['values'][0]", "{{ json }}", 17, "without braces"),
+        ("[0]", "[0] | nothing", 17, "no filter `nothing`"),
+        (
+            "{{ value }}",
+            "{% if key == 'k1' %}{{ x }}{% endif %}",
+            18,
+            "no variable `x`",
+        ),
+        (
+            "recovery = \"5s\"",
+            "setup = [\n'server',\n'server {{ named[0] }}']",
+            12,
+            "undefined",
+        ),
         ("put = 1", "cas = 1", 15, "write cas ="),
         ("put = 1", "add = 1", 5, "`eventual_set`"),
     ] {
@@ -294,7 +436,14 @@ pub(crate) fn all() -> Vec<Trial> {
         write_that_times_out_has_an_unknown_outcome,
         setup_comes_before_the_operations_and_a_step_starts_a_new_server,
         server_that_exits_or_is_never_ready_fails_with_its_log,
-        response_that_is_not_understood_fails,
+        request_that_does_not_work_is_named_with_its_response,
+        seed_without_evidence_passes_if_the_requests_work,
+        response_that_is_not_understood_fails_if_the_requests_work,
+        write_that_is_only_accepted_may_take_effect_later,
+        values_keep_their_sizes_and_only_used_padding_is_limited,
+        sweep_keeps_the_expectations_and_names_what_it_leaves_out,
+        times_can_count_from_the_end_of_the_setup,
+        setup_that_never_ends_convicts_no_server,
         missing_server_is_skipped_with_its_package_and_never_passes,
         mistakes_are_named_with_their_line,
     ]

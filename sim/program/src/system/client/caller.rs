@@ -11,8 +11,8 @@ use super::{Answer, http, redis};
 use crate::system::description::Description;
 use crate::system::operation::Request;
 use crate::system::options::Exchange;
-use crate::system::templates::Variables;
-use crate::text::printable;
+use crate::system::templates::{self, Variables};
+use crate::text::{joined, printable};
 
 const MOST_REDIRECTS: u32 = 5;
 const MOST_RESPONSE_BYTES: usize = 64 << 20;
@@ -26,6 +26,12 @@ struct Connection {
     unreported: u32,
 }
 
+/// What the reading of a response has to know of its request.
+pub(super) enum Asked {
+    Http(http::Line),
+    Redis(Vec<redis::Command>),
+}
+
 /// An operation that has no answer yet.
 struct Call {
     request: Request,
@@ -34,8 +40,7 @@ struct Call {
     connection: Connection,
     /// The request, until the connection is open.
     unsent: Option<Vec<u8>>,
-    /// The number of replies that Redis owes.
-    replies: usize,
+    asked: Asked,
     received: Vec<u8>,
     redirects: u32,
 }
@@ -47,6 +52,15 @@ pub(super) struct Caller {
     last_connection: ConnectionId,
     call: Option<Call>,
     pub(super) departures: Vec<Departure>,
+    /// The last request, in a line.
+    pub(super) sent: String,
+}
+
+/// Whether a request has `padding`.
+pub(super) fn is_padded(exchange: &Exchange) -> bool {
+    exchange
+        .templates()
+        .any(|it| templates::uses(it.1, "padding"))
 }
 
 /// The variables of a request.
@@ -56,10 +70,14 @@ pub(super) fn variables(
     server: NodeId,
     values: Values,
 ) -> Variables {
-    let padding = Values::PADDING.to_string().repeat(values.bytes as usize);
     let mut variables = Variables::from([("node", system.nodes[&server].value())]);
     variables.extend(request.key().map(|it| ("key", it.to_string().into())));
     if let Some(number) = request.number() {
+        let bytes = match is_padded(exchange(system, request)) {
+            true => request.value().map_or(values.bytes, |it| it.bytes),
+            false => 0,
+        };
+        let padding = Values::PADDING.to_string().repeat(bytes as usize);
         variables.extend([("value", number.into()), ("padding", padding.into())]);
     }
     if request.operation() == Some("cas") {
@@ -68,17 +86,36 @@ pub(super) fn variables(
     variables
 }
 
-/// The bytes of a request, and the number of replies that it gets.
+/// The bytes of a request. The error has the key of the template that fails.
 pub(super) fn encode(
     system: &Description,
     exchange: &Exchange,
     variables: &Variables,
-    (host, path): (&str, Option<&str>),
-) -> Result<(Vec<u8>, usize), String> {
-    match system.options.client.http {
-        0 => redis::request(exchange, variables),
-        _ => Ok((http::request(exchange, variables, host, path)?, 1)),
+    (host, redirected): (&str, Option<http::Line>),
+) -> Result<(Vec<u8>, Asked), (&'static str, String)> {
+    if system.options.client.http == 0 {
+        let (bytes, commands) =
+            redis::request(exchange, variables).map_err(|why| ("request", why))?;
+        return Ok((bytes, Asked::Redis(commands)));
     }
+    let (bytes, line) = http::request(exchange, variables, host, redirected)?;
+    Ok((bytes, Asked::Http(line)))
+}
+
+/// The beginning of a request, without its headers or the framing of Redis.
+fn in_a_line(bytes: &[u8], asked: &Asked) -> String {
+    let text = String::from_utf8_lossy(&bytes[..bytes.len().min(4096)]);
+    let line = match asked {
+        Asked::Http(line) => {
+            let body = text.split_once("\r\n\r\n").map_or("", |it| it.1);
+            format!("{} {} {body}", line.method, line.path)
+        }
+        Asked::Redis(_) => joined(
+            text.split("\r\n").filter(|it| !it.starts_with(['*', '$'])),
+            " ",
+        ),
+    };
+    printable(joined(line.split_whitespace(), " "), 300)
 }
 
 fn exchange<'a>(system: &'a Description, request: &Request) -> &'a Exchange {
@@ -118,22 +155,23 @@ impl Caller {
         &mut self,
         system: &Description,
         request: Request,
-        (server, port, path): (NodeId, u16, Option<&str>),
+        (server, port, line): (NodeId, u16, Option<http::Line>),
         values: Values,
     ) -> Option<Answer> {
         let (variables, host) = (
             variables(system, &request, server, values),
             format!("{server}:{port}"),
         );
-        let (bytes, replies) = match encode(
+        let (bytes, asked) = match encode(
             system,
             exchange(system, &request),
             &variables,
-            (&host, path),
+            (&host, line),
         ) {
             Ok(encoded) => encoded,
-            Err(why) => return Some(Answer::Invalid(format!("its template fails: {why}"))),
+            Err((key, why)) => return Some(Answer::Mistake(key, why)),
         };
+        self.sent = in_a_line(&bytes, &asked);
         let to = SocketAddrV4::new(system.nodes[&server].address, port);
         let (connection, unsent) = match self.idle.remove(&to) {
             Some(idle) => {
@@ -158,7 +196,7 @@ impl Caller {
             to,
             connection,
             unsent,
-            replies,
+            asked,
             received,
             redirects,
         });
@@ -174,7 +212,7 @@ impl Caller {
         };
         self.departures
             .push(Departure::Segment(call.connection.id, segment));
-        Some(Answer::Ended(
+        Some(Answer::Missing(
             outcome,
             format!("{}:{} {why}", call.server, call.to.port()),
         ))
@@ -265,72 +303,71 @@ impl Caller {
                 .push(Departure::Segment(call.connection.id, Segment::Close)),
             false => drop(self.idle.insert(call.to, call.connection)),
         }
-        let text = format!("{} answered `{}`", call.server, reading.text);
-        if let Some((server, port, path)) = redirect.filter(|_| call.redirects < MOST_REDIRECTS) {
-            let answer = self.send(
-                system,
-                call.request,
-                (server, port, path.as_deref()),
-                values,
-            );
+        if let Some(target) = redirect.filter(|_| call.redirects < MOST_REDIRECTS) {
+            let answer = self.send(system, call.request, target, values);
             self.call
                 .iter_mut()
                 .for_each(|it| it.redirects = call.redirects + 1);
             return answer;
         }
-        Some(
-            match reading.outcome(exchange(system, &call.request), &call.request, values) {
-                Ok(outcome) => Answer::Ended(outcome, text),
-                Err(why) => Answer::Invalid(format!("{text}, and {why}")),
-            },
-        )
+        let exchange = exchange(system, &call.request);
+        Some(reading.answer(call.server, exchange, &call.request, values))
     }
 }
 
 struct Parsed {
     reading: Reading,
-    /// The server, the port and the path that it points to.
-    redirect: Option<(NodeId, u16, Option<String>)>,
+    /// The server, the port and the request that it points to.
+    redirect: Option<(NodeId, u16, Option<http::Line>)>,
     closes: bool,
 }
 
 fn parse(system: &Description, call: &Call, has_ended: bool) -> Result<Option<Parsed>, String> {
-    if system.options.client.http == 0 {
-        return Ok(
-            redis::parse_all(&call.received, call.replies)?.map(|replies| {
-                let moved = replies[0].error().and_then(|it| it.strip_prefix("MOVED "));
-                let place = moved.and_then(|it| locate(system, it.split_once(' ')?.1));
+    let operation = call.request.operation().unwrap_or_default();
+    let line = match &call.asked {
+        Asked::Http(line) => line,
+        Asked::Redis(commands) => {
+            let replies = redis::parse_all(&call.received, commands.len())?;
+            return Ok(replies.map(|replies| {
+                let is_undone = redis::has_failed(&redis::results(commands, &replies));
+                let moved = replies
+                    .iter()
+                    .find_map(|it| it.error()?.strip_prefix("MOVED "));
+                let place = moved
+                    .filter(|_| is_undone)
+                    .and_then(|it| locate(system, it.split_once(' ')?.1));
                 Parsed {
-                    reading: Reading::of_redis(&replies),
+                    reading: Reading::of_redis(commands, &replies, operation),
                     redirect: place.map(|(server, port)| (server, port, None)),
                     closes: false,
                 }
-            }),
-        );
-    }
-    Ok(http::parse(&call.received, has_ended)?.map(|response| {
-        let location = response
-            .headers
-            .get("location")
-            .filter(|_| matches!(response.status, 301 | 302 | 307 | 308));
-        let redirect = location.and_then(|url| {
-            let Some(rest) = url.strip_prefix("http://") else {
-                return url
-                    .starts_with('/')
-                    .then(|| (call.server, call.to.port(), Some(url.clone())));
-            };
-            let (authority, path) = rest.split_at(rest.find('/')?);
-            locate(system, authority).map(|(server, port)| (server, port, Some(path.to_owned())))
-        });
-        Parsed {
-            reading: Reading::of_http(&response, call.request.operation().unwrap_or_default()),
-            redirect,
-            closes: response
-                .headers
-                .get("connection")
-                .map_or(call.received.starts_with(b"HTTP/1.0"), |it| {
-                    it.eq_ignore_ascii_case("close")
-                }),
+            }));
         }
-    }))
+    };
+    let place = |authority: Option<&str>| {
+        authority.map_or(Some((call.server, call.to.port())), |it| locate(system, it))
+    };
+    Ok(
+        http::parse(&call.received, &line.method, has_ended)?.map(|response| {
+            let redirect = line.redirected(&response, operation == "get");
+            let redirect = redirect.and_then(|(authority, line)| {
+                place(authority).map(|(server, port)| (server, port, Some(line)))
+            });
+            let mut reading = Reading::of_http(&response, operation);
+            // A server that redirects to another may not take writes, so the client has to move on.
+            let location = response
+                .headers
+                .get("location")
+                .filter(|_| matches!(response.status, 301 | 302));
+            let named = location.and_then(|it| place(line.resolve(it)?.0));
+            reading.is_accepted &= named.is_none_or(|it| it.0 == call.server);
+            let is_old = call.received.starts_with(b"HTTP/1.0");
+            Parsed {
+                reading,
+                redirect,
+                closes: response.has_token("connection", "close")
+                    || is_old && !response.has_token("connection", "keep-alive"),
+            }
+        }),
+    )
 }

@@ -2,7 +2,7 @@
 
 use netsplit::kv::{self, Key};
 use netsplit_testbed::Source;
-use netsplit_testbed::scenario::ScenarioError;
+use netsplit_testbed::scenario::{ScenarioError, Setup};
 
 use super::meaning::{Reading, Values};
 use super::{caller, http};
@@ -10,7 +10,11 @@ use crate::file::place;
 use crate::system::description::{Description, error_at, invalid};
 use crate::system::operation::{Data, Request};
 use crate::system::options::Exchange;
-use crate::system::templates::check_expression;
+use crate::system::templates::{check_expression, render};
+
+/// The most bytes of `padding` in one request, and in the open requests of all clients.
+const MOST_PADDING: u32 = 16 << 20;
+const MOST_PADDING_OF_ALL: u32 = 256 << 20;
 
 const VALUE: kv::Value = kv::Value { name: 1, bytes: 1 };
 
@@ -107,6 +111,28 @@ pub(in crate::system) fn check_operation(
     Ok(())
 }
 
+/// Checks that the values fit into memory, if one of these operations sends `padding`.
+pub(in crate::system) fn check_padding(
+    source: &Source,
+    system: &Description,
+    setup: &Setup,
+    operations: &[&str],
+) -> Result<(), ScenarioError> {
+    let most = MOST_PADDING.min(MOST_PADDING_OF_ALL / setup.workload.clients.max(1));
+    let mut exchanges = system.options.client.exchanges().into_iter();
+    let padded = exchanges.find(|it| operations.contains(&it.0) && caller::is_padded(it.1));
+    let Some((name, _)) = padded.filter(|_| setup.largest_value() > most) else {
+        return Ok(());
+    };
+    let key = match setup.workload.value_bytes > most {
+        true => "value",
+        false => "other_values",
+    };
+    let message = format!("values of this size are too large for the `padding` of `{name}`");
+    let error = ScenarioError::new(source, place(source, &["workload", key]), message);
+    Err(error.help(format!("at most {}KiB with these clients", most >> 10)))
+}
+
 fn check_exchange(
     source: &Source,
     system: &Description,
@@ -125,12 +151,18 @@ fn check_exchange(
         data: system.options.data(),
         bytes: 1,
     };
+    let wrong = |key: &[&str], help| invalid(source, &[&["client", name], key].concat(), help);
     for request in samples().iter().filter(|it| it.operation() == Some(name)) {
-        let variables = caller::variables(system, request, system.asked[0], values);
-        caller::encode(system, exchange, &variables, ("", None))
-            .map_err(|help| invalid(source, &["client", name], help))?;
+        for server in &system.asked {
+            let variables = caller::variables(system, request, *server, values);
+            for (key, template) in exchange.templates() {
+                render(template, &variables).map_err(|help| wrong(&key, help))?;
+            }
+            caller::encode(system, exchange, &variables, ("", None))
+                .map_err(|(key, help)| wrong(&[key], help))?;
+        }
     }
-    let (status, headers, body) = Default::default();
+    let (status, headers, body) = (200, [].into(), Vec::new());
     let reading = match is_http {
         true => Reading::of_http(
             &http::Response {
@@ -140,7 +172,7 @@ fn check_exchange(
             },
             name,
         ),
-        false => Reading::of_redis(&[]),
+        false => Reading::of_redis(&[], &[], name),
     };
     let expressions = [
         ("value", &exchange.value),
@@ -153,7 +185,7 @@ fn check_exchange(
             true => Err("write an expression without braces, such as \"json.value\"".to_owned()),
             false => check_expression(text, &reading.variables),
         };
-        checked.map_err(|help| invalid(source, &["client", name, key], help))?;
+        checked.map_err(|help| wrong(&[key], help))?;
     }
     Ok(())
 }

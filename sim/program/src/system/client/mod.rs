@@ -5,6 +5,7 @@
 
 mod caller;
 mod check;
+mod commands;
 mod driven;
 mod http;
 mod meaning;
@@ -18,19 +19,22 @@ use std::sync::Arc;
 use netsplit::{
     Config, Damage, Incarnation, Input, NodeId, Now, OpId, Outbox, Outcome, Process, Span,
 };
-use netsplit_supervisor::{Arrival, Ending};
+use netsplit_supervisor::Arrival;
 use netsplit_testbed::random::{Key, Purpose, Stream};
+use netsplit_testbed::world::director::{self, Order};
 
 use self::caller::Caller;
-pub(super) use self::check::{check, check_operation};
+pub(super) use self::check::{check, check_operation, check_padding};
+use self::commands::Running;
 use self::meaning::Values;
 use self::program::Conversation;
 use super::description::Description;
 use super::driver::{Driver, DriverInput, DriverStart};
 use super::hosted::{Hosted, clock};
 use super::links::{Links, Owner};
-use super::mode::{KEEPS_RUNNING, System, Timer, VALID_RESPONSE};
+use super::mode::{System, Timer, VALID_RESPONSE};
 use super::operation::{Request, Response};
+use super::options::TimesFrom;
 use super::shared::{self, Run, Shared};
 use super::storage::Written;
 use crate::output::trace_exchange;
@@ -40,8 +44,6 @@ use crate::values::Words;
 const POLL_INTERVAL: Span = Span::millis(20);
 /// Time from an operation without success to the next request.
 const BACKOFF: Span = Span::millis(10);
-const SETUP_RETRY: Span = Span::secs(1);
-const COMMAND_TIMEOUT: Span = Span::secs(30);
 /// A client goes back to its own server once in so many operations.
 const OPERATIONS_AWAY: u64 = 8;
 
@@ -53,15 +55,12 @@ fn own_server(system: &Description, client: NodeId) -> NodeId {
 enum Answer {
     /// With what the server has said.
     Ended(Outcome<Response>, String),
+    /// Without a response, for this reason.
+    Missing(Outcome<Response>, String),
     /// With something that the client cannot understand.
     Invalid(String),
-}
-
-/// A command that runs: one of the setup, or that of an operation.
-struct Running {
-    hosted: Hosted,
-    words: String,
-    op: Option<(OpId, Request)>,
+    /// With an error in the template or the expression under this key.
+    Mistake(&'static str, String),
 }
 
 pub(crate) struct Client {
@@ -72,6 +71,8 @@ pub(crate) struct Client {
     links: Links,
     /// The server that it asks next.
     server: NodeId,
+    /// The server of its last operation.
+    asked: NodeId,
     /// An operation that waits for the start of the servers.
     held: Option<(OpId, Request)>,
     open: Option<(OpId, Request)>,
@@ -83,6 +84,7 @@ pub(crate) struct Client {
     driver: Option<Box<dyn Driver>>,
     /// How long its driver has waited for the servers.
     waited: Span,
+    waited_for_setup: Span,
     draws: Stream,
 }
 
@@ -144,7 +146,8 @@ impl Client {
                 self.server
             }
         };
-        self.open = Some((op, request.clone()));
+        (self.open, self.asked) = (Some((op, request.clone())), server);
+        run.evidence.begin(&request);
         out.arm(Timer::Timeout, system.options.client.timeout);
         if system.options.client.port() != 0 {
             let answer = self.caller.begin(&system, request, server, self.values);
@@ -166,10 +169,19 @@ impl Client {
             return;
         };
         let open = self.open.take();
+        let request = open.as_ref().map(|it| &it.1);
         let asked = open.as_ref().map_or_else(String::new, |(op, request)| {
             format!(" for {op} ({request})")
         });
+        self.keep_example(run, request, &answer);
         let outcome = match answer {
+            Answer::Mistake(key, why) => {
+                let operation = request.and_then(Request::operation).unwrap_or_default();
+                run.give_up(format!(
+                    "the option `client.{operation}.{key}` fails: {why}"
+                ));
+                Outcome::Unknown
+            }
             Answer::Invalid(why) => {
                 run.fail(
                     VALID_RESPONSE,
@@ -177,11 +189,15 @@ impl Client {
                 );
                 Outcome::Unknown
             }
-            Answer::Ended(outcome @ Outcome::Ok(_), _) => {
+            Answer::Ended(Outcome::Ok(mut response), _) => {
                 run.complaints.remove(&me);
-                outcome
+                if let Some(request) = request {
+                    let life = run.starts.get(&self.asked).copied().unwrap_or_default();
+                    run.evidence.end(request, (self.asked, life), &mut response);
+                }
+                Outcome::Ok(response)
             }
-            Answer::Ended(outcome, why) => {
+            Answer::Ended(outcome, why) | Answer::Missing(outcome, why) => {
                 trace_exchange(format_args!("{why}"));
                 run.complaints
                     .insert(me, format!("{me} had no success{asked}: {why}"));
@@ -197,6 +213,26 @@ impl Client {
         if let Some((op, _)) = open {
             out.disarm(Timer::Timeout);
             out.respond(op, outcome);
+        }
+        if run.evidence.ends_trial() {
+            run.orders.borrow_mut().push(Order::Finish);
+        }
+    }
+
+    /// In a trial, keeps the last request with its response.
+    fn keep_example(&self, run: &mut Run, request: Option<&Request>, answer: &Answer) {
+        let Some((examples, request)) = run.evidence.examples.as_mut().zip(request) else {
+            return;
+        };
+        let sent = self
+            .program
+            .as_ref()
+            .map_or(&self.caller.sent, |it| &it.1.sent);
+        let example = |text| format!("to `{sent}` {text}");
+        match answer {
+            Answer::Ended(outcome, text) => examples.add(request, outcome, example(text)),
+            Answer::Invalid(why) => examples.invalid = request.operation().zip(Some(example(why))),
+            Answer::Missing(..) | Answer::Mistake(..) => {}
         }
     }
 
@@ -252,79 +288,9 @@ impl Client {
         };
         let what = format!("its program {why}{}", hosted.end(run, &mut self.links, out));
         if is_by_itself && !conversation.is_initialised {
-            run.fail(
-                KEEPS_RUNNING,
-                format!("{} has not answered `init`: {what}", self.me),
-            );
+            run.give_up(format!("{} has not answered `init`: {what}", self.me));
         }
         self.finish(run, conversation.give_up(what), out);
-    }
-
-    fn start_command(
-        &mut self,
-        run: &mut Run,
-        command: (&Words, &[NodeId]),
-        op: Option<(OpId, Request)>,
-        now: Now,
-        out: &mut Outbox<System>,
-    ) {
-        let started = self.start(run, Owner::Command, command, now);
-        self.command = started.map(|(hosted, words)| Running { hosted, words, op });
-        out.arm(Timer::CommandTimeout, COMMAND_TIMEOUT);
-        self.run_command(run, now, out);
-    }
-
-    fn run_command(&mut self, run: &mut Run, now: Now, out: &mut Outbox<System>) {
-        let Some(Running { hosted, .. }) = &mut self.command else {
-            return;
-        };
-        let output = hosted.step(run, now, out);
-        hosted.send(run, &mut self.links, out);
-        hosted.log.add([output.stdout, output.stderr].concat());
-        if output.ending.is_some() {
-            self.end_command(run, output.ending, out);
-        }
-    }
-
-    /// Ends the command, which without an ending has taken too long.
-    fn end_command(&mut self, run: &mut Run, ending: Option<Ending>, out: &mut Outbox<System>) {
-        let Some(Running { hosted, words, op }) = self.command.take() else {
-            return;
-        };
-        let log = hosted.end(run, &mut self.links, out);
-        out.disarm(Timer::CommandTimeout);
-        let how = ending.as_ref().map_or_else(
-            || format!("has not ended within {COMMAND_TIMEOUT}"),
-            Ending::to_string,
-        );
-        match (op, ending) {
-            (Some((op, request)), Some(Ending::Exit(0))) => {
-                if let Request::Command(name, named) = request {
-                    run.release(&name, &named);
-                }
-                out.respond(op, Outcome::Ok(Response::Done));
-            }
-            (Some((op, _)), Some(_)) => {
-                let last = log.lines().last().unwrap_or_default().trim();
-                out.respond(
-                    op,
-                    Outcome::Ok(Response::Refused(format!("it {how}: {last}"))),
-                );
-            }
-            (Some((op, _)), None) => out.respond(op, Outcome::Unknown),
-            (None, Some(Ending::Exit(0))) => {
-                run.setup_done += 1;
-                run.complaints.remove(&self.me);
-                out.arm(Timer::Poll, Span::micros(1));
-            }
-            (None, _) => {
-                run.complaints.insert(
-                    self.me,
-                    format!("the command `{words}` of the setup {how}; it is repeated from its beginning, also after a fault{log}"),
-                );
-                out.arm(Timer::Poll, SETUP_RETRY);
-            }
-        }
     }
 
     fn on_network(
@@ -382,6 +348,13 @@ impl Process for Client {
         let [of_links, draws] =
             [0, 1].map(|it| Key::new(*out.boot_seed(), Purpose::Process(it)).stream());
         out.arm(Timer::Poll, POLL_INTERVAL);
+        // A Rust test gives orders of its own.
+        if system.drivers.is_none() && me.number() == 1 {
+            director::attach(shared.borrow().orders.clone());
+            if !system.options.setup.is_empty() || system.options.times_from == TimesFrom::Setup {
+                out.arm(Timer::Setup, POLL_INTERVAL);
+            }
+        }
         let driver = system.drivers.as_ref().map(|drivers| {
             out.arm(Timer::Wake(Owner::Caller), POLL_INTERVAL);
             drivers(DriverStart {
@@ -405,6 +378,7 @@ impl Process for Client {
             },
             links: Links::new(me, of_links),
             server: own_server(&system, me),
+            asked: own_server(&system, me),
             held: None,
             open: None,
             is_backing_off: false,
@@ -413,6 +387,7 @@ impl Process for Client {
             command: None,
             driver,
             waited: Span::ZERO,
+            waited_for_setup: Span::ZERO,
             draws,
             system,
         }
@@ -435,6 +410,7 @@ impl Process for Client {
                 self.drive(run, now, DriverInput::Wake, out)
             }
             Input::Fired(Timer::Wake(_)) => self.run_program(run, now, out),
+            Input::Fired(Timer::Setup) => self.watch_setup(run, out),
             Input::Fired(Timer::CommandTimeout) => self.end_command(run, None, out),
             Input::Fired(Timer::Timeout) => {
                 let why = format!(

@@ -31,6 +31,8 @@ pub(super) struct Conversation {
     open: Option<(Request, Option<String>)>,
     /// What the program has yet to be given.
     pub(super) input: String,
+    /// The last operation, in a line.
+    pub(super) sent: String,
 }
 
 impl Conversation {
@@ -42,6 +44,7 @@ impl Conversation {
             last_id: INIT_ID,
             open: None,
             input: String::new(),
+            sent: String::new(),
         };
         let body =
             json!({ "type": "init", "msg_id": INIT_ID, "node_id": me, "node_ids": system.asked });
@@ -69,6 +72,7 @@ impl Conversation {
         };
         body["key"] = json!(request.key().map(|it| it.to_string()));
         (body["node"], body["msg_id"]) = (json!(server), json!(self.last_id));
+        self.sent = body.to_string();
         self.open = Some((request, Some(self.line(&body))));
         self.hand_over();
     }
@@ -82,7 +86,7 @@ impl Conversation {
     /// Ends the operation without an answer. It has certainly failed if the program never got it.
     pub(super) fn give_up(&mut self, why: String) -> Option<Answer> {
         let (_, unsent) = self.open.take()?;
-        Some(Answer::Ended(
+        Some(Answer::Missing(
             unsent.map_or(Outcome::Unknown, |_| Outcome::Failed),
             why,
         ))

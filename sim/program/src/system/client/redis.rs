@@ -5,7 +5,7 @@ use std::fmt;
 use minijinja::Value;
 
 use crate::system::options::Exchange;
-use crate::system::templates::{Variables, render, split};
+use crate::system::templates::{Variables, fill, split};
 use crate::text::joined;
 
 const DEEPEST_LIST: usize = 16;
@@ -32,17 +32,100 @@ impl Reply {
         }
     }
 
+    /// The first error in it. That of a command in a transaction is in the list with which `EXEC` answers.
     pub(super) fn error(&self) -> Option<&str> {
         match self {
             Reply::Error(text) => Some(text),
+            Reply::List(items) => items.iter().find_map(Reply::error),
             _ => None,
         }
     }
 
-    pub(super) fn is_refusal(&self) -> bool {
-        let code = self.error().and_then(|it| it.split(' ').next());
-        REFUSALS.split(' ').any(|it| Some(it) == code)
+    fn is_refusal(&self) -> bool {
+        matches!(self, Reply::Error(text) if is_among(REFUSALS, text.split(' ').next()))
     }
+
+    /// Whether it says yes or no; none for a list that says both.
+    pub(super) fn truth(&self) -> Option<bool> {
+        match self {
+            Reply::List(items) => {
+                let first = items.first().map_or(Some(false), Reply::truth);
+                first.filter(|_| items.iter().all(|it| it.truth() == first))
+            }
+            Reply::Text(text) => Some(!["", "0"].contains(&&**text)),
+            Reply::Number(number) => Some(*number != 0),
+            Reply::Error(_) | Reply::Nil => Some(false),
+        }
+    }
+}
+
+fn is_among(names: &str, word: Option<&str>) -> bool {
+    word.is_some_and(|word| names.split(' ').any(|it| it.eq_ignore_ascii_case(word)))
+}
+
+/// What matters of a command for the meaning of its reply.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Command {
+    Multi,
+    Exec,
+    /// It changes no data.
+    Harmless,
+    /// It answers nil or 0 if it has not written.
+    Conditional,
+    Other,
+}
+
+impl Command {
+    fn of(words: &[String]) -> Command {
+        let is = |names| is_among(names, words.first().map(String::as_str));
+        let returns_old = || {
+            words
+                .iter()
+                .skip(3)
+                .any(|it| it.eq_ignore_ascii_case("GET"))
+        };
+        match () {
+            () if is("MULTI") => Command::Multi,
+            () if is("EXEC") => Command::Exec,
+            () if is("WATCH UNWATCH SELECT AUTH PING GET WAIT WAITAOF") => Command::Harmless,
+            () if is("SETNX MSETNX HSETNX") || is("SET") && !returns_old() => Command::Conditional,
+            () => Command::Other,
+        }
+    }
+}
+
+/// Each command that has run or was refused, with its result. Those of a transaction have theirs from `EXEC`, unless it was aborted.
+pub(super) fn results<'a>(commands: &[Command], replies: &'a [Reply]) -> Vec<(Command, &'a Reply)> {
+    let (mut results, mut queued) = (Vec::new(), None::<Vec<(Command, &Reply)>>);
+    for (command, reply) in commands.iter().copied().zip(replies) {
+        match (command, reply, &mut queued) {
+            (Command::Multi, Reply::Text(_), None) => queued = Some(Vec::new()),
+            (Command::Exec, Reply::List(items), Some(commands)) => {
+                results.extend(commands.iter().map(|it| it.0).zip(items));
+                queued = None;
+            }
+            (Command::Exec, ..) => {
+                results.push((command, reply));
+                queued = None;
+            }
+            (_, _, Some(commands)) => commands.push((command, reply)),
+            (_, _, None) => results.push((command, reply)),
+        }
+    }
+    results
+}
+
+/// Whether the server has not run a command. Nil is the reply to `EXEC` after a change of a watched key.
+pub(super) fn is_refused((command, reply): &(Command, &Reply)) -> bool {
+    reply.is_refusal() || *command == Command::Exec && **reply == Reply::Nil
+}
+
+/// Whether the server has refused a request, and done nothing of it.
+pub(super) fn has_failed(results: &[(Command, &Reply)]) -> bool {
+    results.iter().any(is_refused)
+        && results
+            .iter()
+            .all(|it| is_refused(it) || it.0 == Command::Harmless)
 }
 
 impl fmt::Display for Reply {
@@ -57,23 +140,23 @@ impl fmt::Display for Reply {
     }
 }
 
-/// The bytes of the commands of a request, and their number.
+/// The bytes of the commands of a request, and their kinds.
 pub(super) fn request(
     exchange: &Exchange,
     variables: &Variables,
-) -> Result<(Vec<u8>, usize), String> {
-    let (mut text, mut count) = (String::new(), 0);
-    for line in render(&exchange.request, variables)?.lines() {
+) -> Result<(Vec<u8>, Vec<Command>), String> {
+    let (mut text, mut commands) = (String::new(), Vec::new());
+    for line in fill(&exchange.request, variables)?.lines() {
         let words = split(line)?;
         if !words.is_empty() {
-            count += 1;
+            commands.push(Command::of(&words));
             text += &format!("*{}\r\n", words.len());
             text.extend(words.iter().map(|it| format!("${}\r\n{it}\r\n", it.len())));
         }
     }
-    match count {
+    match commands.len() {
         0 => Err("write a command, as in \"GET {{ key }}\"".to_owned()),
-        _ => Ok((text.into_bytes(), count)),
+        _ => Ok((text.into_bytes(), commands)),
     }
 }
 

@@ -94,11 +94,15 @@ pub(crate) fn without_failed(operations: Headers<'_>) -> impl Iterator<Item = He
 
 fn calls(operations: Headers<'_>, view: Viewed<'_, KvCall>) -> Vec<Call> {
     let call = |operation: Header| {
-        let (op, returned) = (operation.op, operation.returned());
+        let (op, exchange) = (operation.op, view(operation.op)?);
+        // A response that tells nothing, such as HTTP's 202, does not bound the time at which a write takes effect.
+        let is_over = exchange.response.is_some()
+            || matches!(exchange.request, netsplit::kv::Request::Get(_));
+        let returned = operation.returned().filter(|_| is_over);
         Some(Call {
             client: operation.client,
             op,
-            exchange: view(op)?,
+            exchange,
             invoked: operation.invoked.order,
             returned: returned.map_or(u64::MAX, |moment| moment.order),
             invoked_at: operation.invoked.at,

@@ -2,7 +2,7 @@
 //! is counted. The matches name every action, so the compiler asks these questions of a new one.
 
 use netsplit::plural::counted;
-use netsplit::{SortedSet, Span, Time};
+use netsplit::{SortedSet, Span};
 use tracing::info;
 
 use super::log_fault::cause_of;
@@ -235,7 +235,7 @@ impl Environment<'_> {
     /// Slows processors down until the part of a fault or the fault phase ends.
     fn slow_cpus(&mut self, (fault, part): (usize, usize), targets: &[usize], factor: u32) {
         let until = self.schedule.faults[fault].parts[part].next_toggle;
-        let until = until.min(Time::ZERO + self.setup.length);
+        let until = until.min(self.phase_end());
         for slot in targets {
             self.machines[*slot].cpu.slow_down(factor, self.now, until);
         }

@@ -20,6 +20,8 @@ const FIRST_KEY: u32 = 1 << 31;
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub enum Order {
+    /// The system is set up. A fault phase that waits for it begins.
+    SetUp,
     /// A fault begins now, or as soon as its targets match. Its `at`, `after` and `every` do not count.
     Strike(Box<FaultSpec>),
     /// The fault of the `Strike` with this index ends now.
@@ -54,6 +56,8 @@ impl Environment<'_> {
         while !self.over && !orders.borrow().is_empty() {
             let order = orders.borrow_mut().remove(0);
             match order {
+                Order::SetUp if self.set_up.is_some() => {}
+                Order::SetUp => self.end_setup(nodes),
                 Order::Strike(spec) => self.strike_now(nodes, &spec),
                 Order::End(index) => self.end_now(nodes, self.setup.faults.len() + index),
                 Order::Recover if self.schedule.over => {}

@@ -159,6 +159,14 @@ impl FaultSchedule {
         }
     }
 
+    /// Moves all faults to a later time, before the first is queued.
+    pub(crate) fn delay(&mut self, by: Span) {
+        for fault in &mut self.faults {
+            fault.at += by;
+            fault.due += by;
+        }
+    }
+
     /// Ends the fault phase: no fault begins or ends any more, and the records of active faults end now.
     pub(crate) fn end_phase(&mut self, now: Time) {
         self.over = true;

@@ -1,0 +1,181 @@
+//! The trial of a description: the system without faults, with one client and one key, until each write has been read back.
+//!
+//! A run in which no read shows a write says little. Its requests may be wrong, or its faults may have left no chance. The trial tells
+//! the two apart, so the verdict of a seed depends on no other seed. Most runs prove each operation themselves, and need no trial.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::thread;
+
+use netsplit::Span;
+use netsplit_testbed::Source;
+use netsplit_testbed::run::Run;
+use netsplit_testbed::scenario::document::{Document, merge};
+use netsplit_testbed::world::{RECOVERS, SHORT_OUTAGES, WORLD_GUARANTEES};
+use toml::{Table, Value};
+
+use super::evidence::Evidence;
+use super::mode::{KEEPS_RUNNING, VALID_RESPONSE};
+use super::scenario::SystemScenario;
+use super::shared;
+
+/// Bounds on the time in which a trial waits for its evidence.
+const SHORTEST: Span = Span::secs(10);
+const LONGEST: Span = Span::secs(600);
+const STACK_BYTES: usize = 8 << 20;
+
+/// The result of a trial, once it has ended: none if it has proved all operations.
+type Trial = Arc<OnceLock<Option<Finding>>>;
+
+/// The results by the texts of their trials, which all scenarios of a sweep share.
+static RESULTS: Mutex<BTreeMap<String, Trial>> = Mutex::new(BTreeMap::new());
+
+/// Why a trial has not proved an operation.
+#[derive(Clone)]
+struct Finding {
+    text: String,
+    /// Whether the servers have answered it. If not, the requests cannot have caused a violation.
+    was_answered: bool,
+}
+
+/// Makes a run unknown if its description does not work.
+pub(super) fn judge(scenario: &SystemScenario, run: &mut Run, shared: &shared::Run) {
+    let is_without_clients = |name: &str| {
+        name == KEEPS_RUNNING
+            || WORLD_GUARANTEES.contains(&name) && ![RECOVERS, SHORT_OUTAGES].contains(&name)
+    };
+    let mut broken = run.violations.iter().map(|it| it.broken);
+    let is_decided = shared.trouble.is_some() || broken.clone().any(is_without_clients);
+    let is_proved = scenario
+        .writes()
+        .iter()
+        .all(|it| shared.evidence.proves(it))
+        && !broken.clone().any(|it| it == VALID_RESPONSE);
+    // The clients of a Rust test have no description.
+    if is_decided || is_proved || !shared.is_open() || shared.system.drivers.is_some() {
+        return;
+    }
+    let violated = broken.next();
+    let Some(finding) = result(scenario).filter(|it| it.was_answered || violated.is_none()) else {
+        return;
+    };
+    let acquitted = violated.map(|it| format!("`{it}` is not judged until the requests work"));
+    run.violations.clear();
+    (run.unknown).splice(
+        run.missed..run.missed,
+        [finding.text].into_iter().chain(acquitted),
+    );
+}
+
+fn result(scenario: &SystemScenario) -> Option<Finding> {
+    let source = source(scenario)?;
+    let mut results = RESULTS.lock().unwrap_or_else(PoisonError::into_inner);
+    let result = results.entry(source.text.clone()).or_default().clone();
+    drop(results);
+    let find = || {
+        let trial = SystemScenario::read(&source, None).map_err(|it| it.without_place())?;
+        trial.try_out(finding)
+    };
+    // The trace and the probe of a run belong to its thread, and the trial is no part of them.
+    let apart = || {
+        let found = thread::scope(|scope| {
+            let thread = thread::Builder::new()
+                .stack_size(STACK_BYTES)
+                .spawn_scoped(scope, find);
+            let ended = thread.map_err(|it| it.to_string())?.join();
+            ended.unwrap_or_else(|panic| std::panic::resume_unwind(panic))
+        });
+        found.unwrap_or_else(|why| {
+            Some(Finding {
+                text: format!("the requests could not be tried: {why}"),
+                was_answered: false,
+            })
+        })
+    };
+    result.get_or_init(apart).clone()
+}
+
+/// The scenario of the trial. It keeps the steps with commands, since one may be what makes the system serve.
+fn source(scenario: &SystemScenario) -> Option<Source> {
+    let (source, options, _) = scenario.parts();
+    let original = Document::read(source).ok()?;
+    let steps = original.at(&["step"]).and_then(Value::as_array);
+    let command = |step: &Value| {
+        let name = step.get("do")?.as_str()?.split_whitespace().next()?;
+        let mut step = step
+            .as_table()
+            .filter(|_| options.commands.contains_key(name))?
+            .clone();
+        step.remove("client");
+        Some(Value::Table(step))
+    };
+    let steps = Vec::from_iter(steps.into_iter().flatten().filter_map(command));
+    let mut duration = (options.recovery + options.convergence).clamp(SHORTEST, LONGEST);
+    if !steps.is_empty() {
+        duration = (duration * 2).max(scenario.duration());
+    }
+    let mix = String::from_iter(scenario.writes().iter().map(|it| format!(", {it} = 1")));
+    // The first reads find the key absent.
+    let changes = format!(
+        "seeds = '0..1'
+        duration = '{duration}'
+        workload = {{ clients = 1, rate = '20/s', keys = 1, mix = {{ get = 2{mix} }} }}
+        load = [{{ at = '0s', for = '200ms', mix = {{ get = 1 }} }}]
+        options.times_from = 'setup'"
+    );
+    let mut table: Table = original.0.clone();
+    table.retain(|key, _| ["mode", "nodes", "options"].contains(&key));
+    merge(&mut table, changes.parse().ok()?);
+    table.insert("step".into(), steps.into());
+    let size = original.at(&["workload", "value"]).cloned();
+    let trial = Document(table).with(&["workload", "value"], size);
+    Some(Source::new(source.path.clone(), trial.write("")))
+}
+
+/// The first operation that a trial has not proved.
+fn finding(evidence: &Evidence) -> Option<Finding> {
+    let examples = evidence.examples.as_ref()?;
+    let has_failed = |operation: &&str| !evidence.succeeded.contains(operation);
+    let unproved = examples
+        .wanted
+        .iter()
+        .copied()
+        .find(|it| !evidence.proves(it));
+    let (what, shown) = match (&examples.invalid, unproved) {
+        (Some((operation, _)), _) => (
+            format!("a response to `{operation}` is not understood"),
+            vec![],
+        ),
+        (None, None) => return None,
+        _ if has_failed(&"get") => ("no `get` succeeds".to_owned(), vec!["get"]),
+        (_, Some("cas")) if has_failed(&"cas") => (
+            "no `cas` with the right old value swaps".to_owned(),
+            vec!["cas"],
+        ),
+        (_, Some(write)) if has_failed(&write) => (format!("no `{write}` succeeds"), vec![write]),
+        (_, Some("delete")) => (
+            "no `get` finds a key absent after `delete`".to_owned(),
+            vec!["delete", "get"],
+        ),
+        (_, Some(write)) => (
+            format!("no `get` returns what `{write}` has written"),
+            vec![write, "get"],
+        ),
+    };
+    let answered = shown
+        .into_iter()
+        .filter_map(|it| Some((it, examples.of(it)?)));
+    let invalid = examples
+        .invalid
+        .iter()
+        .map(|(operation, why)| (*operation, &**why));
+    let lines = String::from_iter(
+        invalid
+            .chain(answered)
+            .map(|(name, text)| format!("\n  {name}: {text}")),
+    );
+    Some(Finding {
+        was_answered: !lines.is_empty(),
+        text: format!("{what}, also in a trial without faults. Check [options.client]{lines}"),
+    })
+}
