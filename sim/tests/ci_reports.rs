@@ -36,14 +36,17 @@ fn scenarios_with_one_name_are_two_cases() {
 }
 
 #[test]
-fn scenario_that_the_runtime_refuses_is_listed_as_skipped() {
+fn scenario_that_the_runtime_refuses_is_an_error() {
     let [xml, summary] = reports("--host madsim");
     assert!(
-        xml.contains(r#"tests="2" failures="0" errors="0""#),
+        xml.contains(r#"tests="2" failures="0" errors="1""#),
         "{xml}"
     );
-    assert_eq!(xml.matches("<skipped ").count(), 1, "{xml}");
-    assert!(xml.contains(r#" skipped="1">"#), "{xml}");
+    assert_eq!(
+        xml.matches(r#"<error message="skipped: "#).count(),
+        1,
+        "{xml}"
+    );
     assert!(summary.contains("a is skipped: "), "{summary}");
 }
 

@@ -59,7 +59,7 @@ struct Case {
     seconds: f64,
     /// Properties with their values.
     properties: Vec<(&'static str, String)>,
-    /// Element `failure`, `error` or `skipped` with its text, unless the case passed.
+    /// Element `failure` or `error` with its text, unless the case passed.
     fault: Option<(&'static str, String)>,
     /// Part of that text whose first line viewers show as the message; by default its beginning.
     cause: Option<String>,
@@ -68,13 +68,13 @@ struct Case {
 }
 
 impl Case {
-    /// A case without runs.
-    fn not_run(element: &'static str, name: &str, text: &str) -> Case {
+    /// A case without runs. It is an error, since a viewer shows a skipped case as green.
+    fn not_run(name: &str, text: &str) -> Case {
         Case {
             name: name.to_owned(),
             seconds: 0.0,
             properties: Vec::new(),
-            fault: Some((element, text.to_owned())),
+            fault: Some(("error", text.to_owned())),
             cause: None,
             warnings: Vec::new(),
         }
@@ -93,7 +93,7 @@ pub fn junit(
     junit_so_far(rows, program, backend, Missing::default())
 }
 
-/// The same as [`junit`], with a case for each skipped scenario and an error for an interruption.
+/// The same as [`junit`], with an error for each skipped scenario, and for an interruption.
 pub(crate) fn junit_so_far(
     rows: &[(&dyn Runnable, Summary)],
     program: &str,
@@ -102,10 +102,7 @@ pub(crate) fn junit_so_far(
 ) -> Result<String, fmt::Error> {
     let mut suites: BTreeMap<String, Vec<Case>> = BTreeMap::new();
     if let Some(text) = missing.interruption {
-        suites.insert(
-            program.to_owned(),
-            vec![Case::not_run("error", "interrupted", text)],
-        );
+        suites.insert(program.to_owned(), vec![Case::not_run("interrupted", text)]);
     }
     let skipped = missing.skipped.iter().map(|it| &it.source);
     let mut files_by_title: BTreeMap<String, usize> = BTreeMap::new();
@@ -125,7 +122,7 @@ pub(crate) fn junit_so_far(
     };
     for Skipped { source, why } in missing.skipped {
         let (folder, name) = folder_and_name(source);
-        let case = Case::not_run("skipped", &name, why);
+        let case = Case::not_run(&name, &format!("skipped: {why}"));
         suites.entry(folder).or_default().push(case);
     }
     for (scenario, summary) in rows {
@@ -150,8 +147,7 @@ pub(crate) fn junit_so_far(
 /// JUnit XML of a command that ran nothing: a case for each error in its input.
 pub(crate) fn junit_of_errors(errors: &[String], program: &str) -> Result<String, fmt::Error> {
     let cases = (1..).zip(errors);
-    let cases = cases
-        .map(|(number, text)| Case::not_run("error", &format!("invalid input {number}"), text));
+    let cases = cases.map(|(number, text)| Case::not_run(&format!("invalid input {number}"), text));
     write_suites(program, &[(program.to_owned(), cases.collect())].into())
 }
 
@@ -162,11 +158,9 @@ fn write_suites(name: &str, suites: &BTreeMap<String, Vec<Case>>) -> Result<Stri
     writeln!(xml, r#"<testsuites name="{name}" {counts}>"#)?;
     for (folder, cases) in suites {
         let (folder, counts) = (escaped(folder), count(cases));
-        let is_skipped = |case: &&Case| matches!(case.fault, Some(("skipped", _)));
-        let skipped = cases.iter().filter(is_skipped).count();
         writeln!(
             xml,
-            r#"    <testsuite name="{folder}" {counts} disabled="0" skipped="{skipped}">"#
+            r#"    <testsuite name="{folder}" {counts} disabled="0" skipped="0">"#
         )?;
         for case in cases {
             let Case {

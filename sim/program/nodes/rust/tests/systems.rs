@@ -374,12 +374,16 @@ fn setup_that_never_ends_convicts_no_server() {
 
 fn missing_server_is_skipped_with_its_package_and_never_passes() {
     let folder = store(&[(SERVE, "command = 'absent'\npackage = 'absent-server'")]);
-    folder.expect(RUN, 3, &["store is skipped", "install absent-server"]);
+    folder.expect(RUN, 2, &["store is skipped", "install absent-server"]);
     std::fs::write(folder.0.path().join("other.toml"), STORE).expect("it is written");
     folder.expect(
         "run .",
-        0,
-        &["skipped", "install absent-server", "1 passed"],
+        2,
+        &[
+            "skipped",
+            "install absent-server",
+            "1 passed, 0 failed, 1 unknown",
+        ],
     );
     folder.expect("sweep store.toml", 3, &["install absent-server"]);
 }
