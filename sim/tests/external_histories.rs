@@ -143,7 +143,7 @@ const CASES: &[Case] = &[
         3,
         "error: event ",
     ),
-    ("12_history.txt", REGISTER, 0, "holds"),
+    ("12_history.txt", REGISTER, 2, "1 operation by 1 process"),
     (
         "12_jepsen_log_with_bom.log",
         REGISTER,
@@ -178,7 +178,7 @@ const CASES: &[Case] = &[
     (
         "register_that_begins_at_0.edn",
         REGISTER,
-        1,
+        2,
         "check it with --initial 0",
     ),
     ("register_that_begins_at_0.edn", FROM_0, 0, "holds"),
@@ -189,7 +189,7 @@ const CASES: &[Case] = &[
         0,
         "holds",
     ),
-    ("starts_at_zero.edn", CAS, 1, "check it with --initial 0"),
+    ("starts_at_zero.edn", CAS, 2, "check it with --initial 0"),
     ("starts_at_zero.edn", FROM_0, 0, "holds"),
 ];
 

@@ -133,6 +133,6 @@ fn maps_of_different_namespaces_differ() {
 #[test]
 fn initial_value_is_suggested_though_written_later() {
     let report = report("cas_register_begins_at_0.edn", "cas-register");
-    assert_eq!(report.findings().is_valid(), Some(false));
+    assert_eq!(report.findings().is_valid(), None);
     assert!(report.to_string().contains("--initial 0"), "{report}");
 }

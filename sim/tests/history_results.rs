@@ -208,6 +208,52 @@ fn workload_in_the_path_chooses_among_models_that_fit() {
 }
 
 #[test]
+fn store_names_the_models_of_its_tests_and_a_flag_replaces_them() {
+    let scenario = "mode = 'program'\n[options]\nworkload = 'txn-list-append'\nconsistency_models = ['read-atomic']";
+    let folder = Folder::with(&[
+        ("store/a/1/history.edn", WRITE_SKEW),
+        ("store/a/1/scenario.toml", scenario),
+        ("store/b/1/history.edn", WRITE_SKEW),
+        ("store/b/1/jepsen.log", " :consistency-models [:PL-SI]\n"),
+    ]);
+    let results = folder.json("store");
+    let results = Vec::from_iter(
+        results
+            .iter()
+            .map(|it| json!([it["guarantee"], it["valid?"]])),
+    );
+    let expected = ["read-atomic", "snapshot-isolation"].map(|it| json!([it, true]));
+    assert_eq!(results, expected);
+    assert_eq!(folder.check("store/a/1 -c serializable").1, 1);
+}
+
+#[test]
+fn flag_must_apply_to_some_history() {
+    let folder = Folder::with(&[("skew.edn", WRITE_SKEW), ("valid.edn", VALID)]);
+    for (words, code) in [
+        (". -c read-atomic", 0),
+        (". -c read-atomic --linearizable", 3),
+        ("valid.edn -c read-atomic", 3),
+    ] {
+        assert_eq!(folder.check(words).1, code, "{words}");
+    }
+}
+
+#[test]
+fn partial_verdict_says_so_in_every_output() {
+    let registers = WRITE_SKEW.replace(":append", ":w").replace("[]", "nil");
+    let folder = Folder::with(&[("a.edn", &registers), ("b.edn", &registers)]);
+    let (one, list) = ("a.edn -c PL-SI", ". -c PL-SI");
+    for text in [folder.check(one).0, folder.check(list).0, folder.page(one)] {
+        assert!(
+            text.contains("in part: snapshot-isolation; not checked"),
+            "{text}"
+        );
+    }
+    assert!(folder.json(one)[0]["not-checked"][0].is_string());
+}
+
+#[test]
 fn json_has_the_verdict_and_the_cycle() {
     let verdicts = one_of_each().json("-m register .");
     let verdicts = Value::from_iter(verdicts.iter().map(|it| it["valid?"].clone()));

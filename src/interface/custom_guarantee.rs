@@ -40,6 +40,7 @@ pub struct CustomGuarantee<P: Protocol> {
     about: &'static str,
     check: Arc<Check<P>>,
     is_eventual: bool,
+    is_essential: bool,
     read_at: Option<Arc<ReadAt<P>>>,
 }
 
@@ -59,6 +60,7 @@ impl<P: Protocol> CustomGuarantee<P> {
             about,
             check: Arc::new(check),
             is_eventual: false,
+            is_essential: false,
             read_at: None,
         }
     }
@@ -84,6 +86,13 @@ impl<P: Protocol> CustomGuarantee<P> {
         self
     }
 
+    /// Makes it what every scenario is about: one in which it judges nothing, in any seed, is unknown.
+    #[must_use]
+    pub fn essential(mut self) -> CustomGuarantee<P> {
+        self.is_essential = true;
+        self
+    }
+
     /// Adds a final read of every key at every server that has to recover ([`Cluster::is_sound`](crate::Cluster::is_sound)).
     ///
     /// `read_at` makes the request, which the client must send to that server alone. It returns `None` for a server that holds no
@@ -105,6 +114,11 @@ impl<P: Protocol> CustomGuarantee<P> {
     /// Description in a few words.
     pub fn about(&self) -> &'static str {
         self.about
+    }
+
+    /// Whether it is [`CustomGuarantee::essential`].
+    pub fn is_essential(&self) -> bool {
+        self.is_essential
     }
 
     /// Whether it is [`CustomGuarantee::eventual`].

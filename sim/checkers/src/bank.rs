@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use crate::support::{counted, done};
-use crate::{Figure, Findings, Names, Operation};
+use crate::{AcknowledgedWrites, Figure, Findings, Names, Operation};
 
 /// An operation on a bank. Accounts are keys.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -52,7 +52,6 @@ pub fn check(
         None => first.map(|(index, _, balances)| (sum(balances), Some(index))),
     };
     for (index, _, balances) in reads() {
-        findings.judged += 1;
         let read = || names.operation(index);
         let is_unexpected = |key| accounts.as_ref().is_some_and(|it| !it.contains(&key));
         if let Some(&(key, _)) = balances.iter().find(|it| is_unexpected(it.0)) {
@@ -91,12 +90,42 @@ pub fn check(
         }
     }
     findings.count("read-count", reads().count());
-    match total.map(|it| i64::try_from(it.0)) {
-        Some(Ok(total)) => findings.figures.push(("total", Figure::Number(total))),
-        Some(Err(_)) => {}
-        None => findings.unknown = Some("no read returned balances".to_owned()),
+    if let Some(Ok(total)) = total.map(|it| i64::try_from(it.0)) {
+        findings.figures.push(("total", Figure::Number(total)));
     }
-    findings.or_unknown("no read completed")
+    match first {
+        Some((index, ..)) => weigh(history, options, index, findings),
+        None => findings.or_unknown("no read returned balances"),
+    }
+}
+
+/// Counts the reads that could have failed. `first` is the index of the read that gives the total, unless the options do.
+fn weigh(
+    history: &[Operation<Input, Output>],
+    options: &Options,
+    first: usize,
+    mut findings: Findings,
+) -> Findings {
+    let mut transfers = AcknowledgedWrites::default();
+    for (index, transfer, _) in done(history).filter(|it| it.1.input != Input::Read) {
+        transfers.add(0, index, transfer.invoked);
+    }
+    let state = |index: usize| BTreeSet::from_iter(history[index].output().into_iter().flatten());
+    let (at_first, is_given) = (state(first), options.total.is_some());
+    for (index, read, _) in done(history).filter(|it| it.1.input == Input::Read) {
+        let could_show = is_given && transfers.could_show(0, index, read.returned);
+        findings.judged += u64::from(could_show || state(index) != at_first);
+    }
+    if is_given {
+        return findings.or_unread(true);
+    }
+    if transfers.could_show(0, first, history[first].returned) {
+        let part = "the transfers before the first read, whose sum is taken for the total (give --total-amount)";
+        findings.unchecked.push(part.to_owned());
+    }
+    findings.or_unknown(
+        "no two reads have different balances, and the total is not known (give --total-amount)",
+    )
 }
 
 fn sum(balances: &Output) -> i128 {

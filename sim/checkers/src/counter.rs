@@ -1,9 +1,9 @@
 //! Jepsen's counter: every read lies between the adds that must have happened and those that may have.
 //!
-//! The counter begins at 0. Jepsen refuses negative adds; here one that may have happened lowers the lower bound.
+//! The counter begins at 0 by default. Jepsen refuses negative adds; here one that may have happened lowers the lower bound.
 
 use crate::support::done;
-use crate::{Findings, Names, Operation};
+use crate::{AcknowledgedWrites, Findings, Names, Operation};
 
 /// An operation on a counter.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -18,10 +18,13 @@ pub enum Input {
 /// The value that a read returned. That of an add is ignored.
 pub type Output = i64;
 
-/// Options of [`check`]. There are none yet.
+/// Options of [`check`].
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
-pub struct Options {}
+pub struct Options {
+    /// The value of the counter at first.
+    pub initial: i64,
+}
 
 /// Sums of the adds up to some position.
 #[derive(Clone, Copy, Default)]
@@ -65,16 +68,33 @@ impl Timeline {
 }
 
 /// Finds `out-of-bounds`.
-pub fn check(history: &[Operation<Input, Output>], _: &Options, names: &dyn Names) -> Findings {
+pub fn check(
+    history: &[Operation<Input, Output>],
+    options: &Options,
+    names: &dyn Names,
+) -> Findings {
     let mut findings = Findings::default();
     let acknowledged = Timeline::new(history, |it| it.output().map(|_| it.returned));
     let begun = Timeline::new(history, |it| (!it.has_failed()).then_some(it.invoked));
-    for (index, read, &value) in done(history).filter(|it| it.1.input == Input::Read) {
-        findings.judged += 1;
+    let mut adds = AcknowledgedWrites::default();
+    for (index, add, _) in
+        done(history).filter(|it| !matches!(it.1.input, Input::Read | Input::Add(0)))
+    {
+        adds.add(0, index, add.invoked);
+    }
+    let reads = || done(history).filter(|it| it.1.input == Input::Read);
+    let initial = i128::from(options.initial);
+    for (index, read, &value) in reads() {
+        let until = if initial == 0 {
+            read.returned
+        } else {
+            u64::MAX
+        };
+        findings.judged += u64::from(value != options.initial || adds.could_show(0, index, until));
         let certain = acknowledged.before(read.invoked);
         let possible = begun.before(read.returned.saturating_add(1));
-        let lower = certain.positive + possible.negative;
-        let upper = possible.positive + certain.negative;
+        let lower = initial + certain.positive + possible.negative;
+        let upper = initial + possible.positive + certain.negative;
         if (lower..=upper).contains(&i128::from(value)) {
             continue;
         }
@@ -94,5 +114,5 @@ pub fn check(history: &[Operation<Input, Output>], _: &Options, names: &dyn Name
             (text, last_add.into_iter().chain([index]).collect())
         });
     }
-    findings.or_unknown("no read completed")
+    findings.or_unread(reads().next().is_some())
 }

@@ -1,10 +1,10 @@
 //! Maelstrom's g-counter and pn-counter: every final read is the sum of the acknowledged adds and of some of the unknown ones.
 //!
-//! The counter begins at 0. Reads that are not final may return anything.
+//! The counter begins at 0 by default. Reads that are not final may return anything.
 
 use crate::subset_sums::SubsetSums;
 use crate::support::{counted, done};
-use crate::{Figure, Findings, Names, Operation, Outcome};
+use crate::{AcknowledgedWrites, Figure, Findings, Names, Operation, Outcome};
 
 /// An operation on a counter.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -27,6 +27,8 @@ pub type Output = i64;
 pub struct Options {
     /// Whether all final reads must return the same value.
     pub agree: bool,
+    /// The value of the counter at first.
+    pub initial: i64,
 }
 
 /// Finds `wrong-final-read` and `final-reads-differ`.
@@ -36,18 +38,23 @@ pub fn check(
     names: &dyn Names,
 ) -> Findings {
     let mut findings = Findings::default();
-    let (mut acknowledged, mut unknown) = (0_i128, Vec::new());
-    for operation in history {
+    let (mut acknowledged, mut unknown) = (i128::from(options.initial), Vec::new());
+    let mut adds = AcknowledgedWrites::default();
+    for (index, operation) in history.iter().enumerate() {
         match (operation.input, &operation.outcome) {
-            (Input::Add(amount), Outcome::Ok(_)) => acknowledged += i128::from(amount),
+            (Input::Add(amount), Outcome::Ok(_)) if amount != 0 => {
+                acknowledged += i128::from(amount);
+                adds.add(0, index, operation.invoked);
+            }
             (Input::Add(amount), Outcome::Unknown) => unknown.push(amount),
             _ => {}
         }
     }
     let mut sums = SubsetSums::new(&unknown);
     let mut first = None;
-    for (index, _, &value) in done(history).filter(|it| it.1.input == Input::FinalRead) {
-        findings.judged += 1;
+    for (index, read, &value) in done(history).filter(|it| it.1.input == Input::FinalRead) {
+        findings.judged +=
+            u64::from(value != options.initial || adds.could_show(0, index, read.returned));
         match sums.contains(i128::from(value) - acknowledged) {
             Some(true) => {}
             Some(false) => findings.report("wrong-final-read", || {
@@ -81,7 +88,10 @@ pub fn check(
         (findings.figures).push(("acknowledged-sum", Figure::Number(sum)));
     }
     findings.count("unknown-add-count", unknown.len());
-    findings.or_unknown("no final read completed, and other reads may return anything")
+    match first {
+        Some(_) => findings.or_unread(true),
+        None => findings.or_unknown("no final read completed, and other reads may return anything"),
+    }
 }
 
 fn expectation(acknowledged: i128, unknown: usize, (least, most): (i128, i128)) -> String {

@@ -8,15 +8,19 @@ pub struct Findings {
     pub anomalies: Vec<Anomaly>,
     /// Why the history proves nothing, such as that no read completed.
     pub unknown: Option<String>,
-    /// Number of operations whose wrong result would have been an anomaly.
+    /// Whether it is unknown only because no operation was judged. Other keys, or other runs of the same test, can make up for that.
+    pub lacks_evidence: bool,
+    /// Number of operations that could have failed. A read counts only if there is a write for it to show.
     pub judged: u64,
+    /// The parts of the model that the checker could not judge. A verdict that the history is valid has to name them.
+    pub unchecked: Vec<String>,
     /// The weakest consistency models that the anomalies rule out.
     pub ruled_out: Vec<&'static str>,
     /// Stronger ones, which are ruled out with them.
     pub also_ruled_out: Vec<&'static str>,
     /// Counts and times that decide nothing, under the names that Jepsen gives them, such as `stale-count`.
     pub figures: Vec<(&'static str, Figure)>,
-    /// Sentences for the reader, such as that the checker is incomplete.
+    /// Sentences for the reader, such as a hint at an option.
     pub notes: Vec<String>,
 }
 

@@ -7,6 +7,7 @@ pub mod bank;
 pub mod counter;
 pub mod echo;
 pub mod eventual_counter;
+mod evidence;
 mod findings;
 pub mod kafka;
 mod linearize;
@@ -22,5 +23,6 @@ mod tests;
 pub mod total_queue;
 pub mod transactions;
 
+pub use self::evidence::AcknowledgedWrites;
 pub use self::findings::{Anomaly, Edge, Figure, Findings};
 pub use self::operation::{Names, Numbers, Operation, Outcome};

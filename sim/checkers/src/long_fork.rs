@@ -86,16 +86,33 @@ pub fn check(
         reads += 1;
         early += usize::from(seen.is_empty());
         late += usize::from(seen.len() == keys.len());
-        findings.judged += u64::from(!keys.is_empty());
         groups.entry(keys).or_default().push((seen, index));
     }
-    for group in groups.into_values() {
+    for (keys, group) in groups {
+        findings.judged += count_judged(history, &writes, &keys, &group);
         report_forks(group, &writes, names, &mut findings);
     }
     findings.count("reads-count", reads);
     findings.count("early-read-count", early);
     findings.count("late-read-count", late);
-    findings.or_unknown("no read completed")
+    findings.or_unknown("no two reads of a group could have seen two writes")
+}
+
+/// The number of reads of a group that could have forked from its first. That takes two writes, each acknowledged or shown.
+fn count_judged(
+    history: &[Operation<Input, Output>],
+    writes: &Map<u64, (usize, u64)>,
+    keys: &BTreeSet<u64>,
+    group: &[Read],
+) -> u64 {
+    let is_written = |key: &&u64| {
+        let write = writes.get(*key).map(|it| &history[it.0]);
+        write.is_some_and(|it| it.output().is_some()) || group.iter().any(|it| it.0.contains(*key))
+    };
+    match keys.iter().filter(is_written).count() {
+        0 | 1 => 0,
+        _ => group.len() as u64 - 1,
+    }
 }
 
 fn report_forks(

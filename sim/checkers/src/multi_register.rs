@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use crate::linearize::{self, Call, Effect, Verdict};
 use crate::support::{Map, done};
-use crate::{Findings, Names, Operation};
+use crate::{AcknowledgedWrites, Findings, Names, Operation};
 
 /// A step of a transaction.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -40,6 +40,8 @@ pub type Output = Vec<Step>;
 pub struct Options {
     /// The value of every register at first; `None` for nil.
     pub initial: Option<u64>,
+    /// The registers that begin with another value than `initial`.
+    pub initial_by_key: BTreeMap<u64, Option<u64>>,
     /// Whether a read of nil says that the register was nil. For Knossos it says nothing.
     pub strict: bool,
     /// Steps of the search, beyond a few for each operation, after which the result is unknown.
@@ -50,9 +52,16 @@ impl Default for Options {
     fn default() -> Self {
         Options {
             initial: None,
+            initial_by_key: BTreeMap::new(),
             strict: false,
             budget: linearize::BUDGET,
         }
+    }
+}
+
+impl Options {
+    fn initial_of(&self, key: u64) -> Option<u64> {
+        *self.initial_by_key.get(&key).unwrap_or(&self.initial)
     }
 }
 
@@ -69,6 +78,8 @@ struct Checker<'a> {
     options: &'a Options,
     names: &'a dyn Names,
     budget: u64,
+    acknowledged: AcknowledgedWrites,
+    has_reads: bool,
     findings: Findings,
 }
 
@@ -78,11 +89,21 @@ pub fn check(
     options: &Options,
     names: &dyn Names,
 ) -> Findings {
+    let mut acknowledged = AcknowledgedWrites::default();
+    for (index, operation, steps) in done(history) {
+        for step in steps {
+            if let Step::Write { key, .. } = step {
+                acknowledged.add(*key, index, operation.invoked);
+            }
+        }
+    }
     let mut checker = Checker {
         history,
         options,
         names,
         budget: options.budget,
+        acknowledged,
+        has_reads: false,
         findings: Findings::default(),
     };
     let transactions = (0..history.len())
@@ -95,7 +116,7 @@ pub fn check(
     for group in groups {
         checker.search(&group);
     }
-    (checker.findings).or_unknown("no transaction that reads a value completed")
+    checker.findings.or_unread(checker.has_reads)
 }
 
 impl Checker<'_> {
@@ -115,7 +136,10 @@ impl Checker<'_> {
                 Step::Read { .. } if operation.output().is_none() => {}
                 Step::Read { value: None, .. } if !self.options.strict => {}
                 Step::Read { key, value } => {
-                    is_judged = true;
+                    self.has_reads = true;
+                    let until = value.map_or(operation.returned, |_| u64::MAX);
+                    is_judged |= value != self.options.initial_of(key)
+                        || self.acknowledged.could_show(key, index, until);
                     let expected = match transaction.writes.get(&key) {
                         Some(&written) => Some(written),
                         None => *transaction.reads.entry(key).or_insert(value),
@@ -140,8 +164,12 @@ impl Checker<'_> {
 
     fn search(&mut self, group: &[Transaction]) {
         let (mut keys, mut values) = (Numbering::default(), Numbering::default());
-        values.number(self.options.initial);
-        let mut pair = |key: u64, value| (keys.number(key) as usize, values.number(value));
+        // The search begins with the number 0 in every register.
+        values.number(None);
+        let mut pair = |key: u64, value| {
+            let changed = (value != self.options.initial_of(key)).then_some(value);
+            (keys.number(key) as usize, values.number(changed))
+        };
         let calls: Vec<Call> = (group.iter())
             .map(|it| {
                 let reads = it.reads.iter().map(|(&k, &v)| pair(k, v)).collect();
@@ -155,19 +183,13 @@ impl Checker<'_> {
                 self.findings.unknown = Some(linearize::out_of_steps(self.options.budget));
             }
             Verdict::Stuck { index, state } => {
-                let held = |key| values.all[state[keys.numbers[&key] as usize] as usize];
+                let held = |key| {
+                    let changed = values.all[state[keys.numbers[&key] as usize] as usize];
+                    changed.unwrap_or(self.options.initial_of(key))
+                };
                 let stuck = &group[group.partition_point(|it| it.index < index)];
                 let example = || explain(self.history, stuck, held, self.names);
                 self.findings.report("not-linearizable", example);
-                let mut unwritten = stuck.reads.iter().filter(|it| held(*it.0).is_none());
-                if let Some(value) = unwritten.find_map(|it| *it.1)
-                    && self.findings.notes.is_empty()
-                {
-                    self.findings.notes.push(format!(
-                        "Registers begin as nil. If they begin as {}, give that as their initial value.",
-                        self.names.value(value)
-                    ));
-                }
             }
         }
     }

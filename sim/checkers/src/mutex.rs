@@ -59,7 +59,9 @@ pub fn check(
             Call::new(index, operation, effect)
         })
         .collect();
-    findings.judged = done(history).count() as u64;
+    let acquires = done(history).filter(|it| it.1.input == Input::Acquire);
+    // The first acquire finds the lock free in any system.
+    findings.judged = acquires.skip(1).count() as u64;
     match linearize::search(&calls, 1, &mut options.budget.clone()) {
         Verdict::Linearizable => {}
         Verdict::Stuck { index, .. } => {
@@ -67,7 +69,7 @@ pub fn check(
         }
         Verdict::OutOfSteps => findings.unknown = Some(linearize::out_of_steps(options.budget)),
     }
-    findings.or_unknown("no acquire or release succeeded")
+    findings.or_unknown("fewer than two acquires succeeded")
 }
 
 fn explain(

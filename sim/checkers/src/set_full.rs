@@ -92,17 +92,18 @@ pub fn check(
             is_present
         });
     }
-    checker.judge_elements();
+    let has_stable = checker.judge_elements();
     checker.report_unexpected();
     let mut findings = checker.findings;
-    findings.judged = reads.len() as u64;
+    findings.judged = if has_stable { reads.len() as u64 } else { 0 };
     if reads.is_empty() {
-        findings.unknown = Some("no read completed".to_owned());
-    } else if options.strict && reads.iter().all(|it| it.1.input != Input::FinalRead) {
+        return findings.or_unread(false);
+    }
+    if options.strict && reads.iter().all(|it| it.1.input != Input::FinalRead) {
         let note = "No final read completed, so only the last read had to be complete.";
         findings.notes.push(note.to_owned());
     }
-    findings
+    findings.or_unknown("the last read has no element that was added")
 }
 
 impl<'a> Checker<'a> {
@@ -215,7 +216,8 @@ impl<'a> Checker<'a> {
         });
     }
 
-    fn judge_elements(&mut self) {
+    /// Returns whether an element is stable.
+    fn judge_elements(&mut self) -> bool {
         let (history, names) = (self.history, self.names);
         let (mut stable, mut lost, mut stale) = (0, 0, 0);
         let (mut stable_latencies, mut lost_latencies) = (Vec::new(), Vec::new());
@@ -249,9 +251,6 @@ impl<'a> Checker<'a> {
             }
         }
         let findings = &mut self.findings;
-        if stable == 0 {
-            findings.unknown = Some("the last read has no element that was added".to_owned());
-        }
         findings.count("attempt-count", self.elements.len());
         findings.count("stable-count", stable);
         findings.count("lost-count", lost);
@@ -261,6 +260,7 @@ impl<'a> Checker<'a> {
         findings.count("duplicated-count", duplicated.count());
         (findings.figures).extend(quantiles("stable-latencies", stable_latencies));
         (findings.figures).extend(quantiles("lost-latencies", lost_latencies));
+        stable > 0
     }
 
     fn report_unexpected(&mut self) {

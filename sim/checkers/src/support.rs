@@ -32,12 +32,4 @@ impl Findings {
         let count = i64::try_from(count).unwrap_or(i64::MAX);
         self.figures.push((name, Figure::Number(count)));
     }
-
-    /// Makes the result unknown, for the given reason, if no operation was judged.
-    pub(crate) fn or_unknown(mut self, reason: &str) -> Findings {
-        if self.judged == 0 && self.unknown.is_none() {
-            self.unknown = Some(reason.to_owned());
-        }
-        self
-    }
 }

@@ -1,6 +1,7 @@
 //! Jepsen's total queue: what goes in comes out, in any order, and nothing else does.
 //!
-//! The history must empty the queue at its end. An element may be enqueued several times, and must then come out as often.
+//! The history should empty the queue at its end, or a missing element makes the result unknown.
+//! An element may be enqueued several times, and must then come out as often.
 
 use std::collections::BTreeMap;
 
@@ -68,20 +69,29 @@ pub fn check(
         history.iter().filter(is_unknown).count()
     };
     let (lost, dequeues) = (sum(Element::lost), unknown(Input::Dequeue));
-    let drain = done(history).filter(|it| it.1.input == Input::Drain).last();
-    let mut convicts = lost > if options.at_most_once { dequeues } else { 0 };
-    if convicts && unknown(Input::Drain) > 0 {
-        convicts = false;
+    // Only an operation that has left the queue empty shows that an element is not in it.
+    let empties = |(_, it, out): &(usize, &Operation<_, _>, &Output)| {
+        it.input == Input::Drain || it.input == Input::Dequeue && out.is_empty()
+    };
+    let drain = done(history).filter(empties).max_by_key(|it| it.1.invoked);
+    let is_due =
+        |it: &Element| drain.is_some_and(|last| last.1.invoked > history[it.enqueue].returned);
+    let missing = elements.values().filter(|it| is_due(it)).map(Element::lost);
+    let excused = if options.at_most_once { dequeues } else { 0 };
+    let convicts = missing.sum::<usize>() > excused && unknown(Input::Drain) == 0;
+    if lost > excused && !convicts {
         let lost = counted(lost, "element");
-        findings.unknown = Some(format!(
-            "a drain of unknown outcome may have taken the {lost} that never came out"
-        ));
-    } else if convicts && drain.is_none() {
-        let note = "No drain completed: an element that is still in the queue counts as lost.";
-        findings.notes.push(note.to_owned());
+        findings.unknown = Some(match unknown(Input::Drain) {
+            0 => format!(
+                "the {lost} that never came out may still be in the queue: end the history with a drain"
+            ),
+            _ => {
+                format!("a drain of unknown outcome may have taken the {lost} that never came out")
+            }
+        });
     }
     for (&value, element) in &elements {
-        if convicts && element.lost() > 0 {
+        if convicts && element.lost() > 0 && is_due(element) {
             findings.report("lost", || {
                 let text = format!(
                     "expected {} to come out {}, since {} enqueued it, but it came out {}",
@@ -115,8 +125,8 @@ pub fn check(
     findings.count("lost-count", lost);
     let recovered = sum(|it| it.delivered().saturating_sub(it.acknowledged));
     findings.count("recovered-count", recovered);
-    findings.judged = done(history).count() as u64;
-    findings.or_unknown("no operation completed")
+    findings.judged = sum(|it| it.dequeued) as u64;
+    findings.or_unknown("no element came out of the queue")
 }
 
 fn elements(history: &[Operation<Input, Output>]) -> BTreeMap<u64, Element> {

@@ -14,6 +14,7 @@ mod bench_report;
 mod check;
 mod check_inputs;
 mod check_options;
+mod check_store;
 mod ci;
 mod detect_bugs;
 mod determinism;

@@ -134,6 +134,10 @@ pub(crate) fn history(
         let error = errors.get(&operation.id).map(|it| format!(", :error {it}"));
         let error = error.unwrap_or_default();
         let completion = match operation.outcome {
+            // A read that finds no key has read nil. Knossos lets that pass anywhere, as it does a failed read.
+            Outcome::Ok(Response::Refused(_)) if matches!(call, Call::ReadKey(_)) => {
+                event("ok", None) + &error
+            }
             Outcome::Ok(Response::Refused(_)) | Outcome::Failed => event("fail", None) + &error,
             Outcome::Ok(response) => event("ok", Some(response)),
             Outcome::Unknown => {

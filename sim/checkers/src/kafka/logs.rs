@@ -133,6 +133,9 @@ impl Logs {
         let (mut acknowledged, mut unseen) = (0, 0);
         let is_blind = done(history).any(|it| steps(it.1).contains(&Step::UnrecordedPoll));
         let is_due = !options.allow_unseen && !is_blind;
+        let is_poll = |step: &Step| matches!(step, Step::Poll(_));
+        let polls = done(history).filter(|it| steps(it.1).iter().any(is_poll));
+        let last_poll = polls.map(|it| it.1.invoked).max();
         for (&key, log) in &self.logs {
             for (&offset, &(second, b)) in &log.conflicts {
                 findings.report("inconsistent-offsets", || {
@@ -162,7 +165,9 @@ impl Logs {
                     message.check_loss(sender, log, &subject, names, findings);
                 }
                 unseen += usize::from(sender.is_some());
-                if let Some(sender) = sender.filter(|_| is_due) {
+                if let Some(sender) =
+                    sender.filter(|it| is_due && last_poll > Some(history[*it].returned))
+                {
                     findings.report("unseen", || {
                         let text = format!(
                             "expected a poll to return {}, which {} sent, but none did",
@@ -175,7 +180,7 @@ impl Logs {
             }
         }
         self.check_own_sends(history, names, findings);
-        report_counts(acknowledged, unseen, options, findings);
+        report_counts(acknowledged, unseen, is_blind, options, findings);
     }
 
     fn check_own_sends(&self, history: &History, names: &dyn Names, findings: &mut Findings) {
@@ -196,15 +201,29 @@ impl Logs {
     }
 }
 
-fn report_counts(acknowledged: usize, unseen: usize, options: &Options, findings: &mut Findings) {
+fn report_counts(
+    acknowledged: usize,
+    unseen: usize,
+    is_blind: bool,
+    options: &Options,
+    findings: &mut Findings,
+) {
     findings.count("acknowledged-count", acknowledged);
     findings.count("unseen-count", unseen);
     let is_reported = findings.anomalies.iter().any(|it| it.name == "unseen");
-    if unseen > 0 && !is_reported && !options.allow_unseen {
-        findings.notes.push(format!(
-            "No poll returned {}. That is no anomaly, since the history lacks the results of some polls.",
-            counted(unseen, "acknowledged message")
-        ));
+    if unseen == 0 || is_reported || options.allow_unseen {
+        return;
+    }
+    let messages = counted(unseen, "acknowledged message");
+    match is_blind {
+        true => (findings.unchecked).push(format!(
+            "{messages} that no poll returned, since the history lacks the results of some polls"
+        )),
+        false => {
+            findings.unknown = Some(format!(
+                "no poll completed after the sends of {messages}: end the history with polls of every key"
+            ));
+        }
     }
 }
 

@@ -100,8 +100,12 @@ pub fn check(
     if options.strict {
         commits::check(history, names, &mut findings);
     }
-    findings.judged += done(history).filter(|it| !steps(it.1).is_empty()).count() as u64;
-    findings.or_unknown("no send or poll completed")
+    let has_messages = done(history).any(|it| polled(it.1).next().is_some());
+    findings.judged = match has_messages {
+        true => findings.judged + done(history).filter(|it| !steps(it.1).is_empty()).count() as u64,
+        false => 0,
+    };
+    findings.or_unknown("no poll returned a message")
 }
 
 /// The steps of an operation, with all that the client learnt.

@@ -31,7 +31,8 @@ proptest! {
                 }
             }
             let sums = || subsets(&possible).map(|it| sum(&it) + sum(&certain));
-            reads += 1;
+            let is_added = |it: &crate::Operation<_, _>| !matches!(it.input, counter::Input::Read | counter::Input::Add(0));
+            reads += u64::from(value != 0 || history.iter().any(|it| is_added(it) && it.output().is_some() && it.invoked < read.returned));
             wrong += u64::from(sums().all(|it| it < value.into()) || sums().all(|it| it > value.into()));
         }
         let findings = counter::check(&history, &Default::default(), &Numbers);
@@ -55,9 +56,13 @@ proptest! {
             ("wrong-final-read", finals.iter().any(is_wrong)),
             ("final-reads-differ", agree && finals.iter().any(|&it| it != finals[0])),
         ]);
-        let findings = eventual_counter::check(&history, &eventual_counter::Options { agree }, &Numbers);
+        let findings = eventual_counter::check(&history, &eventual_counter::Options { agree, initial: 0 }, &Numbers);
         prop_assert_eq!(names(&findings), expected);
-        prop_assert_eq!(findings.unknown.is_some(), finals.is_empty());
+        if finals.is_empty() || finals.iter().any(|it| *it != 0) {
+            prop_assert_eq!(findings.unknown.is_some(), finals.is_empty());
+        } else if certain.iter().all(|it| *it == 0) {
+            prop_assert!(findings.lacks_evidence);
+        }
     }
 
     #[test]
@@ -104,7 +109,10 @@ fn eventual_counter_final_reads_need_a_subset_and_may_have_to_agree() {
         let history = sequence(adds.into_iter().chain(reads));
         eventual_counter::check(
             &history,
-            &eventual_counter::Options { agree: true },
+            &eventual_counter::Options {
+                agree: true,
+                initial: 0,
+            },
             &Numbers,
         )
     };

@@ -134,7 +134,7 @@ proptest! {
         let places = [None, Some(0), Some(1), Some(2)];
         let expected = (0..64).any(|it| is_run_of(&history, [it % 4, it / 4 % 4, it / 16].map(|it| places[it])));
         let findings = check(&history, &Options { strict: true, ..Options::default() }, &Numbers);
-        prop_assert_eq!(findings.anomalies.is_empty(), expected, "{:?}", findings);
+        prop_assert_eq!(findings.is_valid() == Some(true) || findings.lacks_evidence && findings.anomalies.is_empty(), expected, "{:?}", findings);
     }
 
     #[test]
@@ -292,7 +292,7 @@ fn strict_kafka_judges_committed_offsets() {
     assert!(run(&back, false).anomalies.is_empty());
     for kept in [2, 5] {
         let lowered = [list(0), commit(5), commit(2), list(kept)];
-        assert_eq!(run(&lowered, true).is_valid(), Some(true));
+        assert_eq!(run(&lowered, true).anomalies, []);
     }
 }
 
@@ -301,8 +301,8 @@ fn kafka_excuses_unseen_messages_if_a_poll_has_no_recorded_result() {
     let check = |call| after_sends(&[call], false);
     assert_eq!(names(&check(one(Step::Poll(vec![])))), ["unseen"].into());
     let timed_out = (Input::Steps(vec![Step::UnrecordedPoll]), Unknown);
-    assert_eq!(names(&check(timed_out)), ["unseen"].into());
-    let excused = check(one(Step::UnrecordedPoll));
+    assert_eq!(check(timed_out).is_valid(), None);
+    let excused = after_sends(&[one(poll(&[(0, 10)])), one(Step::UnrecordedPoll)], false);
     assert_eq!(excused.is_valid(), Some(true));
-    assert!(excused.notes[0].contains("3 acknowledged messages"));
+    assert!(excused.unchecked[0].contains("2 acknowledged messages"));
 }

@@ -72,8 +72,8 @@ proptest! {
     fn mutex_equals_brute_force_on_small_histories(history in histories((prop_oneof![Just(Acquire), Just(Release)], Just(())), 10)) {
         let step = |&held: &bool, it: &Operation<_, _>| (held == (it.input == Release)).then_some(!held);
         let expected = has_order(&history.iter().collect::<Vec<_>>(), &false, &step);
-        let is_judged = history.iter().any(|it| it.output().is_some());
-        prop_assert_eq!(mutex::check(&history, &Default::default(), &Numbers).is_valid(), is_judged.then_some(expected));
+        let is_judged = history.iter().filter(|it| it.input == Acquire && it.output().is_some()).count() > 1;
+        prop_assert_eq!(mutex::check(&history, &Default::default(), &Numbers).is_valid(), (is_judged || !expected).then_some(expected));
     }
 
     #[test]
@@ -226,11 +226,4 @@ fn multi_register_shows_a_fractured_read() {
         &[0, 1, 2],
         "0 = 6 and 1 = 6, but it read 0 = 6 and 1 = 5",
     );
-}
-
-#[test]
-fn multi_register_suggests_an_initial_value() {
-    let steps = [vec![read(0, 7)], vec![write(0, 7)]];
-    let findings = check_registers(&sequence(steps.map(|it| (it.clone(), Ok(it)))));
-    assert!(findings.notes[0].contains("begin as 7"), "{findings:?}");
 }

@@ -105,8 +105,13 @@ proptest! {
         }
         let unknown = |input| history.iter().filter(|it| it.input == input && it.outcome == Unknown).count();
         let is_short = !can_match(&enqueued, &dequeued, if at_most_once { unknown(Dequeue) } else { 0 });
+        let empties = |it: &&crate::Operation<_, Vec<u64>>| it.input == Drain && it.output().is_some() || it.input == Dequeue && it.output().is_some_and(Vec::is_empty);
+        let emptied = history.iter().filter(empties).map(|it| it.invoked).max();
+        let last_enqueue = |value| history.iter().rfind(|it| it.input == Enqueue(value) && it.output().is_some()).map(|it| it.returned);
+        enqueued.retain(|value| last_enqueue(*value) < emptied);
+        let is_lost = !can_match(&enqueued, &dequeued, if at_most_once { unknown(Dequeue) } else { 0 });
         let expected = holding([
-            ("lost", is_short && unknown(Drain) == 0),
+            ("lost", is_lost && unknown(Drain) == 0),
             ("unexpected", dequeued.iter().any(|&value| history.iter().all(|it| it.input != Enqueue(value)))),
         ]);
         let findings = total_queue::check(&history, &total_queue::Options { at_most_once }, &Numbers);

@@ -33,14 +33,14 @@ proptest! {
         let moved = if negative_balances { -9..=9 } else { 0..=2 };
         let states: Vec<bank::Output> = moved.map(|it| vec![(0, Some(2 - it)), (1, Some(it))]).collect();
         let options = bank::Options { total: Some(2), accounts: Some(vec![0, 1]), negative_balances };
-        prop_assert_eq!(check_bank(&reads, &options).is_valid(), Some(reads.iter().all(|it| states.contains(it))));
+        prop_assert_eq!(check_bank(&reads, &options).anomalies.is_empty(), reads.iter().all(|it| states.contains(it)));
     }
 
     #[test]
     fn long_fork_equals_brute_force_on_small_histories(masks in prop::collection::vec(0..8_u8, 1..6)) {
         let orders = [[1, 2], [1, 4], [2, 1], [2, 4], [4, 1], [4, 2]];
         let has_order = orders.iter().any(|[a, b]| masks.iter().all(|it| [0, *a, a | b, 7].contains(it)));
-        prop_assert_eq!(check_forks(&masks, None).is_valid(), Some(has_order));
+        prop_assert_eq!(check_forks(&masks, None).anomalies.is_empty(), has_order);
     }
 
     #[test]

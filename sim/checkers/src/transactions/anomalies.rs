@@ -41,7 +41,7 @@ impl Order {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) struct Kind(u8);
 
-pub(super) const NAMES: [&str; 25] = [
+pub(super) const NAMES: [&str; 29] = [
     "G0",
     "G0-process",
     "G0-realtime",
@@ -67,6 +67,10 @@ pub(super) const NAMES: [&str; 25] = [
     "lost-update",
     "cyclic-versions",
     "garbage-read",
+    "OTV",
+    "fractured-read",
+    "causality-violation",
+    "long-fork",
 ];
 
 impl Kind {
@@ -80,6 +84,18 @@ impl Kind {
     pub(super) const LOST_UPDATE: Kind = Kind(22);
     pub(super) const CYCLIC_VERSIONS: Kind = Kind(23);
     pub(super) const GARBAGE_READ: Kind = Kind(24);
+    pub(super) const OTV: Kind = Kind(25);
+    pub(super) const FRACTURED_READ: Kind = Kind(26);
+    pub(super) const CAUSALITY: Kind = Kind(27);
+    pub(super) const LONG_FORK: Kind = Kind(28);
+
+    /// The anomalies of visibility, from the worst to the mildest, each with the class of cycles among which it is.
+    const OF_VISIBILITY: [(Kind, Class); 4] = [
+        (Kind::OTV, Class::Single),
+        (Kind::FRACTURED_READ, Class::Single),
+        (Kind::CAUSALITY, Class::Single),
+        (Kind::LONG_FORK, Class::Nonadjacent),
+    ];
 
     pub(super) const fn cycle(class: Class, order: Order) -> Kind {
         Kind(class as u8 * 3 + order as u8)
@@ -115,7 +131,8 @@ impl Kinds {
         self.0 & other.0 != 0
     }
 
-    /// What is forbidden with the anomaly of this name: a cycle brings the worse classes and the weaker orders with it.
+    /// What is forbidden with the anomaly of this name: a cycle brings the worse classes and the weaker orders with it, and an
+    /// anomaly of visibility the worse ones and G1.
     pub(super) fn named(name: &str) -> Option<Kinds> {
         let name = name.to_ascii_lowercase();
         let (base, order) = match (
@@ -147,13 +164,23 @@ impl Kinds {
             "g2" | "g2-item" => Class::G2,
             _ => {
                 let place = NAMES.iter().position(|it| it.eq_ignore_ascii_case(&name))?;
-                return Some(Kinds(1 << place));
+                let kind = Kind(place as u8);
+                let levels = Kind::OF_VISIBILITY.map(|it| it.0);
+                let Some(level) = levels.iter().position(|it| *it == kind) else {
+                    return Some(Kinds(1 << place));
+                };
+                let mut kinds = Kinds::named("G1")?;
+                levels[..=level].iter().for_each(|it| kinds.add(*it));
+                return Some(kinds);
             }
         };
         for class in Class::ALL.into_iter().filter(|it| *it <= mildest) {
             for order in Order::ALL.into_iter().filter(|it| *it <= order) {
                 kinds.add(Kind::cycle(class, order));
             }
+        }
+        for (kind, _) in Kind::OF_VISIBILITY.iter().filter(|it| it.1 <= mildest) {
+            kinds.add(*kind);
         }
         Some(kinds)
     }

@@ -338,25 +338,9 @@ impl Search<'_> {
     }
 
     /// The edges by which an entry was reached, those through junctions joined into one.
-    fn walk_to(&self, mut entry: u32) -> Vec<Link> {
-        let mut walk: Vec<Link> = Vec::new();
-        while let (parent, link) = self.parents[entry as usize]
-            && parent != NONE
-        {
-            let link = self.graph.links[link as usize];
-            match walk.last_mut() {
-                Some(later) if later.dependency == Dependency::Onward => {
-                    *later = Link {
-                        to: later.to,
-                        effect: later.effect,
-                        ..link
-                    }
-                }
-                _ => walk.push(link),
-            }
-            entry = parent;
-        }
-        walk.reverse();
-        walk
+    fn walk_to(&self, entry: u32) -> Vec<Link> {
+        let parent = |entry: u32| Some(self.parents[entry as usize]).filter(|it| it.0 != NONE);
+        let parents = std::iter::successors(parent(entry), |it| parent(it.0));
+        Link::joined(parents.map(|it| self.graph.links[it.1 as usize]))
     }
 }

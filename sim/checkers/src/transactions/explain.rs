@@ -1,8 +1,9 @@
 //! Sentences about steps and edges, in the words of the history.
 
+use super::anomalies::Kind;
 use super::graph::{Dependency, Link};
 use super::store::{Stored, Transactions};
-use crate::{Edge, Names};
+use crate::{Anomaly, Edge, Names};
 
 /// Number of elements that are shown from the end of a list.
 const ELEMENTS_SHOWN: usize = 8;
@@ -84,8 +85,29 @@ impl Words<'_> {
         indices
     }
 
+    /// The anomaly that a cycle is. `overwrite` gives the reason of a ww or rw edge.
+    pub(super) fn cycle(
+        self,
+        kind: Kind,
+        links: &[Link],
+        overwrite: &dyn Fn(Link) -> String,
+    ) -> Anomaly {
+        let edges = Vec::from_iter(links.iter().map(|it| self.edge(*it, overwrite)));
+        let mut text = format!(
+            "each of {} transactions must come before the next: ",
+            edges.len()
+        );
+        for (link, edge) in links.iter().zip(&edges) {
+            text += &format!("{} -{}-> ", self.transaction(link.from), edge.kind);
+        }
+        text += &self.transaction(links[0].from);
+        let mut anomaly = Anomaly::new(kind.name(), text, edges.iter().map(|it| it.from).collect());
+        anomaly.cycle = edges;
+        anomaly
+    }
+
     /// An edge with its reason. `overwrite` gives that of a ww or rw edge.
-    pub(super) fn edge(self, link: Link, overwrite: &dyn Fn(Link) -> String) -> Edge {
+    fn edge(self, link: Link, overwrite: &dyn Fn(Link) -> String) -> Edge {
         let (from, to) = (self.transaction(link.from), self.transaction(link.to));
         let (kind, text) = match link.dependency {
             Dependency::Ww => ("ww", overwrite(link)),

@@ -48,6 +48,25 @@ impl Link {
             effect,
         }
     }
+
+    /// The edges of a walk, given from the last to the first. Those through junctions are joined into one.
+    pub(super) fn joined(backwards: impl Iterator<Item = Link>) -> Vec<Link> {
+        let mut walk: Vec<Link> = Vec::new();
+        for link in backwards {
+            match walk.last_mut() {
+                Some(later) if later.dependency == Dependency::Onward => {
+                    *later = Link {
+                        to: later.to,
+                        effect: later.effect,
+                        ..link
+                    }
+                }
+                _ => walk.push(link),
+            }
+        }
+        walk.reverse();
+        walk
+    }
 }
 
 /// A node, and its part in an edge.
@@ -77,7 +96,7 @@ impl Builder {
     }
 
     /// Adds a chain of junctions, from each of which its target and all later ones are reached. Returns the first junction.
-    fn chain(&mut self, targets: impl Iterator<Item = End>) -> u32 {
+    pub(super) fn chain(&mut self, targets: impl Iterator<Item = End>) -> u32 {
         let first = self.nodes;
         for target in targets {
             if self.nodes > first {

@@ -4,6 +4,7 @@ use super::anomalies::{Class, Kind, Order};
 use super::cycles;
 use super::explain::Words;
 use super::graph::{Builder, Dependency, End, Graph, Link};
+use super::list_order;
 use super::models::Options;
 use super::overlap::{self, Schedule};
 use super::report::{self, Report};
@@ -32,6 +33,10 @@ pub fn list_append(history: &Transactions, options: &Options, names: &dyn Names)
         latest_reads: Vec::new(),
         rivals: Vec::new(),
     };
+    if options.assumptions.orders().next().is_some() {
+        // A key whose reads have no common order has gone back for somebody.
+        checker.report.forbidden.add(Kind::INCOMPATIBLE_ORDER);
+    }
     let keys = (0..history.keys.len() as u32).filter(|it| writes.is_traceable(*it));
     checker.find_witnesses();
     keys.clone().for_each(|key| checker.trace_key(key));
@@ -44,6 +49,8 @@ pub fn list_append(history: &Transactions, options: &Options, names: &dyn Names)
         mut report,
         mut graph,
         rivals,
+        lists,
+        longest,
         ..
     } = checker;
     let wanted = report.wanted();
@@ -57,7 +64,16 @@ pub fn list_append(history: &Transactions, options: &Options, names: &dyn Names)
     if !report.is_convicted() {
         check_overlap(&mut report, &graph, &rivals);
     }
-    report.finish(&writes)
+    list_order::check(&mut report, &writes, options.assumptions, &|key| {
+        let list = lists.get(longest[key as usize] as usize);
+        list.map_or_else(Vec::new, |it| it.steps(&writes))
+    });
+    // Without any cycle the history is serializable, which is more than these models demand.
+    let beyond = Vec::from_iter(options.beyond_anomalies());
+    if !beyond.is_empty() && !cycles::components(&graph, Order::None).is_empty() {
+        beyond.iter().for_each(|it| report.leave_unchecked(it));
+    }
+    report.finish(&writes, options)
 }
 
 /// Under snapshot isolation, checks that the appends which nobody read can be given an order.
@@ -86,8 +102,8 @@ fn check_overlap(report: &mut Report, graph: &Graph, rivals: &[Vec<End>]) {
                 return report.add_anomaly(anomaly, Kind::cycle(Class::Nonadjacent, order));
             }
             Schedule::Undecided => {
-                let note = "Appends that nobody read have too many orders to try all. A last read of each key would show their order.";
-                return report.findings.notes.push(note.to_owned());
+                let why = "appends that nobody read have too many orders to try all; a last read of each key would show their order";
+                report.findings.unknown = Some(why.to_owned());
             }
             Schedule::Found | Schedule::Impossible(_) => {}
         }
@@ -121,6 +137,17 @@ struct List {
     garbage: Option<usize>,
     aborted: Option<usize>,
     duplicate: Option<usize>,
+}
+
+impl List {
+    /// The step that appended each element, or [`NONE`] if it is no version.
+    fn steps(&self, writes: &Writes) -> Vec<u32> {
+        let step = |(write, is_version): (&u32, &bool)| match is_version {
+            true => writes.get(*write).step,
+            false => NONE,
+        };
+        self.writes.iter().zip(&self.is_version).map(step).collect()
+    }
 }
 
 struct Checker<'a> {

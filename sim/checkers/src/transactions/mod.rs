@@ -26,15 +26,18 @@ mod cycles;
 mod dirty_writes;
 mod explain;
 mod graph;
+mod list_order;
 mod lists;
 mod models;
 mod overlap;
+mod register_visibility;
 mod registers;
 mod report;
 mod store;
 #[cfg(test)]
 mod tests;
 mod versions;
+mod visibility;
 mod writes;
 
 pub use self::lists::list_append;

@@ -2,7 +2,7 @@
 
 use std::sync::LazyLock;
 
-use super::anomalies::{Kinds, NAMES};
+use super::anomalies::{Kinds, NAMES, Order};
 
 /// A model forbids its own anomalies, and those of the models that it implies.
 struct Model {
@@ -28,16 +28,16 @@ const fn model(
 const MODELS: [Model; 25] = [
     model("read-uncommitted", &[], &["G0", "duplicate-elements", "cyclic-versions", "garbage-read"]),
     model("read-committed", &["read-uncommitted"], &["G1"]),
-    model("monotonic-atomic-view", &["read-committed"], &[]),
-    model("monotonic-view", &["read-committed"], &[]),
-    model("monotonic-snapshot-read", &["read-committed"], &[]),
-    model("read-atomic", &["monotonic-atomic-view"], &["internal"]),
-    model("causal-cerone", &["read-atomic"], &[]),
-    model("prefix", &["causal-cerone"], &[]),
+    model("monotonic-atomic-view", &["read-committed"], &["OTV"]),
+    model("monotonic-view", &["monotonic-atomic-view"], &[]),
+    model("monotonic-snapshot-read", &["monotonic-atomic-view"], &[]),
+    model("read-atomic", &["monotonic-atomic-view"], &["internal", "fractured-read"]),
+    model("causal-cerone", &["read-atomic"], &["causality-violation"]),
+    model("prefix", &["causal-cerone"], &["long-fork"]),
     model("cursor-stability", &["read-committed"], &["lost-update"]),
     model("update-atomic", &["read-atomic"], &["lost-update"]),
-    model("parallel-snapshot-isolation", &["causal-cerone", "update-atomic"], &[]),
     model("consistent-view", &["cursor-stability", "monotonic-view"], &["G-single-item"]),
+    model("parallel-snapshot-isolation", &["causal-cerone", "consistent-view", "update-atomic"], &[]),
     model("forward-consistent-view", &["consistent-view"], &[]),
     model("update-serializable", &["forward-consistent-view"], &[]),
     model("repeatable-read", &["cursor-stability", "monotonic-atomic-view"], &["G2-item"]),
@@ -51,6 +51,19 @@ const MODELS: [Model; 25] = [
     model("strong-read-committed", &["strong-session-read-committed", "strong-read-uncommitted"], &["G1c-realtime"]),
     model("strong-snapshot-isolation", &["strong-session-snapshot-isolation", "strong-read-committed"], &["G-nonadjacent-item-realtime"]),
     model("strong-serializable", &["strong-session-serializable", "strong-snapshot-isolation"], &["G2-item-realtime"]),
+];
+
+/// The models that demand more than the absence of their anomalies, each with the rest of what it demands.
+#[rustfmt::skip]
+const PARTIAL_MODELS: [(&str, &str); 8] = [
+    ("monotonic-view", "that a read shows all that the earlier reads of its transaction depend on"),
+    ("monotonic-snapshot-read", "that the reads of a transaction are from ever newer snapshots"),
+    ("cursor-stability", "updates that are lost to a write without a read"),
+    ("update-atomic", "that writers of one key see each other, unless both read it first"),
+    ("consistent-view", "the order of writes that no read shows"),
+    ("parallel-snapshot-isolation", "the order of writes that no read shows"),
+    ("forward-consistent-view", "cycles that depend on when a transaction took its snapshot"),
+    ("update-serializable", "cycles with several rw edges among transactions that write"),
 ];
 
 const ALIASES: [(&str, &str); 20] = [
@@ -145,12 +158,22 @@ pub(super) fn ruled_out(found: Kinds) -> (Vec<&'static str>, Vec<&'static str>) 
     (weakest, others)
 }
 
-/// What the user knows about the order of a register's versions.
+/// What the user knows about the order of a key's versions.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(super) struct Assumptions {
     pub(super) writes_follow_reads: bool,
     pub(super) sequential: bool,
     pub(super) linearizable: bool,
+}
+
+impl Assumptions {
+    /// The orders of transactions in which no key goes back.
+    pub(super) fn orders(self) -> impl Iterator<Item = Order> {
+        let sequential = self.sequential.then_some(Order::Process);
+        sequential
+            .into_iter()
+            .chain(self.linearizable.then_some(Order::Realtime))
+    }
 }
 
 /// What a history of transactions is checked for. The default is strict serializability.
@@ -232,8 +255,8 @@ impl Options {
         Ok(self)
     }
 
-    /// Assumes an order of each register's versions: `wfr-keys`, `sequential-keys` or `linearizable-keys`. What follows from the
-    /// models is used without being named here.
+    /// Assumes an order of each key's versions: `wfr-keys`, `sequential-keys` or `linearizable-keys`. What follows from the
+    /// models is used without being named here. A history that contradicts an assumption has an anomaly.
     pub fn with_assumptions(
         mut self,
         names: impl IntoIterator<Item = impl AsRef<str>>,
@@ -264,6 +287,11 @@ impl Options {
             .iter()
             .map(|it| it.name)
             .chain(["strict-serializable"])
+    }
+
+    /// What the models demand besides the absence of their anomalies.
+    pub(super) fn beyond_anomalies(&self) -> impl Iterator<Item = &'static str> {
+        (self.models.iter()).filter_map(|it| look_up(&PARTIAL_MODELS, it))
     }
 
     pub(super) fn forbidden(&self) -> Kinds {

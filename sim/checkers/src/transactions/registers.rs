@@ -9,15 +9,18 @@ use super::dirty_writes;
 use super::explain::Words;
 use super::graph::{Builder, Dependency, End, Link};
 use super::models::{Assumptions, Options};
+use super::register_visibility;
 use super::report::{self, Report};
 use super::store::{NONE, Stored, Transactions};
 use super::versions::{self, Access, Fact, Sight};
 use super::writes::Writes;
 use crate::{Anomaly, Findings, Names};
 
-const INCOMPLETE: &str = "The check of registers is incomplete: reads show only a part of the order of writes, so an anomaly may go unseen. The model list-append shows all of it.";
+const UNORDERED_WRITES: &str =
+    "anomalies that only the order of overwritten values would show, as list-append does";
 
-/// Checks transactions that write and read registers. It never convicts wrongly, but may miss an anomaly: the problem is NP-complete.
+/// Checks transactions that write and read registers. It never convicts wrongly. Above causal consistency the problem is NP-complete,
+/// so it may miss an anomaly, and [`Findings::unchecked`] says so.
 ///
 /// The result is unknown if a value is written to a key twice, unless other keys show an anomaly.
 pub fn rw_register(history: &Transactions, options: &Options, names: &dyn Names) -> Findings {
@@ -60,11 +63,20 @@ pub fn rw_register(history: &Transactions, options: &Options, names: &dyn Names)
             &checker.implied,
         );
     }
-    let mut findings = checker.report.finish(&writes);
-    if findings.anomalies.is_empty() {
-        findings.notes.push(INCOMPLETE.to_owned());
+    let mut report = checker.report;
+    register_visibility::check(&mut report, &writes, &checker.reads, &checker.assumed);
+    let needs_order = [
+        Kind::LOST_UPDATE,
+        Kind::LONG_FORK,
+        Kind::cycle(Class::Single, Order::None),
+    ];
+    if needs_order.iter().any(|it| report.forbidden.has(*it))
+        || options.beyond_anomalies().next().is_some()
+        || options.assumptions.orders().next().is_some()
+    {
+        report.findings.unchecked = vec![UNORDERED_WRITES.to_owned()];
     }
-    findings
+    report.finish(&writes, options)
 }
 
 /// How far the order of versions is inferred from an order of transactions.
@@ -234,13 +246,8 @@ impl Checker<'_> {
                 order: Order::None,
             }));
         }
-        for (order, is_assumed) in [
-            (Order::Process, self.assumptions.sequential),
-            (Order::Realtime, self.assumptions.linearizable),
-        ] {
-            if is_assumed {
-                versions::add_ordered(self.history, &self.accesses, order, true, &mut self.assumed);
-            }
+        for order in self.assumptions.orders() {
+            versions::add_ordered(self.history, &self.accesses, order, true, &mut self.assumed);
         }
     }
 

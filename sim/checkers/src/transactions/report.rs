@@ -4,10 +4,10 @@ use super::anomalies::{Class, Kind, Kinds, Order};
 use super::cycles::Cycle;
 use super::explain::Words;
 use super::graph::{Builder, Link};
-use super::models::{self, Options};
+use super::models::{self, Assumptions, Options};
 use super::store::{NONE, Stored, Transactions};
 use super::writes::{Write, Writes};
-use crate::{Anomaly, Edge, Findings, Names};
+use crate::{AcknowledgedWrites, Anomaly, Findings, Names};
 
 pub(super) struct Report<'a> {
     pub(super) words: Words<'a>,
@@ -60,23 +60,13 @@ impl<'a> Report<'a> {
         proves: Kind,
         overwrite: &dyn Fn(Link) -> String,
     ) {
-        let edges: Vec<Edge> = cycle
-            .links
-            .iter()
-            .map(|it| self.words.edge(*it, overwrite))
-            .collect();
-        let mut text = format!(
-            "each of {} transactions must come before the next: ",
-            edges.len()
-        );
-        for (link, edge) in cycle.links.iter().zip(&edges) {
-            text += &format!("{} -{}-> ", self.words.transaction(link.from), edge.kind);
-        }
-        text += &self.words.transaction(cycle.links[0].from);
-        let name = Kind::cycle(cycle.class, cycle.order).name();
-        let mut anomaly = Anomaly::new(name, text, edges.iter().map(|it| it.from).collect());
-        anomaly.cycle = edges;
-        self.add_anomaly(anomaly, proves);
+        let kind = Kind::cycle(cycle.class, cycle.order);
+        self.add_anomaly(self.words.cycle(kind, &cycle.links, overwrite), proves);
+    }
+
+    /// Records a part of the model that is not judged.
+    pub(super) fn leave_unchecked(&mut self, part: &str) {
+        self.findings.unchecked.push(part.to_owned());
     }
 
     pub(super) fn is_convicted(&self) -> bool {
@@ -177,41 +167,69 @@ impl<'a> Report<'a> {
         }
     }
 
-    pub(super) fn finish(mut self, writes: &Writes) -> Findings {
+    /// Counts the committed transactions with a read that has a write to answer for.
+    fn count_judged(&self, writes: &Writes) -> u64 {
+        let history = self.words.history;
+        let span = |transaction| history.get(transaction).span.unwrap_or((0, u64::MAX));
+        let mut acknowledged = AcknowledgedWrites::default();
+        for write in (0..writes.len() as u32).map(|it| writes.get(it)) {
+            let (writer, key) = (write.transaction, history.step(write.step).key());
+            if self.committed[writer as usize] {
+                acknowledged.add(key.into(), writer as usize, span(writer).0);
+            }
+        }
+        let is_judged = |&reader: &u32| {
+            history.steps_of(reader).any(|it| match history.step(it) {
+                Stored::ReadNil { key } => {
+                    acknowledged.could_show(key.into(), reader as usize, span(reader).1)
+                }
+                other => other.written().is_none(),
+            })
+        };
+        history.numbers().filter(is_judged).count() as u64
+    }
+
+    /// Records the orders that the options name and the history does not have.
+    fn note_missing_orders(&mut self, assumptions: Assumptions) {
+        let history = self.words.history;
+        let lacks_processes = history.all.iter().all(|it| it.process.is_none());
+        for (order, is_missing, part) in [
+            (
+                Order::Realtime,
+                history.lacks_real_time(),
+                "the order in real time, since the history has no invocations",
+            ),
+            (
+                Order::Process,
+                lacks_processes && !self.wanted().has_cycle(Class::G0, Order::Realtime),
+                "the order of sessions, since the history has no processes",
+            ),
+        ] {
+            if is_missing && assumptions.orders().any(|it| it == order) {
+                self.findings.unknown = Some(format!("keys cannot be checked against {part}"));
+            } else if is_missing && self.forbidden.has_cycle(Class::G0, order) {
+                self.leave_unchecked(part);
+            }
+        }
+    }
+
+    pub(super) fn finish(mut self, writes: &Writes, options: &Options) -> Findings {
         let (words, history) = (self.words, self.words.history);
-        let is_read = |step| history.step(step).written().is_none();
-        self.findings.judged = history
-            .numbers()
-            .filter(|it| history.steps_of(*it).any(is_read))
-            .count() as u64;
+        self.findings.judged = self.count_judged(writes);
         if let Some((first, second)) = writes.first_repeat() {
             self.findings.unknown = Some(format!(
                 "{}, and {} did so again; that key is not checked, since each value must be written to a key only once",
                 words.step(first),
                 words.who(second)
             ));
-        } else if self.findings.judged == 0 {
-            self.findings.unknown = Some("no committed transaction reads anything".to_owned());
         }
-        if self.forbidden.has_cycle(Class::G0, Order::Realtime)
-            && history.lacks_real_time()
-            && !history.is_empty()
-        {
-            self.findings.notes.push(
-                "The history has no invocations, so the order in real time is not checked."
-                    .to_owned(),
-            );
-        }
-        let lacks_processes =
-            history.all.iter().all(|it| it.process.is_none()) && !history.is_empty();
-        if self.wanted().has_cycle(Class::G0, Order::Process) && lacks_processes {
-            self.findings.notes.push(
-                "The history has no processes, so the order of sessions is not checked.".to_owned(),
-            );
+        if !history.is_empty() {
+            self.note_missing_orders(options.assumptions);
         }
         self.findings.anomalies.sort_by_key(|it| it.name);
         (self.findings.ruled_out, self.findings.also_ruled_out) = models::ruled_out(self.proven);
-        self.findings
+        let has_reads = history.steps.iter().any(|it| it.written().is_none());
+        self.findings.or_unread(has_reads)
     }
 }
 

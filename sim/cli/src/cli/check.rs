@@ -71,8 +71,8 @@ fn check_all(args: &CheckArgs, inputs: &[Input], progress: &Mutex<Progress>) {
     let is_list = inputs.len() > 1;
     let width = inputs.iter().map(|it| it.name.chars().count()).max();
     let (mut options, mut failing) = (args.model.options(), 0);
+    options.is_shared = is_list;
     for input in inputs.iter().take_while(|_| !interrupt::asked()) {
-        options.model_hint = model_hint(&input.names_in_path());
         let has_room = args.html.is_some() && failing < MOST_ON_PAGE;
         let (checked, details) = check_one(input, &options, has_room, is_list);
         let mut progress = interrupt::lock(progress);
@@ -97,7 +97,10 @@ fn check_one(
     is_list: bool,
 ) -> (Checked, Result<String, Report>) {
     let checked = input.read().and_then(|source| {
-        let report = external::check_with(&source, options)?;
+        let mut options = options.clone();
+        options.model_hint = model_hint(&input.names_in_path());
+        options.settings = input.settings()?;
+        let report = external::check_with(&source, &options)?;
         let is_on_page = has_room_on_page && !(is_list && report.result == CheckResult::Holds);
         Ok((
             Checked::new(&source, &report, is_on_page),
@@ -129,6 +132,15 @@ fn check_one(
     }
 }
 
+/// A flag that applies to the model of none of the histories.
+fn dropped_flag(args: &CheckArgs, checked: &[Checked]) -> Option<&'static str> {
+    let read = || checked.iter().filter(|it| it.status != Status::Invalid);
+    let is_dropped = |flag: &&str| read().all(|it| it.unused_flags.contains(flag));
+    read()
+        .next()
+        .and(args.model.options().flags().find(is_dropped))
+}
+
 /// Prints the details and the counts, writes the files, and returns the exit code.
 fn report(args: &CheckArgs, total: usize, progress: &Progress) -> Result<u8, Report> {
     let (checked, gap) = (&progress.checked, if total > 1 { "\n" } else { "" });
@@ -146,8 +158,15 @@ fn report(args: &CheckArgs, total: usize, progress: &Progress) -> Result<u8, Rep
     if is_interrupted {
         eprintln!("interrupted: the rest of the work is not done");
     }
+    let dropped = dropped_flag(args, checked).filter(|_| !is_interrupted);
+    if let Some(flag) = dropped {
+        let help = "`--help` names the models of each flag, and `--model` chooses one";
+        let error = miette::miette!(help = help, "`{flag}` applies to none of these histories");
+        diagnostic::print(error.as_ref());
+    }
     let statuses = checked.iter().map(|it| it.status);
     let code = match statuses
+        .chain(dropped.map(|_| Status::Invalid))
         .chain(is_interrupted.then_some(Status::Unknown))
         .max()
     {

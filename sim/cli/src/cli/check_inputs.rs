@@ -5,10 +5,10 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use miette::Report;
-use netsplit_testbed::check::external::InputLimit;
+use netsplit_testbed::check::external::{InputLimit, TestSettings};
 use netsplit_testbed::scenario::Source;
 
-use super::{files, former};
+use super::{check_store, files, former};
 use crate::report::history::is_json_result;
 
 /// Files in which a run of Jepsen has the same history, the best first.
@@ -59,6 +59,14 @@ impl Input {
             }
         }
         Ok(joined)
+    }
+
+    /// The settings of the test, if this is the history of a run and the files beside it name them.
+    pub(super) fn settings(&self) -> Result<TestSettings, Report> {
+        let is_of_run = |name: &str| RUN_HISTORIES.contains(&name) || RUN_FILES.contains(&name);
+        let history = self.files.first().filter(|it| is_of_run(&name(it)));
+        let folder = history.and_then(|it| it.parent());
+        folder.map_or_else(|| Ok(TestSettings::default()), check_store::settings_in)
     }
 
     /// Names that can tell the workload, the nearest first: the file's, and those of the two folders of `WORKLOAD/TIME/`.

@@ -13,20 +13,22 @@ const OTHERS: &str = "Other models";
 
 #[derive(Args)]
 pub(super) struct ModelArgs {
-    /// Model of the recorded object. Without it, the model that fits the operations; if several do, the one that the path names.
+    /// Model of the recorded object. Without it, the one that the test in `store/` names, or else the one that fits the operations; if
+    /// several do, the one that the path names.
     /// Independent keys are in `:key`, or each value is `[key value]`.
     #[arg(long, short, value_parser = ModelParser)]
     model: Option<HistoryModel>,
     /// Largest number of states that the search for a linearization visits, for each key.
     #[arg(long, value_name = "STATES", default_value_t = BUDGET, help_heading = REGISTERS)]
     budget: u64,
-    /// Value that registers held before the history, such as `0`; nil without it. `KEY=VALUE` is for one key. Can be given
+    /// Value that registers or a counter held before the history, such as `0` or `nil`. Without it they begin as nil, and a history
+    /// that only another value explains is unknown. `KEY=VALUE` is for one key. Can be given
     /// several times. A read of nil observed nil: it does not pass anywhere, as it does in Knossos. `kv` compares values as
     /// strings: `1` is `"1"`, and nil is `""`. They differ for a key without appends that has held both, if a read returns `1` or nil.
     #[arg(long, value_name = "VALUE", allow_hyphen_values = true, help_heading = REGISTERS)]
     initial: Vec<InitialValue>,
     /// Consistency models that must hold, under Elle's names and with commas, such as `read-committed` or `snapshot-isolation`.
-    /// Without it, `strict-serializable`.
+    /// Without it, those that the test in `store/` names, or else `strict-serializable`.
     #[arg(long, short, value_name = "MODELS", value_delimiter = ',', help_heading = TRANSACTIONS)]
     consistency_models: Vec<String>,
     /// Anomalies that are forbidden in addition, with commas, such as `G1a,lost-update`.
@@ -35,10 +37,10 @@ pub(super) struct ModelArgs {
     /// For rw-register, assume that a write follows the version of its key that the transaction has read.
     #[arg(long, help_heading = TRANSACTIONS)]
     wfr_keys: bool,
-    /// For rw-register, assume that each process sees the versions of a key in their order.
+    /// Each process must see the versions of a key in their order, whatever the consistency model.
     #[arg(long, help_heading = TRANSACTIONS)]
     sequential_keys: bool,
-    /// For rw-register, assume that the versions of a key are in the order of real time.
+    /// The versions of each key must be in the order of real time, whatever the consistency model.
     #[arg(long, help_heading = TRANSACTIONS)]
     linearizable_keys: bool,
     /// For set-full, broadcast and g-set: a stale read is a violation. Without it, stale reads are only counted.
@@ -47,7 +49,7 @@ pub(super) struct ModelArgs {
     /// For bank: an account may be below zero.
     #[arg(long, short, help_heading = OTHERS)]
     negative_balances: bool,
-    /// For bank: the sum of all accounts. Without it, that of the first read.
+    /// For bank: the sum of all accounts. Without it, the one that the test in `store/` names, or else that of the first read.
     #[arg(long, short = 'o', value_name = "AMOUNT", allow_negative_numbers = true, help_heading = OTHERS)]
     total_amount: Option<i64>,
     /// For long-fork: the number of keys in each read.

@@ -26,7 +26,7 @@ type History<'a> = ClientHistory<'a, Maelstrom>;
 pub(crate) fn guarantees(options: &Options) -> Vec<CustomGuarantee<Maelstrom>> {
     let about = "each kind of operation succeeds at least once";
     let mut all = vec![
-        workload_rule(options),
+        workload_rule(options).essential(),
         CustomGuarantee::new(OPERATIONS_SUCCEED, about, operations_succeed),
     ];
     let least = options.availability;
@@ -70,7 +70,20 @@ fn workload_rule(options: &Options) -> CustomGuarantee<Maelstrom> {
                 recording.history = Some((text, outcomes(history)));
             }
         }
-        rule.check(history)
+        let mut judgement = rule.check(history);
+        // A run in which some kind of request never succeeds is no evidence for the rule. Other seeds may be.
+        if let Some((kind, attempts)) = attempts(history).iter().find(|it| !it.1.has_success) {
+            judgement.judged = 0;
+            if let Some(session) = session::current().filter(|_| history.is_complete)
+                && let Some(recording) = &mut session.borrow_mut().recording
+                && let Some(findings) = recording.findings.as_mut()
+                && findings.unknown.is_none()
+            {
+                findings.unknown = Some(attempts.lack(kind) + "; raise the rate or the duration");
+                findings.lacks_evidence = true;
+            }
+        }
+        judgement
     })
 }
 
@@ -94,15 +107,32 @@ fn outcomes(history: &History<'_>) -> Vec<(&'static str, Outcomes)> {
     all.into_iter().collect()
 }
 
-fn operations_succeed(history: &History<'_>) -> Judgement {
-    /// Requests of one type.
-    #[derive(Default)]
-    struct Attempts {
-        all: u64,
-        refused: u64,
-        has_success: bool,
-        last: Option<netsplit::OpId>,
+/// Requests of one type.
+#[derive(Default)]
+struct Attempts {
+    all: u64,
+    refused: u64,
+    has_success: bool,
+    last: Option<netsplit::OpId>,
+}
+
+impl Attempts {
+    fn lack(&self, kind: &str) -> String {
+        format!("no `{kind}` succeeded, in {}", counted(self.all, "attempt"))
     }
+
+    /// Whether it is no bad luck that none has succeeded. A refusal is a right answer, and the rule of the workload judges it.
+    fn have_failed(&self) -> bool {
+        let enough = match self.refused {
+            0 => ENOUGH_ATTEMPTS,
+            _ => ENOUGH_REFUSALS,
+        };
+        !self.has_success && self.all >= enough
+    }
+}
+
+/// The requests of a history, by their type.
+fn attempts(history: &History<'_>) -> std::collections::BTreeMap<&'static str, Attempts> {
     let mut kinds = std::collections::BTreeMap::<_, Attempts>::new();
     for operation in &history.operations {
         let (call, response) = (&operation.request.call, operation.response());
@@ -121,32 +151,21 @@ fn operations_succeed(history: &History<'_>) -> Judgement {
             attempts.last = Some(operation.id);
         }
     }
-    let judged = history.operations.len() as u64;
-    let mut judgement = Judgement::holds(judged);
-    for (kind, attempts) in kinds
+    kinds
+}
+
+fn operations_succeed(history: &History<'_>) -> Judgement {
+    let (judged, kinds) = (history.operations.len() as u64, attempts(history));
+    match kinds
         .iter()
-        .filter(|it| history.is_complete && !it.1.has_success)
+        .find(|it| history.is_complete && it.1.have_failed())
     {
-        let what = format!(
-            "no `{kind}` succeeded, in {}",
-            counted(attempts.all, "attempt")
-        );
-        match attempts.refused {
-            0 if attempts.all < ENOUGH_ATTEMPTS => {
-                judgement = Judgement::unknown(judged, what + "; raise `rate` or `duration`");
-            }
-            // A refusal is a right answer, and the rule of the workload judges it.
-            1.. if attempts.all < ENOUGH_REFUSALS => {}
-            _ => {
-                return Judgement::violated(
-                    judged,
-                    what + " (expected: at least one)",
-                    attempts.last,
-                );
-            }
+        Some((kind, attempts)) => {
+            let what = attempts.lack(kind) + " (expected: at least one)";
+            Judgement::violated(judged, what, attempts.last)
         }
+        None => Judgement::holds(judged),
     }
-    judgement
 }
 
 fn availability(history: &History<'_>, least: Availability) -> Judgement {

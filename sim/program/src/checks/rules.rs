@@ -1,6 +1,6 @@
 //! The rule of each workload, mostly by the checkers that also read Maelstrom's own histories.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use netsplit_checkers::transactions::{self, Transaction, Transactions};
 use netsplit_checkers::{
@@ -119,13 +119,14 @@ fn echo(history: &History, names: &dyn Names) -> Findings {
             });
         }
     }
-    findings
+    findings.or_unknown("no request got a reply")
 }
 
 fn unique_ids(history: &History, names: &dyn Names) -> Findings {
     let (mut findings, mut first) = (Findings::default(), BTreeMap::new());
     for (index, id) in replies(history) {
-        findings.judged += 1;
+        // The first id has none to repeat.
+        findings.judged += u64::from(!first.is_empty());
         let earlier = *first.entry(id).or_insert(index);
         if earlier != index {
             findings.report("duplicate-id", || {
@@ -141,7 +142,7 @@ fn unique_ids(history: &History, names: &dyn Names) -> Findings {
             });
         }
     }
-    findings
+    findings.or_unknown("fewer than two ids were issued")
 }
 
 fn set(history: &History, run: &RunNames, names: &dyn Names) -> Findings {
@@ -213,14 +214,8 @@ fn registers(history: &History, names: &dyn Names) -> Findings {
     };
     let mut options = multi_register::Options::default();
     options.strict = true;
-    let mut findings = multi_register::check(
-        &Vec::from_iter(history.iter().map(convert)),
-        &options,
-        names,
-    );
-    // They are about initial values, which a program cannot have.
-    findings.notes.clear();
-    findings
+    let converted = Vec::from_iter(history.iter().map(convert));
+    multi_register::check(&converted, &options, names)
 }
 
 fn txn(options: &Options, history: &History, names: &dyn Names) -> Findings {
@@ -255,8 +250,30 @@ fn txn(options: &Options, history: &History, names: &dyn Names) -> Findings {
     }
     // The options were validated.
     let rules = options.transaction_rules().unwrap_or_default();
-    match has_lists {
+    let mut findings = match has_lists {
         true => transactions::list_append(&all, &rules, names),
         false => transactions::rw_register(&all, &rules, names),
+    };
+    // The weak models allow a node to show nothing that it has stored.
+    if !history.iter().any(reads_from_another) {
+        findings.judged = 0;
     }
+    findings.or_unknown("no transaction read what another one wrote")
+}
+
+/// Whether a transaction has found a value in a key before it wrote that key.
+fn reads_from_another(operation: &Operation<Request, Response>) -> bool {
+    let Some(Response::Txn(steps)) = operation.output() else {
+        return false;
+    };
+    let mut written = BTreeSet::new();
+    steps.iter().any(|step| match step {
+        Step::Read(key, values) => {
+            !written.contains(key) && values.iter().flatten().next().is_some()
+        }
+        Step::Append(key, _) | Step::Write(key, _) => {
+            written.insert(key);
+            false
+        }
+    })
 }

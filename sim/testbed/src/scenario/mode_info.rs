@@ -159,8 +159,15 @@ impl Contract {
             .any(|it| matches!(it, Guarantee::Durable(_)));
         let options = serde_json::to_value(&config.options).unwrap_or_default();
         let names = guarantees.iter().map(|(name, _)| *name);
+        let is_essential = |name: &str| {
+            custom
+                .iter()
+                .any(|it| it.is_essential() && it.name() == name)
+        };
         Contract {
-            named_guarantees: names.filter(|name| mentions(&options, name)).collect(),
+            named_guarantees: names
+                .filter(|name| mentions(&options, name) || is_essential(name))
+                .collect(),
             // Linearizability judges the reads before the writes too.
             is_audited: is_eventual || is_durable && !promises.iter().any(is_linearizable),
             fault_model: M::fault_model(config),

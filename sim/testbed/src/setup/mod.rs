@@ -133,7 +133,7 @@ pub struct Contract {
     pub spares_keys: bool,
     /// Whether reads of every key precede the writes of the recovery, for `durable` or a custom guarantee about the final state.
     pub is_audited: bool,
-    /// Guarantees that the options name. A pass needs evidence for each.
+    /// Guarantees that the options name, or that are essential. A pass needs evidence for each.
     pub named_guarantees: Vec<&'static str>,
     /// Time from convergence to the final reads, if they wait for it.
     pub final_reads_delay: Option<Span>,

@@ -231,7 +231,8 @@ impl Sum {
             (self.violation).get_or_insert_with(|| evidence(findings, names));
         }
         match &findings.unknown {
-            // An object that nothing was written to proves nothing, and takes nothing from what the others prove.
+            // Other objects or other seeds may have the evidence. If none has, the count of judged operations shows it.
+            Some(_) if findings.lacks_evidence => {}
             Some(why) if findings.judged > 0 => self.unknown = Some(why.clone()),
             Some(why) => self.empty = Some(why.clone()),
             None => self.has_decided_object = true,

@@ -112,9 +112,10 @@ fn check(mut history: Vec<checkers::Operation<Input, Output>>, names: &RunNames)
     let finals = history.iter().enumerate();
     let finals = finals.filter(|(_, it)| it.input == Input::FinalRead);
     let finals = Vec::from_iter(finals.filter_map(|(index, it)| Some((index, it.output()?))));
-    findings.unknown = finals
-        .is_empty()
-        .then(|| "no final read completed".to_owned());
+    if finals.is_empty() {
+        findings.unknown = Some("no final read completed".to_owned());
+        findings.lacks_evidence = false;
+    }
     if !names.is_complete() || finals.is_empty() {
         // The last read may be stale.
         findings.anomalies.retain(|it| it.name != "lost");

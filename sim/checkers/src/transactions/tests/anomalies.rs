@@ -32,6 +32,15 @@ const CASES: &[(Data, &str, &str, &str, &str, &str)] = &[
     (Lists, "w1=1 | w2=1 | r1=1 r2= | r2=1 r1=", "PL-2+", "PL-SI", "G-nonadjacent-item", "repeatable-read snapshot-isolation"),
     (Lists, "r1= w2=1 | r2= w1=1", "strong-snapshot-isolation", "PL-3", "G2-item", "repeatable-read"),
     (Lists, "r1= w2=1 w3=1 | r2= w1=1 w3=2", "PL-2", "PL-SI", "PL-SI-cycle-exists", "repeatable-read snapshot-isolation"),
+    (Lists, "w1=1 w2=1 | r1=1 r2=", "PL-2", "monotonic-atomic-view", "OTV", "monotonic-atomic-view"),
+    (Lists, "w1=1 w2=1 | r1=1 r2=", "PL-2", "read-atomic", "fractured-read", "monotonic-atomic-view"),
+    (Lists, "w1=1 w2=1 | r2= r1=1", "monotonic-atomic-view", "read-atomic", "fractured-read", "consistent-view read-atomic repeatable-read"),
+    (Lists, "w1=1 w2=1 | w1=2 | r2= r1=1,2", "PL-2", "update-atomic", "fractured-read", "consistent-view read-atomic repeatable-read"),
+    (Lists, "w1=1 | r1=1 w2=1 | r2=1 r1=", "read-atomic", "causal-cerone", "causality-violation", "causal-cerone consistent-view repeatable-read"),
+    (Lists, "w1=1 | w2=1 | r1=1 r2= | r2=1 r1=", "parallel-snapshot-isolation", "prefix", "long-fork", "prefix repeatable-read"),
+    (Registers, "w1=1 w2=1 | r2= r1=1", "monotonic-atomic-view", "read-atomic", "fractured-read", "consistent-view read-atomic repeatable-read"),
+    (Registers, "w1=1 w2=1 | w1=2 w2=2 | r1=1 r2=2", "monotonic-atomic-view", "PL-3", "fractured-read", "consistent-view read-atomic repeatable-read"),
+    (Registers, "w1=1 | r1=1 w1=2 | r1=2 w2=1 | r2=1 r1=1", "read-atomic", "causal-cerone", "causality-violation", "causal-cerone consistent-view repeatable-read"),
     (Registers, "failed w1=1 | r1=1", "PL-1", "PL-2", "G1a", "read-committed"),
     (Registers, "w1=1 w1=2 | r1=1", "PL-1", "PL-2", "G1b", "read-committed"),
     (Registers, "w1=1 r2=1 | w2=1 r1=1", "PL-1", "PL-2", "G1c", "read-committed"),
@@ -52,11 +61,8 @@ fn each_anomaly_convicts_from_its_weakest_model() {
     for &(data, text, allowing, forbidding, anomalies, ruled_out) in CASES {
         let history = parse(text);
         if !allowing.is_empty() {
-            assert_eq!(
-                check(data, &history, &options(allowing)).is_valid(),
-                Some(true),
-                "{text}"
-            );
+            let findings = check(data, &history, &options(allowing));
+            assert_eq!(findings.anomalies, [], "{text}");
         }
         let findings = check(data, &history, &options(forbidding));
         assert_eq!(names(&findings).join(" "), anomalies, "{text}");
@@ -192,7 +198,7 @@ fn history_without_invocations_is_checked_by_process() {
         history.iter_mut().for_each(|it| it.0.span = None);
         let findings = check(Lists, &history, &Options::default());
         assert_eq!(names(&findings), expected);
-        assert!(findings.notes[0].contains("real time"));
+        assert!(findings.unchecked[0].contains("real time"));
     }
 }
 
@@ -200,13 +206,57 @@ fn history_without_invocations_is_checked_by_process() {
 fn assumption_orders_versions_under_a_weak_model() {
     let history = parse("p0 w1=1 ; p0 w1=2 ; p0 r1=1");
     let weak = options("read-committed");
-    assert!(check(Registers, &history, &weak).notes[0].contains("incomplete"));
+    assert_eq!(check(Registers, &history, &weak).is_valid(), Some(true));
     for assumption in ["sequential-keys", ":linearizable-keys?"] {
         let options = weak.clone().with_assumptions([assumption]).unwrap();
         assert_eq!(
             names(&check(Registers, &history, &options)),
             ["cyclic-versions"]
         );
+    }
+}
+
+#[test]
+fn key_of_lists_must_not_go_back_if_it_is_assumed_not_to() {
+    for (text, assumption, expected) in [
+        (
+            "p0 w1=1 ; p1 r1=",
+            "linearizable-keys",
+            "not-linearizable-key",
+        ),
+        (
+            "w1=1 ; w1=2 ; r1=2,1",
+            "linearizable-keys",
+            "not-linearizable-key",
+        ),
+        (
+            "unknown w1=1 | r1=1 ; r1=",
+            "linearizable-keys",
+            "not-linearizable-key",
+        ),
+        ("unknown w1=1 ; r1= ; r1=1", "linearizable-keys", ""),
+        ("p0 w1=1 ; p1 r1=", "sequential-keys", ""),
+        ("p0 w1=1 ; p0 r1=", "sequential-keys", "not-sequential-key"),
+    ] {
+        let options = options("serializable").with_assumptions([assumption]);
+        let findings = check(Lists, &parse(text), &options.unwrap());
+        assert_eq!(names(&findings).join(" "), expected, "{text}");
+    }
+}
+
+#[test]
+fn model_that_is_not_judged_fully_says_so() {
+    let (serial, skew) = ("w1=1 ; r1=1", "r1= w2=1 | r2= w1=1");
+    for (data, text, model, is_partial) in [
+        (Registers, serial, "serializable", true),
+        (Registers, serial, "causal-cerone", false),
+        (Lists, skew, "update-serializable", true),
+        (Lists, serial, "update-serializable", false),
+        (Lists, skew, "snapshot-isolation", false),
+    ] {
+        let findings = check(data, &parse(text), &options(model));
+        assert_eq!(findings.is_valid(), Some(true), "{model}");
+        assert_eq!(!findings.unchecked.is_empty(), is_partial, "{model}");
     }
 }
 

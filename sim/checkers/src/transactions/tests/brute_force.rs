@@ -8,13 +8,15 @@ use crate::Outcome;
 
 const KEYS: u64 = 3;
 
-/// A history from a store that is mostly right: its snapshots are often old, and now and then a read is damaged.
+/// A history from a store that is mostly right: its snapshots are often old, or of another age for each key, and
+/// now and then a read is damaged.
 fn history(dice: &[u8]) -> History {
     let mut dice = dice.iter().cycle();
     let mut roll = |sides: u64| u64::from(*dice.next().unwrap()) % sides;
     let mut states = vec![vec![Vec::new(); KEYS as usize]];
     let (mut history, mut value, mut idle_from) = (History::new(), 0, [0; 3]);
     let (keys, staleness, is_faulty) = (1 + roll(KEYS), 1 + roll(4), roll(3) == 0);
+    let is_sharded = roll(2) == 0;
     for index in 0..2 + roll(5) {
         let outcome = [Outcome::Failed, Outcome::Unknown]
             .get(roll(12) as usize)
@@ -22,6 +24,13 @@ fn history(dice: &[u8]) -> History {
             .unwrap_or(Outcome::Ok(()));
         let mut latest = states[states.len() - 1].clone();
         let mut view = states[(states.len() - 1).saturating_sub(roll(staleness) as usize)].clone();
+        if is_sharded {
+            for (key, list) in view.iter_mut().enumerate() {
+                list.clone_from(
+                    &states[states.len() - 1 - roll(states.len() as u64) as usize][key],
+                );
+            }
+        }
         let mut actions = Vec::new();
         for _ in 0..=roll(4) {
             let key = roll(keys);
@@ -65,6 +74,14 @@ fn history(dice: &[u8]) -> History {
 #[derive(Clone, Copy, PartialEq)]
 enum Level {
     ReadCommitted,
+    MonotonicAtomicView,
+    /// Each transaction sees some of those before it, in full. These must include: what they saw; all that commit before them; all
+    /// earlier writers of its own keys.
+    Atomic {
+        is_transitive: bool,
+        is_prefix: bool,
+        has_no_conflict: bool,
+    },
     Snapshot,
     Serializable,
 }
@@ -91,9 +108,23 @@ fn models() -> impl Iterator<Item = (String, Level, Precedes)> {
         ("snapshot-isolation", Level::Snapshot),
         ("serializable", Level::Serializable),
     ];
-    orders.into_iter().flat_map(move |(prefix, precedes)| {
+    let atomic = |is_transitive, is_prefix, has_no_conflict| Level::Atomic {
+        is_transitive,
+        is_prefix,
+        has_no_conflict,
+    };
+    let weak = [
+        ("monotonic-atomic-view", Level::MonotonicAtomicView),
+        ("read-atomic", atomic(false, false, false)),
+        ("update-atomic", atomic(false, false, true)),
+        ("causal-cerone", atomic(true, false, false)),
+        ("prefix", atomic(true, true, false)),
+        ("parallel-snapshot-isolation", atomic(true, false, true)),
+    ];
+    let ordered = orders.into_iter().flat_map(move |(prefix, precedes)| {
         levels.map(|(name, level)| (format!("{prefix}{name}"), level, precedes))
-    })
+    });
+    ordered.chain(weak.map(|(name, level)| (name.to_owned(), level, orders[0].1)))
 }
 
 fn written(actions: &[Action], key: u64) -> impl Iterator<Item = u64> {
@@ -101,6 +132,10 @@ fn written(actions: &[Action], key: u64) -> impl Iterator<Item = u64> {
         Action::Write(to, value) if *to == key => Some(*value),
         _ => None,
     })
+}
+
+fn conflict(a: &Entry, b: &Entry) -> bool {
+    (0..KEYS).any(|key| written(&a.1, key).count() * written(&b.1, key).count() > 0)
 }
 
 struct Executions<'a> {
@@ -111,8 +146,9 @@ struct Executions<'a> {
 }
 
 impl<'a> Executions<'a> {
-    /// Whether the commits so far can be continued until every transaction that says so has committed.
-    fn exist(&self, done: &mut Vec<&'a Entry>) -> bool {
+    /// Whether the commits so far can be continued until every transaction that says so has committed. `seen` has, as bits, the
+    /// commits that each has seen.
+    fn exist(&self, done: &mut Vec<&'a Entry>, seen: &mut Vec<u32>) -> bool {
         let open: Vec<_> = self
             .history
             .iter()
@@ -125,22 +161,76 @@ impl<'a> Executions<'a> {
                 {
                     return false;
                 }
+                let Some(view) = self.least_view(done, seen, next) else {
+                    return false;
+                };
                 done.push(next);
-                let exists = self.exist(done);
+                seen.push(view);
+                let exists = self.exist(done, seen);
                 done.pop();
+                seen.pop();
                 exists
             })
     }
 
-    fn may_commit(&self, done: &[&Entry], (transaction, actions): &Entry) -> bool {
+    fn shows(&self, state: &[u64], list: &[u64]) -> bool {
+        match self.data {
+            Data::Lists => state == list,
+            Data::Registers => state.last() == list.last(),
+        }
+    }
+
+    /// The fewest commits that a transaction can have seen, if the level lets it choose them.
+    fn least_view(&self, done: &[&Entry], seen: &[u32], entry: &Entry) -> Option<u32> {
+        let (transaction, actions) = entry;
+        let Level::Atomic {
+            is_transitive,
+            is_prefix,
+            has_no_conflict,
+        } = self.level
+        else {
+            return Some(0);
+        };
+        (0..1_u32 << done.len()).find(|view| {
+            let has = |place: usize| view >> place & 1 == 1;
+            let members = || (0..done.len()).filter(|it| has(*it));
+            let is_right = |(place, action): (usize, &Action)| match action {
+                Action::Read(key, list) if transaction.is_ok() => {
+                    let others = members().flat_map(|it| written(&done[it].1, *key));
+                    let state = others.chain(written(&actions[..place], *key));
+                    self.shows(&Vec::from_iter(state), list)
+                }
+                _ => true,
+            };
+            (!is_transitive || members().all(|it| seen[it] & !view == 0))
+                && (!is_prefix || (view + 1).is_power_of_two())
+                && (0..done.len())
+                    .all(|it| has(it) || !(has_no_conflict && conflict(done[it], entry)))
+                && actions.iter().enumerate().all(is_right)
+        })
+    }
+
+    /// The number of commits up to the last that wrote this key and that one of these steps shows.
+    fn seen_writers(&self, done: &[&Entry], earlier: &[Action], key: u64) -> usize {
+        let is_shown = |other: &Entry| {
+            earlier.iter().any(|action| match action {
+                Action::Read(key, list) => written(&other.1, *key).any(|value| match self.data {
+                    Data::Lists => list.contains(&value),
+                    Data::Registers => list.last() == Some(&value),
+                }),
+                Action::Write(..) => false,
+            })
+        };
+        let counts = |it: &&Entry| written(&it.1, key).count() > 0 && is_shown(it);
+        done.iter().rposition(counts).map_or(0, |it| it + 1)
+    }
+
+    fn may_commit(&self, done: &[&Entry], entry: &Entry) -> bool {
+        let (transaction, actions) = entry;
         let shows = |seen: usize, own: usize, key: u64, list: &[u64]| {
             let others = done[..seen].iter().flat_map(|it| written(&it.1, key));
             let state: Vec<_> = others.chain(written(&actions[..own], key)).collect();
-            if self.data == Data::Lists {
-                state == list
-            } else {
-                state.last() == list.last()
-            }
+            self.shows(&state, list)
         };
         let all_reads = |is_right: &dyn Fn(usize, u64, &[u64]) -> bool| {
             actions
@@ -152,13 +242,17 @@ impl<'a> Executions<'a> {
                 })
         };
         let may_miss = |other: &&Entry| {
-            let conflicts = (0..KEYS)
-                .any(|key| written(&other.1, key).count() * written(actions, key).count() > 0);
-            self.level == Level::Snapshot && !conflicts && !(self.precedes)(&other.0, transaction)
+            self.level == Level::Snapshot
+                && !conflict(other, entry)
+                && !(self.precedes)(&other.0, transaction)
         };
-        if self.level == Level::ReadCommitted {
+        if !matches!(self.level, Level::Snapshot | Level::Serializable) {
             return all_reads(&|place, key, list| {
-                (0..=done.len()).any(|seen| shows(seen, 0, key, list))
+                let least = match self.level {
+                    Level::MonotonicAtomicView => self.seen_writers(done, &actions[..place], key),
+                    _ => 0,
+                };
+                (least..=done.len()).any(|seen| shows(seen, 0, key, list))
                     || (0..=place).any(|own| shows(done.len(), own, key, list))
             });
         }
@@ -176,7 +270,7 @@ fn is_possible(data: Data, history: &History, level: Level, precedes: Precedes) 
         level,
         precedes,
     }
-    .exist(&mut Vec::new())
+    .exist(&mut Vec::new(), &mut Vec::new())
 }
 
 fn has_cycle<T: Copy + PartialEq>(mut edges: Vec<(T, T)>) -> bool {
@@ -248,10 +342,30 @@ proptest! {
     #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
 
     #[test]
-    fn list_append_equals_brute_force_on_small_histories(history in histories()) {
+    fn full_verdict_equals_brute_force_on_small_histories(history in histories()) {
         for (model, level, precedes) in models() {
-            let findings = check(Data::Lists, &history, &options(&model));
-            prop_assert_eq!(findings.anomalies.is_empty(), is_possible(Data::Lists, &history, level, precedes), "{}: {:?}", model, findings);
+            for data in [Data::Lists, Data::Registers] {
+                let findings = check(data, &history, &options(&model));
+                let is_possible = is_possible(data, &history, level, precedes);
+                let may_be_partial = match level {
+                    Level::Atomic { is_prefix, has_no_conflict, .. } => has_no_conflict || is_prefix && data == Data::Registers,
+                    Level::Snapshot | Level::Serializable => data == Data::Registers,
+                    Level::ReadCommitted | Level::MonotonicAtomicView => false,
+                };
+                prop_assert!(findings.unchecked.is_empty() || may_be_partial, "{:?} {}", data, model);
+                if findings.unchecked.is_empty() {
+                    prop_assert_eq!(findings.anomalies.is_empty(), is_possible, "{:?} {}: {:?}", data, model, findings);
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn model_above_read_atomic_convicts_what_that_does(history in histories()) {
+        for data in [Data::Lists, Data::Registers] {
+            for model in check(data, &history, &options("read-atomic")).also_ruled_out {
+                prop_assert_eq!(check(data, &history, &options(model)).is_valid(), Some(false), "{:?} {}", data, model);
+            }
         }
     }
 

@@ -57,6 +57,22 @@ fn keeps(record: &Record, guarantee: &str) -> bool {
     violations.all(|it| it.broken != guarantee)
 }
 
+/// Why a run without a violation has tested nothing, if it has not. Other seeds can make up for that.
+pub(super) fn lack(record: &Record) -> Option<&str> {
+    let (run, findings) = (&record.run, &record.findings);
+    match run.verdict() {
+        Verdict::Violated => None,
+        Verdict::Unknown if run.ok > 0 => None,
+        _ if findings.lacks_evidence => findings.unknown.as_deref(),
+        _ => (run.served == 0).then_some("no operation succeeded within the time limit"),
+    }
+}
+
+/// The verdict on a run, which is unknown if it has tested nothing.
+pub(super) fn verdict(record: &Record) -> Verdict {
+    lack(record).map_or(record.run.verdict(), |_| Verdict::Unknown)
+}
+
 /// The text of the file.
 pub(super) fn text(record: &Record) -> String {
     let (run, all) = (&record.run, total(record));
@@ -84,7 +100,7 @@ pub(super) fn text(record: &Record) -> String {
         ("net", net(record)),
         ("workload", workload(&record.findings)),
         ("violations", Edn::map(violations)),
-        ("valid?", validity(run.verdict())),
+        ("valid?", validity(verdict(record))),
     ]);
     results.write(0) + "\n"
 }
@@ -171,6 +187,9 @@ fn workload(findings: &Findings) -> Edn {
         (true, None) => Verdict::Holds,
     };
     let mut entries = vec![("valid?", validity(verdict))];
+    if verdict == Verdict::Holds && !findings.unchecked.is_empty() {
+        entries.push(("not-checked", Edn::text(&findings.unchecked.join("; "))));
+    }
     for (name, figure) in &findings.figures {
         match figure {
             Figure::Number(number) => entries.push((name, Edn::plain(number))),

@@ -12,6 +12,7 @@ use netsplit_testbed::run::Verdict;
 use netsplit_testbed::scenario::{ScenarioError, Source};
 
 use super::flags::TestArgs;
+use super::results;
 use super::scenario::Scenarios;
 use super::summary::Spread;
 use crate::cli::{interrupt, progress, threads};
@@ -52,12 +53,14 @@ impl Recorded {
 /// The results so far.
 #[derive(Default)]
 pub(super) struct Found {
-    /// The first run with the worst verdict.
+    /// The first run with the worst verdict. One that has tested nothing stands here only until another has.
     pub(super) worst: Option<Recorded>,
     /// Seeds whose runs have ended.
     pub(super) seeds: Range<u64>,
     /// Number of these whose verdict is unknown.
     pub(super) unknown: u64,
+    /// Number of those that have tested nothing. They are neither valid nor counted as unknown.
+    pub(super) idle: u64,
     /// Figures over the valid ones.
     pub(super) spread: Spread,
     /// Whether the search has come to its end, and was not interrupted.
@@ -74,7 +77,10 @@ impl Found {
             self.seeds.start
         };
         self.seeds = first..seed + 1;
+        // The verdict of a run that has tested something.
+        let weight = |it: &Record| results::lack(it).is_none().then(|| it.run.verdict());
         match verdict {
+            _ if weight(&recorded.record).is_none() => self.idle += 1,
             Verdict::Holds => self.spread.add(&recorded.record),
             Verdict::Unknown => self.unknown += 1,
             Verdict::Violated => {}
@@ -82,7 +88,7 @@ impl Found {
         if self
             .worst
             .as_ref()
-            .is_none_or(|it| it.record.run.verdict() < verdict)
+            .is_none_or(|it| weight(&it.record) < weight(&recorded.record))
         {
             self.worst = Some(recorded);
         }

@@ -6,24 +6,23 @@ use std::sync::Mutex;
 use miette::{Report, miette};
 use netsplit_program::{MODE, Record};
 use netsplit_testbed::check::external::{self, CheckOptions};
-use netsplit_testbed::run::{Run, Verdict};
+use netsplit_testbed::run::Verdict;
 use netsplit_testbed::scenario::{ScenarioError, Source};
 use netsplit_testbed::world::runtime::Backend;
 
-use super::flags::{TestArgs, words};
+use super::flags::TestArgs;
 use super::net_log::NetLog;
 use super::scenario::{Scenarios, as_flag_error};
 use super::search::{Found, Recorded, Search, first_seed};
 use super::store::{Folder, STORE};
 use super::{CRASH, USAGE, results, summary};
-use crate::cli::check_options::model_hint;
+use crate::cli::check_store::{self, SCENARIO};
 use crate::cli::exit_code::{self, UNKNOWN};
 use crate::cli::{Testbed, find_mode, interrupt, print, threads};
 use crate::explore::shrink::{Failure, Shrinker};
 use crate::report::history::{self, Checked};
 use crate::report::{counted, diagnostic, trace, verdict};
 
-const SCENARIO: &str = "scenario.toml";
 /// Folder of the shrunk run, within that of the test.
 const SHRUNK: &str = "shrunk";
 
@@ -62,11 +61,56 @@ fn without_place(error: &ScenarioError) -> Report {
     miette!("{}", error.without_place())
 }
 
-fn exit_code_of(run: &Run) -> u8 {
-    match run.violations.iter().any(|it| CRASHES.contains(&it.broken)) {
+fn exit_code_of(record: &Record) -> u8 {
+    match record
+        .run
+        .violations
+        .iter()
+        .any(|it| CRASHES.contains(&it.broken))
+    {
         true => CRASH,
-        false => exit_code::code(Some(run.verdict())),
+        false => exit_code::code(Some(results::verdict(record))),
     }
+}
+
+/// The last line of a test in which no run has a violation. `worst` is the run that is stored.
+fn conclusion(found: &Found, worst: &Record) -> String {
+    let seeds = summary::seeds(&found.seeds);
+    if let Some(lack) = results::lack(worst) {
+        let seed = worst.run.seed;
+        return format!(
+            "Analysis unknown. Nothing was tested with {seeds}. In seed {seed}, {lack}."
+        );
+    }
+    if worst.run.verdict() == Verdict::Unknown {
+        let undecided = counted(found.unknown, "run");
+        return format!(
+            "Analysis unknown. No violation with {seeds}, but no verdict on {undecided}."
+        );
+    }
+    let mut line = format!("Everything looks good! Valid with {seeds}");
+    if found.idle > 0 {
+        line += &format!(", of which {} tested nothing", found.idle);
+    }
+    let unchecked = &worst.findings.unchecked;
+    if !unchecked.is_empty() {
+        line += &format!(", in part. Not checked: {}", unchecked.join("; "));
+    }
+    line + "."
+}
+
+/// The page that `netsplit check` makes of the history of a scenario.
+fn history_page(history: &Source, scenario: &Source) -> String {
+    let report = check_store::of_scenario(scenario).and_then(|settings| {
+        let mut options = CheckOptions::default();
+        options.settings = settings;
+        external::check_with(history, &options)
+    });
+    let checked = match report {
+        Ok(report) => Checked::new(history, &report, true),
+        Err(error) => Checked::invalid(&history.path, &error.without_place(), None),
+    };
+    history::page(&[checked], 1)
 }
 
 impl<'a> Test<'a> {
@@ -153,10 +197,10 @@ impl<'a> Test<'a> {
             );
         }
         print(&format!("\nresults: {}\n", self.folder.path().display()));
-        if run.verdict() != Verdict::Holds {
+        if results::verdict(record) != Verdict::Holds {
             self.print_replay(worst);
         }
-        let (seeds, code) = (summary::seeds(&found.seeds), exit_code_of(run));
+        let (seeds, code) = (summary::seeds(&found.seeds), exit_code_of(record));
         let (line, code) = match run.verdict() {
             Verdict::Violated => {
                 let word = if code == CRASH {
@@ -179,16 +223,7 @@ impl<'a> Test<'a> {
             _ if !found.is_complete => {
                 (format!("Interrupted. No violation with {seeds}."), UNKNOWN)
             }
-            Verdict::Unknown => {
-                let undecided = counted(found.unknown, "run");
-                (
-                    format!(
-                        "Analysis unknown. No violation with {seeds}, but no verdict on {undecided}."
-                    ),
-                    code,
-                )
-            }
-            Verdict::Holds => (format!("Everything looks good! Valid with {seeds}."), code),
+            Verdict::Unknown | Verdict::Holds => (conclusion(found, record), code),
         };
         print(&format!("\n{line}\n"));
         interrupt::reported(code);
@@ -206,7 +241,7 @@ impl<'a> Test<'a> {
         let (sends, receipts) = (self.args.log_net_send, self.args.log_net_recv);
         if (sends || receipts) && !interrupt::asked() {
             let scenario = MODE.read(&recorded.source)?;
-            interrupt::reported(exit_code_of(&recorded.record.run));
+            interrupt::reported(exit_code_of(&recorded.record));
             trace::with_layer(NetLog { sends, receipts }, || {
                 scenario.run_inline(recorded.record.run.seed)
             });
@@ -240,29 +275,8 @@ impl<'a> Test<'a> {
             return Ok(());
         }
         let path = self.folder.path().join(below).join("history.edn");
-        write(
-            "history.html",
-            &self.history_page(&Source::new(path.display().to_string(), &record.history)),
-        )
-    }
-
-    /// The page that `netsplit check` makes of a history.
-    fn history_page(&self, history: &Source) -> String {
-        let mut options = CheckOptions::default();
-        options.model = model_hint(std::slice::from_ref(&self.args.workload));
-        options.wfr_keys = self.args.workload == "txn-rw-register";
-        if let Some(list) = &self.args.consistency_models
-            && self.args.workload.starts_with("txn-")
-        {
-            options.consistency_models = words(list)
-                .map(|it| it.trim_start_matches(':').into())
-                .collect();
-        }
-        let checked = match external::check_with(history, &options) {
-            Ok(report) => Checked::new(history, &report, true),
-            Err(error) => Checked::invalid(&history.path, &error.without_place(), None),
-        };
-        history::page(&[checked], 1)
+        let history = Source::new(path.display().to_string(), &record.history);
+        write("history.html", &history_page(&history, &recorded.source))
     }
 
     /// Whether a run has failed in a way that a smaller scenario can explain better. One without operations cannot.

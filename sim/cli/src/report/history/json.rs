@@ -34,6 +34,7 @@ pub(super) fn of_report(name: &str, report: &CheckReport, operations: &Operation
         ("model", json!(report.model().name())),
         ("model-inferred", json!(report.is_inferred())),
         ("guarantee", json!(report.guarantee())),
+        ("not-checked", json!(findings.unchecked)),
         ("count", json!(operations.len())),
         ("ok-count", json!(ok)),
         ("fail-count", json!(fail)),

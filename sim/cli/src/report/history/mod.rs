@@ -42,6 +42,9 @@ pub(crate) struct Checked {
     pub(crate) status: Status,
     /// Its line of JSON, with the line end.
     pub(crate) json: String,
+    /// The flags that do not apply to its model.
+    pub(crate) unused_flags: Vec<&'static str>,
+    holds_in_part: bool,
     name: String,
     /// The model and the number of operations, unless the file is invalid.
     read_as: Option<(HistoryModel, usize)>,
@@ -56,7 +59,7 @@ impl Checked {
     pub(crate) fn new(source: &Source, report: &CheckReport, is_on_page: bool) -> Checked {
         let names = Vec::from_iter(report.findings().anomalies.iter().map(|it| it.name));
         let (status, reason) = match &report.result {
-            CheckResult::Holds => (Status::Holds, report.guarantee().to_owned()),
+            CheckResult::Holds => (Status::Holds, what_holds(report)),
             CheckResult::Violated(_) => (Status::Violated, names.join(", ")),
             CheckResult::Unknown(why) => (Status::Unknown, why.clone()),
         };
@@ -64,6 +67,8 @@ impl Checked {
         Checked {
             status,
             json: json::of_report(&source.path, report, &operations),
+            unused_flags: report.unused_flags().to_vec(),
+            holds_in_part: report.holds_in_part(),
             name: source.path.clone(),
             read_as: Some((report.model(), operations.len())),
             reason,
@@ -77,6 +82,8 @@ impl Checked {
         Checked {
             status: Status::Invalid,
             json: json::of_error(name, error, line),
+            unused_flags: Vec::new(),
+            holds_in_part: false,
             name: name.to_owned(),
             read_as: None,
             section: Some(page::verdict(Status::Invalid, &reason, "")),
@@ -93,15 +100,29 @@ impl Checked {
                 format!("{model}, {}: ", counted(operations, "operation"))
             });
         let reason = shortened(&self.reason.replace('\n', " "), 100);
-        format!("{word:8}  {name:width$}  {read_as}{reason}\n")
+        let unused = self.unused_flags.iter();
+        let unused = String::from_iter(unused.map(|it| format!("; `{it}` is for other models")));
+        format!("{word:8}  {name:width$}  {read_as}{reason}{unused}\n")
     }
+}
+
+/// The words after `holds`.
+fn what_holds(report: &CheckReport) -> String {
+    let limit = if report.holds_in_part() {
+        "in part: "
+    } else {
+        ""
+    };
+    format!("{limit}{}", report.extent())
 }
 
 /// As in `5 histories: 3 valid, 1 violated, 1 unknown`. `total` includes those that an interruption left unchecked.
 pub(crate) fn counts(checked: &[Checked], total: usize) -> String {
     let count = |status| checked.iter().filter(|it| it.status == status).count();
+    let in_part = checked.iter().filter(|it| it.holds_in_part).count();
     let counts = [
-        (count(Status::Holds), "valid"),
+        (count(Status::Holds) - in_part, "valid"),
+        (in_part, "valid in part"),
         (count(Status::Violated), "violated"),
         (count(Status::Unknown), "unknown"),
         (count(Status::Invalid), "with invalid input"),

@@ -105,7 +105,10 @@ pub(super) fn section(status: Status, report: &CheckReport, operations: &Operati
     if let CheckResult::Unknown(why) = &report.result {
         let _ = write!(more, "<p>{}</p>", text(why));
     }
-    let mut html = verdict(status, report.guarantee(), &more);
+    let mut html = match status {
+        Status::Holds => verdict(status, &super::what_holds(report), &more),
+        _ => verdict(status, report.guarantee(), &more),
+    };
     let _ = writeln!(
         html,
         "<p class=\"muted\">{}</p>",

@@ -115,6 +115,32 @@ fn test_without_a_successful_operation_exits_with_2() {
     Folder::new().expect(test, 2, &["Analysis unknown"]);
 }
 
+fn test_needs_evidence_from_one_of_its_seeds() {
+    // A seed has about two operations, and a single id cannot be repeated.
+    let test =
+        "maelstrom test -w unique-ids --bin ./node --node-count 1 --time-limit 1 --rate 2 --jobs 1";
+    let folder = Folder::new();
+    folder.expect(
+        &format!("{test} --seeds 0..12 -- unique-ids"),
+        0,
+        &["tested nothing"],
+    );
+    folder.expect(
+        "check store/latest",
+        0,
+        &["with the settings in scenario.toml"],
+    );
+    // This seed ends before a transaction reads what another one wrote.
+    let test = "maelstrom test -w txn-list-append --bin ./node --node-count 1 --time-limit 2 --max-writes-per-key 1 --key-count 1 --max-txn-length 1 --rate 0.5";
+    folder.expect(
+        &format!("{test} --seed 0 -- txn-list-append"),
+        2,
+        &["Nothing was tested"],
+    );
+    let results = folder.read("store/latest/results.edn");
+    assert!(results.ends_with(":valid? :unknown}\n"), "{results}");
+}
+
 fn test_of_a_crashing_node_exits_with_255_and_stores_its_log() {
     let (folder, last_words) = (Folder::new(), "the table of handlers is empty");
     let test = "maelstrom test -w echo --bin ./node --node-count 1 --time-limit 1 --no-shrink -- misbehave crash";
@@ -150,6 +176,7 @@ pub(crate) fn all() -> Vec<Trial> {
         nemesis_convicts_a_broadcast_that_never_resends,
         check_convicts_the_history_of_an_invalid_test,
         test_without_a_successful_operation_exits_with_2,
+        test_needs_evidence_from_one_of_its_seeds,
         test_of_a_crashing_node_exits_with_255_and_stores_its_log,
         test_of_a_file_that_cannot_start_exits_with_255,
     ]

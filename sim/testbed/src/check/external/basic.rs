@@ -49,13 +49,23 @@ pub(super) fn check(
         Model::Set => results::sets(source, recorded, &keys, &mut notes, &mut findings)?,
         Model::Ids => results::generators(source, recorded, &keys, &mut findings)?,
     };
-    let mut operations = recorded.operations.iter();
-    let result = match operations.any(|operation| operation.output().is_some()) {
-        true if result == CheckResult::Holds && all_reads_failed(&recorded.operations) => {
-            CheckResult::Unknown("no read completed, so nothing was checked".into())
+    let result = match result {
+        CheckResult::Holds => {
+            let lack = match model {
+                _ if recorded.operations.iter().all(|it| it.output().is_none()) => {
+                    Some("no operation completed")
+                }
+                Model::Set => Some("no read began after an add had returned"),
+                Model::Ids => Some("fewer than two ids were issued"),
+                _ => None,
+            };
+            findings = match lack {
+                Some(lack) => findings.or_unknown(lack),
+                None => findings.or_unread(recorded.operations.iter().any(is_done_read)),
+            };
+            (findings.unknown.clone()).map_or(CheckResult::Holds, CheckResult::Unknown)
         }
-        true => result,
-        false => CheckResult::Unknown("no operation completed, so nothing was checked".into()),
+        other => other,
     };
     let is_violated = matches!(result, CheckResult::Violated(_));
     if is_violated && !source.text.ends_with('\n') && events::is_lines(source) {
@@ -67,12 +77,10 @@ pub(super) fn check(
     if let CheckResult::Unknown(why) = &result {
         findings.anomalies.clear();
         findings.unknown = Some(why.clone());
+        // What the file leaves unchecked may be the cause.
+        notes.extend((recorded.unchecked.iter()).map(|it| format!("not checked: {it}")));
     }
-    let done = recorded
-        .operations
-        .iter()
-        .filter(|it| it.output().is_some());
-    findings.judged = done.count() as u64;
+    findings.unchecked.clone_from(&recorded.unchecked);
     let mut operations = recorded.operations.iter();
     notes.extend(operations.find_map(|operation| other_value_note(recorded, operation)));
     let table = Table::of(recorded);
@@ -83,6 +91,7 @@ pub(super) fn check(
         guarantee: model.guarantee().to_owned(),
         model: model.into(),
         is_inferred: false,
+        unused_flags: Vec::new(),
         findings,
         table,
         places: (recorded.unit, recorded.places.clone()),
@@ -147,11 +156,9 @@ fn only_reads_lack_keys(operations: &[Operation<'_>]) -> bool {
     writes.peek().is_some() && writes.all(|it| it.key.is_none() && it.input.pair().is_some())
 }
 
-/// Whether there are reads, and neither a read nor a compare-and-set has observed a value.
-fn all_reads_failed(operations: &[Operation<'_>]) -> bool {
-    let is_read = |operation: &Operation<'_>| matches!(operation.f, "read" | "get");
-    let mut done = operations.iter().filter(|one| one.output().is_some());
-    operations.iter().any(is_read) && !done.any(|one| is_read(one) || one.f == "cas")
+/// Whether a read or a compare-and-set has observed a value.
+fn is_done_read(operation: &Operation<'_>) -> bool {
+    matches!(operation.f, "read" | "get" | "cas") && operation.output().is_some()
 }
 
 /// The indices of the operations by key, in the order of the file.

@@ -44,7 +44,7 @@
 //!
 //! | [`Model`] | operations | guarantee |
 //! |---|---|---|
-//! | `register` | `read`, `write` | linearizability; the initial value is `nil`, or is given |
+//! | `register` | `read`, `write` | linearizability; the initial value is `nil`, or is given; if only another explains the history, the result is unknown |
 //! | `cas-register` | the same, and `cas` with `[old new]` | the same |
 //! | `kv` | `get`, `put`, `append`, `delete`, `cas` | the same for each key; `nil` and `""` mean absent; `append` joins strings |
 //! | `set` | `add`, `read` of all elements | every known element is in every later read: see `set` |
@@ -86,7 +86,7 @@ use netsplit_format::source::{ScenarioError, Source};
 pub use self::history_model::{HistoryModel, UnknownModel};
 use self::infer::Profile;
 pub use self::model::Model;
-pub use self::options::CheckOptions;
+pub use self::options::{CheckOptions, TestSettings};
 use self::read::events::Dialect;
 pub use self::read::file::decode;
 use self::read::history::RecordedHistory;
@@ -154,7 +154,7 @@ pub fn check_from(
 /// ```
 ///
 /// # Errors
-/// The errors of [`check_from`]; an option that does not apply to the given model; operations that fit no model, or several.
+/// The errors of [`check_from`]; an option that does not apply to the model; operations that fit no model, or several.
 pub fn check_with(source: &Source, options: &CheckOptions) -> Result<CheckReport, ScenarioError> {
     check_any(source, options).map_err(|problem| with_event_number(source, problem))
 }
@@ -162,7 +162,7 @@ pub fn check_with(source: &Source, options: &CheckOptions) -> Result<CheckReport
 fn check_any(source: &Source, options: &CheckOptions) -> Result<CheckReport, ScenarioError> {
     let mut history = History::new(source);
     let mut is_hinted = false;
-    let (model, has_pairs) = match options.model {
+    let (model, has_pairs) = match options.model.or(options.settings.model) {
         Some(model) if model.basic().is_some() => (model, false),
         given => {
             let (profile, recorded) = history.feed(|| Profile::new(given))?;
@@ -172,17 +172,14 @@ fn check_any(source: &Source, options: &CheckOptions) -> Result<CheckReport, Sce
         }
     };
     let unused = options.unused(source, model)?;
+    let (options, is_completed) = &options.for_model(model);
     if let Some(basic) = model.basic() {
         find_keys(source, basic, history.in_memory()?)?;
     }
     let check = |history: &mut History<'_>| match model.basic() {
         Some(basic) => {
-            let initial = if options.takes_initial(model) {
-                &options.initial[..]
-            } else {
-                &[]
-            };
-            basic::check(source, basic, history.in_memory()?, options.budget, initial)
+            let recorded = history.in_memory()?;
+            basic::check(source, basic, recorded, options.budget, &options.initial)
         }
         None => workloads::check(history, model, has_pairs, options),
     };
@@ -198,7 +195,7 @@ fn check_any(source: &Source, options: &CheckOptions) -> Result<CheckReport, Sce
                 report.result = CheckResult::Unknown(NEEDS_INVOCATIONS.to_owned());
             }
         }
-        if !report.notes.iter().any(|note| note.contains("real time")) {
+        if !has_no_spans {
             report.notes.push(NO_INVOCATIONS.to_owned());
         }
     }
@@ -211,13 +208,16 @@ fn check_any(source: &Source, options: &CheckOptions) -> Result<CheckReport, Sce
     {
         report.notes.push(STALE_SET.to_owned());
     }
-    report.notes.extend(unused);
+    report.unused_flags = unused;
     if is_hinted {
         report.notes.push(format!("several models fit the operations, and the path names `{model}`; `--model` chooses another"));
     }
-    if options.model.is_none() {
+    if options.model.or(options.settings.model).is_none() {
         report.is_inferred = true;
         report.summary += ", inferred from the operations";
+    }
+    if *is_completed {
+        report.summary += &format!(", with the settings in {}", options.settings.file);
     }
     Ok(report)
 }

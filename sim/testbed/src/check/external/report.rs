@@ -22,6 +22,7 @@ pub struct CheckReport {
     pub(super) guarantee: String,
     pub(super) model: HistoryModel,
     pub(super) is_inferred: bool,
+    pub(super) unused_flags: Vec<&'static str>,
     pub(super) findings: Findings,
     pub(super) table: Table,
     /// Lines or events, and the place of each invocation and response in that unit.
@@ -47,6 +48,24 @@ impl CheckReport {
     /// What was checked, such as `linearizable` or `snapshot-isolation`.
     pub fn guarantee(&self) -> &str {
         &self.guarantee
+    }
+
+    /// What holds, if the result is that it does: the guarantee, and the parts of it that could not be checked.
+    pub fn extent(&self) -> String {
+        match &self.findings.unchecked[..] {
+            [] => self.guarantee.clone(),
+            parts => format!("{}; not checked: {}", self.guarantee, parts.join("; ")),
+        }
+    }
+
+    /// Whether the model holds only as far as it could be checked.
+    pub fn holds_in_part(&self) -> bool {
+        self.result == CheckResult::Holds && !self.findings.unchecked.is_empty()
+    }
+
+    /// The flags of [shared](super::CheckOptions::is_shared) options that do not apply to the model of this history.
+    pub fn unused_flags(&self) -> &[&'static str] {
+        &self.unused_flags
     }
 
     /// Notes for the user about how the file was read, and those of the checker.
@@ -105,6 +124,7 @@ impl fmt::Display for CheckReport {
             writeln!(f, "{}", counts.join(", "))?;
         }
         match &self.result {
+            _ if self.holds_in_part() => writeln!(f, "holds in part: {}", self.extent()),
             CheckResult::Holds => writeln!(f, "holds: {}", self.guarantee),
             CheckResult::Violated(evidence) => {
                 write!(f, "VIOLATED: {}\n\n{evidence}", self.guarantee)

@@ -20,7 +20,7 @@ use crate::sort::SortByNumber;
 const MAX_SHOWN: usize = 3;
 
 /// Checks each key as a register, with the given initial value. The evidence shows the violation that comes first in the
-/// file.
+/// file. A key without a given value is not convicted if some initial value explains it.
 pub(super) fn registers(
     source: &Source,
     model: Model,
@@ -30,22 +30,40 @@ pub(super) fn registers(
     budget: u64,
     findings: &mut Findings,
 ) -> Result<CheckResult, ScenarioError> {
-    let mut violated = Vec::new();
-    let mut unknown = Vec::new();
-    let mut registers = Vec::new();
-    for ((key, positions), initial) in keys.iter().zip(initial) {
-        let register = Register::of(source, model, &recorded.operations, positions, *initial)?;
-        match minimize::find(&register, budget) {
-            Ok(counterexample) => violated.push((counterexample, registers.len())),
-            Err(CheckResult::Unknown(why)) => unknown.push(format!("{why}{}", on_key(key))),
-            Err(CheckResult::Holds | CheckResult::Violated(_)) => {}
+    let (mut violated, mut explained) = (Vec::new(), Vec::new());
+    let (mut unknown, mut registers) = (Vec::new(), Vec::new());
+    for ((key, positions), given) in keys.iter().zip(initial) {
+        let register = Register::of(source, model, &recorded.operations, positions, *given)?;
+        findings.judged += register.judged();
+        let (result, start) = match minimize::find(&register, budget) {
+            Ok(counterexample) => {
+                let start = (given.is_none())
+                    .then(|| initial::suggestion(&register, counterexample.end, budget))
+                    .flatten();
+                match start {
+                    Some((start, result @ (CheckResult::Holds | CheckResult::Unknown(_)))) => {
+                        (result, Some(start))
+                    }
+                    partly => {
+                        violated.push((counterexample, registers.len(), partly.map(|it| it.0)));
+                        (CheckResult::Holds, None)
+                    }
+                }
+            }
+            Err(result) => (result, None),
+        };
+        match (result, start) {
+            (CheckResult::Unknown(why), _) => unknown.push(format!("{why}{}", on_key(key))),
+            (_, Some(start)) => explained.push((registers.len(), start)),
+            _ => {}
         }
         registers.push(register);
     }
-    violated.sort_by_number(|(counterexample, _)| counterexample.end);
-    let Some((counterexample, first)) = violated.first() else {
+    violated.sort_by_number(|(counterexample, ..)| counterexample.end);
+    let Some((counterexample, first, start)) = violated.first() else {
         return Ok(match &unknown[..] {
-            [] => CheckResult::Holds,
+            [] if explained.is_empty() => CheckResult::Holds,
+            [] => CheckResult::Unknown(initial_values(keys, &registers, &explained, budget)),
             [only] => CheckResult::Unknown(only.clone()),
             [first, rest @ ..] => {
                 let more = counted(rest.len(), "more key");
@@ -53,10 +71,31 @@ pub(super) fn registers(
             }
         });
     };
-    let hint = match initial.iter().all(Option::is_none) {
-        true => initial_value(keys, &registers, &violated, budget),
-        false => None,
-    };
+    let (key, register) = (&keys[*first].0, &registers[*first]);
+    let hint = start.map(|it| initial::partial_hint(key, register.values.text(it)));
+    let mut evidence = evidence(recorded, counterexample, key, initial[*first], findings);
+    findings.anomalies[0].count = violated.len() as u64;
+    if let Some(hint) = hint {
+        evidence.insert_str(0, &format!("{hint}.\n\n"));
+        findings.notes.push(hint);
+    }
+    evidence.extend(failed_write(register, counterexample));
+    if violated.len() > 1 {
+        let (violated, all) = (violated.len(), keys.len());
+        evidence +=
+            &format!("\n{violated} of {all} keys are not linearizable; this is the first.\n");
+    }
+    Ok(CheckResult::violated(evidence))
+}
+
+/// The text of a counterexample on a key with this initial value. It is added to the findings too.
+fn evidence(
+    recorded: &RecordedHistory<'_>,
+    counterexample: &Counterexample,
+    key: &str,
+    initial: Option<&str>,
+    findings: &mut Findings,
+) -> String {
     let positions: Vec<usize> = counterexample
         .ops
         .iter()
@@ -66,12 +105,12 @@ pub(super) fn registers(
         1 => "this response".to_owned(),
         many => format!("these {many} responses together"),
     };
-    let before = match (counterexample.from_start, initial[*first]) {
+    let before = match (counterexample.from_start, initial.filter(|it| *it != "nil")) {
         (true, Some(value)) => format!("given that the key held {} at first", render::short(value)),
         (true, None) => "given that the key was absent at first".to_owned(),
         (false, _) => "whatever value the key had before".to_owned(),
     };
-    let (place, on_key) = (recorded.place(counterexample.end), on_key(&keys[*first].0));
+    let (place, on_key) = (recorded.place(counterexample.end), on_key(key));
     let until = match counterexample.is_first {
         true => format!(
             "Everything before {place} is linearizable. With the response in {place} it is not:"
@@ -79,23 +118,9 @@ pub(super) fn registers(
         false => format!("The history up to {place} is not linearizable:"),
     };
     let reason = format!("no order of the operations{on_key} explains {answers}, {before}");
-    let mut anomaly = Anomaly::new("not-linearizable", reason.clone(), positions.clone());
-    anomaly.count = violated.len() as u64;
-    findings.anomalies.push(anomaly);
-    let to_one_line = |hint: &String| hint.trim().replace('\n', " ");
-    findings.notes.extend(hint.as_ref().map(to_one_line));
-    let mut evidence = format!(
-        "{}{until}\n{reason}.\n\n{}",
-        hint.unwrap_or_default(),
-        recorded.diagram(&positions)
-    );
-    evidence.extend(failed_write(&registers[*first], counterexample));
-    if violated.len() > 1 {
-        let (violated, all) = (violated.len(), keys.len());
-        evidence +=
-            &format!("\n{violated} of {all} keys are not linearizable; this is the first.\n");
-    }
-    Ok(CheckResult::violated(evidence))
+    let evidence = format!("{until}\n{reason}.\n\n{}", recorded.diagram(&positions));
+    (findings.anomalies).push(Anomaly::new("not-linearizable", reason, positions));
+    evidence
 }
 
 /// The hint that a counterexample has observed the value of a failed write.
@@ -110,44 +135,22 @@ fn failed_write(register: &Register, counterexample: &Counterexample) -> Option<
     ))
 }
 
-/// The hint that registers held a value before the history, if that would explain the first violation.
-fn initial_value(
+/// Why the result is unknown if these registers, and no others, are linearizable only from the value that stands with each.
+fn initial_values(
     keys: &[(String, Vec<usize>)],
     registers: &[Register],
-    violated: &[(Counterexample, usize)],
+    explained: &[(usize, u32)],
     budget: u64,
-) -> Option<String> {
-    let suggested: Vec<(&str, &str, bool)> = violated
-        .iter()
-        .filter_map(|(counterexample, index)| {
-            let register = &registers[*index];
-            let (value, holds) = initial::suggestion(register, counterexample.end, budget)?;
-            Some((&*keys[*index].0, register.values.text(value), holds))
-        })
-        .collect();
-    let (first, value, _) = suggested.first()?;
-    if *first != keys[violated.first()?.1].0 {
-        return None;
-    }
-    // The same value suits the other keys if none of them showed that it was absent.
-    let suits = |(register, (key, _)): (&Register, &(String, Vec<usize>))| {
-        let suggested = suggested.iter().find(|(known, ..)| known == key);
-        match suggested {
-            Some((_, other, _)) => other == value,
-            None => {
-                let start = register.values.known(value);
-                register.check(&register.ops, start, budget) == CheckResult::Holds
-            }
-        }
+) -> String {
+    let named =
+        |&(index, start): &(usize, u32)| (&*keys[index].0, registers[index].values.text(start));
+    let suggested = Vec::from_iter(explained.iter().map(named));
+    let value = suggested[0].1;
+    // One value serves all keys if none has shown another one, or that it was absent.
+    let suits = |register: &Register| {
+        register.check(&register.ops, register.values.known(value), budget) == CheckResult::Holds
     };
-    let is_common = registers.iter().zip(keys).all(suits);
-    let register = &registers[violated.first()?.1];
-    let is_written = |value| register.written.contains_key(&value);
-    initial::hint(
-        &suggested,
-        is_common,
-        register.values.known(value).is_some_and(is_written),
-    )
+    initial::doubt(&suggested, registers.iter().all(suits))
 }
 
 /// Checks each key as a set.
@@ -168,13 +171,8 @@ pub(super) fn sets(
             anomalies.push(Anomaly::new(anomaly.name, description, anomaly.operations));
         }
     }
-    if anomalies.is_empty() && read == 0 {
-        let why = format!(
-            "no read was invoked after an add had returned; elements never read: {never_read}"
-        );
-        return Ok(CheckResult::Unknown(why));
-    }
-    if anomalies.is_empty() && never_read > 0 {
+    findings.judged = read as u64;
+    if anomalies.is_empty() && read > 0 && never_read > 0 {
         let all = read + never_read;
         notes.push(format!(
             "no read has checked {never_read} of {all} elements"
@@ -196,6 +194,11 @@ pub(super) fn generators(
     }
     let mut anomalies = Vec::new();
     for (key, positions) in keys {
+        let issued = positions
+            .iter()
+            .filter(|it| recorded.operations[**it].output().is_some());
+        // The first id has none to repeat.
+        findings.judged += issued.skip(1).count() as u64;
         for (first, again) in unique_ids::check(recorded, positions) {
             let id = recorded.operations[again].output();
             let id = id.map(ToString::to_string).unwrap_or_default();

@@ -99,7 +99,7 @@ fn idle_guarantee(count: &GuaranteeCount) -> String {
     let (name, all) = (count.name, counted(count.concerned, unit_of(count.name)));
     let why = match (count.lacks, count.concerned) {
         (Some(needed), _) => format!("it needs {needed}"),
-        (None, 0) => "check that reads find the values that were written, and that there are servers enough to compare".to_owned(),
+        (None, 0) => "it needs writes that succeed and reads that show them, and two servers if it compares replicas".to_owned(),
         (None, _) => format!("none of {all} shows the effect of a write"),
     };
     format!("`{name}` judged nothing that could have failed, in any seed: {why}")

@@ -17,9 +17,9 @@ use super::edn::{Form, FormKind};
 use super::history::{KeyEffect, Operation, Outcome, PorcupineEntry, RecordedHistory};
 use super::revocation;
 
-/// Notes for the user about the result.
-const NOTE: &str =
-    "etcd: each key is checked by itself, and revisions, conditions and `Deleted` above 0 are not";
+/// What etcd's own model checks besides.
+const UNCHECKED: &str =
+    "etcd's revisions, conditions and `Deleted` above 0, and several keys together";
 
 /// Note for a history in which a read returns a value that no request puts.
 const PARTIAL_NOTE: &str = "a read returns a value that no request in this file puts. etcd writes a file for each client; \
@@ -99,7 +99,7 @@ impl<'a> Leases<'a> {
         revocation::resolve(&mut history.operations, |operation| {
             self.by_position.get(&operation.at.start).copied()
         });
-        history.notes.push(NOTE.to_owned());
+        history.unchecked.push(UNCHECKED.to_owned());
         if is_partial(&history.operations) {
             history.notes.push(PARTIAL_NOTE.to_owned());
         }

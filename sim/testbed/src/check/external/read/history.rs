@@ -120,6 +120,8 @@ pub(crate) struct RecordedHistory<'a> {
     pub(crate) unit: &'static str,
     /// Notes for the user about how the file was read.
     pub(crate) notes: Vec<String>,
+    /// What the file records and no model checks.
+    pub(crate) unchecked: Vec<String>,
     /// The name of the first skipped operation of each process.
     pub(crate) skipped: SortedMap<&'a str, Form<'a>>,
     /// Whether the format shows that a history without keys is about one object.

@@ -126,6 +126,7 @@ pub(crate) fn read<'a>(
         places,
         unit,
         notes,
+        unchecked: unchecked(forms),
         // All fields of an input are known, so it has no key.
         is_one_object: true,
         has_invocations: true,
@@ -201,21 +202,25 @@ fn is_every_write_refused(forms: &[Form<'_>]) -> bool {
     outputs.peek().is_some() && outputs.all(|output| says(output, &SUCCESS, "false"))
 }
 
+/// What the file records and no model checks.
+fn unchecked(forms: &[Form<'_>]) -> Vec<String> {
+    let mut parts = Vec::new();
+    let mut inputs = forms.iter().filter_map(|form| form.get("input"));
+    if inputs.any(|input| input.get("version").is_some()) {
+        parts.push("versions, so a put that succeeds with an old `Version` passes".to_owned());
+    }
+    if is_every_write_refused(forms) && !is_ok_only_for_cas(forms) {
+        parts.push("stale reads, since `Ok` is false for every write, which makes its outcome unknown (if only reads set it, rename it to `Found`)".to_owned());
+    }
+    parts
+}
+
 /// Notes on fields that may mean something else in the user's model.
 fn assumptions(forms: &[Form<'_>], operations: &[Operation<'_>]) -> Vec<String> {
     let mut notes = Vec::new();
     let mut names = forms.iter().filter_map(|form| name_in(form.get("input")?));
     if names.any(|name| matches!(name.kind, FormKind::Plain(_))) {
         notes.push("operations 0, 1 and 2 are read as get, put and append".to_owned());
-    }
-    let mut inputs = forms.iter().filter_map(|form| form.get("input"));
-    if inputs.any(|input| input.get("version").is_some()) {
-        notes.push(
-            "versions are not checked: a put that succeeds with an old `Version` passes".to_owned(),
-        );
-    }
-    if is_every_write_refused(forms) && !is_ok_only_for_cas(forms) {
-        notes.push("`Ok` is false for every write, so their outcomes are unknown and stale reads pass; if only reads set it, rename it to `Found`".to_owned());
     }
     let has_failed = |f| {
         operations

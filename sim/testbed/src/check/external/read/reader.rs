@@ -84,6 +84,7 @@ fn pair_events<'a>(
         unit,
         notes: skipped.notes,
         skipped: skipped.invoked,
+        unchecked: Vec::new(),
         is_one_object: false,
         has_invocations,
     };

@@ -90,6 +90,7 @@ impl<'a> Pass<'a> {
             unit: if self.has_own_lines { "line" } else { "event" },
             notes: self.skipped.notes,
             skipped: self.skipped.invoked,
+            unchecked: Vec::new(),
             is_one_object: false,
             has_invocations,
         })

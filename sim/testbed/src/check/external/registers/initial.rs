@@ -7,8 +7,8 @@ use netsplit::plural::counted;
 use netsplit_format::source::{ScenarioError, Source, shell_word};
 
 use super::register::Register;
-use super::register_op::Effect;
 use crate::check::CheckResult;
+use crate::check::external::render;
 
 /// The number of keys that a suggestion names.
 const MAX_SUGGESTED: usize = 3;
@@ -21,9 +21,17 @@ pub struct InitialValue {
 }
 
 impl InitialValue {
-    /// The value, unless it is that of one key.
-    pub(crate) fn of_all_keys(&self) -> Option<&str> {
-        self.key.is_none().then_some(&self.value)
+    /// Says that all keys were absent.
+    pub(crate) fn nil() -> InitialValue {
+        InitialValue {
+            key: None,
+            value: "nil".to_owned(),
+        }
+    }
+
+    /// The key, unless the value is that of all keys, and the value.
+    pub(crate) fn parts(&self) -> (Option<&str>, &str) {
+        (self.key.as_deref(), &self.value)
     }
 }
 
@@ -79,70 +87,60 @@ pub(crate) fn by_key<'i>(
     Ok(keys.iter().map(value).collect())
 }
 
-/// The initial value that would explain why a register is not linearizable: the first one that was observed, if no
-/// operation had tried to write it by then. Also returns whether the whole history is linearizable from that value.
-///
-/// `end` is the position of the first violation.
-pub(crate) fn suggestion(register: &Register, end: u64, budget: u64) -> Option<(u32, bool)> {
-    let observed = register.ops.iter().filter_map(|op| match op.effect {
-        Effect::Read(seen) | Effect::CompareAndSet(seen, _) if op.returned != u64::MAX => {
-            Some((op.returned, seen))
+/// An initial value under which the first violation of a register, at the position `end`, is none, with the result for the whole history
+/// from that value. Of several it is one with the best result.
+pub(crate) fn suggestion(register: &Register, end: u64, budget: u64) -> Option<(u32, CheckResult)> {
+    let prefix = super::minimize::until(&register.ops, end);
+    let mut best = None;
+    for start in register.possible_starts(&register.ops) {
+        let check = |ops| register.check(ops, Some(start), budget);
+        if start == register.start || matches!(check(&prefix), CheckResult::Violated(_)) {
+            continue;
         }
-        _ => None,
-    });
-    let (returned, first) = observed.min()?;
-    if first == register.start
-        || register
-            .written
-            .get(&first)
-            .is_some_and(|invoked| *invoked < returned)
-    {
-        return None;
+        match check(&register.ops) {
+            CheckResult::Holds => return Some((start, CheckResult::Holds)),
+            violated @ CheckResult::Violated(_) => _ = best.get_or_insert((start, violated)),
+            unknown => best = Some((start, unknown)),
+        }
     }
-    let holds = |ops: &[_]| register.check(ops, Some(first), budget) == CheckResult::Holds;
-    let explains_all = holds(&register.ops);
-    let explains = explains_all || holds(&super::minimize::until(&register.ops, end));
-    explains.then_some((first, explains_all))
+    best
 }
 
-/// The hint for a history in which registers seem to start with other values: each with its key, its value, and whether
-/// it explains the history of that key. `is_common` tells that one value suits all keys.
-pub(crate) fn hint(
-    suggested: &[(&str, &str, bool)],
-    is_common: bool,
-    is_written_later: bool,
-) -> Option<String> {
-    let (_, value, _) = suggested.first()?;
-    let options: Vec<String> = match is_common {
-        true => vec![option(unquoted(value))],
-        false => suggested
-            .iter()
-            .take(MAX_SUGGESTED)
-            .map(|(key, value, _)| option(&format!("{}={}", unquoted(key), unquoted(value))))
-            .collect(),
+/// The hint for a key whose first violation this initial value would explain, and a later one not.
+pub(crate) fn partial_hint(key: &str, value: &str) -> String {
+    format!(
+        "If the key held {} at first, this violation is none, but a later one remains: check it with {}",
+        render::short(value),
+        option(key, value)
+    )
+}
+
+/// Why the result is unknown for a history that holds only if these keys began with these values. There is at least one. `is_common` tells
+/// that the first value suits all keys.
+pub(crate) fn doubt(suggested: &[(&str, &str)], is_common: bool) -> String {
+    let options = match is_common {
+        true => vec![option("", suggested[0].1)],
+        false => {
+            Vec::from_iter((suggested.iter().take(MAX_SUGGESTED)).map(|it| option(it.0, it.1)))
+        }
     };
     let more = match suggested.len() - options.len() {
         more if more > 0 && !is_common => format!(", and so for {}", counted(more, "more key")),
         _ => String::new(),
     };
-    let after = match suggested.iter().all(|(_, _, explains_all)| *explains_all) {
-        true => "this history is linearizable",
-        false => "this violation is none, but a later one remains",
-    };
-    let unwritten = match is_written_later {
-        true => "before any operation wrote it",
-        false => "and no operation wrote it",
-    };
-    Some(format!(
-        "Reads show {value} from the start, {unwritten}. If it was there before, {after}:\n\
-         check it with {}{more}.\n\n",
+    format!(
+        "only the initial value decides: check it with {}{more}, which explains it, or with --initial nil if nothing was there at first",
         options.join(" ")
-    ))
+    )
 }
 
-/// The option as it is written in a shell.
-fn option(value: &str) -> String {
-    format!("--initial {}", shell_word(value))
+/// The option as it is written in a shell. An empty key stands for all keys.
+fn option(key: &str, value: &str) -> String {
+    let word = match key {
+        "" => unquoted(value).to_owned(),
+        _ => format!("{}={}", unquoted(key), unquoted(value)),
+    };
+    format!("--initial {}", shell_word(&word))
 }
 
 fn unquoted(text: &str) -> &str {

@@ -6,6 +6,7 @@
 
 use netsplit::kv::{Key, KvCall, Request, Response, Revision, Value};
 use netsplit::{NodeId, OpId, SortedMap, Time};
+use netsplit_checkers::AcknowledgedWrites;
 use netsplit_format::source::{ScenarioError, Source};
 
 use super::appends::{self, Interpretation};
@@ -68,12 +69,12 @@ impl Register {
             }));
         }
         let start = match initial {
-            Some(given) => {
+            Some(given) if given != "nil" => {
                 let [plain, quoted] = notation.of_initial(given)?;
                 let is_quoted = values.known(&plain).is_none() && values.known(&quoted).is_some();
                 values.number(if is_quoted { &quoted } else { &plain })
             }
-            None => values.number(&notation.text(&Form::nil(0..0))),
+            _ => values.number(&notation.text(&Form::nil(0..0))),
         };
         if !pieces.is_empty() {
             let is_given =
@@ -142,28 +143,51 @@ impl Register {
             .then(|| self.values.text(seen))
     }
 
-    /// Returns true if the operations certainly have no order, for any initial value.
-    pub(crate) fn is_impossible(&self, ops: &[RegisterOp]) -> bool {
+    /// The number of reads and compare-and-sets that have a write to answer for.
+    pub(crate) fn judged(&self) -> u64 {
+        let done = || self.ops.iter().filter(|op| op.returned != u64::MAX);
+        let mut writes = AcknowledgedWrites::default();
+        for op in done().filter(|op| !matches!(op.effect, Effect::Read(_))) {
+            writes.add(0, op.operation as usize, op.invoked);
+        }
+        let is_judged = |op: &&RegisterOp| match op.effect {
+            Effect::Read(seen) | Effect::CompareAndSet(seen, _) => {
+                let is_absent = matches!(self.values.text(seen), "" | "nil");
+                let until = if is_absent { op.returned } else { u64::MAX };
+                seen != self.start || writes.could_show(0, op.operation as usize, until)
+            }
+            Effect::Write(_) | Effect::Append(_) => false,
+        };
+        done().filter(is_judged).count() as u64
+    }
+
+    /// The values that the operations can have found if they were there at first.
+    pub(crate) fn possible_starts(&self, ops: &[RegisterOp]) -> Vec<u32> {
         // Only operations invoked before the first return can have observed the initial value.
         let returned = ops.iter().map(|op| op.returned).min().unwrap_or(u64::MAX);
-        let mut starts = vec![None];
+        let mut starts = Vec::new();
         for op in ops.iter().filter(|op| op.invoked < returned) {
             match op.effect {
-                Effect::Read(seen) | Effect::CompareAndSet(seen, _) => starts.push(Some(seen)),
+                Effect::Read(seen) | Effect::CompareAndSet(seen, _) => starts.push(seen),
                 Effect::Append(piece) => {
-                    let found = appends::possible_states_before(piece, ops, &self.values);
-                    starts.extend(found.into_iter().map(Some));
+                    starts.extend(appends::possible_states_before(piece, ops, &self.values));
                 }
                 Effect::Write(_) => {}
             }
         }
         starts.sort_unstable();
         starts.dedup();
+        starts
+    }
+
+    /// Returns true if the operations certainly have no order, for any initial value.
+    pub(crate) fn is_impossible(&self, ops: &[RegisterOp]) -> bool {
+        let starts = self.possible_starts(ops).into_iter().map(Some);
         let is_impossible = |start| {
             let result = self.check(ops, start, MINIMIZE_BUDGET);
             matches!(result, CheckResult::Violated(_))
         };
-        starts.into_iter().all(is_impossible)
+        [None].into_iter().chain(starts).all(is_impossible)
     }
 }
 

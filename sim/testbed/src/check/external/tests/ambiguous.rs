@@ -50,8 +50,8 @@ fn porcupine_errors_report_absent_keys_or_unknown_outcomes() {
     let history = |put, get| porcupine(&[(PUT, put), (GET, get)]);
     let absent = r#"{"Err":"key not found"}"#;
     assert_violated(Model::Kv, &history("{}", absent));
-    assert_holds(Model::Kv, &history(r#"{"Err":{}}"#, absent));
-    assert_holds(Model::Kv, &history(r#"{"Err":"ErrNoKey"}"#, absent));
+    assert_acquitted(Model::Kv, &history(r#"{"Err":{}}"#, absent));
+    assert_acquitted(Model::Kv, &history(r#"{"Err":"ErrNoKey"}"#, absent));
     let failed = history("{}", r#"{"Err":"leader not found"}"#);
     assert_reports(Model::Kv, &failed, "for an absent key\nUNKNOWN");
 }
@@ -119,7 +119,7 @@ fn logs_are_read_whatever_surrounds_their_events() {
     ] {
         let line = |event| format!("{before} jepsen.util - 0 {event}{after}\n");
         let log = |response| line(":invoke :read nil") + &line(response);
-        assert_holds(Model::Register, &log(":ok :read nil"));
+        assert_acquitted(Model::Register, &log(":ok :read nil"));
         assert_violated(Model::Register, &log(":ok :read 1"));
     }
 }
@@ -149,9 +149,9 @@ fn unknown_operation_of_a_named_client_is_refused() {
         assert_refuses(Model::Register, history, "`incr` is not a known operation");
     }
     let logged = events(":a info connect\n:a invoke read\n:a ok read");
-    assert_holds(Model::Register, &logged);
+    assert_acquitted(Model::Register, &logged);
     let failed = events(":a invoke incr\n:a fail incr\n:a invoke read\n:a ok read");
-    assert_holds(Model::Register, &failed);
+    assert_acquitted(Model::Register, &failed);
 }
 
 #[test]
@@ -160,7 +160,7 @@ fn other_value_in_the_response_to_a_write_is_named() {
     let note = "line 2 names 2 for a write of 1";
     assert_reports(Model::Register, &write("[k 2]"), note);
     for same in ["[k 1]", "[k nil]", "nil"] {
-        assert_reports(Model::Register, &write(same), "as register\nholds");
+        assert_reports(Model::Register, &write(same), "as register\nUNKNOWN");
     }
 }
 
@@ -240,11 +240,11 @@ fn porcupine_errors_may_be_flags_or_codes() {
     let lost = |error| porcupine(&[(PUT, &format!(r#"{{"Err":{error}}}"#)), (GET, "null")]);
     for (none, error) in [("false", "true"), ("0", "3")] {
         assert_violated(Model::Kv, &lost(none));
-        assert_holds(Model::Kv, &lost(error));
+        assert_acquitted(Model::Kv, &lost(error));
     }
     for read in ["null", r#""a""#] {
         let append = (r#""Op":"append","Value":"a""#, r#"{"Err":"ErrNoKey"}"#);
-        assert_holds(Model::Kv, &porcupine(&[append, (GET, read)]));
+        assert_acquitted(Model::Kv, &porcupine(&[append, (GET, read)]));
     }
 }
 
@@ -271,7 +271,7 @@ fn porcupine_fields_that_weaken_the_check_are_named() {
     assert_reports(
         Model::Kv,
         &history(versioned, "{}"),
-        "versions are not checked",
+        "not checked: versions",
     );
 }
 
@@ -289,9 +289,9 @@ fn violation_names_a_last_line_that_may_be_cut_off() {
 #[test]
 fn unquoted_words_in_a_column_are_refused() {
     let text = |value| format!("0\t:invoke\t:write\t{value}\n0\t:ok\t:write\t{value}\tslow disk\n");
-    assert_holds(Model::Register, &text("\"a b\""));
+    assert_acquitted(Model::Register, &text("\"a b\""));
     for line in ["3 retried", "-1.5 retried", "true retried", "\"a\" retried"] {
-        assert_holds(Model::Register, &text(line));
+        assert_acquitted(Model::Register, &text(line));
     }
     assert_refuses(Model::Register, &text("a b"), "several words");
 }
@@ -300,7 +300,7 @@ fn unquoted_words_in_a_column_are_refused() {
 fn second_run_in_a_file_is_named() {
     let log =
         "jepsen.core Running test:\njepsen.util 0 :invoke :read nil\njepsen.util 0 :ok :read nil\n";
-    assert_holds(Model::Register, log);
+    assert_acquitted(Model::Register, log);
     assert_refuses(Model::Register, &log.repeat(2), "a second test begins");
     let edn = events("0 invoke read nil :time 1\n0 ok read nil :time 2");
     assert_refuses(Model::Register, &edn.repeat(2), "after sorting by `time`");

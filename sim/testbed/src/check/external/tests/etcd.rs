@@ -86,7 +86,7 @@ fn requests_are_operations_on_keys() {
         &[lost(), get(None), get(Some(1))],
         &[put(1, 0), range(r#""Revision":1"#, None), get(Some(1))],
     ] {
-        assert_holds(Model::Kv, &history(steps));
+        assert_acquitted(Model::Kv, &history(steps));
     }
     for steps in [
         &[put(1, 0), get(None)][..],
@@ -99,8 +99,7 @@ fn requests_are_operations_on_keys() {
     }
     assert_snapshot!(report(Model::Kv, &history(&[put(1, 0), get(Some(1))])), @"
     history: 2 operations by 2 processes; as kv
-    note: etcd: each key is checked by itself, and revisions, conditions and `Deleted` above 0 are not
-    holds: linearizable
+    holds in part: linearizable; not checked: etcd's revisions, conditions and `Deleted` above 0, and several keys together
     ");
 }
 
@@ -108,7 +107,7 @@ fn requests_are_operations_on_keys() {
 fn only_a_range_of_keys_may_omit_values() {
     let found = r#"{"Range":{"KVs":[{"Key":"a","Value":{}}]}}"#;
     let with = |options| history(&[put(1, 0), answered(range(options, None), found)]);
-    assert_holds(Model::Kv, &with(r#""KeysOnly":true"#));
+    assert_acquitted(Model::Kv, &with(r#""KeysOnly":true"#));
     assert_violated(Model::Kv, &with(r#""KeysOnly":false"#));
 }
 

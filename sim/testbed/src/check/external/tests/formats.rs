@@ -364,7 +364,9 @@ fn initial_value_is_given_for_all_keys_or_for_one() {
         r#"0 invoke read ["a" nil]
            0 ok read ["a" 0]
            0 invoke read ["b" nil]
-           0 ok read ["b" "x y"]"#,
+           0 ok read ["b" "x y"]
+           0 invoke write ["a" 1]
+           0 ok write ["a" 1]"#,
     );
     for model in [Model::Register, Model::Kv] {
         let text = if model == Model::Kv {
@@ -398,35 +400,23 @@ fn initial_value_is_suggested_if_reads_show_it_from_the_start() {
         0 invoke read
         0 ok read 1
     ";
-    assert_snapshot!(assert_violated(Model::Register, &events(begins_at_0)), @"
-    Reads show 0 from the start, and no operation wrote it. If it was there before, this history is linearizable:
-    check it with --initial 0.
-
-    Everything before line 2 is linearizable. With the response in line 2 it is not:
-    no order of the operations explains this response, given that the key was absent at first.
-
-      process 0  read -> 0  lines 1-2  |----|
+    assert_snapshot!(report(Model::Register, &events(begins_at_0)), @"
+    history: 3 operations by 1 process; as register
+    UNKNOWN: linearizable: only the initial value decides: check it with --initial 0, which explains it, or with --initial nil if nothing was there at first
     ");
     // Another violation remains.
     let stale = begins_at_0.replace("read 1", "read 0");
-    assert_snapshot!(assert_violated(Model::Register, &events(&stale)), @"
-    Reads show 0 from the start, and no operation wrote it. If it was there before, this violation is none, but a later one remains:
-    check it with --initial 0.
+    assert_snapshot!(report(Model::Register, &events(&stale)), @"
+    history: 3 operations by 1 process; as register
+    VIOLATED: linearizable
+
+    If the key held 0 at first, this violation is none, but a later one remains: check it with --initial 0.
 
     Everything before line 2 is linearizable. With the response in line 2 it is not:
     no order of the operations explains this response, given that the key was absent at first.
 
       process 0  read -> 0  lines 1-2  |----|
     ");
-    // The value may also be written later.
-    let early = begins_at_0
-        .replace("write 1", "write 0")
-        .replace("read 1", "read 0");
-    let evidence = assert_violated(Model::Register, &events(&early));
-    assert!(
-        evidence.contains("before any operation wrote it"),
-        "{evidence}"
-    );
     let keys = events(
         r#"0 invoke read ["a" nil]
            0 ok read ["a" 0]
@@ -435,7 +425,7 @@ fn initial_value_is_suggested_if_reads_show_it_from_the_start() {
            0 invoke read ["c" nil]
            0 ok read ["c" "it's"]"#,
     );
-    let evidence = assert_violated(Model::Register, &keys);
+    let evidence = report(Model::Register, &keys);
     assert!(
         evidence.contains(r#"--initial 'a=0' --initial "c=it's""#),
         "{evidence}"

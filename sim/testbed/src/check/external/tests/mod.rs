@@ -2,6 +2,7 @@
 
 mod ambiguous;
 mod etcd;
+mod evidence;
 mod formats;
 mod models;
 mod parse;
@@ -11,16 +12,33 @@ mod workloads;
 use netsplit_format::diagnostic;
 use netsplit_format::source::Source;
 
-use super::{Model, check};
+use super::{CheckReport, InitialValue, Model, check, check_from};
 use crate::check::{BUDGET, CheckResult};
 
-/// The result for a file.
+/// The report on a file whose registers are known to begin as nil.
 #[track_caller]
-fn found(model: Model, text: &str) -> CheckResult {
-    match check(&Source::new("history", text), model, BUDGET) {
-        Ok(report) => report.result,
+fn from_nil(model: Model, text: &str) -> CheckReport {
+    let initial = (!matches!(model, Model::Set | Model::Ids)).then(InitialValue::nil);
+    let source = Source::new("history", text);
+    match check_from(&source, model, BUDGET, initial.as_slice()) {
+        Ok(report) => report,
         Err(problem) => panic!("{problem}"),
     }
+}
+
+#[track_caller]
+fn found(model: Model, text: &str) -> CheckResult {
+    from_nil(model, text).result
+}
+
+/// For a history that shows how a file is read, and may be too short to be evidence.
+#[track_caller]
+fn assert_acquitted(model: Model, text: &str) {
+    let report = from_nil(model, text);
+    assert!(
+        report.result == CheckResult::Holds || report.findings.lacks_evidence,
+        "{report}"
+    );
 }
 
 #[track_caller]

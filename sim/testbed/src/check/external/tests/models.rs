@@ -334,7 +334,7 @@ fn kv_keeps_strings_apart_from_other_values_if_the_store_does() {
         r#"put "1"; put 1; cas [1 2]; get "2""#,
         r#"get nil; put ""; append "a"; append "b"; get "ab""#,
     ] {
-        assert_holds(Model::Kv, &sequence_on_a_key(valid));
+        assert_acquitted(Model::Kv, &sequence_on_a_key(valid));
     }
 }
 

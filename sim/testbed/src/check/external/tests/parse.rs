@@ -90,7 +90,7 @@ fn key_stands_before_the_value_or_in_its_own_field() {
          1 invoke read #jepsen.independent.MapEntry[7 nil]
          1 ok read [7 2]",
     );
-    assert_holds(Model::CasRegister, &pairs);
+    assert_acquitted(Model::CasRegister, &pairs);
     assert_violated(Model::CasRegister, &pairs.replace("[8 nil]", "[7 nil]"));
     let maps = r#"
 {:process 0, :type :invoke, :f :put, :key "a", :value "x"}
@@ -98,7 +98,7 @@ fn key_stands_before_the_value_or_in_its_own_field() {
 {:process 0, :type :invoke, :f :get, :key "b", :value nil}
 {:process 0, :type :ok, :f :get, :key "b", :value ""}
 "#;
-    assert_holds(Model::Kv, maps);
+    assert_acquitted(Model::Kv, maps);
     assert_violated(Model::Kv, &maps.replace("\"b\"", "\"a\""));
 }
 
@@ -232,8 +232,8 @@ fn process_named_by_keyword_is_a_client_unless_it_is_a_nemesis() {
         ))
     };
     assert_violated(Model::Register, &read_by(":c1"));
-    assert_holds(Model::Register, &read_by(":nemesis"));
-    assert_holds(
+    assert_acquitted(Model::Register, &read_by(":nemesis"));
+    assert_acquitted(
         Model::Register,
         &(events(":monitor invoke start\n:monitor info start") + &read_by(":clock-nemesis")),
     );
@@ -258,7 +258,7 @@ fn response_to_another_operation_or_key_is_rejected() {
         let error = error_for(Model::Register, &events(lines));
         assert!(error.contains(cause), "{error}");
     }
-    assert_holds(
+    assert_acquitted(
         Model::Register,
         &events("0 invoke read [[a 1] nil]\n0 ok READ [[a, 1] nil]"),
     );

@@ -3,7 +3,7 @@
 use super::super::{CheckOptions, CheckReport, HistoryModel, check_with};
 use super::*;
 
-fn checked(model: Option<&str>, text: &str) -> Result<CheckReport, String> {
+pub(super) fn checked(model: Option<&str>, text: &str) -> Result<CheckReport, String> {
     let model = model.map(|name| name.parse().expect("it is a model"));
     let options = CheckOptions {
         model,
@@ -26,7 +26,7 @@ fn inferred(text: &str) -> &'static str {
 }
 
 /// Events from lines such as `0 add 3 => 3`, each an invocation and its response.
-fn calls(lines: &str) -> String {
+pub(super) fn calls(lines: &str) -> String {
     let call = |line: &str| {
         let (process, rest) = line.trim().split_once(' ').expect("it has a process");
         let (f, values) = rest.split_once(' ').unwrap_or((rest, "nil"));
@@ -67,7 +67,7 @@ fn completions_only_make_no_claim_on_real_time() {
     assert_eq!(verdict("register", &register(1, "1")), Some(true));
     assert_eq!(verdict("register", &register(1, "nil")), None);
     assert_eq!(verdict("register", &register(0, "nil")), Some(false));
-    assert_eq!(verdict("register", &register(1, "7")), Some(false));
+    assert_eq!(verdict("register", &register(0, "7")), Some(false));
     assert_eq!(
         verdict("mutex", &events("0 ok acquire\n1 ok acquire\n0 ok release")),
         None
@@ -105,7 +105,7 @@ fn independent_keys_are_checked_one_by_one() {
         ),
         (
             "mutex",
-            "0 acquire [1 nil]; 1 acquire [2 nil]",
+            "0 acquire [1 nil]; 1 acquire [2 nil]; 0 release [1 nil]; 0 acquire [1 nil]",
             "; 2 acquire [2 nil]",
         ),
         (
@@ -256,20 +256,16 @@ fn value_of_wrong_form_is_refused_at_its_line() {
 }
 
 #[test]
-fn option_of_another_model_is_error_or_note() {
+fn option_of_another_model_is_error_unless_other_histories_share_it() {
     let source = Source::new("history", calls("0 add 1; 0 read nil => 1"));
     let mut options = CheckOptions {
         total_amount: Some(3),
         ..CheckOptions::default()
     };
+    assert!(check_with(&source, &options).is_err());
+    options.is_shared = true;
     let report = check_with(&source, &options).expect("the model is inferred");
-    assert!(
-        report
-            .notes()
-            .iter()
-            .any(|note| note.contains("--total-amount")),
-        "{report}"
-    );
+    assert_eq!(report.unused_flags(), ["--total-amount"]);
     options.model = Some(HistoryModel::Counter);
     assert!(check_with(&source, &options).is_err());
 }
@@ -309,7 +305,9 @@ fn operations_have_their_places_times_and_texts() {
 
 #[test]
 fn multi_register_suggests_its_initial_value() {
-    let text = calls("0 txn [[:read :x nil]] => [[:read :x 0]]; 0 txn [[:write :x 1]]");
+    let text = calls(
+        "0 txn [[:read :x nil]] => [[:read :x 0]]; 0 txn [[:write :x 1]]; 0 txn [[:read :x 1]]",
+    );
     let report = checked(None, &text).expect("it is a history");
     assert!(report.to_string().contains("--initial 0"), "{report}");
     let initial = vec!["0".parse().expect("it is a value")];

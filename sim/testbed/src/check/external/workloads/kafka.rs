@@ -8,14 +8,15 @@ use super::Workload;
 use super::call::Call;
 use super::list::List;
 use super::words::{FileNames, Words};
+use crate::check::external::CheckOptions;
 use crate::check::external::read::edn::{Form, FormKind, bare};
 
 const EXAMPLE: &str =
     "[[:send k 7]], [[:send k [offset 7]]], [[:poll]] and [[:poll {k [[offset 7]]}]]";
 
-pub(super) struct Adapter;
+pub(super) struct Adapter<'o>(pub(super) &'o CheckOptions);
 
-impl Workload for Adapter {
+impl Workload for Adapter<'_> {
     type Part = List<Input, Output>;
 
     fn guarantee(&self) -> String {
@@ -59,8 +60,10 @@ impl Workload for Adapter {
     }
 
     fn check(&self, part: Self::Part, names: &FileNames<'_>) -> Findings {
+        let mut options = Options::default();
+        options.strict = self.0.settings.is_of_netsplit;
         part.check(names, |history, names| {
-            kafka::check(history, &Options::default(), names)
+            kafka::check(history, &options, names)
         })
     }
 }

@@ -24,6 +24,7 @@ use self::call::Call;
 use self::words::{FileNames, Words};
 use super::read::history::Operation;
 use super::read::stream::{History, Sink};
+use super::registers::initial;
 use super::registers::register_op::Values;
 use super::table::Table;
 use super::{CheckOptions, CheckReport, HistoryModel, basic, render};
@@ -70,14 +71,16 @@ pub(super) fn check(
             run.with(&transactions::Adapter::new(source, model, options)?)
         }
         M::SetFull | M::Broadcast | M::GSet => run.with(&set_full::Adapter(options)),
-        M::Counter => run.with(&counters::Bounded),
-        M::GCounter | M::PnCounter => run.with(&counters::Eventual),
+        M::Counter => run.with(&counters::Bounded(counters::initial(source, options)?)),
+        M::GCounter | M::PnCounter => {
+            run.with(&counters::Eventual(counters::initial(source, options)?))
+        }
         M::Bank => run.with(&bank::Adapter(options)),
         M::Mutex => run.with(&mutex::Adapter(options)),
         M::TotalQueue => run.with(&total_queue::Adapter),
-        M::Kafka => run.with(&kafka::Adapter),
+        M::Kafka => run.with(&kafka::Adapter(options)),
         M::LongFork => run.with(&long_fork::Adapter(options)),
-        M::MultiRegister => run.with(&multi_register::Adapter::new(source, options)?),
+        M::MultiRegister => run.with(&multi_register::Adapter::new(options)?),
         M::Echo => run.with(&echo::Adapter),
         M::Register | M::CasRegister | M::Kv | M::Set | M::Ids => {
             unreachable!("`basic` checks the model `{model}`")
@@ -132,17 +135,17 @@ impl Run<'_, '_> {
         if findings.anomalies.is_empty() && !table.rows.iter().any(is_ok) {
             findings.unknown = Some("no operation completed, so nothing was checked".to_owned());
         }
+        findings
+            .unchecked
+            .extend(recorded.unchecked.iter().cloned());
         let result = match (findings.anomalies.is_empty(), &findings.unknown) {
             (false, _) => CheckResult::violated(recorded.evidence(source, &table, &findings)),
             (true, Some(why)) => CheckResult::Unknown(why.clone()),
             (true, None) => CheckResult::Holds,
         };
         let mut notes = recorded.notes.clone();
-        notes.extend(
-            words
-                .remark()
-                .map(|(index, text)| format!("{}: {text}", names.operation(index))),
-        );
+        let remark = |(index, text)| format!("{text}, first in {}", names.operation(index));
+        findings.unchecked.extend(words.remark().map(remark));
         notes.extend(findings.notes.iter().cloned());
         Ok(CheckReport {
             result,
@@ -151,6 +154,7 @@ impl Run<'_, '_> {
             guarantee: workload.guarantee(),
             model,
             is_inferred: false,
+            unused_flags: Vec::new(),
             findings,
             table,
             places: (recorded.unit, recorded.places.clone()),
@@ -203,6 +207,13 @@ impl<'a, W: Workload> Sink<'a> for Converted<'a, '_, W> {
     }
 }
 
+/// Withdraws the anomalies of a history that holds if these keys began with these values. An empty key stands for all.
+fn doubt(findings: &mut Findings, suggested: &[(&str, &str)]) {
+    findings.anomalies.clear();
+    findings.lacks_evidence = false;
+    findings.unknown = Some(initial::doubt(suggested, false));
+}
+
 /// The findings of all independent keys together. A key about which nothing could be judged leaves the verdict to the others.
 fn sum(mut of_keys: Vec<(&str, Findings)>) -> Findings {
     if let [("", only)] = &mut of_keys[..] {
@@ -225,11 +236,12 @@ fn sum(mut of_keys: Vec<(&str, Findings)>) -> Findings {
             }
         }
         match findings.unknown {
-            Some(why) if findings.judged == 0 => unjudged.push(on_key(&why)),
+            Some(why) if findings.lacks_evidence => unjudged.push(on_key(&why)),
             Some(why) => drop(all.unknown.get_or_insert_with(|| on_key(&why))),
             None => {}
         }
         all.judged += findings.judged;
+        add_new(&mut all.unchecked, findings.unchecked);
         add_new(&mut all.ruled_out, findings.ruled_out);
         add_new(&mut all.also_ruled_out, findings.also_ruled_out);
         if all.notes.is_empty() {
@@ -261,7 +273,7 @@ fn sum(mut of_keys: Vec<(&str, Findings)>) -> Findings {
     all
 }
 
-fn add_new(all: &mut Vec<&'static str>, more: Vec<&'static str>) {
+fn add_new<T: PartialEq>(all: &mut Vec<T>, more: Vec<T>) {
     for name in more {
         if !all.contains(&name) {
             all.push(name);

@@ -1,45 +1,49 @@
 //! `multi-register`: transactions of steps `[:read k v]` and `[:write k v]`, or `:r` and `:w`. A read of `nil` found an absent key.
 
+use netsplit::SortedMap;
 use netsplit_checkers::multi_register::{self, Input, Options, Output, Step};
-use netsplit_checkers::{Findings, Names, Operation};
-use netsplit_format::source::{ScenarioError, Source, shell_word};
+use netsplit_checkers::{Findings, Names, Operation, Outcome};
+use netsplit_format::source::{ScenarioError, Source};
 
 use super::Workload;
 use super::call::Call;
 use super::list::List;
 use super::words::{FileNames, Words};
-use crate::check::external::CheckOptions;
 use crate::check::external::read::edn::{Form, Reader};
+use crate::check::external::{CheckOptions, InitialValue};
 
 const EXAMPLE: &str = "[[:write :x 1] [:read :y 2]]";
 
+/// The texts that a word of `--initial` may have in the file; none for nil. A shell drops the quotes of a string.
+type Texts = Vec<String>;
+
 pub(super) struct Adapter {
     budget: u64,
-    /// The texts that the initial value may have in the file. A shell drops the quotes of a string.
-    initial: Vec<String>,
+    /// The initial values, each with its register unless it is that of all.
+    initial: Vec<(Option<Texts>, Texts)>,
 }
 
 impl Adapter {
-    pub(super) fn new(source: &Source, options: &CheckOptions) -> Result<Adapter, ScenarioError> {
+    pub(super) fn new(options: &CheckOptions) -> Result<Adapter, ScenarioError> {
         let mut initial = Vec::new();
-        for given in &options.initial {
-            let Some(value) = given.of_all_keys() else {
-                let message = "the model `multi-register` has one initial value for all keys";
-                return Err(ScenarioError::new(source, None, message).help("as in `--initial 0`"));
-            };
-            let text = Source::new("--initial", value);
-            let forms = Reader::of(&text, 0..value.len()).all()?;
-            initial = match &forms[..] {
-                [form] if form.is_nil() => Vec::new(),
-                [form] => vec![form.to_string(), format!("\"{value}\"")],
-                _ => vec![format!("\"{value}\"")],
-            };
+        for (key, value) in options.initial.iter().map(InitialValue::parts) {
+            initial.push((key.map(texts).transpose()?, texts(value)?));
         }
         Ok(Adapter {
             budget: options.budget,
             initial,
         })
     }
+}
+
+fn texts(word: &str) -> Result<Texts, ScenarioError> {
+    let source = Source::new("--initial", word);
+    let forms = Reader::of(&source, 0..word.len()).all()?;
+    Ok(match &forms[..] {
+        [form] if form.is_nil() => Vec::new(),
+        [form] => vec![form.to_string(), format!("\"{word}\"")],
+        _ => vec![format!("\"{word}\"")],
+    })
 }
 
 impl Workload for Adapter {
@@ -66,36 +70,91 @@ impl Workload for Adapter {
     fn check(&self, part: Self::Part, names: &FileNames<'_>) -> Findings {
         let mut options = Options::default();
         (options.budget, options.strict) = (self.budget, true);
-        if !self.initial.is_empty() {
-            // A value that the history does not have differs from all that it has.
-            let known = self.initial.iter().find_map(|text| names.words.known(text));
-            options.initial = Some(known.unwrap_or(u64::MAX));
+        // A word that the history does not have differs from all that it has.
+        let number = |texts: &Texts| {
+            let known = texts.iter().find_map(|text| names.words.known(text));
+            (!texts.is_empty()).then_some(known.unwrap_or(u64::MAX))
+        };
+        for (key, value) in &self.initial {
+            match key.as_ref().and_then(number) {
+                Some(key) => _ = options.initial_by_key.insert(key, number(value)),
+                None => options.initial = number(value),
+            }
         }
+        let is_given = self.initial.iter().any(|it| it.0.is_none());
         part.check(names, |history, names| {
             let mut findings = multi_register::check(history, &options, names);
-            if options.initial.is_none() && !findings.anomalies.is_empty() {
-                findings.notes.extend(initial_hint(history, options, names));
+            if !is_given && !findings.anomalies.is_empty() {
+                try_initial_values(history, &options, names, &mut findings);
             }
             findings
         })
     }
 }
 
-/// The hint that the registers held the value of the first read before the history, if that explains it.
-fn initial_hint(
+/// Makes the result unknown if the registers may have held what their first reads show, and that explains the history.
+fn try_initial_values(
     history: &[Operation<Input, Output>],
-    mut options: Options,
+    options: &Options,
     names: &dyn Names,
-) -> Option<String> {
-    let mut steps = history.iter().filter_map(Operation::output).flatten();
-    let first = steps.find_map(|step| match step {
-        Step::Read { value, .. } => *value,
-        _ => None,
-    })?;
-    options.initial = Some(first);
-    let is_valid = multi_register::check(history, &options, names).is_valid()?;
-    let value = names.value(first);
-    is_valid.then(|| format!("if all registers held {value} at first, this history is linearizable: check it with --initial {}", shell_word(&value)))
+    findings: &mut Findings,
+) {
+    // For each register: the first end of a transaction that uses it, and the value that a transaction found which began before that.
+    let (mut first_ends, mut found) = (SortedMap::new(), SortedMap::new());
+    for operation in history {
+        for step in operation.output().into_iter().flatten() {
+            let (&Step::Read { key, .. } | &Step::Write { key, .. }) = step else {
+                continue;
+            };
+            let first_end = first_ends.entry(key).or_insert(u64::MAX);
+            *first_end = operation.returned.min(*first_end);
+            if let Step::Read { value, .. } = *step
+                && operation.invoked < *first_end
+                && !options.initial_by_key.contains_key(&key)
+                && found
+                    .get(&key)
+                    .is_none_or(|it| may_be_written(history, key, *it, operation))
+            {
+                found.insert(key, value);
+            }
+        }
+    }
+    let Some(common) = found.values().flatten().next().copied() else {
+        return;
+    };
+    let (mut for_all, mut by_key) = (options.clone(), options.clone());
+    for_all.initial = Some(common);
+    by_key.initial_by_key.extend(&found);
+    let holds = |options| {
+        multi_register::check(history, options, names)
+            .anomalies
+            .is_empty()
+    };
+    if holds(&for_all) {
+        super::doubt(findings, &[("", &names.value(common))]);
+    } else if holds(&by_key) {
+        let named =
+            |(key, value): (&u64, &Option<u64>)| Some((names.key(*key), names.value((*value)?)));
+        let named = Vec::from_iter(found.iter().filter_map(named));
+        super::doubt(
+            findings,
+            &Vec::from_iter(named.iter().map(|it| (&*it.0, &*it.1))),
+        );
+    }
+}
+
+/// Whether a write that began before the end of `reader`, and did not fail, gives this value to a register.
+fn may_be_written(
+    history: &[Operation<Input, Output>],
+    key: u64,
+    value: Option<u64>,
+    reader: &Operation<Input, Output>,
+) -> bool {
+    let begun = history.iter().take_while(|it| it.invoked < reader.returned);
+    let mut steps = begun
+        .filter(|it| it.outcome != Outcome::Failed)
+        .flat_map(|it| &it.input);
+    value.is_some_and(|value| steps.any(|it| *it == Step::Write { key, value }))
 }
 
 fn step<'a>(

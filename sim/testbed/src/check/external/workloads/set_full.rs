@@ -52,6 +52,7 @@ impl Workload for Adapter<'_> {
     fn check(&self, part: Self::Part, names: &FileNames<'_>) -> Findings {
         let mut options = Options::default();
         options.linearizable = self.0.linearizable;
+        options.strict = self.0.settings.is_of_netsplit;
         part.check(names, |history, names| {
             set_full::check(history, &options, names)
         })

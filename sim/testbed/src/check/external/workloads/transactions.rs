@@ -11,11 +11,12 @@ use crate::check::external::read::edn::{Form, FormKind};
 use crate::check::external::read::{history, pairing};
 use crate::check::external::{CheckOptions, HistoryModel};
 
-const OTHER_STEPS: &str = "the response has other steps than the invocation; here and in any later case, those of the response count";
+const OTHER_STEPS: &str = "the steps that were asked for, where a response has others";
 
 pub(super) struct Adapter {
     has_lists: bool,
     options: Options,
+    guarantee: String,
 }
 
 #[derive(Default)]
@@ -37,10 +38,7 @@ impl Adapter {
             ("sequential-keys", given.sequential_keys),
             ("linearizable-keys", given.linearizable_keys),
         ];
-        let assumptions = assumptions
-            .iter()
-            .filter(|it| it.1 && !has_lists)
-            .map(|it| it.0);
+        let assumptions = assumptions.iter().filter(|it| it.1).map(|it| it.0);
         let options = match &given.consistency_models[..] {
             [] => Ok(Options::default()),
             models => Options::default().with_models(models),
@@ -49,7 +47,18 @@ impl Adapter {
             .and_then(|it| it.with_anomalies(&given.anomalies))
             .and_then(|it| it.with_assumptions(assumptions))
             .map_err(|message| ScenarioError::new(source, None, message))?;
-        Ok(Adapter { has_lists, options })
+        let keys = [
+            (given.sequential_keys, "each key sequential"),
+            (given.linearizable_keys, "each key linearizable"),
+        ];
+        let parts = (options.models().iter().map(|it| (*it).to_owned()))
+            .chain(given.anomalies.iter().map(|it| format!("no {it}")))
+            .chain(keys.iter().filter(|it| it.0).map(|it| it.1.to_owned()));
+        Ok(Adapter {
+            has_lists,
+            guarantee: Vec::from_iter(parts).join(", "),
+            options,
+        })
     }
 
     fn example(&self) -> &'static str {
@@ -64,7 +73,7 @@ impl Workload for Adapter {
     type Part = Part;
 
     fn guarantee(&self) -> String {
-        self.options.models().join(", ")
+        self.guarantee.clone()
     }
 
     fn add(

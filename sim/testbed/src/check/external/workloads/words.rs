@@ -47,7 +47,7 @@ impl Words {
         natural(text).or_else(|| Some(INTERNED + u64::from(self.others.known(text)?)))
     }
 
-    /// Keeps a remark about an operation for the notes, unless there is one already.
+    /// Keeps a remark about a part of an operation that is not checked, unless there is one already.
     pub(super) fn make_remark(&mut self, index: usize, text: &'static str) {
         self.remark.get_or_insert((index, text));
     }
