@@ -18,7 +18,7 @@ mod check_store;
 mod ci;
 mod detect_bugs;
 mod determinism;
-mod escapes;
+pub(crate) mod escapes;
 mod event_pairs;
 mod exit_code;
 mod experiment;

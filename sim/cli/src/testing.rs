@@ -1,5 +1,6 @@
 //! Scenarios and sweeps as tests. The variable `NETSPLIT_SEED` replaces their seeds by one, or by a range such as `0..1000`.
 
+mod evidence;
 mod place;
 mod trial;
 
@@ -12,7 +13,8 @@ use netsplit_testbed::scenario::Source;
 use netsplit_testbed::world::runtime::Backend;
 
 use self::place::Place;
-use self::trial::Trial;
+#[doc(hidden)]
+pub use self::trial::Trial;
 use crate::explore;
 use crate::report::terminal::for_log;
 use crate::report::{diagnostic, verdict};
@@ -79,6 +81,7 @@ pub struct Sweep<'a> {
     mode: &'a dyn AnyMode,
     bug: Option<String>,
     options: Vec<String>,
+    allowed: Vec<&'a str>,
 }
 
 impl<'a> Sweep<'a> {
@@ -88,6 +91,7 @@ impl<'a> Sweep<'a> {
             mode,
             bug: None,
             options: Vec::new(),
+            allowed: Vec::new(),
         }
     }
 
@@ -103,38 +107,32 @@ impl<'a> Sweep<'a> {
         self
     }
 
+    /// Accepts calls of these kinds that leave the simulation: `clock`, `date`, `sleep`, `file`, `network`, `thread` or `process`.
+    pub fn allow_escapes(mut self, kinds: &[&'a str]) -> Sweep<'a> {
+        self.allowed.extend(kinds);
+        self
+    }
+
     /// Runs the scenarios of so many seeds from 0 on, and the first one twice.
     ///
     /// # Panics
-    /// If one fails or does not repeat, or if none proves anything; with the command that replays it.
+    /// If one fails, does not repeat or leaves the simulation, or if together they prove nothing; with the command that replays it.
     #[track_caller]
-    pub fn run(self, scenarios: u64) {
+    pub fn run(self, count: u64) {
         let mut overrides = Overrides::with_bug(self.bug.as_deref());
         overrides.options = &self.options;
-        let trial = Trial {
-            mode: self.mode,
-            scenarios: &|seed| self.mode.draw_with(seed, overrides),
-            is_sweep: true,
-            kind: self.mode.name().to_owned(),
-            place: Place::of_caller(),
-        };
-        trial.assert(0..scenarios);
+        let scenarios = |seed| self.mode.draw_with(seed, overrides);
+        let trial = Trial::sweep(self.mode, &scenarios).allow_escapes(&self.allowed);
+        trial.assert(0..count);
     }
 }
 
 /// Asserts that a scenario violates nothing under these seeds, and that the first one repeats. It is for processes that
-/// [direct](netsplit_testbed::world::director) the run, and so need complete no operation. A failing seed is saved as by [`Sweep`].
+/// [direct](netsplit_testbed::world::director) the run. A failing seed is saved as by [`Sweep`].
 ///
 /// # Panics
-/// If a run fails or does not repeat; with the command that replays it.
+/// As [`Sweep::run`]; with the command that replays it.
 #[track_caller]
 pub fn assert_seeds(mode: &dyn AnyMode, source: &Source, seeds: std::ops::Range<u64>) {
-    let trial = Trial {
-        mode,
-        scenarios: &|_| Ok(source.clone()),
-        is_sweep: false,
-        kind: "seed".to_owned(),
-        place: Place::of_caller(),
-    };
-    trial.assert(seeds);
+    Trial::test(mode, &|_| Ok(source.clone())).assert(seeds);
 }

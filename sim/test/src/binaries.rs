@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
+use std::path::Path;
 use std::process::Command;
 
 use netsplit_testbed::AnyMode;
@@ -9,12 +10,16 @@ use toml::Table;
 
 use crate::bridge::Bridge;
 use crate::node::Node;
+use crate::plan::GUARANTEES;
 use crate::service::{Options, PLAIN};
 use crate::sim::Sim;
 
 /// What sweeps of binaries inject, as scenario files and as the option `survives` name it.
 const FAULTS: &str = "partition partition_one_way slow_link clog flaky_link reset_streams pause crash stop power_loss slow_disk \
     stall_disk disk_full fail_writes failed_fsync step_clock";
+
+/// The directory of a server.
+const DIRECTORY: &str = "/node";
 
 /// A template that has a text for each server.
 fn template(texts: impl Iterator<Item = (u32, String)>) -> String {
@@ -25,49 +30,58 @@ fn template(texts: impl Iterator<Item = (u32, String)>) -> String {
     texts.map(part).collect()
 }
 
-fn quoted(word: &OsStr) -> String {
-    format!("'{}' ", word.to_string_lossy().replace('\'', r"'\''"))
+fn text(word: &OsStr) -> Result<&str, String> {
+    let text = word.to_str();
+    text.ok_or_else(|| format!("{word:?} is not UTF-8"))
 }
 
 /// The table of the class of these servers.
-fn class(commands: &[(u32, Command)]) -> Table {
-    let line = |(number, command): &(u32, Command)| {
+fn class(commands: &[(u32, Command)]) -> Result<Table, String> {
+    let (mut lines, mut variables) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
+    for (number, command) in commands {
+        if let Some(other) = command
+            .get_current_dir()
+            .filter(|it| *it != Path::new(DIRECTORY))
+        {
+            let other = other.display();
+            return Err(format!(
+                "a server starts in `node.dir()`, and cannot start in {other}"
+            ));
+        }
         let words = [command.get_program()]
             .into_iter()
             .chain(command.get_args());
-        (*number, words.map(quoted).collect())
-    };
-    let mut variables = BTreeMap::<_, Vec<_>>::new();
-    for (number, command) in commands {
+        let words = words.map(text).collect::<Result<Vec<_>, _>>()?;
+        lines.push((
+            *number,
+            shlex::try_join(words).map_err(|error| error.to_string())?,
+        ));
         for (name, value) in command.get_envs() {
-            let value = value.map(|it| (*number, it.to_string_lossy().into_owned()));
-            (variables
-                .entry(name.to_string_lossy().into_owned())
-                .or_default())
-            .extend(value);
+            if let Some(value) = value {
+                let values = variables.entry(text(name)?).or_default();
+                values.push((*number, text(value)?.to_owned()));
+            }
         }
     }
-    let variables =
-        (variables.into_iter()).map(|(name, it)| (name, template(it.into_iter()).into()));
-    Table::from_iter([
-        (
-            "command".to_owned(),
-            template(commands.iter().map(line)).into(),
-        ),
+    // A server for which the name is empty does not get the variable.
+    let variables = variables.into_iter().map(|(name, values)| {
+        let names = values.iter().map(|(number, _)| (*number, name.to_owned()));
+        (template(names), template(values.into_iter()).into())
+    });
+    Ok(Table::from_iter([
+        ("command".to_owned(), template(lines.into_iter()).into()),
         ("env".to_owned(), Table::from_iter(variables).into()),
-    ])
+    ]))
 }
 
 /// The table `[options]` for a class.
 pub(crate) fn options(class: &Table, excluded_faults: &[&str]) -> Table {
     let faults = FAULTS.split(' ').filter(|it| !excluded_faults.contains(it));
-    let survives = Vec::from_iter(faults.map(|it| it.replace("flaky_link", "loss")));
+    let faults = faults.map(|it| it.replace("flaky_link", "loss"));
+    let survives = Vec::from_iter(faults.filter(|it| !excluded_faults.contains(&it.as_str())));
     let classes = Table::from_iter([("server".to_owned(), class.clone().into())]);
     Table::from_iter([
-        (
-            "guarantees".to_owned(),
-            vec!["linearizable", "durable"].into(),
-        ),
+        ("guarantees".to_owned(), GUARANTEES.to_vec().into()),
         ("survives".to_owned(), survives.into()),
         ("recovery".to_owned(), "30s".into()),
         ("nodes".to_owned(), classes.into()),
@@ -84,10 +98,14 @@ impl Sim {
     /// They and their dependencies use tokio, threads and files as they like. It needs the feature `binaries`, and Linux on x86-64.
     ///
     /// Of each command, the program, the arguments and the variables count. The test begins when all servers listen.
+    ///
+    /// # Panics
+    /// If a command is not UTF-8, or sets another working directory than that of its node.
+    #[track_caller]
     pub fn binaries(mut self, count: u32, command: impl Fn(Node) -> Command) -> Sim {
         let servers = Vec::from_iter((1..=count).map(|it| format!("n{it}")));
         let command = |(number, name): (u32, &String)| {
-            let (name, servers, dir) = (name.clone(), Vec::clone(&servers), "/node".into());
+            let (name, servers, dir) = (name.clone(), Vec::clone(&servers), DIRECTORY.into());
             (
                 number,
                 command(Node {
@@ -100,7 +118,10 @@ impl Sim {
             )
         };
         self.plan.classes.push((PLAIN.to_owned(), count));
-        self.plan.binaries = Some(class(&Vec::from_iter((1..).zip(&servers).map(command))));
+        match class(&Vec::from_iter((1..).zip(&servers).map(command))) {
+            Ok(class) => self.plan.binaries = Some(class),
+            Err(error) => panic!("`binaries`: {error}"),
+        }
         self
     }
 }

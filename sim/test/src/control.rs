@@ -129,16 +129,15 @@ impl Control {
         let plan = self.0.registered.plan.clone();
         let Some(body) = &plan.body else { return };
         sleep(HEAD_START).await;
-        match timeout(plan.time_limit, body(self.clone())).await {
+        match timeout(plan.time_limit(), body(self.clone())).await {
             Ok(None) => {}
             Ok(Some(error)) => panic!("the test has returned the error {error}"),
             Err(_) => panic!(
                 "the test has not ended within {:?} of simulated time: it waits for something without a timeout, or needs a larger `time_limit`",
-                plan.time_limit
+                plan.time_limit()
             ),
         }
-        let is_checked = plan.clients.is_some() || plan.membership.is_some();
-        let last = if is_checked {
+        let last = if plan.is_checked() {
             Order::Recover
         } else {
             Order::Finish

@@ -30,6 +30,7 @@ mod kv;
 mod node;
 mod plan;
 mod service;
+mod settings;
 mod sim;
 
 use std::time::Duration;

@@ -22,8 +22,15 @@ use crate::kv::KvClients;
 use crate::node::Node;
 use crate::service::{Options, Planned};
 
+/// What the clients of binaries check.
+pub(crate) const GUARANTEES: [&str; 2] = ["linearizable", "durable"];
 /// The length of the generated scenarios of binaries.
 const BINARIES_DURATION: &str = "4s";
+
+/// The simulated time within which a test must end, unless it says otherwise.
+const TIME_LIMIT: Duration = Duration::from_secs(600);
+/// The same for an operation of a client.
+const PATIENCE: Duration = Duration::from_secs(1);
 
 pub(crate) type Task<T> = Pin<Box<dyn Future<Output = T>>>;
 
@@ -40,14 +47,39 @@ pub(crate) struct Plan {
     pub(crate) clients: Option<KvClients>,
     pub(crate) membership: Option<Duration>,
     pub(crate) body: Option<Main<Control>>,
-    pub(crate) patience: Duration,
-    pub(crate) time_limit: Duration,
+    pub(crate) patience: Option<Duration>,
+    pub(crate) time_limit: Option<Duration>,
     /// Keys of the scenario that the user has set.
-    pub(crate) settings: Table,
+    pub(crate) settings: Document,
     pub(crate) excluded_faults: Vec<&'static str>,
 }
 
+/// Sets keys of a scenario. Its lists of faults, steps and phases keep what they have.
+pub(crate) fn apply(document: &mut Document, mut keys: Table) {
+    for list in ["fault", "step", "load"] {
+        if let (Some(Value::Array(old)), Some(Value::Array(new))) =
+            (document.0.get(list), keys.get_mut(list))
+        {
+            new.splice(..0, old.iter().cloned());
+        }
+    }
+    merge(&mut document.0, keys);
+}
+
 impl Plan {
+    pub(crate) fn time_limit(&self) -> Duration {
+        self.time_limit.unwrap_or(TIME_LIMIT)
+    }
+
+    pub(crate) fn patience(&self) -> Duration {
+        self.patience.unwrap_or(PATIENCE)
+    }
+
+    /// Whether checkers judge its runs. Otherwise only the code of the test does.
+    pub(crate) fn is_checked(&self) -> bool {
+        self.clients.is_some() || self.membership.is_some()
+    }
+
     /// The value of `nodes` in its scenarios.
     fn nodes(&self) -> Value {
         let entry = |(name, count): &(String, u32)| (name.clone(), Value::from(*count));
@@ -98,10 +130,7 @@ impl Registered {
     /// The scenario of a test whose code injects the faults.
     pub(crate) fn script(&self) -> Document {
         let Plan {
-            classes,
-            clients,
-            time_limit,
-            ..
+            classes, clients, ..
         } = &*self.plan;
         let workload = match clients {
             Some(clients) => {
@@ -115,13 +144,33 @@ impl Registered {
             None => "clients = 1, rate = '1/h', mix = { get = 1 }".to_owned(),
         };
         // The test fails at its limit, so the fault phase never ends by itself.
-        let (name, nodes, duration) = (self.name(), self.plan.nodes(), time_limit.as_secs() + 2);
+        let (name, nodes, duration) = (
+            self.name(),
+            self.plan.nodes(),
+            self.plan.time_limit().as_secs() + 2,
+        );
         let text = format!(
             "mode = '{name}'\nnodes = {nodes}\nseeds = '0..1'\nduration = '{duration}s'\nworkload = {{ {workload} }}"
         );
-        let mut table = text.parse().unwrap_or_default();
-        merge(&mut table, self.plan.settings.clone());
-        Document(table)
+        let mut document = Document(text.parse().unwrap_or_default());
+        apply(&mut document, self.plan.settings.0.clone());
+        if clients.is_some() {
+            return document;
+        }
+        // The workload is only there to give the test a client.
+        let mut untested = match document.at(&["expect", "untested"]) {
+            Some(Value::Array(names)) => names.clone(),
+            name => Vec::from_iter(name.cloned()),
+        };
+        untested.push("workload".into());
+        let of_binaries = GUARANTEES.iter().filter(|_| self.plan.binaries.is_some());
+        untested.extend(of_binaries.map(|name| Value::from(*name)));
+        let expect = Table::from_iter([("untested".to_owned(), untested.into())]);
+        merge(
+            &mut document.0,
+            Table::from_iter([("expect".to_owned(), expect.into())]),
+        );
+        document
     }
 
     fn service_options(&self) -> Options {
@@ -138,7 +187,11 @@ impl Registered {
         #[cfg(feature = "binaries")]
         if let Some(class) = &self.plan.binaries {
             let mut options = crate::binaries::options(class, &self.plan.excluded_faults);
-            let settings = self.plan.settings.get("options").and_then(Value::as_table);
+            let settings = self
+                .plan
+                .settings
+                .at(&["options"])
+                .and_then(Value::as_table);
             merge(&mut options, settings.cloned().unwrap_or_default());
             return options;
         }
@@ -158,8 +211,11 @@ impl Registered {
         let mut file = self
             .script()
             .with(&["duration"], Some(BINARIES_DURATION.into()));
-        merge(&mut file.0, self.plan.settings.clone());
+        merge(&mut file.0, self.plan.settings.0.clone());
         let text = file
+            .with(&["fault"], None)
+            .with(&["step"], None)
+            .with(&["load"], None)
             .with(&["options"], Some(self.options().into()))
             .write("");
         let options = [
@@ -219,7 +275,7 @@ impl AnyMode for Registered {
                 .draw(seed, Overrides { bug, options })?,
         };
         let mut document = Document::read(&source)?.with(&["options"], None);
-        merge(&mut document.0, plan.settings.clone());
+        apply(&mut document, plan.settings.0.clone());
         Ok(Source::new(source.path, document.write("")))
     }
 

@@ -94,7 +94,7 @@ impl Service for Planned {
                     None => node.servers_of(&plan.classes[0].0),
                 };
                 return clients
-                    .serve((number, &asked), plan.patience, operations)
+                    .serve((number, &asked), plan.patience(), operations)
                     .await;
             }
             // The client of a test exists through a workload, which it need not do.

@@ -4,27 +4,34 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use netsplit_cli::testing::{Sweep, assert_seeds};
-use netsplit_testbed::Source;
-use netsplit_testbed::scenario::document::merge;
+use netsplit_cli::testing::Trial;
+use netsplit_testbed::scenario::document::Document;
+use netsplit_testbed::world::runtime::Backend;
+use netsplit_testbed::{AnyMode, Source};
 
 use crate::control::Control;
 use crate::ending::Ending;
 use crate::kv::KvClients;
 use crate::node::Node;
-use crate::plan::{Plan, Registration};
+use crate::plan::{Plan, Registration, apply};
 use crate::service::PLAIN;
+
+/// The seeds of a test that names none.
+const SEEDS: Range<u64> = 0..32;
 
 /// A system under test: its servers, and maybe clients. [`test`](Sim::test) or [`sweep`](Sim::sweep) runs it.
 ///
 /// Both run the failures that are saved below `netsplit-regressions/` first, then their seeds, and the first seed once more to see that
 /// it repeats. The variable `NETSPLIT_SEED` replaces all that by one seed, or by a range such as `0..1000`.
 ///
+/// On Linux for x86-64, code that uses a real clock, file, socket, thread or process fails: see [`allow_escapes`](Sim::allow_escapes).
+///
 /// The functions that it takes are called anew for each run, on any thread. What they share outlasts a run, so that seeds no longer repeat.
 #[must_use = "nothing runs before `test` or `sweep`"]
 pub struct Sim {
     pub(crate) plan: Plan,
-    seeds: Range<u64>,
+    seeds: Option<Range<u64>>,
+    allowed_escapes: Vec<&'static str>,
 }
 
 impl Default for Sim {
@@ -43,15 +50,20 @@ impl Sim {
             binaries: None,
             clients: None,
             body: None,
-            patience: Duration::from_secs(1),
-            time_limit: Duration::from_secs(600),
-            settings: toml::Table::new(),
+            patience: None,
+            time_limit: None,
+            settings: Document(toml::Table::new()),
             excluded_faults: Vec::new(),
         };
-        Sim { plan, seeds: 0..32 }
+        Sim {
+            plan,
+            seeds: None,
+            allowed_escapes: Vec::new(),
+        }
     }
 
-    /// Adds so many servers, `n1`, `n2` and so on. `main` runs at each start of each. A server whose future ends is started again.
+    /// Adds so many servers, `n1`, `n2` and so on. `main` runs at each start of each. A server whose future ends is started again,
+    /// but a test fails if all have exited when it ends.
     pub fn servers<F>(self, count: u32, main: impl Fn(Node) -> F + Send + Sync + 'static) -> Sim
     where
         F: Future<Output: Ending> + 'static,
@@ -108,7 +120,7 @@ impl Sim {
                 let future = put(server, key, value);
                 Box::pin(async { future.await.ok().map(drop) })
             }),
-            cas: None,
+            cas: self.plan.clients.and_then(|clients| clients.cas),
         });
         self
     }
@@ -137,30 +149,32 @@ impl Sim {
 
     /// The time after which those clients give up an operation. Default: 1 s.
     pub fn client_timeout(mut self, timeout: Duration) -> Sim {
-        self.plan.patience = timeout;
+        self.plan.patience = Some(timeout);
         self
     }
 
-    /// The seeds of [`test`](Sim::test). Default: `0..32`.
+    /// The seeds that run. Default: `0..32` for a [`test`](Sim::test), and as many from 0 on as a [`sweep`](Sim::sweep) asks for.
     pub fn seeds(mut self, seeds: Range<u64>) -> Sim {
-        self.seeds = seeds;
+        self.seeds = Some(seeds);
         self
     }
 
-    /// The simulated time within which a test must end. Default: 10 minutes.
+    /// The simulated time within which a [`test`](Sim::test) must end. Default: 10 minutes.
     pub fn time_limit(mut self, limit: Duration) -> Sim {
-        self.plan.time_limit = limit;
+        self.plan.time_limit = Some(limit);
         self
     }
 
-    /// Sets keys of the scenario, in TOML: `network.latency = "20ms..80ms"`.
+    /// Sets keys of the scenario, in TOML: `network.latency = "20ms..80ms"`. A `[[fault]]` is added to the other faults.
+    ///
+    /// A key that is unknown, or would have no effect, fails the test.
     ///
     /// # Panics
     /// If the text is no TOML.
     #[track_caller]
     pub fn settings(mut self, keys: &str) -> Sim {
         match keys.parse() {
-            Ok(keys) => merge(&mut self.plan.settings, keys),
+            Ok(keys) => apply(&mut self.plan.settings, keys),
             Err(error) => panic!("these settings are no TOML: {error}"),
         }
         self
@@ -177,57 +191,64 @@ impl Sim {
         self.without_faults(netsplit::generator::CRASHES)
     }
 
-    #[track_caller]
-    fn check(&self) {
-        let Plan {
-            classes,
-            binaries,
-            membership,
-            ..
-        } = &self.plan;
-        assert!(
-            !classes.is_empty(),
-            "the test has no servers: call `servers`"
-        );
-        assert!(
-            binaries.is_none() || classes.len() == 1 && membership.is_none(),
-            "a test with `binaries` has no other servers, and no `membership`"
-        );
+    /// Accepts calls of these kinds that leave the simulation: `clock`, `date`, `sleep`, `file`, `network`, `thread` or `process`.
+    ///
+    /// Otherwise such a call of a server, a client or the test fails the test. One that would change something, such as a write to a
+    /// file or a connection, returns an error and has no effect. Loggers, allocators and backtraces may make any call.
+    pub fn allow_escapes(mut self, kinds: &[&'static str]) -> Sim {
+        self.allowed_escapes.extend(kinds);
+        self
     }
 
     /// Runs `body` under each seed, on a client beside the servers.
     ///
     /// # Panics
     /// If the body or a server panics, the body returns an error, or the clients find a violation. The message has the command that
-    /// replays the run, and the paths of its page and its trace.
+    /// replays the run, and the paths of its page and its trace. Also if code leaves the simulation, if all servers have exited, or if
+    /// the clients have tested nothing.
     #[track_caller]
     pub fn test<T: Ending>(mut self, body: impl AsyncFn(Control) -> T + Send + Sync + 'static) {
-        self.check();
         let body = Arc::new(body);
         self.plan.body = Some(Box::new(move |control| {
             let body = body.clone();
             Box::pin(async move { body(control).await.error() })
         }));
-        let mode = Registration::of(self.plan);
-        assert_seeds(
-            &mode.0,
-            &Source::new("the test", mode.0.script().write("")),
-            self.seeds,
-        );
+        let seeds = self.seeds.clone().unwrap_or(SEEDS);
+        self.run(seeds);
     }
 
     /// Runs so many scenarios with generated faults: partitions, lost and slow messages, crashes, power loss, failing disks and
     /// wrong clocks. A failure is shrunk.
     ///
+    /// Each scenario is that of a seed. With [`seeds`](Sim::seeds), all of those run, and the next ones if they are too few.
+    ///
     /// # Panics
     /// As [`test`](Sim::test), and without [`kv_clients`](Sim::kv_clients) or [`membership`](Sim::membership).
     #[track_caller]
     pub fn sweep(self, scenarios: u64) {
-        self.check();
-        assert!(
-            self.plan.clients.is_some() || self.plan.membership.is_some(),
-            "a sweep needs something to check: call `kv_clients` or `membership`"
-        );
-        Sweep::of(&Registration::of(self.plan).0).run(scenarios);
+        let seeds = match self.seeds.clone() {
+            None => 0..scenarios,
+            Some(none) if none.is_empty() => none,
+            Some(seeds) => seeds.start..seeds.end.max(seeds.start.saturating_add(scenarios)),
+        };
+        self.run(seeds);
+    }
+
+    #[track_caller]
+    fn run(self, seeds: Range<u64>) {
+        if let Err(message) = self.plan.check() {
+            panic!("{message}");
+        }
+        let registration = Registration::of(self.plan);
+        let mode = &registration.0;
+        let script = Source::new("the test", mode.script().write(""));
+        let (written, generated) = (|_| Ok(script.clone()), |seed| mode.draw(seed, None));
+        let trial = match mode.plan.body {
+            Some(_) => Trial::test(mode, &written),
+            None => Trial::sweep(mode, &generated),
+        };
+        // A madsim runtime would answer reads of the real clock, so that the verdict would depend on `--cfg madsim`.
+        let trial = trial.on(Backend::Plain);
+        trial.allow_escapes(&self.allowed_escapes).assert(seeds);
     }
 }

@@ -1,5 +1,6 @@
 //! Tests that fail, as their user sees them. They are ignored here, and run in a process and a folder of their own.
 
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::process::Command;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -73,6 +74,16 @@ mod failing {
 
     #[test]
     #[ignore = "fails"]
+    fn servers_have_exited() {
+        let sim = Sim::new().servers(3, |_| net::TcpListener::bind("10.0.0.9:80"));
+        sim.test(async |sim| {
+            sim.partition("n1", ["n2", "n3"]);
+            assert!(store::put("n1:80", "k", "v").await.is_err());
+        });
+    }
+
+    #[test]
+    #[ignore = "fails"]
     fn state_outside_the_run() {
         static RUNS: AtomicU64 = AtomicU64::new(1);
         cluster(true).test(async |_| sleep(secs(RUNS.fetch_add(1, Ordering::Relaxed))).await);
@@ -98,6 +109,17 @@ fn expect(folder: &TempDir, name: &str, seed: &str, texts: &[&str]) -> String {
         assert!(printed.contains(text), "expected `{text}` in\n{printed}");
     }
     printed
+}
+
+/// Checks that a test which saves no failure panics with these texts, and returns its message.
+#[track_caller]
+pub(crate) fn expect_panic(test: impl FnOnce(), texts: &[&str]) -> String {
+    let panic = catch_unwind(AssertUnwindSafe(test)).expect_err("the test fails");
+    let message = *panic.downcast::<String>().expect("it has a message");
+    for text in texts {
+        assert!(message.contains(text), "expected `{text}` in\n{message}");
+    }
+    message
 }
 
 /// The word behind a label.
@@ -170,6 +192,10 @@ fn other_failures_are_explained() {
         (
             "server_that_cannot_start",
             &["ends with the error", "no attempt of `eventually`"],
+        ),
+        (
+            "servers_have_exited",
+            &["no server runs", "ends with the error"],
         ),
         (
             "state_outside_the_run",

@@ -1,8 +1,10 @@
 //! Tests as users write them.
 
 mod clusters;
+mod escapes;
 mod failures;
 mod faults;
+mod settings;
 #[path = "../src/smallest.rs"]
 mod smallest;
 mod store;

@@ -10,7 +10,7 @@ use std::{env, io, thread};
 use netsplit_testbed::run::{Run, Runnable};
 use netsplit_testbed::world::runtime::Backend;
 
-use super::escapes::{self, Escape, Kind};
+use super::escapes::{self, Found, Kind};
 use super::interrupt;
 use crate::explore::{Job, in_order};
 use crate::report::fresh_thread::on_fresh_thread;
@@ -56,20 +56,22 @@ pub(super) struct Checked {
 struct Repetition {
     /// First event that differs, with the events before it; ready to print.
     difference: Option<String>,
-    escapes: io::Result<Vec<Escape>>,
+    found: Found,
 }
 
 impl Checked {
     /// Adds a repetition. `is_new` tells whether a kind of escape is still to be named.
     fn add(&mut self, job: Job, repetition: Repetition, is_new: impl Fn(Kind) -> bool) {
-        let mut escapes = repetition.escapes.unwrap_or_else(|why| {
-            self.untraced = Some(why);
-            Vec::new()
-        });
+        let Found {
+            mut escapes,
+            unwatched,
+            ..
+        } = repetition.found;
+        self.untraced = unwatched.map(io::Error::other).or(self.untraced.take());
         let differs = repetition.difference.is_some();
         escapes.retain(|it| is_new(it.kind) && (differs || it.kind != Kind::HashSeed));
         let (calls, escapes_fail) = (
-            escapes::describe(&escapes),
+            escapes::describe(&escapes, |kind| format!("--allow-escape {kind}")),
             escapes.iter().any(|it| it.kind.fails()),
         );
         let text = match repetition.difference {
@@ -104,7 +106,12 @@ pub(super) fn check(
     let make = |place: usize| {
         let job = jobs[place];
         let is_first = first_of_mode[scenarios[job.0].mode()] == place;
-        let repetition = again(&*scenarios[job.0], &runs[place], backend, is_first);
+        let repetition = again(
+            &*scenarios[job.0],
+            &runs[place],
+            (backend, allowed),
+            is_first,
+        );
         done();
         (job, repetition)
     };
@@ -113,12 +120,12 @@ pub(super) fn check(
             Ok(repetition) => {
                 // What fails is named for each scenario, and a note once.
                 let key = |kind: Kind| (kind.fails().then_some(job.0), kind);
-                let found = repetition.escapes.iter().flatten().map(|it| it.kind);
+                let found = repetition.found.escapes.iter().map(|it| it.kind);
                 let found = found.filter(|kind| *kind != Kind::HashSeed);
                 let found = Vec::from_iter(found.map(key));
                 let differs = repetition.difference.is_some();
                 checked.add(job, repetition, |kind| {
-                    !allowed.contains(&kind) && (differs || !named.contains(&key(kind)))
+                    differs || !named.contains(&key(kind))
                 });
                 named.extend(found);
             }
@@ -138,15 +145,15 @@ pub(super) fn check(
 fn again(
     scenario: &dyn Runnable,
     run: &Run,
-    backend: Backend,
+    (backend, allowed): (Backend, &[Kind]),
     is_first: bool,
 ) -> io::Result<Repetition> {
-    let (digest, escapes) = digest_and_escapes(scenario, run.seed, backend)?;
+    let (digest, found) = digest_and_escapes(scenario, run.seed, backend, allowed)?;
     let is_same = digest.trim() == format!("{:016x}", run.digest)
         && (!is_first || scenario.run(run.seed, backend).digest == run.digest);
     Ok(Repetition {
         difference: (!is_same).then(|| difference(scenario, run.seed, backend)),
-        escapes,
+        found,
     })
 }
 
@@ -155,16 +162,18 @@ fn digest_and_escapes(
     scenario: &dyn Runnable,
     seed: u64,
     backend: Backend,
-) -> io::Result<(String, io::Result<Vec<Escape>>)> {
+    allowed: &[Kind],
+) -> io::Result<(String, Found)> {
     let flags = [&["--digest"], backend.flags()].concat();
     // The supervisor simulates every call of a program, and needs ptrace for that.
     if scenario.program().is_some() {
-        return Ok((replay(scenario, seed, &flags)?, Ok(Vec::new())));
+        return Ok((replay(scenario, seed, &flags)?, Found::default()));
     }
     let command = replay_command(seed, &[&flags[..], &["--announce-steps"]].concat())?;
-    match escapes::trace(&command, trace::VARIABLE, scenario.source().text.as_bytes()) {
-        Ok((output, escapes)) => Ok((printed(scenario, seed, &output)?, Ok(escapes))),
-        Err(why) => Ok((replay(scenario, seed, &flags)?, Err(why))),
+    let input = scenario.source().text.as_bytes();
+    match escapes::trace((&command, trace::VARIABLE), input, allowed) {
+        Ok((output, found)) => Ok((printed(scenario, seed, &output)?, found)),
+        Err(why) => Ok((replay(scenario, seed, &flags)?, Found::nothing(why))),
     }
 }
 

@@ -1,18 +1,25 @@
 //! The runs of one test: its saved failures first, and then its seeds. A new failure is saved, with its page and its trace.
+//!
+//! All runs are [watched](escapes::watch), also those of shrinking, so that none changes a real file.
 
 use std::fmt::Write as _;
 use std::io::Write as _;
 use std::ops::{ControlFlow, Range};
 use std::path::Path;
+use std::sync::Once;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::{io, thread};
 
+use clap::ValueEnum as _;
 use netsplit_testbed::modes::AnyMode;
 use netsplit_testbed::run::{Run, Runnable};
 use netsplit_testbed::scenario::document::Document;
 use netsplit_testbed::scenario::{ScenarioError, Source};
 use netsplit_testbed::world::runtime::Backend;
 
+use super::evidence::Evidence;
 use super::place::{self, Place};
+use crate::cli::escapes::{self, Kind};
 use crate::explore::in_order;
 use crate::explore::shrink::Shrinker;
 use crate::report::steps::brief::Brief;
@@ -28,30 +35,92 @@ const LISTED_FAULTS: usize = 12;
 const PROGRAM: &str = "netsplit-test";
 
 /// Makes the scenario of a seed.
-pub(super) type Scenarios<'a> = &'a (dyn Fn(u64) -> Result<Source, ScenarioError> + Sync);
+type Scenarios<'a> = &'a (dyn Fn(u64) -> Result<Source, ScenarioError> + Sync);
 
-pub(super) struct Trial<'a> {
-    pub(super) mode: &'a dyn AnyMode,
-    pub(super) scenarios: Scenarios<'a>,
+/// The runs of a test.
+#[must_use = "nothing runs before `assert`"]
+pub struct Trial<'a> {
+    mode: &'a dyn AnyMode,
+    scenarios: Scenarios<'a>,
     /// Whether the scenarios are generated. Otherwise code decides what happens, so only a seed can be kept.
-    pub(super) is_sweep: bool,
+    is_sweep: bool,
     /// What tells the files of this trial from those of another in the same test.
-    pub(super) kind: String,
-    pub(super) place: Place,
+    kind: String,
+    place: Place,
+    /// Escapes that fail nothing.
+    allowed: Vec<Kind>,
+    backend: Backend,
 }
 
 fn threads() -> usize {
     thread::available_parallelism().map_or(1, usize::from)
 }
 
+/// Prints a line. The test harness would hide an `eprintln!` of a test that passes.
+fn note(text: &str) {
+    let _ = writeln!(io::stderr(), "{}", for_log(text));
+}
+
 fn plain(error: ScenarioError) -> String {
     diagnostic::plain(&error)
 }
 
-impl Trial<'_> {
-    /// Makes all runs, and panics at the first that fails.
+impl<'a> Trial<'a> {
+    /// The runs of generated scenarios.
     #[track_caller]
-    pub(super) fn assert(&self, seeds: Range<u64>) {
+    pub fn sweep(mode: &'a dyn AnyMode, scenarios: Scenarios<'a>) -> Trial<'a> {
+        Trial {
+            is_sweep: true,
+            kind: mode.name().to_owned(),
+            ..Trial::test(mode, scenarios)
+        }
+    }
+
+    /// The runs of one scenario.
+    #[track_caller]
+    pub fn test(mode: &'a dyn AnyMode, scenarios: Scenarios<'a>) -> Trial<'a> {
+        Trial {
+            mode,
+            scenarios,
+            is_sweep: false,
+            kind: "seed".to_owned(),
+            place: Place::of_caller(),
+            // Randomness that decides anything shows in the second run of a seed.
+            allowed: vec![Kind::Random, Kind::HashSeed],
+            backend: Backend::Default,
+        }
+    }
+
+    /// Accepts escapes of the kinds with these names.
+    ///
+    /// # Panics
+    /// If a kind does not exist.
+    #[track_caller]
+    pub fn allow_escapes(mut self, names: &[&str]) -> Trial<'a> {
+        for name in names {
+            let Ok(kind) = Kind::from_str(name, false) else {
+                let known = Kind::value_variants()
+                    .iter()
+                    .filter_map(Kind::to_possible_value);
+                let known = Vec::from_iter(known.map(|it| it.get_name().to_owned())).join(", ");
+                panic!("`allow_escapes`: there is no kind `{name}`, only {known}");
+            };
+            self.allowed.push(kind);
+        }
+        self
+    }
+
+    /// Makes the runs on this backend.
+    pub fn on(self, backend: Backend) -> Trial<'a> {
+        Trial { backend, ..self }
+    }
+
+    /// Makes all runs.
+    ///
+    /// # Panics
+    /// At the first that fails, or if together they prove nothing.
+    #[track_caller]
+    pub fn assert(&self, seeds: Range<u64>) {
         let result = match place::asked_seeds() {
             Some(asked) => self.run_seeds(asked),
             None => self.run_saved().and_then(|()| self.run_seeds(seeds)),
@@ -59,6 +128,39 @@ impl Trial<'_> {
         if let Err(message) = result {
             panic!("{}", for_log(&message));
         }
+    }
+
+    /// Makes runs of scenarios like this one, and fails if one leaves the simulation. `saved` is the file that the scenario is from.
+    fn watched(
+        &self,
+        (scenario, saved): (&dyn Runnable, Option<&Path>),
+        runs: impl Fn(&AtomicBool) -> Result<(), String> + Sync,
+    ) -> Result<(), String> {
+        static SAY_UNWATCHED: Once = Once::new();
+        // The supervisor simulates every call of a program, and makes real ones for that.
+        if scenario.program().is_some() {
+            return runs(&AtomicBool::new(false));
+        }
+        let (result, found) = escapes::watch(&self.allowed, runs);
+        if let Some(why) = found.unwatched {
+            SAY_UNWATCHED.call_once(|| {
+                note(&format!(
+                    "not checked: whether the code under test leaves the simulation; {why}"
+                ))
+            });
+        }
+        let Some(seed) = found.seed else {
+            return result;
+        };
+        let calls = escapes::describe(&found.escapes, |kind| {
+            format!("`.allow_escapes(&[\"{kind}\"])`")
+        });
+        let run = saved.map_or_else(|| format!("seed {seed}"), |it| it.display().to_string());
+        let command = self.place.command(saved.is_none().then_some(seed));
+        let failure = result.err().map(|it| format!("\n{it}")).unwrap_or_default();
+        Err(format!(
+            "{run} leaves the simulation: the code under test\n{calls}\n  replay: {command}{failure}"
+        ))
     }
 
     fn read(&self, seed: u64) -> Result<Box<dyn Runnable>, String> {
@@ -73,11 +175,15 @@ impl Trial<'_> {
                 true => self.read_saved(&file)?,
                 false => (self.read(found_by)?, found_by),
             };
-            if !scenario.run(seed, Backend::Default).violations.is_empty() {
+            self.watched((&*scenario, Some(&file)), |has_escaped| {
+                let run = scenario.run(seed, self.backend);
+                if run.violations.is_empty() || has_escaped.load(Ordering::Relaxed) {
+                    return Ok(());
+                }
                 let command = self.place.command((!self.is_sweep).then_some(seed));
                 let report = self.report(&*scenario, seed, &file, &command);
-                return Err(format!("{} still fails\n{report}", file.display()));
-            }
+                Err(format!("{} still fails\n{report}", file.display()))
+            })?;
         }
         Ok(())
     }
@@ -97,36 +203,58 @@ impl Trial<'_> {
                 "the seeds {seeds:?} are none, so nothing is tested"
             ));
         }
-        let run = |seed| Ok(self.read(seed)?.run(seed, Backend::Default));
-        let (mut failure, mut first, mut unknown) = (None, None, Vec::new());
+        let first = self.read(seeds.start)?;
+        let fixed_faults = if self.is_sweep {
+            0
+        } else {
+            first.fault_specs().len()
+        };
+        self.watched((&*first, None), |has_escaped| {
+            self.run_each(&seeds, fixed_faults, has_escaped)
+        })
+    }
+
+    /// Makes the runs of some seeds. After an escape it gives up, since what follows from a stopped call is no failure to be saved.
+    fn run_each(
+        &self,
+        seeds: &Range<u64>,
+        fixed_faults: usize,
+        has_escaped: &AtomicBool,
+    ) -> Result<(), String> {
+        let run = |seed| Ok(self.read(seed)?.run(seed, self.backend));
+        let has_escaped = || has_escaped.load(Ordering::Relaxed);
+        let (mut failure, mut first, mut evidence) = (None, None, Evidence::default());
         let count = usize::try_from(seeds.end - seeds.start).unwrap_or(usize::MAX);
         let work = |index| run(seeds.start + index as u64);
         in_order(count, threads(), work, |run: Result<Run, String>| {
             match run {
-                Ok(run) if run.violations.is_empty() => {
+                Ok(run) if run.violations.is_empty() && !has_escaped() => {
                     first.get_or_insert(run.digest);
-                    let reason = run.unknown.get(run.missed).filter(|_| self.is_sweep);
-                    unknown.extend(reason.map(|it| format!("seed {}: {it}", run.seed)));
+                    evidence.add(&run, fixed_faults);
                     return ControlFlow::Continue(());
                 }
                 run => failure = Some(run.map(|it| it.seed)),
             }
             ControlFlow::Break(())
         });
+        if has_escaped() {
+            return Ok(());
+        }
         if let Some(seed) = failure {
             return Err(self.explain(seed?)?);
         }
         if first != Some(run(seeds.start)?.digest) {
             return Err(self.difference(seeds.start)?);
         }
-        let Some(reason) = unknown.first() else {
-            return Ok(());
-        };
-        let note = format!("{} of {count} runs prove nothing; {reason}", unknown.len());
-        // The test harness would hide an `eprintln!` of a test that passes.
-        (unknown.len() < count)
-            .then(|| drop(writeln!(io::stderr(), "{}", for_log(&note))))
-            .ok_or(note)
+        let missing = evidence.missing();
+        if !missing.is_empty() {
+            let reasons = missing.join("\n  ");
+            return Err(format!(
+                "the runs of the seeds {seeds:?} prove nothing:\n  {reasons}"
+            ));
+        }
+        evidence.note().as_deref().into_iter().for_each(note);
+        Ok(())
     }
 
     /// Shrinks and saves the failure of a seed, and returns the message.

@@ -318,6 +318,13 @@ impl Description {
             rendered("env", &class.env)?,
             rendered("files", &class.files)?,
         );
+        // The name of a variable is a template too, so that only some servers of a class can have it.
+        let named = |(key, text): (String, String)| match templates::render(&key, &variables) {
+            Ok(key) => Ok((key, text)),
+            Err(help) => Err(invalid(source, &["nodes", name, "env", &key], help)),
+        };
+        let mut env = env.into_iter().map(named).collect::<Result<Vec<_>, _>>()?;
+        env.retain(|(key, _)| !key.is_empty());
         let mut commands = Vec::new();
         let indexes = Vec::from_iter((0..class.init.len()).map(|it| it.to_string()));
         let init = (indexes.iter().zip(&class.init))

@@ -15,8 +15,7 @@ kinds! {
 }
 
 /// Packet faults of a flaky link.
-pub(crate) const PACKET_FAULTS: [&str; 5] =
-    ["loss", "duplicate", "late_duplicate", "reorder", "corrupt"];
+pub const PACKET_FAULTS: [&str; 5] = ["loss", "duplicate", "late_duplicate", "reorder", "corrupt"];
 
 fn read_plain(reader: &Reader, file: &Spanned<LinksFile>, effect: LinkFault) -> Read {
     let LinksFile { from, to, message } = file.get_ref();

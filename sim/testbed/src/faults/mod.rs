@@ -48,7 +48,7 @@ use toml::Value;
 use self::kind::{Behavior, Labels};
 pub use self::kind::{Facility, FaultKind};
 pub(crate) use self::kind::{Read, Timing};
-pub(crate) use self::link::PACKET_FAULTS;
+pub use self::link::PACKET_FAULTS;
 use self::link_rule::{LinkFault, LinkRule};
 pub(crate) use self::reader::{FaultLimits, FindsRemedy, ModeFacts, Reader, Remedy};
 pub(crate) use self::sampler::{Sampler, System};

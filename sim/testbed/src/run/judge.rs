@@ -196,7 +196,7 @@ fn judge<M: Mode>(
     let panic = panics::of(&mut || {
         let found = check_guarantees(scenario, checked, violations, unknown);
         (usage, tested) = (Some(found.0), found.1);
-        tested.operations = tested::operations(scenario, history);
+        tested.operations = tested::operations(scenario, history, result.phase_end);
         tested::steps(scenario, history, &result.faults, &mut result.fault_counts);
     });
     check_membership(scenario, (log, converged), violations, &mut tested);

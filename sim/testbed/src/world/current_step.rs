@@ -3,22 +3,18 @@
 
 use std::cell::Cell;
 use std::sync::OnceLock;
-use std::sync::atomic::{AtomicU64, Ordering};
 
 use netsplit::{NodeId, Time};
 use tracing::level_filters::LevelFilter;
 
 thread_local! {
     static STEP: Cell<Option<(Time, NodeId)>> = const { Cell::new(None) };
+    /// The same for a tracer. The time outlasts its step.
+    static LATEST: Cell<(Time, Option<NodeId>)> = const { Cell::new((Time::ZERO, None)) };
 }
 
-/// Tells the tracer of this process where [`WORDS`] are.
-static ANNOUNCE: OnceLock<fn(usize)> = OnceLock::new();
-
-/// What a tracer reads from outside: the time of the latest step, and one of the two states below or the code of the stepping node.
-static WORDS: [AtomicU64; 2] = [AtomicU64::new(0), AtomicU64::new(NO_RUN)];
-const NO_RUN: u64 = u64::MAX;
-const BETWEEN_STEPS: u64 = u64::MAX - 1;
+/// Tells a tracer that a run begins or ends.
+static ANNOUNCE: OnceLock<fn(Option<u64>)> = OnceLock::new();
 
 /// Begins or ends a step. Does nothing without a subscriber or a tracer.
 #[inline]
@@ -33,37 +29,27 @@ pub(crate) fn set(step: Option<(Time, NodeId)>) {
 
 #[cold]
 fn publish(step: Option<(Time, NodeId)>) {
-    if let Some((at, _)) = step {
-        WORDS[0].store(at.as_nanos(), Ordering::Relaxed);
-    }
-    let node = step.map_or(BETWEEN_STEPS, |(_, node)| node.code().into());
-    WORDS[1].store(node, Ordering::Relaxed);
+    LATEST.set(step.map_or((LATEST.get().0, None), |(at, node)| (at, Some(node))));
 }
 
-/// Begins or ends a run.
-pub(crate) fn set_running(is_running: bool) {
-    let Some(announce) = ANNOUNCE.get() else {
-        return;
-    };
-    if is_running {
-        announce(WORDS.as_ptr().expose_provenance());
+/// Begins the run of a seed on this thread, or ends it.
+pub(crate) fn set_running(seed: Option<u64>) {
+    if let Some(announce) = ANNOUNCE.get() {
+        LATEST.set((Time::ZERO, None));
+        announce(seed);
     }
-    let state = if is_running { BETWEEN_STEPS } else { NO_RUN };
-    WORDS[1].store(state, Ordering::Relaxed);
 }
 
-/// Keeps the step where a tracer can read it, in a process that makes one run. The thread of the run calls `announce` at its
-/// start, with the address of the two words that [`decode`] takes.
+/// Makes the thread of each run call `announce`: at its start with the seed, and at its end without.
 #[doc(hidden)]
-pub fn publish_to(announce: fn(usize)) {
+pub fn announce_to(announce: fn(Option<u64>)) {
     ANNOUNCE.get_or_init(|| announce);
 }
 
-/// The time of the latest step, with its node unless it has ended; `None` outside of a run.
+/// The time of the latest step of an announced run on this thread, with its node unless it has ended.
 #[doc(hidden)]
-pub fn decode([at, node]: [u64; 2]) -> Option<(Time, Option<NodeId>)> {
-    let stepping = u32::try_from(node).ok().and_then(NodeId::from_code);
-    (node != NO_RUN).then_some((Time::from_nanos(at), stepping))
+pub fn latest() -> (Time, Option<NodeId>) {
+    LATEST.get()
 }
 
 /// The running step, for a subscriber. The tasks of a service for madsim run outside of steps.

@@ -117,6 +117,8 @@ pub struct RunResult<M: Mode> {
     pub unknown: Vec<String>,
     /// How often each fault and step was due, and struck.
     pub fault_counts: Vec<FaultCount>,
+    /// End of the fault phase. The code of a test ends it before the `duration` of its scenario.
+    pub(crate) phase_end: Time,
     /// First violation of each invariant that did not end the run, since the scenario expects another violation.
     pub also_violated: Vec<Violation>,
     /// Lines of the `[[fault]]`s that affected nothing: no message, disk access or lookup that they apply to occurred.
@@ -322,7 +324,7 @@ impl<'a, M: Mode> World<'a, M> {
 
     fn run_to_end(mut self) -> (RunResult<M>, Readings) {
         panics::set_run(Some((&self.env.setup.source.path, self.env.seed)));
-        current_step::set_running(true);
+        current_step::set_running(Some(self.env.seed));
         let panic = panics::of(&mut || {
             self.run_events();
             self.nodes.read_meter(&self.env, Time::NEVER);
@@ -422,7 +424,7 @@ impl<'a, M: Mode> World<'a, M> {
         let mut events = Some(nodes.events);
         panics::ignore(panic, &mut || drop(events.take()));
         panics::set_run(None);
-        current_step::set_running(false);
+        current_step::set_running(None);
         for operation in nodes.history.operations() {
             operation.request.hash(&mut digest);
             if let Some((moment, outcome)) = &operation.ended {
@@ -443,6 +445,7 @@ impl<'a, M: Mode> World<'a, M> {
             cause: env.cause,
             unknown: without_effect,
             fault_counts: env.schedule.counts(env.setup),
+            phase_end: env.schedule.ended.min(Time::ZERO + env.setup.length),
             also_violated: env.also_violated,
             idle_faults: env.schedule.idle(),
             blocked_faults: env.schedule.blocked(),

@@ -2,14 +2,32 @@
 //!
 //! Calls that touch only the process are none: memory, signals, locks, and writes to standard output and error.
 
-use std::fs::{self, File};
+use std::fs;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
-use std::os::unix::fs::FileExt;
 
-use nix::libc;
+use nix::libc::{self, user_regs_struct};
 use nix::unistd::Pid;
 
 use super::Kind;
+use super::memory::Memory;
+
+/// The functions of the vDSO that leave the simulation, with the system calls that they stand for. A thread has four breakpoints.
+pub(super) const IN_VDSO: [(&str, i64); 4] = [
+    ("__vdso_clock_gettime", libc::SYS_clock_gettime),
+    ("__vdso_gettimeofday", libc::SYS_gettimeofday),
+    ("__vdso_time", libc::SYS_time),
+    ("__vdso_getrandom", libc::SYS_getrandom),
+];
+
+/// Calls that change no file.
+#[rustfmt::skip]
+const READS: [i64; 14] = [
+    libc::SYS_stat, libc::SYS_lstat, libc::SYS_statx, libc::SYS_newfstatat, libc::SYS_access, libc::SYS_faccessat, libc::SYS_faccessat2,
+    libc::SYS_readlink, libc::SYS_readlinkat, libc::SYS_read, libc::SYS_readv, libc::SYS_pread64, libc::SYS_preadv, libc::SYS_getdents64,
+];
+
+/// Files that hold nothing, or are the standard streams.
+const WITHOUT_CONTENT: [&str; 3] = ["/dev/null", "/dev/stdout", "/dev/stderr"];
 
 /// Files that allocators read to size their heaps.
 const OF_ALLOCATORS: [&str; 3] = [
@@ -25,8 +43,8 @@ enum Shape {
     Always(Kind),
     /// The argument with this index is a path.
     Path(usize),
-    /// The first argument is a descriptor.
-    Descriptor,
+    /// The argument with this index is a descriptor.
+    Descriptor(usize),
     /// The argument with this index is a socket address.
     Address(usize),
     Clock,
@@ -59,6 +77,7 @@ const CALLS: &[(i64, &str, Shape)] = &[
     (libc::SYS_clone3, "clone3", Shape::Clone { is_indirect: true }),
     (libc::SYS_fork, "fork", Shape::Always(Kind::Process)),
     (libc::SYS_vfork, "vfork", Shape::Always(Kind::Process)),
+    (libc::SYS_execve, "execve", Shape::Always(Kind::Process)),
     (libc::SYS_socket, "socket", Shape::Always(Kind::Network)),
     (libc::SYS_accept, "accept", Shape::Always(Kind::Network)),
     (libc::SYS_accept4, "accept4", Shape::Always(Kind::Network)),
@@ -68,6 +87,8 @@ const CALLS: &[(i64, &str, Shape)] = &[
     (libc::SYS_sendmsg, "sendmsg", Shape::Always(Kind::Network)),
     (libc::SYS_recvfrom, "recvfrom", Shape::Always(Kind::Network)),
     (libc::SYS_recvmsg, "recvmsg", Shape::Always(Kind::Network)),
+    (libc::SYS_sendmmsg, "sendmmsg", Shape::Always(Kind::Network)),
+    (libc::SYS_recvmmsg, "recvmmsg", Shape::Always(Kind::Network)),
     (libc::SYS_io_uring_setup, "io_uring_setup", Shape::Always(Kind::File)),
     (libc::SYS_open, "open", Shape::Path(0)),
     (libc::SYS_creat, "creat", Shape::Path(0)),
@@ -84,6 +105,10 @@ const CALLS: &[(i64, &str, Shape)] = &[
     (libc::SYS_truncate, "truncate", Shape::Path(0)),
     (libc::SYS_chmod, "chmod", Shape::Path(0)),
     (libc::SYS_chdir, "chdir", Shape::Path(0)),
+    (libc::SYS_chown, "chown", Shape::Path(0)),
+    (libc::SYS_lchown, "lchown", Shape::Path(0)),
+    (libc::SYS_mknod, "mknod", Shape::Path(0)),
+    (libc::SYS_setxattr, "setxattr", Shape::Path(0)),
     (libc::SYS_openat, "openat", Shape::Path(1)),
     (libc::SYS_openat2, "openat2", Shape::Path(1)),
     (libc::SYS_statx, "statx", Shape::Path(1)),
@@ -97,33 +122,65 @@ const CALLS: &[(i64, &str, Shape)] = &[
     (libc::SYS_linkat, "linkat", Shape::Path(3)),
     (libc::SYS_symlinkat, "symlinkat", Shape::Path(2)),
     (libc::SYS_readlinkat, "readlinkat", Shape::Path(1)),
-    (libc::SYS_read, "read", Shape::Descriptor),
-    (libc::SYS_readv, "readv", Shape::Descriptor),
-    (libc::SYS_pread64, "pread64", Shape::Descriptor),
-    (libc::SYS_write, "write", Shape::Descriptor),
-    (libc::SYS_writev, "writev", Shape::Descriptor),
-    (libc::SYS_pwrite64, "pwrite64", Shape::Descriptor),
-    (libc::SYS_fsync, "fsync", Shape::Descriptor),
-    (libc::SYS_fdatasync, "fdatasync", Shape::Descriptor),
-    (libc::SYS_ftruncate, "ftruncate", Shape::Descriptor),
+    (libc::SYS_fchmodat, "fchmodat", Shape::Path(1)),
+    (libc::SYS_fchownat, "fchownat", Shape::Path(1)),
+    (libc::SYS_mknodat, "mknodat", Shape::Path(1)),
+    (libc::SYS_utimensat, "utimensat", Shape::Path(1)),
+    (libc::SYS_read, "read", Shape::Descriptor(0)),
+    (libc::SYS_readv, "readv", Shape::Descriptor(0)),
+    (libc::SYS_pread64, "pread64", Shape::Descriptor(0)),
+    (libc::SYS_write, "write", Shape::Descriptor(0)),
+    (libc::SYS_writev, "writev", Shape::Descriptor(0)),
+    (libc::SYS_pwrite64, "pwrite64", Shape::Descriptor(0)),
+    (libc::SYS_fsync, "fsync", Shape::Descriptor(0)),
+    (libc::SYS_fdatasync, "fdatasync", Shape::Descriptor(0)),
+    (libc::SYS_ftruncate, "ftruncate", Shape::Descriptor(0)),
+    (libc::SYS_preadv, "preadv", Shape::Descriptor(0)),
+    (libc::SYS_pwritev, "pwritev", Shape::Descriptor(0)),
+    (libc::SYS_pwritev2, "pwritev2", Shape::Descriptor(0)),
+    (libc::SYS_fallocate, "fallocate", Shape::Descriptor(0)),
+    (libc::SYS_fchmod, "fchmod", Shape::Descriptor(0)),
+    (libc::SYS_fchown, "fchown", Shape::Descriptor(0)),
+    (libc::SYS_flock, "flock", Shape::Descriptor(0)),
+    (libc::SYS_getdents64, "getdents64", Shape::Descriptor(0)),
+    (libc::SYS_sendfile, "sendfile", Shape::Descriptor(0)),
+    (libc::SYS_copy_file_range, "copy_file_range", Shape::Descriptor(2)),
+    (libc::SYS_splice, "splice", Shape::Descriptor(2)),
 ];
 
 /// A system call that a stopped thread is about to make.
 pub(super) struct Call<'a> {
-    pub(super) thread: Pid,
-    pub(super) memory: &'a File,
-    pub(super) number: i64,
-    pub(super) arguments: [u64; 6],
+    thread: Pid,
+    memory: &'a Memory,
+    number: i64,
+    arguments: [u64; 6],
 }
 
-/// The bytes at an address of a process, if they are mapped.
-pub(super) fn read<const N: usize>(memory: &File, address: u64) -> Option<[u8; N]> {
-    let mut bytes = [0; N];
-    memory.read_exact_at(&mut bytes, address).ok()?;
-    Some(bytes)
-}
+impl<'a> Call<'a> {
+    /// The call with these registers. A function of the vDSO takes its first three arguments in the same ones.
+    pub(super) fn new(
+        thread: Pid,
+        memory: &'a Memory,
+        number: i64,
+        registers: &user_regs_struct,
+    ) -> Call<'a> {
+        let user_regs_struct {
+            rdi,
+            rsi,
+            rdx,
+            r10,
+            r8,
+            r9,
+            ..
+        } = *registers;
+        Call {
+            thread,
+            memory,
+            number,
+            arguments: [rdi, rsi, rdx, r10, r8, r9],
+        }
+    }
 
-impl Call<'_> {
     fn row(&self) -> Option<&'static (i64, &'static str, Shape)> {
         CALLS.iter().find(|(number, ..)| *number == self.number)
     }
@@ -133,11 +190,22 @@ impl Call<'_> {
         let (.., Shape::Path(index)) = self.row()? else {
             return None;
         };
-        // A read stops short at the end of a mapping.
-        let mut bytes = [0; 512];
-        let length = self.memory.read_at(&mut bytes, self.arguments[*index]);
-        let path = bytes[..length.ok()?].split(|byte| *byte == 0).next()?;
-        (!path.is_empty()).then(|| String::from_utf8_lossy(path).into_owned())
+        self.memory.text(self.arguments[*index])
+    }
+
+    /// Whether an escape of this kind changes something outside of the process, or takes real time, and can be made to fail.
+    pub(super) fn has_effect(&self, kind: Kind) -> bool {
+        let writes =
+            |flags: u64| flags as i32 & (libc::O_ACCMODE | libc::O_CREAT | libc::O_TRUNC) != 0;
+        match (kind, self.number) {
+            (Kind::Clock | Kind::Date | Kind::Random | Kind::HashSeed, _) => false,
+            // A wait for a futex is repeated after an error. A new socket does nothing, and the next call has its address.
+            (_, libc::SYS_futex | libc::SYS_socket) => false,
+            (_, libc::SYS_open) => writes(self.arguments[1]),
+            (_, libc::SYS_openat) => writes(self.arguments[2]),
+            (Kind::File, number) => !READS.contains(&number),
+            _ => true,
+        }
     }
 
     /// Its kind and its text, if it is an escape.
@@ -147,9 +215,11 @@ impl Call<'_> {
         let (kind, argument) = match shape {
             Shape::Always(kind) => (kind, None),
             Shape::Path(_) => of_file(self.path()?)?,
-            Shape::Descriptor if first as i32 <= libc::STDERR_FILENO => return None,
-            Shape::Descriptor => {
-                let link = format!("/proc/{}/fd/{}", self.thread, first as i32);
+            Shape::Descriptor(index) if self.arguments[index] as i32 <= libc::STDERR_FILENO => {
+                return None;
+            }
+            Shape::Descriptor(index) => {
+                let link = format!("/proc/{}/fd/{}", self.thread, self.arguments[index] as i32);
                 match fs::read_link(link).ok()?.to_string_lossy().into_owned() {
                     path if path.starts_with('/') => of_file(path)?,
                     other if other.starts_with("socket:") => (Kind::Network, None),
@@ -171,7 +241,7 @@ impl Call<'_> {
             }
             Shape::Clone { is_indirect } => {
                 let flags = match is_indirect {
-                    true => u64::from_le_bytes(read(self.memory, first)?),
+                    true => u64::from_le_bytes(self.memory.read(first)?),
                     false => first,
                 };
                 match flags & libc::CLONE_THREAD as u64 {
@@ -186,10 +256,10 @@ impl Call<'_> {
 
     /// The internet address in a `sockaddr`.
     fn address(&self, pointer: u64) -> Option<String> {
-        let [family, _, high, low, ip @ ..] = read::<8>(self.memory, pointer)?;
+        let [family, _, high, low, ip @ ..] = self.memory.read::<8>(pointer)?;
         let ip = match i32::from(family) {
             libc::AF_INET => Ipv4Addr::from(ip).into(),
-            libc::AF_INET6 => Ipv6Addr::from(read::<16>(self.memory, pointer + 8)?).into(),
+            libc::AF_INET6 => Ipv6Addr::from(self.memory.read::<16>(pointer + 8)?).into(),
             _ => return None,
         };
         Some(SocketAddr::new(ip, u16::from_be_bytes([high, low])).to_string())
@@ -198,7 +268,7 @@ impl Call<'_> {
 
 fn of_file(path: String) -> Option<(Kind, Option<String>)> {
     let is_below = |starts: &[&str]| starts.iter().any(|start| path.starts_with(start));
-    let kind = if is_below(&OF_ALLOCATORS) {
+    let kind = if is_below(&OF_ALLOCATORS) || WITHOUT_CONTENT.contains(&&*path) {
         return None;
     } else if is_below(&["/dev/urandom", "/dev/random"]) {
         Kind::Random

@@ -1,108 +1,59 @@
-//! Runs a process under ptrace, and notes the escapes of its run. It only watches: every call takes effect.
+//! Follows the threads that a seized thread starts, and notes the escapes of their runs.
 //!
-//! A simulation makes few system calls, so the thread of the run stops at each, and no seccomp filter is needed. The other threads run
-//! freely. The clock is usually read in the vDSO, without a call. So the tracer hides the vDSO, and the C library asks the kernel.
+//! A simulation makes few system calls, so these threads stop at each, and no seccomp filter is needed. The clock is usually read in the
+//! vDSO, without a call. So each thread has hardware breakpoints there while it makes a run, which leave all other threads alone.
 //!
-//! Safe Rust runs no code between `fork` and `exec`. So a shell waits for a line of input until it is seized, and then becomes the
-//! program.
+//! Before an escape takes effect, its thread makes a [`Detour`] to report its stack. That tells a logger from a lease, and gives the place.
 
-use std::ffi::OsString;
-use std::fs::{File, OpenOptions};
-use std::io::{self, Read, Write};
-use std::os::unix::fs::FileExt;
-use std::os::unix::process::ExitStatusExt;
-use std::process::{Child, Command, ExitStatus, Output, Stdio};
-use std::thread::{self, Builder};
+use std::collections::BTreeMap;
+use std::mem::offset_of;
+use std::{array, io, ptr};
 
-use netsplit_testbed::world::current_step;
 use nix::errno::Errno;
-use nix::libc;
+use nix::libc::{self, user_regs_struct};
 use nix::sys::ptrace::{self, Options};
-use nix::sys::signal::{Signal, kill};
+use nix::sys::signal::Signal;
 use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::unistd::Pid;
+use serde::{Deserialize, Serialize};
 
-use super::calls::{Call, read};
-use super::{Escape, MARKER};
+use super::callers::Callers;
+use super::calls::{Call, IN_VDSO};
+use super::detour::{Detour, NO_CALL};
+use super::memory::{Memory, Vdso};
+use super::tracee::{Message, STACK_WORDS, Stack};
+use super::{Escape, Found, Kind};
 
-/// See [`super::trace`].
-pub(super) fn output(
-    command: &[OsString],
-    unset: &str,
-    input: &[u8],
-) -> io::Result<(Output, Vec<Escape>)> {
-    // A thread without other children can wait for any of its own. If it ends, the kernel kills the process.
-    thread::scope(|scope| {
-        let tracer = Builder::new().spawn_scoped(scope, || trace(command, unset, input))?;
-        joined(tracer)
-    })
+/// The options with which the first thread is seized.
+pub(super) const OPTIONS: Options =
+    Options::PTRACE_O_TRACESYSGOOD.union(Options::PTRACE_O_TRACECLONE);
+/// Length of the instruction `syscall`.
+const SYSCALL_BYTES: u64 = 2;
+/// The debug register that turns the others on.
+const DEBUG_CONTROL: usize = 7;
+
+/// What the tracer does about escapes.
+#[derive(Serialize, Deserialize)]
+pub(super) struct Policy {
+    /// Kinds that it leaves alone.
+    pub(super) allowed: Vec<Kind>,
+    /// In a test, the address of an `AtomicBool` to set at an escape. Calls that would change something then fail with `EPERM`.
+    pub(super) alarm: Option<u64>,
 }
 
-fn joined<T>(thread: thread::ScopedJoinHandle<'_, io::Result<T>>) -> io::Result<T> {
-    let result = thread.join();
-    result.unwrap_or_else(|_| Err(io::Error::other("a thread of the tracer has failed")))
-}
-
-fn all_of(pipe: Option<impl Read>) -> io::Result<Vec<u8>> {
-    let mut bytes = Vec::new();
-    pipe.map(|mut it| it.read_to_end(&mut bytes)).transpose()?;
-    Ok(bytes)
-}
-
-fn trace(command: &[OsString], unset: &str, input: &[u8]) -> io::Result<(Output, Vec<Escape>)> {
-    let mut child = seize_shell(command, unset)?;
-    let (stdin, stdout, stderr) = (child.stdin.take(), child.stdout.take(), child.stderr.take());
-    thread::scope(|scope| {
-        // It is dropped before the scope waits for the threads, whose pipes then end.
-        let mut process = Process::new(Pid::from_raw(child.id() as i32));
-        // A process that ends without reading says why by itself.
-        let feed = || stdin.map(|mut pipe| pipe.write_all(&[b"\n", input].concat()));
-        Builder::new().spawn_scoped(scope, feed)?;
-        let stdout = Builder::new().spawn_scoped(scope, || all_of(stdout))?;
-        let stderr = Builder::new().spawn_scoped(scope, || all_of(stderr))?;
-        let status = process.follow()?;
-        if process.run.is_none() {
-            return Err(io::Error::other("the fresh process has announced no run"));
-        }
-        let output = Output {
-            status,
-            stdout: joined(stdout)?,
-            stderr: joined(stderr)?,
-        };
-        Ok((output, std::mem::take(&mut process.escapes)))
-    })
-}
-
-fn seize_shell(command: &[OsString], unset: &str) -> io::Result<Child> {
-    let mut child = Command::new("/bin/sh")
-        .args(["-c", "read -r _ && exec \"$0\" \"$@\""])
-        .args(command)
-        .env_remove(unset)
-        // glibc grows the heap of a thread page by page, each time with a stop, and the main heap by 128 KiB.
-        .env("MALLOC_ARENA_MAX", "1")
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()
-        .map_err(|error| io::Error::other(format!("/bin/sh does not start: {error}")))?;
-    let options = Options::PTRACE_O_EXITKILL
-        | Options::PTRACE_O_TRACESYSGOOD
-        | Options::PTRACE_O_TRACEEXEC
-        | Options::PTRACE_O_TRACECLONE;
-    if let Err(errno) = ptrace::seize(Pid::from_raw(child.id() as i32), options) {
-        // This closes its input, so the shell exits.
-        child.wait()?;
-        return Err(io::Error::other(format!(
+/// Attaches this thread to another one as its tracer.
+pub(super) fn seize(thread: Pid, options: Options) -> io::Result<()> {
+    ptrace::seize(thread, options).map_err(|errno| {
+        io::Error::other(format!(
             "ptrace is forbidden here ({}). Start a container with `--cap-add SYS_PTRACE`, set `kernel.yama.ptrace_scope` to 0 or 1, \
-             and do not run this under `strace -f`",
+             and do not run this under a debugger or `strace -f`",
             errno.desc()
-        )));
-    }
-    Ok(child)
+        ))
+    })
 }
 
 /// The next change of any thread that this thread traces.
-fn wait() -> nix::Result<WaitStatus> {
+pub(super) fn wait() -> nix::Result<WaitStatus> {
     loop {
         match waitpid(None, Some(WaitPidFlag::__WALL | WaitPidFlag::__WNOTHREAD)) {
             Err(Errno::EINTR) => {}
@@ -111,51 +62,74 @@ fn wait() -> nix::Result<WaitStatus> {
     }
 }
 
-/// A seized process. If it is dropped before its end, it is killed.
-struct Process {
-    id: Pid,
-    has_ended: bool,
-    /// Memory of its present program.
-    memory: Option<File>,
-    /// Thread of the run, and the address of its current step.
-    run: Option<(Pid, u64)>,
-    escapes: Vec<Escape>,
+/// The registers of a thread that has stopped at a system call, if that is before the call.
+pub(super) fn before_call(thread: Pid) -> nix::Result<Option<user_regs_struct>> {
+    let registers = ptrace::getregs(thread)?;
+    // Before a call, this stands in place of the result.
+    Ok((registers.rax as i64 == -i64::from(libc::ENOSYS)).then_some(registers))
 }
 
-impl Process {
-    fn new(id: Pid) -> Process {
-        Process {
-            id,
-            has_ended: false,
-            memory: None,
-            run: None,
-            escapes: Vec::new(),
+fn set_debug_register(thread: Pid, index: usize, value: u64) -> nix::Result<()> {
+    let offset = offset_of!(libc::user, u_debugreg) + 8 * index;
+    ptrace::write_user(thread, ptr::without_provenance_mut(offset), value as _)
+}
+
+/// An escape that waits for the stack of its thread.
+struct Suspect {
+    detour: Detour,
+    kind: Kind,
+    call: String,
+    has_effect: bool,
+}
+
+/// A run in progress.
+struct Run {
+    seed: u64,
+    report_stack: u64,
+    suspect: Option<Suspect>,
+}
+
+pub(super) struct Tracer {
+    policy: Policy,
+    /// Known from the first call on. A fresh process has become its program by then.
+    process: Option<(Memory, Vdso)>,
+    runs: BTreeMap<Pid, Run>,
+    pub(super) has_seen_a_run: bool,
+    pub(super) found: Found,
+}
+
+impl Tracer {
+    pub(super) fn new(policy: Policy) -> Tracer {
+        Tracer {
+            policy,
+            process: None,
+            runs: BTreeMap::new(),
+            has_seen_a_run: false,
+            found: Found::default(),
         }
     }
 
-    /// Lets it run to its end.
-    fn follow(&mut self) -> io::Result<ExitStatus> {
+    /// Lets a seized thread run to its end, and returns that as a wait status. It must make no run itself.
+    pub(super) fn follow(&mut self, first: Pid) -> io::Result<i32> {
         loop {
             let (thread, signal) = match wait()? {
-                WaitStatus::Exited(id, code) if id == self.id => return Ok(self.end(code << 8)),
-                WaitStatus::Signaled(id, signal, _) if id == self.id => {
-                    return Ok(self.end(signal as i32));
-                }
-                WaitStatus::PtraceEvent(thread, _, libc::PTRACE_EVENT_EXEC) => {
-                    self.hide_vdso()?;
-                    (thread, None)
-                }
+                WaitStatus::Exited(id, code) if id == first => return Ok(code << 8),
+                WaitStatus::Signaled(id, signal, _) if id == first => return Ok(signal as i32),
                 WaitStatus::PtraceSyscall(thread) => {
-                    self.on_call(thread);
+                    let result = self.on_call(thread);
+                    self.keep_error(result);
                     (thread, None)
                 }
                 WaitStatus::PtraceEvent(thread, ..) => (thread, None),
+                WaitStatus::Stopped(thread, Signal::SIGTRAP) if self.on_breakpoint(thread) => {
+                    (thread, None)
+                }
                 WaitStatus::Stopped(thread, signal) => (thread, Some(signal)),
                 _ => continue,
             };
-            let resumed = match self.is_watched(thread) {
-                true => ptrace::syscall(thread, signal),
-                false => ptrace::cont(thread, signal),
+            let resumed = match thread == first {
+                true => ptrace::cont(thread, signal),
+                false => ptrace::syscall(thread, signal),
             };
             // The exit of another thread kills a stopped one.
             if resumed != Err(Errno::ESRCH) {
@@ -164,83 +138,137 @@ impl Process {
         }
     }
 
-    fn end(&mut self, status: i32) -> ExitStatus {
-        self.has_ended = true;
-        ExitStatus::from_raw(status)
-    }
-
-    /// Whether a thread stops at its calls. A run has a fresh thread, so until it is announced any but the first can be the one.
-    fn is_watched(&self, thread: Pid) -> bool {
-        match self.run {
-            Some((run, _)) => run == thread,
-            None => thread != self.id,
+    /// Notes why something may have been missed. The tracer goes on, since a breakpoint without it would kill the process.
+    fn keep_error(&mut self, result: io::Result<()>) {
+        if let Some(error) = (result.err()).filter(|it| it.raw_os_error() != Some(libc::ESRCH)) {
+            self.found.unwatched.get_or_insert(error.to_string());
         }
     }
 
-    /// Removes the vDSO from the auxiliary vector, which follows the arguments and the environment on the stack of a new program.
-    fn hide_vdso(&mut self) -> io::Result<()> {
-        let path = format!("/proc/{}/mem", self.id);
-        let memory = OpenOptions::new().read(true).write(true).open(&path);
-        let memory = memory.map_err(|error| io::Error::other(format!("{path}: {error}")))?;
-        let word = |address| {
-            let bytes = read(&memory, address).ok_or(Errno::EFAULT);
-            bytes.map(u64::from_le_bytes)
+    fn on_call(&mut self, thread: Pid) -> io::Result<()> {
+        let Some(registers) = before_call(thread)? else {
+            return Ok(());
         };
-        let stack = ptrace::getregs(self.id)?.rsp;
-        let mut address = stack + 8 * (word(stack)? + 2);
-        while word(address)? != 0 {
-            address += 8;
-        }
-        address += 8;
-        while word(address)? != libc::AT_NULL {
-            if word(address)? == libc::AT_SYSINFO_EHDR {
-                memory.write_all_at(&libc::AT_IGNORE.to_le_bytes(), address)?;
+        let (memory, vdso) = match &mut self.process {
+            Some(process) => process,
+            None => {
+                let memory = Memory::of(thread)?;
+                let vdso = Vdso::of(thread, &memory, &IN_VDSO)?;
+                self.process.insert((memory, vdso))
             }
-            address += 16;
+        };
+        let call = Call::new(thread, memory, registers.orig_rax as i64, &registers);
+        match call.path().as_deref().and_then(Message::parse) {
+            Some(Message::Begin { seed, report_stack }) => {
+                let run = Run {
+                    seed,
+                    report_stack,
+                    suspect: None,
+                };
+                self.runs.insert(thread, run);
+                self.has_seen_a_run = true;
+                set_breakpoints(thread, vdso)
+            }
+            Some(Message::End) => {
+                self.runs.remove(&thread);
+                Ok(set_debug_register(thread, DEBUG_CONTROL, 0)?)
+            }
+            Some(Message::Stack(address)) => self.on_stack(thread, address),
+            // The breakpoint has seen what the vDSO passes on to the kernel.
+            None if vdso.addresses.contains(&registers.rip) => Ok(()),
+            // The unwind table of glibc's `clone` ends before its `syscall`.
+            None => {
+                let caller = registers.rip - SYSCALL_BYTES;
+                self.examine(thread, registers, registers.orig_rax as i64, caller)
+            }
         }
-        self.memory = Some(memory);
+    }
+
+    /// Handles a `SIGTRAP`, and returns whether it came from a breakpoint of the tracer.
+    fn on_breakpoint(&mut self, thread: Pid) -> bool {
+        let (Some((_, vdso)), Ok(registers)) = (&self.process, ptrace::getregs(thread)) else {
+            return false;
+        };
+        let Some(&(start, number)) = vdso.functions.iter().find(|it| it.0 == registers.rip) else {
+            return false;
+        };
+        let result = self.examine(thread, registers, number, start + 1);
+        self.keep_error(result);
+        true
+    }
+
+    /// Asks a thread for its stack if it is about to leave a run.
+    fn examine(
+        &mut self,
+        thread: Pid,
+        registers: user_regs_struct,
+        number: i64,
+        caller: u64,
+    ) -> io::Result<()> {
+        let run = self.runs.get_mut(&thread).filter(|it| it.suspect.is_none());
+        let (Some((memory, _)), Some(run)) = (&self.process, run) else {
+            return Ok(());
+        };
+        let call = Call::new(thread, memory, number, &registers);
+        let escape = call.escape();
+        if let Some((kind, text)) = escape.filter(|it| !self.policy.allowed.contains(&it.0)) {
+            run.suspect = Some(Suspect {
+                detour: Detour::begin((thread, memory), registers, run.report_stack, caller)?,
+                kind,
+                call: text,
+                has_effect: call.has_effect(kind),
+            });
+        }
         Ok(())
     }
 
-    fn on_call(&mut self, thread: Pid) {
-        let (Some(memory), Ok(it)) = (&self.memory, ptrace::getregs(thread)) else {
-            return;
+    /// Judges the escape of a thread by its stack, and lets the thread go on.
+    fn on_stack(&mut self, thread: Pid, address: u64) -> io::Result<()> {
+        let (Some((memory, _)), Some(run)) = (&self.process, self.runs.get_mut(&thread)) else {
+            return Ok(());
         };
-        // A thread stops before and after a call. Before it, this stands in place of the result.
-        if it.rax as i64 != -i64::from(libc::ENOSYS) {
-            return;
-        }
-        let call = Call {
-            thread,
-            memory,
-            number: it.orig_rax as i64,
-            arguments: [it.rdi, it.rsi, it.rdx, it.r10, it.r8, it.r9],
+        let bytes = memory.read::<{ 8 * STACK_WORDS }>(address);
+        let (Some(mut suspect), Some(bytes)) = (run.suspect.take(), bytes) else {
+            return Ok(());
         };
-        match self.run {
-            None => {
-                let address = |path: String| path.strip_prefix(MARKER)?.parse().ok();
-                self.run = call.path().and_then(address).map(|at| (thread, at));
+        let words = bytes.as_chunks().0;
+        let Stack { step, frames } =
+            Stack::decode(array::from_fn(|it| u64::from_le_bytes(words[it])));
+        // Reading the symbols takes longer than a run, which a note is not worth.
+        let fails = self.policy.alarm.is_some() || suspect.kind.fails();
+        let callers = Callers::of(if fails { &frames } else { &[] }, run.report_stack);
+        if !callers.are_harmless(suspect.kind) {
+            let is_stopped = self.policy.alarm.is_some() && suspect.has_effect;
+            if is_stopped {
+                suspect.detour.registers.orig_rax = NO_CALL;
+                suspect.detour.registers.rax = -i64::from(libc::EPERM) as u64;
             }
-            Some((run, address)) if run == thread => {
-                let word = |at| read(memory, at).map(u64::from_le_bytes);
-                if let Some((kind, text)) = call.escape()
-                    && let (Some(at), Some(node)) = (word(address), word(address + 8))
-                    && let Some(step) = current_step::decode([at, node])
-                {
-                    super::add(&mut self.escapes, kind, text, step);
-                }
+            let escape = Escape {
+                place: callers.place(),
+                is_stopped,
+                ..Escape::new(suspect.kind, suspect.call, step)
+            };
+            self.found.add(run.seed, escape);
+            if let Some(alarm) = self.policy.alarm {
+                memory.write(alarm, &[true.into()])?;
             }
-            Some(_) => {}
         }
+        suspect.detour.end(thread, memory)
     }
 }
 
-impl Drop for Process {
-    fn drop(&mut self) {
-        // Once it is reaped, its id may belong to a stranger.
-        if !self.has_ended {
-            let _ = kill(self.id, Signal::SIGKILL);
-            while wait().is_ok() {}
-        }
-    }
+/// Makes a thread stop at the start of each function of the vDSO.
+fn set_breakpoints(thread: Pid, vdso: &Vdso) -> io::Result<()> {
+    let mut control = 0;
+    let set = (vdso.functions.iter().enumerate()).try_for_each(|(index, (start, _))| {
+        control |= 1 << (2 * index);
+        set_debug_register(thread, index, *start)
+    });
+    let set = set.and_then(|()| set_debug_register(thread, DEBUG_CONTROL, control));
+    set.map_err(|errno| {
+        let cause = errno.desc();
+        io::Error::other(format!(
+            "reads of the clock are not seen, since this machine has no hardware breakpoints ({cause})"
+        ))
+    })
 }

@@ -19,16 +19,18 @@ fn refusal<M: Mode>(history: &History<M>, op: OpId) -> Option<String> {
 pub(in crate::run) fn operations<M: Mode>(
     setup: &Setup,
     history: &History<M>,
+    phase_end: Time,
 ) -> Vec<OperationCount> {
     let kinds = M::OPERATIONS.iter().map(|it| it.does);
     let kinds = Vec::from_iter(setup.operations.iter().copied().zip(kinds));
-    count_operations(setup, &kinds, history.headers(), &|op| refusal(history, op))
+    let refusal = |op| refusal(history, op);
+    count_operations(setup, &kinds, (history.headers(), phase_end), &refusal)
 }
 
 fn count_operations(
     setup: &Setup,
     kinds: &[(&'static str, OpKind)],
-    headers: Headers<'_>,
+    (headers, end): (Headers<'_>, Time),
     refusal: Refusal,
 ) -> Vec<OperationCount> {
     let workload = &setup.workload;
@@ -44,7 +46,6 @@ fn count_operations(
         refusal: None,
     };
     let mut counts: Vec<OperationCount> = kinds.iter().enumerate().map(empty).collect();
-    let end = Time::ZERO + setup.length;
     for header in headers.take_while(|it| it.invoked.at < end) {
         let count = &mut counts[usize::from(header.operation)];
         count.invoked += 1;

@@ -11,6 +11,7 @@ use super::ScheduledFault;
 use super::starts::Start;
 use crate::faults::FaultSpec;
 use crate::random::{Key, Purpose};
+use crate::world::StoppedProcess;
 use crate::world::environment::{Environment, Processes};
 
 /// The draws of ordered faults are keyed from here on, far from those of a file.
@@ -55,12 +56,15 @@ impl Environment<'_> {
     pub(crate) fn obey(&mut self, nodes: &mut dyn Processes, orders: &Orders) {
         while !self.over && !orders.borrow().is_empty() {
             let order = orders.borrow_mut().remove(0);
+            if matches!(order, Order::Recover | Order::Finish) {
+                self.check_that_a_server_runs();
+            }
             match order {
                 Order::SetUp if self.set_up.is_some() => {}
                 Order::SetUp => self.end_setup(nodes),
                 Order::Strike(spec) => self.strike_now(nodes, &spec),
                 Order::End(index) => self.end_now(nodes, self.setup.faults.len() + index),
-                Order::Recover if self.schedule.over => {}
+                Order::Recover if self.over || self.schedule.over => {}
                 Order::Recover => self.recover(nodes),
                 Order::Finish => {
                     self.observe_active_faults();
@@ -68,6 +72,24 @@ impl Environment<'_> {
                     self.over = true;
                 }
             }
+        }
+    }
+
+    /// Fails a test that ends after its servers have exited: all that it expects to fail then fails for that reason. A test that has
+    /// made them exit by a fault has meant it.
+    fn check_that_a_server_runs(&mut self) {
+        let servers = &self.machines[..self.servers];
+        let has_exited = servers.iter().any(|server| server.down_faults == 0);
+        if let Some(StoppedProcess {
+            node, at, reason, ..
+        }) = &self.stats.unprovoked_stop
+            && has_exited
+            && servers.iter().all(|server| !server.up)
+        {
+            let evidence = format!(
+                "no server runs at the end of the test; {node} has exited at {at}, without a fault: {reason}"
+            );
+            self.violate("keeps_running", "", evidence);
         }
     }
 

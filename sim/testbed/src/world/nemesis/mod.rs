@@ -51,6 +51,8 @@ pub(crate) struct FaultSchedule {
     pub(crate) records: Vec<FaultRecord>,
     /// Whether the fault phase is over: no fault begins or ends any more.
     pub(crate) over: bool,
+    /// When it ended, or [`Time::NEVER`].
+    pub(crate) ended: Time,
     /// For each specification, the fault that waits for its event or for a matching target.
     waiting: SortedMap<usize, usize>,
     /// Faults that wait for an event, in the order in which they began to.
@@ -154,6 +156,7 @@ impl FaultSchedule {
             faults,
             records: Vec::new(),
             over: false,
+            ended: Time::NEVER,
             waiting: SortedMap::new(),
             triggers: Vec::new(),
         }
@@ -169,7 +172,7 @@ impl FaultSchedule {
 
     /// Ends the fault phase: no fault begins or ends any more, and the records of active faults end now.
     pub(crate) fn end_phase(&mut self, now: Time) {
-        self.over = true;
+        (self.over, self.ended) = (true, now);
         for record in &mut self.records {
             let begun = |part: &FaultPart| part.from < now || part.from == Time::NEVER;
             record.parts.retain(begun);
