@@ -2,6 +2,7 @@
 //!
 //! No change moves a line, since reports name faults by their lines.
 
+use std::collections::BTreeMap;
 use std::hash::BuildHasher;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -15,6 +16,7 @@ use toml::de::DeTable;
 
 use crate::identity::Identity;
 use crate::mode::OPERATION;
+use crate::named_files::with_started;
 use crate::text::joined;
 use crate::values::Words;
 
@@ -75,7 +77,11 @@ pub(crate) fn folder_of(source: &Source) -> PathBuf {
 }
 
 /// The identity of a program. Files among its arguments count as part of its binary, since one is the script of an interpreter.
-pub(crate) fn identity(program: &Program, arguments: &[String]) -> Identity {
+pub(crate) fn identity(
+    program: &Program,
+    arguments: &[String],
+    place: (&Path, &BTreeMap<String, String>),
+) -> Identity {
     let found = program.identity();
     let files = arguments
         .iter()
@@ -85,8 +91,9 @@ pub(crate) fn identity(program: &Program, arguments: &[String]) -> Identity {
         let content = std::fs::read(file).unwrap_or_default();
         format!("{:016x}", FxBuildHasher.hash_one((binary, content)))
     };
+    let binary = files.fold(found.binary.clone(), with_file);
     Identity {
-        binary: files.fold(found.binary.clone(), with_file),
+        binary: with_started(binary, (program, arguments), place),
         runtime: found.runtime.clone(),
         processor: found.processor.clone(),
     }
@@ -128,9 +135,9 @@ impl Command {
             }
         }
         let folder = folder.canonicalize().unwrap_or(folder);
-        let program = crate::known::program(&words, folder);
+        let program = crate::known::program(&words, folder.clone());
         let program = program.map_err(|why| error(&why.to_string()))?;
-        let identity = identity(&program, &words[1..]);
+        let identity = identity(&program, &words[1..], (&folder, &BTreeMap::new()));
         Ok(Command {
             program,
             words,

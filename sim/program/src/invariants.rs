@@ -8,7 +8,7 @@ netsplit::invariants! {
     valid_message as VALID_MESSAGE: "each line on stdout is a message between known nodes, clients or services",
     valid_reply as VALID_REPLY: "each reply to a client has the type and the fields that the workload defines",
     answers_init as ANSWERS_INIT: "a node answers `init` within 10s, and then `topology` too",
-    keeps_running as KEEPS_RUNNING: "a node does not exit or crash, and stays within its limits of memory and output",
+    keeps_running as KEEPS_RUNNING: "a node does not exit or crash",
     no_endless_loop as NO_ENDLESS_LOOP: "a node waits now and then, for input or for time to pass",
     bounded_messages as BOUNDED_MESSAGES: "the nodes make no storm of messages",
 }

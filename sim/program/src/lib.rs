@@ -42,6 +42,7 @@ mod invariants;
 mod known;
 mod message;
 mod mode;
+mod named_files;
 mod names;
 mod operation;
 mod options;
@@ -63,7 +64,7 @@ use netsplit_testbed::scenario::ScenarioError;
 use netsplit_testbed::{AnyMode, Source};
 
 pub use names::{Topology, Workload};
-pub use netsplit_supervisor::forgo_clock_during_steps;
+pub use netsplit_supervisor::{forgo_clock_during_steps, remove_directories_before_exit};
 pub use record::{MessageCounts, NetworkCounts, Outcomes, Record};
 
 /// The mode `program`.
@@ -77,7 +78,7 @@ pub use system::driver;
 /// Runs a scenario of the mode `program` under one seed, on this thread. The run is the same as without a record.
 ///
 /// # Errors
-/// If the scenario is invalid, or its program cannot be started.
+/// If the scenario is invalid, or its program is none that can start.
 pub fn record(source: &Source, seed: u64) -> Result<Record, ScenarioError> {
-    scenario::ProgramScenario::read(source)?.record(seed)
+    Ok(scenario::ProgramScenario::read(source)?.record(seed))
 }

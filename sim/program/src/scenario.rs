@@ -115,7 +115,7 @@ impl ProgramScenario {
         (session::within(&session, run), session)
     }
 
-    fn checked_run(
+    fn single_run(
         &self,
         seed: u64,
         recording: Option<Recording>,
@@ -130,12 +130,21 @@ impl ProgramScenario {
         (run, performance, session)
     }
 
-    pub(crate) fn record(&self, seed: u64) -> Result<Record, ScenarioError> {
+    /// A run whose failure a second one has confirmed.
+    fn checked_run(
+        &self,
+        seed: u64,
+        recording: Option<Recording>,
+        with_performance: bool,
+    ) -> (Run, Option<Performance>, Shared) {
+        let (mut run, performance, session) = self.single_run(seed, recording, with_performance);
+        supervised::confirm(&mut run, || self.run_unconfirmed(seed));
+        (run, performance, session)
+    }
+
+    pub(crate) fn record(&self, seed: u64) -> Record {
         let (run, _, session) = self.checked_run(seed, Some(Recording::default()), false);
         let mut session = session.borrow_mut();
-        if let Some(trouble) = &session.trouble {
-            return Err(ScenarioError::new(self.source(), None, trouble.clone()));
-        }
         let mut recording = session.recording.take().unwrap_or_default();
         let (history, operations) = recording.history.unwrap_or_default();
         let log = |node| {
@@ -144,7 +153,7 @@ impl ProgramScenario {
                 recording.logs.remove(&node).unwrap_or_default(),
             )
         };
-        Ok(Record {
+        Record {
             run,
             history,
             logs: (0..session.setting.nodes as u32).map(log).collect(),
@@ -153,7 +162,7 @@ impl ProgramScenario {
             network: session.network,
             program: self.program().unwrap_or_default(),
             is_repeatable: session.is_repeatable,
-        })
+        }
     }
 }
 
@@ -177,8 +186,8 @@ fn complete(run: &mut Run, session: &Session) {
             );
         }
     }
-    let (trouble, calls) = (session.trouble.as_deref(), &session.unsupported_calls);
-    supervised::qualify(run, trouble, calls, session.is_repeatable);
+    let trouble = session.trouble.as_deref();
+    session.reports.qualify(run, trouble, session.is_repeatable);
 }
 
 impl Runnable for ProgramScenario {
@@ -210,6 +219,10 @@ impl Runnable for ProgramScenario {
         self.run_inline(seed)
     }
 
+    fn run_unconfirmed(&self, seed: u64) -> Run {
+        self.single_run(seed, None, false).0
+    }
+
     fn run_and_measure_service(&self, seed: u64, _: Backend) -> Run {
         self.run_inline(seed)
     }
@@ -238,7 +251,7 @@ impl Runnable for ProgramScenario {
 
     /// The `history.edn` of Maelstrom, which `netsplit check` reads with the model of the workload.
     fn history_text(&self, seed: u64) -> Option<String> {
-        let (_, _, session) = self.checked_run(seed, Some(Recording::default()), false);
+        let (_, _, session) = self.single_run(seed, Some(Recording::default()), false);
         let history = session.borrow_mut().recording.take()?.history;
         Some(history.unwrap_or_default().0)
     }

@@ -81,7 +81,7 @@ impl Server {
     fn start(&self, session: &mut Session, now: Now, is_wiped: bool) -> Result<Guest, String> {
         let directory = match session.directories.get(&self.number) {
             Some(known) if !is_wiped => known.clone(),
-            _ => Directory::new().map_err(|error| format!("no temporary directory: {error}"))?,
+            _ => Directory::new(),
         };
         let start = Start::new(
             session.setting.seed,
@@ -297,17 +297,15 @@ impl Server {
         }
         if self.stdout.rest().len() > MOST_LINE_BYTES {
             let (size, line) = (MOST_LINE_BYTES >> 20, printable(self.stdout.rest(), 300));
-            session.fail(
-                VALID_MESSAGE,
-                format!("n{node} wrote {size} MiB without a newline\n  {line}"),
-            );
+            let what = format!("n{node} wrote a line beyond the limit of {size} MiB\n  {line}");
+            session.give_up(what);
         }
     }
 
     fn on_end(&mut self, session: &mut Session, ending: &Ending, stdout: Vec<u8>) {
         let mut what = format!("n{} {ending}", self.number);
-        if let Ending::Lost(_) = ending {
-            session.trouble.get_or_insert(what.clone());
+        if ending.is_imposed() {
+            return session.give_up(what);
         }
         if let Some(line) = each_line(&stdout).last() {
             what += &format!("\n  its last line on stdout: {}", printable(line, 300));
@@ -371,11 +369,7 @@ impl Process for Server {
         }
         match server.start(session, now, is_wiped) {
             Ok(guest) => server.guest = Some(guest),
-            Err(why) => {
-                let what = format!("{me} could not be started: {why}");
-                session.trouble.get_or_insert(what.clone());
-                session.fail(KEEPS_RUNNING, what);
-            }
+            Err(why) => session.give_up(format!("{me} could not be started: {why}")),
         }
         let all = node_list(0..session.setting.nodes);
         server.ask(
@@ -414,7 +408,7 @@ impl Drop for Server {
         self.end_setup(&mut session);
         if let Some(guest) = &self.guest {
             session.digest.write_u64(guest.path_digest());
-            session.unsupported_calls.extend(guest.unsupported_calls());
+            session.reports.add(node_id(self.number), guest);
             *session.stops.entry(self.number).or_default() += guest.stops();
             session.is_repeatable &= guest.is_repeatable();
         }

@@ -13,11 +13,12 @@ use netsplit_testbed::world::latency::Latency;
 use rustc_hash::FxHasher;
 
 use crate::generator::Generator;
-use crate::invariants::BOUNDED_MESSAGES;
+use crate::invariants::{BOUNDED_MESSAGES, KEEPS_RUNNING};
 use crate::message::{Address, Message};
 use crate::options::Options;
 use crate::record::{NetworkCounts, Outcomes};
 use crate::services::Services;
+use crate::supervised::Reports;
 
 /// Messages that every run may send, and how many more for each simulated second. See [`Session::allowance`].
 const FREE_MESSAGES: u64 = 100_000;
@@ -89,11 +90,11 @@ pub(crate) struct Session {
     pub(crate) digest: FxHasher,
     /// What has gone wrong first.
     pub(crate) failure: Option<InvariantViolation>,
-    /// What has gone wrong on this machine, through no fault of the program.
+    /// What has gone wrong on this machine or in the supervisor, through no fault of the program.
     pub(crate) trouble: Option<String>,
     /// For each type of request that has never succeeded, what happened to the last one; none once one has.
     pub(crate) last_errors: BTreeMap<&'static str, Option<String>>,
-    pub(crate) unsupported_calls: BTreeSet<String>,
+    pub(crate) reports: Reports,
     /// How often each node has stopped for its supervisor, over all its lives.
     pub(crate) stops: BTreeMap<u32, u64>,
     pub(crate) is_repeatable: bool,
@@ -120,7 +121,7 @@ impl Session {
             failure: None,
             trouble: None,
             last_errors: BTreeMap::new(),
-            unsupported_calls: BTreeSet::new(),
+            reports: Reports::default(),
             stops: BTreeMap::new(),
             is_repeatable: true,
             recording: None,
@@ -192,6 +193,12 @@ impl Session {
                 netsplit::plural::counted(operations, "operation")
             ));
         }
+    }
+
+    /// Ends the run for a reason that lies with this machine or with a limit of netsplit.
+    pub(crate) fn give_up(&mut self, reason: String) {
+        self.trouble.get_or_insert(reason.clone());
+        self.fail(KEEPS_RUNNING, reason);
     }
 
     pub(crate) fn fail(&mut self, invariant: &'static str, evidence: String) {

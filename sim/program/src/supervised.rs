@@ -1,12 +1,20 @@
 //! What the runs of both modes have in common, since both run programs under the supervisor.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::PathBuf;
+use std::sync::{Mutex, PoisonError};
 
-use netsplit::{Span, SpanRange};
+use netsplit::{NodeId, Span, SpanRange, Violation};
+use netsplit_supervisor::{Guest, Report};
 use netsplit_testbed::run::Run;
+use netsplit_testbed::run::executed::Executed;
+use netsplit_testbed::world::RECOVERS;
 use netsplit_testbed::world::latency::Latency;
 use netsplit_testbed::world::network::NetworkSetup;
+use tracing::dispatcher::{Dispatch, with_default};
 
+use crate::checks::OPERATIONS_SUCCEED;
+use crate::invariants::{ANSWERS_INIT, KEEPS_RUNNING, NO_ENDLESS_LOOP};
 use crate::text::joined;
 
 /// The latency that takes the place of none. Steps take no time, so without it no two requests would overlap, and a node that
@@ -22,6 +30,13 @@ const STOP_COST: u64 = 25;
 const START_COST: u64 = 10_000;
 
 const NOT_REPEATABLE: &str = "a thread ran for long without a system call and was interrupted in real time, so this seed may not repeat";
+
+const DIFFERS: &str = "NOT DETERMINISTIC: a second run of this seed took another course. Usual causes are the instruction `rdrand` in a \
+    library, a thread that spins, and a file of this machine that has changed";
+
+/// Violations by a program that has ended, and by one that has not done its work. Both modes use these names.
+const ENDS: [&str; 2] = [KEEPS_RUNNING, NO_ENDLESS_LOOP];
+const STALLS: [&str; 4] = [ANSWERS_INIT, RECOVERS, OPERATIONS_SUCCEED, "availability"];
 
 /// Gives the links that have no latency [`LEAST_LATENCY`].
 pub(crate) fn give_latency(network: &mut NetworkSetup) {
@@ -39,28 +54,121 @@ pub(crate) fn weighted_events(run: &Run, servers: usize) -> u64 {
     EVENT_COST * run.events + STOP_COST * stops + START_COST * servers as u64
 }
 
-/// Tells where a result may be the supervisor's fault. `trouble` is what has gone wrong on this machine.
-pub(crate) fn qualify(
-    run: &mut Run,
-    trouble: Option<&str>,
-    unsupported_calls: &BTreeSet<String>,
-    is_repeatable: bool,
-) {
-    if let Some(trouble) = trouble {
-        run.violations.clear();
-        run.unknown = vec![trouble.to_owned()];
-        run.missed = 0;
+/// What the supervisor has reported of the guests of one run.
+#[derive(Default)]
+pub(crate) struct Reports {
+    unsupported_calls: BTreeSet<String>,
+    calls_while_serving: BTreeSet<String>,
+    /// The calls and files that any guest has got by without. So a crash at a later start is not blamed on a probe of each start.
+    survived: BTreeSet<String>,
+    /// The report of the last guest of each node, and whether that has ended by itself.
+    last: BTreeMap<NodeId, (Report, bool)>,
+    exceeded_limits: BTreeSet<String>,
+    code_files: BTreeSet<PathBuf>,
+}
+
+impl Reports {
+    /// Takes the report of a guest that runs no more.
+    pub(crate) fn add(&mut self, node: NodeId, guest: &Guest) {
+        let mut report = guest.report();
+        (self.unsupported_calls).extend(report.unsupported_calls.iter().cloned());
+        (self.calls_while_serving).append(&mut report.calls_while_serving);
+        self.survived.append(&mut report.survived);
+        self.exceeded_limits.append(&mut report.exceeded_limits);
+        self.code_files.append(&mut report.code_files);
+        self.last.insert(node, (report, guest.ended().is_some()));
     }
-    let mut causes = String::new();
-    if !unsupported_calls.is_empty() {
-        let calls = joined(unsupported_calls, ", ");
-        causes += &format!(
-            "\n  the program made system calls that are not simulated, and failed: {calls}"
-        );
+
+    /// The calls and files that are not simulated and can have caused a violation. None makes a wrong answer right.
+    fn lacks_behind(&self, violation: &Violation) -> BTreeSet<&String> {
+        let [is_end, is_stall] = [&ENDS[..], &STALLS].map(|it| it.contains(&violation.broken));
+        let mut lacks = BTreeSet::new();
+        for (report, has_ended) in self.last.values() {
+            if *has_ended && (is_end || is_stall) || !report.has_served && is_stall {
+                lacks.extend(&report.unsupported_calls);
+                // Every runtime misses some of these files, so one counts only if the log complains of it.
+                let is_named = |path: &&String| violation.evidence.contains(path.as_str());
+                lacks.extend(report.missing_files.iter().filter(is_named));
+            }
+        }
+        lacks.retain(|it| !self.survived.contains(*it));
+        lacks.extend(self.calls_while_serving.iter().filter(|_| is_stall));
+        lacks
     }
-    if !is_repeatable {
-        causes += &format!("\n  {NOT_REPEATABLE}");
-        run.unknown.push(NOT_REPEATABLE.to_owned());
+
+    /// Why the supervisor may be at fault for the violations of a run, if it may.
+    fn excuse(&self, run: &Run) -> Option<String> {
+        if !self.exceeded_limits.is_empty() {
+            let limits = joined(&self.exceeded_limits, " and ");
+            return Some(format!(
+                "a node has reached the supervisor's limit of {limits}"
+            ));
+        }
+        let mut lacks = BTreeSet::new();
+        for violation in &run.violations {
+            lacks.extend(Some(self.lacks_behind(violation)).filter(|it| !it.is_empty())?);
+        }
+        let lacks = joined(lacks, ", ");
+        Some(format!(
+            "the program may need what is not simulated: {lacks}"
+        ))
     }
-    (run.violations.iter_mut()).for_each(|violation| violation.evidence += &causes);
+
+    /// Makes a result UNKNOWN if the fault may be the supervisor's. `trouble` is what has ended the run on this machine.
+    pub(crate) fn qualify(&self, run: &mut Run, trouble: Option<&str>, is_repeatable: bool) {
+        run.executed = Executed::of(&self.code_files);
+        if let Some(trouble) = trouble {
+            make_unknown(run, trouble.to_owned());
+        } else if !run.violations.is_empty()
+            && let Some(excuse) = self.excuse(run)
+        {
+            acquit(run, &excuse);
+        }
+        let mut causes = String::new();
+        if !self.unsupported_calls.is_empty() {
+            let calls = joined(&self.unsupported_calls, ", ");
+            causes += &format!(
+                "\n  the program made system calls that are not simulated, and failed: {calls}"
+            );
+        }
+        if !is_repeatable {
+            causes += &format!("\n  {NOT_REPEATABLE}");
+            run.unknown
+                .extend(trouble.is_none().then(|| NOT_REPEATABLE.to_owned()));
+        }
+        (run.violations.iter_mut()).for_each(|violation| violation.evidence += &causes);
+    }
+}
+
+fn make_unknown(run: &mut Run, reason: String) {
+    run.violations.clear();
+    run.cause.clear();
+    (run.unknown, run.missed) = (vec![reason], 0);
+}
+
+/// Turns the violations of a run into a reason for UNKNOWN, which still shows them.
+fn acquit(run: &mut Run, reason: &str) {
+    let violations = joined(&run.violations, "\n  ");
+    make_unknown(
+        run,
+        format!("{reason}. So this does not count:\n  {violations}"),
+    );
+}
+
+/// Makes a failure UNKNOWN unless a second run takes the same course. That run is in no trace.
+pub(crate) fn confirm(run: &mut Run, again: impl FnOnce() -> Run) {
+    /// The digests of the failures that have been confirmed. Reports repeat a run several times, to show it.
+    static CONFIRMED: Mutex<BTreeSet<u64>> = Mutex::new(BTreeSet::new());
+    let confirmed = || CONFIRMED.lock().unwrap_or_else(PoisonError::into_inner);
+    if run.violations.is_empty() || confirmed().contains(&run.digest) {
+        return;
+    }
+    let again = with_default(&Dispatch::none(), again);
+    if again.digest == run.digest && !again.violations.is_empty() {
+        confirmed().insert(run.digest);
+    } else {
+        let why = again.unknown.get(again.missed);
+        let why = why.map_or_else(String::new, |it| format!(". The second is UNKNOWN: {it}"));
+        acquit(run, &format!("{DIFFERS}{why}"));
+    }
 }

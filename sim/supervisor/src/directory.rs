@@ -1,10 +1,12 @@
 //! The temporary directory that takes all writes of one node.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+
+use tempfile::TempDir;
 
 use crate::system::{self, Ledger};
 use crate::{DiskAccess, DiskFault, SyncId};
@@ -12,42 +14,49 @@ use crate::{DiskAccess, DiskFault, SyncId};
 /// How the names of these directories begin. Guests do not see such names.
 pub(crate) const PREFIX: &str = "netsplit-node-";
 
+/// The directories that exist.
+static MADE: Mutex<BTreeSet<PathBuf>> = Mutex::new(BTreeSet::new());
+
+fn made() -> MutexGuard<'static, BTreeSet<PathBuf>> {
+    MADE.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Removes the directories of all nodes, for a process that is about to exit in the middle of its runs.
+///
+/// From then on a thread that makes or drops a directory waits for ever. So no run ends, whose files have gone from under it.
+pub fn remove_directories_before_exit() {
+    let made = made();
+    for path in &*made {
+        // A guest that still runs can add a file meanwhile.
+        let _ = (0..100).find(|_| fs::remove_dir_all(path).is_ok());
+    }
+    std::mem::forget(made);
+}
+
 /// A node's own files. Clones share them, and the last one to be dropped removes them.
 ///
 /// What a guest writes to `/var/log/node` is at `var/log/node` below [`path`](Self::path).
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Directory(Arc<Shared>);
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct Shared {
-    path: PathBuf,
     /// Most nodes never write. They cost no directory, and leave none behind if this process is killed.
-    exists: AtomicBool,
+    root: OnceLock<TempDir>,
     ledger: Mutex<Ledger>,
 }
 
 impl Directory {
     /// An empty directory below the system's temporary one. It is made when it is first needed.
-    pub fn new() -> io::Result<Self> {
-        static NEXT: AtomicU64 = AtomicU64::new(0);
-        let name = format!(
-            "{PREFIX}{}-{}",
-            std::process::id(),
-            NEXT.fetch_add(1, Ordering::Relaxed)
-        );
-        let path = std::path::absolute(std::env::temp_dir().join(name))?;
-        Ok(Self(Arc::new(Shared {
-            path,
-            exists: AtomicBool::new(false),
-            ledger: Mutex::default(),
-        })))
+    pub fn new() -> Self {
+        Self::default()
     }
 
     /// An empty directory on a disk: its guests wait in each sync, and [`lose_power`](Self::lose_power) loses what none has covered.
-    pub fn with_disk() -> io::Result<Self> {
-        let directory = Self::new()?;
+    pub fn with_disk() -> Self {
+        let directory = Self::new();
         directory.ledger().add_disk();
-        Ok(directory)
+        directory
     }
 
     /// Lets the sync of a new file put its name on the disk too, as ext4 does. POSIX asks for a sync of its directory.
@@ -104,43 +113,39 @@ impl Directory {
         system::corrupt(self, seed, &may_hit)
     }
 
-    /// Where the files really are. A guest never sees this path.
-    pub fn path(&self) -> &Path {
-        // If the directory cannot be made, the caller learns it from its first access.
-        let _ = self.make();
-        &self.0.path
+    /// Where the files really are. A guest never sees this path. The directory is made unless it exists.
+    pub fn path(&self) -> io::Result<&Path> {
+        if let Some(path) = self.existing() {
+            return Ok(path);
+        }
+        let (mut made, mut builder) = (made(), tempfile::Builder::new());
+        #[cfg(unix)]
+        builder.permissions(std::os::unix::fs::PermissionsExt::from_mode(0o700));
+        // The random name is seeded from the clock.
+        let root = system::with_clock(|| builder.prefix(PREFIX).tempdir())?;
+        let path = self.0.root.get_or_init(|| root).path();
+        made.insert(path.to_owned());
+        Ok(path)
     }
 
     /// Removes all files, as the loss of a disk does. Call it between two lives of the node.
     pub fn wipe(&self) -> io::Result<()> {
         self.ledger().clear();
-        if let Some(path) = self.existing() {
-            fs::remove_dir_all(path)?;
-            self.0.exists.store(false, Ordering::Relaxed);
+        let Some(root) = self.existing() else {
+            return Ok(());
+        };
+        for entry in fs::read_dir(root)? {
+            match entry? {
+                entry if entry.file_type()?.is_dir() => fs::remove_dir_all(entry.path())?,
+                entry => fs::remove_file(entry.path())?,
+            }
         }
         Ok(())
     }
 
     /// The path, if the directory has been made.
     pub(crate) fn existing(&self) -> Option<&Path> {
-        self.0
-            .exists
-            .load(Ordering::Relaxed)
-            .then_some(&self.0.path)
-    }
-
-    /// Makes the directory unless it exists.
-    pub(crate) fn make(&self) -> io::Result<&Path> {
-        if self.existing().is_none() {
-            // A killed process with the same id may have left one.
-            let _ = fs::remove_dir_all(&self.0.path);
-            let builder = &mut fs::DirBuilder::new();
-            #[cfg(unix)]
-            std::os::unix::fs::DirBuilderExt::mode(builder, 0o700);
-            builder.create(&self.0.path)?;
-            self.0.exists.store(true, Ordering::Relaxed);
-        }
-        Ok(&self.0.path)
+        self.0.root.get().map(TempDir::path)
     }
 
     pub(crate) fn ledger(&self) -> MutexGuard<'_, Ledger> {
@@ -150,8 +155,10 @@ impl Directory {
 
 impl Drop for Shared {
     fn drop(&mut self) {
-        if *self.exists.get_mut() {
-            let _ = fs::remove_dir_all(&self.path);
+        if let Some(root) = self.root.take() {
+            let path = root.path().to_owned();
+            drop(root);
+            made().remove(&path);
         }
     }
 }

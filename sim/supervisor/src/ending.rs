@@ -10,14 +10,23 @@ pub enum Ending {
     Exit(i32),
     /// This signal killed its first process.
     Signal(i32),
-    /// It kept running and never waited.
+    /// Its only thread came back to the same registers and memory without a system call, and so would never have waited.
     EndlessLoop,
+    /// It ran for as long as it may without waiting. It may have come to an end later.
+    BusyLimit,
     /// It used more resident memory than this many bytes.
     MemoryLimit(u64),
     /// It wrote more than this many bytes at once.
     OutputLimit(u64),
     /// The supervisor lost control of it, for this reason.
     Lost(String),
+}
+
+impl Ending {
+    /// Whether the cause lies with the supervisor's limits or with this machine. The guest may then be correct.
+    pub fn is_imposed(&self) -> bool {
+        !matches!(self, Self::Exit(_) | Self::Signal(_) | Self::EndlessLoop)
+    }
 }
 
 impl fmt::Display for Ending {
@@ -32,12 +41,20 @@ impl fmt::Display for Ending {
                 f,
                 "is in an endless loop: it keeps running, and never waits for input or for time to pass"
             ),
+            Self::BusyLimit => write!(
+                f,
+                "ran for longer than the supervisor's limit without waiting, in an endless loop or a long computation"
+            ),
             Self::MemoryLimit(bytes) => {
-                write!(f, "used more than its limit of {} of memory", Size(*bytes))
+                write!(
+                    f,
+                    "used more than the supervisor's limit of {} of memory",
+                    Size(*bytes)
+                )
             }
             Self::OutputLimit(bytes) => write!(
                 f,
-                "wrote more than its limit of {} of output without waiting",
+                "wrote more than the supervisor's limit of {} of output without waiting",
                 Size(*bytes)
             ),
             Self::Lost(reason) => write!(f, "could not be supervised any further: {reason}"),

@@ -5,7 +5,8 @@ use std::marker::PhantomData;
 use std::net::SocketAddrV4;
 
 use crate::{
-    Arrival, Clock, ConnectionId, Departure, Ending, Program, Start, StartError, SyncId, system,
+    Arrival, Clock, ConnectionId, Departure, Ending, Program, Report, Start, StartError, SyncId,
+    system,
 };
 
 /// What a guest wants after a step.
@@ -112,9 +113,9 @@ impl Guest {
         self.machine.stops()
     }
 
-    /// The names of the system calls that the guest made and that are not simulated, in alphabetical order. Each one failed.
-    pub fn unsupported_calls(&self) -> Vec<String> {
-        self.machine.unsupported_calls()
+    /// Where the supervisor has failed the guest so far, and which files its code has come from.
+    pub fn report(&self) -> Report {
+        self.machine.report()
     }
 
     /// False once a thread that made no system call has been taken off the processor by force. The run may then not repeat.

@@ -48,8 +48,9 @@
 //! | `executable`, `launch`, `templates` | checking a program, starting it, copying it |
 //! | `machine`, `process`, `objects`, `clocks` | the state of a guest |
 //! | `schedule`, `tracee`, `stdio` | choosing a thread, and running it to its next stop |
+//! | `refusals`, `shortage`, `endless_loop` | whether a failure is the guest's, the supervisor's or the machine's |
 //! | `calls/` | the system calls, a module for each family |
-//! | `lookup`, `overlay`, `ledger` | paths and files |
+//! | `lookup`, `overlay`, `ledger`, `mappings` | paths and files |
 //! | `disk/` | what a power loss leaves of them |
 //! | `net/` | sockets, and the names of hosts |
 //! | `x86_64/` | registers, signal frames, the vDSO and the filter |
@@ -65,6 +66,7 @@ mod network;
 #[cfg(not(supervised))]
 mod other_system;
 mod program;
+mod report;
 mod start;
 
 #[cfg(supervised)]
@@ -72,13 +74,14 @@ use linux as system;
 #[cfg(not(supervised))]
 use other_system as system;
 
-pub use directory::Directory;
+pub use directory::{Directory, remove_directories_before_exit};
 pub use disk::{DiskAccess, DiskFault, SyncId};
 pub use ending::Ending;
 pub use error::StartError;
 pub use guest::{Guest, Step};
 pub use network::{Arrival, ConnectionId, Departure, Network, Segment, WINDOW_BYTES};
 pub use program::{Identity, Program};
+pub use report::Report;
 pub use start::{Clock, Limits, Start};
 
 /// Whether this build can run programs. If not, [`Program::new`] fails with [`StartError::OtherSystem`].

@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use crate::{
     Arrival, Clock, ConnectionId, Departure, Directory, DiskAccess, DiskFault, Ending, Identity,
-    Start, StartError, SyncId,
+    Report, Start, StartError, SyncId,
 };
 
 #[derive(Debug, Default)]
@@ -36,6 +36,14 @@ impl Ledger {
 }
 
 pub(crate) fn forgo_clock_during_steps() {}
+
+pub(crate) fn with_clock<T>(work: impl FnOnce() -> T) -> T {
+    work()
+}
+
+pub(crate) fn search_path(_command: &Path, _working_directory: &Path) -> Option<PathBuf> {
+    None
+}
 
 pub(crate) fn put_folder(_: &Directory, _path: &Path) -> io::Result<()> {
     Err(io::Error::other(StartError::OtherSystem))
@@ -141,7 +149,7 @@ impl Machine {
         match *self {}
     }
 
-    pub(crate) fn unsupported_calls(&self) -> Vec<String> {
+    pub(crate) fn report(&self) -> Report {
         match *self {}
     }
 

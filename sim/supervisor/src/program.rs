@@ -2,7 +2,7 @@
 
 use std::ffi::OsStr;
 use std::fmt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use crate::{StartError, system};
@@ -26,6 +26,11 @@ impl Program {
             .collect();
         system::Executable::new(command.as_ref(), arguments, working_directory.as_ref())
             .map(|found| Self(Arc::new(found)))
+    }
+
+    /// The file that a name without a slash stands for in `PATH`.
+    pub fn search_path(name: &str, working_directory: &Path) -> Option<PathBuf> {
+        system::search_path(Path::new(name), working_directory)
     }
 
     /// The same program with other arguments, more variables, and a working directory that only its guests need to have.

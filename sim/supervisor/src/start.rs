@@ -19,7 +19,7 @@ pub struct Limits {
     pub memory_bytes: u64,
     /// Output to stdout or to stderr that the caller has not taken yet. The default is 64 MiB.
     pub output_bytes: u64,
-    /// Processor time that it may spend without ever waiting, before that counts as an endless loop. The default is 5 s.
+    /// Processor time that it may spend without ever waiting. The default is 5 s.
     pub busy_ms: u64,
 }
 

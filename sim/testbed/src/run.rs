@@ -1,6 +1,7 @@
 //! Running a scenario under one seed.
 
 mod drift;
+pub mod executed;
 pub mod export;
 mod hints;
 pub mod in_progress;
@@ -60,6 +61,8 @@ pub struct Run {
     pub seed: u64,
     /// Digest of all events: equal for equal runs.
     pub digest: u64,
+    /// The files of the programs that it has started.
+    pub executed: executed::Executed,
     /// Violations.
     pub violations: Vec<Violation>,
     /// Cause of the first violation, for guarantees that can fail in several ways.
@@ -205,7 +208,11 @@ pub trait Runnable: Send + Sync {
     fn refuses(&self, backend: Backend) -> Option<String>;
     /// Runs it on a thread of its own.
     fn run(&self, seed: u64, backend: Backend) -> Run;
-    /// The same, and measures the service.
+    /// The same without the second run that confirms a failure of a supervised program, for a search among many failures.
+    fn run_unconfirmed(&self, seed: u64) -> Run {
+        self.run(seed, Backend::Default)
+    }
+    /// The same as [`Runnable::run`], and measures the service.
     fn run_and_measure_service(&self, seed: u64, backend: Backend) -> Run;
     /// Runs it on this thread without a runtime, so that a `tracing` subscriber of this thread receives its events.
     fn run_inline(&self, seed: u64) -> Run;

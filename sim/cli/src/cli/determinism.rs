@@ -203,7 +203,13 @@ fn replay_command(seed: u64, flags: &[&str]) -> io::Result<Vec<OsString>> {
 /// Runs `netsplit replay` on the scenario's text in a fresh process, and returns its output.
 fn replay(scenario: &dyn Runnable, seed: u64, flags: &[&str]) -> io::Result<String> {
     let command = replay_command(seed, flags)?;
+    // A signal kills the process, which so cannot remove the directories of its nodes. Guests do not see a folder of this name.
+    let folder = scenario
+        .program()
+        .map(|_| interrupt::temporary_folder("netsplit-node-"));
+    let folder = folder.transpose()?;
     let mut child = Command::new(&command[0])
+        .envs(folder.iter().map(|it| ("TMPDIR", it.path())))
         .args(&command[1..])
         .env_remove(trace::VARIABLE)
         .stdin(Stdio::piped())

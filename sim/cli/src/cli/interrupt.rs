@@ -3,6 +3,7 @@
 //! A run or a check cannot be stopped from outside, and a step of the code under test may never return. So nothing waits for them.
 //! A command with partial results reports them by [`abandonable`]. Any other work ends with the process, by [`watch`].
 
+use std::io;
 use std::process::{self, Child};
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicUsize, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError};
@@ -15,11 +16,12 @@ use netsplit_testbed::run::in_progress;
 use netsplit_testbed::world::runtime;
 use signal_hook::consts::{SIGINT, SIGTERM};
 use signal_hook::flag;
+use tempfile::TempDir;
 
 use super::exit_code::{SUCCESS, UNKNOWN};
 
 /// Exit code if a second signal ends the program at once.
-const KILLED: i32 = 130;
+const KILLED: u8 = 130;
 
 /// Time between two looks at the flag.
 const TICK: Duration = Duration::from_millis(50);
@@ -40,39 +42,61 @@ static CODE: AtomicU8 = AtomicU8::new(UNKNOWN);
 static WRITING: Mutex<()> = Mutex::new(());
 /// Processes that would outlive this one.
 static CHILDREN: Mutex<Vec<Weak<Mutex<Child>>>> = Mutex::new(Vec::new());
+/// Temporary folders that would stay behind.
+static FOLDERS: Mutex<Vec<Weak<TempDir>>> = Mutex::new(Vec::new());
 
-static ASKED: LazyLock<Arc<AtomicBool>> = LazyLock::new(|| {
-    let (asked, is_second) = (Arc::<AtomicBool>::default(), Arc::<AtomicBool>::default());
-    let flags = (Arc::clone(&asked), Arc::clone(&is_second));
+static SIGNALS: LazyLock<Signals> = LazyLock::new(|| {
+    let signals = Signals::default();
+    let watched = signals.clone();
     // Without handlers a signal ends the program at once.
     if thread::Builder::new()
-        .spawn(move || watch(&flags.0, &flags.1))
+        .spawn(move || watch(&watched))
         .is_ok()
     {
         for signal in [SIGINT, SIGTERM] {
-            let _ = flag::register_conditional_shutdown(signal, KILLED, Arc::clone(&is_second));
-            let _ = flag::register(signal, Arc::clone(&asked));
+            let is_ending = Arc::clone(&signals.is_ending);
+            let _ = flag::register_conditional_shutdown(signal, KILLED.into(), is_ending);
+            let _ = flag::register(signal, Arc::clone(&signals.has_come));
+            let _ = flag::register(signal, Arc::clone(&signals.is_new));
         }
     }
-    asked
+    // With a handler, a write beyond `ulimit -f` is an error that can be told.
+    #[cfg(unix)]
+    let _ = flag::register(signal_hook::consts::SIGXFSZ, Arc::default());
+    signals
 });
+
+/// What the handlers of signals set and read.
+#[derive(Clone, Default)]
+struct Signals {
+    /// Whether any has come.
+    has_come: Arc<AtomicBool>,
+    /// Whether one has come since the last look.
+    is_new: Arc<AtomicBool>,
+    /// Whether the next one ends the process in its handler, since the orderly end may hang.
+    is_ending: Arc<AtomicBool>,
+}
 
 /// Locks a mutex, also after a panic of its holder.
 pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// Ends the process if a command goes on after a signal.
-fn watch(asked: &AtomicBool, is_second: &AtomicBool) {
+/// Ends the process if a command goes on after a signal, or at a second one.
+fn watch(signals: &Signals) {
     let mut ticks = 0_u32;
     loop {
-        ticks = ticks.saturating_add(asked.load(Ordering::Relaxed).into());
+        ticks = ticks.saturating_add(signals.has_come.load(Ordering::Relaxed).into());
         thread::park_timeout(TICK);
-        is_second.store(ticks >= DUPLICATE_TICKS, Ordering::Relaxed);
+        if signals.is_new.swap(false, Ordering::Relaxed) && ticks >= DUPLICATE_TICKS {
+            signals.is_ending.store(true, Ordering::Relaxed);
+            exit_at_once(KILLED);
+        }
         if ticks >= LAST_TICK
             && COMMANDS.load(Ordering::SeqCst) > 0
             && !IS_UNREPORTED.load(Ordering::SeqCst)
         {
+            signals.is_ending.store(true, Ordering::Relaxed);
             eprintln!("interrupted: the rest of the work is not done");
             exit(CODE.load(Ordering::SeqCst));
         }
@@ -88,15 +112,28 @@ fn exit(code: u8) -> ! {
             run.path, run.seed
         );
     }
+    exit_at_once(code)
+}
+
+/// Ends the process and its children, and removes what their abandoned runs have in the temporary directory.
+fn exit_at_once(code: u8) -> ! {
+    // The thread that waits for a child would begin to remove its folder, and not finish.
+    let folders = Vec::from_iter(lock(&FOLDERS).iter().filter_map(Weak::upgrade));
     for child in lock(&CHILDREN).iter().filter_map(Weak::upgrade) {
-        let _ = lock(&child).kill();
+        let mut child = lock(&child);
+        let _ = child.kill().and_then(|()| child.wait());
     }
+    for folder in &folders {
+        let _ = std::fs::remove_dir_all(folder.path());
+    }
+    #[cfg(feature = "program")]
+    netsplit_program::remove_directories_before_exit();
     process::exit(code.into())
 }
 
 /// Runs a command that a signal ends within a second.
 pub(super) fn command(work: impl FnOnce() -> u8) -> u8 {
-    LazyLock::force(&ASKED);
+    LazyLock::force(&SIGNALS);
     CODE.store(UNKNOWN, Ordering::SeqCst);
     COMMANDS.fetch_add(1, Ordering::SeqCst);
     let code = work();
@@ -106,7 +143,7 @@ pub(super) fn command(work: impl FnOnce() -> u8) -> u8 {
 
 /// Whether the user wants the work to end.
 pub(super) fn asked() -> bool {
-    LazyLock::get(&ASKED).is_some_and(|asked| asked.load(Ordering::Relaxed))
+    LazyLock::get(&SIGNALS).is_some_and(|it| it.has_come.load(Ordering::Relaxed))
 }
 
 /// Runs `work` on a thread, and then `report`, which gets its result and returns the exit code.
@@ -118,15 +155,21 @@ pub(super) fn abandonable<T: Send>(
     report: impl FnOnce(Option<T>) -> Result<u8, Report>,
 ) -> Result<u8, Report> {
     IS_UNREPORTED.store(true, Ordering::SeqCst);
+    let work = Mutex::new(Some(work));
+    let work = || lock(&work).take().map(|work| work());
     let code = thread::scope(|scope| {
         let (sender, receiver) = mpsc::channel();
-        let worker = runtime::thread_builder()
-            .spawn_scoped(scope, move || drop(sender.send(work())))
-            .map_err(|error| miette::miette!("a thread cannot be started: {error}"))?;
+        let worker =
+            runtime::thread_builder().spawn_scoped(scope, move || drop(sender.send(work())));
+        let Ok(worker) = worker else {
+            // The machine is short of threads. A signal then ends the work without a report.
+            IS_UNREPORTED.store(false, Ordering::SeqCst);
+            return report(work());
+        };
         let mut ticks = 0;
         while ticks < GRACE_TICKS {
             match receiver.recv_timeout(TICK) {
-                Ok(result) => return report(Some(result)),
+                Ok(result) => return report(result),
                 Err(RecvTimeoutError::Timeout) => ticks += u32::from(asked()),
                 Err(RecvTimeoutError::Disconnected) => {
                     let panic = worker.join().err();
@@ -161,4 +204,13 @@ pub(super) fn adopt(child: Child) -> Arc<Mutex<Child>> {
     children.retain(|other| other.strong_count() > 0);
     children.push(Arc::downgrade(&child));
     child
+}
+
+/// A new folder in the temporary directory, which is removed also if a signal ends this process.
+pub(super) fn temporary_folder(prefix: &str) -> io::Result<Arc<TempDir>> {
+    let mut folders = lock(&FOLDERS);
+    let folder = Arc::new(TempDir::with_prefix(prefix)?);
+    folders.retain(|other| other.strong_count() > 0);
+    folders.push(Arc::downgrade(&folder));
+    Ok(folder)
 }

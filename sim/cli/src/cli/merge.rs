@@ -13,6 +13,7 @@ use netsplit_format::source::shell_word;
 use netsplit_testbed::generate::{BlackBox, Overrides};
 use netsplit_testbed::modes;
 use netsplit_testbed::run::Verdict;
+use netsplit_testbed::run::executed::AllExecuted;
 use netsplit_testbed::scenario::{Source, seed_range};
 use netsplit_testbed::world::runtime::Backend;
 use rustc_hash::FxBuildHasher;
@@ -94,6 +95,7 @@ struct Merged {
     /// Seeds with several digests.
     differing: Vec<u64>,
     plans: Plans,
+    executed: AllExecuted,
     summary: SweepSummary,
     failures: FailureGroups,
 }
@@ -108,6 +110,7 @@ impl Merged {
             seeds: HashMap::default(),
             differing: Vec::new(),
             plans: Plans::default(),
+            executed: AllExecuted::default(),
             summary: SweepSummary::default(),
             failures: FailureGroups::default(),
         }
@@ -124,6 +127,7 @@ impl Merged {
         let digest = u64::from_str_radix(&result.digest, 16)
             .map_err(|error| format!("the digest `{}` is invalid: {error}", result.digest))?;
         self.plans.add(result.seed, result.plan);
+        self.executed.add(&result.executed)?;
         match self.seeds.entry(result.seed) {
             Entry::Vacant(place) => {
                 place.insert((digest, result.verdict));

@@ -94,6 +94,8 @@ struct Made<'a> {
     pending: BTreeMap<usize, Vec<(Run, Option<Figures>)>>,
     /// What the fresh processes have shown, and the reason if not all runs were repeated.
     repeated: Option<(determinism::Checked, Option<String>)>,
+    /// The text about the failures.
+    failures: String,
 }
 
 impl<'a> Made<'a> {
@@ -227,31 +229,45 @@ impl Testbed<'_> {
                 live.show(|form| form.row(scenario, summary));
             }
             live.bar.finish_and_clear();
-            self.report_runs(
-                (matrix, cells),
-                std::mem::take(&mut made),
-                (jobs.len(), live.bar.elapsed()),
-                skipped,
-                args,
-            )
+            let (made, all) = (std::mem::take(&mut *made), (jobs.len(), live.bar.elapsed()));
+            self.explain(&made.rows.clone(), args.host, |failures| {
+                self.report_runs(
+                    (matrix, cells),
+                    Made { failures, ..made },
+                    all,
+                    skipped,
+                    args,
+                )
+            })
         })
     }
 
+    /// Hands `report` the text about the failures. Their runs are repeated to explain them, unless a signal comes.
+    fn explain(
+        &self,
+        rows: &[(&dyn Runnable, Summary)],
+        backend: Backend,
+        report: impl FnOnce(String) -> Result<u8, Report>,
+    ) -> Result<u8, Report> {
+        let program = &self.program;
+        let text = |most| verdict::explained_failures(rows, program, backend, most);
+        match interrupt::asked() {
+            true => report(text(0)),
+            false => interrupt::abandonable(
+                || text(EXPLAINED),
+                |explained| report(explained.unwrap_or_else(|| text(0))),
+            ),
+        }
+    }
+
     /// Prints what stands below the table.
-    fn print_findings(&self, rows: &[(&dyn Runnable, Summary)], args: &RunArgs) {
+    fn print_findings(rows: &[(&dyn Runnable, Summary)], failures: &str, args: &RunArgs) {
         print(&verdict::losses(rows));
         if args.verbose {
             print(&tested::verbose(rows));
         }
         print(&verdict::unchecked_guarantees(rows));
-        // After a signal nothing slow may precede the reports.
-        let most = if interrupt::asked() { 0 } else { EXPLAINED };
-        print(&verdict::explained_failures(
-            rows,
-            &self.program,
-            args.host,
-            most,
-        ));
+        print(failures);
     }
 
     /// Prints and writes what was found by the runs that were made, out of `all`.
@@ -269,6 +285,7 @@ impl Testbed<'_> {
             figures,
             places,
             repeated,
+            failures,
             ..
         } = made;
         let made: usize = rows.iter().map(|row| row.1.seeds).sum();
@@ -302,7 +319,7 @@ impl Testbed<'_> {
         if let Some(interruption) = &interruption {
             print(&format!("\n{interruption}\n"));
         }
-        self.print_findings(&rows, args);
+        Self::print_findings(&rows, &failures, args);
         report_check(&checked, &mut rows);
         let is_interrupted = interruption.is_some();
         let missing = Missing {

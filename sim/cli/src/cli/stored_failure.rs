@@ -54,6 +54,12 @@ pub(super) fn scenario(path: &Path, seed: Option<u64>) -> Result<Source, Report>
             "{name} has no failure{of_seed}"
         ));
     };
+    for file in result.executed.changed() {
+        eprintln!(
+            "warning: {file} has changed since {name} was written, so seed {} may take another course",
+            result.seed
+        );
+    }
     let (mode, seed) = (&result.mode, result.seed);
     let help = format!(
         "an earlier release wrote it; with that one, `sweep {mode} --print-scenario {seed}` prints the scenario"

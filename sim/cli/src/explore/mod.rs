@@ -143,7 +143,10 @@ fn on_threads(threads: usize, worker: &(dyn Fn() + Sync), look: &dyn Fn()) {
                 worker();
                 drop(alive);
             });
-            started.expect("a system that cannot start a thread cannot run a simulation");
+            // A machine that is short of threads or memory still has this one.
+            if started.is_err() {
+                worker();
+            }
         }
         while all_ended.recv_timeout(Duration::from_millis(20)) == Err(RecvTimeoutError::Timeout) {
             look();

@@ -9,7 +9,6 @@ use std::ops::ControlFlow;
 use netsplit::{SortedMap, Span, Time};
 use netsplit_testbed::run::{Run, Runnable};
 use netsplit_testbed::world::probe::{Fork, Probe};
-use netsplit_testbed::world::runtime::Backend;
 
 use super::{IsInterrupted, in_order_until};
 
@@ -147,7 +146,7 @@ impl Search<'_> {
             let (mut probe, mut fork) = (Probe::default(), Fork::new(step, variant as u64 + 1));
             fork.drops_faults = drops_faults;
             (probe.fork, probe.until) = (Some(fork), until);
-            let run = probe.during(|| self.scenario.run(self.run.seed, Backend::Default));
+            let run = probe.during(|| self.scenario.run_unconfirmed(self.run.seed));
             run.violations.iter().any(|it| Some(it.broken) == broken)
         };
         let (mut done, mut failed) = (0, 0);

@@ -7,6 +7,7 @@ use netsplit_testbed::generate::{BlackBox, Overrides};
 use netsplit_testbed::modes::AnyMode;
 use netsplit_testbed::run::{Run, Runnable, Verdict};
 use netsplit_testbed::scenario::ScenarioError;
+use netsplit_testbed::run::executed::Executed;
 use netsplit_testbed::world::GracefulStops;
 use netsplit_testbed::world::event_pairs::EventPairs;
 use netsplit_testbed::world::runtime::Backend;
@@ -111,6 +112,9 @@ pub struct SeedResult {
     /// Fingerprint of the program, if it ran with `--resume`. Other sweeps leave it out, so that two builds can be compared with `diff`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub build: Option<String>,
+    /// The files of the programs that the run has started.
+    #[serde(default, skip_serializing_if = "Executed::is_empty")]
+    pub executed: Executed,
     /// Text of the scenario, if it has failed. A later generator may give another one for the seed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scenario: Option<String>,
@@ -153,6 +157,7 @@ impl SeedResult {
             events,
             plan: None,
             build: None,
+            executed: Executed::default(),
             black_box: None,
             scenario: None,
         }
@@ -223,6 +228,7 @@ impl SeedResult {
                 .longest
                 .map_or(0, |longest| longest.lasted.as_nanos() / 1_000_000),
             goals: run.goals,
+            executed: run.executed,
             event_pairs: run.event_pairs,
             usage: run.usage.unwrap_or_default(),
             graceful_stops: run.graceful_stops,

@@ -48,7 +48,7 @@ impl Hosted {
         *life += 1;
         let start = Start::new(run.seed, node.to_string(), clock(now)).life(*life - 1);
         let empty = || {
-            let directory = Directory::new()?;
+            let directory = Directory::new();
             directory.put_folder(DIRECTORY.as_ref()).map(|()| directory)
         };
         let guest = directory
@@ -83,7 +83,7 @@ impl Hosted {
             run.interruption.get_or_insert_with(first);
         }
         let ending = self.guest.ended().cloned();
-        if let Some(ending @ Ending::Lost(_)) = &ending {
+        if let Some(ending) = ending.as_ref().filter(|it| it.is_imposed()) {
             run.give_up(format!("{} {ending}", self.node));
         }
         Output {
@@ -100,7 +100,7 @@ impl Hosted {
     /// Kills the guest, and adds to the run what only it knows. Returns the end of its log.
     pub(super) fn retire(self, run: &mut Run) -> String {
         run.digest.write_u64(self.guest.path_digest());
-        run.unsupported_calls.extend(self.guest.unsupported_calls());
+        run.reports.add(self.node, &self.guest);
         *run.stops.entry(self.node).or_default() += self.guest.stops();
         self.log.last_lines()
     }

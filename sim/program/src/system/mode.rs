@@ -211,7 +211,7 @@ impl Mode for System {
 }
 
 netsplit::invariants! {
-    keeps_running as KEEPS_RUNNING: "a server with a sound disk does not exit with an error, spin, or exceed its memory",
+    keeps_running as KEEPS_RUNNING: "a server with a sound disk does not exit with an error, crash or spin",
     valid_response as VALID_RESPONSE: "a client understands each response, and finds in it a value that the workload could have written",
 }
 

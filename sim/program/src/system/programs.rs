@@ -48,7 +48,7 @@ impl Command {
         let found = find_program(name, folder)?;
         Ok(Command {
             program: found.with_command_line(arguments, variables, Path::new(DIRECTORY)),
-            identity: identity(&found, arguments),
+            identity: identity(&found, arguments, (folder, own_files)),
             words,
         })
     }

@@ -197,13 +197,10 @@ fn complete(scenario: &SystemScenario, mut run: Run, shared: &shared::Run) -> Ru
     }
     setup::judge(scenario.setup(), &mut run, shared, &complaints);
     trial::judge(scenario, &mut run, shared);
-    supervised::qualify(
-        &mut run,
-        shared.trouble.as_deref(),
-        &shared.unsupported_calls,
-        shared.interruption.is_none(),
-    );
-    run.unknown.extend(shared.interruption.clone());
+    let (trouble, interruption) = (shared.trouble.as_deref(), &shared.interruption);
+    (shared.reports).qualify(&mut run, trouble, interruption.is_none());
+    run.unknown
+        .extend(interruption.clone().filter(|_| trouble.is_none()));
     run
 }
 
@@ -252,10 +249,18 @@ impl Runnable for SystemScenario {
     fn run_and_measure_performance(&self, seed: u64, _: Backend) -> (Run, Option<Performance>) {
         let ((run, performance), shared) =
             self.within_run(seed, || self.scenario.run_inline_with_performance(seed));
-        (complete(self, run, &shared.borrow()), performance)
+        let mut run = complete(self, run, &shared.borrow());
+        supervised::confirm(&mut run, || self.run_unconfirmed(seed));
+        (run, performance)
     }
 
     fn run_inline(&self, seed: u64) -> Run {
+        let mut run = self.run_unconfirmed(seed);
+        supervised::confirm(&mut run, || self.run_unconfirmed(seed));
+        run
+    }
+
+    fn run_unconfirmed(&self, seed: u64) -> Run {
         let (run, shared) = self.within_run(seed, || self.scenario.run_inline(seed));
         complete(self, run, &shared.borrow())
     }

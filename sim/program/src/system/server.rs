@@ -25,6 +25,8 @@ use crate::text::{joined, printable};
 const LONGEST_LINE: usize = 1 << 16;
 /// How often a server looks whether it may start.
 const WAITING_INTERVAL: Span = Span::millis(100);
+/// A server that has exited so often with a damaged disk stays down, as after systemd's `StartLimitBurst`.
+const MOST_DAMAGED_STARTS: u32 = 5;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 enum Phase {
@@ -73,16 +75,13 @@ impl Server {
 
     /// Brings the files up to date, and returns the index of the first command to run.
     fn prepare_disk(&mut self, run: &mut Run, out: &mut Outbox<System>) -> std::io::Result<usize> {
-        let mut storage = run
-            .storages
-            .remove(&self.me)
-            .map_or_else(Storage::new, Ok)?;
+        let mut storage = run.storages.remove(&self.me).unwrap_or_else(Storage::new);
         let installation = &self.system.servers[&self.me];
         storage.catch_up(*out.host(), installation, &mut self.draws)?;
         if self.system.options.file_system == FileSystem::Ext4 {
             storage.directory.sync_names_with_files();
         }
-        if storage.is_refused {
+        if storage.damaged_exits >= MOST_DAMAGED_STARTS {
             out.stop("it does not start with its damaged disk");
         }
         let last = installation.commands.len().saturating_sub(1);
@@ -280,17 +279,13 @@ impl Server {
         run.complaints.insert(me, format!("{me} {ending}{log}"));
         let is_starting = self.is_starting();
         match run.storages.get_mut(&me) {
-            _ if matches!(
-                ending,
-                Ending::EndlessLoop | Ending::MemoryLimit(_) | Ending::OutputLimit(_)
-            ) =>
-            {
+            _ if *ending == Ending::EndlessLoop => {
                 run.fail(KEEPS_RUNNING, format!("{me} {ending}{log}"));
             }
             _ if self.has_disk_error => out.stop("exited after an error of its disk"),
             _ if is_clean && !is_starting => self.phase = Phase::Left,
             Some(storage) if storage.is_damaged => {
-                storage.is_refused = true;
+                storage.damaged_exits += 1;
                 out.stop("exited with a damaged disk");
             }
             _ if self.system.class(me).may_exit => out.stop("exited"),

@@ -16,6 +16,7 @@ use super::description::Description;
 use super::evidence::Evidence;
 use super::message::Payload;
 use super::storage::Storage;
+use crate::supervised::Reports;
 
 pub(super) type Shared = Rc<RefCell<Run>>;
 
@@ -85,7 +86,7 @@ pub(super) struct Run {
     pub(super) failure: Option<InvariantViolation>,
     /// What has gone wrong on this machine or in the scenario, through no fault of the system.
     pub(super) trouble: Option<String>,
-    pub(super) unsupported_calls: BTreeSet<String>,
+    pub(super) reports: Reports,
     /// How often the guests of each node have stopped for their supervisor.
     pub(super) stops: BTreeMap<NodeId, u64>,
     /// Where a thread was first interrupted in real time.
@@ -114,7 +115,7 @@ impl Run {
             digest: FxHasher::default(),
             failure: None,
             trouble: system.missing.clone(),
-            unsupported_calls: BTreeSet::new(),
+            reports: Reports::default(),
             stops: BTreeMap::new(),
             interruption: None,
             shows_payloads: enabled!(target: "payload", Level::TRACE),

@@ -78,20 +78,20 @@ pub(super) struct Storage {
     pub(super) is_installed: bool,
     /// Whether a fault has ever wiped or corrupted it, or left it without what was reported as synced.
     pub(super) is_damaged: bool,
-    /// Whether the server has exited at its start for that.
-    pub(super) is_refused: bool,
+    /// How often the server has exited since the disk was last wiped or corrupted, while it was damaged.
+    pub(super) damaged_exits: u32,
 }
 
 impl Storage {
-    pub(super) fn new() -> io::Result<Storage> {
-        Ok(Storage {
-            directory: Directory::with_disk()?,
+    pub(super) fn new() -> Storage {
+        Storage {
+            directory: Directory::with_disk(),
             seen: Host::default(),
             flushes: VecDeque::new(),
             is_installed: false,
             is_damaged: false,
-            is_refused: false,
-        })
+            damaged_exits: 0,
+        }
     }
 
     /// Does to the files what has happened to the machine since the last start.
@@ -104,7 +104,9 @@ impl Storage {
         let seen = std::mem::replace(&mut self.seen, host);
         self.persist(host);
         self.directory.set_fault(None);
-        self.is_damaged |= host.wipes > seen.wipes || host.corruptions > seen.corruptions;
+        if host.wipes > seen.wipes || host.corruptions > seen.corruptions {
+            (self.is_damaged, self.damaged_exits) = (true, 0);
+        }
         self.is_installed &= host.wipes == seen.wipes;
         if !self.is_installed {
             self.directory.wipe()?;

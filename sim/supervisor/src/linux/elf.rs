@@ -1,4 +1,4 @@
-//! What the supervisor needs to know of a binary: its architecture, its loader, and whether it is Go.
+//! What the supervisor needs to know of a binary: its architecture, its loader, its code, and whether it is Go.
 
 use std::ffi::OsStr;
 use std::fs::File;
@@ -66,12 +66,37 @@ impl Elf {
         Some(name.to_owned())
     }
 
-    /// The dynamic loader that the binary asks for.
-    pub(crate) fn loader(&self) -> Option<PathBuf> {
-        let segments = self.read(
+    fn segments(&self) -> Option<Vec<u8>> {
+        self.read(
             number(&self.header, 32, 8),
             56 * number(&self.header, 56, 2),
-        )?;
+        )
+    }
+
+    /// The executable segments, each with its address counted from the entry point.
+    pub(crate) fn code(&self) -> Vec<(u64, Vec<u8>)> {
+        let file_size = self.file.metadata().map_or(0, |it| it.len());
+        let is_code = |segment: &&[u8]| {
+            number(segment, 0, 4) == u64::from(libc::PT_LOAD)
+                && number(segment, 4, 4) & u64::from(libc::PF_X) != 0
+        };
+        let load = |segment: &[u8]| {
+            let mut bytes = vec![0; number(segment, 32, 8).min(file_size) as usize];
+            (self.file.read_exact_at(&mut bytes, number(segment, 8, 8))).ok()?;
+            let entry = number(&self.header, 24, 8);
+            Some((number(segment, 16, 8).wrapping_sub(entry), bytes))
+        };
+        let segments = self.segments().unwrap_or_default();
+        segments
+            .chunks(56)
+            .filter(is_code)
+            .filter_map(load)
+            .collect()
+    }
+
+    /// The dynamic loader that the binary asks for.
+    pub(crate) fn loader(&self) -> Option<PathBuf> {
+        let segments = self.segments()?;
         let segment = segments
             .chunks(56)
             .find(|segment| number(segment, 0, 4) == u64::from(libc::PT_INTERP))?;

@@ -1,18 +1,29 @@
 //! The environment of a guest: fixed, but for what finds the user's runtimes.
+//!
+//! Runtimes copy their variables and walk through `PATH`, so the text of `PATH` and `HOME` would change the course of a run. A guest
+//! gets fixed ones: [`PROGRAMS`] has a link to each program that the user's `PATH` finds, and [`HOME`] shows the user's home.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::sync::LazyLock;
 
 use super::launch::Invocation;
 
-const FIXED: [(&str, &str); 3] = [
+pub(crate) const PROGRAMS: &str = "/netsplit-path";
+pub(crate) const HOME: &str = "/netsplit-home";
+
+const FIXED: [(&str, &str); 5] = [
+    // The usual folders follow for the programs that the guest itself installs there.
+    ("PATH", "/netsplit-path:/usr/local/bin:/usr/bin:/bin"),
+    ("HOME", HOME),
     ("LANG", "C.UTF-8"),
     ("TZ", "UTC"),
     ("PYTHONDONTWRITEBYTECODE", "1"),
 ];
 
-const PASSED: &str = "PATH HOME LD_LIBRARY_PATH XDG_CONFIG_HOME XDG_DATA_HOME XDG_CACHE_HOME \
+const PASSED: &str = "LD_LIBRARY_PATH XDG_CONFIG_HOME XDG_DATA_HOME XDG_CACHE_HOME \
     PYTHONPATH PYTHONHOME PYTHONUNBUFFERED PYTHONUSERBASE VIRTUAL_ENV CONDA_PREFIX NODE_PATH \
     NODE_OPTIONS NVM_DIR VOLTA_HOME DENO_DIR BUN_INSTALL GEM_HOME GEM_PATH RUBYLIB RUBYOPT \
     BUNDLE_GEMFILE BUNDLE_PATH JAVA_HOME JAVA_OPTS JAVA_TOOL_OPTIONS CLASSPATH SDKMAN_DIR \
@@ -25,6 +36,16 @@ const PASSED_PREFIXES: [&str; 2] = ["ASDF_", "MISE_"];
 const PADDING: &str = "NETSPLIT_PADDING=";
 const BLOCK: usize = 8192;
 
+/// Where the machine has what a guest knows by this path.
+pub(crate) fn real_path(path: &Path) -> Cow<'_, Path> {
+    static REAL_HOME: LazyLock<Option<PathBuf>> =
+        LazyLock::new(|| std::fs::canonicalize(std::env::var_os("HOME")?).ok());
+    match (path.strip_prefix(HOME), &*REAL_HOME) {
+        (Ok(rest), Some(home)) => home.join(rest).into(),
+        _ => path.into(),
+    }
+}
+
 /// The variables as `NAME=value`, in the order of their names.
 pub(crate) fn variables(working_directory: &Path, own: &[(String, String)]) -> Vec<OsString> {
     let passes = |name: &str| {
@@ -36,9 +57,6 @@ pub(crate) fn variables(working_directory: &Path, own: &[(String, String)]) -> V
     let mut variables: BTreeMap<OsString, OsString> = std::env::vars_os()
         .filter(|(name, _)| name.to_str().is_some_and(passes))
         .collect();
-    variables
-        .entry("PATH".into())
-        .or_insert_with(|| "/usr/local/bin:/usr/bin:/bin".into());
     variables.insert("PWD".into(), working_directory.into());
     variables.extend(FIXED.map(|(name, value)| (name.into(), value.into())));
     variables.extend(own.iter().map(|(name, value)| (name.into(), value.into())));
@@ -48,7 +66,7 @@ pub(crate) fn variables(working_directory: &Path, own: &[(String, String)]) -> V
         .collect()
 }
 
-/// Arguments and environment lie at the top of the stack. Padded, they move no address when `PATH` is a little longer.
+/// Arguments and environment lie at the top of the stack. Padded, they move no address when a variable is a little longer.
 pub(crate) fn pad(invocation: &mut Invocation) {
     invocation
         .environment

@@ -77,7 +77,10 @@ impl Executable {
             search_path(command, &working_directory).unwrap_or(local)
         };
         let chain = check(&file, &working_directory, 0)?;
-        launch::seize_shell()?;
+        // A machine that is short of processes or descriptors is no mistake of the command. The start tells of it.
+        if let Err(forbidden @ StartError::PtraceForbidden(_)) = launch::seize_shell() {
+            return Err(forbidden);
+        }
         let language = match Elf::open(&file).map(|elf| elf.go_version()) {
             Some(Some(version)) => Language::Go(version),
             Some(None) if !is_interpreter(&file) => Language::Native,
@@ -97,12 +100,7 @@ impl Executable {
             invocation,
             working_directory,
             language,
-            has_shim: chain.iter().any(|file| {
-                is_runtime(file)
-                    && file
-                        .parent()
-                        .is_some_and(|parent| parent.ends_with("shims"))
-            }),
+            has_shim: chain.iter().any(|file| is_runtime(file) && is_shim(file)),
             behind_shim: OnceLock::new(),
             binary_hash,
             runtime: OnceLock::new(),
@@ -155,14 +153,26 @@ pub(super) fn is_runtime(file: &Path) -> bool {
     is_interpreter(file) && !matches!(bare_name(file), "sh" | "bash" | "dash" | "env")
 }
 
-fn search_path(command: &Path, working_directory: &Path) -> Option<PathBuf> {
-    if command.as_os_str().as_bytes().contains(&b'/') {
-        return None;
-    }
+/// Whether it is a script of a version manager, which chooses the program of its name.
+pub(super) fn is_shim(file: &Path) -> bool {
+    file.parent().is_some_and(|it| it.ends_with("shims"))
+}
+
+/// The programs of a name in `PATH`. Their folders are resolved, since `/bin` and `/usr/bin` may be the same one.
+pub(super) fn programs_named(
+    name: &Path,
+    working_directory: &Path,
+) -> impl Iterator<Item = PathBuf> {
     let path = std::env::var_os("PATH").unwrap_or_else(|| "/usr/local/bin:/usr/bin:/bin".into());
-    let mut candidates = std::env::split_paths(&path)
-        .map(|directory| working_directory.join(directory).join(command));
-    candidates.find(|file| file.is_file() && access(file, AccessFlags::X_OK).is_ok())
+    let found = which::which_in_all(name, Some(path), working_directory);
+    let resolved =
+        |file: PathBuf| Some(file.parent()?.canonicalize().ok()?.join(file.file_name()?));
+    found.into_iter().flatten().filter_map(resolved)
+}
+
+pub(crate) fn search_path(command: &Path, working_directory: &Path) -> Option<PathBuf> {
+    let is_name = !command.as_os_str().as_bytes().contains(&b'/');
+    programs_named(command, working_directory).find(|_| is_name)
 }
 
 /// Checks a file and its interpreters, and returns them all.

@@ -40,7 +40,11 @@ impl From<io::Error> for Failure {
     fn from(error: io::Error) -> Self {
         match error.raw_os_error().map_or(Errno::EINVAL, Errno::from_raw) {
             // These tell of the machine, not of the guest. To pass them on would change the run.
-            Errno::EMFILE | Errno::ENFILE | Errno::ENOSPC | Errno::EDQUOT | Errno::ENOMEM => {
+            Errno::ENOSPC | Errno::EDQUOT | Errno::EFBIG => Self::Lost(format!(
+                "its files do not fit into the temporary directory {}: {error}",
+                tempfile::env::temp_dir().display()
+            )),
+            Errno::EMFILE | Errno::ENFILE | Errno::ENOMEM => {
                 Self::Lost(format!("the machine is short of resources: {error}"))
             }
             errno => Self::Errno(errno),

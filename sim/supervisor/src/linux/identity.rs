@@ -6,7 +6,8 @@ use std::io::{BufRead, BufReader, Read};
 use std::path::Path;
 use std::sync::Arc;
 
-use super::executable::Language;
+use super::environment::real_path;
+use super::executable::{Language, is_shim};
 use super::random::Digest;
 use super::templates::trial_start;
 use super::{Executable, Machine};
@@ -15,6 +16,44 @@ use crate::Identity;
 /// The features by which libraries choose their code. Others come and go with the kernel and the hypervisor.
 const FEATURES: &str = "ssse3 sse4_1 sse4_2 popcnt aes pclmulqdq avx avx2 fma bmi1 bmi2 adx erms \
     fsrm sha_ni vaes rdrand rdseed avx512f avx512bw avx512vl";
+
+/// Where a system keeps its own settings, locales and modules. They differ between machines that run the same programs.
+const SYSTEM_FOLDERS: [&str; 6] = [
+    "/etc",
+    "/lib",
+    "/lib64",
+    "/usr/lib",
+    "/usr/lib64",
+    "/usr/share",
+];
+
+impl Machine {
+    /// Notes a file of the machine that the guest runs as code.
+    pub(super) fn note_code(&self, path: &Path) {
+        let mut files = self.code_files.borrow_mut();
+        files.insert(real_path(path).components().collect());
+    }
+
+    /// The same for the file that the current process has executed.
+    pub(super) fn note_execution(&mut self, file: &Path) {
+        self.note_code(file);
+        if is_shim(file) {
+            self.process_mut().shim = file.file_name().map(OsString::from);
+        }
+    }
+
+    /// The same for a file that it reads. An interpreter reads its scripts and modules as it does any other.
+    pub(super) fn note_read(&self, path: &Path) {
+        let is_of_system = SYSTEM_FOLDERS.iter().any(|it| path.starts_with(it));
+        let cache = path.parent().filter(|it| it.ends_with("__pycache__"));
+        match cache.zip(path.file_prefix()) {
+            _ if is_of_system && path.extension().is_none_or(|it| it != "jar") => {}
+            // Python reads its cache in place of a module. The cache has a time in it, and stays when the module changes.
+            Some((cache, name)) => self.note_code(&cache.with_file_name(name).with_extension("py")),
+            None => self.note_code(path),
+        }
+    }
+}
 
 /// Hashes the program's file, and each argument that names a file, as in `python3 node.py`.
 pub(super) fn hash_program(file: &Path, arguments: &[OsString], working_directory: &Path) -> u64 {

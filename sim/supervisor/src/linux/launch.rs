@@ -16,6 +16,7 @@ use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use nix::unistd::Pid;
 
 use super::failure::{Failure, Result};
+use super::shortage::IS_ADDRESS_SPACE_LIMITED;
 use super::tracee::{Stop, Tracee, bytes_of, lost};
 use super::x86_64::filter::Filter;
 use super::x86_64::{Registers, SCRATCH};
@@ -123,6 +124,9 @@ pub(crate) fn confine(tracee: &Tracee, direct_stdin: bool) -> Result<u64> {
     Filter::standard(direct_stdin)
         .install(tracee)
         .map_err(|failure| refused("a seccomp filter", failure))?;
+    if *IS_ADDRESS_SPACE_LIMITED {
+        Filter::trap(&[libc::SYS_mmap, libc::SYS_mremap]).install(tracee)?;
+    }
     Ok(writer.into())
 }
 
@@ -181,6 +185,9 @@ pub(crate) fn execute(
         None,
     )? {
         Stop::Executed => Ok(()),
-        _ => tracee.result().map(drop),
+        _ => tracee.result().map(drop).map_err(|failure| match failure {
+            Failure::Errno(errno) => std::io::Error::from(errno).into(),
+            lost => lost,
+        }),
     }
 }

@@ -26,6 +26,8 @@ pub(crate) struct Ledger {
     pub(super) used_bytes: u64,
     /// The space of files that were written after their last name had gone, by the inode number that the guest is told.
     orphans: BTreeMap<u64, u64>,
+    /// Whether a change was refused for the limit of [`DISK_BYTES`].
+    pub(super) has_overflowed: bool,
     /// Without one, all that is written is durable at once.
     pub(super) disk: Option<Disk>,
 }
@@ -59,10 +61,18 @@ impl Ledger {
         DISK_BYTES.saturating_sub(self.used_bytes)
     }
 
+    pub(super) fn check_space(&mut self, growth: u64) -> Result<()> {
+        if growth <= self.free_bytes() {
+            return Ok(());
+        }
+        self.has_overflowed = true;
+        fail(Errno::ENOSPC)
+    }
+
     /// Refuses a change of so many bytes that takes `growth` more space, if there is none or the disk has a fault.
     pub(super) fn admit(&mut self, path: &Path, bytes: u64, growth: u64) -> Result<()> {
+        self.check_space(growth)?;
         match &mut self.disk {
-            _ if growth > DISK_BYTES.saturating_sub(self.used_bytes) => fail(Errno::ENOSPC),
             Some(disk) => disk.admit(path, bytes, growth > 0),
             None => Ok(()),
         }

@@ -1,6 +1,6 @@
 //! Resolves a guest's path, name by name. Of `/proc`, `/sys` and `/dev` only the little exists that is the same in every run.
 
-use std::ffi::OsString;
+use std::ffi::{OsStr, OsString};
 use std::fs::FileType;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
@@ -10,6 +10,8 @@ use nix::errno::Errno;
 use nix::libc;
 
 use super::Machine;
+use super::environment::{HOME, PROGRAMS};
+use super::executable::{is_shim, programs_named};
 use super::failure::{Result, fail};
 use super::objects::{Device, Kind, ObjectId};
 use super::overlay::Real;
@@ -179,12 +181,22 @@ impl Machine {
             .any(|root| path.starts_with(root))
             && !path.starts_with("/dev/shm")
         {
-            return self
-                .special(path)
-                .map(Entry::Special)
-                .ok_or(Errno::ENOENT.into());
+            return self.special(path).map(Entry::Special).ok_or_else(|| {
+                self.missing_file.replace(Some(path.to_owned()));
+                Errno::ENOENT.into()
+            });
+        }
+        if let Ok(name) = path.strip_prefix(PROGRAMS) {
+            let found = match name.as_os_str() {
+                name if name.is_empty() => Some(Special::Folder),
+                name => self.program_named(name).map(Special::Link),
+            };
+            return found.map(Entry::Special).ok_or(Errno::ENOENT.into());
         }
         let real = self.overlay.find(path);
+        if real.is_none() && path == Path::new(HOME) {
+            return Ok(Entry::Special(Special::Folder));
+        }
         let real = real.filter(|it| it.is_own || !self.is_of_daemon(path, it.metadata.file_type()));
         Ok(match self.system_files.get(path) {
             Some(text) if real.as_ref().is_none_or(|it| !it.is_own) => {
@@ -192,6 +204,14 @@ impl Machine {
             }
             _ => real.map_or(Entry::Free, Entry::Real),
         })
+    }
+
+    /// The program that the user's `PATH` finds. A shim takes itself out of its `PATH` to find the system's, so it is passed over then.
+    pub(super) fn program_named(&self, name: &OsStr) -> Option<PathBuf> {
+        let process = self.process();
+        let is_behind_shim = process.shim.as_deref() == Some(name);
+        programs_named(Path::new(name), &process.working_directory)
+            .find(|file| !(is_behind_shim && is_shim(file)))
     }
 
     /// Whether a file of the machine is one that comes and goes with a running daemon. A server must not see those of its real twin.

@@ -1,5 +1,6 @@
 //! The whole state of one guest, and what its caller can do with it.
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddrV4;
 use std::path::PathBuf;
@@ -15,18 +16,19 @@ use super::clocks::{Clocks, MILLISECOND, NEVER};
 use super::executable::{Executable, Language};
 use super::failure::{Failure, Result};
 use super::launch::{self, Invocation};
+use super::ledger::DISK_BYTES;
 use super::net::{SERVER_USER, system_files};
 use super::objects::{Kind, Objects, STDIN};
 use super::overlay::Overlay;
 use super::process::{FIRST_PROCESS, INIT, Id, Pending, Process, Thread, Zombie};
 use super::random::{Digest, Random};
+use super::refusals::Refusals;
 use super::schedule::Scheduler;
 use super::stdio::{DirectStdin, Output, Wiring};
 use super::templates::{self, Shim};
 use super::tracee::Tracee;
-use super::x86_64::call_name;
 use crate::{
-    Arrival, Clock, ConnectionId, Departure, Directory, Ending, Limits, Start, StartError,
+    Arrival, Clock, ConnectionId, Departure, Directory, Ending, Limits, Report, Start, StartError,
 };
 
 /// A guest. A clone shares the real processes; [`templates`] makes a copy of it.
@@ -62,7 +64,13 @@ pub(crate) struct Machine {
     pub(super) ending: Option<Ending>,
     pub(super) path: Digest,
     pub(super) stops: u64,
-    pub(super) unsupported: BTreeSet<i64>,
+    pub(super) refusals: Refusals,
+    /// What the present call has not found among the files of the kernel.
+    pub(super) missing_file: RefCell<Option<PathBuf>>,
+    /// Whether it has been given input since its last step.
+    pub(super) has_input: bool,
+    /// See [`Report::code_files`].
+    pub(super) code_files: RefCell<BTreeSet<PathBuf>>,
     pub(super) is_repeatable: bool,
     pub(super) pin: Option<Rc<Pin>>,
 }
@@ -76,15 +84,10 @@ pub(super) fn life_seed(seed: u64, start: &Start) -> u64 {
         .value()
 }
 
-pub(super) fn new_directory() -> Result<Directory, StartError> {
-    Directory::new()
-        .map_err(|error| StartError::System(format!("there is no temporary directory: {error}")))
-}
-
 impl Machine {
     pub(crate) fn start(executable: &Arc<Executable>, start: &Start) -> Result<Self, StartError> {
         let pin = Pin::acquire();
-        let directory = start.directory.clone().map_or_else(new_directory, Ok)?;
+        let directory = start.directory.clone().unwrap_or_default();
         let seed = life_seed(start.seed, start);
         // A template is a guest that waits for its first input, and a server never does.
         let mut machine = if executable.language == Language::Interpreted && start.network.is_none()
@@ -100,7 +103,6 @@ impl Machine {
         if let Some(network) = &start.network {
             let ports = Random::keyed(seed, "ports").next();
             machine.objects.sockets.join(network, ports);
-            machine.hide_processor()?;
             machine.system_files = system_files(&start.name, network);
         }
         Ok(machine)
@@ -162,11 +164,15 @@ impl Machine {
             ending: None,
             path: Digest::default(),
             stops: 0,
-            unsupported: BTreeSet::new(),
+            refusals: Refusals::default(),
+            missing_file: RefCell::default(),
+            has_input: false,
+            code_files: RefCell::default(),
             is_repeatable: true,
             pin: None,
         };
         machine.open_stdio()?;
+        machine.note_execution(&invocation.file);
         machine.enter_program(0)?;
         Ok(machine)
     }
@@ -189,6 +195,7 @@ impl Machine {
         if !pipe.reader_closed && !bytes.is_empty() {
             pipe.bytes.extend(bytes);
             pipe.arrivals += 1;
+            self.has_input = true;
         }
     }
 
@@ -252,6 +259,7 @@ impl Machine {
 
     pub(crate) fn deliver(&mut self, arrival: Arrival, clock: Clock) {
         self.set_clock(clock);
+        self.has_input = true;
         self.objects.sockets.deliver(arrival, self.clocks.now);
     }
 
@@ -262,6 +270,7 @@ impl Machine {
         clock: Clock,
     ) -> Option<ConnectionId> {
         self.set_clock(clock);
+        self.has_input = true;
         self.objects
             .sockets
             .admit_remote(from, port, self.clocks.now)
@@ -289,13 +298,14 @@ impl Machine {
         self.stops
     }
 
-    pub(crate) fn unsupported_calls(&self) -> Vec<String> {
-        self.unsupported
-            .iter()
-            .map(|number| call_name(*number))
-            .collect::<BTreeSet<_>>()
-            .into_iter()
-            .collect()
+    pub(crate) fn report(&self) -> Report {
+        let mut report = self.refusals.report();
+        if self.overlay.0.ledger().has_overflowed {
+            let limit = format!("{} GiB of files", DISK_BYTES >> 30);
+            report.exceeded_limits.insert(limit);
+        }
+        report.code_files.clone_from(&self.code_files.borrow());
+        report
     }
 
     pub(crate) fn is_repeatable(&self) -> bool {

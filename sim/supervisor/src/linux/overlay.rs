@@ -17,6 +17,7 @@ use nix::errno::Errno;
 use nix::libc;
 
 use super::disk::{NameChange, Named};
+use super::environment::real_path;
 use super::failure::{Failure, Result, fail};
 use super::ledger::{Ledger, NAME_BYTES, Note};
 use crate::{Directory, directory};
@@ -96,7 +97,7 @@ impl Overlay {
 
     fn on_machine(&self, path: &Path) -> Option<Metadata> {
         self.shows_machine(path)
-            .then(|| fs::symlink_metadata(path).ok())
+            .then(|| fs::symlink_metadata(real_path(path)).ok())
             .flatten()
     }
 
@@ -130,7 +131,7 @@ impl Overlay {
     pub(crate) fn locate(&self, path: &Path, is_own: bool) -> PathBuf {
         match self.0.existing() {
             Some(root) if is_own => below(root, path),
-            _ => path.to_owned(),
+            _ => real_path(path).into_owned(),
         }
     }
 
@@ -144,24 +145,21 @@ impl Overlay {
             .unwrap_or_else(|| real.to_owned())
     }
 
-    pub(crate) fn list(&self, path: &Path) -> BTreeMap<OsString, FileType> {
-        let entries = |real: PathBuf| {
-            fs::read_dir(real)
-                .into_iter()
-                .flatten()
-                .flatten()
-                .filter_map(|entry| Some((entry.file_name(), entry.file_type().ok()?)))
+    pub(crate) fn list(&self, path: &Path) -> Result<BTreeMap<OsString, FileType>> {
+        let entries = |real: &Path| match fs::read_dir(real).map_err(Failure::from) {
+            Err(Failure::Errno(_)) => Ok(Vec::new()),
+            all => all.map(|all| {
+                let named =
+                    |entry: fs::DirEntry| Some((entry.file_name(), entry.file_type().ok()?));
+                all.flatten().filter_map(named).collect()
+            }),
         };
-        let machine =
-            entries(path.to_owned()).filter(|(name, _)| self.shows_machine(&path.join(name)));
-        machine
-            .chain(
-                self.0
-                    .existing()
-                    .into_iter()
-                    .flat_map(|root| entries(below(root, path))),
-            )
-            .collect()
+        let mut all = entries(&real_path(path))?;
+        all.retain(|(name, _)| self.shows_machine(&path.join(name)));
+        if let Some(root) = self.0.existing() {
+            all.extend(entries(&below(root, path))?);
+        }
+        Ok(all.into_iter().collect())
     }
 
     /// The real place for a path of the node's own, with the directories above it made.
@@ -169,10 +167,10 @@ impl Overlay {
         if path.file_name().is_some_and(is_concealed) {
             return fail(Errno::EACCES);
         }
-        let root = self.0.make().map_err(|error| {
+        let root = self.0.path().map_err(|error| {
             Failure::Lost(format!(
                 "its directory cannot be made in {}: {error}",
-                std::env::temp_dir().display()
+                tempfile::env::temp_dir().display()
             ))
         })?;
         let mut real = root.to_owned();
@@ -247,11 +245,13 @@ impl Overlay {
             return Ok(());
         };
         let content = match metadata.file_type() {
-            kind if kind.is_symlink() => Content::Link(fs::read_link(path)?),
+            kind if kind.is_symlink() => Content::Link(fs::read_link(real_path(path))?),
             kind if !kind.is_file() => return fail(Errno::EXDEV),
             _ if !keep_bytes => Content::File(Vec::new()),
-            _ if metadata.len() > self.0.ledger().free_bytes() => return fail(Errno::ENOSPC),
-            _ => Content::File(fs::read(path)?),
+            _ => {
+                self.0.ledger().check_space(metadata.len())?;
+                Content::File(fs::read(real_path(path))?)
+            }
         };
         let mode = metadata.mode() & 0o7777;
         (self.create(path, &content, mode, modified_ns(metadata))).map(drop)
@@ -265,7 +265,7 @@ impl Overlay {
         let file = if is_own {
             self.open_real(path)?
         } else {
-            File::open(path)?
+            File::open(real_path(path))?
         };
         let own = is_own
             .then(|| file.metadata())

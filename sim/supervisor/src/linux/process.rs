@@ -1,9 +1,11 @@
 //! The processes and threads of a guest, as the guest believes them to be.
 
 use std::collections::BTreeMap;
+use std::ffi::OsString;
 use std::path::PathBuf;
 
 use super::clocks::{Deadline, Timer};
+use super::failure::Result;
 use super::objects::ObjectId;
 use super::stdio::Wiring;
 use super::tracee::Tracee;
@@ -32,7 +34,13 @@ pub(crate) struct Process {
     pub(crate) binary: PathBuf,
     /// The file of the node's own that it has executed last.
     pub(crate) own_program: Option<PathBuf>,
+    /// The name of the last shim of a version manager that it or an ancestor has executed.
+    pub(crate) shim: Option<OsString>,
     pub(crate) is_go: bool,
+    /// The addresses at which its binary may have `rdrand`.
+    pub(crate) breakpoints: Vec<u64>,
+    /// Whether it stops at `mprotect`.
+    pub(crate) traps_protection: bool,
     pub(crate) umask: u32,
     /// The soft and hard limits that the guest has set.
     pub(crate) limits: BTreeMap<u32, [u64; 2]>,
@@ -189,7 +197,10 @@ impl Process {
             working_directory,
             binary: PathBuf::new(),
             own_program: None,
+            shim: None,
             is_go: false,
+            breakpoints: Vec::new(),
+            traps_protection: false,
             umask: 0o022,
             limits: BTreeMap::new(),
             pending: Vec::new(),
@@ -199,6 +210,13 @@ impl Process {
             attachments: BTreeMap::new(),
             orphan_signal: 0,
         }
+    }
+
+    /// Copies the real process, with its breakpoints.
+    pub(crate) fn fork_tracee(&self, shares_memory: bool) -> Result<Tracee> {
+        let copy = self.tracee.fork(shares_memory)?;
+        copy.set_breakpoints(&self.breakpoints);
+        Ok(copy)
     }
 
     /// The index of the first pending signal that is in `set` and may go to `thread`.

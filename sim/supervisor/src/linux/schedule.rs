@@ -33,6 +33,8 @@ pub(crate) struct Scheduler {
     delay_rarity: u64,
     /// When threads were first left waiting since all last waited of their own accord.
     delayed_since: Option<u64>,
+    /// Whether all threads waited when the last step ended.
+    is_idle: bool,
     /// The stops since all threads last waited.
     busy_stops: u64,
     /// The processor time of the turns that were ended by force.
@@ -49,6 +51,7 @@ impl Scheduler {
             switch_rarity: 0,
             delay_rarity: 0,
             delayed_since: None,
+            is_idle: false,
             busy_stops: 0,
             forced_ms: 0,
         }
@@ -80,6 +83,7 @@ impl Machine {
         self.fire_timers();
         self.objects.sockets.expire(now);
         self.pump_stdin();
+        self.notice_input();
         let (mut runnable, mut trap) = (Vec::new(), None);
         while self.ending.is_none() {
             runnable.clear();
@@ -95,6 +99,7 @@ impl Machine {
                     continue;
                 }
                 (self.scheduler.delayed_since, self.scheduler.busy_stops) = (None, 0);
+                self.scheduler.is_idle = true;
                 return Ok(self
                     .next_deadline()
                     .min(self.objects.sockets.next_deadline.max(now + 1)));
@@ -102,7 +107,7 @@ impl Machine {
             if self.stops >= last_stop {
                 self.scheduler.busy_stops += STOPS_OF_A_STEP;
                 if self.scheduler.busy_stops / STOPS_OF_A_MILLISECOND >= self.limits.busy_ms {
-                    self.ending = Some(Ending::EndlessLoop);
+                    self.ending = Some(Ending::BusyLimit);
                 }
                 return Ok(now + MILLISECOND);
             }
@@ -114,6 +119,20 @@ impl Machine {
             self.take_turn(last_stop)?;
         }
         Ok(NEVER)
+    }
+
+    /// Notes it if input ends the wait of a guest that had nothing else to do.
+    fn notice_input(&mut self) {
+        let is_woken = |process: &Process| {
+            process.threads.iter().any(|thread| {
+                matches!(thread.reason(), Some(Reason::Ready(_) | Reason::Change(..)))
+                    && self.wait_is_over(process, thread)
+            })
+        };
+        if self.scheduler.is_idle && self.has_input && self.processes.iter().any(is_woken) {
+            self.refusals.on_awaited_input();
+        }
+        (self.scheduler.is_idle, self.has_input) = (false, false);
     }
 
     fn wait_is_over(&self, process: &Process, thread: &Thread) -> bool {
@@ -293,10 +312,13 @@ impl Machine {
         let mut busy_ms = 0;
         loop {
             match self.tracee().resume(None)? {
+                Stop::Call if self.tracee().answer_memory_call()? => {}
                 Stop::Call => return self.count_stop().and_then(|()| self.answer(None)),
-                Stop::Signal(Signal::SIGSEGV)
-                    if self.objects.sockets.network.is_some()
-                        && self.tracee().answer_cpuid()? => {}
+                Stop::Signal(Signal::SIGSEGV) if self.tracee().answer_cpuid()? => {}
+                Stop::Signal(Signal::SIGXFSZ) => {
+                    let limit = "the machine limits the size of its output (see `ulimit -f`)";
+                    return Err(Failure::Lost(limit.to_owned()));
+                }
                 Stop::Signal(Signal::SIGPIPE)
                     if matches!(
                         self.tracee().registers()?.call().number,
@@ -347,6 +369,12 @@ impl Machine {
     }
 
     fn on_fault(&mut self, signal: Signal) -> Result<Outcome> {
+        let (registers, breakpoints) = (&self.thread().registers, &self.process().breakpoints);
+        if let Some(rdrand) = self.tracee().rdrand_at(registers, breakpoints) {
+            let value = self.entropy.next();
+            rdrand.complete(&mut self.thread_mut().registers, value);
+            return self.continue_anywhere();
+        }
         let instruction = Instruction::at(self.tracee(), &self.thread().registers)
             .filter(|_| signal == Signal::SIGSEGV);
         let Some(instruction) = instruction else {
@@ -360,11 +388,18 @@ impl Machine {
     /// Checks the limits of a thread that has run for `busy_ms` without a stop. With `None` it runs on, and nothing has changed.
     fn on_tick(&mut self, busy_ms: u64) -> Result<Option<Outcome>> {
         self.collect_output()?;
+        let is_alone = self.processes.len() == 1
+            && self.process().threads.len() == 1
+            && self.process().timers.is_empty();
         if self.tracee().resident_bytes() > self.limits.memory_bytes {
             self.ending = Some(Ending::MemoryLimit(self.limits.memory_bytes));
             self.is_repeatable = false;
         } else if self.scheduler.forced_ms + busy_ms > self.limits.busy_ms {
-            self.ending.get_or_insert(Ending::EndlessLoop);
+            let ending = match is_alone && self.tracee().goes_round()? {
+                true => Ending::EndlessLoop,
+                false => Ending::BusyLimit,
+            };
+            self.ending.get_or_insert(ending);
         }
         if self.ending.is_some() {
             return Ok(Some(Outcome::Gone));
@@ -375,9 +410,6 @@ impl Machine {
         } else {
             0
         };
-        let is_alone = self.processes.len() == 1
-            && self.process().threads.len() == 1
-            && self.process().timers.is_empty();
         if is_alone || busy_ms < patience_ms.max(2 * TICK_MS) {
             return Ok(None);
         }

@@ -11,7 +11,7 @@ use super::affinity::Pin;
 use super::clocks::{MILLISECOND, SECOND};
 use super::failure::Result;
 use super::launch::Invocation;
-use super::machine::{life_seed, new_directory};
+use super::machine::life_seed;
 use super::overlay::{Image, Overlay};
 use super::process::{Process, Reason};
 use super::stdio::Output;
@@ -116,7 +116,7 @@ pub(super) fn start(
         let Some(files) = machine.image() else {
             return Ok(machine);
         };
-        machine.overlay = Overlay(new_directory()?);
+        machine.overlay = Overlay(Directory::new());
         machine.outputs.iter_mut().for_each(Output::close);
         let bytes = machine
             .processes
@@ -187,7 +187,7 @@ fn look_behind_shim(program: &Executable) -> Option<Invocation> {
         program,
         &program.invocation,
         &trial_start(),
-        &Directory::new().ok()?,
+        &Directory::new(),
         0,
     )
     .ok()?;
@@ -252,7 +252,7 @@ impl Template {
             if let Some(pin) = pin {
                 pin.attract(process.tracee.pid());
             }
-            process.tracee = process.tracee.fork(false)?;
+            process.tracee = process.fork_tracee(false)?;
             process.wiring = process.wiring.stale();
         }
         copy.outputs.iter_mut().try_for_each(Output::open)?;

@@ -55,6 +55,7 @@ pub(crate) fn run(arguments: &[String]) -> Result {
         ["loop"] => loop {
             black_box(());
         },
+        ["count"] => (0..u64::MAX).for_each(|it| _ = black_box(it)),
         ["calls"] => loop {
             black_box(std::process::id());
         },

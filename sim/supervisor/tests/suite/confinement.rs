@@ -8,6 +8,7 @@ use std::process::{Command, Stdio};
 
 use netsplit_supervisor::{Directory, Ending};
 
+use crate::mapping::{self, Act};
 use crate::support::{Folder, PROBE, Run, probe, shell, start};
 
 #[test]
@@ -17,7 +18,7 @@ fn writes_go_to_the_directory_and_read_back() {
     names
         .iter()
         .for_each(|name| fs::write(folder.0.join(name), "old").unwrap());
-    let (program, directory) = (probe(&["files", folder.text()]), Directory::new().unwrap());
+    let (program, directory) = (probe(&["files", folder.text()]), Directory::new());
     let run = Run::new(&program, &start(0).directory(&directory));
     let seen = "./changed old and new\n./climbed up and down\n./kept through the link\n./link through the link\n\
                 ./made \nmade/arrived old\nmade/deep \n";
@@ -39,7 +40,14 @@ fn writes_go_to_the_directory_and_read_back() {
             .all(|name| fs::read(folder.0.join(name)).unwrap() == b"old")
     );
     assert_eq!(
-        fs::read(directory.path().join(&folder.text()[1..]).join("changed")).unwrap(),
+        fs::read(
+            directory
+                .path()
+                .unwrap()
+                .join(&folder.text()[1..])
+                .join("changed")
+        )
+        .unwrap(),
         b"old and new"
     );
 }
@@ -73,7 +81,10 @@ fn sockets_reach_no_listener_and_are_reported() {
         &start(0),
     );
     assert_eq!(run.stdout, "false false false\n");
-    assert_eq!(run.guest.unsupported_calls(), ["socket"]);
+    assert_eq!(
+        Vec::from_iter(run.guest.report().unsupported_calls),
+        ["socket"]
+    );
     tcp.set_nonblocking(true).unwrap();
     unix.set_nonblocking(true).unwrap();
     assert_eq!(tcp.accept().unwrap_err().kind(), ErrorKind::WouldBlock);
@@ -82,17 +93,22 @@ fn sockets_reach_no_listener_and_are_reported() {
 
 #[test]
 fn environment_is_fixed_but_for_the_paths_of_runtimes() {
-    let run = Run::new(
-        &shell(r#"echo "$CARGO_MANIFEST_DIR|$LANG|$TZ|$(uname -n)|$PATH""#),
-        &start(0),
-    );
+    let script = r#"echo "$CARGO_MANIFEST_DIR|$LANG|$TZ|$(uname -n)|$HOME|$(command -v uname)""#;
     assert_eq!(
-        run.stdout,
-        format!(
-            "|C.UTF-8|UTC|n0|{}\n",
-            std::env::var_os("PATH").unwrap().display()
-        )
+        Run::new(&shell(script), &start(0)).stdout,
+        "|C.UTF-8|UTC|n0|/netsplit-home|/netsplit-path/uname\n"
     );
+}
+
+#[test]
+fn limit_at_which_a_call_fails_is_reported() {
+    for (script, limit) in [
+        ("while :; do sleep 9 & done", "64 processes"),
+        ("truncate -s 2G /big", "1 GiB of files"),
+    ] {
+        let report = Run::new(&shell(script), &start(0)).guest.report();
+        assert_eq!(Vec::from_iter(report.exceeded_limits), [limit]);
+    }
 }
 
 fn children(task: &str) -> Vec<String> {
@@ -106,8 +122,8 @@ fn children(task: &str) -> Vec<String> {
 #[test]
 fn dropped_guest_leaves_no_process() {
     // With a file in its directory a guest has no template, which would be among the children.
-    let directory = Directory::new().unwrap();
-    fs::write(directory.path().join("file"), "").unwrap();
+    let directory = Directory::new();
+    fs::write(directory.path().unwrap().join("file"), "").unwrap();
     let run = Run::new(
         &shell(r#""$0" echo | "$0" echo"#),
         &start(0).directory(&directory),
@@ -167,19 +183,22 @@ fn limits_end_a_guest_with_their_cause() {
     (start.limits.memory_bytes, start.limits.output_bytes) = (32 << 20, 1 << 20);
     assert_eq!(
         Run::new(&probe(&["hoard"]), &start).ending(),
-        "used more than its limit of 32 MiB of memory"
+        "used more than the supervisor's limit of 32 MiB of memory"
     );
     let flood = Run::new(&probe(&["flood"]), &start);
     assert_eq!(
         flood.ending(),
-        "wrote more than its limit of 1 MiB of output without waiting"
+        "wrote more than the supervisor's limit of 1 MiB of output without waiting"
     );
     assert_eq!(flood.stdout.len(), 1 << 20);
     start.limits.busy_ms = 200;
-    for behaviour in ["loop", "calls"] {
+    for (behaviour, ending) in [
+        ("loop", Ending::EndlessLoop),
+        ("count", Ending::BusyLimit),
+        ("calls", Ending::BusyLimit),
+    ] {
         let run = Run::new(&probe(&[behaviour]), &start);
-        assert_eq!(run.guest.ended(), Some(&Ending::EndlessLoop));
-        assert!(run.ending().contains("endless loop"));
+        assert_eq!(run.guest.ended(), Some(&ending), "{behaviour}");
     }
 }
 
@@ -192,4 +211,21 @@ fn spinning_thread_makes_way_and_marks_the_run() {
         (run.stdout.as_str(), run.guest.is_repeatable()),
         ("seen\n", false)
     );
+}
+
+#[test]
+fn rdrand_follows_the_seed_also_in_a_child() {
+    let folder = Folder::new();
+    let program = folder.executable(
+        "draw",
+        &mapping::program(&[Act::Fork, Act::Rdrand, Act::Print]),
+    );
+    let script = format!(
+        "cd {}; echo 1234 >f; {} | od -x",
+        folder.text(),
+        program.display()
+    );
+    let drawn = |seed| Run::new(&shell(&script), &start(seed)).stdout;
+    assert_eq!(drawn(0), drawn(0));
+    assert_ne!(drawn(0), drawn(1));
 }

@@ -30,7 +30,7 @@ struct Node {
 
 impl Node {
     fn new() -> Self {
-        let directory = Directory::with_disk().unwrap();
+        let directory = Directory::with_disk();
         directory.put_folder(Path::new("/data")).unwrap();
         Self::on(directory)
     }
@@ -95,7 +95,10 @@ fn assert_outcomes<T: AsRef<str>>(work: impl Fn(&mut Node, u64), trees: &[T]) {
         work(&mut node, seed);
         let directory = node.kill();
         directory.lose_power(seed).unwrap();
-        found.insert(reader.call(&format!("tree {}/data", directory.path().display())));
+        found.insert(reader.call(&format!(
+            "tree {}/data",
+            directory.path().unwrap().display()
+        )));
         if seed >= 7 && found.len() >= expected.len() {
             break;
         }
@@ -345,7 +348,7 @@ fn corruption_inverts_one_durable_bit_of_an_allowed_file() {
         );
         let (path, offset) = node.directory.corrupt(seed, only("f")).unwrap().unwrap();
         assert_eq!(path, PathBuf::from("/data/f"));
-        let bytes = std::fs::read(node.directory.path().join("data/f")).unwrap();
+        let bytes = std::fs::read(node.directory.path().unwrap().join("data/f")).unwrap();
         let flipped = |bytes: &[u8]| bytes.iter().map(|it| (it ^ b'x').count_ones()).sum::<u32>();
         assert_eq!(
             (flipped(&bytes), flipped(&[bytes[offset as usize]])),
@@ -414,6 +417,20 @@ fn mapped_file_keeps_what_was_synced() {
         let work = script(&calls);
         assert_outcomes(work, &["[f='ao*4095 bo*4095']", "[f='ao*8191']"]);
     }
+}
+
+#[test]
+fn mapping_that_was_made_writable_is_synced() {
+    let folder = Folder::new();
+    let acts = [
+        MapReadOnly,
+        Protect(true),
+        Store(0, b'a'),
+        Protect(false),
+        Msync,
+    ];
+    let calls = format!("put f o*8192; sync; {}", mapper(&folder, &acts));
+    assert_outcomes(script(&calls), &["[f='ao*8191']"]);
 }
 
 #[test]

@@ -17,6 +17,12 @@ pub(crate) enum Act {
     Write(u32),
     /// Prints the first four bytes of the mapping.
     Print,
+    /// As the first act, maps the pages for reading only.
+    MapReadOnly,
+    /// Makes them writable by `mprotect`, or read-only again.
+    Protect(bool),
+    /// Puts four bytes from `rdrand` at the start of the mapping.
+    Rdrand,
     Msync,
     Fsync,
     /// Forks, and goes on in the child while the parent waits.
@@ -47,11 +53,17 @@ pub(crate) fn program(acts: &[Act]) -> Vec<u8> {
     let (name, file, exit) = (BASE + HEADERS, 9, call(libc::SYS_exit_group, &[]));
     let protection = (libc::PROT_READ | libc::PROT_WRITE) as u32;
     let flags = (libc::MAP_SHARED | libc::MAP_FIXED) as u32;
+    let map = |protection| call(libc::SYS_mmap, &[MAPPING, 8192, protection, flags, file]);
+    let is_writable = !matches!(acts.first(), Some(Act::MapReadOnly));
     let mut code = [
         call(libc::SYS_close, &[0]),
         call(libc::SYS_open, &[name, libc::O_RDWR as u32]),
         call(libc::SYS_dup2, &[0, file]),
-        call(libc::SYS_mmap, &[MAPPING, 8192, protection, flags, file]),
+        if is_writable {
+            map(protection)
+        } else {
+            Vec::new()
+        },
     ]
     .concat();
     for act in acts {
@@ -62,6 +74,17 @@ pub(crate) fn program(acts: &[Act]) -> Vec<u8> {
             }
             Act::Write(at) => call(libc::SYS_pwrite64, &[file, name, 1, at]),
             Act::Print => call(libc::SYS_write, &[1, MAPPING, 4]),
+            Act::MapReadOnly => map(libc::PROT_READ as u32),
+            Act::Protect(true) => call(libc::SYS_mprotect, &[MAPPING, 8192, protection]),
+            Act::Protect(false) => {
+                call(libc::SYS_mprotect, &[MAPPING, 8192, libc::PROT_READ as u32])
+            }
+            // `rdrand r9d` and `mov [address], r9d`
+            Act::Rdrand => [
+                &b"\x41\x0f\xc7\xf1\x44\x89\x0c\x25"[..],
+                &MAPPING.to_le_bytes(),
+            ]
+            .concat(),
             Act::Msync => call(libc::SYS_msync, &[MAPPING, 8192, libc::MS_SYNC as u32]),
             Act::Fsync => call(libc::SYS_fsync, &[file]),
             Act::Fork => {

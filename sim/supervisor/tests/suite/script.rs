@@ -243,7 +243,7 @@ pub(crate) fn compare(nodes: usize, watched: &[&str], script: &str) {
             transcript.push((line, result));
         }
     }
-    assert_eq!(cluster.guests[0].unsupported_calls(), [""; 0]);
+    assert_eq!(cluster.guests[0].report().unsupported_calls, [].into());
     let (mut kernel, mut seen, mut history) = (Kernel::new(), Vec::new(), String::new());
     for (line, simulated) in transcript {
         let is_state = line.starts_with("state");

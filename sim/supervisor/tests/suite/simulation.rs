@@ -47,7 +47,7 @@ fn thread_order_depends_on_the_seed_alone() {
             "{}",
             run.stdout
         );
-        assert!(run.guest.is_repeatable() && run.guest.unsupported_calls().is_empty());
+        assert!(run.guest.is_repeatable() && run.guest.report().unsupported_calls.is_empty());
         orders.insert(run.stdout);
     }
     assert_eq!(orders.len(), 8);
@@ -252,13 +252,13 @@ fn template_changes_no_result() {
 fn directory_outlives_a_guest_until_it_is_wiped() {
     let (program, directory) = (
         shell("echo life >>/state; cat /state; read line"),
-        Directory::new().unwrap(),
+        Directory::new(),
     );
     let life = |life| Run::new(&program, &start(0).life(life).directory(&directory)).stdout;
     assert_eq!([life(0), life(1)], ["life\n", "life\nlife\n"]);
     directory.wipe().unwrap();
     assert_eq!(life(2), "life\n");
-    let path = directory.path().to_owned();
+    let path = directory.path().unwrap().to_owned();
     assert!(path.join("state").exists());
     drop(directory);
     assert!(!path.exists());

@@ -5,7 +5,8 @@
 use std::path::PathBuf;
 use std::process::Command;
 
-use netsplit_supervisor::{Clock, Directory, Guest, Program, Start};
+use netsplit_supervisor::{Clock, Guest, Program, Start};
+use tempfile::TempDir;
 
 pub(crate) const PROBE: &str = env!("CARGO_BIN_EXE_netsplit-supervisor-probe");
 pub(crate) const SECOND: u64 = 1_000_000_000;
@@ -83,23 +84,15 @@ impl Run {
 }
 
 /// A real folder that guests see.
-pub(crate) struct Folder(pub(crate) PathBuf);
+pub(crate) struct Folder(
+    pub(crate) PathBuf,
+    #[expect(dead_code, reason = "it removes the folder")] TempDir,
+);
 
 impl Folder {
     pub(crate) fn new() -> Self {
-        let unique = Directory::new()
-            .unwrap()
-            .path()
-            .file_name()
-            .unwrap()
-            .display()
-            .to_string();
-        let path = std::env::temp_dir()
-            .canonicalize()
-            .unwrap()
-            .join(format!("test-{unique}"));
-        std::fs::create_dir(&path).unwrap();
-        Self(path)
+        let folder = tempfile::tempdir().unwrap();
+        Self(folder.path().canonicalize().unwrap(), folder)
     }
 
     pub(crate) fn text(&self) -> &str {
@@ -116,11 +109,5 @@ impl Folder {
             .status();
         assert!(copy.unwrap().success());
         path
-    }
-}
-
-impl Drop for Folder {
-    fn drop(&mut self) {
-        let _ = std::fs::remove_dir_all(&self.0);
     }
 }

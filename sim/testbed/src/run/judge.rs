@@ -278,6 +278,7 @@ pub(super) fn check_run<M: Mode>(
     Run {
         seed,
         digest: result.digest,
+        executed: Default::default(),
         usage: usage.filter(|_| violations.is_empty()),
         violations,
         cause: result.cause,

@@ -17,7 +17,7 @@ use tracing_subscriber::Layer;
 use tracing_subscriber::layer::Context;
 
 use crate::cli::exit_code::SUCCESS;
-use crate::cli::{print, write};
+use crate::cli::{interrupt, print, write};
 use crate::report::fields::Fields;
 use crate::report::fresh_thread::on_fresh_thread;
 use crate::report::steps::{self, Step, Steps};
@@ -54,11 +54,11 @@ pub(super) fn start(scenario: &dyn Runnable, seed: u64, step: Option<u64>) -> Re
         );
     }
     // The scenario may have come from standard input, or have other options than its file.
-    let file = std::env::temp_dir().join(format!("netsplit-debug-{}.toml", std::process::id()));
+    let folder = interrupt::temporary_folder("netsplit-debug-")
+        .map_err(|error| miette::miette!("there is no temporary directory: {error}"))?;
+    let file = folder.path().join("scenario.toml");
     write(&file, &scenario.source().text)?;
-    let ended = run_debugger(place, &program_arguments(&file, seed, number)?);
-    let _ = std::fs::remove_file(&file);
-    ended
+    run_debugger(place, &program_arguments(&file, seed, number)?)
 }
 
 fn chosen_step(run: &Run, steps: &Steps, asked: Option<u64>) -> Result<u64, Report> {

@@ -9,7 +9,6 @@ use miette::Report;
 use netsplit_testbed::generate::Overrides;
 use netsplit_testbed::modes::AnyMode;
 use netsplit_testbed::run::Verdict;
-use netsplit_testbed::world::runtime::Backend;
 use rustc_hash::FxBuildHasher;
 
 use super::SweepArgs;
@@ -48,6 +47,9 @@ pub(super) fn earlier(args: &SweepArgs, generator: Generator) -> Result<Earlier,
                 ));
             }
             check_build(&earlier)?;
+            if let Some(file) = earlier.executed.changed().next() {
+                return Err(format!("{file} has changed since this result was written"));
+            }
             if done.is_empty() {
                 check_repeatable(mode, &earlier)?;
             }
@@ -96,7 +98,14 @@ fn check_repeatable(mode: &dyn AnyMode, stored: &SeedResult) -> Result<(), Strin
     let seed = stored.seed;
     let scenario = stored.generator(mode).read(seed);
     let scenario = scenario.map_err(|error| error.in_one_line())?;
-    let digest = scenario.run(seed, Backend::Default).digest;
+    let run = scenario.run_unconfirmed(seed);
+    // The same command can find another program by now.
+    if let Some(file) = stored.executed.missing_in(&run.executed) {
+        return Err(format!(
+            "seed {seed} has run {file} for this result, and runs another program now"
+        ));
+    }
+    let digest = run.digest;
     if u64::from_str_radix(&stored.digest, 16) == Ok(digest) {
         return Ok(());
     }
@@ -118,7 +127,7 @@ fn resume(
 ) -> Result<Box<dyn Write + Send>, Report> {
     check_appendable(path)?;
     let read = result_lines::read(path, take).map_err(|why| {
-        let help = "--resume goes on with the file of the same mode, bug, options and build; for a new sweep name a new file";
+        let help = "--resume goes on with the file of the same mode, bug, options, build and programs; for a new sweep name a new file";
         miette::miette!(help = help, "{why}")
     })?;
     let open = || {

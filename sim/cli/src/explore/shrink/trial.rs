@@ -12,7 +12,6 @@ use netsplit_testbed::performance::PerformanceBounds;
 use netsplit_testbed::run::{Run, Runnable};
 use netsplit_testbed::scenario::document::Document;
 use netsplit_testbed::scenario::{ScenarioError, Source};
-use netsplit_testbed::world::runtime::Backend;
 use netsplit_testbed::world::{RECOVERS, SHORT_OUTAGES};
 use toml::Table;
 
@@ -46,7 +45,7 @@ impl<'a> Trial<'a> {
     }
 
     fn run(&self, scenario: &dyn Runnable, seed: u64) -> Run {
-        let run = scenario.run(seed, Backend::Default);
+        let run = scenario.run_unconfirmed(seed);
         let cost = scenario.weighted_events(&run).max(1);
         self.cost.set(self.cost().saturating_add(cost));
         run

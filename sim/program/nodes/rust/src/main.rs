@@ -57,6 +57,7 @@ fn main() -> ExitCode {
         ["misbehave", "no-init-ok"] => misbehave::no_init_ok(),
         ["misbehave", "crash"] => misbehave::crash(),
         ["misbehave", "endless-loop"] => misbehave::endless_loop(),
+        ["misbehave", "probe-and-crash"] => misbehave::probe_and_crash(),
         ["misbehave", "storm"] => misbehave::storm(),
         ["misbehave", "unsupported-call"] => misbehave::unsupported_call(),
         _ => {

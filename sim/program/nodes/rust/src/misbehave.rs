@@ -49,3 +49,10 @@ pub(crate) fn unsupported_call() {
     std::os::unix::fs::chroot(".").expect("the node can change its root");
     crate::echo::correct();
 }
+
+/// Gets by without that, and crashes for a reason of its own.
+pub(crate) fn probe_and_crash() {
+    #[cfg(unix)]
+    let _ = std::os::unix::fs::chroot(".");
+    crash();
+}

@@ -5,6 +5,7 @@ mod faults;
 mod folder;
 mod misbehaviour;
 mod scenario;
+mod supervision;
 mod systems;
 mod workloads;
 
@@ -42,6 +43,7 @@ fn main() -> ExitCode {
         faults::all,
         misbehaviour::all,
         commands::all,
+        supervision::all,
         systems::all,
     ];
     let trials = modules

@@ -29,9 +29,9 @@ const CASES: [(&str, &str, &[&str]); 6] = [
     ),
     ("misbehave storm", "bounded_messages", &["rumour"]),
     (
-        "misbehave unsupported-call",
+        "misbehave probe-and-crash",
         "keeps_running",
-        &["not simulated", "chroot"],
+        &["exited with code 7", "not simulated", "chroot"],
     ),
 ];
 

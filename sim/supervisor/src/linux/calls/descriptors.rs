@@ -211,7 +211,7 @@ impl Machine {
             // No object ever sends SIGIO.
             libc::F_SETOWN | libc::F_GETOWN => DONE,
             libc::F_GETPIPE_SZ | libc::F_SETPIPE_SZ => value(PIPE_CAPACITY),
-            _ => fail(Errno::EINVAL),
+            _ => self.refuse_as(format!("fcntl {command}"), Errno::EINVAL),
         }
     }
 
@@ -262,7 +262,9 @@ impl Machine {
             (libc::SIOCGIFNAME..=libc::SIOCGIFINDEX, Kind::Socket(_)) => {
                 self.interface_control(command, address)
             }
-            _ => fail(Errno::ENOTTY),
+            // Linux too refuses these, since no descriptor is a terminal.
+            _ if (command >> 8) as u8 == b'T' => fail(Errno::ENOTTY),
+            _ => self.refuse_as(format!("ioctl {command:#x}"), Errno::ENOTTY),
         }
     }
 }

@@ -136,7 +136,7 @@ impl Machine {
     fn open_path(&mut self, base: u64, address: u64, flags: i32, mode: u64) -> Answer {
         let is_set = |flag: i32| flags & flag == flag;
         if is_set(libc::O_TMPFILE) {
-            return fail(Errno::EOPNOTSUPP);
+            return self.refuse_as("open with O_TMPFILE", Errno::EOPNOTSUPP);
         }
         let is_exclusive = is_set(libc::O_CREAT | libc::O_EXCL);
         let found = self.look_up(base, address, !is_exclusive && !is_set(libc::O_NOFOLLOW))?;
@@ -203,6 +203,8 @@ impl Machine {
         }
         if writes {
             self.overlay.copy_up(&found.path, real, keep_bytes)?;
+        } else if !real.is_own {
+            self.note_read(&found.path);
         }
         self.overlay.open(&found.path, writes || real.is_own)
     }
@@ -313,7 +315,7 @@ impl Machine {
         match (found.real()?.metadata.is_dir(), as_folder) {
             (true, false) => fail(Errno::EISDIR),
             (false, true) => fail(Errno::ENOTDIR),
-            (true, true) if !self.overlay.list(&found.path).is_empty() => fail(Errno::ENOTEMPTY),
+            (true, true) if !self.overlay.list(&found.path)?.is_empty() => fail(Errno::ENOTEMPTY),
             _ => Ok(()),
         }
     }

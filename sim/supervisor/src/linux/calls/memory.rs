@@ -10,11 +10,14 @@ use crate::linux::Machine;
 use crate::linux::failure::{Result, fail};
 use crate::linux::objects::{Device, Kind};
 use crate::linux::overlay::{Content, OpenFile};
+use crate::linux::x86_64::Call;
+use crate::linux::x86_64::filter::Filter;
 
 impl Machine {
     pub(super) fn memory_call(&mut self, request: &Request) -> Answer {
         match request.number {
             libc::SYS_mmap => self.map(request),
+            libc::SYS_mprotect => self.protect(request),
             libc::SYS_memfd_create => self.memory_file(request.arguments[1]),
             _ => UNSUPPORTED,
         }
@@ -49,28 +52,52 @@ impl Machine {
             flags |= libc::MAP_ANONYMOUS as u64;
             (u64::MAX, true)
         } else {
-            let object = self.object(number)?;
-            // A mapping without any access is one that `mprotect` opens later.
-            if let Kind::File(OpenFile {
-                own: Some(real_inode),
-                ..
-            }) = object.kind
-                && has(flags, libc::MAP_SHARED)
-                && has(protection, libc::PROT_WRITE) | (protection == 0)
-            {
-                self.overlay.0.ledger().mark_mapped(real_inode);
-            }
+            self.note_mapping(number, protection, flags)?;
             self.kernel_descriptor(number)?
         };
         // Even a private mapping of the node's own file would tie a template to this directory.
         self.has_shared_memory |=
             is_changeable && (has(flags, libc::MAP_SHARED) || descriptor != u64::MAX);
-        self.tracee()
-            .inject(
-                libc::SYS_mmap,
-                &[address, length, protection, flags, descriptor, offset],
-            )
-            .map(Outcome::Return)
+        let call = Call {
+            number: libc::SYS_mmap,
+            arguments: [address, length, protection, flags, descriptor, offset],
+        };
+        self.tracee().map_memory(call, length).map(Outcome::Return)
+    }
+
+    /// Notes a mapping of the file behind a descriptor: it may be code, or change the file without a call.
+    fn note_mapping(&mut self, number: u64, protection: u64, flags: u64) -> Result<()> {
+        let object = self.object(number)?;
+        let Kind::File(OpenFile { own, path, .. }) = &object.kind else {
+            return Ok(());
+        };
+        let may_write =
+            has(flags, libc::MAP_SHARED) && object.flags & libc::O_ACCMODE == libc::O_RDWR;
+        match *own {
+            None if has(protection, libc::PROT_EXEC) => self.note_code(path),
+            Some(real_inode) if may_write && has(protection, libc::PROT_WRITE) => {
+                self.overlay.0.ledger().mark_mapped(real_inode);
+            }
+            // Many stores map a file only to read it, and a sync of a writable mapping reads all of the file.
+            Some(_) if may_write && !self.process().traps_protection => {
+                self.process_mut().traps_protection = true;
+                Filter::trap(&[libc::SYS_mprotect]).install(self.tracee())?;
+            }
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// Only a process with a mapping that it could make writable stops here.
+    fn protect(&mut self, request: &Request) -> Answer {
+        let [address, length, protection, ..] = request.arguments;
+        if has(protection, libc::PROT_WRITE) {
+            for mapping in (self.own_mappings(address, length)?.iter()).filter(|it| it.is_shared) {
+                self.overlay.0.ledger().mark_mapped(mapping.real_inode);
+            }
+        }
+        let result = self.tracee().inject(libc::SYS_mprotect, &request.arguments);
+        result.map(Outcome::Return)
     }
 
     /// Opens a file of the guest in the kernel. Returns the descriptor there, and whether the file is the node's own.

@@ -1,6 +1,7 @@
 //! Answers system calls. Each module has one family, and refuses the calls of others with `ENOSYS`.
 
 mod descriptors;
+mod exec;
 mod files;
 mod futex;
 mod interfaces;
@@ -24,7 +25,8 @@ use super::Machine;
 use super::clocks::Deadline;
 use super::failure::{Failure, Result, fail};
 use super::process::Reason;
-use super::x86_64::Call;
+use super::refusals::Caller;
+use super::x86_64::{Call, call_name};
 
 pub(super) use locks::{Lock, Owner};
 pub(super) use segments::Segments;
@@ -97,21 +99,49 @@ impl Machine {
             again,
         };
         (self.objects.pending_signals).set(self.process().pending_set());
+        let caller = self.caller();
+        self.refusals.on_call(number, caller);
         let changes = self.watched_changes(&request);
         for family in FAMILIES {
             match family(self, &request) {
                 Err(Failure::Errno(Errno::ENOSYS)) => {}
-                Err(Failure::Errno(errno)) => return Ok(Outcome::Return(-(errno as i64) as u64)),
+                Err(Failure::Errno(errno)) => {
+                    if let Some(path) = self.missing_file.take() {
+                        self.refusals.refuse(path.display().to_string(), caller);
+                    }
+                    if errno == Errno::EFAULT {
+                        self.check_bad_address()?;
+                    }
+                    return Ok(Outcome::Return(-(errno as i64) as u64));
+                }
                 answer => return answer.inspect(|_| self.announce(changes)),
             }
         }
-        self.unsupported.insert(number);
+        self.refusals.refuse(call_name(number), caller);
         Ok(Outcome::Return(-(Errno::ENOSYS as i64) as u64))
     }
 
     /// Fails a call that is not simulated with an error that programs expect of it, and reports it.
     fn refuse(&mut self, request: &Request, errno: Errno) -> Answer {
-        self.unsupported.insert(request.number);
+        self.refuse_as(call_name(request.number), errno)
+    }
+
+    /// The same for a form of a call whose other forms are simulated.
+    fn refuse_as(&mut self, name: impl Into<String>, errno: Errno) -> Answer {
+        self.refusals.refuse(name.into(), self.caller());
         fail(errno)
+    }
+
+    /// Fails a call at a limit that Linux does not have, and reports it.
+    fn exceed(&mut self, limit: String, errno: Errno) -> Answer {
+        self.refusals.exceed(limit);
+        fail(errno)
+    }
+
+    fn caller(&self) -> Caller {
+        Caller {
+            process: self.process().id,
+            thread: self.thread().id,
+        }
     }
 }

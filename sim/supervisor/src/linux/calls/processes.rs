@@ -1,33 +1,23 @@
-//! Threads and child processes: their start, `exec`, their end, and waiting for it.
+//! Threads and child processes: their start, their end, and waiting for it.
 
 use std::collections::BTreeMap;
-use std::ffi::OsString;
-use std::path::{Path, PathBuf};
 
 use nix::errno::Errno;
 use nix::libc;
 
 use super::signals::{IGNORE, action};
 use super::system::USAGE_SIZE;
-use super::time::ALARM;
 use super::{Answer, DONE, Outcome, Owner, Request, UNSUPPORTED, has, value};
 use crate::Ending;
 use crate::linux::Machine;
 use crate::linux::clocks::Deadline;
-use crate::linux::elf::Elf;
-use crate::linux::executable::is_runtime;
-use crate::linux::failure::{Failure, Result, fail};
-use crate::linux::launch::{self, Invocation};
-use crate::linux::lookup::{OWN_PROGRAM, OWN_PROGRAM_DESCRIPTOR};
+use crate::linux::failure::{Result, fail};
 use crate::linux::process::{Exit, FIRST_PROCESS, Id, Pending, Process, Reason, Thread, Zombie};
-use crate::linux::templates::Shim;
 use crate::linux::tracee::bytes_of;
 
 /// Beyond these, `clone` fails with `EAGAIN`.
 const MOST_PROCESSES: usize = 64;
 const MOST_THREADS: usize = 10_000;
-/// The kernel's limit for an argument of `execve`.
-const LONGEST_ARGUMENT: usize = 1 << 17;
 
 impl Zombie {
     /// The `siginfo_t` of its SIGCHLD.
@@ -132,12 +122,12 @@ impl Machine {
         {
             return UNSUPPORTED;
         }
-        if if is_thread {
-            self.process().threads.len() >= MOST_THREADS
-        } else {
-            self.processes.len() >= MOST_PROCESSES
-        } {
-            return fail(Errno::EAGAIN);
+        let (count, most, what) = match is_thread {
+            true => (self.process().threads.len(), MOST_THREADS, "threads"),
+            false => (self.processes.len(), MOST_PROCESSES, "processes"),
+        };
+        if count >= most {
+            return self.exceed(format!("{most} {what}"), Errno::EAGAIN);
         }
         let id = self.next_id;
         self.next_id += 1;
@@ -191,7 +181,7 @@ impl Machine {
         let child = Process {
             id: thread.id,
             parent: parent.id,
-            tracee: parent.tracee.fork(shares_memory)?,
+            tracee: parent.fork_tracee(shares_memory)?,
             loaded: Some(thread.id),
             threads: vec![thread],
             pending: Vec::new(),
@@ -207,7 +197,7 @@ impl Machine {
     }
 
     /// Lets the parent of a `vfork` go on.
-    fn release_parent(&mut self, child: Id) {
+    pub(super) fn release_parent(&mut self, child: Id) {
         let threads = self
             .processes
             .iter_mut()
@@ -215,111 +205,6 @@ impl Machine {
         threads
             .filter(|thread| thread.reason() == Some(&Reason::Vfork(child)))
             .for_each(|thread| thread.complete(child as u64));
-    }
-
-    fn execute(&mut self, path: u64, arguments: u64, environment: u64) -> Answer {
-        let given = self.tracee().read_path(path)?;
-        let found = self.resolve(libc::AT_FDCWD as u64, &given, true)?;
-        let is_own = found.real()?.is_own;
-        if self.status_of(&found)?.mode & 0o111 == 0 || !found.real()?.metadata.is_file() {
-            return fail(Errno::EACCES);
-        }
-        // A script learns its name from this path, so links in it stay unresolved where the kernel resolves them alike.
-        let named = self.process().working_directory.join(&given);
-        let mut file = if std::fs::canonicalize(&named).is_ok_and(|real| real == found.path) {
-            named
-        } else {
-            found.path.clone()
-        };
-        if matches!(self.shim, Shim::Sought)
-            && self.process().id == FIRST_PROCESS
-            && is_runtime(&file)
-            && Elf::open(&file).is_some()
-        {
-            self.shim = Shim::Found(Invocation {
-                file,
-                arguments: self.read_strings(arguments)?,
-                environment: self.read_strings(environment)?,
-            });
-            return self.end_process(Exit::Code(0));
-        }
-        self.stop_direct_stdin()?;
-        if is_own {
-            file = self.offer_own_program(&found.path)?;
-        }
-        launch::execute(self.tracee(), &file, arguments, environment)?;
-        self.enter_program(self.thread().mask)
-            .map_err(|failure| Failure::Lost(failure.reason()))?;
-        Ok(Outcome::Continue)
-    }
-
-    /// Returns a path for the kernel. If the file is a script, its interpreter opens that path as well.
-    fn offer_own_program(&mut self, path: &Path) -> Result<PathBuf> {
-        let file = std::fs::File::open(self.overlay.locate(path, true))?;
-        let opened = self.tracee().share(&file, libc::O_RDONLY)?;
-        self.tracee()
-            .inject(libc::SYS_dup2, &[opened, OWN_PROGRAM_DESCRIPTOR])?;
-        self.tracee().inject(libc::SYS_close, &[opened])?;
-        self.has_shared_memory = true;
-        self.process_mut().own_program = Some(path.to_owned());
-        Ok(OWN_PROGRAM.into())
-    }
-
-    fn read_strings(&self, mut list: u64) -> Result<Vec<OsString>> {
-        let mut strings = Vec::new();
-        while list != 0
-            && let [address @ 1..=u64::MAX] = self.tracee().read_words(list)?
-        {
-            strings.push(self.tracee().read_string(address, LONGEST_ARGUMENT)?);
-            list += 8;
-        }
-        Ok(strings)
-    }
-
-    /// Prepares the current process, which has just executed a program.
-    pub(in crate::linux) fn enter_program(&mut self, mask: u64) -> Result<()> {
-        let mut registers = self.tracee().add_pages()?;
-        registers.set_result(0);
-        let entropy = self.entropy.bytes(16);
-        self.tracee()
-            .replace_auxiliary_values(&registers, &entropy, self.owner)?;
-        let link = PathBuf::from(format!("/proc/{}/exe", self.tracee().pid()));
-        self.newest_binary = self.overlay.guest_path(&std::fs::read_link(&link)?);
-        self.current.1 = 0;
-        let process = &mut self.processes[self.current.0];
-        process.binary.clone_from(&self.newest_binary);
-        process.is_go = Elf::open(&link).is_some_and(|elf| elf.go_version().is_some());
-        process.threads = vec![Thread::new(process.id, registers, mask)];
-        (process.loaded, process.published, process.mapped) = (Some(process.id), None, None);
-        process
-            .pending
-            .iter_mut()
-            .for_each(|pending| pending.thread = None);
-        process.attachments.clear();
-        process.timers.retain(|id, _| *id == ALARM);
-        for (_, descriptor) in process
-            .descriptors
-            .extract_if(.., |_, descriptor| descriptor.close_on_exec)
-        {
-            self.objects.release(descriptor.object);
-        }
-        // Go then waits for input in its poller. A read that blocks would need its monitor thread to hand the processor on.
-        if self.process().is_go
-            && let Ok(stdin) = self.object_mut(0)
-            && stdin.kind.is_stdin()
-        {
-            stdin.flags |= libc::O_NONBLOCK;
-        }
-        self.release_parent(self.process().id);
-        self.hide_processor()
-    }
-
-    /// Traps `cpuid` in a server. That doubles the cost of a stop in a virtual machine, so Go, which uses no `rdrand`, is spared.
-    pub(in crate::linux) fn hide_processor(&self) -> Result<()> {
-        match self.objects.sockets.network.is_some() && !self.process().is_go {
-            true => self.tracee().trap_cpuid(),
-            false => Ok(()),
-        }
     }
 
     fn end_thread(&mut self) -> Answer {
@@ -342,6 +227,9 @@ impl Machine {
             descriptors,
             ..
         } = self.processes.remove(self.current.0);
+        if matches!(exit, Exit::Code(0)) {
+            self.refusals.on_clean_exit(id);
+        }
         if id == FIRST_PROCESS {
             self.ending = Some(match exit {
                 Exit::Code(code) => Ending::Exit(code),

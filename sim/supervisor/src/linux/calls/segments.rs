@@ -74,9 +74,16 @@ impl Machine {
             Some((_, segment)) if size > segment.size => return fail(Errno::EINVAL),
             Some((id, _)) => return value(*id),
             None if !is_private && !creates => return fail(Errno::ENOENT),
-            None if size == 0 || size > self.limits.memory_bytes => return fail(Errno::EINVAL),
+            None if size == 0 => return fail(Errno::EINVAL),
+            None if size > self.limits.memory_bytes => {
+                let limit = format!("{} MiB of memory", self.limits.memory_bytes >> 20);
+                return self.exceed(limit, Errno::EINVAL);
+            }
             None if has(flags, libc::SHM_HUGETLB) => return fail(Errno::ENOMEM),
-            None if self.segments.all.len() >= MOST_SEGMENTS => return fail(Errno::ENOSPC),
+            None if self.segments.all.len() >= MOST_SEGMENTS => {
+                let limit = format!("{MOST_SEGMENTS} segments of shared memory");
+                return self.exceed(limit, Errno::ENOSPC);
+            }
             None => {}
         }
         let memory = memfd_create("segment", MFdFlags::MFD_CLOEXEC).map_err(std::io::Error::from);

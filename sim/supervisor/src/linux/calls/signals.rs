@@ -250,6 +250,10 @@ impl Machine {
         let Some(info) = self.tracee().fault_info(signal)? else {
             return Ok(Outcome::Continue);
         };
+        if signal == Signal::SIGBUS {
+            let [_, _, address, ..] = info;
+            self.check_bus_error(address)?;
+        }
         let (signal, action) = (signal as i32, action(self.tracee(), signal as i32)?);
         if matches!(action.handler, DEFAULT | IGNORE)
             || self.thread().mask & signal_bit(signal) != 0

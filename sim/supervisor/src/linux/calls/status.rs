@@ -320,7 +320,7 @@ impl Machine {
                 entries.extend(names.into_iter().map(|it| (it.into(), libc::DT_UNKNOWN)));
             }
             Entry::Real(_) => {
-                entries.extend(self.overlay.list(path).into_iter().filter(is_shown).map(
+                entries.extend(self.overlay.list(path)?.into_iter().filter(is_shown).map(
                     |(name, kind)| match kind {
                         _ if kind.is_dir() => (name, libc::DT_DIR),
                         _ if kind.is_file() => (name, libc::DT_REG),

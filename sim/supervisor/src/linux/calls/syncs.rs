@@ -1,6 +1,6 @@
 //! The calls that make files durable. On a [`Disk`](crate::linux::disk::Disk) they wait for the caller; without one they do nothing.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use nix::errno::Errno;
 use nix::libc;
@@ -23,10 +23,12 @@ impl Machine {
             libc::SYS_sync | libc::SYS_syncfs => self.sync(Path::new("/"), Scope::All, 0),
             // It begins to write, and promises nothing.
             libc::SYS_sync_file_range => self.object_id(first).and(DONE),
-            libc::SYS_msync if has(third, libc::MS_SYNC) => match self.mapped_file(first) {
-                Some((path, real_inode)) => self.sync_file(&path, real_inode, 0),
-                None => DONE,
-            },
+            libc::SYS_msync if has(third, libc::MS_SYNC) => {
+                match self.own_mappings(first, 1)?.first() {
+                    Some(file) => self.sync_file(&file.path, file.real_inode, 0),
+                    None => DONE,
+                }
+            }
             libc::SYS_msync => DONE,
             _ => UNSUPPORTED,
         }
@@ -55,22 +57,6 @@ impl Machine {
         };
         let id = disk.begin_sync(path, scope)?;
         Ok(Outcome::Block(Reason::Sync { id, result }, Deadline::NEVER))
-    }
-
-    /// The path and the real inode of the node's own file that is mapped at an address.
-    fn mapped_file(&self, address: u64) -> Option<(PathBuf, u64)> {
-        let root = std::fs::canonicalize(self.overlay.0.existing()?).ok()?;
-        let maps = std::fs::read_to_string(format!("/proc/{}/maps", self.tracee().pid())).ok()?;
-        maps.lines().find_map(|line| {
-            let fields = Vec::from_iter(line.splitn(6, ' '));
-            let (start, end) = fields[0].split_once('-')?;
-            let [start, end] = [start, end].map(|it| u64::from_str_radix(it, 16).unwrap_or(0));
-            let path = Path::new(fields.get(5)?.trim_start())
-                .strip_prefix(&root)
-                .ok()?;
-            let file = (Path::new("/").join(path), fields[4].parse().ok()?);
-            (start..end).contains(&address).then_some(file)
-        })
     }
 
     /// Lets the threads go on that wait for this sync or an earlier one.

@@ -104,7 +104,9 @@ impl Machine {
                 | libc::PR_SET_TIMERSLACK
                 | libc::PR_SET_THP_DISABLE
                 | libc::PR_SET_NO_NEW_PRIVS => DONE,
-                _ => fail(Errno::EINVAL),
+                // libcap asks this when it is loaded, and takes the error for an old kernel. That is not worth a report.
+                libc::PR_CAPBSET_READ | libc::PR_CAP_AMBIENT => fail(Errno::EINVAL),
+                option => self.refuse_as(format!("prctl {option}"), Errno::EINVAL),
             },
             libc::SYS_getuid | libc::SYS_geteuid => value(self.owner[0]),
             libc::SYS_getgid | libc::SYS_getegid => value(self.owner[1]),

@@ -1,4 +1,4 @@
-//! What a server learns from `cpuid`: the real processor, without its own entropy and without the number of the core.
+//! What a guest learns from `cpuid`: the real processor, without its own entropy and without the number of the core.
 //!
 //! No kernel can trap `rdrand` and `rdseed`, but libraries ask for them first, as `std::random_device` of C++ does. Not every
 //! processor can trap `cpuid`. So an answer counts as no stop, and a program that needs neither runs alike on both kinds.

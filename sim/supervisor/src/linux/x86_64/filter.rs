@@ -36,21 +36,27 @@ const IGNORED: &[i64] = &[
     libc::SYS_munlockall,
 ];
 
-/// Calls that some kernels lack. Runtimes try them and fall back, so they are not worth a report.
+/// Calls that some kernels lack. Runtimes try them at each start and always fall back, so they are not worth a report.
 const ABSENT: &[i64] = &[
     libc::SYS_clone3,
     libc::SYS_rseq,
-    libc::SYS_io_setup,
-    libc::SYS_io_uring_setup,
-    libc::SYS_pidfd_open,
-    libc::SYS_openat2,
     libc::SYS_pkey_alloc,
-    libc::SYS_copy_file_range,
     libc::SYS_get_mempolicy,
     libc::SYS_set_mempolicy,
     libc::SYS_mbind,
-    libc::SYS_mincore,
 ];
+
+/// The flags of `mmap` that decide whether it needs the supervisor.
+const MAPPING_KIND: i32 = libc::MAP_ANONYMOUS
+    | libc::MAP_SHARED
+    | libc::MAP_POPULATE
+    | libc::MAP_LOCKED
+    | libc::MAP_HUGETLB;
+
+/// Whether the standard filter lets a `mmap` with these flags pass.
+pub(crate) fn is_plain_memory(flags: u64) -> bool {
+    flags as i32 & MAPPING_KIND == libc::MAP_ANONYMOUS
+}
 
 /// The offsets in `seccomp_data`.
 const NUMBER: u32 = 0;
@@ -110,14 +116,9 @@ impl Filter {
         if direct_stdin {
             filter.rule(&[is(NUMBER, libc::SYS_read), is(argument(0), 0)], ALLOW);
         }
-        let mask = libc::MAP_ANONYMOUS
-            | libc::MAP_SHARED
-            | libc::MAP_POPULATE
-            | libc::MAP_LOCKED
-            | libc::MAP_HUGETLB;
         let plain_memory = Test {
             offset: argument(3),
-            mask: mask as u32,
+            mask: MAPPING_KIND as u32,
             value: libc::MAP_ANONYMOUS as u32,
         };
         filter.rule(&[is(NUMBER, libc::SYS_mmap), plain_memory], ALLOW);
@@ -160,6 +161,14 @@ impl Filter {
     pub(crate) fn trap_stdin() -> Self {
         let mut filter = Self::default();
         filter.rule(&[is(NUMBER, libc::SYS_read), is(argument(0), 0)], TRACE);
+        filter.rule(&[], ALLOW);
+        filter
+    }
+
+    /// Stops at these calls too.
+    pub(crate) fn trap(numbers: &[i64]) -> Self {
+        let mut filter = Self::default();
+        filter.each(numbers, TRACE);
         filter.rule(&[], ALLOW);
         filter
     }

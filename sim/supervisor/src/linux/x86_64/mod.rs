@@ -6,6 +6,7 @@ pub(crate) mod filter;
 mod frame;
 mod instructions;
 mod names;
+mod rdrand;
 mod registers;
 mod vdso;
 
@@ -15,10 +16,11 @@ use nix::sys::ptrace::{self, AddressType};
 use super::failure::{Failure, Result};
 use super::tracee::{Tracee, lost};
 
-pub(crate) use counter::{CounterTrap, forgo_clock_during_steps};
+pub(crate) use counter::{CounterTrap, forgo_clock_during_steps, with_clock};
 pub(crate) use frame::{Frame, SignalInfo};
 pub(crate) use instructions::Instruction;
 pub(crate) use names::call_name;
+pub(crate) use rdrand::breakpoints_for;
 pub(crate) use registers::{Call, Registers, Vectors};
 pub(crate) use vdso::{CLOCK_STEP_NS, SYS_CLOCK_POLLED, WALL_CLOCKS};
 
@@ -43,6 +45,9 @@ pub(crate) const CLOCK_CELLS: u64 = VDSO + PAGE_SIZE;
 pub(crate) const LAST_ANSWER_CELL: u64 = CLOCK_CELLS + 24;
 /// Room for the arguments of injected calls.
 pub(crate) const SCRATCH: u64 = CLOCK_CELLS + 64;
+/// Room behind a path in [`SCRATCH`], for a list of up to [`SCRATCH_LIST_WORDS`].
+pub(crate) const SCRATCH_LIST: u64 = SCRATCH + PAGE_SIZE;
+pub(crate) const SCRATCH_LIST_WORDS: usize = 1000;
 const PAGES_SIZE: u64 = 4 * PAGE_SIZE;
 
 impl Tracee {
@@ -79,12 +84,14 @@ impl Tracee {
     }
 
     /// Gives a new program our vDSO, `entropy` and its owner in place of the kernel's. All are named in the auxiliary vector on its stack.
+    /// Returns the address of the entry point of its binary.
     pub(crate) fn replace_auxiliary_values(
         &self,
         registers: &Registers,
         entropy: &[u8],
         [user, group]: [u32; 2],
-    ) -> Result<()> {
+    ) -> Result<u64> {
+        let mut entry = 0;
         let [arguments] = self.read_words(registers.stack_pointer())?;
         let mut address = registers.stack_pointer() + 8 * (arguments + 2);
         while self.read_words(address)? != [0] {
@@ -93,7 +100,8 @@ impl Tracee {
         address += 8;
         loop {
             match self.read_words(address)? {
-                [libc::AT_NULL, _] => return Ok(()),
+                [libc::AT_NULL, _] => return Ok(entry),
+                [libc::AT_ENTRY, address] => entry = address,
                 [libc::AT_SYSINFO_EHDR, _] => self.write_words(address + 8, &[VDSO])?,
                 [libc::AT_RANDOM, bytes] => self.write(bytes, entropy)?,
                 [libc::AT_UID | libc::AT_EUID, _] => {

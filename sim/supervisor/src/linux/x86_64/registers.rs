@@ -19,7 +19,7 @@ pub(crate) struct Call {
 }
 
 /// The general registers of a thread.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Registers(pub(super) user_regs_struct);
 
 /// The vector registers of a thread that is not on the processor.

@@ -127,8 +127,11 @@ impl Machine {
             | (libc::AF_UNIX, libc::SOCK_DGRAM, _)
             | (libc::AF_NETLINK, _, libc::NETLINK_ROUTE) => libc::SOCK_DGRAM,
             // Runtimes try MPTCP, and fall back.
-            (libc::AF_INET | libc::AF_INET6, libc::SOCK_STREAM, _) => {
+            (libc::AF_INET | libc::AF_INET6, libc::SOCK_STREAM, libc::IPPROTO_MPTCP) => {
                 return fail(Errno::EPROTONOSUPPORT);
+            }
+            (libc::AF_INET | libc::AF_INET6, libc::SOCK_STREAM, _) => {
+                return self.refuse(request, Errno::EPROTONOSUPPORT);
             }
             _ => return self.refuse(request, Errno::EAFNOSUPPORT),
         };

@@ -38,7 +38,7 @@ impl Machine {
         | (libc::IPPROTO_UDP, libc::UDP_SEGMENT | libc::UDP_GRO)
         | (libc::IPPROTO_TCP, libc::TCP_ULP | libc::TCP_FASTOPEN_CONNECT) = key
         {
-            return fail(Errno::ENOPROTOOPT);
+            return self.refuse_as(format!("setsockopt {level} {name}"), Errno::ENOPROTOOPT);
         }
         let bytes = (self.tracee()).read(address, length.min(LONGEST_OPTION) as usize)?;
         self.socket_mut(number)?.options.insert(key, bytes);
