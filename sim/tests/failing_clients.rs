@@ -8,7 +8,7 @@ use netsplit::{
     Cluster, Config, Damage, FaultModel, Guarantee, Incarnation, Input, Mode, Never, NodeClass,
     NodeId, Now, Operation, Outbox, Outcome, Process, Protocol, Span,
 };
-use netsplit_sim::run::{Run, Runnable, Summary};
+use netsplit_sim::run::{Run, Runnable};
 use netsplit_sim::world::runtime::Backend;
 use netsplit_sim::{AnyMode, Source};
 use serde::{Deserialize, Serialize};

@@ -10,7 +10,7 @@ use clap::Args;
 use miette::Report;
 use netsplit::{NodeId, Span, Time};
 use netsplit_testbed::modes;
-use netsplit_testbed::run::{Run, Runnable};
+use netsplit_testbed::run::{Run, Runnable, Verdict};
 use netsplit_testbed::scenario::Source;
 use netsplit_testbed::world::probe::{Probe, States};
 use netsplit_testbed::world::runtime::Backend;
@@ -158,7 +158,10 @@ impl Testbed<'_> {
         } else {
             print(&summary(scenario, &run, replication, args.verbose));
         }
-        Ok(code(Some(run.verdict())))
+        let is_idle = !run.tested.missing_evidence().is_empty();
+        Ok(code(
+            Some(run.verdict()).max(is_idle.then_some(Verdict::Unknown)),
+        ))
     }
 
     /// Makes the run, and shows what the flags ask for. Returns it, with its line on replication if it was measured.

@@ -2,8 +2,8 @@
 
 use netsplit::SortedMap;
 use netsplit_testbed::run::Verdict;
-use netsplit_testbed::world::GracefulStops;
 use netsplit_testbed::world::event_pairs::EventPairs;
+use netsplit_testbed::world::{GracefulStops, RECOVERS};
 
 use super::exit_code::{SUCCESS, UNKNOWN, VIOLATION};
 use crate::explore::coverage::Coverage;
@@ -61,6 +61,14 @@ impl SweepSummary {
         self.event_pairs.merge(&swept.event_pairs);
         if let Some(tested) = &swept.tested {
             self.coverage.add(tested);
+            if tested.missing.contains_key(RECOVERS) {
+                let warning =
+                    "a server never came back from its damaged disk, so its data is not checked";
+                self.warnings
+                    .entry(warning.into())
+                    .or_default()
+                    .push(swept.seed);
+            }
         }
         self.graceful_stops.completed += swept.graceful_stops.completed;
         self.graceful_stops.timed_out += swept.graceful_stops.timed_out;

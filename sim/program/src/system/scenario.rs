@@ -195,6 +195,12 @@ fn complete(scenario: &SystemScenario, mut run: Run, shared: &shared::Run) -> Ru
             None => violation.evidence += &complaints,
         }
     }
+    if run.violations.is_empty() && !run.tested.accepted.contains(&RECOVERS) {
+        run.unknown.extend(shared.quitters.first().map(|server| format!(
+            "{RECOVERS}: {server} exited with 0, though no step told it to, and never came back. \
+             If that is intended, write under [expect]: untested = \"{RECOVERS}\""
+        )));
+    }
     setup::judge(scenario.setup(), &mut run, shared, &complaints);
     trial::judge(scenario, &mut run, shared);
     let (trouble, interruption) = (shared.trouble.as_deref(), &shared.interruption);

@@ -283,7 +283,10 @@ impl Server {
                 run.fail(KEEPS_RUNNING, format!("{me} {ending}{log}"));
             }
             _ if self.has_disk_error => out.stop("exited after an error of its disk"),
-            _ if is_clean && !is_starting => self.phase = Phase::Left,
+            _ if is_clean && !is_starting => {
+                self.phase = Phase::Left;
+                run.quitters.extend(Some(me).filter(|_| !run.has_commanded));
+            }
             Some(storage) if storage.is_damaged => {
                 storage.damaged_exits += 1;
                 out.stop("exited with a damaged disk");
@@ -315,6 +318,7 @@ impl Process for Server {
     ) -> Server {
         let shared = shared::current();
         let run = &mut *shared.borrow_mut();
+        run.quitters.remove(&me);
         let [of_links, draws] =
             [0, 1].map(|it| Key::new(*out.boot_seed(), Purpose::Process(it)).stream());
         let mut server = Server {

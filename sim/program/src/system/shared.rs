@@ -76,6 +76,10 @@ pub(super) struct Run {
     /// What the clients ask of the world.
     pub(super) orders: Orders,
     pub(super) evidence: Evidence,
+    /// Whether a step has begun a command, which may tell a server to leave.
+    pub(super) has_commanded: bool,
+    /// The servers that have exited with 0 though nobody told them to, and have not started since.
+    pub(super) quitters: BTreeSet<NodeId>,
     /// How many guests each node has started.
     pub(super) starts: BTreeMap<NodeId, u32>,
     /// What each node did not get done, as far as it is known: the likely causes if the run does not recover.
@@ -110,6 +114,8 @@ impl Run {
             is_setup_overdue: false,
             orders: Orders::default(),
             evidence: Evidence::default(),
+            has_commanded: false,
+            quitters: BTreeSet::new(),
             starts: BTreeMap::new(),
             complaints: BTreeMap::new(),
             digest: FxHasher::default(),

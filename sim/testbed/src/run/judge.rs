@@ -214,6 +214,7 @@ fn judge<M: Mode>(
     tested.left_out = stopped
         .find(|it| it.is_for_good && it.has_damaged_disk)
         .cloned();
+    tested.has_complete_cluster = tested.left_out.is_none();
     for count in &mut tested.guarantees {
         count.is_named = scenario.contract.named_guarantees.contains(&count.name);
     }

@@ -29,8 +29,10 @@ pub struct Tested {
     pub operations: Vec<OperationCount>,
     /// Whether a guarantee has judged answers that can be wrong without any write, such as a list of connected clients.
     pub needs_no_writes: bool,
-    /// A server that never came back from a damaged disk, if every run has one.
+    /// The first server that never came back from a damaged disk.
     pub left_out: Option<StoppedProcess>,
+    /// Whether some run has left out no server.
+    pub has_complete_cluster: bool,
     /// Names under `untested` in the file: gaps that its author knows of.
     pub accepted: Vec<&'static str>,
     /// First violation of each invariant that ended no run, since the scenario expects another violation.
@@ -150,7 +152,8 @@ impl Tested {
             faults.for_each(|(sum, more)| sum.add(more));
             let operations = sum.operations.iter_mut().zip(&run.operations);
             operations.for_each(|(sum, more)| sum.add(more));
-            sum.left_out.take_if(|_| run.left_out.is_none());
+            sum.left_out = sum.left_out.or_else(|| run.left_out.clone());
+            sum.has_complete_cluster |= run.has_complete_cluster;
             sum.needs_no_writes |= run.needs_no_writes;
             for violation in &run.also_violated {
                 sum.add_violation(violation);

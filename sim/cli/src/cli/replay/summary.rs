@@ -16,6 +16,17 @@ fn missed_rate(scenario: &dyn Runnable, run: &Run) -> Option<String> {
     })
 }
 
+/// What a run without a violation has not tested, and whether it passes for all that.
+fn without_violation(scenario: &dyn Runnable, run: &Run) -> impl Iterator<Item = String> {
+    let verdict = match run.tested.missing_evidence().is_empty() {
+        true => "  no violation",
+        false => "  UNKNOWN no violation, but this run proves nothing",
+    };
+    let gaps = tested::gaps_of_run(scenario, run).into_iter();
+    let gaps = gaps.map(|gap| format!("  not tested: {gap}"));
+    gaps.chain([verdict.to_owned()])
+}
+
 /// A run in a few lines.
 pub(super) fn summary(
     scenario: &dyn Runnable,
@@ -82,9 +93,7 @@ pub(super) fn summary(
     );
     lines.extend(run.unknown.iter().map(|why| format!("  UNKNOWN {why}")));
     if run.verdict() == Verdict::Holds {
-        let gaps = tested::gaps_of_run(scenario, run);
-        lines.extend(gaps.iter().map(|gap| format!("  not tested: {gap}")));
-        lines.push("  no violation".into());
+        lines.extend(without_violation(scenario, run));
     }
     lines.push(format!(
         "  digest {:016x}, {}",

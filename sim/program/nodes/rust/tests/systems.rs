@@ -168,6 +168,46 @@ fn servers_that_share_nothing_do_not_agree() {
     folder.expect(RUN, 1, &["the servers end with different values"]);
 }
 
+fn durable_sees_a_loss_of_the_only_key_before_it_is_overwritten() {
+    let durable = [
+        ("\"linearizable\"", "\"durable\"\nconvergence = '100ms'"),
+        ("keys = 2", "keys = 1"),
+        ("0..2", "0..3"),
+    ];
+    for at in ["1s", "1980ms"] {
+        let power_loss = format!("fault = [{{ at = '{at}', for = '20ms', power_loss = 'n1' }}]");
+        let changes = [&durable[..], &[(NO_FAULTS, &power_loss)]].concat();
+        store(&changes).expect(RUN, 0, &["1 passed"]);
+        store(&[&changes[..], &[NO_SYNC]].concat()).expect(
+            RUN,
+            1,
+            &["durable at", "seed 0, 3 in all"],
+        );
+    }
+}
+
+fn named_guarantee_that_judges_nothing_is_unknown_unless_accepted() {
+    let agree = ("\"linearizable\"", "[\"linearizable\", \"replicas_agree\"]");
+    for command in [RUN, "sweep store.toml --seeds 0..2"] {
+        store(&[agree]).expect(command, 2, &["`replicas_agree` judged nothing"]);
+        store(&[agree, (NO_FAULTS, "expect.untested = 'replicas_agree'")]).expect(command, 0, &[]);
+    }
+}
+
+fn server_that_leaves_unasked_makes_the_run_unknown() {
+    let class = "[options.nodes.quitter]\ncommand = 'server write /dev/stdout hello'\nready = 'hello'\n[options.client]\nasks = 'store'";
+    let changes = [
+        ("nodes = 1", "nodes = { store = 1, quitter = 1 }"),
+        ("[options.client]", class),
+    ];
+    store(&changes).expect(RUN, 2, &["q1 exited with 0, though no step told it to"]);
+    store(&[&changes[..], &[(NO_FAULTS, "expect.untested = 'recovers'")]].concat()).expect(
+        RUN,
+        0,
+        &[],
+    );
+}
+
 fn sets_and_counters_are_checked() {
     for (guarantee, value) in [
         ("set", "json['values']"),
@@ -435,6 +475,9 @@ pub(crate) fn all() -> Vec<Trial> {
         trace_shows_requests_syncs_and_logs_and_payloads_on_request,
         roles_and_events_come_from_the_log,
         servers_that_share_nothing_do_not_agree,
+        durable_sees_a_loss_of_the_only_key_before_it_is_overwritten,
+        named_guarantee_that_judges_nothing_is_unknown_unless_accepted,
+        server_that_leaves_unasked_makes_the_run_unknown,
         sets_and_counters_are_checked,
         client_program_stands_in_for_requests,
         write_that_times_out_has_an_unknown_outcome,

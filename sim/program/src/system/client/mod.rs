@@ -127,6 +127,7 @@ impl Client {
         let system = self.system.clone();
         let server = match &request {
             Request::Command(name, servers) => {
+                run.has_commanded = true;
                 return self.start_command(
                     run,
                     (&system.options.commands[name], servers),

@@ -18,7 +18,7 @@ impl Tested {
         let all = of_workload
             .into_iter()
             .chain(idle)
-            .chain(self.lost_replica());
+            .chain(self.lost_replica().filter(|it| it.is_essential));
         all.filter(|gap| !self.accepted.contains(&gap.name))
             .collect()
     }
@@ -78,20 +78,25 @@ impl Tested {
         })
     }
 
-    /// A server that every run has left out of the guarantees that the file names.
-    fn lost_replica(&self) -> Option<Gap> {
+    /// A server that was left out of the guarantees that the file names. To refuse a damaged disk is right, so the gap is essential
+    /// only if every run has it.
+    pub(super) fn lost_replica(&self) -> Option<Gap> {
         self.guarantees.iter().find(|it| it.is_named)?;
         let server = self.left_out.as_ref()?;
         let (node, at, reason) = (server.node, server.at, &server.reason);
+        let seeds = if self.has_complete_cluster {
+            "some seeds"
+        } else {
+            "every seed"
+        };
         let text = format!(
-            "in every seed a server never comes back from its damaged disk, so neither its recovery nor its data is checked: \
+            "in {seeds} a server never comes back from its damaged disk, so neither its recovery nor its data is checked: \
              {node} stopped at {at}, since {reason}"
         );
-        Some(Gap::essential(
-            Subject::Guarantee,
-            crate::world::RECOVERS,
-            text,
-        ))
+        Some(Gap {
+            is_essential: !self.has_complete_cluster,
+            ..Gap::essential(Subject::Guarantee, crate::world::RECOVERS, text)
+        })
     }
 }
 

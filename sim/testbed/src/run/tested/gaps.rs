@@ -80,6 +80,7 @@ pub(in crate::run) fn gaps(tested: &Tested, is_starved: bool) -> Vec<Gap> {
         };
         Some(gap(Subject::Guarantee, it.name, text?))
     }));
+    gaps.extend(tested.lost_replica());
     let mut essential = tested.missing_evidence();
     // An idle workload explains each of its operations.
     let is_told = |gap: &Gap| {
