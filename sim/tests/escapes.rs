@@ -30,7 +30,7 @@ thread_local! {
 }
 
 const SCENARIO: &str = "mode = 'kv'\nnodes = 3\nseeds = '0..3'\nduration = '1s'\n\
-    workload = { clients = 1, rate = '5/s', mix = { get = 1 } }\n";
+    workload = { clients = 1, rate = '5/s', mix = { get = 1 } }\nexpect.untested = 'workload'\n";
 
 #[derive(Default, Hash, Debug)]
 struct Store(u64);

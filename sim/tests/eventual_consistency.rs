@@ -239,10 +239,21 @@ fn violated(keys: &str) -> Vec<&'static str> {
     runs(keys).into_iter().filter_map(first).collect()
 }
 
+/// With this bound no audit waits for the replicas, so only the delay keeps the final reads from being stale.
+const NO_AUDIT: &str = "expect.recovers_within = '3s'";
+
+#[test]
+fn audit_waits_for_a_stale_replica() {
+    assert_eq!(violated(""), [""; 0]);
+}
+
 #[test]
 fn final_reads_are_stale_unless_they_wait_for_convergence() {
-    assert_eq!(violated(""), ["durable"; 8]);
-    assert_eq!(violated("options.delay = '0s'"), [""; 0]);
+    assert_eq!(violated(NO_AUDIT), ["durable"; 8]);
+    assert_eq!(
+        violated(&format!("{NO_AUDIT}\noptions.delay = '0s'")),
+        [""; 0]
+    );
 }
 
 #[test]
@@ -251,7 +262,7 @@ fn evidence_names_the_delay_only_if_the_mode_has_none() {
         let evidence = &runs(keys)[0].violations[0].evidence;
         evidence.contains("set `final_reads_delay`")
     };
-    assert!(names_delay(""));
+    assert!(names_delay(NO_AUDIT));
     assert!(!names_delay("options.delay = '0s'\nbug = 'skips_writes'"));
 }
 
@@ -270,7 +281,7 @@ fn evidence_asks_for_revisions_only_if_the_store_has_none() {
 fn delay_stands_in_for_a_state_that_is_hidden() {
     let delayed = |delay| {
         violated(&format!(
-            "options = {{ is_opaque = true, delay = '{delay}' }}"
+            "{NO_AUDIT}\noptions = {{ is_opaque = true, delay = '{delay}' }}"
         ))
     };
     assert_eq!(delayed("0s"), ["durable"; 8]);
@@ -304,16 +315,23 @@ fn recovery_does_not_overwrite_all_losses_with_a_client_for_each_key() {
 
 #[test]
 fn loss_is_found_before_the_recovery_or_the_workload_overwrites_it() {
-    for cluster in [(3, 1, "1.5s"), (3, 2, "500ms")] {
-        for run in runs_with_crash(cluster, "options.delay = '0s'\nbug = 'skips_writes'") {
+    for (keys, crash, quiet) in [(1, "1.5s", "1.4s"), (2, "500ms", "400ms")] {
+        // A put that is open at the crash is sent again, and would overwrite the loss before any client could see it.
+        let correct = format!(
+            "options.delay = '0s'\nload = [{{ at = '{quiet}', for = '100ms', rate = '0/s' }}]"
+        );
+        for run in runs_with_crash(
+            (3, keys, crash),
+            &format!("{correct}\nbug = 'skips_writes'"),
+        ) {
             assert_eq!(
                 run.violations.first().map(|it| it.broken),
                 Some("durable"),
-                "{cluster:?}"
+                "{keys}"
             );
         }
-        for run in runs_with_crash(cluster, "options.delay = '0s'") {
-            assert_eq!(run.violations, [], "{cluster:?}");
+        for run in runs_with_crash((3, keys, crash), &correct) {
+            assert_eq!(run.violations, [], "{keys}");
         }
     }
 }

@@ -248,7 +248,7 @@ fn standard_output_and_error_are_two_targets() -> Result<(), Failed> {
         .stderr(fs::File::create(&errors)?)
         .status()?;
     assert!(status.success(), "{}", fs::read_to_string(errors)?);
-    assert!(fs::read_to_string(out)?.starts_with("<?xml"));
+    assert!(fs::read_to_string(out)?.contains("\n<?xml"));
     Ok(())
 }
 

@@ -506,7 +506,10 @@ fn folder_of_scenarios_may_contain_other_files() {
         ("scenario.schema.json", schema().to_string()),
         (
             "quiet.toml",
-            complete(modes::SHIPPED[0], "duration = \"1s\""),
+            complete(
+                modes::SHIPPED[0],
+                "duration = '1s'\nexpect.untested = 'workload'",
+            ),
         ),
     ];
     for (name, text) in files {

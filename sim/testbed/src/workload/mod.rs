@@ -327,7 +327,6 @@ impl Workload {
     pub fn observe(&mut self, key: Key, value: Option<Value>) {
         self.known[key.0 as usize] = value;
         self.has_registers = true;
-        self.spared.on_observed(key);
     }
 
     /// Whether a write replaces what its key holds, as far as the responses so far show. One to a set or a counter does not.

@@ -1,7 +1,7 @@
 //! Keys that the fault phase stops writing, so that the end of the run still shows what a crash has done to them.
 //!
 //! Where reads may be stale, only reads after the recovery prove that a write is lost. By then the workload would have overwritten it.
-//! A single server has no stale replica, so there it is enough that a read comes first.
+//! A single server has no stale replica, so there it is enough that a read comes first. A single key cannot be spared, and gets that too.
 
 use netsplit::Time;
 use netsplit::kv::Key;
@@ -16,7 +16,7 @@ pub(crate) struct SparedKeys {
     last_written: Option<Key>,
     /// Number of instants at which a server crashed after a write, and the last of them.
     crashes: (u64, Time),
-    /// Key that is read in place of each write to it, until a client has seen its state.
+    /// Key that is read in place of each write to it, until a read has succeeded.
     unread: Option<Key>,
 }
 
@@ -25,12 +25,12 @@ impl SparedKeys {
         self.last_written = Some(key);
     }
 
-    pub(crate) fn on_observed(&mut self, key: Key) {
+    pub(crate) fn on_read(&mut self, key: Key) {
         self.unread.take_if(|unread| *unread == key);
     }
 
     /// Lets a read of the key of the last write precede the next write to it.
-    pub(crate) fn on_crash_of_only_server(&mut self) {
+    pub(crate) fn read_last_written_first(&mut self) {
         self.unread = self.last_written.take().or(self.unread);
     }
 

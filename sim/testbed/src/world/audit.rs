@@ -44,13 +44,23 @@ impl Environment<'_> {
         self.clients.audit != Audit::Over && self.clients.workload.is_before_writes()
     }
 
+    /// Whether a write can hide a loss from the checkers. One to a set or a counter replaces nothing.
+    pub(super) fn writes_hide_losses(&self) -> bool {
+        let contract = &self.setup.contract;
+        let is_durable = contract
+            .guarantees
+            .iter()
+            .any(|(name, _)| *name == "durable");
+        contract.is_audited && (is_durable || self.clients.workload.has_registers())
+    }
+
     /// Whether the recovery could hide a loss.
     ///
     /// While the audit waits no write is tried, so a slow recovery of writes could pass. A scenario that bounds the recovery therefore
     /// gets no audit, unless it has only one key. The recovery leaves half of the keys alone in any case.
     fn needs_audit(&self) -> bool {
         let is_timed = self.setup.expect.within.is_some() && self.setup.workload.keys > 1;
-        self.setup.contract.is_audited && self.clients.workload.has_registers() && !is_timed
+        self.writes_hide_losses() && !is_timed
     }
 
     /// Takes the audit one step further, if it is its turn. Returns whether the clients may go on.
@@ -83,7 +93,9 @@ impl Environment<'_> {
         let patience = contract.recovery_timeout + contract.final_reads_delay.unwrap_or_default();
         let (took, end) = (self.now.since(begun.at), begun.at + patience);
         let is_last = from >= end;
-        if !nodes.audit_shows_loss(is_last) {
+        // Replicas that still differ have lost nothing yet. If they stay so, the recovery fails.
+        let has_diverged = is_last && nodes.check_convergence(self).is_err();
+        if !nodes.audit_shows_loss(is_last && !has_diverged) || has_diverged {
             (self.clients.audit, self.clients.audit_took) = (Audit::Over, took);
             self.clients.deadline = self.now + begun.left;
             nodes.schedule(self.clients.deadline, EnvEvent::RecoveryDeadline);

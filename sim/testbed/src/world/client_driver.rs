@@ -91,7 +91,11 @@ impl ClientDriver {
             next_check: Time::ZERO,
             recheck: Time::ZERO,
             has_ended: false,
-            audit: Audit::Due,
+            audit: if setup.contract.is_audited {
+                Audit::Due
+            } else {
+                Audit::Over
+            },
             audit_took: Span::ZERO,
         }
     }
@@ -186,10 +190,11 @@ impl Environment<'_> {
         succeeded: bool,
     ) {
         let clients = &mut self.clients;
-        let kind = self.setup.workload.kinds[generated.operation];
-        if succeeded && matches!(kind, OpKind::Write | OpKind::ReadWrite) {
-            let spared = &mut clients.workload.spared;
-            spared.on_acknowledged_write(generated.args.key);
+        let (spared, key) = (&mut clients.workload.spared, generated.args.key);
+        match self.setup.workload.kinds[generated.operation] {
+            OpKind::Write | OpKind::ReadWrite if succeeded => spared.on_acknowledged_write(key),
+            OpKind::Read if succeeded => spared.on_read(key),
+            _ => {}
         }
         if clients.workload.is_recovering() {
             clients.has_ended = true;

@@ -445,7 +445,7 @@ impl<'a, M: Mode> World<'a, M> {
             cause: env.cause,
             unknown: without_effect,
             fault_counts: env.schedule.counts(env.setup),
-            phase_end: env.schedule.ended.min(Time::ZERO + env.setup.length),
+            phase_end: env.schedule.ended.min(env.origin + env.setup.length),
             also_violated: env.also_violated,
             idle_faults: env.schedule.idle(),
             blocked_faults: env.schedule.blocked(),

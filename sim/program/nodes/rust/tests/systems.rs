@@ -174,15 +174,14 @@ fn durable_sees_a_loss_of_the_only_key_before_it_is_overwritten() {
         ("keys = 2", "keys = 1"),
         ("0..2", "0..3"),
     ];
-    for at in ["1s", "1980ms"] {
+    for (at, lost) in [
+        ("1s", "lost in the crash of n1"),
+        ("1980ms", "lost at the end"),
+    ] {
         let power_loss = format!("fault = [{{ at = '{at}', for = '20ms', power_loss = 'n1' }}]");
         let changes = [&durable[..], &[(NO_FAULTS, &power_loss)]].concat();
         store(&changes).expect(RUN, 0, &["1 passed"]);
-        store(&[&changes[..], &[NO_SYNC]].concat()).expect(
-            RUN,
-            1,
-            &["durable at", "seed 0, 3 in all"],
-        );
+        store(&[&changes[..], &[NO_SYNC]].concat()).expect(RUN, 1, &["durable at", lost]);
     }
 }
 

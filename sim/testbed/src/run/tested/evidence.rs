@@ -69,7 +69,11 @@ impl Tested {
         let is_told = |it: &GuaranteeCount| it.is_named || self.accepted.contains(&it.name);
         // A run without any operation for a checker is unknown by itself.
         let is_idle = counts.clone().any(|it| it.concerned > 0) && !counts.clone().any(has_judged);
-        let names = Vec::from_iter(counts.filter(|it| !is_told(it)).map(|it| it.name));
+        let names = Vec::from_iter(
+            counts
+                .filter(|it| it.concerned > 0 && !is_told(it))
+                .map(|it| it.name),
+        );
         (is_idle && !names.is_empty()).then(|| {
             let names = names.join("`, `");
             format!(

@@ -189,16 +189,16 @@ impl Environment<'_> {
 
     /// Keeps the workload from overwriting what a crash may have lost, if only the final reads can show that.
     fn spare_last_write(&mut self) {
-        let workload = &mut self.clients.workload;
-        if !self.setup.contract.is_audited || !workload.has_registers() {
+        if !self.writes_hide_losses() {
             return;
         }
+        let workload = &mut self.clients.workload;
         let (keys, draws) = (
             self.setup.workload.keys,
             Key::new(self.seed, Purpose::SparedKeys),
         );
-        match self.servers {
-            1 => workload.spared.on_crash_of_only_server(),
+        match (self.servers, keys) {
+            (1, _) | (_, 1) => workload.spared.read_last_written_first(),
             _ => workload.spared.on_crash(self.now, keys, draws),
         }
     }
