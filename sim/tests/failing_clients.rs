@@ -210,6 +210,19 @@ fn server_that_stays_down_with_an_intact_disk_makes_the_run_unknown() {
 }
 
 #[test]
+fn test_fails_if_a_server_never_comes_back_unless_that_is_accepted() {
+    let passes = |untested: &str| {
+        let keys = format!("options.server_stops = true\nexpect.untested = {untested}");
+        let scenario = with_fault(&keys, "at = '100ms', for = '100ms', crash = 'n1'");
+        let source = scenario.source().clone();
+        std::panic::catch_unwind(|| netsplit_cli::testing::assert_seeds(&Breaker, &source, 0..1))
+            .is_ok()
+    };
+    assert!(!passes("'workload'"));
+    assert!(passes("['workload', 'recovers']"));
+}
+
+#[test]
 fn server_in_a_restart_loop_is_named_once_it_starts_after_the_faults() {
     // The server runs from 0, 400 and 800 ms on, so it is up at the end.
     let warnings = |lasts| {

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use netsplit::Membership;
 use netsplit_testbed::run::Run;
+use netsplit_testbed::world::RECOVERS;
 
 use crate::explore::coverage::{Coverage, SeedCoverage};
 
@@ -17,6 +18,8 @@ pub(super) struct Evidence {
     runs: usize,
     /// The number of runs whose verdict is unknown, and the reason of the first.
     unknown: Option<(usize, String)>,
+    /// The first server with a sound disk that never came back, in words. Other seeds do not make up for it.
+    missing_server: Option<String>,
     /// The views of a membership protocol that were old enough to be judged.
     views: Option<u64>,
     /// How often each fault of the scenario has struck, by its place there and its key.
@@ -39,6 +42,14 @@ impl Evidence {
                 *self.views.get_or_insert(0) += guarantee.judged;
             }
         }
+        let mut stopped = run.stopped_servers.iter().filter(|_| counts(RECOVERS));
+        if let Some(server) = stopped.find(|server| server.is_for_good) {
+            let (seed, node, reason) = (run.seed, server.node, &server.reason);
+            let text = || {
+                format!("seed {seed}: {node} never came back, though its disk is sound: {reason}")
+            };
+            self.missing_server.get_or_insert_with(text);
+        }
         if let Some(reason) = run.unknown.get(run.missed).filter(|_| counts(WORKLOAD)) {
             let first = || (0, format!("seed {}: {reason}", run.seed));
             self.unknown.get_or_insert_with(first).0 += 1;
@@ -50,6 +61,7 @@ impl Evidence {
         let mut reasons = Vec::from_iter(self.coverage.missing_evidence().cloned());
         let all_unknown = self.unknown.iter().filter(|(count, _)| *count == self.runs);
         reasons.extend(all_unknown.map(|(_, reason)| reason.clone()));
+        reasons.extend(self.missing_server.clone());
         if self.views == Some(0) {
             let reason = "no view was judged: the servers keep exiting, or the network never stops losing messages";
             reasons.push(reason.to_owned());
