@@ -7,10 +7,10 @@ use std::time::Duration;
 use criterion::{BatchSize, Criterion, Throughput, criterion_group, criterion_main};
 use netsplit::Mode;
 use netsplit::raft::Raft;
-use netsplit_sim::run::{Runnable, Verdict};
-use netsplit_sim::scenario::{Scenario, Source};
-use netsplit_sim::world::World;
-use netsplit_sim::world::runtime::{Backend, start};
+use netsplit_testbed::run::{Runnable, Verdict};
+use netsplit_testbed::scenario::{Scenario, Source};
+use netsplit_testbed::world::World;
+use netsplit_testbed::world::runtime::{Backend, start};
 
 use crate::heartbeat::Heartbeat;
 use crate::interleaved::{is_test, median, time};

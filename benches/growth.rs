@@ -4,8 +4,8 @@
 //! a kilobyte for each operation, or if a write sends more bytes the longer the run is, or under restarts more messages.
 
 use netsplit_sim::modes::{self, SHIPPED};
-use netsplit_sim::scenario::Source;
-use netsplit_sim::world::runtime::Backend;
+use netsplit_testbed::scenario::Source;
+use netsplit_testbed::world::runtime::Backend;
 use peak_alloc::PeakAlloc;
 
 #[global_allocator]

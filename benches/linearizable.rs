@@ -5,8 +5,8 @@ use std::hint::black_box;
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use netsplit::kv::{Key, KvCall, Request, Response, Revision, Value};
 use netsplit::{NodeId, OpId, Time};
-use netsplit_sim::check::linearizable::check;
-use netsplit_sim::check::{Call, CheckResult};
+use netsplit_checkers::linearizable::check;
+use netsplit_checkers::{Call, CheckResult};
 use rand::{RngExt, SeedableRng};
 use rand_xoshiro::SplitMix64;
 

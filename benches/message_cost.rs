@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 
 use netsplit::OpKind;
 use netsplit_sim::modes::{AnyMode, SHIPPED};
-use netsplit_sim::scenario::Source;
-use netsplit_sim::world::runtime::Backend;
+use netsplit_testbed::scenario::Source;
+use netsplit_testbed::world::runtime::Backend;
 
 /// Faults of servers and of clients, which repeat for as long as a run lasts.
 const FAULTS: &str = "fault = [

@@ -253,16 +253,16 @@ pub mod sans_io;
 #[cfg(feature = "modes")]
 pub mod shipped;
 
-pub use netsplit_cli::testing::assert_scenario_strict;
-pub use netsplit_cli::{assert_scenario, bench, cli, explore, main, report, testing};
+pub use netsplit_checkers as check;
+pub use netsplit_checkers as checkers;
+pub use netsplit_cli::{cli, main};
+pub use netsplit_report::testing::assert_scenario_strict;
+pub use netsplit_report::{self as report, testing, testing::assert_scenario};
+pub use netsplit_search::{self as explore, bench};
 pub use netsplit_testbed::{
-    AnyMode, Source, check, checkers, generate, history, performance, run, scenario, small_world,
-    workload, workloads, world,
+    AnyMode, Source, generate, model_check, performance, run, scenario, world,
 };
-
-/// Names of release 0.1.0.
-#[doc(hidden)]
-pub use {netsplit_cli::prove, netsplit_testbed::run as play};
+pub use netsplit_workloads::typed as workloads;
 
 /// The modes that a command line knows.
 pub mod modes {

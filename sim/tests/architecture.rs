@@ -7,8 +7,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use netsplit::{Guarantee, Invariants, Mode};
-use netsplit_sim::world::WORLD_GUARANTEES;
 use netsplit_sim::{modes, shipped};
+use netsplit_testbed::world::WORLD_GUARANTEES;
 
 use crate::mode_list::map_modes;
 

@@ -4,10 +4,10 @@
 use std::fs;
 use std::path::Path;
 
-use netsplit_sim::bench::matrix::{self, CLIENT, FLUSH, LINKS, LoadLevel, Parameter};
-use netsplit_sim::bench::{Figures, Results};
+use netsplit_report::throughput;
+use netsplit_search::bench::matrix::{self, CLIENT, FLUSH, LINKS, LoadLevel, Parameter};
+use netsplit_search::bench::{Figures, Results};
 use netsplit_sim::modes::SHIPPED;
-use netsplit_sim::report::throughput;
 
 use crate::outputs::{netsplit, run_line};
 use crate::trace_util::shipped_mode;
@@ -27,7 +27,7 @@ fn bench_check_names_a_changed_figure() {
     let name = matrix::lost(shipped_mode("caspaxos"));
     let mut cases = matrix::of(shipped_mode("caspaxos"));
     cases.retain(|case| case.name == name);
-    let mut results = netsplit_sim::bench::measure(&cases, 1, || {}).expect("it is valid");
+    let mut results = netsplit_search::bench::measure(&cases, 1, || {}).expect("it is valid");
     let figures: &mut Figures = results.get_mut(&name).expect("it is measured");
     let figure = figures
         .get_mut("max latency median us")
@@ -76,7 +76,7 @@ fn bench_check_before_a_mode_suggests_the_other_order() {
 fn values_that_are_never_replicated_get_no_throughput() {
     let mut cases: Vec<_> = SHIPPED.into_iter().flat_map(matrix::of).collect();
     cases.retain(|case| case.misconfiguration().is_some());
-    let results = netsplit_sim::bench::measure(&cases, 1, || {}).expect("they are valid");
+    let results = netsplit_search::bench::measure(&cases, 1, || {}).expect("they are valid");
     let empty = |size| {
         (
             format!("zone_sync saturated: values of {size}"),

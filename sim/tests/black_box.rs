@@ -5,11 +5,11 @@
 use std::fs;
 
 use netsplit::raft::Raft;
-use netsplit_sim::generate::{BlackBox, Overrides};
 use netsplit_sim::modes::{self, AnyMode};
-use netsplit_sim::run::Run;
-use netsplit_sim::scenario::Source;
-use netsplit_sim::world::runtime::Backend;
+use netsplit_testbed::generate::{BlackBox, Overrides};
+use netsplit_testbed::run::Run;
+use netsplit_testbed::scenario::Source;
+use netsplit_testbed::world::runtime::Backend;
 
 use crate::command_line::netsplit;
 

@@ -2,8 +2,9 @@
 //! occurs.
 #![cfg(feature = "modes")]
 
-use netsplit_sim::run::Runnable;
-use netsplit_sim::{Source, explore::budget, modes};
+use netsplit_search::budget;
+use netsplit_sim::{Source, modes};
+use netsplit_testbed::run::Runnable;
 
 fn scenario(text: &str) -> Box<dyn Runnable> {
     let source = Source::new("budget.toml", text);

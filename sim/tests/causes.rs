@@ -6,9 +6,9 @@ use std::path::Path;
 use std::process::Command;
 
 use netsplit::Time;
-use netsplit_sim::scenario::Source;
-use netsplit_sim::world::probe::{Fork, Probe};
-use netsplit_sim::world::runtime::Backend;
+use netsplit_testbed::scenario::Source;
+use netsplit_testbed::world::probe::{Fork, Probe};
+use netsplit_testbed::world::runtime::Backend;
 
 use crate::trace_util::shipped_mode;
 

@@ -7,7 +7,7 @@ use std::process::{Command, Output};
 
 use insta::assert_snapshot;
 use netsplit_sim::modes::SHIPPED;
-use netsplit_sim::scenario::schema_docs::SchemaDocs;
+use netsplit_testbed::scenario::schema_docs::SchemaDocs;
 
 /// Runs the program.
 pub(crate) fn netsplit(args: &[&str]) -> Output {

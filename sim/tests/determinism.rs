@@ -4,10 +4,10 @@
 use std::process::Command;
 use std::thread;
 
-use netsplit_sim::run::Runnable;
-use netsplit_sim::scenario::Source;
-use netsplit_sim::world::runtime::Backend;
-use netsplit_sim::{explore, modes, shipped};
+use netsplit_sim::{modes, shipped};
+use netsplit_testbed::run::Runnable;
+use netsplit_testbed::scenario::Source;
+use netsplit_testbed::world::runtime::Backend;
 
 const STORIES: [&str; 3] = [
     "scenarios/raft/power_failure.toml",
@@ -69,10 +69,10 @@ fn parallel_runs_have_same_digests() {
 #[test]
 fn batch_has_same_digests_as_single_runs() {
     let scenarios: Vec<Box<dyn Runnable>> = STORIES.into_iter().map(read).collect();
-    let jobs: Vec<explore::Job> = (0..STORIES.len())
+    let jobs: Vec<netsplit_search::Job> = (0..STORIES.len())
         .flat_map(|place| (0..3).map(move |seed| (place, seed)))
         .collect();
-    let runs = explore::all(&scenarios, &jobs, Backend::Default, 2, || ());
+    let runs = netsplit_search::all(&scenarios, &jobs, Backend::Default, 2, || ());
     let alone: Vec<u64> = scenarios
         .iter()
         .flat_map(|scenario| digests(&**scenario, Backend::Plain))

@@ -4,8 +4,8 @@
 use netsplit::raft::Raft;
 use netsplit::sibling_quorum::SiblingQuorum;
 use netsplit::{Config, Mode, Span};
-use netsplit_sim::run::Verdict;
-use netsplit_sim::scenario::{Contract, Scenario, Source};
+use netsplit_testbed::run::Verdict;
+use netsplit_testbed::scenario::{Contract, Scenario, Source};
 use serde_json::{Value, json};
 
 use crate::ineffective_scenarios::{scenario, summary};

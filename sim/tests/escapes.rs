@@ -211,7 +211,7 @@ fn main() -> ExitCode {
         // A program that passes on only the flags that it knows.
         "own_replay" => {
             let args = env::args_os().filter(|arg| arg != "--announce-steps");
-            return netsplit_sim::cli::run(&[&MODE], &[], args).into();
+            return netsplit_cli::cli::run(&[&MODE], &[], args).into();
         }
         _ => {}
     }

@@ -3,9 +3,9 @@
 
 use netsplit::{Mode, OpKind};
 use netsplit_sim::modes;
-use netsplit_sim::run::Run;
-use netsplit_sim::scenario::Source;
-use netsplit_sim::world::runtime::Backend;
+use netsplit_testbed::run::Run;
+use netsplit_testbed::scenario::Source;
+use netsplit_testbed::world::runtime::Backend;
 
 use crate::external_histories::netsplit;
 use crate::mode_list::map_modes;
@@ -36,7 +36,7 @@ fn fault_strikes_the_node_of_its_event_after_the_delay() {
     let [crash, pause] = &run.faults[..] else {
         panic!("two faults: {:?}", run.faults);
     };
-    let node = |fault: &netsplit_sim::world::FaultRecord| fault.parts[0].groups[0][0];
+    let node = |fault: &netsplit_testbed::world::FaultRecord| fault.parts[0].groups[0][0];
     assert_ne!(node(crash), node(pause), "the new leader is another server");
     assert!(pause.text.starts_with("pause "), "{}", pause.text);
     assert!(pause.at.since(crash.at) > netsplit::Span::millis(20));

@@ -10,9 +10,9 @@ use netsplit::{
     NodeClass, NodeId, Now, OpId, Operation, Outbox, Process, Protocol, RetryingClient,
     RetryingProtocol, Size, Span, SpanRange,
 };
-use netsplit_sim::run::Run;
-use netsplit_sim::world::runtime::Backend;
 use netsplit_sim::{AnyMode, Source};
+use netsplit_testbed::run::Run;
+use netsplit_testbed::world::runtime::Backend;
 use serde::{Deserialize, Serialize};
 
 const GOSSIP_INTERVAL: Span = Span::secs(1);

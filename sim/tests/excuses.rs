@@ -1,8 +1,8 @@
 //! Bounds in time begin when the cluster is up, and only the faults that they depend on suspend them.
 #![cfg(feature = "modes")]
 
-use netsplit_sim::run::Verdict;
-use netsplit_sim::scenario::Source;
+use netsplit_testbed::run::Verdict;
+use netsplit_testbed::scenario::Source;
 
 use crate::ineffective_scenarios::summary;
 

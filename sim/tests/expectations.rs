@@ -3,11 +3,11 @@
 
 use netsplit::kv::{Key, Value};
 use netsplit::{Guarantee, Mode, OpArgs, OpKind, Span, Time};
-use netsplit_sim::explore::shrink::Shrinker;
+use netsplit_search::shrink::Shrinker;
 use netsplit_sim::modes;
-use netsplit_sim::run::Run;
-use netsplit_sim::scenario::Source;
-use netsplit_sim::world::runtime::Backend;
+use netsplit_testbed::run::Run;
+use netsplit_testbed::scenario::Source;
+use netsplit_testbed::world::runtime::Backend;
 
 use crate::mode_list::map_modes;
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
-use netsplit_sim::explore::shrink::Shrinker;
+use netsplit_search::shrink::Shrinker;
 use netsplit_sim::{Source, modes};
 
 use crate::outputs::netsplit;

@@ -8,9 +8,9 @@ use netsplit::{
     Cluster, Config, Damage, FaultModel, Guarantee, Incarnation, Input, Mode, Never, NodeClass,
     NodeId, Now, Operation, Outbox, Outcome, Process, Protocol, Span,
 };
-use netsplit_sim::run::{Run, Runnable};
-use netsplit_sim::world::runtime::Backend;
 use netsplit_sim::{AnyMode, Source};
+use netsplit_testbed::run::{Run, Runnable};
+use netsplit_testbed::world::runtime::Backend;
 use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -215,7 +215,7 @@ fn test_fails_if_a_server_never_comes_back_unless_that_is_accepted() {
         let keys = format!("options.server_stops = true\nexpect.untested = {untested}");
         let scenario = with_fault(&keys, "at = '100ms', for = '100ms', crash = 'n1'");
         let source = scenario.source().clone();
-        std::panic::catch_unwind(|| netsplit_cli::testing::assert_seeds(&Breaker, &source, 0..1))
+        std::panic::catch_unwind(|| netsplit_report::testing::assert_seeds(&Breaker, &source, 0..1))
             .is_ok()
     };
     assert!(!passes("'workload'"));

@@ -1,6 +1,6 @@
 //! Lists of faults for tests that must cover every kind.
 
-use netsplit_sim::scenario::schema_docs::SchemaDocs;
+use netsplit_testbed::scenario::schema_docs::SchemaDocs;
 
 /// Key of a fault that is written as `key = value`.
 pub(crate) fn key_of(effect: &str) -> &str {

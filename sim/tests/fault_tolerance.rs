@@ -15,10 +15,10 @@ use netsplit::zone_sync::ZoneSync;
 use netsplit::{
     Cluster, Config, Incarnation, Mode, NodeClass, NodeId, Outcome, Process, Span, Time,
 };
-use netsplit_sim::run::Runnable;
-use netsplit_sim::scenario::{Scenario, Source};
-use netsplit_sim::world::World;
-use netsplit_sim::world::runtime::{Backend, Runtime};
+use netsplit_testbed::run::Runnable;
+use netsplit_testbed::scenario::{Scenario, Source};
+use netsplit_testbed::world::World;
+use netsplit_testbed::world::runtime::{Backend, Runtime};
 
 /// Servers before their first start, each with a formatted disk.
 struct Formatted<'a, M: Mode> {

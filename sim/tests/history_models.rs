@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use netsplit_sim::Source;
-use netsplit_sim::check::external::{CheckOptions, CheckReport, HistoryModel, check_with};
+use netsplit_workloads::external::{CheckOptions, CheckReport, HistoryModel, check_with};
 
 fn source(file: &str) -> Source {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/histories");

@@ -2,11 +2,11 @@
 #![cfg(feature = "modes")]
 
 use netsplit::Span;
-use netsplit_sim::check::unchecked::Requirement;
+use netsplit_checkers::unchecked::Requirement;
 use netsplit_sim::modes;
-use netsplit_sim::run::{Runnable, Summary, Verdict};
-use netsplit_sim::scenario::{ScenarioError, Source};
-use netsplit_sim::world::runtime::Backend;
+use netsplit_testbed::run::{Runnable, Summary, Verdict};
+use netsplit_testbed::scenario::{ScenarioError, Source};
+use netsplit_testbed::world::runtime::Backend;
 
 /// A scenario of a fault phase of 20 s.
 pub(crate) fn scenario(mode: &str, nodes: u32, rest: &str) -> Source {

@@ -2,8 +2,8 @@
 #![cfg(feature = "modes")]
 
 use netsplit_sim::modes;
-use netsplit_sim::scenario::Source;
-use netsplit_sim::world::runtime::Backend;
+use netsplit_testbed::scenario::Source;
+use netsplit_testbed::world::runtime::Backend;
 
 /// Asserts that a seed of a scenario of `must_fail` violates an invariant, with other lines in place of its expectations.
 fn assert_violates(name: &str, lines: &str, invariant: &str) {

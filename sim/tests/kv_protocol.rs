@@ -7,7 +7,7 @@ use netsplit::kv_protocol::{Caller, Context, Event, KvClient, KvMessage, KvServe
 use netsplit::test_node::TestNode;
 use netsplit::{Guarantee, Incarnation, Input, KvMode, KvProtocol, NodeId, OpId};
 use netsplit_sim::modes::AnyMode;
-use netsplit_sim::world::runtime::Backend;
+use netsplit_testbed::world::runtime::Backend;
 
 #[expect(dead_code, reason = "its `main` is not called")]
 #[path = "../examples/abd/src/main.rs"]

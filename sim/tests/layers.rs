@@ -5,9 +5,8 @@ use std::path::Path;
 
 const TESTBED: &str = "sim/testbed/src/";
 
-/// Modules of the testbed and the command line, from the bottom up.
-const LAYERS: &str = "sort debug_text history random panics workload check workloads faults setup world performance scenario service generate \
-    small_world run modes explore bench report experiment cli testing";
+/// Modules of the testbed, from the bottom up.
+const LAYERS: &str = "debug_text random panics load faults setup world performance scenario quality generate model_check run modes";
 
 /// Lines of code below some paths, each with its file, without comments and tests.
 fn code(paths: &[&str]) -> Vec<(String, String)> {
@@ -22,8 +21,6 @@ fn code(paths: &[&str]) -> Vec<(String, String)> {
             continue;
         }
         let text = fs::read_to_string(&file).expect("sources can be read");
-        // A path of an earlier release offers an item to users, and imports nothing for its module.
-        let text = text.replace("#[doc(hidden)]\npub use", "//");
         let lines: Vec<&str> = text.lines().collect();
         // Code goes on behind a line such as `mod tests;`.
         let is_tests = |pair: &[&str]| pair[0] == "#[cfg(test)]" && !pair[1].ends_with(';');
@@ -52,7 +49,7 @@ fn modules_import_only_lower_ones() {
         let module = text.split(|c: char| !c.is_alphabetic() && c != '_').next();
         LAYERS.split(' ').position(|layer| Some(layer) == module)
     };
-    for (path, line) in code(&[TESTBED, "sim/cli/src"]) {
+    for (path, line) in code(&[TESTBED]) {
         let (_, file) = path.split_once("/src/").expect("it is a source file");
         if ["lib.rs", "kv_mode.rs"].contains(&file) {
             continue;
@@ -78,14 +75,7 @@ fn only_runtime_names_madsim() {
 
 #[test]
 fn simulation_uses_no_floats() {
-    let paths = [
-        "random.rs",
-        "random",
-        "workload",
-        "faults",
-        "setup",
-        "world",
-    ];
+    let paths = ["random.rs", "random", "load", "faults", "setup", "world"];
     let paths = paths.map(|path| format!("{TESTBED}{path}"));
     // The reader turns the probabilities of a file into integers.
     let paths = paths.each_ref().map(String::as_str);

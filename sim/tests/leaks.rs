@@ -12,9 +12,9 @@ use netsplit::{
     Cluster, Config, Damage, Guarantee, Incarnation, Input, Mode, Never, NodeClass, NodeId, Now,
     OpKind, Operation, Outbox, Outcome, Process, Protocol, Size, Span,
 };
+use netsplit_report::trace::{self, TraceFilter};
 use netsplit_sim::Source;
 use netsplit_sim::modes::AnyMode;
-use netsplit_sim::report::trace::{self, TraceFilter};
 use serde::{Deserialize, Serialize};
 
 /// Nodes that send beats.

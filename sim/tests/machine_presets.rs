@@ -3,8 +3,8 @@
 
 use insta::assert_snapshot;
 use netsplit_sim::modes;
-use netsplit_sim::run::percentile;
-use netsplit_sim::scenario::Source;
+use netsplit_testbed::run::percentile;
+use netsplit_testbed::scenario::Source;
 
 /// Writes per second in virtual time, and their median and 99th percentile latency in microseconds, for clients that never
 /// pause. The run has four seconds without faults.

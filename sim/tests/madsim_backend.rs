@@ -1,10 +1,10 @@
 //! Scenarios have the same verdicts on madsim, which has its own scheduler, clock and network.
 #![cfg(feature = "modes")]
 
-use netsplit_sim::run::{Runnable, Verdict};
-use netsplit_sim::scenario::Source;
-use netsplit_sim::world::runtime::Backend;
 use netsplit_sim::{modes, shipped};
+use netsplit_testbed::run::{Runnable, Verdict};
+use netsplit_testbed::scenario::Source;
+use netsplit_testbed::world::runtime::Backend;
 
 /// Scenarios with partitions and with crashes. `scenarios.rs` runs the same seed on the default runtime.
 const PASSING: [&str; 14] = [

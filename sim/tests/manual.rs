@@ -6,11 +6,11 @@ use std::path::Path;
 use std::process::Command;
 
 use jsonschema::Validator;
+use netsplit_report::{editor_schema, schema};
 use netsplit_sim::modes::{self, AnyMode};
-use netsplit_sim::report::{editor_schema, schema};
-use netsplit_sim::run::Runnable;
-use netsplit_sim::scenario::{ScenarioError, Source};
 use netsplit_sim::shipped;
+use netsplit_testbed::run::Runnable;
+use netsplit_testbed::scenario::{ScenarioError, Source};
 use serde_json::{Map, Value, json};
 
 fn printed(args: &[&str]) -> String {
@@ -34,12 +34,12 @@ fn schema() -> Value {
 }
 
 fn manual() -> String {
-    netsplit_sim::report::manual::render(&modes::SHIPPED)
+    netsplit_report::manual::render(&modes::SHIPPED)
 }
 
 /// The manual with the pages of all modes.
 fn all_pages() -> String {
-    let pages = modes::SHIPPED.map(netsplit_sim::report::manual::page);
+    let pages = modes::SHIPPED.map(netsplit_report::manual::page);
     manual() + &pages.concat()
 }
 

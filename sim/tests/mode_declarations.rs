@@ -10,10 +10,10 @@ use netsplit::{
     Input, Mode, Never, NodeClass, NodeId, Now, OpKind, Operation, Outbox, Process, Protocol, Size,
     Span, SpanRange,
 };
-use netsplit_sim::bench::matrix;
-use netsplit_sim::generate::generate;
-use netsplit_sim::world::runtime::Backend;
+use netsplit_search::bench::matrix;
 use netsplit_sim::{AnyMode, Source};
+use netsplit_testbed::generate::generate;
+use netsplit_testbed::world::runtime::Backend;
 
 /// Declares the mode `Idle` with these constants. Its processes do nothing.
 macro_rules! idle {

@@ -10,9 +10,9 @@ use netsplit::{
     Cluster, Config, Damage, Guarantee, Incarnation, Input, Mode, Never, NodeClass, NodeId, Now,
     OpId, OpKind, Operation, Outbox, Outcome, Process, Protocol, Role, Size, Span,
 };
-use netsplit_sim::run::Runnable;
-use netsplit_sim::scenario::ScenarioError;
-use netsplit_sim::{Source, modes, prove};
+use netsplit_sim::{Source, assert_scenario, modes};
+use netsplit_testbed::run::Runnable;
+use netsplit_testbed::scenario::ScenarioError;
 use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -249,7 +249,7 @@ fn faults_can_target_class_role_or_server() {
         "partition = ['f2', 'others']",
         "crash = 'front'",
     ] {
-        prove(&[&Fronted], &scenario(NODES, fault));
+        assert_scenario(&[&Fronted], &scenario(NODES, fault));
     }
 }
 

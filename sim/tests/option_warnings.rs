@@ -2,7 +2,7 @@
 #![cfg(feature = "modes")]
 
 use netsplit_sim::modes;
-use netsplit_sim::scenario::Source;
+use netsplit_testbed::scenario::Source;
 
 use crate::ineffective_scenarios::{scenario, warnings};
 

@@ -1,11 +1,11 @@
 //! Property tests of Raft and zone_sync: random clusters under random faults.
 #![cfg(feature = "modes")]
 
+use netsplit_report::verdict::replay;
 use netsplit_sim::modes;
-use netsplit_sim::report::verdict::replay;
-use netsplit_sim::run::Verdict;
-use netsplit_sim::scenario::Source;
-use netsplit_sim::world::runtime::Backend;
+use netsplit_testbed::run::Verdict;
+use netsplit_testbed::scenario::Source;
+use netsplit_testbed::world::runtime::Backend;
 use proptest::prelude::*;
 
 use crate::{fault_lists, proptest_config};

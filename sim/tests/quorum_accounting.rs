@@ -3,11 +3,11 @@
 
 use netsplit::sibling_quorum::{Event, SiblingQuorum};
 use netsplit::{Kinds, Outcome, Span, Time};
-use netsplit_sim::history::Operation;
-use netsplit_sim::run::{Runnable, Verdict};
-use netsplit_sim::scenario::{Scenario, Source};
-use netsplit_sim::world::runtime::Runtime;
-use netsplit_sim::world::{RunResult, World};
+use netsplit_checkers::history::Operation;
+use netsplit_testbed::run::{Runnable, Verdict};
+use netsplit_testbed::scenario::{Scenario, Source};
+use netsplit_testbed::world::runtime::Runtime;
+use netsplit_testbed::world::{RunResult, World};
 
 /// Number of backups; how many of them can be down so that updates continue; and how many so that failover succeeds after
 /// the primary crashed. `None` if failover never succeeds.
@@ -64,7 +64,9 @@ fn fault_phase(backups: u32, crashed: &[u32]) -> RunResult<SiblingQuorum> {
         Scenario::read(&source).unwrap_or_else(|problem| panic!("{problem}"));
     let run = scenario.run_inline(0);
     assert_eq!(run.verdict(), Verdict::Holds, "{run:?}\n{}", source.text);
-    World::new(&scenario, 0, Runtime::plain()).unjudged().run()
+    World::new(&scenario, 0, Runtime::plain())
+        .without_checks()
+        .run()
 }
 
 /// Whether updates were accepted after the crash.

@@ -11,8 +11,8 @@ use netsplit::{
     OpId, Operation, Outbox, Outcome, Process, Protocol, Size, Span,
 };
 use netsplit_sim::AnyMode;
-use netsplit_sim::generate::Overrides;
-use netsplit_sim::world::runtime::Backend;
+use netsplit_testbed::generate::Overrides;
+use netsplit_testbed::world::runtime::Backend;
 use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]

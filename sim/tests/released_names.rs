@@ -16,10 +16,10 @@ use netsplit::{Invariants, Kinds, Mode};
 use netsplit::{
     caspaxos, raft, ravel, register, session_data, sibling_quorum, sticky_session, zone_sync,
 };
-use netsplit_sim::play::Play;
-use netsplit_sim::scenario::problem::Problem;
-use netsplit_sim::world::runtime::Backend;
 use netsplit_sim::{AnyMode, Source, modes, shipped};
+use netsplit_testbed::run::Runnable;
+use netsplit_testbed::scenario::ScenarioError;
+use netsplit_testbed::world::runtime::Backend;
 
 use crate::mode_list::map_modes;
 
@@ -103,28 +103,6 @@ fn released_scenarios_still_show_violations_that_they_name() {
         let source = Source::new(path.display().to_string(), text);
         netsplit_sim::assert_scenario(&modes::SHIPPED, &source);
     }
-}
-
-#[test]
-fn released_names_run_a_scenario() {
-    use netsplit_sim::explore::draw::draw;
-    use netsplit_sim::play::{Tally, Verdict};
-    use netsplit_sim::report::transcript::{self, Wanted};
-    use netsplit_sim::world::ground::Footing;
-
-    let source: Result<Source, Problem> = draw::<CasPaxos>(3, None);
-    let source = source.expect("it is generated");
-    let scenario: Box<dyn Play> = modes::read(&modes::SHIPPED, &source).expect("it is valid");
-    let run = scenario.play(3, Footing::Plain);
-    assert_eq!(run.digest, scenario.run(3, Backend::Default).digest);
-    assert_eq!(run.digest, scenario.play_here(3).digest);
-    let (heard, text) =
-        transcript::text(Wanted::story(), || scenario.play_heard(3, Footing::Plain));
-    assert!(heard.digest == run.digest && !text.is_empty());
-    assert_eq!(scenario.sees(), scenario.sometimes());
-    assert_eq!(scenario.promised(), scenario.recovery_timeout());
-    assert_eq!(Tally::of(&*scenario, &[run], true).verdict, Verdict::Holds);
-    netsplit_sim::prove::prove(&modes::SHIPPED, &source);
 }
 
 /// Each pair compiles only if both names are of one type.
@@ -298,7 +276,8 @@ fn released_bench_baseline_differs_only_if_a_figure_does() {
         "a primary dies": {"unavailable median us": 5, "max latency longest us": 6},
         "a any was cut off": {"recovery median us": 7, "recovery timeout us": 8}}"#;
     let read = |text: &str| serde_json::from_str(text).expect("JSON");
-    let compare = |now: &str| netsplit_sim::bench::baseline::compare(&read(RELEASED), &read(now));
+    let compare =
+        |now: &str| netsplit_search::bench::baseline::compare(&read(RELEASED), &read(now));
     assert_eq!(compare(PRESENT), [""; 0]);
     for figure in 1..=8 {
         let changed = PRESENT.replacen(&format!(": {figure}"), ": 9", 1);
@@ -307,19 +286,11 @@ fn released_bench_baseline_differs_only_if_a_figure_does() {
 }
 
 #[test]
-fn result_line_is_read_by_the_released_names() {
-    use netsplit_sim::explore::sweep::{Swept, Word};
-    let line = r#"{"mode":"raft","seed":7,"verdict":"holds","violated":[],"unknown":[],"missed":false,"goals":[],"digest":"0000000000000001","events":9}"#;
-    let swept: Swept = serde_json::from_str(line).expect("it is valid");
-    assert_eq!((swept.seed, swept.verdict), (7, Word::Holds));
-}
-
-#[test]
 fn released_fields_of_a_scenario_are_read() {
     let text = "mode = 'raft'\nnodes = 3\nseeds = '0..1'\nlength = '1s'\nmistake = 'loses_append_flush'\n\
                 workload = { clients = 1, rate = '5/s', mix = { put = 1 } }\n\
                 expect = { within = '2s', sees = 'leads' }";
-    let scenario = netsplit_sim::scenario::Scenario::<Raft>::read(&Source::new("s.toml", text));
+    let scenario = netsplit_testbed::scenario::Scenario::<Raft>::read(&Source::new("s.toml", text));
     let scenario = scenario.expect("it is valid");
     assert_eq!(
         scenario.mistake.map(|bug| bug.name),
@@ -327,42 +298,6 @@ fn released_fields_of_a_scenario_are_read() {
     );
     assert_eq!(scenario.expect.within, Some(netsplit::Span::secs(2)));
     assert_eq!(scenario.expect.sees.len(), 1);
-}
-
-#[test]
-fn released_checkers_find_a_value_that_was_never_written() {
-    use netsplit::kv::{Response, Value};
-    use netsplit_sim::check::{BUDGET, Call, Finding, durable, genuine, linearizable, recorded};
-
-    let findings = |calls: &[Call]| {
-        let file = Source::new("history.jsonl", recorded::json_lines::write(calls));
-        let judgement = recorded::judge(&file, recorded::Model::Kv, BUDGET).expect("it is valid");
-        assert!(judgement.to_string().contains("history.jsonl"));
-        [
-            linearizable::judge(calls, BUDGET),
-            genuine::judge(calls),
-            durable::judge(calls),
-            judgement.finding,
-        ]
-    };
-    let text = "mode = 'raft'\nnodes = 3\nseeds = '0..1'\nlength = '2s'\nworkload = { clients = 2, rate = '50/s', mix = { put = 1, get = 1 } }";
-    let scenario = modes::read(&modes::SHIPPED, &Source::new("s.toml", text)).expect("it is valid");
-    let mut calls = scenario.history(0).expect("Raft has keys");
-    assert_eq!(findings(&calls), [const { Finding::Holds }; 4]);
-    for call in &mut calls {
-        if let Some(Response::Found(value, revision)) = &mut call.exchange.response {
-            (*value, revision.0) = (
-                Some(Value {
-                    name: 1 << 30,
-                    bytes: 1,
-                }),
-                1,
-            );
-        }
-    }
-    for finding in findings(&calls) {
-        assert!(matches!(finding, Finding::Violated(_)), "{finding:?}");
-    }
 }
 
 /// A mode with only the methods that release 0.1.0 required.
@@ -375,10 +310,10 @@ impl AnyMode for Wrapper {
     fn about(&self) -> &'static str {
         Raft.about()
     }
-    fn read(&self, source: &Source) -> Result<Box<dyn Play>, Problem> {
+    fn read(&self, source: &Source) -> Result<Box<dyn Runnable>, ScenarioError> {
         Raft.read(source)
     }
-    fn draw(&self, seed: u64, mistake: Option<&str>) -> Result<Source, Problem> {
+    fn draw(&self, seed: u64, mistake: Option<&str>) -> Result<Source, ScenarioError> {
         Raft.draw(seed, mistake)
     }
     fn goals(&self) -> Vec<(&'static str, usize)> {
@@ -406,36 +341,4 @@ fn released_implementation_of_any_mode_has_its_bugs() {
     assert_eq!(Wrapper.bugs().len(), Raft::BUGS.len());
     assert!(Wrapper.find_bug("loses_append_flush").is_some());
     assert_eq!(Wrapper.find_bug("loses"), None);
-}
-
-#[test]
-fn released_names_check_a_model() {
-    use netsplit::small_world::{Bounds, Often};
-    use netsplit_sim::small_world::{Effort, Explored, explore, explore_mistaken};
-
-    let model = raft::SmallRaft {
-        servers: 2,
-        puts: 0,
-        terms: 1,
-        heartbeats: Often::Times(0),
-        check_quorum: false,
-        joins: false,
-        joint: false,
-        bounds: Bounds {
-            room: 1,
-            ordered: false,
-            doubles: 0,
-            crashes: 0,
-            slow_disks: false,
-        },
-    };
-    let effort = Effort {
-        threads: 1,
-        states: 100_000,
-    };
-    let correct: Explored = explore(model, effort);
-    assert!(correct.whole && correct.found.is_none(), "{correct}");
-    assert!(!correct.noted.is_empty() && correct.noted == correct.events);
-    let faulty = explore_mistaken(model, "skips_the_opening", effort);
-    assert!(!faulty.whole && faulty.found.is_some(), "{faulty}");
 }

@@ -8,11 +8,11 @@ use netsplit::raft::{self, Raft};
 use netsplit::zone_sync::{self, Stamp, ZoneSync};
 use netsplit::{Effect, Input, NodeId, Size, Span, Time};
 use netsplit_sim::modes::{self, SHIPPED};
-use netsplit_sim::performance::{AckedWrite, Performance};
-use netsplit_sim::run::{Run, Runnable, Summary, Verdict};
-use netsplit_sim::scenario::{Scenario, Source};
-use netsplit_sim::world::runtime::{Backend, Runtime};
-use netsplit_sim::world::{Observer, World};
+use netsplit_testbed::performance::{AckedWrite, Performance};
+use netsplit_testbed::run::{Run, Runnable, Summary, Verdict};
+use netsplit_testbed::scenario::{Scenario, Source};
+use netsplit_testbed::world::runtime::{Backend, Runtime};
+use netsplit_testbed::world::{Observer, World};
 
 /// A small system of each mode with all its kinds of writes, and one of its replicas.
 const SYSTEMS: [(&str, &str); 8] = [

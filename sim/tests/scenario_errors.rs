@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use insta::assert_snapshot;
 use miette::Diagnostic;
 use netsplit_sim::modes;
-use netsplit_sim::scenario::Source;
+use netsplit_testbed::scenario::Source;
 
 const TOP: &str = r#"mode = "raft"
 nodes = 3

@@ -9,10 +9,10 @@ use std::process::ExitCode;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use libtest_mimic::{Arguments, Failed, Trial};
-use netsplit_sim::report::verdict::{replay, title};
-use netsplit_sim::run::{Run, Runnable, Summary, Verdict};
-use netsplit_sim::world::runtime::Backend;
+use netsplit_report::verdict::{replay, title};
 use netsplit_sim::{Source, modes, shipped};
+use netsplit_testbed::run::{Run, Runnable, Summary, Verdict};
+use netsplit_testbed::world::runtime::Backend;
 
 /// Total number of seeds for scenarios that must pass, at least one each. `netsplit` runs more.
 const SEEDS: usize = 400;

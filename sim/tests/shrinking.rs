@@ -2,10 +2,10 @@
 #![cfg(feature = "modes")]
 
 use netsplit::{Span, Time};
-use netsplit_sim::explore::shrink::{Failure, Shrinker};
-use netsplit_sim::run::Run;
-use netsplit_sim::world::runtime::Backend;
+use netsplit_search::shrink::{Failure, Shrinker};
 use netsplit_sim::{Source, modes};
+use netsplit_testbed::run::Run;
+use netsplit_testbed::world::runtime::Backend;
 
 const RAFT: &str = "mode = 'raft'\nnodes = 3\nseeds = '0..1'\nduration = '10s'\n\
                     workload = { clients = 4, rate = '50/s', mix = { put = 1, get = 1 } }\n";

@@ -5,13 +5,13 @@ use std::ops::{ControlFlow, Range};
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use netsplit::{Kinds, Mode};
-use netsplit_sim::explore::shrink::Shrinker;
-use netsplit_sim::explore::sweep::{SeedResult, Shard, sweep};
-use netsplit_sim::generate::Overrides;
-use netsplit_sim::report::diagnostic;
-use netsplit_sim::run::{Run, Summary, Verdict};
-use netsplit_sim::world::runtime::Backend;
+use netsplit_report::diagnostic;
+use netsplit_search::shrink::Shrinker;
+use netsplit_search::sweep::{SeedResult, Shard, sweep};
 use netsplit_sim::{AnyMode, Source, modes};
+use netsplit_testbed::generate::Overrides;
+use netsplit_testbed::run::{Run, Summary, Verdict};
+use netsplit_testbed::world::runtime::Backend;
 use walkdir::WalkDir;
 
 use crate::full_size::quick_or_full;

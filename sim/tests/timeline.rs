@@ -3,10 +3,10 @@
 #![cfg(feature = "modes")]
 
 use netsplit::{Span, Time};
-use netsplit_sim::report::{TimeRange, timeline};
-use netsplit_sim::run::Run;
-use netsplit_sim::world::runtime::Backend;
+use netsplit_report::{TimeRange, timeline};
 use netsplit_sim::{Source, shipped};
+use netsplit_testbed::run::Run;
+use netsplit_testbed::world::runtime::Backend;
 use serde_json::Value;
 
 use crate::trace_util::shipped_mode;

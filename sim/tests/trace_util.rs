@@ -2,9 +2,9 @@
 
 use std::ops::Range;
 
-use netsplit_sim::report::trace::{self, TraceFilter};
-use netsplit_sim::run::{Run, Runnable};
-use netsplit_sim::scenario::Source;
+use netsplit_report::trace::{self, TraceFilter};
+use netsplit_testbed::run::{Run, Runnable};
+use netsplit_testbed::scenario::Source;
 
 /// A shipped mode as the library has compiled it. To name its type instead would compile the whole testbed for it again.
 pub(crate) fn shipped_mode(name: &str) -> &'static dyn netsplit_sim::AnyMode {

@@ -3,9 +3,9 @@
 
 use insta::assert_snapshot;
 use manual_group::ManualGroup;
+use netsplit_report::trace::{self, TraceFilter};
 use netsplit_sim::modes;
-use netsplit_sim::report::trace::{self, TraceFilter};
-use netsplit_sim::scenario::Source;
+use netsplit_testbed::scenario::Source;
 
 /// Trace of a scenario, with the events that a filter selects.
 fn trace_of(wanted: &str, text: &str) -> String {

@@ -1,10 +1,10 @@
 //! Recording a trace does not change a run.
 #![cfg(feature = "modes")]
 
-use netsplit_sim::report::timeline;
-use netsplit_sim::report::trace::{self, TraceFilter};
-use netsplit_sim::world::runtime::Backend;
+use netsplit_report::timeline;
+use netsplit_report::trace::{self, TraceFilter};
 use netsplit_sim::{modes, shipped};
+use netsplit_testbed::world::runtime::Backend;
 
 #[test]
 fn traced_run_has_same_digest() {

@@ -1,11 +1,11 @@
 //! Values at the edge of the scenario format mean what the manual says.
 #![cfg(feature = "modes")]
 
-use netsplit_sim::check::unchecked::Requirement;
+use netsplit_checkers::unchecked::Requirement;
 use netsplit_sim::modes;
-use netsplit_sim::run::{Summary, Verdict};
-use netsplit_sim::scenario::Source;
-use netsplit_sim::world::runtime::Backend;
+use netsplit_testbed::run::{Summary, Verdict};
+use netsplit_testbed::scenario::Source;
+use netsplit_testbed::world::runtime::Backend;
 
 use crate::ineffective_scenarios::{scenario, summary, warnings};
 

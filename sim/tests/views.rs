@@ -10,9 +10,9 @@ use netsplit::{
     Mode, Never, NodeClass, NodeId, Now, OpKind, Operation, Outbox, Outcome, Process, Protocol,
     ReadFrom, Span,
 };
-use netsplit_sim::run::{Run, Verdict};
-use netsplit_sim::world::runtime::Backend;
 use netsplit_sim::{AnyMode, Source};
+use netsplit_testbed::run::{Run, Verdict};
+use netsplit_testbed::world::runtime::Backend;
 use serde::{Deserialize, Serialize};
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]

@@ -4,9 +4,9 @@
 use std::panic::catch_unwind;
 
 use netsplit::Span;
-use netsplit_sim::run::{Summary, Verdict};
-use netsplit_sim::world::runtime::Backend;
 use netsplit_sim::{Source, assert_scenario, assert_scenario_strict, modes};
+use netsplit_testbed::run::{Summary, Verdict};
+use netsplit_testbed::world::runtime::Backend;
 use serde_json::Value;
 
 use crate::command_line::netsplit;

@@ -3,12 +3,12 @@
 use std::sync::LazyLock;
 
 use netsplit::RealBug;
-use netsplit_sim::explore::bug_detection::{self, Detection};
-use netsplit_sim::explore::shrink::Shrinker;
+use netsplit_report::verdict::title;
+use netsplit_search::bug_detection::{self, Detection};
+use netsplit_search::shrink::Shrinker;
 use netsplit_sim::modes::{self, SHIPPED};
-use netsplit_sim::report::verdict::title;
-use netsplit_sim::run::Runnable;
 use netsplit_sim::{AnyMode, shipped};
+use netsplit_testbed::run::Runnable;
 
 /// Number of seeds after which a bug counts as not found.
 const SEEDS: u64 = 2000;

@@ -1,6 +1,6 @@
 //! Pictures of the pages of single modes. They are drawn from the tables of a page, so drawing needs no measurement.
 
-use netsplit_sim::report::chart::{Axis, Chart, Line};
+use netsplit_report::chart::{Axis, Chart, Line};
 
 /// A picture of the table of one section.
 struct Picture {

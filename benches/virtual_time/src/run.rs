@@ -1,10 +1,10 @@
 //! Runs without checkers, and the measurements that reports of several modes share.
 
 use netsplit::{Effect, Kinds, Mode, NodeId, Outcome, Size, Span, Time};
-use netsplit_sim::run::{Run, Verdict, percentile};
-use netsplit_sim::scenario::{Scenario, Source};
-use netsplit_sim::world::runtime::Runtime;
-use netsplit_sim::world::{Observer, RunResult, Traffic, World};
+use netsplit_testbed::run::{Run, Verdict, percentile};
+use netsplit_testbed::scenario::{Scenario, Source};
+use netsplit_testbed::world::runtime::Runtime;
+use netsplit_testbed::world::{Observer, RunResult, Traffic, World};
 
 /// Reads a scenario.
 pub(crate) fn read<M: Mode>(text: String) -> Scenario<M> {

@@ -11,9 +11,9 @@ use std::time::Duration;
 
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use netsplit_async::Async;
-use netsplit_sim::run::Verdict;
-use netsplit_sim::world::runtime::Backend;
 use netsplit_sim::{Source, modes};
+use netsplit_testbed::run::Verdict;
+use netsplit_testbed::world::runtime::Backend;
 
 fn compare(criterion: &mut Criterion) {
     let mut group = criterion.benchmark_group("register");

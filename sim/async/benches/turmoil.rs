@@ -17,9 +17,9 @@ use std::time::Duration;
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use netsplit::{Cluster, Guarantee, OpKind, Operation};
 use netsplit_async::{Async, Node, Operations, Service, expose};
-use netsplit_sim::run::{Runnable, Verdict};
-use netsplit_sim::world::runtime::Backend;
 use netsplit_sim::{Source, modes};
+use netsplit_testbed::run::{Runnable, Verdict};
+use netsplit_testbed::world::runtime::Backend;
 
 use crate::interleaved::{is_test, median, time};
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::support::{counted, done};
+use crate::util::{counted, done};
 use crate::{AcknowledgedWrites, Figure, Findings, Names, Operation};
 
 /// An operation on a bank. Accounts are keys.

@@ -2,7 +2,7 @@
 //!
 //! The counter begins at 0 by default. Jepsen refuses negative adds; here one that may have happened lowers the lower bound.
 
-use crate::support::done;
+use crate::util::done;
 use crate::{AcknowledgedWrites, Findings, Names, Operation};
 
 /// An operation on a counter.

@@ -1,6 +1,6 @@
 //! Maelstrom's echo: every request gets its payload back.
 
-use crate::support::done;
+use crate::util::done;
 use crate::{Findings, Names, Operation};
 
 /// The payload of the request.

@@ -3,7 +3,7 @@
 //! The counter begins at 0 by default. Reads that are not final may return anything.
 
 use crate::subset_sums::SubsetSums;
-use crate::support::{counted, done};
+use crate::util::{counted, done};
 use crate::{AcknowledgedWrites, Figure, Findings, Names, Operation, Outcome};
 
 /// An operation on a counter.

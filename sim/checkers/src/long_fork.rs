@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::support::{Map, counted, done};
+use crate::util::{Map, counted, done};
 use crate::{Findings, Names, Operation};
 
 /// An operation on keys that are written once.

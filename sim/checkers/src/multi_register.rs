@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use crate::linearize::{self, Call, Effect, Verdict};
-use crate::support::{Map, done};
+use crate::util::{Map, done};
 use crate::{AcknowledgedWrites, Findings, Names, Operation};
 
 /// A step of a transaction.

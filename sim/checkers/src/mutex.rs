@@ -3,7 +3,7 @@
 //! The lock is free at first. It has no owner, so any process may release it.
 
 use crate::linearize::{self, Call, Effect, Verdict};
-use crate::support::{counted, done};
+use crate::util::{counted, done};
 use crate::{Findings, Names, Operation, Outcome};
 
 /// An operation on a lock.

@@ -7,7 +7,7 @@
 //! Only the last read that lacks an element matters. So the reads are visited from the last to the first, with the elements that none has
 //! lacked yet. Those are never more than the previous read had, which makes the time linear in the size of the reads.
 
-use crate::support::{Map, counted, done};
+use crate::util::{Map, counted, done};
 use crate::{Figure, Findings, Names, Operation};
 
 /// An operation on a set.

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::support::{counted, done};
+use crate::util::{counted, done};
 use crate::{Findings, Names, Operation, Outcome};
 
 /// An operation on a queue.

@@ -3,7 +3,7 @@
 /// Takes the place of the standard macro in all commands: a user's text stays text, and a closed standard error causes no panic.
 macro_rules! eprintln {
     ($($part:tt)*) => {
-        $crate::cli::stdout::print_error(&format!($($part)*))
+        netsplit_report::output::stdout::print_error(&format!($($part)*))
     };
 }
 
@@ -18,12 +18,10 @@ mod check_store;
 mod ci;
 mod detect_bugs;
 mod determinism;
-pub(crate) mod escapes;
 mod event_pairs;
 mod exit_code;
 mod experiment;
-pub(crate) mod files;
-mod former;
+mod files;
 #[cfg(feature = "help-files")]
 mod help_files;
 mod interrupt;
@@ -33,7 +31,6 @@ mod replay;
 mod run;
 mod shipped;
 mod shrink;
-mod stdout;
 mod stored_failure;
 mod summary;
 mod sweep;
@@ -53,10 +50,12 @@ use netsplit_testbed::modes::AnyMode;
 use netsplit_testbed::scenario::{Source, scenario_seeds};
 
 use self::exit_code::{INVALID, SUCCESS};
-use self::files::{create, file, try_folder, try_reports, try_target, write, wrong};
-use self::stdout::print;
-use crate::report::terminal::for_log;
-use crate::report::{diagnostic, editor_schema, list, manual, schema, verdict};
+use self::files::{file, try_reports};
+use netsplit_report::escapes;
+use netsplit_report::output::stdout::{self, print};
+use netsplit_report::output::{create, replaced, try_folder, try_target, write, wrong};
+use netsplit_report::terminal::for_log;
+use netsplit_report::{diagnostic, editor_schema, list, manual, schema, verdict};
 
 /// A deterministic simulation testbed for replication protocols.
 ///
@@ -215,7 +214,7 @@ fn exit_code_of(done: Result<u8, Report>) -> u8 {
         diagnostic::print(report.as_ref());
         INVALID
     });
-    former::name_the_rest();
+    replaced::name_the_rest();
     match stdout::finish() {
         None => code,
         Some(error) => {

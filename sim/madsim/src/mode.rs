@@ -5,15 +5,15 @@ use std::marker::PhantomData;
 use std::ops::Range;
 
 use netsplit::{BenchProfile, Guarantee, Mode, NodeId, OpKind, RealBug, Span};
-use netsplit_sim::check::Call;
-use netsplit_sim::generate::{BlackBox, Overrides};
-use netsplit_sim::performance::Performance;
-use netsplit_sim::run::{Measured, measure};
-use netsplit_sim::run::{Run, Runnable};
-use netsplit_sim::scenario::{Scenario, ScenarioError};
-use netsplit_sim::world::World;
-use netsplit_sim::world::runtime::{self, Backend};
+use netsplit_checkers::Call;
 use netsplit_sim::{AnyMode, Source};
+use netsplit_testbed::generate::{BlackBox, Overrides};
+use netsplit_testbed::performance::Performance;
+use netsplit_testbed::run::{Measured, measure};
+use netsplit_testbed::run::{Run, Runnable};
+use netsplit_testbed::scenario::{Scenario, ScenarioError};
+use netsplit_testbed::world::World;
+use netsplit_testbed::world::runtime::{self, Backend};
 use serde_json::{Map, Value};
 
 use crate::service::{Guest, Service};

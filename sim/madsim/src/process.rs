@@ -10,7 +10,7 @@ use netsplit::{
 };
 use netsplit_async::Node;
 use netsplit_async::operations::OperationQueue;
-use netsplit_sim::world::runtime::guest::{GuestNode, Mailbox};
+use netsplit_testbed::world::runtime::guest::{GuestNode, Mailbox};
 use rustc_hash::FxHasher;
 
 use crate::service::{Guest, Service};

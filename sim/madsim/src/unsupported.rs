@@ -5,9 +5,9 @@ use std::ops::Range;
 
 use netsplit_format::{former_keys, schema_docs::SchemaDocs};
 use netsplit_sim::Source;
-use netsplit_sim::scenario::ScenarioError;
-use netsplit_sim::scenario::document::Document;
-use netsplit_sim::world::fault::{Facility, FaultKind, KINDS, kinds};
+use netsplit_testbed::scenario::ScenarioError;
+use netsplit_testbed::scenario::document::Document;
+use netsplit_testbed::world::fault::{Facility, FaultKind, KINDS, kinds};
 use toml::de::{DeTable, DeValue};
 use toml::{Spanned, Table, Value};
 
@@ -217,7 +217,7 @@ fn generalize(fault: &mut Table) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use netsplit_sim::report::editor_schema;
+    use netsplit_report::editor_schema;
 
     use super::{CLOCK, faults, reason};
 

@@ -6,9 +6,9 @@ use std::ops::Range;
 use std::rc::Rc;
 
 use netsplit::{NodeId, Span, SpanRange};
+use netsplit_checkers::Call;
 use netsplit_format::source::shell_word;
 use netsplit_testbed::Source;
-use netsplit_testbed::check::Call;
 use netsplit_testbed::performance::Performance;
 use netsplit_testbed::random::Chance;
 use netsplit_testbed::run::{Measured, Run, Runnable, in_progress};

@@ -8,7 +8,7 @@ use std::time::Duration;
 use netsplit::{Span, SpanRange};
 use netsplit_async::hosts;
 use netsplit_async::time::{Instant, sleep, timeout, timeout_at};
-use netsplit_cli::report::diagnostic;
+use netsplit_report::diagnostic;
 use netsplit_testbed::world::director::{self, Order, Orders};
 use netsplit_testbed::world::fault::FaultSpec;
 use netsplit_testbed::{AnyMode, Source};

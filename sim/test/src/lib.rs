@@ -38,7 +38,7 @@ use std::time::Duration;
 pub use netsplit_async::{
     Members, collections, expose, fs, net, random, select, signal, spawn, task, time,
 };
-pub use netsplit_cli::testing::Sweep;
+pub use netsplit_report::testing::Sweep;
 pub use tokio::{io, join, pin, sync, try_join};
 
 pub use self::control::{Control, Fault, Names};

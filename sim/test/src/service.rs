@@ -6,7 +6,7 @@ use netsplit::{
     FaultModel, GeneratorConfig, Guarantee, Membership, Operation, Span, SpanRange, kv,
 };
 use netsplit_async::{Async, Class, Operations, Service, spawn};
-use netsplit_cli::testing::SERVER_ERROR;
+use netsplit_report::testing::SERVER_ERROR;
 use netsplit_testbed::world::current_step;
 use serde::{Deserialize, Serialize};
 

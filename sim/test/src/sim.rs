@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use netsplit_cli::testing::Trial;
+use netsplit_report::testing::Trial;
 use netsplit_testbed::scenario::document::Document;
 use netsplit_testbed::world::runtime::Backend;
 use netsplit_testbed::{AnyMode, Source};

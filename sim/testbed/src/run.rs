@@ -23,24 +23,20 @@ pub use self::measure::{Measured, measure};
 pub use self::summary::{CONSEQUENCES, Summary, served_per_second};
 use self::tested::Tested;
 pub use self::waits::{PartialOutage, Waits};
-use crate::check::Call;
-use crate::check::external::json_lines;
-use crate::check::outage::Outages;
-use crate::check::profile::linearizable_view;
-use crate::check::unchecked::Requirement;
-use crate::check::usage::GuaranteeUsage;
 use crate::faults::FaultSpec;
 use crate::performance::{self, Performance};
 pub use crate::performance::{per_mille, percentile};
+use crate::quality::Service;
 use crate::scenario::{Scenario, ScenarioError, Source};
-use crate::service::Service;
 use crate::world::event_pairs::EventPairs;
 use crate::world::runtime::{self, Backend, Runtime};
 use crate::world::{FaultRecord, Gauges, GracefulStops, StoppedProcess, World};
-
-/// Names of release 0.1.0.
-#[doc(hidden)]
-pub use self::{Runnable as Play, Summary as Tally};
+use netsplit_checkers::Call;
+use netsplit_checkers::outage::Outages;
+use netsplit_checkers::profile::linearizable_view;
+use netsplit_checkers::unchecked::Requirement;
+use netsplit_checkers::usage::GuaranteeUsage;
+use netsplit_workloads::external::json_lines;
 
 /// Verdict on a run, or on all runs of a scenario. In tables it is `pass`, `UNKNOWN` or `FAIL`.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
@@ -258,28 +254,6 @@ pub trait Runnable: Send + Sync {
     /// mode whose events take far longer returns a multiple. It must depend on the run alone, and not on the machine.
     fn weighted_events(&self, run: &Run) -> u64 {
         run.events
-    }
-
-    // Names of release 0.1.0.
-    #[doc(hidden)]
-    fn play(&self, seed: u64, backend: Backend) -> Run {
-        self.run(seed, backend)
-    }
-    #[doc(hidden)]
-    fn play_here(&self, seed: u64) -> Run {
-        self.run_inline(seed)
-    }
-    #[doc(hidden)]
-    fn play_heard(&self, seed: u64, backend: Backend) -> Run {
-        self.run_traced(seed, backend)
-    }
-    #[doc(hidden)]
-    fn sees(&self) -> &[usize] {
-        self.sometimes()
-    }
-    #[doc(hidden)]
-    fn promised(&self) -> Span {
-        self.recovery_timeout()
     }
 }
 

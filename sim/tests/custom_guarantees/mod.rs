@@ -5,11 +5,11 @@ mod store;
 use netsplit::custom_guarantee::Position;
 use netsplit::kv::{Key, Value};
 use netsplit::{ClientHistory, ClientOperation, NodeId, OpId, Outcome, Time};
-use netsplit_sim::explore::shrink::Shrinker;
-use netsplit_sim::run::{Run, Summary, Verdict};
-use netsplit_sim::workloads::transactions::{self, Isolation, Step};
-use netsplit_sim::world::runtime::Backend;
+use netsplit_search::shrink::Shrinker;
 use netsplit_sim::{AnyMode, Source, assert_scenario};
+use netsplit_testbed::run::{Run, Summary, Verdict};
+use netsplit_testbed::world::runtime::Backend;
+use netsplit_workloads::typed::transactions::{self, Isolation, Step};
 
 use self::store::{Request, Response, Store};
 

@@ -12,8 +12,8 @@ use netsplit::{
     Judgement, Mode, Never, NodeClass, NodeId, Now, OpArgs, OpId, OpKind, Operation, Outbox,
     Process, Protocol, RetryingClient, RetryingProtocol, Size, Span, SpanRange,
 };
-use netsplit_sim::workloads::transactions::{Isolation, Step};
-use netsplit_sim::workloads::{counter, set, transactions};
+use netsplit_workloads::typed::transactions::{Isolation, Step};
+use netsplit_workloads::typed::{counter, set, transactions};
 use serde::{Deserialize, Serialize};
 
 const INTERVAL: Span = Span::millis(200);

@@ -1,7 +1,7 @@
 //! The fault log that checkers get: which nodes and links had a fault, and when.
 
 use netsplit::{NodeId, Span, Time};
-use netsplit_sim::check::fault_log::Scope;
+use netsplit_checkers::fault_log::Scope;
 
 use super::trace;
 

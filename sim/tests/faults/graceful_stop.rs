@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use netsplit_sim::run::Summary;
-use netsplit_sim::world::runtime::Backend;
+use netsplit_testbed::run::Summary;
+use netsplit_testbed::world::runtime::Backend;
 
 use super::trace::{Trace, error, read, servers, simulate};
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use netsplit_sim::world::runtime::Backend;
+use netsplit_testbed::world::runtime::Backend;
 
 use super::trace::{Trace, error, read, servers, simulate};
 

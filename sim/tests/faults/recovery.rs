@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use netsplit_sim::scenario::schema_docs::SchemaDocs;
+use netsplit_testbed::scenario::schema_docs::SchemaDocs;
 
 use super::trace::{Trace, error, fault_log, servers, simulate};
 use crate::fault_lists::{self, key_of};

@@ -2,13 +2,13 @@
 
 use std::ops::Range;
 
-use netsplit_sim::check::fault_log::FaultLog;
+use netsplit_checkers::fault_log::FaultLog;
+use netsplit_report::trace::TraceFilter;
 use netsplit_sim::modes;
-use netsplit_sim::report::trace::TraceFilter;
-use netsplit_sim::run::Runnable;
-use netsplit_sim::scenario::{Scenario, ScenarioError};
-use netsplit_sim::world::World;
-use netsplit_sim::world::runtime::Runtime;
+use netsplit_testbed::run::Runnable;
+use netsplit_testbed::scenario::{Scenario, ScenarioError};
+use netsplit_testbed::world::World;
+use netsplit_testbed::world::runtime::Runtime;
 
 use super::test_process::Probe;
 use crate::trace_util::source;

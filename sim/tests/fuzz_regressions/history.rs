@@ -1,8 +1,8 @@
 //! Recorded histories in EDN, JSON lines or a log: any text is checked or rejected.
 
+use netsplit_report::diagnostic;
 use netsplit_sim::Source;
-use netsplit_sim::check::external::{CheckOptions, HistoryModel, Model, check, check_with};
-use netsplit_sim::report::diagnostic;
+use netsplit_workloads::external::{CheckOptions, HistoryModel, Model, check, check_with};
 
 /// Limit of visited states, so that a hard history ends in time.
 const BUDGET: u64 = 2_000;

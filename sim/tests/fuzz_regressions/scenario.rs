@@ -1,8 +1,8 @@
 //! Scenario files: any text is a scenario, or gives an error with its location.
 
+use netsplit_report::diagnostic;
 use netsplit_sim::Source;
 use netsplit_sim::modes::{SHIPPED, read};
-use netsplit_sim::report::diagnostic;
 
 /// Reads a text as a scenario.
 pub(crate) fn holds(text: &str) {

@@ -9,7 +9,7 @@ mod sibling_quorum;
 
 use netsplit::NodeId;
 use netsplit::small_world::{Bounds, Often};
-use netsplit_sim::small_world::{SearchLimits, SearchResult, explore, explore_with_bug};
+use netsplit_testbed::model_check::{SearchLimits, SearchResult, explore, explore_with_bug};
 use sender::{Numbers, numbers};
 
 /// More states than any of these models has.

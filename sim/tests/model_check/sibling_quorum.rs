@@ -11,7 +11,7 @@ use netsplit::sibling_quorum::{
 };
 use netsplit::small_world::{Bounds, Next, Often, Question, SmallWorld};
 use netsplit::{Cluster, Config, InvariantViolation, NodeId};
-use netsplit_sim::small_world::explore;
+use netsplit_testbed::model_check::explore;
 use rustc_hash::FxBuildHasher;
 
 use super::{LIMITS, violation};

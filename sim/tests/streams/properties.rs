@@ -14,8 +14,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use netsplit_sim::report::trace::TraceFilter;
-use netsplit_sim::world::runtime::Backend;
+use netsplit_report::trace::TraceFilter;
+use netsplit_testbed::world::runtime::Backend;
 use proptest::prelude::*;
 
 use super::trace::{Trace, read};

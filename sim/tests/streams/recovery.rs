@@ -1,7 +1,7 @@
 //! Streams in the recovery phase; and determinism.
 
-use netsplit_sim::report::trace::{self, TraceFilter};
-use netsplit_sim::world::runtime::Backend;
+use netsplit_report::trace::{self, TraceFilter};
+use netsplit_testbed::world::runtime::Backend;
 
 use super::trace::{read, simulate};
 

@@ -2,9 +2,9 @@
 
 use std::ops::Range;
 
+use netsplit_report::trace::TraceFilter;
 use netsplit_sim::modes;
-use netsplit_sim::report::trace::TraceFilter;
-use netsplit_sim::run::Runnable;
+use netsplit_testbed::run::Runnable;
 
 use super::test_process::Pipes;
 pub(crate) use crate::trace_util::Trace;

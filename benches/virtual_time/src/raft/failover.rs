@@ -3,7 +3,7 @@
 use netsplit::raft::log::Index;
 use netsplit::raft::{Event, Raft, Response, Server};
 use netsplit::{Effect, NodeId, Outcome, Span, Time, kv};
-use netsplit_sim::world::Observer;
+use netsplit_testbed::world::Observer;
 
 use crate::run::{cells, millis, read, run};
 

@@ -3,7 +3,7 @@
 use netsplit::raft::log::Index;
 use netsplit::raft::{Message, Raft, Server};
 use netsplit::{Effect, NodeId, Time};
-use netsplit_sim::world::{Observer, Traffic};
+use netsplit_testbed::world::{Observer, Traffic};
 
 use crate::run::{count, read, run};
 

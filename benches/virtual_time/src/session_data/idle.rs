@@ -1,7 +1,7 @@
 //! Traffic between servers while no client changes anything.
 
 use netsplit::{Span, Time};
-use netsplit_sim::world::Traffic;
+use netsplit_testbed::world::Traffic;
 
 use super::observer::observe;
 

@@ -7,7 +7,7 @@ use netsplit::session_data::SessionData;
 use netsplit::session_data::message::{ClientRequest, Message};
 use netsplit::session_data::server::Server;
 use netsplit::{Effect, Input, Kinds, NodeId, Span, Time};
-use netsplit_sim::world::{Observer, Traffic};
+use netsplit_testbed::world::{Observer, Traffic};
 
 use crate::run::{count, read, run};
 

@@ -7,8 +7,8 @@ use std::thread::available_parallelism;
 
 use netsplit::Span;
 use netsplit::session_data::SessionData;
-use netsplit_sim::explore::in_order;
-use netsplit_sim::run::{Run, Runnable, percentile};
+use netsplit_search::in_order;
+use netsplit_testbed::run::{Run, Runnable, percentile};
 
 use crate::run::{read, seconds};
 

@@ -1,7 +1,7 @@
 //! A large registry: a third of its session servers is partitioned for longer than leases last.
 
 use netsplit::session_data::SessionData;
-use netsplit_sim::run::Runnable;
+use netsplit_testbed::run::Runnable;
 
 use super::observer::sum_of_sessions;
 use crate::run::{read, seconds, verdict};

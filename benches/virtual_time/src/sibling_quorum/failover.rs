@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use netsplit::sibling_quorum::SiblingQuorum;
 use netsplit::{Outcome, Span, Time};
-use netsplit_sim::world::RunResult;
+use netsplit_testbed::world::RunResult;
 
 use super::observer::{ReplicaObserver, observe};
 

@@ -2,7 +2,7 @@
 
 use netsplit::sibling_quorum::{Payload, Request, Server, SiblingQuorum};
 use netsplit::{Effect, Input, NodeId, Span, Time};
-use netsplit_sim::world::{Observer, RunResult};
+use netsplit_testbed::world::{Observer, RunResult};
 
 use crate::run::{EventRecorder, read, run};
 

@@ -6,7 +6,7 @@ use netsplit::sticky_session::StickySession;
 use netsplit::sticky_session::message::{ClientMessage, Message};
 use netsplit::sticky_session::server::Server;
 use netsplit::{Input, NodeId, Time};
-use netsplit_sim::world::Observer;
+use netsplit_testbed::world::Observer;
 
 /// Observer of the clients of server `s1`, which crashes.
 pub(crate) struct ReconnectObserver {

@@ -9,7 +9,7 @@ use netsplit::zone_sync::{
     Content, FrameKind, Message, Module, Node, Record, Stamp, Timer, Zone, ZoneSync, decode,
 };
 use netsplit::{Bug, InjectedBug, Input, NodeId, Now, Outbox, Process, Span, Time};
-use netsplit_sim::world::Observer;
+use netsplit_testbed::world::Observer;
 
 use crate::run::{read, run};
 

@@ -6,7 +6,7 @@
 //! one, at which a consumer goes on. Kafka does both.
 
 use super::{History, Input, Output};
-use crate::support::{Map, done};
+use crate::util::{Map, done};
 use crate::{Findings, Names};
 
 /// The commits of one offset that did not fail: the position of each invocation, and that of the latest response up to it.

@@ -19,7 +19,7 @@ struct Dependency {
 pub(super) fn check(history: &History, logs: &Logs, names: &dyn Names, findings: &mut Findings) {
     let mut outgoing = vec![Vec::new(); history.len()];
     let mut waiting = vec![0_usize; history.len()];
-    for (poller, operation, _) in crate::support::done(history) {
+    for (poller, operation, _) in crate::util::done(history) {
         for (key, _, value) in polled(operation) {
             if let Some(sender) = logs.sender(key, value)
                 && sender != poller

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Bound::Excluded;
 
 use super::{History, Options, Step, polled, sends, steps};
-use crate::support::{counted, done};
+use crate::util::{counted, done};
 use crate::{Findings, Names};
 
 /// All that is known of one value in one log. Operations are given by their index.

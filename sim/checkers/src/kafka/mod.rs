@@ -8,7 +8,7 @@ mod cycles;
 mod logs;
 mod order;
 
-use crate::support::done;
+use crate::util::done;
 use crate::{Findings, Names, Operation};
 
 /// An operation of a client.

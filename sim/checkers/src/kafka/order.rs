@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::logs::Logs;
 use super::{History, Input, Options, Step, batches, polled, sends, steps};
-use crate::support::Map;
+use crate::util::Map;
 use crate::{Findings, Names, Outcome};
 
 /// An offset, and the index of the operation that reached it.

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use super::{Call, Effect, spend};
-use crate::support::Map;
+use crate::util::Map;
 
 /// Unknown calls with the same effect.
 pub(super) struct Pool<'a> {

@@ -5,7 +5,7 @@ use std::rc::Rc;
 
 use super::plan::Plan;
 use super::{Call, Effect, Verdict, is_refuted, spend};
-use crate::support::Map;
+use crate::util::Map;
 
 /// Steps that a configuration costs, beside its lists.
 const STEPS_PER_CONFIGURATION: usize = 48;

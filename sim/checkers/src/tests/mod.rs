@@ -1,6 +1,7 @@
 //! Each checker against a brute-force search on small histories, and a history for each anomaly.
 
 mod counters;
+mod guarantees;
 mod kafka;
 mod linearizable;
 mod sets;

@@ -10,12 +10,12 @@ use netsplit_testbed::modes;
 use netsplit_testbed::run::Runnable;
 use netsplit_testbed::scenario::Source;
 
-use super::files::move_to;
 use super::{Testbed, print, write, wrong};
-use crate::explore::settings::Origin;
-use crate::report::fresh_thread::on_fresh_thread;
-use crate::report::trace::{self, TraceFilter};
-use crate::report::{timeline, verdict};
+use netsplit_report::fresh_thread::on_fresh_thread;
+use netsplit_report::output::move_to;
+use netsplit_report::trace::{self, TraceFilter};
+use netsplit_report::{timeline, verdict};
+use netsplit_search::settings::Origin;
 
 const SCENARIO: &str = "scenario.toml";
 const TRACE: &str = "trace.txt";

@@ -5,16 +5,16 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use miette::Report;
-use netsplit_testbed::check::external::InputLimit;
 use netsplit_testbed::scenario::scenario_seeds;
+use netsplit_workloads::external::InputLimit;
 
 use super::bench_report::FIGURES;
 use super::exit_code::{SUCCESS, VIOLATION};
 use super::experiment::ExperimentArgs;
 use super::{Testbed, print, progress, threads};
-use crate::bench::selection::Selection;
-use crate::bench::{Results, baseline};
-use crate::report::counted;
+use netsplit_report::counted;
+use netsplit_search::bench::selection::Selection;
+use netsplit_search::bench::{Results, baseline};
 
 #[derive(Args)]
 pub(super) struct BenchArgs {

@@ -5,19 +5,20 @@ use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
 use miette::Report;
-use netsplit_testbed::check::external::InputLimit;
 use netsplit_testbed::run::Runnable;
+use netsplit_workloads::external::InputLimit;
 
 use super::bench::BenchArgs;
 use super::exit_code::{INVALID, SUCCESS, UNKNOWN, VIOLATION};
 use super::experiment::terminal_width;
-use super::interrupt::{self, lock};
+use super::interrupt;
 use super::{Testbed, files, print, progress, threads};
-use crate::bench::sustainable::{self, IGNORED_KEYS, MOST_OPERATIONS, Sustainable};
 use crate::experiment::gate::Baseline;
 use crate::experiment::{Experiment, Row, table};
-use crate::explore::{Job, in_order_until};
-use crate::report::diagnostic;
+use netsplit_report::diagnostic;
+use netsplit_report::output::lock;
+use netsplit_search::bench::sustainable::{self, IGNORED_KEYS, MOST_OPERATIONS, Sustainable};
+use netsplit_search::{Job, in_order_until};
 
 /// Default of `--tolerance`.
 const TOLERANCE: f64 = 0.05;

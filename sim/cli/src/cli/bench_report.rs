@@ -7,9 +7,9 @@ use netsplit_testbed::modes::AnyMode;
 
 use super::exit_code::SUCCESS;
 use super::{Testbed, print, write};
-use crate::bench::Results;
-use crate::report::chart::NotDrawn;
-use crate::report::throughput;
+use netsplit_report::chart::NotDrawn;
+use netsplit_report::throughput;
+use netsplit_search::bench::Results;
 
 /// Name of the results in a folder of reports.
 pub(super) const FIGURES: &str = "throughput.json";

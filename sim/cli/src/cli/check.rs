@@ -5,17 +5,17 @@ use std::sync::Mutex;
 
 use clap::Args;
 use miette::Report;
-use netsplit_testbed::check::CheckResult;
-use netsplit_testbed::check::external::{self, CheckOptions};
+use netsplit_checkers::CheckResult;
 use netsplit_testbed::scenario::ScenarioError;
+use netsplit_workloads::external::{self, CheckOptions};
 
 use super::check_inputs::{self, Input};
 use super::check_options::{ModelArgs, model_hint};
 use super::exit_code::{INVALID, SUCCESS, UNKNOWN, VIOLATION};
 use super::stdout::print;
 use super::{files, interrupt};
-use crate::report::diagnostic;
-use crate::report::history::{self, Checked, Status};
+use netsplit_report::diagnostic;
+use netsplit_report::history::{self, Checked, Status};
 
 /// Largest number of histories that a page shows in detail.
 const MOST_ON_PAGE: usize = 50;
@@ -60,7 +60,8 @@ pub(super) fn run(args: &CheckArgs) -> Result<u8, Report> {
                 is_closed: true,
                 ..Progress::default()
             };
-            let progress = std::mem::replace(&mut *interrupt::lock(&progress), closed);
+            let progress =
+                std::mem::replace(&mut *netsplit_report::output::lock(&progress), closed);
             report(args, inputs.len(), &progress)
         },
     )
@@ -75,7 +76,7 @@ fn check_all(args: &CheckArgs, inputs: &[Input], progress: &Mutex<Progress>) {
     for input in inputs.iter().take_while(|_| !interrupt::asked()) {
         let has_room = args.html.is_some() && failing < MOST_ON_PAGE;
         let (checked, details) = check_one(input, &options, has_room, is_list);
-        let mut progress = interrupt::lock(progress);
+        let mut progress = netsplit_report::output::lock(progress);
         if progress.is_closed {
             return;
         }
@@ -176,9 +177,13 @@ fn report(args: &CheckArgs, total: usize, progress: &Progress) -> Result<u8, Rep
         Some(Status::Holds) | None => SUCCESS,
     };
     let lines = || String::from_iter(checked.iter().map(|it| it.json.as_str()));
-    let json = args.json.as_ref().map(|path| files::write(path, &lines()));
+    let json = args
+        .json
+        .as_ref()
+        .map(|path| netsplit_report::output::write(path, &lines()));
     let html = args.html.as_ref();
-    let html = html.map(|path| files::write(path, &history::page(checked, total)));
+    let html =
+        html.map(|path| netsplit_report::output::write(path, &history::page(checked, total)));
     json.transpose().and(html.transpose())?;
     interrupt::reported(code);
     Ok(code)

@@ -5,11 +5,12 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use miette::Report;
-use netsplit_testbed::check::external::{InputLimit, TestSettings};
 use netsplit_testbed::scenario::Source;
+use netsplit_workloads::external::{InputLimit, TestSettings};
 
-use super::{check_store, files, former};
-use crate::report::history::is_json_result;
+use super::{check_store, files};
+use netsplit_report::history::is_json_result;
+use netsplit_report::output::replaced;
 
 /// Files in which a run of Jepsen has the same history, the best first.
 const RUN_HISTORIES: [&str; 4] = [
@@ -157,7 +158,8 @@ impl Found {
             let name = name(path);
             if !path.is_dir() {
                 let is_of_run = RUN_HISTORIES.contains(&&*name) || RUN_FILES.contains(&&*name);
-                if !is_of_run && is_named_as_history(path) && !is_json_result(&former::head(path)) {
+                if !is_of_run && is_named_as_history(path) && !is_json_result(&replaced::head(path))
+                {
                     self.add(path);
                 }
             } else if path.is_symlink() {
@@ -222,7 +224,7 @@ pub(super) fn refuse_as_target(target: &Path, arguments: &[PathBuf]) -> Result<(
     if target == Path::new("-") || !target.is_file() {
         return Ok(());
     }
-    let head = former::head(target).to_lowercase();
+    let head = replaced::head(target).to_lowercase();
     let has_events = ["invoke", ":type", "\"type\"", "\"input\""].map(|it| head.contains(it));
     let is_text_of_history = has_events.contains(&true) && !is_json_result(&head);
     let is_json = name(target).contains(".json") && !name(target).ends_with(".gz");

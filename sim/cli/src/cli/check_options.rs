@@ -4,8 +4,8 @@ use std::ffi::OsStr;
 
 use clap::builder::{PossibleValue, TypedValueParser};
 use clap::{Arg, Args, Command};
-use netsplit_testbed::check::BUDGET;
-use netsplit_testbed::check::external::{CheckOptions, HistoryModel, InitialValue};
+use netsplit_checkers::BUDGET;
+use netsplit_workloads::external::{CheckOptions, HistoryModel, InitialValue};
 
 const REGISTERS: &str = "Registers and keys";
 const TRANSACTIONS: &str = "Transactions (list-append, rw-register)";

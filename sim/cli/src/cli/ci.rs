@@ -8,9 +8,10 @@ use netsplit_format::diagnostic;
 use netsplit_testbed::run::{Runnable, Summary, Verdict};
 use netsplit_testbed::world::runtime::Backend;
 
-use super::files::{refuse_toml, write_placeholder};
+use super::files::refuse_toml;
 use super::{Testbed, write};
-use crate::report::{ci, results};
+use netsplit_report::output::write_placeholder;
+use netsplit_report::{ci, results};
 
 #[derive(Args)]
 pub(super) struct CiArgs {

@@ -12,15 +12,16 @@ use netsplit_testbed::generate::Overrides;
 use netsplit_testbed::modes::AnyMode;
 
 use super::exit_code::{SUCCESS, UNKNOWN, VIOLATION};
-use super::interrupt::{self, lock};
+use super::interrupt;
 use super::sweep::{BlackBoxArgs, known_bug};
 use super::{Testbed, print, threads, write};
-use crate::explore::bug_detection::{self, Detection};
-use crate::explore::convictions::Trial;
-use crate::explore::generator::{Generator, flags};
-use crate::explore::shrink::Shrinker;
-use crate::report::verdict::BUILD;
-use crate::report::{self, counted};
+use netsplit_report::counted;
+use netsplit_report::output::lock;
+use netsplit_report::verdict::BUILD;
+use netsplit_search::bug_detection::{self, Detection};
+use netsplit_search::convictions::Trial;
+use netsplit_search::generator::{Generator, flags};
+use netsplit_search::shrink::Shrinker;
 
 #[derive(Args)]
 pub(super) struct DetectBugsArgs {
@@ -103,7 +104,10 @@ fn count_convictions(
                 has_missed |= found.count() == 0;
                 bugs.push((bug, found));
             }
-            args.put_page(*mode, &report::convictions::render(&trial, only, &bugs))?;
+            args.put_page(
+                *mode,
+                &netsplit_report::convictions::render(&trial, only, &bugs),
+            )?;
         }
         Ok(if has_missed { VIOLATION } else { SUCCESS })
     };
@@ -163,7 +167,7 @@ impl Testbed<'_> {
             if !is_whole {
                 // A page in the folder has all bugs of its mode.
                 if !found.detections.is_empty() {
-                    print(&report::bug_detection::render_with_flags(
+                    print(&netsplit_report::bug_detection::render_with_flags(
                         (found.mode, &flags(args.black_box.checks())),
                         bug,
                         &found.detections,
@@ -228,8 +232,13 @@ impl Testbed<'_> {
             }
             let detections = std::mem::take(&mut lock(found).detections);
             let command = (mode.name(), &*flags(args.black_box.checks()));
-            let page =
-                report::bug_detection::render_with_flags(command, bug, &detections, seeds, "");
+            let page = netsplit_report::bug_detection::render_with_flags(
+                command,
+                bug,
+                &detections,
+                seeds,
+                "",
+            );
             args.put_page(*mode, &page)?;
         }
         Ok(())

@@ -12,9 +12,9 @@ use netsplit_testbed::world::runtime::Backend;
 
 use super::escapes::{self, Found, Kind};
 use super::interrupt;
-use crate::explore::{Job, in_order};
-use crate::report::fresh_thread::on_fresh_thread;
-use crate::report::trace::{self, TraceFilter};
+use netsplit_report::fresh_thread::on_fresh_thread;
+use netsplit_report::trace::{self, TraceFilter};
+use netsplit_search::{Job, in_order};
 
 /// Lines shown before the first difference.
 const CONTEXT: usize = 4;
@@ -189,7 +189,7 @@ fn difference(scenario: &dyn Runnable, seed: u64, backend: Backend) -> String {
     let causes = scenario
         .program()
         .map_or(USUAL_CAUSES, |_| CAUSES_IN_PROGRAMS);
-    first_difference(&crate::report::terminal::for_log(&here), &there) + "\n" + causes
+    first_difference(&netsplit_report::terminal::for_log(&here), &there) + "\n" + causes
 }
 
 /// This program, and the arguments with which it replays the scenario on its standard input.
@@ -247,7 +247,7 @@ fn output_of(mut child: Child) -> io::Result<Output> {
     let stderr = thread::Builder::new().spawn(|| all_of(stderr))?;
     let stdout = all_of(stdout)?;
     let stderr = stderr.join().unwrap_or_else(|_| Ok(Vec::new()))?;
-    let status = interrupt::lock(&child).wait()?;
+    let status = netsplit_report::output::lock(&child).wait()?;
     Ok(Output {
         status,
         stdout,

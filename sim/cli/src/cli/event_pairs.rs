@@ -27,7 +27,7 @@ pub(super) fn report(events: &[&str], pairs: &EventPairs) -> String {
             lines.push(format!("  {}: {}", events[*first], names(&never)));
         }
     }
-    let pairs = crate::report::counted(seen.len() * seen.len(), "pair");
+    let pairs = netsplit_report::counted(seen.len() * seen.len(), "pair");
     lines.insert(
         0,
         format!("{met} of {pairs} of events happened within {MEETING}; never behind"),

@@ -9,7 +9,7 @@ use netsplit_testbed::scenario::Source;
 
 use super::{Testbed, stdout, write};
 use crate::experiment::{Experiment, csv, json, page};
-use crate::explore::settings::{Cell, Matrix};
+use netsplit_search::settings::{Cell, Matrix};
 
 #[derive(Args)]
 pub(super) struct OptionArgs {

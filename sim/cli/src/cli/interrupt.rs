@@ -7,11 +7,12 @@ use std::io;
 use std::process::{self, Child};
 use std::sync::atomic::{AtomicBool, AtomicU8, AtomicUsize, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError};
-use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, LazyLock, Mutex, Weak};
 use std::thread;
 use std::time::Duration;
 
 use miette::Report;
+use netsplit_report::output::{lock, postpone_exit};
 use netsplit_testbed::run::in_progress;
 use netsplit_testbed::world::runtime;
 use signal_hook::consts::{SIGINT, SIGTERM};
@@ -38,8 +39,6 @@ static COMMANDS: AtomicUsize = AtomicUsize::new(0);
 static IS_UNREPORTED: AtomicBool = AtomicBool::new(false);
 /// Exit code if the process is ended.
 static CODE: AtomicU8 = AtomicU8::new(UNKNOWN);
-/// Held while a file is replaced.
-static WRITING: Mutex<()> = Mutex::new(());
 /// Processes that would outlive this one.
 static CHILDREN: Mutex<Vec<Weak<Mutex<Child>>>> = Mutex::new(Vec::new());
 /// Temporary folders that would stay behind.
@@ -77,11 +76,6 @@ struct Signals {
     is_ending: Arc<AtomicBool>,
 }
 
-/// Locks a mutex, also after a panic of its holder.
-pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 /// Ends the process if a command goes on after a signal, or at a second one.
 fn watch(signals: &Signals) {
     let mut ticks = 0_u32;
@@ -105,7 +99,7 @@ fn watch(signals: &Signals) {
 
 /// Ends the process between two files, and names the runs that it abandons.
 fn exit(code: u8) -> ! {
-    let _no_file_is_half_written = lock(&WRITING);
+    let _no_file_is_half_written = postpone_exit();
     for run in in_progress::all().iter().filter_map(Weak::upgrade) {
         eprintln!(
             "{}, seed {}, was still running, and is abandoned",
@@ -190,11 +184,6 @@ pub(super) fn reported(code: u8) {
         Ordering::SeqCst,
     );
     IS_UNREPORTED.store(false, Ordering::SeqCst);
-}
-
-/// Keeps a first signal from ending the process until the result is dropped.
-pub(super) fn postpone() -> MutexGuard<'static, ()> {
-    lock(&WRITING)
 }
 
 /// Ties a child to this process: if a signal ends this one, the child is killed.

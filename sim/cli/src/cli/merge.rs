@@ -21,12 +21,12 @@ use rustc_hash::FxBuildHasher;
 use super::exit_code::{SUCCESS, UNKNOWN, VIOLATION};
 use super::summary::SweepSummary;
 use super::{Testbed, print, stored_failure, threads, try_folder, try_reports, write};
-use crate::explore::failure_groups::{FailureGroup, FailureGroups};
-use crate::explore::generator::flags;
-use crate::explore::plan::Plans;
-use crate::explore::result_lines;
-use crate::explore::sweep::SeedResult;
-use crate::report::{list_item, markdown};
+use netsplit_report::{list_item, markdown};
+use netsplit_search::failure_groups::{FailureGroup, FailureGroups};
+use netsplit_search::generator::flags;
+use netsplit_search::plan::Plans;
+use netsplit_search::result_lines;
+use netsplit_search::sweep::SeedResult;
 
 /// Seeds with several digests that are listed.
 const LISTED: usize = 10;

@@ -20,12 +20,12 @@ use self::summary::summary;
 use super::exit_code::code;
 use super::{Testbed, print, threads, write};
 use crate::experiment::table;
-use crate::explore::figures::Figures;
-use crate::explore::moment::Curve;
-use crate::explore::shrink::Shrinker;
-use crate::report::fresh_thread::on_fresh_thread;
-use crate::report::trace::{self, TraceFilter};
-use crate::report::{TimeRange, steps, timeline};
+use netsplit_report::fresh_thread::on_fresh_thread;
+use netsplit_report::trace::{self, TraceFilter};
+use netsplit_report::{TimeRange, steps, timeline};
+use netsplit_search::figures::Figures;
+use netsplit_search::moment::Curve;
+use netsplit_search::shrink::Shrinker;
 
 #[derive(Args)]
 pub(super) struct ReplayArgs {

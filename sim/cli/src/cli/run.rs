@@ -6,21 +6,22 @@ use std::path::PathBuf;
 use std::sync::Mutex;
 
 use clap::Args;
+use clap::builder::{PossibleValuesParser, TypedValueParser as _};
 use miette::Report;
+use netsplit_report::escapes::Kind;
 use netsplit_testbed::run::{Run, Runnable, Summary, Verdict};
 use netsplit_testbed::scenario::scenario_seeds;
 use netsplit_testbed::world::runtime::Backend;
 
 use super::exit_code::{INVALID, code};
 use super::experiment::{ExperimentArgs, Scenarios, terminal_width};
-use super::interrupt::lock;
-use super::{Testbed, ci, determinism, escapes, interrupt, one_seed, print, progress, threads};
+use super::{Testbed, ci, determinism, interrupt, one_seed, print, progress, threads};
 use crate::experiment::{Experiment, Row, table};
-use crate::explore;
-use crate::explore::figures::Figures;
-use crate::explore::settings::{Cell, Matrix};
-use crate::report::ci::{Missing, Skipped};
-use crate::report::{diagnostic, overview, tested, verdict};
+use netsplit_report::ci::{Missing, Skipped};
+use netsplit_report::output::lock;
+use netsplit_report::{diagnostic, overview, tested, verdict};
+use netsplit_search::figures::Figures;
+use netsplit_search::settings::{Cell, Matrix};
 
 /// Number of scenarios up to which `run` also tells what clients lost, and how writes are replicated.
 const FEW: usize = 3;
@@ -56,10 +57,11 @@ pub(super) struct RunArgs {
     #[arg(
         long,
         value_name = "KINDS",
+        value_parser = PossibleValuesParser::new(Kind::NAMED.map(|it| it.0)).try_map(|it| Kind::named(&it)),
         value_delimiter = ',',
         requires = "check_determinism"
     )]
-    allow_escape: Vec<escapes::Kind>,
+    allow_escape: Vec<Kind>,
     /// Number of threads. Default: all cores.
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
     jobs: Option<u16>,
@@ -190,7 +192,7 @@ impl Testbed<'_> {
         args: &RunArgs,
     ) -> Result<u8, Report> {
         let of = |scenario: &dyn Runnable| args.seeds().unwrap_or_else(|| scenario.seeds());
-        let jobs: Vec<explore::Job> = (0..)
+        let jobs: Vec<netsplit_search::Job> = (0..)
             .zip(scenarios)
             .flat_map(|(place, scenario)| of(&**scenario).map(move |seed| (place, seed)))
             .collect();
@@ -354,7 +356,7 @@ impl Testbed<'_> {
 /// Makes all runs, and shows the row of each scenario as soon as its runs are done.
 fn make_runs<'a>(
     scenarios: &'a [Box<dyn Runnable>],
-    jobs: &[explore::Job],
+    jobs: &[netsplit_search::Job],
     args: &RunArgs,
     live: &Live,
     made: &Mutex<Made<'a>>,
@@ -376,7 +378,10 @@ fn make_runs<'a>(
     };
     let make = |job: usize| {
         let (place, seed) = jobs[job];
-        (place, explore::timed(|| run(&*scenarios[place], seed)))
+        (
+            place,
+            netsplit_search::timed(|| run(&*scenarios[place], seed)),
+        )
     };
     let take = |(place, result): (usize, _)| {
         let (scenario, mut made) = (&*scenarios[place], lock(made));
@@ -389,7 +394,7 @@ fn make_runs<'a>(
         }
         ControlFlow::Continue(())
     };
-    explore::in_order_until(
+    netsplit_search::in_order_until(
         &interrupt::asked,
         jobs.len(),
         threads(args.jobs),
@@ -402,7 +407,7 @@ fn make_runs<'a>(
 /// Repeats runs in fresh processes. Returns what they show, and the reason if not all were repeated.
 fn repeat(
     scenarios: &[Box<dyn Runnable>],
-    jobs: &[explore::Job],
+    jobs: &[netsplit_search::Job],
     runs: &[Run],
     args: &RunArgs,
 ) -> (determinism::Checked, Option<String>) {

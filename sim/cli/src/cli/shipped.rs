@@ -12,12 +12,11 @@ use netsplit_testbed::world::runtime::Backend;
 
 use super::exit_code::{INVALID, SUCCESS, code};
 use super::files::FOLDER;
-use super::interrupt::lock;
 use super::run::print_errors;
 use super::{Testbed, interrupt, print, progress, threads};
-use crate::explore;
-use crate::explore::settings::Matrix;
-use crate::report::{counted, overview, verdict};
+use netsplit_report::output::lock;
+use netsplit_report::{counted, overview, verdict};
+use netsplit_search::settings::Matrix;
 
 /// Budget of events for all shipped scenarios: a minute and a half on two slow cores at 250,000 events a second each.
 const BUDGET: u64 = 40_000_000;
@@ -43,7 +42,16 @@ impl Testbed<'_> {
         let made = Mutex::default();
         let (asked, done) = (&interrupt::asked, || bar.inc(1));
         interrupt::abandonable(
-            || explore::budget::within_until(asked, &scenarios, BUDGET, threads(None), done, &made),
+            || {
+                netsplit_search::budget::within_until(
+                    asked,
+                    &scenarios,
+                    BUDGET,
+                    threads(None),
+                    done,
+                    &made,
+                )
+            },
             |_| {
                 // The lock keeps abandoned runs out.
                 let runs = lock(&made);

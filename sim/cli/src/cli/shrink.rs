@@ -15,9 +15,9 @@ use netsplit_testbed::world::runtime::Backend;
 
 use super::exit_code::{INVALID, SUCCESS, UNKNOWN};
 use super::{Testbed, interrupt, print, threads, write};
-use crate::explore::shrink::{Failure, Shrinker, USUAL_EVENTS};
-use crate::report::counted;
-use crate::report::fresh_thread::on_fresh_thread;
+use netsplit_report::counted;
+use netsplit_report::fresh_thread::on_fresh_thread;
+use netsplit_search::shrink::{Failure, Shrinker, USUAL_EVENTS};
 
 /// Time for which a run is repeated to check its determinism.
 const REPEAT_TIME: Duration = Duration::from_secs(1);
@@ -136,12 +136,14 @@ impl Testbed<'_> {
             super::try_target(path)?;
         }
         let so_far = Mutex::new(None);
-        let note = |failure: &Failure| *interrupt::lock(&so_far) = Some(failure.source().text);
+        let note = |failure: &Failure| {
+            *netsplit_report::output::lock(&so_far) = Some(failure.source().text)
+        };
         interrupt::abandonable(
             || self.search_smallest(&source, args, &note),
             |ended| {
                 let found = ended.transpose()?.unwrap_or_else(|| {
-                    let text = interrupt::lock(&so_far).take();
+                    let text = netsplit_report::output::lock(&so_far).take();
                     match text {
                         Some(_) => eprintln!("interrupted: this is the smallest scenario so far"),
                         None => eprintln!("interrupted before a run has failed"),

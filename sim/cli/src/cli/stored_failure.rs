@@ -5,7 +5,7 @@ use std::path::Path;
 use miette::Report;
 use netsplit_testbed::scenario::Source;
 
-use crate::explore::result_lines;
+use netsplit_search::result_lines;
 
 /// Failing seeds that an error lists.
 const LISTED: usize = 10;

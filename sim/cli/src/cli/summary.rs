@@ -6,9 +6,9 @@ use netsplit_testbed::world::event_pairs::EventPairs;
 use netsplit_testbed::world::{GracefulStops, RECOVERS};
 
 use super::exit_code::{SUCCESS, UNKNOWN, VIOLATION};
-use crate::explore::coverage::Coverage;
-use crate::explore::sweep::SeedResult;
-use crate::report::counted;
+use netsplit_report::counted;
+use netsplit_search::coverage::Coverage;
+use netsplit_search::sweep::SeedResult;
 
 /// Failing seeds that are shown for each violated guarantee.
 const SHOWN: usize = 3;
@@ -215,7 +215,7 @@ impl SweepSummary {
     /// The summary in Markdown: a section with a list.
     pub(super) fn markdown(&self, mode: &str, goals: &[(&str, usize)]) -> String {
         let words = self.words(goals);
-        let mut lines = words.lines().map(crate::report::markdown::text);
+        let mut lines = words.lines().map(netsplit_report::markdown::text);
         let mut text = format!("\n### {mode}\n\n{}\n\n", lines.next().unwrap_or_default());
         lines.for_each(|line| text += &format!("- {}\n", line.trim_start()));
         text
@@ -225,7 +225,7 @@ impl SweepSummary {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::explore::coverage::SeedCoverage;
+    use netsplit_search::coverage::SeedCoverage;
 
     #[test]
     fn long_sweep_without_failure_bounds_the_rate_above_zero() {

@@ -24,11 +24,11 @@ use super::determinism;
 use super::exit_code::{SUCCESS, UNKNOWN, VIOLATION};
 use super::summary::SweepSummary;
 use super::{Testbed, event_pairs, find_mode, interrupt, print, progress, threads};
-use crate::explore::generator::{Generator, flags};
-use crate::explore::plan::Plan;
-use crate::explore::sweep::{self, SeedResult, Shard};
-use crate::report::steps::brief::Brief;
-use crate::report::{list_item, tested};
+use netsplit_report::steps::brief::Brief;
+use netsplit_report::{list_item, tested};
+use netsplit_search::generator::{Generator, flags};
+use netsplit_search::plan::Plan;
+use netsplit_search::sweep::{self, SeedResult, Shard};
 
 /// Default seeds.
 const SEEDS: Range<u64> = 0..1000;
@@ -301,7 +301,7 @@ impl Testbed<'_> {
             progress(((seeds.end - seeds.start) / args.shard.of).min(needed.unwrap_or(u64::MAX)));
         let shared = Mutex::new((sum, lines, None));
         let take = |mut swept: SeedResult| {
-            let (sum, lines, broken) = &mut *interrupt::lock(&shared);
+            let (sum, lines, broken) = &mut *netsplit_report::output::lock(&shared);
             swept.build = args.resume.then(this_build);
             bar.inc(1);
             sum.add(&swept, &goals);
@@ -329,7 +329,7 @@ impl Testbed<'_> {
             || sweep::sweep_until(&interrupt::asked, generator, part, is_done, threads, take);
         interrupt::abandonable(work, |ended| {
             // The lock keeps abandoned runs out.
-            let (sum, _, broken) = &*interrupt::lock(&shared);
+            let (sum, _, broken) = &*netsplit_report::output::lock(&shared);
             ended.transpose()?;
             if let Some(error) = broken {
                 bar.finish_and_clear();

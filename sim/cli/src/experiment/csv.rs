@@ -4,7 +4,7 @@ use csv::{QuoteStyle, Terminator, WriterBuilder};
 use toml::Value;
 
 use super::{Experiment, Outcome, Row, rounded};
-use crate::explore::figures::Figure;
+use netsplit_search::figures::Figure;
 
 pub(crate) fn records(experiment: &Experiment) -> String {
     let rows: Vec<_> = experiment.rows.iter().map(fields).collect();

@@ -4,8 +4,8 @@ use netsplit_testbed::scenario::{ScenarioError, Source};
 use serde_json::Value;
 
 use super::{Experiment, Row, json, rounded};
-use crate::bench::baseline::{Better, Changes};
-use crate::explore::figures::Figure;
+use netsplit_search::bench::baseline::{Better, Changes};
+use netsplit_search::figures::Figure;
 
 /// Figures that are compared. Maxima and the backlog are left out, since one write can decide them.
 const COMPARED: [(Figure, Better); 7] = [

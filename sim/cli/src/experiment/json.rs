@@ -3,9 +3,9 @@
 use serde_json::{Value, json};
 
 use super::{Experiment, Outcome, Row, rounded};
-use crate::bench::sustainable::Limit;
-use crate::explore::figures::{Figure, Spread};
-use crate::explore::settings::Setting;
+use netsplit_search::bench::sustainable::Limit;
+use netsplit_search::figures::{Figure, Spread};
+use netsplit_search::settings::Setting;
 
 /// Members of an object, in the order in which they are written.
 type Members = Vec<(&'static str, Value)>;

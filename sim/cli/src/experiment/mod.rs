@@ -9,10 +9,10 @@ pub(crate) mod table;
 
 use netsplit_testbed::run::{Runnable, Summary, Verdict};
 
-use crate::bench::sustainable::Sustainable;
-use crate::explore::figures::{Figure, Figures, Spread};
-use crate::explore::settings::{Cell, Setting};
-use crate::report::{tested, verdict};
+use netsplit_report::{tested, verdict};
+use netsplit_search::bench::sustainable::Sustainable;
+use netsplit_search::figures::{Figure, Figures, Spread};
+use netsplit_search::settings::{Cell, Setting};
 
 /// Results of one command.
 pub(crate) struct Experiment {

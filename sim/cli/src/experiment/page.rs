@@ -6,10 +6,10 @@ use netsplit::Span;
 use toml::Value;
 
 use super::{Experiment, Row, table};
-use crate::explore::figures::Figure;
-use crate::explore::settings::Setting;
-use crate::report::chart::{self, Axis, Chart, Line};
-use crate::report::ci::escaped;
+use netsplit_report::chart::{self, Axis, Chart, Line};
+use netsplit_report::ci::escaped;
+use netsplit_search::figures::Figure;
+use netsplit_search::settings::Setting;
 
 /// Plotted figures, with title and unit.
 const PLOTS: [(Figure, &str, &str); 6] = [

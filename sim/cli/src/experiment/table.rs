@@ -5,8 +5,8 @@ use std::fmt::Write as _;
 use netsplit::plural::counted;
 
 use super::{Experiment, Outcome, Row};
-use crate::bench::baseline::number;
-use crate::explore::figures::{Figure, Figures, Spread};
+use netsplit_search::bench::baseline::number;
+use netsplit_search::figures::{Figure, Figures, Spread};
 
 /// Figures of the table. With `true`, the spread is shown too.
 const FIGURES: [(Figure, bool); 9] = [

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use netsplit_checkers::kafka::{self, Input, Output, Step};
 use netsplit_checkers::{Findings, Names, Operation, Outcome};
-use netsplit_testbed::workloads::RunNames;
+use netsplit_workloads::typed::RunNames;
 
 use super::rules::{History, Words, converted};
 use crate::operation::{Call, Commit, Request, Response, highest_offsets};

@@ -5,7 +5,7 @@ mod rules;
 
 use netsplit::plural::counted;
 use netsplit::{ClientHistory, ClientOperation, CustomGuarantee, Judgement, Outcome};
-use netsplit_testbed::workloads::{RunNames, Translation, from_checker};
+use netsplit_workloads::typed::{RunNames, Translation, from_checker};
 
 use crate::mode::Maelstrom;
 use crate::operation::{COMMIT, Call, Commit, Request, Response};

@@ -6,7 +6,7 @@ use netsplit_checkers::transactions::{self, Transaction, Transactions};
 use netsplit_checkers::{
     Findings, Names, Operation, Outcome, eventual_counter, multi_register, set_full,
 };
-use netsplit_testbed::workloads::RunNames;
+use netsplit_workloads::typed::RunNames;
 
 use crate::names::Workload;
 use crate::operation::{Call, Request, Response, Step, payload};

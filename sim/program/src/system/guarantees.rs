@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use netsplit::kv::{self, Key, KvCall, Revision};
 use netsplit::{ClientHistory, Config, CustomGuarantee, Guarantee, Judgement, NodeId};
-use netsplit_testbed::workloads::{counter, set};
+use netsplit_workloads::typed::{counter, set};
 
 use super::mode::System;
 use super::operation::{Data, Request, Response};

@@ -8,8 +8,8 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use netsplit::{NodeId, Span};
+use netsplit_checkers::Call;
 use netsplit_testbed::Source;
-use netsplit_testbed::check::Call;
 use netsplit_testbed::performance::Performance;
 use netsplit_testbed::run::{Measured, Run, Runnable, in_progress};
 use netsplit_testbed::scenario::{Scenario, ScenarioError, Setup};

@@ -5,10 +5,10 @@ use std::ops::RangeInclusive;
 
 use netsplit::{NodeId, Span, SpanRange};
 use netsplit_testbed::Source;
-use netsplit_testbed::check::external::InputLimit;
 use netsplit_testbed::generate::DenseFaults;
 use netsplit_testbed::scenario::ScenarioError;
 use netsplit_testbed::scenario::document::{Document, merge};
+use netsplit_workloads::external::InputLimit;
 use toml::{Table, Value};
 
 use super::description::invalid;

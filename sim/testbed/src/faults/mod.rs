@@ -56,8 +56,8 @@ use self::target::{Candidates, Group, PartitionShape};
 pub use self::{
     clock::ClockFault, crash::CrashKind, crash_at::CrashPoint, disk::DiskFault, dns::DnsFault,
 };
+use crate::load::StepAction;
 use crate::random::{Chance, Stream};
-use crate::workload::StepAction;
 
 /// Kinds of faults, by file. Their order decides which scenario a seed generates.
 pub const KINDS: &[&[FaultKind]] = &[

@@ -1,7 +1,7 @@
 //! Steps: operations that share the schedule of faults. They have no key, since `scenario` reads them from `[[step]]`.
 
 use super::prelude::*;
-use crate::workload::StepAction;
+use crate::load::StepAction;
 
 impl Fault {
     pub(crate) fn step(by: Group, action: StepAction) -> Fault {

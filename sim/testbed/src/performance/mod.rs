@@ -8,11 +8,11 @@ use std::ops::Range;
 
 use netsplit::{Outcome, Span, Time};
 
-use crate::history::Headers;
 use crate::setup::Setup;
 pub use crate::setup::bounds::PerformanceBounds;
 pub use crate::world::nodes::meter::AckedWrite;
 use crate::world::nodes::meter::{Readings, Work};
+use netsplit_checkers::history::Headers;
 
 /// Measurements of one run.
 #[derive(Clone, Debug)]

@@ -2,8 +2,8 @@
 
 use netsplit::Span;
 
-use crate::check::profile::Drift;
 use crate::setup::resources::ClockSetup;
+use netsplit_checkers::profile::Drift;
 
 impl Drift for ClockSetup {
     fn on_slowest(&self, span: Span) -> Span {
@@ -20,10 +20,10 @@ mod tests {
     use netsplit::LimitView;
 
     use super::*;
-    use crate::check::availability::{Bounds, Requests};
-    use crate::check::needless_refusals::Limit;
-    use crate::check::{Bounded, Checker};
     use crate::kv_mode::KvMode;
+    use netsplit_checkers::availability::{Bounds, Requests};
+    use netsplit_checkers::needless_refusals::Limit;
+    use netsplit_checkers::{Bounded, Checker};
 
     fn drifting<C: Checker<KvMode>>(mut checker: C, drift_ppm: u32) -> C {
         let offset = Span::secs(1);

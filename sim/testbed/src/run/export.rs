@@ -8,13 +8,13 @@ use netsplit::mode::{LogCall, LogOp, RegistryCall};
 use netsplit::{Guarantee, Mode, NodeId, Outcome, SortedMap};
 use serde_json::{Value, json};
 
-use crate::check::external::json_lines;
-use crate::check::profile::{CheckedOperations, CheckerProfile, linearizable_view};
-use crate::history::Moment;
 use crate::scenario::Scenario;
-use crate::sort::SortByNumber;
 use crate::world::World;
 use crate::world::runtime::Runtime;
+use netsplit_checkers::history::Moment;
+use netsplit_checkers::profile::{CheckedOperations, CheckerProfile, linearizable_view};
+use netsplit_checkers::sort::SortByNumber;
+use netsplit_workloads::external::json_lines;
 
 /// What an event of a history says of its operation.
 #[derive(Clone, PartialEq, Debug)]

@@ -2,8 +2,8 @@
 
 use netsplit::Violation;
 
-use crate::check::fault_log::FaultLog;
 use crate::setup::Setup;
+use netsplit_checkers::fault_log::FaultLog;
 
 /// Appends the hints that apply to the evidence of the first violation.
 pub(super) fn add(setup: &Setup, log: &FaultLog, violations: &mut [Violation]) {

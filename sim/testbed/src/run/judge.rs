@@ -8,19 +8,21 @@ use netsplit::{CustomGuarantee, Guarantee, Mode, NodeId, Span, Time, Violation};
 use super::tested::{self, GuaranteeCount, Tested};
 use super::waits::{Requests, fault_times};
 use super::{Run, hints};
-use crate::check::fault_log::FaultLog;
-use crate::check::judged::{Judged, judged};
-use crate::check::profile::{CheckedOperations, linearizable_view};
-use crate::check::unchecked::Requirement;
-use crate::check::usage::GuaranteeUsage;
-use crate::check::violation_time::locate_with;
-use crate::check::{self, CheckResult, CheckerHistories, custom, membership};
-use crate::history::{Headers, History, outcomes_of};
 use crate::panics;
+use crate::quality::Service;
 use crate::scenario::{Scenario, Setup};
-use crate::service::Service;
 use crate::world::runtime::Backend;
 use crate::world::{FORBIDDEN_EVENT, RECOVERS, RunResult, StoppedProcess};
+use netsplit_checkers::fault_log::FaultLog;
+use netsplit_checkers::history::{Headers, History, outcomes_of};
+use netsplit_checkers::judged::{Judged, judged};
+use netsplit_checkers::profile::{CheckedOperations, linearizable_view};
+use netsplit_checkers::unchecked::Requirement;
+use netsplit_checkers::usage::GuaranteeUsage;
+use netsplit_checkers::violation_time::locate_with;
+use netsplit_checkers::{
+    CheckResult, CheckerHistories, checker_of, custom, membership, run_checker,
+};
 
 /// Violations by events that must not occur, and did.
 fn forbidden_events(
@@ -55,7 +57,7 @@ fn check_guarantees<M: Mode>(
     let mut histories = CheckerHistories::new(history);
     let guarantees = M::promises(&scenario.config);
     let with_drift = |guarantee: &Guarantee<M>| {
-        let mut checker = check::checker_of(guarantee);
+        let mut checker = checker_of(guarantee);
         checker.allow_drift(&scenario.clock);
         (guarantee.name(), checker)
     };
@@ -77,7 +79,7 @@ fn check_guarantees<M: Mode>(
     let may_read_stale = linearizable_view(&guarantees).is_none() && !M::HOSTS_PROGRAMS;
     let reads_waited = scenario.contract.final_reads_delay.is_some();
     for (name, checker) in &checkers {
-        match check::run_checker(&**checker, &mut histories, log, complete) {
+        match run_checker(&**checker, &mut histories, log, complete) {
             CheckResult::Holds => {}
             CheckResult::Violated(mut evidence) => {
                 if may_read_stale && let Some(hint) = checker.stale_read_hint(history, reads_waited)

@@ -3,8 +3,8 @@
 use netsplit::{Kinds, Mode, Outcome, Span, Time};
 
 use crate::performance::Performance;
+use crate::quality::staleness;
 use crate::scenario::Scenario;
-use crate::service::staleness;
 use crate::world::nodes::meter::Readings;
 use crate::world::runtime::Runtime;
 use crate::world::{RunResult, Traffic, World};

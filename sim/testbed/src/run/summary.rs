@@ -6,13 +6,13 @@ use netsplit::{Span, Time, Violation};
 
 use super::tested::{Gap, Tested, gaps};
 use super::{Run, Runnable, Verdict, Waits};
-use crate::check::bounded_loss::LostAppends;
-use crate::check::outage::Outages;
-use crate::check::unchecked::Requirement;
-use crate::check::usage::GuaranteeUsage;
+use crate::quality::StaleAnswer;
 use crate::scenario::ScenarioError;
-use crate::service::StaleAnswer;
 use crate::world::GracefulStops;
+use netsplit_checkers::bounded_loss::LostAppends;
+use netsplit_checkers::outage::Outages;
+use netsplit_checkers::unchecked::Requirement;
+use netsplit_checkers::usage::GuaranteeUsage;
 
 /// Guarantees, and one invariant of `sticky_session`, that are usually violated together with another one.
 /// A scenario that shows its expected violation need not name them.

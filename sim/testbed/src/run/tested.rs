@@ -10,10 +10,10 @@ use netsplit::{Membership, OpKind, Violation};
 pub(super) use self::count::{operations, steps};
 pub(super) use self::gaps::gaps;
 pub use self::gaps::{Gap, Subject};
-use crate::check::unchecked::Requirement;
 use crate::setup::DisabledGuarantee;
 use crate::world::StoppedProcess;
 pub use crate::world::{FaultCount, StruckRepetition};
+use netsplit_checkers::unchecked::Requirement;
 
 /// What one run, or all runs of a scenario, have tested.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

@@ -6,11 +6,11 @@ use std::ops::Range;
 use netsplit::plural::counted;
 use netsplit::{NodeId, OpKind, SortedMap, Span, Time, Violation};
 
-use crate::check::fault_log::FaultLog;
-use crate::check::outage::{Conditions, Outage, Outages};
-use crate::history::{Header, Headers};
 use crate::setup::Setup;
 use crate::world::{FaultRecord, SHORT_OUTAGES};
+use netsplit_checkers::fault_log::FaultLog;
+use netsplit_checkers::history::{Header, Headers};
+use netsplit_checkers::outage::{Conditions, Outage, Outages};
 
 /// Largest number of clients that a sentence names.
 const NAMED: usize = 4;

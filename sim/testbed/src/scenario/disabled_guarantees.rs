@@ -8,10 +8,10 @@ use serde::Deserialize;
 use serde_json::Value;
 
 use super::option_remedy::{self, Change, advice, causes, list};
-use crate::check::final_reads::SAMPLE;
-use crate::check::profile::{CheckedOperations, CheckerProfile};
 use crate::panics;
 use crate::setup::{Contract, DisabledGuarantee};
+use netsplit_checkers::final_reads::SAMPLE;
+use netsplit_checkers::profile::{CheckedOperations, CheckerProfile};
 
 /// The checks that a mode has of one guarantee.
 struct Coverage {

@@ -7,9 +7,9 @@ use toml::Spanned;
 use super::ScenarioError;
 use super::validator::Validator;
 use crate::faults::FaultSpec;
+use crate::load::{LoadInterval, WorkloadConfig};
 use crate::setup::latency::Latency;
 use crate::setup::resources::CpuSetup;
-use crate::workload::{LoadInterval, WorkloadConfig};
 
 /// Largest number of operations in a run. The history holds them all.
 const MOST_OPERATIONS: u128 = 10_000_000;

@@ -7,8 +7,8 @@ use toml::Spanned;
 use super::ScenarioError;
 use super::resources::decimal;
 use super::validator::Validator;
-use crate::workload::edges::ValueEdges;
-use crate::workload::{LoadInterval, LoadPhase, WorkloadConfig};
+use crate::load::edges::ValueEdges;
+use crate::load::{LoadInterval, LoadPhase, WorkloadConfig};
 
 /// Largest number of clients.
 const MOST_CLIENTS: u32 = 10_000;

@@ -3,7 +3,7 @@
 use netsplit::{Membership, NodeId, Span};
 
 use super::{ModeInfo, ScenarioError, Setup};
-use crate::check::membership::Terms;
+use netsplit_checkers::membership::Terms;
 
 /// Parts per million in a percent.
 const PERCENT: u64 = 10_000;

@@ -34,16 +34,6 @@ pub use self::vocabulary::Vocabulary;
 pub use crate::setup::resources::CpuSetup;
 pub use crate::setup::{Contract, DisabledGuarantee, Expect, RecoveryScope, Scenario, Setup};
 
-/// Names of release 0.1.0.
-#[doc(hidden)]
-pub use self::problem::Problem;
-
-/// Path of release 0.1.0.
-#[doc(hidden)]
-pub mod problem {
-    pub use netsplit_format::source::{ScenarioError as Problem, nearest};
-}
-
 impl<M: Mode> Scenario<M> {
     /// Reads a scenario of this mode.
     ///

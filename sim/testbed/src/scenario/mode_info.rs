@@ -10,14 +10,14 @@ use netsplit::{
 use serde_json::Value;
 
 use super::{Contract, Scenario, ScenarioError, Setup, Source, disabled_guarantees};
-use crate::check::fault_free::time_needed;
-use crate::check::profile::{CheckerProfile, Property};
-use crate::check::{final_reads, membership};
 use crate::faults::ModeFacts;
 use crate::panics;
 use crate::setup::bounds::PerformanceBounds;
 use crate::setup::resources::ClockSetup;
 use crate::world::guarantees::{REWRITE_KEEPS_STATE, WORLD_GUARANTEES};
+use netsplit_checkers::fault_free::time_needed;
+use netsplit_checkers::profile::{CheckerProfile, Property};
+use netsplit_checkers::{final_reads, membership};
 
 /// Number of servers of each class in descriptions of a mode, if it can have as many.
 pub(crate) const USUAL_SERVERS: u32 = 3;

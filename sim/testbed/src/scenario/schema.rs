@@ -9,10 +9,6 @@ use serde_json::{Map, Value, json};
 use super::mode_info::{ModeInfo, USUAL_SERVERS};
 use crate::faults::world_event::WorldEvent;
 
-/// Path of release 0.1.0.
-#[doc(hidden)]
-pub use crate::modes::schema::of;
-
 /// Definitions in which a mode differs.
 pub(crate) fn of_mode(mode: &ModeInfo) -> Map<String, Value> {
     let bugs: Vec<&str> = mode.bugs.iter().map(|(name, _)| *name).collect();

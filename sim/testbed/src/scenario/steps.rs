@@ -7,11 +7,11 @@ use toml::Spanned;
 
 use super::ScenarioError;
 use super::validator::{UsesKey, Validator};
-use crate::check::final_reads::SAMPLE;
 use crate::faults::target::{Target, has_only_clients};
 use crate::faults::{Fault, FaultSpec};
+use crate::load::StepAction;
 use crate::panics;
-use crate::workload::StepAction;
+use netsplit_checkers::final_reads::SAMPLE;
 
 /// Whether the requests of an operation differ among that many keys.
 pub(super) fn uses_key<M: Mode>(config: &Config<M>, operation: usize, keys: u32) -> bool {

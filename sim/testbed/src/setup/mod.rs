@@ -13,11 +13,11 @@ use netsplit::{
 use netsplit_format::source::{ScenarioError, Source};
 
 use self::resources::{ClockSetup, CpuSetup, DiskSetup, NetworkSetup};
-use crate::check::fault_log::UsualDelays;
-use crate::check::membership;
 use crate::faults::{FaultSpec, target::Zones};
-use crate::workload::WorkloadConfig;
-use crate::workload::edges::ValueEdges;
+use crate::load::WorkloadConfig;
+use crate::load::edges::ValueEdges;
+use netsplit_checkers::fault_log::UsualDelays;
+use netsplit_checkers::membership;
 
 /// Name under `untested` for operations in general: that none succeeds, or that none writes.
 pub(crate) const WORKLOAD: &str = "workload";

@@ -9,8 +9,8 @@ use netsplit::{OpId, OpKind, SortedMap, Span, Time};
 
 use super::audit::Audit;
 use super::environment::{EnvEvent, Environment, Processes};
+use crate::load::{GeneratedOp, Workload};
 use crate::setup::Setup;
-use crate::workload::{GeneratedOp, Workload};
 
 /// Interval between checks for convergence. Once the recovery has taken long, the interval is that time divided by
 /// `CHECKS_PER_RECOVERY`, since each check reads the state of the whole cluster.

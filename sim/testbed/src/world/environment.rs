@@ -17,10 +17,9 @@ use super::event_pairs::EventPairCounter;
 use super::goals::GoalProgress;
 use super::node_index::NodeIndex;
 use super::scheduler::ExternalSimulator;
-use crate::check::fault_log::FaultLog;
+use crate::load::{GeneratedOp, Replica};
 use crate::random::{Chance, Draw};
 use crate::setup::Setup;
-use crate::workload::{GeneratedOp, Replica};
 use crate::world::host::lifecycle::{GracefulStops, StoppedProcess};
 use crate::world::host::machine::Machine;
 use crate::world::nemesis::FaultSchedule;
@@ -31,6 +30,7 @@ use crate::world::net::network::Network;
 use crate::world::net::streams::{FirstSegment, Streams};
 use crate::world::nodes::any_message::AnyMessage;
 use crate::world::probe::{self, Probe};
+use netsplit_checkers::fault_log::FaultLog;
 
 /// Event that depends on no protocol.
 pub(crate) enum EnvEvent {

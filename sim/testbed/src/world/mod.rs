@@ -56,17 +56,10 @@ use self::nodes::probed::Probed;
 use self::nodes::rewrites::Rewrites;
 use self::runtime::Runtime;
 use self::scheduler::{Event, Scheduler};
-use crate::check::fault_log::FaultLog;
-use crate::history::History;
 use crate::setup::Scenario;
 pub use crate::{faults as fault, faults::target, panics, random, setup::latency};
-
-/// Names of release 0.1.0.
-#[doc(hidden)]
-pub use self::{
-    FORBIDDEN_EVENT as NEVER, FaultPart as Struck, FaultRecord as Strike, RunResult as Outcomes,
-    Traffic as Sent, WORLD_GUARANTEES as WORLD_PROMISES, recovery as calm, runtime as ground,
-};
+use netsplit_checkers::fault_log::FaultLog;
+use netsplit_checkers::history::History;
 
 /// Limit of events at one time, beyond which simulated time counts as stopped.
 const MAX_EVENTS_AT_ONE_TIME: u64 = 1_000_000;
@@ -287,13 +280,6 @@ impl<'a, M: Mode> World<'a, M> {
         (self.nodes.checked_servers, self.recovers) = (0, false);
         self.nodes.rewrites = None;
         self
-    }
-
-    /// The name of [`World::without_checks`] in release 0.1.0.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn unjudged(self) -> World<'a, M> {
-        self.without_checks()
     }
 
     /// Adds an observer.

@@ -16,8 +16,8 @@ use super::results;
 use super::scenario::Scenarios;
 use super::summary::Spread;
 use crate::cli::{interrupt, progress, threads};
-use crate::explore::in_order_until;
-use crate::report::timeline;
+use netsplit_report::timeline;
+use netsplit_search::in_order_until;
 
 /// Weighted events of all runs of a test, unless it names its seeds.
 const BUDGET_EVENTS: u64 = 8_000_000;
@@ -125,11 +125,14 @@ impl Search<'_> {
         }
         let count =
             self.number_of_seeds(MODE.read(&first.source)?.weighted_events(&first.record.run));
-        if interrupt::lock(found).take(first).is_continue() {
+        if netsplit_report::output::lock(found)
+            .take(first)
+            .is_continue()
+        {
             self.run_seeds(seed + 1..seed.saturating_add(count), found)?;
         }
         let untraced = {
-            let mut found = interrupt::lock(found);
+            let mut found = netsplit_report::output::lock(found);
             found.is_complete = !interrupt::asked();
             let worst = found.worst.as_ref().filter(|it| it.page.is_none());
             worst
@@ -138,7 +141,7 @@ impl Search<'_> {
         };
         if let Some(seed) = untraced {
             let again = self.with_page(seed)?;
-            if let Some(worst) = &mut interrupt::lock(found).worst
+            if let Some(worst) = &mut netsplit_report::output::lock(found).worst
                 && worst.record.run.digest == again.record.run.digest
             {
                 worst.page = again.page;
@@ -178,7 +181,7 @@ impl Search<'_> {
             _ if interrupt::asked() => ControlFlow::Break(()),
             Ok(recorded) => {
                 bar.inc(1);
-                interrupt::lock(found).take(recorded)
+                netsplit_report::output::lock(found).take(recorded)
             }
             Err(error) => {
                 result = Err(error);

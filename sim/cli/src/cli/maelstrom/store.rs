@@ -6,7 +6,7 @@ use std::{fs, io};
 
 use miette::Report;
 
-use crate::cli::files::{write, wrong};
+use netsplit_report::output::{write, wrong};
 
 /// The folder of all tests, below the working directory.
 pub(super) const STORE: &str = "store";

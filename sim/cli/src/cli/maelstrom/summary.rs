@@ -7,7 +7,7 @@ use netsplit_program::Record;
 use netsplit_testbed::run::Run;
 
 use super::results::{ratio, total};
-use crate::report::{counted, list_item, tested};
+use netsplit_report::{counted, list_item, tested};
 
 /// Largest number of faults that are listed.
 const MOST_FAULTS: usize = 8;

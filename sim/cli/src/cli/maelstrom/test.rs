@@ -5,10 +5,10 @@ use std::sync::Mutex;
 
 use miette::{Report, miette};
 use netsplit_program::{MODE, Record};
-use netsplit_testbed::check::external::{self, CheckOptions};
 use netsplit_testbed::run::Verdict;
 use netsplit_testbed::scenario::{ScenarioError, Source};
 use netsplit_testbed::world::runtime::Backend;
+use netsplit_workloads::external::{self, CheckOptions};
 
 use super::flags::TestArgs;
 use super::net_log::NetLog;
@@ -19,9 +19,9 @@ use super::{CRASH, USAGE, results, summary};
 use crate::cli::check_store::{self, SCENARIO};
 use crate::cli::exit_code::{self, UNKNOWN};
 use crate::cli::{Testbed, find_mode, interrupt, print, threads};
-use crate::explore::shrink::{Failure, Shrinker};
-use crate::report::history::{self, Checked};
-use crate::report::{counted, diagnostic, trace, verdict};
+use netsplit_report::history::{self, Checked};
+use netsplit_report::{counted, diagnostic, trace, verdict};
+use netsplit_search::shrink::{Failure, Shrinker};
 
 /// Folder of the shrunk run, within that of the test.
 const SHRUNK: &str = "shrunk";
@@ -160,7 +160,7 @@ impl<'a> Test<'a> {
         let code = interrupt::abandonable(
             || search.run(&found),
             |ended| {
-                let found: Found = std::mem::take(&mut *interrupt::lock(&found));
+                let found: Found = std::mem::take(&mut *netsplit_report::output::lock(&found));
                 let error = ended.and_then(Result::err).filter(|_| !interrupt::asked());
                 let code = match error {
                     Some(error) => Err(without_place(&error)),
@@ -292,7 +292,7 @@ impl<'a> Test<'a> {
         interrupt::abandonable(
             || self.smallest(failing, &so_far),
             |ended| {
-                let so_far = interrupt::lock(&so_far).take();
+                let so_far = netsplit_report::output::lock(&so_far).take();
                 let reported = match (ended.filter(|_| !interrupt::asked()), so_far) {
                     (Some(Ok(Some(smallest))), _) => self.report_shrunk(&smallest),
                     (Some(Ok(None)), _) | (None, None) => Ok(()),
@@ -351,7 +351,7 @@ impl<'a> Test<'a> {
         };
         let smallest = shrinker.shrink(first, |failure| {
             if !interrupt::asked() {
-                *interrupt::lock(so_far) = Some(source(failure));
+                *netsplit_report::output::lock(so_far) = Some(source(failure));
             }
         });
         if interrupt::asked() {

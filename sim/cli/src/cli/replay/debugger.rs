@@ -18,10 +18,10 @@ use tracing_subscriber::layer::Context;
 
 use crate::cli::exit_code::SUCCESS;
 use crate::cli::{interrupt, print, write};
-use crate::report::fields::Fields;
-use crate::report::fresh_thread::on_fresh_thread;
-use crate::report::steps::{self, Step, Steps};
-use crate::report::trace;
+use netsplit_report::fields::Fields;
+use netsplit_report::fresh_thread::on_fresh_thread;
+use netsplit_report::steps::{self, Step, Steps};
+use netsplit_report::trace;
 
 /// Environment variable with the command of the debugger.
 const VARIABLE: &str = "NETSPLIT_DEBUGGER";

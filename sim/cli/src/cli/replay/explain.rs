@@ -8,10 +8,10 @@ use netsplit_testbed::world::probe::{Probe, States};
 use netsplit_testbed::world::runtime::Backend;
 
 use crate::cli::{interrupt, print, threads};
-use crate::explore::moment::{self, Curve, Search};
-use crate::report::steps::causes::Causes;
-use crate::report::steps::{self, Steps};
-use crate::report::{self, counted};
+use netsplit_report::counted;
+use netsplit_report::steps::causes::Causes;
+use netsplit_report::steps::{self, Steps};
+use netsplit_search::moment::{self, Curve, Search};
 
 /// Events from which on a run takes many seconds to record.
 const LONG_RUN: u64 = 1_000_000;
@@ -121,7 +121,7 @@ impl<'a> Failure<'a> {
             is_interrupted: &interrupt::asked,
         };
         let curve = search.curve();
-        print(&(report::moment::text(&curve, violation, steps) + "\n"));
+        print(&(netsplit_report::moment::text(&curve, violation, steps) + "\n"));
         curve
     }
 }

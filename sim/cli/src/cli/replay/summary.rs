@@ -3,8 +3,8 @@
 use netsplit_testbed::run::{Run, Runnable, Verdict};
 use netsplit_testbed::world::GracefulStops;
 
-use crate::report::steps::brief::Brief;
-use crate::report::{list_item, tested, verdict};
+use netsplit_report::steps::brief::Brief;
+use netsplit_report::{list_item, tested, verdict};
 
 /// Says how far clients stayed behind the rate of the scenario, if it is more than a tenth.
 fn missed_rate(scenario: &dyn Runnable, run: &Run) -> Option<String> {

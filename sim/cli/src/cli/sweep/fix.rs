@@ -15,10 +15,10 @@ use netsplit_testbed::world::runtime::Backend;
 
 use crate::cli::exit_code::{UNKNOWN, VIOLATION};
 use crate::cli::print;
-use crate::explore::generator::Generator;
-use crate::explore::result_lines;
-use crate::explore::sweep::SeedResult;
-use crate::report::counted;
+use netsplit_report::counted;
+use netsplit_search::generator::Generator;
+use netsplit_search::result_lines;
+use netsplit_search::sweep::SeedResult;
 
 /// A fix is credible if so clean a sweep happens by chance less often than once in so many.
 const ODDS: u64 = 20;

@@ -4,9 +4,9 @@ use netsplit::{Mode, OpId, OpKind, Outcome, SortedMap, Time};
 
 use super::{FaultCount, OperationCount};
 use crate::faults::FaultAction;
-use crate::history::{Headers, History};
 use crate::setup::Setup;
 use crate::world::FaultRecord;
+use netsplit_checkers::history::{Headers, History};
 
 /// Reason with which an operation was refused, if it was.
 type Refusal<'a> = &'a dyn Fn(OpId) -> Option<String>;

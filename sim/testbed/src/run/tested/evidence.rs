@@ -4,8 +4,8 @@ use netsplit::OpKind;
 use netsplit::plural::counted;
 
 use super::{Gap, GuaranteeCount, OperationCount, Subject, Tested, unit_of};
-use crate::check::unchecked::Requirement;
 use crate::setup::WORKLOAD;
+use netsplit_checkers::unchecked::Requirement;
 
 impl Tested {
     /// The reasons why these runs prove nothing, but for those that the file accepts: the workload achieved nothing in the fault

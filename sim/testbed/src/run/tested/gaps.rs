@@ -6,8 +6,8 @@ use netsplit::Membership;
 use netsplit::plural::counted;
 
 use super::{FaultCount, GuaranteeCount, OperationCount, Tested, unit_of};
-use crate::check::unchecked::Requirement;
 use crate::setup::WORKLOAD;
+use netsplit_checkers::unchecked::Requirement;
 
 /// Kind of thing that was not tested.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

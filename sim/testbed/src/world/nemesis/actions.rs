@@ -6,12 +6,12 @@ use netsplit::{SortedSet, Span};
 use tracing::info;
 
 use super::log_fault::cause_of;
-use crate::check::fault_log::Scope;
 use crate::faults::FaultAction::{self, *};
 use crate::faults::link_rule::{self, LinkFault};
 use crate::faults::{Category, ClockFault, CrashKind, DiskFault};
 use crate::world::environment::{EnvInput, Environment, Processes};
 use crate::world::net::streams::StreamStall;
+use netsplit_checkers::fault_log::Scope;
 
 /// Reason why a fault is left out that would take one disk too many.
 pub(super) const BEYOND_FAULT_MODEL: &str = "more disks would be lost than the mode survives, which needs `beyond_fault_model` or `violated` under [expect]";

@@ -1,11 +1,11 @@
-//! Logs faults for the checkers ([`FaultLog`](crate::check::fault_log::FaultLog)): affected nodes and links, and clock errors.
+//! Logs faults for the checkers ([`FaultLog`](netsplit_checkers::fault_log::FaultLog)): affected nodes and links, and clock errors.
 
 use netsplit::{NodeId, SortedSet};
 
-use crate::check::fault_log::{Cause, Scope};
 use crate::faults::FaultAction;
 use crate::world::environment::{Environment, Processes};
 use crate::world::net::network::{PacketFaults, pairs};
+use netsplit_checkers::fault_log::{Cause, Scope};
 
 /// Kind under which the log keeps an action.
 pub(super) fn cause_of(action: &FaultAction) -> Cause {

@@ -2,10 +2,10 @@
 
 use netsplit::{Mode, OpKind, ServerFault, Span, Time};
 
-use crate::check::fault_log::FaultLog;
-use crate::history::History;
 use crate::panics;
 use crate::setup::{Scenario, Setup};
+use netsplit_checkers::fault_log::FaultLog;
+use netsplit_checkers::history::History;
 
 /// Round trips that servers may need after the first response, to connect and to hear of leaders.
 const STARTUP_ROUND_TRIPS: u64 = 8;

@@ -10,10 +10,6 @@ use crate::random::{Draw, Key, Purpose};
 pub use crate::setup::RecoveryScope;
 use crate::world::environment::{EnvEvent, Environment, Processes};
 
-/// The name of release 0.1.0.
-#[doc(hidden)]
-pub use self::RecoveryScope as Calm;
-
 impl Environment<'_> {
     /// Ends the fault phase: heals faults, and starts the operations that have to succeed.
     #[cold]

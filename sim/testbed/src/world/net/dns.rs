@@ -8,11 +8,11 @@
 use netsplit::{Incarnation, NodeId, SortedSet, Span, SpanRange};
 use tracing::{debug, trace};
 
-use crate::check::fault_log::Scope;
 use crate::faults::DnsFault;
 use crate::random::{Key, Purpose};
 use crate::world::digest_tag;
 use crate::world::environment::{EnvEvent, EnvInput, Environment, Processes};
+use netsplit_checkers::fault_log::Scope;
 
 /// Latency of a lookup: the round trip to a nearby resolver.
 pub const LOOKUP_LATENCY: SpanRange = SpanRange {

@@ -25,16 +25,16 @@ use self::any_message::{AnyMessage, Boxes};
 use self::cluster_view::View;
 use self::node::{Node, QueuedInput};
 use self::participant::Participant;
-use crate::history::History;
+use crate::load::{GeneratedOp, Replica};
 use crate::random::{Chance, Draw, Key, Purpose};
 use crate::setup::Scenario;
-use crate::workload::{GeneratedOp, Replica};
 use crate::world::current_step;
 use crate::world::digest_tag;
 use crate::world::environment::{EnvEvent, EnvInput, Environment, Gauges, Processes};
 use crate::world::host::cpu::{PausedInput, order_after_pause};
 use crate::world::net::streams::FirstSegment;
 use crate::world::scheduler::{Event, ExternalSimulator, Scheduler};
+use netsplit_checkers::history::History;
 
 /// Read-only observer of a run, for benchmarks that measure more than its result.
 pub trait Observer<M: Mode> {
@@ -398,7 +398,8 @@ impl<M: Mode> Processes for Nodes<'_, M> {
     }
 
     fn audit_shows_loss(&mut self, is_last: bool) -> bool {
-        let shows_loss = crate::check::final_reads::show_loss(&self.scenario.config, &self.history);
+        let shows_loss =
+            netsplit_checkers::final_reads::show_loss(&self.scenario.config, &self.history);
         if !(shows_loss && is_last) {
             self.history.unmark_final_reads();
         }

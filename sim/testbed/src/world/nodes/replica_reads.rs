@@ -4,7 +4,7 @@
 use netsplit::kv::Key;
 use netsplit::{Config, Mode, NodeId};
 
-use crate::workload::Replica;
+use crate::load::Replica;
 
 /// The reads of this number of keys at these servers. Guarantees that ask for the same request share it.
 pub(super) fn all<M: Mode>(

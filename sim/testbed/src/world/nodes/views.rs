@@ -5,8 +5,8 @@ use tracing::debug;
 
 use super::Nodes;
 use super::participant::Participant;
-use crate::check::view_log::Shown;
 use crate::world::environment::Environment;
+use netsplit_checkers::view_log::Shown;
 
 impl<M: Mode> Nodes<'_, M> {
     /// Logs what a server shows after a step.

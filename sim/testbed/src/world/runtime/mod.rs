@@ -62,11 +62,6 @@ pub enum Backend {
 }
 
 impl Backend {
-    /// The name of [`Backend::Madsim`] in release 0.1.0.
-    #[doc(hidden)]
-    #[expect(non_upper_case_globals, reason = "it was a variant")]
-    pub const Nodes: Backend = Backend::Madsim;
-
     /// Command line flags that select this backend.
     pub fn flags(self) -> &'static [&'static str] {
         match self {
@@ -100,10 +95,6 @@ impl Backend {
         }
     }
 }
-
-/// Names of release 0.1.0.
-#[doc(hidden)]
-pub use self::{Backend as Footing, Runtime as Ground, start as stand};
 
 /// Runtime of a running simulation.
 pub struct Runtime {

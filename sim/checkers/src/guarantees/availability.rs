@@ -1,0 +1,405 @@
+//! Availability: an operation is answered within a bound, while no fault is active.
+//!
+//! An operation that its client gave up counts as not answered. It is checked if the servers, their links and its client had no
+//! fault from `recovery` before its invocation until the bound was over. The start-up of the cluster counts as a fault. Faults after
+//! the bound, or after the client gave up, excuse nothing. Requests of operators that are in progress meanwhile extend the bound: each may depose the server that was
+//! about to respond. If they extend it beyond the time at which the client gave up, the operation is not checked.
+//!
+//! If the clients of a mode [give up early](netsplit::Mode::gives_up_early), the bound is for their operations in a row: see `starvation.rs`.
+
+use netsplit::{NodeId, OpId, Span, Time};
+
+use super::prelude::*;
+use super::starvation;
+
+/// Operation of a client, with the time of its response.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct ServedRequest {
+    /// The client.
+    pub client: NodeId,
+    /// The operation.
+    pub op: OpId,
+    /// When it was invoked.
+    pub invoked_at: Time,
+    /// When it was answered; none if it failed, is open, or has an unknown outcome.
+    pub answered_at: Option<Time>,
+    /// When its client stopped waiting, if it had no response.
+    pub given_up_at: Option<Time>,
+}
+
+impl ServedRequest {
+    /// When its client stopped waiting without a response, by a timeout or a crash.
+    pub(super) fn abandoned_at(&self, faults: &FaultLog) -> Option<Time> {
+        let crashes = || faults.crashes_in(self.client, self.invoked_at, Time::NEVER);
+        match self.answered_at {
+            Some(_) => None,
+            None => self.given_up_at.or_else(|| crashes().first().copied()),
+        }
+    }
+
+    /// Whether servers may have worked on it in a span. They may go on for `aftermath` with a request that its client has given up.
+    pub(super) fn is_in_progress(
+        &self,
+        from: Time,
+        until: Time,
+        faults: &FaultLog,
+        aftermath: Span,
+    ) -> bool {
+        let abandoned_at = self.abandoned_at(faults).map(|at| at + aftermath);
+        let ended_at = self.answered_at.or(abandoned_at);
+        self.invoked_at <= until && ended_at.is_none_or(|at| at >= from)
+    }
+}
+
+/// Bounds of a mode.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Bounds {
+    /// Longest time until the response.
+    pub within: Span,
+    /// How much longer it may take for each request of an operator.
+    pub per_operator_request: Span,
+    /// Time without faults, so that the system has recovered from the last one.
+    pub recovery: Span,
+}
+
+/// The requests whose response times are checked, and those of operators.
+pub struct Requests<P: Protocol> {
+    /// The view.
+    pub view: View<P>,
+    /// Whether a request is one of an operator.
+    pub is_operator_request: fn(&P::Request) -> bool,
+}
+
+impl<P: Protocol> Requests<P> {
+    pub(super) fn checked(&self, history: &History<P>) -> Vec<ServedRequest> {
+        history.served_requests(|request| (self.view)(request, None).is_some())
+    }
+
+    pub(super) fn by_operators(&self, history: &History<P>) -> Vec<ServedRequest> {
+        history.served_requests(self.is_operator_request)
+    }
+}
+
+impl<P: Protocol> Checker<P> for Bounded<Requests<P>, Bounds> {
+    fn profile(&self) -> CheckerProfile<P> {
+        let times = CheckedOperations::ResponseTimes(self.view.view);
+        CheckerProfile::new(times, &[ShowsEarliest])
+            .after(self.bounds.recovery + self.bounds.within)
+    }
+
+    fn allow_drift(&mut self, drift: &dyn Drift) {
+        let it = &mut self.bounds;
+        // A server with a slow clock may need both spans, while a client with a fast one gives up after `within`.
+        let shortfall = drift.on_slowest(it.within) - drift.on_fastest(it.within);
+        it.recovery = drift.on_slowest(it.recovery) + shortfall;
+        drift.lengthen([&mut it.within, &mut it.per_operator_request]);
+    }
+
+    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> CheckResult {
+        let requests = self.view.checked(histories.history);
+        let by_operators = self.view.by_operators(histories.history);
+        check(&requests, &by_operators, faults, self.bounds)
+    }
+
+    fn judged(&self, histories: &mut CheckerHistories<'_, P>, run: FinishedRun<'_>) -> Judged {
+        let (
+            faults,
+            Bounds {
+                within, recovery, ..
+            },
+        ) = (run.faults, self.bounds);
+        let fault_free = FaultFree::new(faults, recovery);
+        // The run would have waited for an operation that was open at its end.
+        let is_judged = |it: &ServedRequest| {
+            let due = faults.run_end().min(it.invoked_at + within);
+            let due = it.given_up_at.map_or(due, |at| at.min(due));
+            fault_free.is_undisturbed(it.client, it.invoked_at, due)
+        };
+        let requests = self.view.checked(histories.history);
+        let are_judged = requests.iter().map(|it| (it.invoked_at, is_judged(it)));
+        run.count(are_judged, || run.lacks(recovery, within))
+            .or_lacks(|| {
+                let is_excused = faults.has_early_timeouts
+                    && starvation::find(&requests, &[], faults, self.bounds).is_excused_by_queues;
+                is_excused.then_some(Requirement::NoQueues)
+            })
+    }
+}
+
+impl<P: Protocol> History<P> {
+    /// The chosen operations, each with the time of its response.
+    pub fn served_requests(&self, is_chosen: impl Fn(&P::Request) -> bool) -> Vec<ServedRequest> {
+        let is_chosen = |op: OpId| is_chosen(&self.operations()[op.0 as usize].request);
+        served_requests(self.headers(), &is_chosen)
+    }
+}
+
+fn served_requests(
+    operations: Headers<'_>,
+    is_chosen: &dyn Fn(OpId) -> bool,
+) -> Vec<ServedRequest> {
+    let requests = operations.filter(|it| is_chosen(it.op)).map(|operation| {
+        let answered = operation.returned();
+        let ended_at = operation.ended.map(|(moment, _)| moment.at);
+        ServedRequest {
+            client: operation.client,
+            op: operation.op,
+            invoked_at: operation.invoked.at,
+            answered_at: answered.map(|moment| moment.at),
+            given_up_at: ended_at.filter(|_| answered.is_none()),
+        }
+    });
+    requests.collect()
+}
+
+/// Checks the response times of `requests`. Concurrent requests in `by_operators` extend the bound. A request may be in both lists.
+pub fn check(
+    requests: &[ServedRequest],
+    by_operators: &[ServedRequest],
+    faults: &FaultLog,
+    bounds: Bounds,
+) -> CheckResult {
+    if faults.has_early_timeouts {
+        let found = starvation::find(requests, by_operators, faults, bounds);
+        return CheckResult::from_violations(found.violations);
+    }
+    let fault_free = FaultFree::new(faults, bounds.recovery);
+    let within = |request: &ServedRequest| {
+        let (from, until) = (request.invoked_at, request.invoked_at + bounds.within);
+        let until = request.given_up_at.map_or(until, |at| at.min(until));
+        let is_meanwhile = |other: &&ServedRequest| {
+            other.op != request.op && other.is_in_progress(from, until, faults, bounds.recovery)
+        };
+        let disturbances = by_operators.iter().filter(is_meanwhile).count();
+        bounds.within + bounds.per_operator_request * disturbances as u64
+    };
+    let is_late = |request: &&ServedRequest| {
+        let is_answered_by = |due| request.answered_at.is_some_and(|at| at <= due);
+        let from = request.invoked_at;
+        if is_answered_by(from + bounds.within) {
+            return false;
+        }
+        // A fault before the shortest bound excuses any longer one, and spares the search among the requests of operators.
+        let least = from + bounds.within;
+        let least = request.given_up_at.map_or(least, |at| at.min(least));
+        if !fault_free.is_undisturbed(request.client, from, least) {
+            return false;
+        }
+        let due = from + within(request);
+        let is_extended = due > from + bounds.within;
+        let was_awaited = !is_extended || request.given_up_at.is_none_or(|at| at >= due);
+        let until = request.given_up_at.map_or(due, |at| at.min(due));
+        !is_answered_by(due)
+            && was_awaited
+            && until <= faults.run_end()
+            && fault_free.is_undisturbed(request.client, from, until)
+            && !faults.has_crashed(request.client, from, until)
+    };
+    let evidence = |request: &ServedRequest| {
+        let ServedRequest {
+            client,
+            op,
+            invoked_at,
+            answered_at,
+            given_up_at,
+        } = request;
+        let answer = match (answered_at, given_up_at) {
+            (Some(at), _) => format!("a response only after {}", at.since(*invoked_at)),
+            (None, Some(at)) if *at < *invoked_at + within(request) => {
+                format!("a failure or timeout after {}", at.since(*invoked_at))
+            }
+            (None, _) => "no response".into(),
+        };
+        format!(
+            "{client} invoked {op} at {invoked_at}, and got {answer}, although no fault excuses that (expected: within {})",
+            within(request)
+        )
+    };
+    let late = requests.iter().filter(is_late);
+    CheckResult::from_violations(late.map(evidence).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::test_util::{c, ms, n, with_client_crash};
+
+    const BOUNDS: Bounds = Bounds {
+        within: Span::millis(100),
+        per_operator_request: Span::millis(20),
+        recovery: Span::millis(50),
+    };
+
+    fn request(invoked: u64, answered: Option<u64>) -> ServedRequest {
+        ServedRequest {
+            client: c(1),
+            op: OpId(0),
+            invoked_at: ms(invoked),
+            answered_at: answered.map(ms),
+            given_up_at: None,
+        }
+    }
+
+    fn is_violated(request: ServedRequest, fault: Option<(Scope, u64, u64)>) -> bool {
+        let mut faults = FaultLog::new(vec![n(1), n(2)]);
+        if let Some((scope, from, until)) = fault {
+            faults.fault_began(scope, ms(from));
+            faults.fault_ended(scope, ms(until));
+        }
+        faults.run_ended(ms(1000));
+        matches!(
+            check(&[request], &[], &faults, BOUNDS),
+            CheckResult::Violated(_)
+        )
+    }
+
+    #[test]
+    fn response_at_bound_is_in_time_and_later_one_is_not() {
+        assert!(!is_violated(request(200, Some(300)), None));
+        assert!(is_violated(request(200, Some(301)), None));
+        assert!(is_violated(request(200, None), None));
+    }
+
+    #[test]
+    fn requests_of_operators_extend_the_bound() {
+        let mut faults = FaultLog::new(vec![n(1), n(2)]);
+        faults.run_ended(ms(1000));
+        let by_operator = |invoked, answered| ServedRequest {
+            op: OpId(1),
+            ..request(invoked, answered)
+        };
+        let before = by_operator(100, Some(199));
+        let given_up = |at| ServedRequest {
+            given_up_at: Some(ms(at)),
+            ..by_operator(100, None)
+        };
+        for (operators, last) in [
+            (&[before][..], 300),
+            (&[given_up(149)], 300),
+            (&[given_up(150)], 320),
+            (
+                &[by_operator(100, Some(200)), by_operator(300, None), before],
+                340,
+            ),
+        ] {
+            for (answered, expected) in [(last, false), (last + 1, true)] {
+                let result = check(&[request(200, Some(answered))], operators, &faults, BOUNDS);
+                assert_eq!(matches!(result, CheckResult::Violated(_)), expected);
+            }
+        }
+    }
+
+    #[test]
+    fn request_of_a_crashed_operator_extends_the_bound_until_recovery() {
+        let by_operator = [ServedRequest {
+            client: c(2),
+            op: OpId(1),
+            ..request(100, None)
+        }];
+        // A crash before the request does not end it.
+        for (crash, expected) in [(99, false), (149, true), (150, false)] {
+            let faults = with_client_crash(2, crash, crash + 1);
+            let result = check(&[request(200, Some(301))], &by_operator, &faults, BOUNDS);
+            assert_eq!(matches!(result, CheckResult::Violated(_)), expected);
+        }
+    }
+
+    #[test]
+    fn request_that_is_given_up_before_its_extended_bound_is_excused() {
+        let mut faults = FaultLog::new(vec![n(1), n(2)]);
+        faults.run_ended(ms(1000));
+        let by_operator = [ServedRequest {
+            op: OpId(1),
+            ..request(200, Some(250))
+        }];
+        for (operators, given_up, expected) in [
+            (&by_operator[..], 319, false),
+            (&by_operator[..], 320, true),
+            (&[], 250, true),
+        ] {
+            let request = ServedRequest {
+                given_up_at: Some(ms(given_up)),
+                ..request(200, None)
+            };
+            let result = check(&[request], operators, &faults, BOUNDS);
+            assert_eq!(matches!(result, CheckResult::Violated(_)), expected);
+        }
+    }
+
+    #[test]
+    fn later_request_of_an_operator_excuses_no_refusal() {
+        let mut faults = FaultLog::new(vec![n(1), n(2)]);
+        faults.run_ended(ms(1000));
+        let refused = [ServedRequest {
+            given_up_at: Some(ms(210)),
+            ..request(200, None)
+        }];
+        for (invoked, expected) in [(210, false), (211, true)] {
+            let by_operator = [ServedRequest {
+                op: OpId(1),
+                ..request(invoked, Some(250))
+            }];
+            let result = check(&refused, &by_operator, &faults, BOUNDS);
+            assert_eq!(matches!(result, CheckResult::Violated(_)), expected);
+        }
+    }
+
+    #[test]
+    fn later_fault_excuses_no_refusal() {
+        let refused = ServedRequest {
+            given_up_at: Some(ms(210)),
+            ..request(200, None)
+        };
+        assert!(!is_violated(refused, Some((Scope::Node(n(1)), 210, 220))));
+        assert!(is_violated(refused, Some((Scope::Node(n(1)), 211, 220))));
+    }
+
+    #[test]
+    fn request_is_excused_while_system_starts_and_after_run() {
+        assert!(!is_violated(request(50, None), None));
+        assert!(is_violated(request(51, None), None));
+        assert!(is_violated(request(900, None), None));
+        assert!(!is_violated(request(901, None), None));
+    }
+
+    #[test]
+    fn fault_excuses_request_until_recovery_and_not_after_bound() {
+        for scope in [
+            Scope::Node(n(1)),
+            Scope::link(n(1), n(2)),
+            Scope::Node(c(1)),
+        ] {
+            assert!(!is_violated(request(200, None), Some((scope, 100, 150))));
+            assert!(is_violated(request(200, None), Some((scope, 100, 149))));
+            assert!(!is_violated(request(200, None), Some((scope, 300, 310))));
+            assert!(is_violated(request(200, None), Some((scope, 301, 310))));
+        }
+        let other = Some((Scope::Node(c(2)), 200, 300));
+        assert!(is_violated(request(200, None), other));
+    }
+
+    #[test]
+    fn request_is_excused_if_its_client_crashes_before_bound() {
+        for (crash, expected) in [(300, false), (301, true)] {
+            let mut faults = FaultLog::new(vec![n(1), n(2)]);
+            faults.client_crashed(c(1), ms(crash));
+            faults.run_ended(ms(1000));
+            let result = check(&[request(200, None)], &[], &faults, BOUNDS);
+            assert_eq!(matches!(result, CheckResult::Violated(_)), expected);
+        }
+    }
+
+    #[test]
+    fn failure_counts_although_the_run_ends_within_the_bound() {
+        let open = request(950, None);
+        assert!(!is_violated(open, None));
+        let given_up_at = Some(ms(960));
+        assert!(is_violated(
+            ServedRequest {
+                given_up_at,
+                ..open
+            },
+            None
+        ));
+    }
+}

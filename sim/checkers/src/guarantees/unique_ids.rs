@@ -1,0 +1,127 @@
+//! Unique ids: no id is issued twice, and the ids of one generator grow.
+//!
+//! The first rule is about any two responses. The second is about two that are not concurrent: an id requested after a
+//! response of the same generator is larger. Both hold under any fault and any clock skew. An id whose response was
+//! lost is left out.
+
+use std::fmt;
+
+use netsplit::{GeneratedId, IdView, NodeId, OpId, SortedMap};
+
+use super::prelude::*;
+
+/// An id that a client received.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct IssuedId {
+    /// The client.
+    pub client: NodeId,
+    /// The operation of the history.
+    pub op: OpId,
+    /// The id and its generator.
+    pub generated: GeneratedId,
+    /// Time of the request.
+    pub invoked: Moment,
+    /// Time of the response.
+    pub returned: Moment,
+}
+
+/// As in `c1 received id 4198401 of generator 1 at 2.000000s (#41)`.
+impl fmt::Display for IssuedId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let GeneratedId { id, maker } = self.generated;
+        let (client, op, at) = (self.client, self.op, self.returned.at);
+        write!(
+            f,
+            "{client} received id {id} of generator {maker} at {at} ({op})"
+        )
+    }
+}
+
+pub(super) struct UniqueIds<P: Protocol>(pub(super) IdView<P>);
+
+impl<P: Protocol> Checker<P> for UniqueIds<P> {
+    fn profile(&self) -> CheckerProfile<P> {
+        CheckerProfile::of_answers(self.0, |_| true, &[])
+    }
+
+    fn check(&self, histories: &mut CheckerHistories<'_, P>, _: &FaultLog) -> CheckResult {
+        check(&histories.history.issued_ids(self.0))
+    }
+}
+
+impl<P: Protocol> History<P> {
+    /// The ids that clients received.
+    pub fn issued_ids(&self, view: IdView<P>) -> Vec<IssuedId> {
+        issued_ids(self.headers(), &|op| self.view(op, view))
+    }
+}
+
+fn issued_ids(operations: Headers<'_>, view: Viewed<'_, GeneratedId>) -> Vec<IssuedId> {
+    let issued = |operation: Header| {
+        let (op, returned) = (operation.op, operation.returned()?);
+        Some(IssuedId {
+            client: operation.client,
+            op,
+            generated: view(op)?,
+            invoked: operation.invoked,
+            returned,
+        })
+    };
+    operations.filter_map(issued).collect()
+}
+
+/// Checks a history. In O(n log n).
+pub fn check(ids: &[IssuedId]) -> CheckResult {
+    CheckResult::from_rules([duplicate_ids(ids), decreasing_ids(ids)])
+}
+
+/// Rule 1: no two responses return the same id.
+fn duplicate_ids(ids: &[IssuedId]) -> Vec<String> {
+    find_duplicates(ids)
+        .iter()
+        .map(|(first, again)| format!("an id was issued twice: {first}, and {again}"))
+        .collect()
+}
+
+/// The responses that return an id which was issued before, each after the first response with that id.
+pub fn find_duplicates(ids: &[IssuedId]) -> Vec<(&IssuedId, &IssuedId)> {
+    let mut firsts: SortedMap<u64, &IssuedId> = SortedMap::new();
+    let mut duplicates = Vec::new();
+    for issued in ids {
+        let first = *firsts.entry(issued.generated.id).or_insert(issued);
+        if first.op != issued.op {
+            duplicates.push((first, issued));
+        }
+    }
+    duplicates
+}
+
+/// Rule 2: an id requested after a response of the same generator is larger.
+fn decreasing_ids(ids: &[IssuedId]) -> Vec<String> {
+    let mut by_return: Vec<&IssuedId> = ids.iter().collect();
+    by_return.sort_by_number(|issued| issued.returned.order);
+    let mut by_return = by_return.into_iter().peekable();
+    let mut by_invocation: Vec<&IssuedId> = ids.iter().collect();
+    by_invocation.sort_by_number(|issued| issued.invoked.order);
+    let mut largest: SortedMap<u32, &IssuedId> = SortedMap::new();
+    let mut violations = Vec::new();
+    for issued in by_invocation {
+        while let Some(before) = by_return.next_if(|it| it.returned.order < issued.invoked.order) {
+            let known = largest.entry(before.generated.maker).or_insert(before);
+            if known.generated.id < before.generated.id {
+                *known = before;
+            }
+        }
+        // Rule 1 reports an id that is equal.
+        let before = largest.get(&issued.generated.maker);
+        if let Some(before) = before.filter(|before| issued.generated.id < before.generated.id) {
+            violations.push(format!(
+                "the ids of a generator decreased: {before}, then {issued}"
+            ));
+        }
+    }
+    violations
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,152 @@
+//! A violation in a few lines: its operations as bars, and the last steps of the accused server.
+
+use std::fmt::Write as _;
+
+use netsplit::Violation;
+use netsplit_testbed::run::{Run, Runnable};
+use netsplit_testbed::world::runtime::Backend;
+
+use super::evidence::{Accused, first_case};
+use super::{Steps, cut, record, with_sources};
+
+/// Steps of the accused server that are shown.
+const LAST_STEPS: usize = 4;
+
+/// Most operations that are drawn.
+const MOST_OPERATIONS: usize = 6;
+
+/// Longest run that is repeated for this, in events. Its steps are held in memory.
+const MOST_EVENTS: u64 = 500_000;
+
+/// The evidence of the first violation of a run.
+pub struct Brief {
+    /// Its text, in which the drawn operations are only named by their numbers.
+    evidence: String,
+    /// The lines below it.
+    details: String,
+}
+
+impl Brief {
+    /// Repeats a failing run. There is no brief of one that passes, is too long, or does not repeat.
+    pub fn of_run(scenario: &dyn Runnable, run: &Run) -> Option<Brief> {
+        let violation = run
+            .violations
+            .first()
+            .filter(|_| run.events <= MOST_EVENTS)?;
+        let probe = with_sources(scenario);
+        let (again, steps) = record(scenario, run.seed, probe);
+        (again.digest == run.digest).then(|| Brief::of(violation, &steps))
+    }
+
+    /// The list item for the first violation of a seed, if the run repeats and shows the violation that is `told`.
+    pub fn of_seed(scenario: &dyn Runnable, seed: u64, told: &str) -> Option<String> {
+        let run = scenario.run(seed, Backend::Default);
+        let violation = run.violations.first()?;
+        let head = told.strip_suffix(&violation.evidence)?;
+        Some(Brief::of_run(scenario, &run)?.item(head))
+    }
+
+    fn of(violation: &Violation, steps: &Steps) -> Brief {
+        let accused = Accused::of(violation, steps);
+        let drawn = &accused.operations[..accused.operations.len().min(MOST_OPERATIONS)];
+        let first = first_case(&violation.evidence);
+        let (mut sentence, mut rows) = (first.to_owned(), Vec::new());
+        for number in drawn {
+            let operation = &steps.operations[number];
+            let head = format!(
+                "{} {}",
+                steps.all[operation.invoked].node, operation.request
+            );
+            let told = take_description(&mut sentence, &head, *number);
+            let outcome = operation.ended.as_ref().map_or("no response", |it| &it.1);
+            rows.push((
+                *number,
+                told.unwrap_or_else(|| format!("{head} -> {outcome}")),
+            ));
+        }
+        let mut details = bars(&mut rows, steps);
+        if let Some(last) = accused.last_steps.first() {
+            let before = std::iter::successors(Some(*last), |it| steps.all[*it].previous);
+            let before = before
+                .map(|it| &steps.all[it])
+                .filter(|it| !it.lines.is_empty());
+            let lines = Vec::from_iter(before.take(LAST_STEPS).map(super::Step::line));
+            let _ = writeln!(details, "    the last steps of {}:", steps.all[*last].node);
+            details.extend(lines.iter().rev().map(|it| format!("    {it}\n")));
+        }
+        Brief {
+            evidence: sentence + &violation.evidence[first.len()..],
+            details,
+        }
+    }
+
+    /// A list item that begins with `head`. Further cases of the violation follow the first one's details.
+    pub fn item(&self, head: &str) -> String {
+        let first = first_case(&self.evidence);
+        let rest = self.evidence[first.len()..].replace('\n', "\n    ");
+        let item = crate::list_item(&format!("{head}{first}"));
+        format!("{item}\n{}", self.details).trim_end().to_owned() + &rest
+    }
+}
+
+/// Replaces the description of an operation in a sentence, from `head` to its number in brackets, by that number. Returns the description.
+fn take_description(sentence: &mut String, head: &str, number: u64) -> Option<String> {
+    // Some checkers list their operations below the sentence, and the bars take the place of that.
+    let is_listed = |line: &&str| {
+        line.starts_with(' ') && line.trim_start().starts_with(&format!("#{number} "))
+    };
+    *sentence = Vec::from_iter(sentence.lines().filter(|it| !is_listed(it))).join("\n");
+    let mark = format!(" (#{number})");
+    let end = sentence.find(&mark)?;
+    let start = sentence[..end]
+        .rfind(head)
+        .filter(|it| !sentence[*it..end].contains(" (#"))?;
+    let told = sentence[start..end].to_owned();
+    *sentence = sentence.replace(&format!("{told}{mark}"), &format!("#{number}"));
+    Some(told)
+}
+
+/// A row for each operation, with a bar from its invocation to its response. Bars show the order of these, and not their times.
+fn bars(rows: &mut [(u64, String)], steps: &Steps) -> String {
+    const COLUMN: usize = 3;
+    let ends = |number: &u64| {
+        let operation = &steps.operations[number];
+        let is_known = |it: &&(usize, String)| it.1 != "unknown";
+        (
+            operation.invoked,
+            operation.ended.as_ref().filter(is_known).map(|it| it.0),
+        )
+    };
+    rows.sort_by_key(|(number, _)| ends(number).0);
+    let mut order = Vec::from_iter(
+        rows.iter()
+            .flat_map(|(it, _)| [Some(ends(it).0), ends(it).1])
+            .flatten(),
+    );
+    order.sort_unstable();
+    let column = |step: usize| order.partition_point(|it| *it < step) * COLUMN;
+    let texts = Vec::from_iter(
+        rows.iter()
+            .map(|(number, told)| format!("#{number:<4} {}", cut(told, 80))),
+    );
+    let width = texts.iter().map(|it| it.chars().count()).max().unwrap_or(0);
+    let all = order.len() * COLUMN;
+    let mut text = String::new();
+    for ((number, _), told) in rows.iter().zip(texts) {
+        let (invoked, ended) = ends(number);
+        let (from, until) = (column(invoked), ended.map_or(all, column));
+        let close = if ended.is_some() { '|' } else { '>' };
+        let bar = format!(
+            "{:from$}|{}{close}",
+            "",
+            "-".repeat(until.saturating_sub(from + 1))
+        );
+        let end = ended.map_or(String::new(), |it| format!(" to {}", steps.all[it].at));
+        let _ = writeln!(
+            text,
+            "      {told:<width$}  {bar:<all$}  {}{end}",
+            steps.all[invoked].at
+        );
+    }
+    text
+}

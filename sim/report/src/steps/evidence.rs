@@ -1,0 +1,139 @@
+//! What the evidence of a violation names: operations as `#17`, and nodes.
+
+use netsplit::{Span, Violation};
+
+use super::Steps;
+
+/// Times are traced in whole microseconds.
+const TICK: Span = Span::micros(1);
+
+/// The words of a text, such as `k7` or `n1`.
+pub(super) fn words(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|c: char| !c.is_alphanumeric())
+        .filter(|it| !it.is_empty())
+}
+
+/// Numbers of the operations that a text names. The number in `c3.0/1#4` is part of another name.
+pub fn operations_in(text: &str) -> Vec<u64> {
+    let number = |(at, _): (usize, &str)| {
+        let digits = text[at + 1..].split(|c: char| !c.is_ascii_digit()).next()?;
+        let is_own = !text[..at].ends_with(char::is_alphanumeric);
+        digits.parse().ok().filter(|_| is_own)
+    };
+    let mut numbers = Vec::new();
+    for number in text.match_indices('#').filter_map(number) {
+        numbers.extend((!numbers.contains(&number)).then_some(number));
+    }
+    numbers
+}
+
+/// The first violation that a text of evidence shows. Further ones begin a line of their own.
+pub(super) fn first_case(evidence: &str) -> &str {
+    let is_next = |(at, _): &(usize, &str)| !evidence[at + 1..].starts_with(' ');
+    let end = evidence.match_indices('\n').find(is_next);
+    end.map_or(evidence, |(at, _)| &evidence[..at])
+}
+
+/// The operations and servers that a violation is about.
+pub(super) struct Accused {
+    /// Numbers of operations, as the evidence names them.
+    pub(super) operations: Vec<u64>,
+    /// Index of the last step of each server that the evidence names, or that has answered one of the operations; the most suspect first.
+    pub(super) last_steps: Vec<usize>,
+    /// Number of the steps up to the violation.
+    pub(super) end: usize,
+}
+
+impl Accused {
+    pub(super) fn of(violation: &Violation, steps: &Steps) -> Accused {
+        let evidence = first_case(&violation.evidence);
+        let end = steps.count_until(violation.at + TICK);
+        let mut operations = operations_in(evidence);
+        operations.retain(|it| steps.operations.get(it).is_some_and(|it| it.invoked < end));
+        let is_server = |node: &str| !node.is_empty() && !node.starts_with('c');
+        let ended = operations
+            .iter()
+            .filter_map(|it| steps.operations[it].ended.as_ref());
+        let mut answers = Vec::from_iter(ended.flat_map(|it| &steps.all[it.0].causes).copied());
+        answers.sort_unstable_by(|a, b| b.cmp(a));
+        let last_of = |node: &str| {
+            steps.all[..end]
+                .iter()
+                .rposition(|it| it.node == node && !it.lines.is_empty())
+        };
+        let is_name = |word: &&str| {
+            is_server(word) && word.len() <= 4 && word.ends_with(|c: char| c.is_ascii_digit())
+        };
+        let mut named = Vec::from_iter(words(evidence).filter(is_name).filter_map(last_of));
+        // An invariant is checked behind the step that breaks it. A bound passes between steps, and the last of them means nothing.
+        named.sort_by_key(|it| {
+            let step = &steps.all[*it];
+            step.number != steps.all[end - 1].number || violation.at.since(step.at) >= TICK
+        });
+        let any = steps.all[..end]
+            .iter()
+            .rposition(|it| is_server(&it.node) && !it.lines.is_empty());
+        let mut last_steps: Vec<usize> = Vec::new();
+        for step in answers.into_iter().chain(named) {
+            let node = &steps.all[step].node;
+            if is_server(node) && last_steps.iter().all(|it| steps.all[*it].node != *node) {
+                last_steps.push(step);
+            }
+        }
+        last_steps.extend(any.filter(|_| last_steps.is_empty()));
+        Accused {
+            operations,
+            last_steps,
+            end,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use netsplit::Time;
+
+    use super::super::{Line, LineKind, Step};
+    use super::*;
+
+    #[test]
+    fn last_step_is_accused_only_if_the_violation_follows_at_once() {
+        let step = |number: u64, node: &str| Step {
+            number,
+            at: Time::ZERO + Span::secs(number),
+            node: node.to_owned(),
+            lines: vec![Line {
+                kind: LineKind::Input,
+                text: "fires Tick".to_owned(),
+                source: None,
+            }],
+            ..Step::default()
+        };
+        let steps = Steps {
+            all: vec![step(1, "n2"), step(2, "n4")],
+            ..Steps::default()
+        };
+        for (later, accused) in [(Span::nanos(700), "n4"), (Span::millis(90), "n2")] {
+            let violation = Violation {
+                broken: "dead_detected",
+                at: Time::ZERO + Span::secs(2) + later,
+                evidence: "the view of n2 is [n2 n4]".to_owned(),
+            };
+            let first = Accused::of(&violation, &steps).last_steps[0];
+            assert_eq!(steps.all[first].node, accused);
+        }
+    }
+
+    #[test]
+    fn operations_are_named_once_and_not_within_other_names() {
+        assert_eq!(
+            operations_in("a (#17) before #4, c3.0/1#9 and #17 #"),
+            [17, 4]
+        );
+    }
+
+    #[test]
+    fn first_case_keeps_its_indented_lines() {
+        assert_eq!(first_case("one\n  since\ntwo"), "one\n  since");
+    }
+}

@@ -1,0 +1,238 @@
+//! Recording of [`Steps`] from the fields of a run's `tracing` events.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::sync::{Arc, Mutex, PoisonError};
+
+use netsplit::{SortedMap, Span, Time};
+use netsplit_testbed::run::{Run, Runnable};
+use netsplit_testbed::world::probe::{Probe, SOURCE, STATE, STEP};
+use netsplit_testbed::world::runtime::Backend;
+use tracing::{Event, Metadata, Subscriber};
+use tracing_subscriber::Layer;
+use tracing_subscriber::layer::Context;
+
+use super::{Line, LineKind, Operation, Step, Steps};
+use crate::fields::Fields;
+use crate::fresh_thread::on_fresh_thread;
+use crate::trace::{self, CLOG, NODE_STATE};
+
+/// A probe for the places of effects in the code. Those of a supervised program come from its host, whose lines would tell nothing.
+pub fn with_sources(scenario: &dyn Runnable) -> Probe {
+    let mut probe = Probe::default();
+    probe.shows_sources = scenario.program().is_none();
+    probe
+}
+
+/// Repeats a run with a probe, and records its steps.
+pub fn record(scenario: &dyn Runnable, seed: u64, mut probe: Probe) -> (Run, Steps) {
+    probe.shows_steps = true;
+    let shared = Arc::new(Mutex::new(Recorder::default()));
+    let run = trace::with_layer(Shared(shared.clone()), || {
+        on_fresh_thread(|| probe.during(|| scenario.run_traced(seed, Backend::Default)))
+    });
+    let mut recorder = shared.lock().unwrap_or_else(PoisonError::into_inner);
+    (run, std::mem::take(&mut recorder.steps))
+}
+
+struct Shared(Arc<Mutex<Recorder>>);
+
+impl<S: Subscriber> Layer<S> for Shared {
+    fn enabled(&self, metadata: &Metadata<'_>, _: Context<'_, S>) -> bool {
+        ["world", "note", STEP, SOURCE, STATE, CLOG, NODE_STATE].contains(&metadata.target())
+    }
+
+    fn on_event(&self, event: &Event<'_>, _: Context<'_, S>) {
+        let mut fields = Fields::default();
+        event.record(&mut fields);
+        let mut recorder = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        recorder.take(event.metadata().target(), &fields);
+    }
+}
+
+/// The step that has sent a message, and the kind of that.
+type Sent = (usize, String);
+
+/// Sender and receiver.
+type Link = (String, String);
+
+#[derive(Default)]
+struct Recorder {
+    steps: Steps,
+    number: u64,
+    now: Time,
+    /// Place in the code of the next line.
+    source: Option<String>,
+    /// Whether the next line is that of a message which leaves a clog.
+    is_release: bool,
+    /// The last step of each node.
+    latest: SortedMap<String, usize>,
+    /// The last role of each node.
+    roles: SortedMap<String, String>,
+    /// Steps whose writes are not flushed yet, by node.
+    writers: SortedMap<String, Vec<usize>>,
+    /// Steps that have sent the datagrams in flight, by the time of their arrival.
+    in_flight: BTreeMap<(Link, String), VecDeque<Sent>>,
+    /// The same for the messages in a clog, by their text, and for those on a stream, by its name.
+    waiting: BTreeMap<(Link, String), VecDeque<Sent>>,
+}
+
+impl Recorder {
+    fn take(&mut self, target: &str, fields: &Fields) {
+        let node = fields.text("node");
+        match target {
+            STEP => {
+                self.number = fields.number("number").unwrap_or_default();
+                self.now = Time::ZERO + fields.text("at").parse().unwrap_or(Span::ZERO);
+                self.source = None;
+            }
+            CLOG => self.is_release = true,
+            SOURCE => {
+                self.source = Some(fields.text("place").to_owned());
+                if fields.is("flush") {
+                    self.add(node, LineKind::Disk, "flushes");
+                }
+            }
+            STATE => {
+                let step = self.step(node);
+                let step = &mut self.steps.all[step];
+                let changes = step
+                    .changes
+                    .take()
+                    .into_iter()
+                    .chain(fields.owned("changes"));
+                step.changes = changes.reduce(|all, more| all + "\n" + &more);
+                step.state = fields.owned("state");
+            }
+            NODE_STATE => self.take_role(node, fields.text("role")),
+            "note" => _ = self.add(node, LineKind::Note, fields.text("message")),
+            _ => self.take_world(node, fields),
+        }
+    }
+
+    fn take_role(&mut self, node: &str, role: &str) {
+        let before = self.roles.insert(node.to_owned(), role.to_owned());
+        if !role.is_empty() && before.is_some_and(|it| !it.is_empty() && it != role) {
+            self.add(node, LineKind::Upheaval, &format!("is {role}"));
+        }
+    }
+
+    fn take_world(&mut self, node: &str, fields: &Fields) {
+        let text = fields.text("message");
+        let is_release = std::mem::take(&mut self.is_release);
+        if let Some(to) = fields.owned("to") {
+            return self.take_send((node.to_owned(), to), fields, is_release);
+        }
+        let is_flush = fields.number("unflushed").is_some();
+        let is_input = ["from", "request"]
+            .iter()
+            .any(|it| !fields.text(it).is_empty());
+        let kind = match fields.text("part") {
+            _ if fields.is("violation") => return,
+            _ if node.is_empty() || fields.is("crashed") || fields.is("started") => {
+                LineKind::Upheaval
+            }
+            "disk" if !is_flush => LineKind::Disk,
+            part if is_input || !part.is_empty() => LineKind::Input,
+            _ => LineKind::Other,
+        };
+        let step = self.add(node, kind, text);
+        if let Some(from) = fields.owned("from") {
+            let link = (from, node.to_owned());
+            let sender = match fields.owned("stream") {
+                Some(stream) => pop(&mut self.waiting, &(link, stream)),
+                None => pop(&mut self.in_flight, &(link, fields.text("at").to_owned())),
+            };
+            let (sender, kind) = sender.unzip();
+            self.steps.all[step].causes.extend(sender);
+            self.steps.all[step].message = kind;
+        }
+        self.take_disk(node, step, fields);
+        if let Some(op) = fields.number("invokes") {
+            let request = fields.text("request").to_owned();
+            let operation = Operation {
+                request,
+                invoked: step,
+                ended: None,
+            };
+            self.steps.operations.insert(op, operation);
+        }
+        if let Some(operation) = fields
+            .number("completes")
+            .and_then(|op| self.steps.operations.get_mut(&op))
+        {
+            operation.ended = Some((step, fields.text("outcome").to_owned()));
+        }
+    }
+
+    /// Makes the writes that a flush covers its causes, and those that a crash finds in the cache the causes of that.
+    fn take_disk(&mut self, node: &str, step: usize, fields: &Fields) {
+        if fields.is("wrote") {
+            self.writers.entry(node.to_owned()).or_default().push(step);
+        }
+        let left = fields
+            .number("unflushed")
+            .or(fields.is("crashed").then_some(0));
+        if let (Some(left), Some(writers)) = (left, self.writers.get_mut(node)) {
+            let covered = writers.len().saturating_sub(left as usize);
+            self.steps.all[step].causes.extend(writers.drain(..covered));
+        }
+    }
+
+    fn take_send(&mut self, link: Link, fields: &Fields, is_release: bool) {
+        let clogged = (link.clone(), fields.text("says").to_owned());
+        let held = is_release
+            .then(|| pop(&mut self.waiting, &clogged))
+            .flatten();
+        let step = held.map_or_else(
+            || self.add(&link.0, LineKind::Send, fields.text("message")),
+            |it| it.0,
+        );
+        let queue = match (
+            fields.owned("stream"),
+            fields.owned("arrives"),
+            fields.text("lost"),
+        ) {
+            (Some(stream), ..) => self.waiting.entry((link, stream)),
+            (None, Some(arrives), "") => self.in_flight.entry((link, arrives)),
+            (None, _, "clogged") => self.waiting.entry(clogged),
+            _ => return,
+        };
+        queue
+            .or_default()
+            .push_back((step, fields.text("kind").to_owned()));
+    }
+
+    /// Index of the present step of a node.
+    fn step(&mut self, node: &str) -> usize {
+        let previous = self.latest.get(node).copied();
+        if let Some(step) = previous.filter(|it| self.steps.all[*it].number == self.number) {
+            return step;
+        }
+        self.latest.insert(node.to_owned(), self.steps.all.len());
+        self.steps.all.push(Step {
+            number: self.number,
+            at: self.now,
+            node: node.to_owned(),
+            previous,
+            ..Step::default()
+        });
+        self.steps.all.len() - 1
+    }
+
+    fn add(&mut self, node: &str, kind: LineKind, text: &str) -> usize {
+        let (step, source) = (self.step(node), self.source.take());
+        let text = text.to_owned();
+        self.steps.all[step].lines.push(Line { kind, text, source });
+        step
+    }
+}
+
+/// Takes the first message out of a queue, and forgets the queue once it is empty.
+fn pop<K: Ord>(queues: &mut BTreeMap<K, VecDeque<Sent>>, key: &K) -> Option<Sent> {
+    let queue = queues.get_mut(key)?;
+    let first = queue.pop_front();
+    if queue.is_empty() {
+        queues.remove(key);
+    }
+    first
+}

@@ -1,0 +1,360 @@
+//! The runs of one test: its saved failures first, and then its seeds. A new failure is saved, with its page and its trace.
+//!
+//! All runs are [watched](escapes::watch), also those of shrinking, so that none changes a real file.
+
+use netsplit_workloads::external::InputLimit;
+use std::fmt::Write as _;
+use std::io::Write as _;
+use std::ops::{ControlFlow, Range};
+use std::path::Path;
+use std::sync::Once;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::{fs, io, thread};
+
+use netsplit_testbed::modes::AnyMode;
+use netsplit_testbed::run::{Run, Runnable};
+use netsplit_testbed::scenario::document::Document;
+use netsplit_testbed::scenario::{ScenarioError, Source};
+use netsplit_testbed::world::runtime::Backend;
+
+use super::evidence::Evidence;
+use super::place::{self, Place};
+use crate::escapes::{self, Kind};
+use crate::steps::brief::Brief;
+use crate::terminal::for_log;
+use crate::trace::{self, TraceFilter};
+use crate::{counted, diagnostic, list_item, timeline, verdict};
+use netsplit_search::in_order;
+use netsplit_search::shrink::Shrinker;
+
+/// Budget of weighted events for shrinking: some seconds, also without optimisation.
+const SHRINK_EVENTS: u64 = 3_000_000;
+/// The most faults that a message lists.
+const LISTED_FAULTS: usize = 12;
+/// What the page is told is the program. Its commands are then replaced.
+const PROGRAM: &str = "netsplit-test";
+
+/// Makes the scenario of a seed.
+type Scenarios<'a> = &'a (dyn Fn(u64) -> Result<Source, ScenarioError> + Sync);
+
+/// The runs of a test.
+#[must_use = "nothing runs before `assert`"]
+pub struct Trial<'a> {
+    mode: &'a dyn AnyMode,
+    scenarios: Scenarios<'a>,
+    /// Whether the scenarios are generated. Otherwise code decides what happens, so only a seed can be kept.
+    is_sweep: bool,
+    /// What tells the files of this trial from those of another in the same test.
+    kind: String,
+    place: Place,
+    /// Escapes that fail nothing.
+    allowed: Vec<Kind>,
+    backend: Backend,
+}
+
+fn threads() -> usize {
+    thread::available_parallelism().map_or(1, usize::from)
+}
+
+/// Prints a line. The test harness would hide an `eprintln!` of a test that passes.
+fn note(text: &str) {
+    let _ = writeln!(io::stderr(), "{}", for_log(text));
+}
+
+fn plain(error: ScenarioError) -> String {
+    diagnostic::plain(&error)
+}
+
+impl<'a> Trial<'a> {
+    /// The runs of generated scenarios.
+    #[track_caller]
+    pub fn sweep(mode: &'a dyn AnyMode, scenarios: Scenarios<'a>) -> Trial<'a> {
+        Trial {
+            is_sweep: true,
+            kind: mode.name().to_owned(),
+            ..Trial::test(mode, scenarios)
+        }
+    }
+
+    /// The runs of one scenario.
+    #[track_caller]
+    pub fn test(mode: &'a dyn AnyMode, scenarios: Scenarios<'a>) -> Trial<'a> {
+        Trial {
+            mode,
+            scenarios,
+            is_sweep: false,
+            kind: "seed".to_owned(),
+            place: Place::of_caller(),
+            // Randomness that decides anything shows in the second run of a seed.
+            allowed: vec![Kind::Random, Kind::HashSeed],
+            backend: Backend::Default,
+        }
+    }
+
+    /// Accepts escapes of the kinds with these names.
+    ///
+    /// # Panics
+    /// If a kind does not exist.
+    #[track_caller]
+    pub fn allow_escapes(mut self, names: &[&str]) -> Trial<'a> {
+        for name in names {
+            match Kind::named(name) {
+                Ok(kind) => self.allowed.push(kind),
+                Err(error) => panic!("`allow_escapes`: {error}"),
+            }
+        }
+        self
+    }
+
+    /// Makes the runs on this backend.
+    pub fn on(self, backend: Backend) -> Trial<'a> {
+        Trial { backend, ..self }
+    }
+
+    /// Makes all runs.
+    ///
+    /// # Panics
+    /// At the first that fails, or if together they prove nothing.
+    #[track_caller]
+    pub fn assert(&self, seeds: Range<u64>) {
+        let result = match place::asked_seeds() {
+            Some(asked) => self.run_seeds(asked),
+            None => self.run_saved().and_then(|()| self.run_seeds(seeds)),
+        };
+        if let Err(message) = result {
+            panic!("{}", for_log(&message));
+        }
+    }
+
+    /// Makes runs of scenarios like this one, and fails if one leaves the simulation. `saved` is the file that the scenario is from.
+    fn watched(
+        &self,
+        (scenario, saved): (&dyn Runnable, Option<&Path>),
+        runs: impl Fn(&AtomicBool) -> Result<(), String> + Sync,
+    ) -> Result<(), String> {
+        static SAY_UNWATCHED: Once = Once::new();
+        // The supervisor simulates every call of a program, and makes real ones for that.
+        if scenario.program().is_some() {
+            return runs(&AtomicBool::new(false));
+        }
+        let (result, found) = escapes::watch(&self.allowed, runs);
+        if let Some(why) = found.unwatched {
+            SAY_UNWATCHED.call_once(|| {
+                note(&format!(
+                    "not checked: whether the code under test leaves the simulation; {why}"
+                ))
+            });
+        }
+        let Some(seed) = found.seed else {
+            return result;
+        };
+        let calls = escapes::describe(&found.escapes, |kind| {
+            format!("`.allow_escapes(&[\"{kind}\"])`")
+        });
+        let run = saved.map_or_else(|| format!("seed {seed}"), |it| it.display().to_string());
+        let command = self.place.command(saved.is_none().then_some(seed));
+        let failure = result.err().map(|it| format!("\n{it}")).unwrap_or_default();
+        Err(format!(
+            "{run} leaves the simulation: the code under test\n{calls}\n  replay: {command}{failure}"
+        ))
+    }
+
+    fn read(&self, seed: u64) -> Result<Box<dyn Runnable>, String> {
+        let source = (self.scenarios)(seed).map_err(plain)?;
+        self.mode.read(&source).map_err(plain)
+    }
+
+    fn run_saved(&self) -> Result<(), String> {
+        for found_by in self.place.saved(&self.kind) {
+            let file = self.place.file(&self.kind, found_by);
+            let (scenario, seed) = match self.is_sweep {
+                true => self.read_saved(&file)?,
+                false => (self.read(found_by)?, found_by),
+            };
+            self.watched((&*scenario, Some(&file)), |has_escaped| {
+                let run = scenario.run(seed, self.backend);
+                if run.violations.is_empty() || has_escaped.load(Ordering::Relaxed) {
+                    return Ok(());
+                }
+                let command = self.place.command((!self.is_sweep).then_some(seed));
+                let report = self.report(&*scenario, seed, &file, &command);
+                Err(format!("{} still fails\n{report}", file.display()))
+            })?;
+        }
+        Ok(())
+    }
+
+    fn read_saved(&self, file: &Path) -> Result<(Box<dyn Runnable>, u64), String> {
+        let name = file.display().to_string();
+        let mut saved = fs::File::open(file).map_err(|error| format!("{name}: {error}"))?;
+        let source = (InputLimit::SCENARIO.read(&name, None, &mut saved)).map_err(plain)?;
+        let scenario = self.mode.read(&source).map_err(|error| {
+            plain(error) + "\nThis is a saved failure of the test: correct it, or delete it."
+        })?;
+        let seed = scenario.seeds().start;
+        Ok((scenario, seed))
+    }
+
+    fn run_seeds(&self, seeds: Range<u64>) -> Result<(), String> {
+        if seeds.is_empty() {
+            return Err(format!(
+                "the seeds {seeds:?} are none, so nothing is tested"
+            ));
+        }
+        let first = self.read(seeds.start)?;
+        let fixed_faults = if self.is_sweep {
+            0
+        } else {
+            first.fault_specs().len()
+        };
+        self.watched((&*first, None), |has_escaped| {
+            self.run_each(&seeds, fixed_faults, has_escaped)
+        })
+    }
+
+    /// Makes the runs of some seeds. After an escape it gives up, since what follows from a stopped call is no failure to be saved.
+    fn run_each(
+        &self,
+        seeds: &Range<u64>,
+        fixed_faults: usize,
+        has_escaped: &AtomicBool,
+    ) -> Result<(), String> {
+        let run = |seed| Ok(self.read(seed)?.run(seed, self.backend));
+        let has_escaped = || has_escaped.load(Ordering::Relaxed);
+        let (mut failure, mut first, mut evidence) = (None, None, Evidence::default());
+        let count = usize::try_from(seeds.end - seeds.start).unwrap_or(usize::MAX);
+        let work = |index| run(seeds.start + index as u64);
+        in_order(count, threads(), work, |run: Result<Run, String>| {
+            match run {
+                Ok(run) if run.violations.is_empty() && !has_escaped() => {
+                    first.get_or_insert(run.digest);
+                    evidence.add(&run, fixed_faults);
+                    return ControlFlow::Continue(());
+                }
+                run => failure = Some(run.map(|it| it.seed)),
+            }
+            ControlFlow::Break(())
+        });
+        if has_escaped() {
+            return Ok(());
+        }
+        if let Some(seed) = failure {
+            return Err(self.explain(seed?)?);
+        }
+        if first != Some(run(seeds.start)?.digest) {
+            return Err(self.difference(seeds.start)?);
+        }
+        let missing = evidence.missing();
+        if !missing.is_empty() {
+            let reasons = missing.join("\n  ");
+            return Err(format!(
+                "the runs of the seeds {seeds:?} prove nothing:\n  {reasons}"
+            ));
+        }
+        evidence.note().as_deref().into_iter().for_each(note);
+        Ok(())
+    }
+
+    /// Shrinks and saves the failure of a seed, and returns the message.
+    fn explain(&self, seed: u64) -> Result<String, String> {
+        let source = (self.scenarios)(seed).map_err(plain)?;
+        let (file, command) = (
+            self.place.file(&self.kind, seed),
+            self.place.command(Some(seed)),
+        );
+        let shrinker = Shrinker {
+            modes: &[self.mode],
+            threads: threads(),
+            events: SHRINK_EVENTS,
+            enough: &|| false,
+        };
+        let Some(first) = shrinker.first(&source, seed).map_err(plain)? else {
+            return self.difference(seed);
+        };
+        let (head, kept, seed) = if self.is_sweep {
+            let (before, small) = (first.faults_struck(), shrinker.shrink(first, |_| {}));
+            let faults = counted(before, "fault");
+            let head = format!(
+                "seed {seed} fails; shrunk from {faults} to {}",
+                small.faults_struck()
+            );
+            (head, small.source(), small.run.seed)
+        } else {
+            let seeds = format!("{seed}..{}", seed.saturating_add(1));
+            let document = Document::read(&source).map_err(plain)?;
+            let text = (document.with(&["seeds"], Some(seeds.into())))
+                .write("A seed with which the test has failed. The test runs it first.");
+            (format!("seed {seed} fails"), Source::new("", text), seed)
+        };
+        let kept = Source::new(file.display().to_string(), kept.text);
+        let saved = self.place.write(&file, &kept.text);
+        let report = self.report(
+            &*self.mode.read(&kept).map_err(plain)?,
+            seed,
+            &file,
+            &command,
+        );
+        Ok(format!(
+            "{head}\n{report}\n  saved:  {saved} (it runs first from now on: commit it)"
+        ))
+    }
+
+    /// Writes the page and the trace of a failing run beside a file, and tells what has happened.
+    fn report(&self, scenario: &dyn Runnable, seed: u64, file: &Path, command: &str) -> String {
+        let (run, page) = timeline::of(scenario, seed, PROGRAM);
+        let replay = verdict::command(PROGRAM, scenario.source(), seed, Backend::Default);
+        let of_part = verdict::page_command(PROGRAM, scenario.source(), seed);
+        let page = page.replace(&of_part, command).replace(&replay, command);
+        let trace = traced(scenario, seed);
+        let mut text = String::new();
+        let skipped = run.faults.len().saturating_sub(LISTED_FAULTS);
+        if skipped > 0 {
+            let _ = writeln!(text, "  after {}:", counted(skipped, "earlier fault"));
+        }
+        for fault in &run.faults[skipped..] {
+            let lasted = fault.lasted(run.ended).map(|it| format!(", for {it}"));
+            let _ = writeln!(
+                text,
+                "  {}  {}{}",
+                fault.at,
+                fault.text,
+                lasted.unwrap_or_default()
+            );
+        }
+        if let Some(line) = trace.lines().rfind(|it| it.contains(super::SERVER_ERROR)) {
+            let _ = writeln!(text, "  {}", line.trim());
+        }
+        let mut brief = Brief::of_run(scenario, &run);
+        for violation in &run.violations {
+            let head = format!("{} at {}: ", violation.broken, violation.at);
+            let plain = || list_item(&violation.to_string());
+            let _ = writeln!(
+                text,
+                "{}",
+                brief.take().map_or_else(plain, |it| it.item(&head))
+            );
+        }
+        let page = self.place.write(&file.with_extension("html"), &page);
+        let trace = self.place.write(&file.with_extension("txt"), &trace);
+        format!("{text}  replay: {command}\n  page:   {page}\n  trace:  {trace}")
+    }
+
+    /// The message for a seed that does not repeat.
+    fn difference(&self, seed: u64) -> Result<String, String> {
+        let scenario = self.read(seed)?;
+        let [one, other] = [(); 2].map(|()| traced(&*scenario, seed));
+        let pair = one.lines().zip(other.lines()).find(|it| it.0 != it.1);
+        let lines = pair.map(|(one, other)| format!("  first:  {one}\n  second: {other}\n"));
+        Ok(format!(
+            "two runs of seed {seed} differ\n{}The usual causes: the order of a `HashMap`, the real clock, random numbers that are not from the \
+            seed, `tokio::select!`, or a `static` that outlasts a run.\n  replay: {}",
+            lines.unwrap_or_default(),
+            self.place.command(Some(seed))
+        ))
+    }
+}
+
+fn traced(scenario: &dyn Runnable, seed: u64) -> String {
+    let run = || scenario.run_traced(seed, Backend::Default);
+    trace::text(TraceFilter::everything(), run).1
+}

@@ -1,0 +1,48 @@
+//! The scenarios of one sweep.
+
+use netsplit_testbed::generate::{BlackBox, Overrides};
+use netsplit_testbed::modes::AnyMode;
+use netsplit_testbed::run::Runnable;
+use netsplit_testbed::scenario::{ScenarioError, Source};
+
+/// A mode, with all that a sweep fixes of its generated scenarios.
+#[derive(Clone, Copy)]
+pub struct Generator<'a> {
+    pub mode: &'a dyn AnyMode,
+    pub overrides: Overrides<'a>,
+    pub black_box: Option<BlackBox>,
+}
+
+impl<'a> Generator<'a> {
+    pub fn new(mode: &'a dyn AnyMode, overrides: Overrides<'a>) -> Generator<'a> {
+        Generator {
+            mode,
+            overrides,
+            black_box: None,
+        }
+    }
+
+    pub fn with_bug(mut self, bug: Option<&'a str>) -> Generator<'a> {
+        self.overrides.bug = bug;
+        self
+    }
+
+    pub fn draw(self, seed: u64) -> Result<Source, ScenarioError> {
+        match self.black_box {
+            None => self.mode.draw_with(seed, self.overrides),
+            Some(checks) => self.mode.draw_black_box(seed, self.overrides, checks),
+        }
+    }
+
+    pub fn read(self, seed: u64) -> Result<Box<dyn Runnable>, ScenarioError> {
+        match self.black_box {
+            None => self.mode.read_generated(seed, self.overrides),
+            Some(_) => self.mode.read(&self.draw(seed)?),
+        }
+    }
+}
+
+/// The flags of a black box, behind a space; empty without one.
+pub fn flags(black_box: Option<BlackBox>) -> String {
+    black_box.map_or(String::new(), |it| format!(" {}", it.flags()))
+}

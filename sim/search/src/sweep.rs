@@ -1,0 +1,319 @@
+//! Sweeps: a generated scenario for each seed.
+
+use std::ops::{ControlFlow, Range};
+
+use netsplit_checkers::usage::GuaranteeUsage;
+use netsplit_testbed::generate::{BlackBox, Overrides};
+use netsplit_testbed::modes::AnyMode;
+use netsplit_testbed::run::executed::Executed;
+use netsplit_testbed::run::{Run, Runnable, Verdict};
+use netsplit_testbed::scenario::ScenarioError;
+use netsplit_testbed::world::GracefulStops;
+use netsplit_testbed::world::event_pairs::EventPairs;
+use netsplit_testbed::world::runtime::Backend;
+use serde::{Deserialize, Serialize};
+
+use super::coverage::SeedCoverage;
+use super::generator::Generator;
+use super::{IsInterrupted, in_order_until};
+
+/// A part of the seeds, so that machines can share a sweep.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Shard {
+    /// Number of the part, from 1.
+    pub number: u64,
+    /// Number of parts.
+    pub of: u64,
+}
+
+impl Shard {
+    /// All seeds.
+    pub const WHOLE: Shard = Shard { number: 1, of: 1 };
+
+    /// Whether the seed is in this part.
+    pub fn has(self, seed: u64) -> bool {
+        seed % self.of == self.number - 1
+    }
+}
+
+impl std::str::FromStr for Shard {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Shard, String> {
+        let numbers = text.split_once('/');
+        let numbers = numbers.and_then(|(one, of)| one.parse().ok().zip(of.parse().ok()));
+        match numbers {
+            Some((number, of)) if (1..=of).contains(&number) => Ok(Shard { number, of }),
+            _ => Err(format!(
+                "`{text}` is not a part: the second of seven is 2/7"
+            )),
+        }
+    }
+}
+
+/// Result of one seed, as `sweep --json` writes it.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct SeedResult {
+    /// Mode.
+    pub mode: String,
+    /// Seed.
+    pub seed: u64,
+    /// Injected bug.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub bug: Option<String>,
+    /// Lines of `[options]` that the sweep has fixed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub options: Vec<String>,
+    /// What was checked, if the sweep ran without the themes and invariants of the mode.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub black_box: Option<BlackBox>,
+    /// `holds`, `violated` or `unknown`.
+    pub verdict: Verdict,
+    /// Violated guarantees and invariants, with evidence.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub violated: Vec<(String, String)>,
+    /// Reasons why the verdict is unknown.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unknown: Vec<String>,
+    /// Whether a fault had no matching target.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub missed: bool,
+    /// Whether a server had stopped by itself and was down at the end, though no fault wiped or corrupted its disk.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub server_stopped: bool,
+    /// Whether a process stopped by itself, with no fault since its start.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub stopped_early: bool,
+    /// The longest time in which clients asked and no operation succeeded, in milliseconds.
+    #[serde(default, skip_serializing_if = "is_zero")]
+    pub outage_ms: u64,
+    /// Progress towards each coverage goal of the mode, in steps.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub goals: Vec<usize>,
+    /// Operations that each guarantee judged, and faults that struck; none if a violation ended the run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tested: Option<SeedCoverage>,
+    /// Pairs of events that happened close together.
+    #[serde(skip)]
+    pub event_pairs: EventPairs,
+    /// Guarantees that have judged operations, and those that have not.
+    #[serde(skip)]
+    pub usage: GuaranteeUsage,
+    /// Outcomes of the graceful stops of servers.
+    #[serde(skip)]
+    pub graceful_stops: GracefulStops,
+    /// Digest of the run, in hexadecimal.
+    pub digest: String,
+    /// Simulated events.
+    pub events: u64,
+    /// The seeds and shards of the sweep, by which `merge` sees what is missing.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub plan: Option<super::plan::Plan>,
+    /// Fingerprint of the program, if it ran with `--resume`. Other sweeps leave it out, so that two builds can be compared with `diff`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub build: Option<String>,
+    /// The files of the programs that the run has started.
+    #[serde(default, skip_serializing_if = "Executed::is_empty")]
+    pub executed: Executed,
+    /// Text of the scenario, if it has failed. A later generator may give another one for the seed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub scenario: Option<String>,
+}
+
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes references")]
+fn is_zero(number: &u64) -> bool {
+    *number == 0
+}
+
+impl SeedResult {
+    /// Result without failures, goals or digest.
+    pub fn new(mode: &str, seed: u64, verdict: Verdict, events: u64) -> SeedResult {
+        SeedResult {
+            mode: mode.to_owned(),
+            seed,
+            bug: None,
+            options: Vec::new(),
+            verdict,
+            violated: Vec::new(),
+            unknown: Vec::new(),
+            missed: false,
+            server_stopped: false,
+            stopped_early: false,
+            outage_ms: 0,
+            goals: Vec::new(),
+            tested: None,
+            event_pairs: EventPairs::default(),
+            usage: GuaranteeUsage::default(),
+            graceful_stops: GracefulStops::default(),
+            digest: String::new(),
+            events,
+            plan: None,
+            build: None,
+            executed: Executed::default(),
+            black_box: None,
+            scenario: None,
+        }
+    }
+
+    /// Overrides of the sweep that gave this result.
+    pub fn overrides(&self) -> Overrides<'_> {
+        Overrides {
+            bug: self.bug.as_deref(),
+            options: &self.options,
+        }
+    }
+
+    /// The generator of the sweep that gave this result, in its mode.
+    pub fn generator<'a>(&'a self, mode: &'a dyn AnyMode) -> Generator<'a> {
+        Generator {
+            black_box: self.black_box,
+            ..Generator::new(mode, self.overrides())
+        }
+    }
+
+    /// Result of a run. A generated scenario passes even if a fault had no matching target.
+    fn of(generator: Generator, scenario: &dyn Runnable, run: Run) -> SeedResult {
+        let (mode, overrides) = (generator.mode.name(), generator.overrides);
+        let unknown = run.unknown[run.missed..].to_vec();
+        let verdict = match run.verdict() {
+            Verdict::Violated => Verdict::Violated,
+            _ if unknown.is_empty() => Verdict::Holds,
+            _ => Verdict::Unknown,
+        };
+        let tested = run.violations.is_empty().then(|| {
+            let mut tested = SeedCoverage::of(&run.tested);
+            for kind in scenario.sometimes().iter().filter(|it| run.notes[**it] == 0) {
+                let event = scenario.notes()[*kind];
+                let why = format!(
+                    "event `{event}` under `sometimes` occurs in no scenario after its first fault: run more seeds, or add its cause to `survives`"
+                );
+                tested.missing.insert(format!("sometimes {event}"), why);
+            }
+            tested
+        });
+        let violated = run.violations.into_iter();
+        SeedResult {
+            black_box: generator.black_box,
+            scenario: (verdict == Verdict::Violated).then(|| scenario.source().text.clone()),
+            bug: overrides.bug.map(str::to_owned),
+            options: overrides.options.to_vec(),
+            violated: violated
+                .map(|found| {
+                    (
+                        found.broken.to_owned(),
+                        format!("at {}: {}", found.at, found.evidence),
+                    )
+                })
+                .collect(),
+            unknown,
+            missed: tested.is_some()
+                && run
+                    .tested
+                    .faults
+                    .iter()
+                    .any(|it| it.struck + it.refused == 0),
+            tested,
+            server_stopped: !run.stopped_servers.is_empty(),
+            stopped_early: run.unprovoked_stop.is_some(),
+            outage_ms: run
+                .outages
+                .longest
+                .map_or(0, |longest| longest.lasted.as_nanos() / 1_000_000),
+            goals: run.goals,
+            executed: run.executed,
+            event_pairs: run.event_pairs,
+            usage: run.usage.unwrap_or_default(),
+            graceful_stops: run.graceful_stops,
+            digest: format!("{:016x}", run.digest),
+            ..SeedResult::new(mode, run.seed, verdict, run.events)
+        }
+    }
+}
+
+/// Runs the generated scenario of each seed of the shard, and hands the results to `take`, in order, until it has enough.
+///
+/// # Errors
+/// If the mode refuses every scenario that is generated for a seed.
+pub fn sweep(
+    mode: &dyn AnyMode,
+    (seeds, shard): (Range<u64>, Shard),
+    bug: Option<&str>,
+    threads: usize,
+    take: impl FnMut(SeedResult) -> ControlFlow<()> + Send,
+) -> Result<(), ScenarioError> {
+    let overrides = Overrides::with_bug(bug);
+    sweep_rest(mode, (seeds, shard), |_| false, overrides, threads, take)
+}
+
+/// Runs a [`sweep`] without the seeds that are done already.
+///
+/// # Errors
+/// If the mode refuses every scenario that is generated for a seed.
+pub fn sweep_rest(
+    mode: &dyn AnyMode,
+    seeds: (Range<u64>, Shard),
+    is_done: impl Fn(u64) -> bool + Sync,
+    overrides: Overrides,
+    threads: usize,
+    take: impl FnMut(SeedResult) -> ControlFlow<()> + Send,
+) -> Result<(), ScenarioError> {
+    let generator = Generator::new(mode, overrides);
+    sweep_until(&|| false, generator, seeds, is_done, threads, take)
+}
+
+/// The same as [`sweep_rest`]. After an interruption results come in any order.
+pub fn sweep_until(
+    is_interrupted: IsInterrupted<'_>,
+    generator: Generator,
+    (seeds, shard): (Range<u64>, Shard),
+    is_done: impl Fn(u64) -> bool + Sync,
+    threads: usize,
+    mut take: impl FnMut(SeedResult) -> ControlFlow<()> + Send,
+) -> Result<(), ScenarioError> {
+    let first = seeds.clone().find(|seed| shard.has(*seed));
+    let Some(first) = first else { return Ok(()) };
+    let count = (seeds.end - first).div_ceil(shard.of) as usize;
+    let play = |place: usize| {
+        let seed = first + place as u64 * shard.of;
+        if is_done(seed) {
+            return Ok(None);
+        }
+        let scenario = generator.read(seed)?;
+        let run = scenario.run(seed, Backend::Default);
+        Ok(Some(SeedResult::of(generator, &*scenario, run)))
+    };
+    let mut wrong = None;
+    in_order_until(is_interrupted, count, threads, play, |swept| match swept {
+        Ok(swept) => swept.map_or(ControlFlow::Continue(()), &mut take),
+        Err(problem) => {
+            wrong = Some(problem);
+            ControlFlow::Break(())
+        }
+    });
+    wrong.map_or(Ok(()), Err)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Shard;
+
+    #[test]
+    fn parts_share_the_seeds_whatever_their_number() {
+        for of in [1, 2, 7] {
+            let parts = (1..=of).map(|number| Shard { number, of });
+            let mut seeds: Vec<u64> = parts
+                .flat_map(|part| (0..100).filter(move |seed| part.has(*seed)))
+                .collect();
+            seeds.sort_unstable();
+            assert_eq!(seeds, (0..100).collect::<Vec<_>>());
+        }
+    }
+
+    #[test]
+    fn a_part_that_does_not_exist_is_refused() {
+        assert_eq!("2/7".parse(), Ok(Shard { number: 2, of: 7 }));
+        for wrong in ["0/7", "8/7", "1/0", "7", "a/b"] {
+            assert!(wrong.parse::<Shard>().is_err(), "{wrong}");
+        }
+    }
+}

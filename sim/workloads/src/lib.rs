@@ -1,0 +1,4 @@
+//! The workloads of netsplit.
+
+pub mod external;
+pub mod typed;
