@@ -5,8 +5,8 @@ use std::hint::black_box;
 use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use netsplit::kv::{Key, KvCall, Request, Response, Revision, Value};
 use netsplit::{NodeId, OpId, Time};
+use netsplit_checkers::Call;
 use netsplit_checkers::linearizable::check;
-use netsplit_checkers::{Call, CheckResult};
 use rand::{RngExt, SeedableRng};
 use rand_xoshiro::SplitMix64;
 
@@ -118,7 +118,7 @@ fn invalid(config: HistoryConfig) -> Vec<Call> {
 
 fn measure(c: &mut Criterion, name: &str, calls: &[Call], holds: bool) {
     let result = check(calls, BUDGET);
-    assert_eq!(result == CheckResult::Holds, holds, "{name}: {result:?}");
+    assert_eq!(result.holds(), holds, "{name}: {result:?}");
     let mut group = c.benchmark_group("linearizable");
     group.throughput(Throughput::Elements(calls.len() as u64));
     group.bench_function(name, |b| {

@@ -1,5 +1,8 @@
 //! Results of checkers.
 
+use netsplit::Judgement;
+use netsplit::custom_guarantee::Verdict;
+
 /// What a checker has found. Any anomaly is a violation; without one, the history is valid unless it is `unknown`.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
@@ -22,13 +25,15 @@ pub struct Findings {
     pub figures: Vec<(&'static str, Figure)>,
     /// Sentences for the reader, such as a hint at an option.
     pub notes: Vec<String>,
+    /// Whether the history can have more violations than the anomalies count.
+    pub(crate) is_abridged: bool,
 }
 
 /// A kind of anomaly, with one example.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Anomaly {
-    /// Name, as Jepsen and Elle write it: `lost`, `G-single-item`.
+    /// Name, as Jepsen and Elle write it: `lost`, `G-single-item`. It is empty for a rule of a guarantee, which has a name itself.
     pub name: &'static str,
     /// Number of occurrences that were found; a search for cycles may stop at the first.
     pub count: u64,
@@ -78,6 +83,38 @@ impl Anomaly {
 }
 
 impl Findings {
+    /// The result for one violation of a guarantee.
+    pub fn violated(text: String) -> Findings {
+        Findings::from_violations(vec![text])
+    }
+
+    /// The result of a checker that cannot tell, for this reason.
+    pub fn undecided(why: impl Into<String>) -> Findings {
+        Findings {
+            unknown: Some(why.into()),
+            ..Findings::default()
+        }
+    }
+
+    /// The result of one rule: its first violation in full, and the number of the others.
+    pub(crate) fn from_violations(violations: Vec<String>) -> Findings {
+        Findings::from_rules([violations])
+    }
+
+    /// The result of several rules, each with its violations: one anomaly for each rule that is violated.
+    pub(crate) fn from_rules(rules: impl IntoIterator<Item = Vec<String>>) -> Findings {
+        let anomaly = |violations: Vec<String>| {
+            Some(Anomaly {
+                count: violations.len() as u64,
+                ..Anomaly::new("", violations.into_iter().next()?, Vec::new())
+            })
+        };
+        Findings {
+            anomalies: rules.into_iter().filter_map(anomaly).collect(),
+            ..Findings::default()
+        }
+    }
+
     /// Counts an occurrence of an anomaly. The first is its example, so `example` is called only for that: it gives the sentence and the
     /// operations.
     pub fn report(&mut self, name: &'static str, example: impl FnOnce() -> (String, Vec<usize>)) {
@@ -97,5 +134,114 @@ impl Findings {
             (true, None) => Some(true),
             (true, Some(_)) => None,
         }
+    }
+
+    /// Whether the history is valid.
+    pub fn holds(&self) -> bool {
+        self.is_valid() == Some(true)
+    }
+
+    /// Whether the history has an anomaly.
+    pub fn is_violated(&self) -> bool {
+        !self.anomalies.is_empty()
+    }
+
+    /// The evidence against a guarantee, if it is violated: a line for each anomaly, and then the notes.
+    pub fn evidence(&self) -> Option<String> {
+        let line = |anomaly: &Anomaly| match anomaly.count {
+            ..=1 => anomaly.text.clone(),
+            count => format!("{}; and {} more like this", anomaly.text, count - 1),
+        };
+        let lines = self.anomalies.iter().map(line);
+        let lines = Vec::from_iter(lines.chain(self.notes.iter().cloned()));
+        self.is_violated().then(|| lines.join("\n"))
+    }
+
+    /// The evidence, with the first violation of `earliest` at its head, beside the time of that violation. Its lines are moved there, or
+    /// added if the evidence leaves them out.
+    pub(crate) fn evidence_including(&self, earliest: &Findings) -> Option<String> {
+        let (text, earliest) = (self.evidence()?, &earliest.anomalies.first()?.text);
+        let is_abridged =
+            self.is_abridged || self.anomalies.iter().any(|anomaly| anomaly.count > 1);
+        Some(if text.starts_with(earliest) {
+            text
+        } else if let Some((before, after)) = text.split_once(&format!("\n{earliest}")) {
+            let (remark, after) = after.split_at(after.find('\n').unwrap_or(after.len()));
+            format!("{earliest}{remark}\n{before}{after}")
+        } else if is_abridged && !text.contains(earliest) {
+            format!("{earliest}\nin the whole run: {text}")
+        } else {
+            text
+        })
+    }
+}
+
+/// The operations of the anomaly are the numbers of the accused ones.
+impl From<Judgement> for Findings {
+    fn from(judgement: Judgement) -> Findings {
+        let mut findings = Findings {
+            judged: judgement.judged,
+            ..Findings::default()
+        };
+        match judgement.verdict {
+            Verdict::Holds => {}
+            Verdict::Violated {
+                evidence,
+                operations,
+            } => {
+                findings.report("", || {
+                    (
+                        evidence,
+                        operations.iter().map(|op| op.0 as usize).collect(),
+                    )
+                });
+            }
+            Verdict::Unknown(why) => findings.unknown = Some(why),
+            other => findings.unknown = Some(format!("{other:?}")),
+        }
+        findings
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn rules(rules: &[&[&str]]) -> Findings {
+        Findings::from_rules(
+            rules
+                .iter()
+                .map(|rule| rule.iter().map(ToString::to_string).collect()),
+        )
+    }
+
+    #[test]
+    fn earliest_violation_is_moved_to_the_head() {
+        let whole = rules(&[&["#1"], &["#2\n  why", "#3"], &["#4"]]);
+        let including = |earliest| whole.evidence_including(&rules(&[&[earliest]])).unwrap();
+        assert_eq!(
+            including("#2\n  why"),
+            "#2\n  why; and 1 more like this\n#1\n#4"
+        );
+        assert_eq!(including("#4"), "#4\n#1\n#2\n  why; and 1 more like this");
+    }
+
+    #[test]
+    fn earliest_violation_is_added_only_if_it_is_left_out() {
+        let including =
+            |whole: &Findings, earliest| whole.evidence_including(&rules(&[earliest])).unwrap();
+        let (whole, text) = (
+            rules(&[&["#1"], &["#2", "#3", "#4"]]),
+            "#1\n#2; and 2 more like this",
+        );
+        assert_eq!(including(&whole, &["#1", "#5"]), text);
+        assert_eq!(
+            including(&whole, &["#3", "#4"]),
+            format!("#3\nin the whole run: {text}")
+        );
+        let mut single = rules(&[&["#2"]]);
+        assert_eq!(including(&single, &["#2, still open"]), "#2");
+        single.is_abridged = true;
+        assert_eq!(including(&single, &["#1"]), "#1\nin the whole run: #2");
     }
 }

@@ -1,42 +1,52 @@
-//! Checkers for the workloads that Jepsen, Elle and Maelstrom record.
+//! The checkers of netsplit: each judges a history, and returns [`Findings`].
 //!
-//! A checker takes a list of [`Operation`]s and returns [`Findings`]. It knows no file format and no simulation: keys and values are
-//! numbers, and [`Names`] turns them back into the words of the history.
+//! This is an inner package of `netsplit-sim`. It promises nothing beyond the paths in the manual.
+//!
+//! | folder | holds |
+//! |---|---|
+//! | `models/` | checkers of a list of [`Operation`]s, from a file or a run: [`transactions`], [`set_full`], [`kafka`], [`bank`] and more |
+//! | `guarantees/` | one file for each [`Guarantee`](netsplit::Guarantee) of a simulated mode |
+//! | `judging/` | what all guarantees share: their list, their assumptions, what they have judged, the time of a violation |
+//! | `linearization/` | the four searches for a linearization, which models and guarantees share |
+//! | `history/` | the [`history`] of a run, and its translation into the terms of a checker |
+//! | `faults/` | the [`fault_log`] of a run, which excuses bounds in time |
+//! | `outage/` | the times in which a run served no client |
+//!
+//! The list below gives each module that another package uses its one path.
 
-mod acknowledged;
-pub mod bank;
-mod check;
-pub mod counter;
-pub mod echo;
-pub mod eventual_counter;
+mod check_result;
+mod faults;
 mod findings;
 mod guarantees;
 pub mod history;
-pub mod kafka;
+mod judging;
 #[cfg(test)]
 mod kv_mode;
-mod linearize;
-pub mod long_fork;
-pub mod multi_register;
-pub mod mutex;
+mod linearization;
+mod models;
 mod operation;
-pub mod set_full;
+pub mod outage;
 pub mod sort;
-mod subset_sums;
-mod support;
 #[cfg(test)]
 mod test_util;
-#[cfg(test)]
-mod tests;
-pub mod total_queue;
-pub mod transactions;
 mod util;
 
-pub use self::acknowledged::AcknowledgedWrites;
-pub use self::call::Call;
-pub use self::check::{BUDGET, check, run_checker};
-pub use self::checker_histories::CheckerHistories;
-pub use self::evidence::{CheckResult, Evidence};
+pub use self::check_result::CheckResult;
+pub use self::faults::{fault_free, fault_log, view_log};
 pub use self::findings::{Anomaly, Edge, Figure, Findings};
+pub use self::guarantees::{
+    Bounded, Checker, availability, bounded_loss, checker_of, custom, membership,
+    needless_refusals, service_registry,
+};
+pub use self::history::append_log;
+pub use self::history::call::Call;
+pub use self::history::checker_histories::CheckerHistories;
+pub use self::judging::check::{BUDGET, check, run_checker};
+pub use self::judging::{final_reads, judged, profile, unchecked, usage, violation_time};
+pub use self::linearization::{linearizable, text_register};
+pub use self::models::acknowledged::AcknowledgedWrites;
+pub use self::models::{
+    bank, counter, echo, eventual_counter, kafka, long_fork, multi_register, mutex, set_full,
+    total_queue, transactions, unique_ids,
+};
 pub use self::operation::{Names, Numbers, Operation, Outcome};
-pub use self::{guarantees::*, support::*};

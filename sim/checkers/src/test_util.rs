@@ -4,8 +4,8 @@ use netsplit::kv::{Key, KvCall, Request, Response, Revision, Value};
 use netsplit::{NodeId, OpId, Span, Time};
 use proptest::test_runner::{Config as ProptestConfig, RngSeed};
 
-use super::fault_log::{FaultLog, Scope};
-use super::{Call, CheckResult};
+use super::{Call, Findings};
+use crate::fault_log::{FaultLog, Scope};
 use crate::history::Moment;
 
 pub(super) const KEY: Key = Key(1);
@@ -208,12 +208,9 @@ pub(crate) fn seeded() -> ProptestConfig {
 
 /// The evidence of a violation; none if the guarantee holds.
 #[track_caller]
-pub(super) fn evidence(result: CheckResult) -> Option<String> {
-    match result {
-        CheckResult::Holds => None,
-        CheckResult::Violated(evidence) => Some(evidence.to_string()),
-        CheckResult::Unknown(why) => panic!("{why}"),
-    }
+pub(super) fn evidence(result: Findings) -> Option<String> {
+    assert_eq!(result.unknown, None);
+    result.evidence()
 }
 
 /// Asserts that exactly one rule is violated, with this evidence.

@@ -95,7 +95,7 @@ impl<P: Protocol> Checker<P> for Bounded<Requests<P>, Bounds> {
         drift.lengthen([&mut it.within, &mut it.per_operator_request]);
     }
 
-    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> CheckResult {
+    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> Findings {
         let requests = self.view.checked(histories.history);
         let by_operators = self.view.by_operators(histories.history);
         check(&requests, &by_operators, faults, self.bounds)
@@ -158,10 +158,10 @@ pub fn check(
     by_operators: &[ServedRequest],
     faults: &FaultLog,
     bounds: Bounds,
-) -> CheckResult {
+) -> Findings {
     if faults.has_early_timeouts {
         let found = starvation::find(requests, by_operators, faults, bounds);
-        return CheckResult::from_violations(found.violations);
+        return Findings::from_violations(found.violations);
     }
     let fault_free = FaultFree::new(faults, bounds.recovery);
     let within = |request: &ServedRequest| {
@@ -216,7 +216,7 @@ pub fn check(
         )
     };
     let late = requests.iter().filter(is_late);
-    CheckResult::from_violations(late.map(evidence).collect())
+    Findings::from_violations(late.map(evidence).collect())
 }
 
 #[cfg(test)]
@@ -247,10 +247,7 @@ mod tests {
             faults.fault_ended(scope, ms(until));
         }
         faults.run_ended(ms(1000));
-        matches!(
-            check(&[request], &[], &faults, BOUNDS),
-            CheckResult::Violated(_)
-        )
+        check(&[request], &[], &faults, BOUNDS).is_violated()
     }
 
     #[test]
@@ -284,7 +281,7 @@ mod tests {
         ] {
             for (answered, expected) in [(last, false), (last + 1, true)] {
                 let result = check(&[request(200, Some(answered))], operators, &faults, BOUNDS);
-                assert_eq!(matches!(result, CheckResult::Violated(_)), expected);
+                assert_eq!(result.is_violated(), expected);
             }
         }
     }
@@ -300,7 +297,7 @@ mod tests {
         for (crash, expected) in [(99, false), (149, true), (150, false)] {
             let faults = with_client_crash(2, crash, crash + 1);
             let result = check(&[request(200, Some(301))], &by_operator, &faults, BOUNDS);
-            assert_eq!(matches!(result, CheckResult::Violated(_)), expected);
+            assert_eq!(result.is_violated(), expected);
         }
     }
 
@@ -322,7 +319,7 @@ mod tests {
                 ..request(200, None)
             };
             let result = check(&[request], operators, &faults, BOUNDS);
-            assert_eq!(matches!(result, CheckResult::Violated(_)), expected);
+            assert_eq!(result.is_violated(), expected);
         }
     }
 
@@ -340,7 +337,7 @@ mod tests {
                 ..request(invoked, Some(250))
             }];
             let result = check(&refused, &by_operator, &faults, BOUNDS);
-            assert_eq!(matches!(result, CheckResult::Violated(_)), expected);
+            assert_eq!(result.is_violated(), expected);
         }
     }
 
@@ -385,7 +382,7 @@ mod tests {
             faults.client_crashed(c(1), ms(crash));
             faults.run_ended(ms(1000));
             let result = check(&[request(200, None)], &[], &faults, BOUNDS);
-            assert_eq!(matches!(result, CheckResult::Violated(_)), expected);
+            assert_eq!(result.is_violated(), expected);
         }
     }
 

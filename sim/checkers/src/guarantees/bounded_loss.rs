@@ -55,7 +55,7 @@ impl<P: Protocol> Checker<P> for Bounded<LogView<P>, Bounds> {
         drift.lengthen([&mut self.bounds.window, &mut self.bounds.recovery]);
     }
 
-    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> CheckResult {
+    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> Findings {
         let history = histories.history.log_history(self.view);
         check(&history, faults, self.bounds)
     }
@@ -63,8 +63,8 @@ impl<P: Protocol> Checker<P> for Bounded<LogView<P>, Bounds> {
 
 /// Checks a history. In O(n log n) for n operations, as long as the reads of a timeline agree and share their values,
 /// and each timeline keeps most values of the one before.
-pub fn check(history: &LogHistory, faults: &FaultLog, bounds: Bounds) -> CheckResult {
-    CheckResult::from_rules(LossChecker::new(history, faults, bounds).violations())
+pub fn check(history: &LogHistory, faults: &FaultLog, bounds: Bounds) -> Findings {
+    Findings::from_rules(LossChecker::new(history, faults, bounds).violations())
 }
 
 /// Acknowledged appends that failovers took.

@@ -49,7 +49,7 @@ impl<P: Protocol> Checker<P> for Bounded<LogView<P>, Bounds> {
         drift.lengthen([&mut it.cached, &mut it.told, &mut it.recovery]);
     }
 
-    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> CheckResult {
+    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> Findings {
         let history = histories.history.log_history(self.view);
         check(&history, faults, self.bounds)
     }
@@ -61,8 +61,8 @@ impl<P: Protocol> Checker<P> for Bounded<LogView<P>, Bounds> {
 
 /// Checks a history. In O(n log n) for n operations, as long as the reads of a timeline agree and share their values,
 /// and each timeline keeps most values of the one before.
-pub fn check(history: &LogHistory, faults: &FaultLog, bounds: Bounds) -> CheckResult {
-    CheckResult::from_rules(violations(history, faults, bounds))
+pub(crate) fn check(history: &LogHistory, faults: &FaultLog, bounds: Bounds) -> Findings {
+    Findings::from_rules(violations(history, faults, bounds))
 }
 
 /// Counts the reads of copies of logs that have an append. One is judged if an append was due.

@@ -2,10 +2,11 @@
 
 use std::fmt::Write;
 
-use netsplit::custom_guarantee::{Position, Verdict};
+use netsplit::custom_guarantee::Position;
 use netsplit::{ClientHistory, ClientOperation, CustomGuarantee, OpId, Outcome, Violation};
 
 use super::prelude::*;
+use crate::Anomaly;
 use crate::violation_time::search;
 
 /// Most accused operations that get a line under the evidence.
@@ -13,26 +14,18 @@ const LISTED: usize = 12;
 /// Most characters of a request or a response in such a line. A read of a set can have thousands of elements.
 const WIDTH: usize = 160;
 
-/// Result of the checker, and the number of operations that it has judged.
+/// Runs the checker.
 pub fn check<P: Protocol>(
     guarantee: &CustomGuarantee<P>,
     history: &History<P>,
     is_complete: bool,
-) -> (CheckResult, u64) {
+) -> Findings {
     let seen = client_history(history, is_complete);
-    let judgement = guarantee.check(&seen);
-    let result = match judgement.verdict {
-        Verdict::Holds => CheckResult::Holds,
-        Verdict::Violated {
-            evidence,
-            operations,
-        } => CheckResult::violated(with_operations(evidence, operations, &|op| {
-            seen.operations.get(op.0 as usize).map(describe)
-        })),
-        Verdict::Unknown(why) => CheckResult::Unknown(why),
-        other => CheckResult::Unknown(format!("{other:?}")),
-    };
-    (result, judgement.judged)
+    let mut findings = Findings::from(guarantee.check(&seen));
+    for anomaly in &mut findings.anomalies {
+        list_operations(anomaly, &|op| seen.operations.get(op).map(describe));
+    }
+    findings
 }
 
 /// The violation, given the evidence from the whole history. It has the time and the evidence of the shortest prefix that shows one.
@@ -40,15 +33,15 @@ pub fn locate<P: Protocol>(
     guarantee: &CustomGuarantee<P>,
     history: &History<P>,
     faults: &FaultLog,
-    evidence: Evidence,
+    findings: Findings,
 ) -> Violation {
     let (at, earliest) = search(&history.moments(), faults, &|length, _| {
-        check(guarantee, &history.prefix(length), false).0
+        check(guarantee, &history.prefix(length), false)
     });
     Violation {
         broken: guarantee.name(),
         at,
-        evidence: earliest.unwrap_or(evidence).to_string(),
+        evidence: earliest.unwrap_or(findings).evidence().unwrap_or_default(),
     }
 }
 
@@ -70,22 +63,20 @@ fn client_history<P: Protocol>(history: &History<P>, is_complete: bool) -> Clien
     ClientHistory::new(operations.collect(), is_complete)
 }
 
-/// The evidence, and a line for each accused operation that exists.
-fn with_operations(
-    mut evidence: String,
-    mut operations: Vec<OpId>,
-    describe: &dyn Fn(OpId) -> Option<String>,
-) -> String {
-    operations.sort_unstable_by_key(|it| it.0);
+/// Adds a line for each accused operation to the text of an anomaly.
+fn list_operations(anomaly: &mut Anomaly, describe: &dyn Fn(usize) -> Option<String>) {
+    let Anomaly {
+        text, operations, ..
+    } = anomaly;
+    operations.sort_unstable();
     operations.dedup();
-    for op in operations.iter().take(LISTED) {
-        let line = describe(*op).unwrap_or_else(|| format!("{op} is no operation of this run"));
-        evidence.extend(["\n  ", &line]);
+    for &op in operations.iter().take(LISTED) {
+        let line = describe(op).unwrap_or_else(|| format!("#{op} is no operation of this run"));
+        text.extend(["\n  ", &line]);
     }
     if operations.len() > LISTED {
-        let _ = write!(evidence, "\n  and {} more", operations.len() - LISTED);
+        let _ = write!(text, "\n  and {} more", operations.len() - LISTED);
     }
-    evidence
 }
 
 fn describe<P: Protocol>(operation: &ClientOperation<'_, P>) -> String {

@@ -22,7 +22,7 @@ use netsplit::kv::{Key, Response, Revision, Value};
 use netsplit::{NodeId, SortedMap, SortedSet, Time};
 
 use super::prelude::*;
-use crate::kv_calls::by_key;
+use crate::history::kv_calls::by_key;
 
 /// Revision of a write that no response names.
 const UNKNOWN: Revision = Revision(u64::MAX);
@@ -40,10 +40,10 @@ impl<P: Protocol> Checker<P> for Durable<P> {
         CheckerProfile::of_reads(self.0, properties)
     }
 
-    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> CheckResult {
+    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> Findings {
         let calls = histories.calls(self.0);
         match (check(calls), faults.servers()) {
-            (CheckResult::Holds, [server]) if faults.is_audited => {
+            (findings, [server]) if findings.holds() && faults.is_audited => {
                 check_crashes(calls, *server, faults.crashes(*server))
             }
             (result, _) => result,
@@ -88,19 +88,19 @@ fn judged(calls: &[Call]) -> Judged {
 }
 
 /// Checks a history in which every key was read in the recovery phase.
-pub fn check(calls: &[Call]) -> CheckResult {
+pub(crate) fn check(calls: &[Call]) -> Findings {
     let lost = lost_writes(calls);
     let Some((write, read)) = lost.first() else {
-        return CheckResult::Holds;
+        return Findings::default();
     };
     let writes = acknowledged(lost.len());
-    CheckResult::violated(format!(
+    Findings::violated(format!(
         "{writes} lost at the end: {write}, but the last read was {read}"
     ))
 }
 
 /// Checks the first read of each key after each crash of the only server.
-fn check_crashes(calls: &[Call], server: NodeId, crashes: &[Time]) -> CheckResult {
+fn check_crashes(calls: &[Call], server: NodeId, crashes: &[Time]) -> Findings {
     let keys = by_key(calls);
     for (&crash, key) in crashes
         .iter()
@@ -131,12 +131,12 @@ fn check_crashes(calls: &[Call], server: NodeId, crashes: &[Time]) -> CheckResul
         };
         if let Some((write, read)) = lost.last().filter(|_| !reads.any(is_back)) {
             let writes = acknowledged(lost.len());
-            return CheckResult::violated(format!(
+            return Findings::violated(format!(
                 "{writes} lost in the crash of {server} at {crash}: {write}, but the next read was {read}"
             ));
         }
     }
-    CheckResult::Holds
+    Findings::default()
 }
 
 /// As in `2 acknowledged writes are`.
@@ -258,7 +258,7 @@ mod tests {
     }
 
     fn is_violated(calls: &[Call]) -> bool {
-        matches!(check(calls), CheckResult::Violated(_))
+        check(calls).is_violated()
     }
 
     #[test]
@@ -337,7 +337,7 @@ mod tests {
         // The crash falls between the operations 2 and 4.
         let is_lost = |calls: &[Call]| {
             assert!(!is_violated(calls));
-            check_crashes(calls, NodeId::server(1), &[Time::from_nanos(6)]) != CheckResult::Holds
+            check_crashes(calls, NodeId::server(1), &[Time::from_nanos(6)]).is_violated()
         };
         let (first, second) = (put(1, 6, 0), put(2, 7, 0));
         let (last, last_read) = (put(8, 8, 0), get(9, Some(8), 0));

@@ -32,15 +32,15 @@ impl<P: Protocol> Checker<P> for ExactlyOnce<P> {
         CheckerProfile::new(reads, &[NeedsUnansweredWrites, ComparesValues])
     }
 
-    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> CheckResult {
+    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> Findings {
         check(&histories.history.log_history(self.0), faults)
     }
 }
 
 /// Checks a history. In O(n log n) for n operations, as long as the reads of a timeline agree and share their values,
 /// and each timeline keeps most values of the one before.
-pub fn check(history: &LogHistory, faults: &FaultLog) -> CheckResult {
-    CheckResult::from_rules(violations(history, faults))
+pub(crate) fn check(history: &LogHistory, faults: &FaultLog) -> Findings {
+    Findings::from_rules(violations(history, faults))
 }
 
 /// The violations of each rule.

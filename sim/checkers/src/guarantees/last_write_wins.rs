@@ -30,7 +30,7 @@
 use netsplit::{NodeId, Span, Time};
 
 use super::prelude::*;
-use crate::kv_calls::{KeyCalls, by_key};
+use crate::history::kv_calls::{KeyCalls, by_key};
 
 pub(crate) struct LastWriteWins<P: Protocol> {
     pub(crate) view: View<P>,
@@ -55,10 +55,12 @@ impl<P: Protocol> Checker<P> for LastWriteWins<P> {
         drift.lengthen([&mut self.settles]);
     }
 
-    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> CheckResult {
+    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> Findings {
         let calls = histories.calls(self.view);
         match check(calls, faults, self.settles) {
-            CheckResult::Holds => check(before_overwrite(calls, faults), faults, self.settles),
+            findings if findings.holds() => {
+                check(before_overwrite(calls, faults), faults, self.settles)
+            }
             result => result,
         }
     }
@@ -87,9 +89,9 @@ impl<P: Protocol> Checker<P> for LastWriteWins<P> {
 }
 
 /// Checks a history in which every key was read in the recovery phase. Reads that name no server are left out.
-pub fn check(calls: &[Call], faults: &FaultLog, settles: Span) -> CheckResult {
+pub(crate) fn check(calls: &[Call], faults: &FaultLog, settles: Span) -> Findings {
     let violations = for_final_reads(calls, faults, settles, |read, calls| read.check(calls));
-    CheckResult::from_violations(violations)
+    Findings::from_violations(violations)
 }
 
 /// The calls until the recovery begins to write, if it overwrites every key: their last reads are the last that can show a loss.

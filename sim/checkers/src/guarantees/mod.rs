@@ -2,43 +2,43 @@
 
 pub mod availability;
 pub mod bounded_loss;
-pub mod bounded_staleness;
+pub(crate) mod bounded_staleness;
 pub mod custom;
-pub mod durable;
-pub mod exactly_once;
-pub mod last_write_wins;
-pub mod linearizable;
+pub(crate) mod durable;
+pub(crate) mod exactly_once;
+pub(crate) mod last_write_wins;
+mod linearizable;
 pub mod membership;
-pub mod monotonic;
+pub(crate) mod monotonic;
 pub mod needless_refusals;
-pub mod no_phantom_reads;
-pub mod presence;
-pub mod promptness;
-pub mod rate_limit;
-pub mod read_your_writes;
+pub(crate) mod no_phantom_reads;
+pub(crate) mod presence;
+pub(crate) mod promptness;
+pub(crate) mod rate_limit;
+pub(crate) mod read_your_writes;
 mod sequential;
 pub mod service_registry;
-pub mod session_affinity;
-pub mod session_guarantees;
+pub(crate) mod session_affinity;
+pub(crate) mod session_guarantees;
 mod starvation;
-pub mod ttl;
-pub mod unique_ids;
+pub(crate) mod ttl;
+mod unique_ids;
 
 /// The items that checkers are written with.
 mod prelude {
     pub(super) use netsplit::{Protocol, View};
 
     pub(super) use super::{Bounded, Checker};
-    pub(super) use crate::checker_histories::{Viewed, without_failed};
     pub(super) use crate::fault_free::*;
     pub(super) use crate::fault_log::{Connectivity, FaultLog, Scope};
+    pub(super) use crate::history::checker_histories::{Viewed, without_failed};
     pub(super) use crate::history::{Header, Headers, History, Moment};
     pub(super) use crate::judged::{FinishedRun, Judged};
     pub(super) use crate::profile::Property::*;
     pub(super) use crate::profile::{CheckedOperations, CheckerProfile, Drift};
     pub(super) use crate::sort::SortByNumber;
     pub(super) use crate::unchecked::Requirement;
-    pub(super) use crate::{BUDGET, Call, CheckResult, CheckerHistories, Evidence};
+    pub(super) use crate::{BUDGET, Call, CheckerHistories, Findings};
 }
 
 use netsplit::Guarantee;
@@ -55,7 +55,7 @@ pub trait Checker<P: Protocol> {
     fn allow_drift(&mut self, _: &dyn Drift) {}
 
     /// Checks a history, or a prefix of it.
-    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> CheckResult;
+    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> Findings;
 
     /// Counts the operations that it judges. Default: all that its profile selects.
     fn judged(&self, histories: &mut CheckerHistories<'_, P>, _: FinishedRun<'_>) -> Judged {
@@ -100,7 +100,7 @@ impl<P: Protocol> Checker<P> for WithOwnFaults<P> {
         self.checker.allow_drift(drift);
     }
 
-    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> CheckResult {
+    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> Findings {
         self.checker
             .check(histories, &faults.for_guarantee(self.guarantee))
     }

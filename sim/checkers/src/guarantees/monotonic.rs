@@ -14,7 +14,7 @@ use netsplit::kv::{Key, Response, Revision};
 use netsplit::{NodeId, SortedMap};
 
 use super::prelude::*;
-use crate::kv_calls::by_key;
+use crate::history::kv_calls::by_key;
 
 pub(super) struct Monotonic<P: Protocol>(pub(super) View<P>);
 
@@ -23,13 +23,13 @@ impl<P: Protocol> Checker<P> for Monotonic<P> {
         CheckerProfile::of_responses(self.0, &[NeedsRevisions, NeedsServers, ComparesValues])
     }
 
-    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> CheckResult {
+    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> Findings {
         check(histories.calls(self.0), faults)
     }
 }
 
 /// Checks a history. Calls whose response does not name its server are left out.
-pub fn check(calls: &[Call], faults: &FaultLog) -> CheckResult {
+pub(crate) fn check(calls: &[Call], faults: &FaultLog) -> Findings {
     let mut incarnations: SortedMap<(Key, NodeId, usize), Vec<&Call>> = SortedMap::new();
     for call in calls {
         if let Some((server, incarnation)) = server_incarnation(call, faults) {
@@ -46,7 +46,7 @@ pub fn check(calls: &[Call], faults: &FaultLog) -> CheckResult {
         };
         check_incarnation(server, calls, is_excused, &mut violations);
     }
-    CheckResult::from_violations(violations)
+    Findings::from_violations(violations)
 }
 
 /// The server that responded to a call, and its incarnation; none if the server is not known or crashed during the
@@ -139,7 +139,7 @@ mod tests {
 
     #[track_caller]
     fn assert_holds(calls: &[Call]) {
-        assert_eq!(check(calls, &no_faults()), CheckResult::Holds);
+        assert_eq!(check(calls, &no_faults()), Findings::default());
     }
 
     #[test]
@@ -197,13 +197,13 @@ mod tests {
         assert_holds(&older(100, 105));
         assert_eq!(
             check(&older(100, 95), &with_clock_skew(5)),
-            CheckResult::Holds
+            Findings::default()
         );
         // With an equal time to live the newer value expires first only if a clock was ahead then, and is behind now.
         assert_violated(&older(1_000, 1_200), "returned an older value of k1");
         assert_eq!(
             check(&older(1_000, 1_200), &with_clock_skew(1)),
-            CheckResult::Holds
+            Findings::default()
         );
         let lives_longer = check(&older(1_002, 1_200), &with_clock_skew(1));
         assert!(evidence(lives_longer).is_some());
@@ -261,7 +261,7 @@ mod tests {
         let calls = [put(1, (10, 20), 7, 5), get(1, (30, 40), Some(6), 4)];
         for (crashes, holds) in [(9, false), (10, true), (25, true), (40, true), (41, false)] {
             let result = check(&calls, &with_crash(1, crashes, crashes));
-            assert_eq!(result == CheckResult::Holds, holds, "crashes at {crashes}");
+            assert_eq!(result.holds(), holds, "crashes at {crashes}");
         }
     }
 

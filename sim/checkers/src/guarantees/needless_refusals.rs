@@ -71,7 +71,7 @@ impl<P: Protocol> Checker<P> for Bounded<LimitView<P>, Limit> {
         it.resend = drift.on_fastest(it.resend);
     }
 
-    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> CheckResult {
+    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> Findings {
         let requests = histories.history.limited_requests(self.view);
         check(&requests, faults, self.bounds)
     }
@@ -108,12 +108,12 @@ fn limited_requests(operations: Headers<'_>, view: Viewed<'_, LimitCall>) -> Vec
 }
 
 /// Checks a history.
-pub fn check(requests: &[LimitedRequest], faults: &FaultLog, limit: Limit) -> CheckResult {
+pub fn check(requests: &[LimitedRequest], faults: &FaultLog, limit: Limit) -> Findings {
     let keys = by_key(requests);
     let violations = keys
         .values()
         .flat_map(|requests| check_key(requests, faults, limit));
-    CheckResult::from_violations(violations.collect())
+    Findings::from_violations(violations.collect())
 }
 
 /// A request is judged if no fault would excuse its refusal.

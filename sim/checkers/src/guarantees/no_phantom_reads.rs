@@ -16,7 +16,7 @@ impl<P: Protocol> Checker<P> for NoPhantomReads<P> {
         CheckerProfile::of_reads(self.0, &[NeedsUnansweredWrites, ComparesValues])
     }
 
-    fn check(&self, histories: &mut CheckerHistories<'_, P>, _: &FaultLog) -> CheckResult {
+    fn check(&self, histories: &mut CheckerHistories<'_, P>, _: &FaultLog) -> Findings {
         check(histories.calls(self.0))
     }
 
@@ -29,7 +29,7 @@ impl<P: Protocol> Checker<P> for NoPhantomReads<P> {
 }
 
 /// Checks a history.
-pub fn check(calls: &[Call]) -> CheckResult {
+pub(crate) fn check(calls: &[Call]) -> Findings {
     let mut writes: SortedMap<Value, (Key, u64)> = SortedMap::new();
     for call in calls {
         if let Request::Put(key, value) | Request::Cas(key, _, value) = call.request {
@@ -53,9 +53,9 @@ pub fn check(calls: &[Call]) -> CheckResult {
             }
             Some(_) => continue,
         };
-        return CheckResult::violated(format!("{call}, but {why}"));
+        return Findings::violated(format!("{call}, but {why}"));
     }
-    CheckResult::Holds
+    Findings::default()
 }
 
 #[cfg(test)]
@@ -70,7 +70,7 @@ mod tests {
     }
 
     /// The result for a put of 1 to k0 and a read of a key, one after the other.
-    fn history(key: u32, found: u64, read_first: bool) -> CheckResult {
+    fn history(key: u32, found: u64, read_first: bool) -> Findings {
         let (put_at, read_at) = if read_first { (3, 1) } else { (1, 3) };
         let call = |request, response, at: u64| Call {
             client: NodeId::client(1),
@@ -94,13 +94,13 @@ mod tests {
 
     #[test]
     fn read_returns_only_values_written_to_that_key_before() {
-        assert_eq!(history(0, 1, false), CheckResult::Holds);
+        assert_eq!(history(0, 1, false), Findings::default());
         for (key, found, read_first, why) in [
             (0, 2, false, "no operation wrote"),
             (1, 1, false, "was written to k0"),
             (0, 1, true, "was invoked later"),
         ] {
-            let CheckResult::Violated(evidence) = history(key, found, read_first) else {
+            let Some(evidence) = history(key, found, read_first).evidence() else {
                 panic!("{why}");
             };
             assert!(evidence.contains(why), "{evidence}");

@@ -77,7 +77,7 @@ impl<P: Protocol> Checker<P> for Bounded<PresenceView<P>, Bounds> {
         drift.lengthen([&mut it.lag, &mut it.gone, &mut it.recovery]);
     }
 
-    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> CheckResult {
+    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> Findings {
         let responses = histories.history.presence_responses(self.view);
         check(&responses, faults, self.bounds)
     }
@@ -120,8 +120,8 @@ fn is_list(call: PresenceCall) -> bool {
 
 /// Checks a history. In O((s + l c) log n) for n responses and c clients, where s is the length of all lists, and l
 /// their number.
-pub fn check(responses: &[PresenceResponse], faults: &FaultLog, bounds: Bounds) -> CheckResult {
-    CheckResult::from_rules(PresenceChecker::new(responses, faults, bounds).violations())
+pub(crate) fn check(responses: &[PresenceResponse], faults: &FaultLog, bounds: Bounds) -> Findings {
+    Findings::from_rules(PresenceChecker::new(responses, faults, bounds).violations())
 }
 
 /// A history, indexed for the rules.

@@ -12,7 +12,7 @@ use super::availability::{Requests, ServedRequest};
 use super::prelude::*;
 
 /// Number of operations from which on their median means something.
-pub const FEWEST: usize = 30;
+pub(crate) const FEWEST: usize = 30;
 
 /// Latencies of the operations that began and ended while no server had a fault, and no request of an operator was in progress or had just ended.
 fn latencies(
@@ -58,9 +58,9 @@ impl<P: Protocol> Checker<P> for Bounded<Requests<P>, Bounds> {
         drift.lengthen([&mut self.bounds.recovery]);
     }
 
-    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> CheckResult {
+    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> Findings {
         let (Some(within), recovery) = (self.bounds.within(faults), self.bounds.recovery) else {
-            return CheckResult::Holds;
+            return Findings::default();
         };
         let requests = self.view.checked(histories.history);
         let by_operators = self.view.by_operators(histories.history);
@@ -83,13 +83,13 @@ impl<P: Protocol> Checker<P> for Bounded<Requests<P>, Bounds> {
 }
 
 /// Checks the operations that neither a fault nor an operator has disturbed.
-pub fn check(
+pub(crate) fn check(
     requests: &[ServedRequest],
     by_operators: &[ServedRequest],
     faults: &FaultLog,
     within: Span,
     recovery: Span,
-) -> CheckResult {
+) -> Findings {
     let check = |requests: &[ServedRequest]| {
         check_median(
             latencies(requests, by_operators, faults, within, recovery),
@@ -97,7 +97,7 @@ pub fn check(
         )
     };
     let of_answered = check(requests);
-    if of_answered != CheckResult::Holds || requests.iter().all(|it| it.given_up_at.is_none()) {
+    if !of_answered.holds() || requests.iter().all(|it| it.given_up_at.is_none()) {
         return of_answered;
     }
     let ended = requests.iter().map(|request| ServedRequest {
@@ -107,16 +107,16 @@ pub fn check(
     check(&ended.collect::<Vec<_>>())
 }
 
-fn check_median(mut latencies: Vec<Span>, within: Span) -> CheckResult {
+fn check_median(mut latencies: Vec<Span>, within: Span) -> Findings {
     let count = latencies.len();
     if count < FEWEST {
-        return CheckResult::Holds;
+        return Findings::default();
     }
     let (_, median, _) = latencies.select_nth_unstable(count / 2);
     if *median <= within {
-        return CheckResult::Holds;
+        return Findings::default();
     }
-    CheckResult::violated(format!(
+    Findings::violated(format!(
         "of {count} operations that no fault excuses, half took {median} or more (expected: within {within}, which their messages and flushes need)"
     ))
 }
@@ -149,7 +149,7 @@ mod tests {
     use crate::test_util::{c, ms, n, no_faults, with_client_crash, with_fault};
 
     /// Result for operations that take 10 ms each, and `slow` ones that take 50 ms.
-    fn result(slow: usize, faults: &FaultLog, by_operators: &[ServedRequest]) -> CheckResult {
+    fn result(slow: usize, faults: &FaultLog, by_operators: &[ServedRequest]) -> Findings {
         let request = |number: usize| {
             let invoked_at = ms(1_000 + 100 * number as u64);
             let takes = if number < slow { 50 } else { 10 };
@@ -168,11 +168,8 @@ mod tests {
 
     #[test]
     fn fewer_than_half_of_the_operations_may_be_slow() {
-        assert_eq!(result(29, &no_faults(), &[]), CheckResult::Holds);
-        assert!(matches!(
-            result(30, &no_faults(), &[]),
-            CheckResult::Violated(_)
-        ));
+        assert_eq!(result(29, &no_faults(), &[]), Findings::default());
+        assert!(result(30, &no_faults(), &[]).is_violated());
     }
 
     #[test]
@@ -192,14 +189,14 @@ mod tests {
                 Span::millis(20),
                 Span::ZERO,
             );
-            assert_eq!(result == CheckResult::Holds, holds);
+            assert_eq!(result.holds(), holds);
         }
     }
 
     #[test]
     fn operations_during_a_fault_do_not_count() {
         let faults = with_fault(Scope::Node(n(1)), 500, 6_000);
-        assert_eq!(result(60, &faults, &[]), CheckResult::Holds);
+        assert_eq!(result(60, &faults, &[]), Findings::default());
     }
 
     #[test]
@@ -213,10 +210,7 @@ mod tests {
                 answered_at: Some(ms(answered)),
                 given_up_at: None,
             };
-            assert_eq!(
-                result(30, &no_faults(), &[request]) == CheckResult::Holds,
-                holds
-            );
+            assert_eq!(result(30, &no_faults(), &[request]).holds(), holds);
         }
     }
 
@@ -231,7 +225,7 @@ mod tests {
         }];
         for (crash, holds) in [(980, false), (981, true)] {
             let faults = with_client_crash(2, crash, 990);
-            assert_eq!(result(30, &faults, &open) == CheckResult::Holds, holds);
+            assert_eq!(result(30, &faults, &open).holds(), holds);
         }
     }
 }

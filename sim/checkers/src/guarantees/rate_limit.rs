@@ -65,7 +65,7 @@ impl<P: Protocol> Checker<P> for Bounded<LimitView<P>, RateLimit> {
         drift.lengthen([&mut self.bounds.lag, &mut self.bounds.recovery]);
     }
 
-    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> CheckResult {
+    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> Findings {
         let requests = histories.history.admitted_requests(self.view);
         check(&requests, faults, self.bounds)
     }
@@ -103,7 +103,7 @@ fn admitted_requests(operations: Headers<'_>, view: Viewed<'_, LimitCall>) -> Ve
 }
 
 /// Checks a history.
-pub fn check(requests: &[AdmittedRequest], faults: &FaultLog, limit: RateLimit) -> CheckResult {
+pub(crate) fn check(requests: &[AdmittedRequest], faults: &FaultLog, limit: RateLimit) -> Findings {
     let fault_free = faults.fault_free_spans(limit.recovery);
     let mut windows: SortedMap<(Key, usize), Vec<AdmittedRequest>> = SortedMap::new();
     for request in requests {
@@ -118,7 +118,7 @@ pub fn check(requests: &[AdmittedRequest], faults: &FaultLog, limit: RateLimit) 
     }
     let windows = windows.into_values();
     let violations = windows.filter_map(|window| check_window(window, faults, limit));
-    CheckResult::from_violations(violations.collect())
+    Findings::from_violations(violations.collect())
 }
 
 /// Checks the requests for a key in a fault-free window: all of them, and then ever faster ones.

@@ -22,7 +22,7 @@ use netsplit::kv::Revision;
 use netsplit::{NodeId, SortedMap, Span, Time};
 
 use super::prelude::*;
-use crate::kv_calls::{KeyCalls, by_key};
+use crate::history::kv_calls::{KeyCalls, by_key};
 
 /// The time after which a read returns a write.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -59,7 +59,7 @@ impl<P: Protocol> Checker<P> for Bounded<View<P>, Bounds> {
         drift.lengthen([&mut it.direct, &mut it.through, &mut it.recovery]);
     }
 
-    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> CheckResult {
+    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> Findings {
         check(histories.calls(self.view), faults, self.bounds)
     }
 
@@ -69,7 +69,7 @@ impl<P: Protocol> Checker<P> for Bounded<View<P>, Bounds> {
 }
 
 /// Checks a history. Calls whose response does not name its server are left out.
-pub fn check(calls: &[Call], faults: &FaultLog, bounds: Bounds) -> CheckResult {
+pub(crate) fn check(calls: &[Call], faults: &FaultLog, bounds: Bounds) -> Findings {
     let mut violations = Vec::new();
     for key_calls in by_key(calls).values() {
         let mut in_order = key_calls.calls.to_vec();
@@ -94,7 +94,7 @@ pub fn check(calls: &[Call], faults: &FaultLog, bounds: Bounds) -> CheckResult {
             }
         }
     }
-    CheckResult::from_violations(violations)
+    Findings::from_violations(violations)
 }
 
 /// Counts the reads that follow a write of their key. One is judged if a write at a directly connected server was due. Only where a

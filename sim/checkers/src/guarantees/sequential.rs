@@ -11,12 +11,12 @@ impl<P: Protocol> Checker<P> for SequentialChecker<P> {
         CheckerProfile::new(objects, &[ShowsPrefixOnly])
     }
 
-    fn check(&self, histories: &mut CheckerHistories<'_, P>, _: &FaultLog) -> CheckResult {
+    fn check(&self, histories: &mut CheckerHistories<'_, P>, _: &FaultLog) -> Findings {
         match SequentialChecker::check(self, &histories.history.recorded_calls(), BUDGET) {
-            SequentialResult::Holds => CheckResult::Holds,
-            SequentialResult::Violated(evidence) => CheckResult::violated(evidence),
-            SequentialResult::Unknown => CheckResult::Unknown(
-                "the search budget ran out: use more keys, fewer clients, a shorter run or a smaller state, or implement `SequentialModel::position`".into(),
+            SequentialResult::Holds => Findings::default(),
+            SequentialResult::Violated(evidence) => Findings::violated(evidence),
+            SequentialResult::Unknown => Findings::undecided(
+                "the search budget ran out: use more keys, fewer clients, a shorter run or a smaller state, or implement `SequentialModel::position`",
             ),
         }
     }

@@ -132,7 +132,7 @@ impl<P: Protocol> Checker<P> for Bounded<RegistryView<P>, Bounds> {
         drift.lengthen([&mut it.lag, &mut it.gone, &mut it.recovery]);
     }
 
-    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> CheckResult {
+    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> Findings {
         let history = histories.history.registry_history(self.view);
         check(&history, faults, self.bounds)
     }
@@ -203,9 +203,9 @@ fn registry_history(operations: Headers<'_>, view: Viewed<'_, RegistryCall>) -> 
 
 /// Checks a history. In O((c + s) log n) for n operations, where s is the number of values that all reads return, and c
 /// the number of clients with an update under the key, summed over the reads.
-pub fn check(history: &RegistryHistory, faults: &FaultLog, bounds: Bounds) -> CheckResult {
+pub fn check(history: &RegistryHistory, faults: &FaultLog, bounds: Bounds) -> Findings {
     let checker = RegistryChecker::new(history, faults, bounds);
-    CheckResult::from_rules([
+    Findings::from_rules([
         checker.phantom_values(),
         checker.non_monotonic_reads(),
         checker.stale_reads(),

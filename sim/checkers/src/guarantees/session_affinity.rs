@@ -16,7 +16,7 @@ use netsplit::{NodeId, Span, Time};
 
 use super::prelude::*;
 use super::ttl::TICK;
-use crate::kv_calls::by_key;
+use crate::history::kv_calls::by_key;
 
 /// The most uses that a creation is checked against: the latest of those that had reached all servers.
 const MAX_USES: usize = 64;
@@ -43,7 +43,7 @@ impl<P: Protocol> Checker<P> for Bounded<View<P>, Bounds> {
         drift.lengthen([&mut it.lag, &mut it.startup, &mut it.recovery]);
     }
 
-    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> CheckResult {
+    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> Findings {
         check(histories.calls(self.view), faults, self.bounds)
     }
 
@@ -53,7 +53,7 @@ impl<P: Protocol> Checker<P> for Bounded<View<P>, Bounds> {
 }
 
 /// Checks a history. Sessions without a time to live never expire.
-pub fn check(calls: &[Call], faults: &FaultLog, bounds: Bounds) -> CheckResult {
+pub(crate) fn check(calls: &[Call], faults: &FaultLog, bounds: Bounds) -> Findings {
     let rule = Rule { faults, bounds };
     let mut violations = Vec::new();
     for key_calls in by_key(calls).values() {
@@ -72,7 +72,7 @@ pub fn check(calls: &[Call], faults: &FaultLog, bounds: Bounds) -> CheckResult {
             }));
         }
     }
-    CheckResult::from_violations(violations)
+    Findings::from_violations(violations)
 }
 
 /// A use is judged if the latest one of its session that had reached all servers would forbid it to create the session.

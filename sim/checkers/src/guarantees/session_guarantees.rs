@@ -28,7 +28,7 @@ use netsplit::kv::{Key, Response, Revision, Value};
 use rustc_hash::FxBuildHasher;
 
 use super::prelude::*;
-use crate::kv_calls::by_key;
+use crate::history::kv_calls::by_key;
 
 pub(crate) struct SessionOrder<P: Protocol> {
     pub(crate) view: View<P>,
@@ -46,7 +46,7 @@ impl<P: Protocol> Checker<P> for SessionOrder<P> {
         CheckerProfile::of_responses(self.view, properties)
     }
 
-    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> CheckResult {
+    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> Findings {
         let (calls, linearizable) = histories.both(self.view, self.strong);
         check(calls, linearizable, faults)
     }
@@ -54,8 +54,8 @@ impl<P: Protocol> Checker<P> for SessionOrder<P> {
 
 /// Checks a history: all its calls, and those among them that are linearizable. The fault log holds the clients'
 /// crashes.
-pub fn check(calls: &[Call], linearizable: &[Call], faults: &FaultLog) -> CheckResult {
-    CheckResult::from_rules(violations(calls, linearizable, faults))
+pub(crate) fn check(calls: &[Call], linearizable: &[Call], faults: &FaultLog) -> Findings {
+    Findings::from_rules(violations(calls, linearizable, faults))
 }
 
 /// The violations of each rule.

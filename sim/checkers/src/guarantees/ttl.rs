@@ -27,7 +27,7 @@ impl<P: Protocol> Checker<P> for Expires<P> {
         CheckerProfile::new(CheckedOperations::Store(self.0, expires), &[ComparesValues])
     }
 
-    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> CheckResult {
+    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> Findings {
         check(histories.calls(self.0), faults)
     }
 
@@ -56,7 +56,7 @@ fn reads_after_expiry(calls: &[Call]) -> usize {
 }
 
 /// Checks a history. Values without a time to live are left out.
-pub fn check(calls: &[Call], faults: &FaultLog) -> CheckResult {
+pub(crate) fn check(calls: &[Call], faults: &FaultLog) -> Findings {
     let servers = faults.servers().len().max(1);
     let mut writes: SortedMap<Value, &Call> = SortedMap::new();
     let mut renewals: SortedMap<Value, Vec<(u64, Time)>> = SortedMap::new();
@@ -122,7 +122,7 @@ pub fn check(calls: &[Call], faults: &FaultLog) -> CheckResult {
             ));
         }
     }
-    CheckResult::from_violations(violations)
+    Findings::from_violations(violations)
 }
 
 #[cfg(test)]
@@ -139,7 +139,7 @@ mod tests {
             ]
         };
         assert!(evidence(check(&found(5), &no_faults())).is_some());
-        assert_eq!(check(&found(6), &no_faults()), CheckResult::Holds);
+        assert_eq!(check(&found(6), &no_faults()), Findings::default());
     }
 
     #[test]
@@ -149,7 +149,7 @@ mod tests {
             let mut faults = no_faults();
             faults.message_duplicated(write.client, ms(duplicated));
             let result = check(&[write, get(2, (500, 501), Some(7), revision)], &faults);
-            assert_eq!(result == CheckResult::Holds, holds);
+            assert_eq!(result.holds(), holds);
         }
     }
 
@@ -161,7 +161,7 @@ mod tests {
                 get(2, (at, at + 1), Some(7), 1),
             ]
         };
-        assert_eq!(check(&found(121), &no_faults()), CheckResult::Holds);
+        assert_eq!(check(&found(121), &no_faults()), Findings::default());
         let found = evidence(check(&found(122), &no_faults())).unwrap();
         assert!(
             found.contains("v7 has a time to live of 100ms, but was read 102ms after"),
@@ -177,7 +177,7 @@ mod tests {
                 get(2, (at, at + 1), Some(7), 1),
             ]
         };
-        assert_eq!(check(&found(131), &with_clock_skew(5)), CheckResult::Holds);
+        assert_eq!(check(&found(131), &with_clock_skew(5)), Findings::default());
         assert!(evidence(check(&found(132), &with_clock_skew(5))).is_some());
     }
 
@@ -190,7 +190,7 @@ mod tests {
         for (ends, holds) in [(39, false), (40, true)] {
             let mut faults = with_clock_skew(5);
             faults.clocks_measured(ms(ends), Span::ZERO);
-            assert_eq!(check(&calls, &faults) == CheckResult::Holds, holds);
+            assert_eq!(check(&calls, &faults).holds(), holds);
         }
     }
 
@@ -204,7 +204,7 @@ mod tests {
             let mut faults = no_faults();
             faults.clocks_measured(ms(begins), Span::ZERO);
             faults.clocks_measured(ms(begins), Span::millis(5));
-            assert_eq!(check(&calls, &faults) == CheckResult::Holds, holds);
+            assert_eq!(check(&calls, &faults).holds(), holds);
         }
     }
 
@@ -220,7 +220,7 @@ mod tests {
         };
         let renew = |server, at, name| renew(server, at, name, 1);
         let read = |server, at, name| get(server, at, Some(name), 1);
-        assert_eq!(check(&calls(renew, 171), &no_faults()), CheckResult::Holds);
+        assert_eq!(check(&calls(renew, 171), &no_faults()), Findings::default());
         assert!(evidence(check(&calls(renew, 172), &no_faults())).is_some());
         assert!(evidence(check(&calls(read, 171), &no_faults())).is_some());
     }
@@ -241,7 +241,7 @@ mod tests {
             let access = renew(1, (60, 70), 7, 1).unanswered();
             [write, access, get(2, (at, at + 1), Some(7), 1)]
         };
-        assert_eq!(check(&calls(424), &no_faults()), CheckResult::Holds);
+        assert_eq!(check(&calls(424), &no_faults()), Findings::default());
         assert!(evidence(check(&calls(425), &no_faults())).is_some());
     }
 
@@ -250,17 +250,17 @@ mod tests {
         let late = get(2, (500, 501), Some(7), 1);
         assert_eq!(
             check(&[put(1, (10, 20), 7, 1), late], &no_faults()),
-            CheckResult::Holds
+            Findings::default()
         );
         let unknown = put(1, (10, 20), 7, 1).with_ttl(100).unanswered();
-        assert_eq!(check(&[unknown, late], &no_faults()), CheckResult::Holds);
+        assert_eq!(check(&[unknown, late], &no_faults()), Findings::default());
     }
 
     #[test]
     fn retried_put_if_absent_may_write_or_renew_later() {
         let write = create(1, (10, 20), 7, 1).with_ttl(100);
         let (access, read) = (renew(1, (60, 70), 7, 1), get(2, (200, 201), Some(7), 1));
-        let holds = |calls: [Call; 3]| check(&calls, &no_faults()) == CheckResult::Holds;
+        let holds = |calls: [Call; 3]| check(&calls, &no_faults()).holds();
         assert!(!holds([write, access, read]));
         assert!(holds([write.retried(), access, read]));
         assert!(holds([write, access.retried(), read]));

@@ -9,20 +9,21 @@ use std::fmt;
 use netsplit::{GeneratedId, IdView, NodeId, OpId, SortedMap};
 
 use super::prelude::*;
+use crate::unique_ids::duplicates;
 
 /// An id that a client received.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct IssuedId {
+struct IssuedId {
     /// The client.
-    pub client: NodeId,
+    client: NodeId,
     /// The operation of the history.
-    pub op: OpId,
+    op: OpId,
     /// The id and its generator.
-    pub generated: GeneratedId,
+    generated: GeneratedId,
     /// Time of the request.
-    pub invoked: Moment,
+    invoked: Moment,
     /// Time of the response.
-    pub returned: Moment,
+    returned: Moment,
 }
 
 /// As in `c1 received id 4198401 of generator 1 at 2.000000s (#41)`.
@@ -44,14 +45,14 @@ impl<P: Protocol> Checker<P> for UniqueIds<P> {
         CheckerProfile::of_answers(self.0, |_| true, &[])
     }
 
-    fn check(&self, histories: &mut CheckerHistories<'_, P>, _: &FaultLog) -> CheckResult {
+    fn check(&self, histories: &mut CheckerHistories<'_, P>, _: &FaultLog) -> Findings {
         check(&histories.history.issued_ids(self.0))
     }
 }
 
 impl<P: Protocol> History<P> {
     /// The ids that clients received.
-    pub fn issued_ids(&self, view: IdView<P>) -> Vec<IssuedId> {
+    fn issued_ids(&self, view: IdView<P>) -> Vec<IssuedId> {
         issued_ids(self.headers(), &|op| self.view(op, view))
     }
 }
@@ -71,29 +72,17 @@ fn issued_ids(operations: Headers<'_>, view: Viewed<'_, GeneratedId>) -> Vec<Iss
 }
 
 /// Checks a history. In O(n log n).
-pub fn check(ids: &[IssuedId]) -> CheckResult {
-    CheckResult::from_rules([duplicate_ids(ids), decreasing_ids(ids)])
+fn check(ids: &[IssuedId]) -> Findings {
+    Findings::from_rules([duplicate_ids(ids), decreasing_ids(ids)])
 }
 
 /// Rule 1: no two responses return the same id.
 fn duplicate_ids(ids: &[IssuedId]) -> Vec<String> {
-    find_duplicates(ids)
-        .iter()
-        .map(|(first, again)| format!("an id was issued twice: {first}, and {again}"))
-        .collect()
-}
-
-/// The responses that return an id which was issued before, each after the first response with that id.
-pub fn find_duplicates(ids: &[IssuedId]) -> Vec<(&IssuedId, &IssuedId)> {
-    let mut firsts: SortedMap<u64, &IssuedId> = SortedMap::new();
-    let mut duplicates = Vec::new();
-    for issued in ids {
-        let first = *firsts.entry(issued.generated.id).or_insert(issued);
-        if first.op != issued.op {
-            duplicates.push((first, issued));
-        }
-    }
-    duplicates
+    let found = duplicates(&mut ids.iter().map(|issued| issued.generated.id).enumerate());
+    let evidence = |(_, first, again): (_, usize, usize)| {
+        format!("an id was issued twice: {}, and {}", ids[first], ids[again])
+    };
+    found.into_iter().map(evidence).collect()
 }
 
 /// Rule 2: an id requested after a response of the same generator is larger.

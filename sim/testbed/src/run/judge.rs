@@ -20,9 +20,7 @@ use netsplit_checkers::profile::{CheckedOperations, linearizable_view};
 use netsplit_checkers::unchecked::Requirement;
 use netsplit_checkers::usage::GuaranteeUsage;
 use netsplit_checkers::violation_time::locate_with;
-use netsplit_checkers::{
-    CheckResult, CheckerHistories, checker_of, custom, membership, run_checker,
-};
+use netsplit_checkers::{CheckerHistories, checker_of, custom, membership, run_checker};
 
 /// Violations by events that must not occur, and did.
 fn forbidden_events(
@@ -80,15 +78,14 @@ fn check_guarantees<M: Mode>(
     let reads_waited = scenario.contract.final_reads_delay.is_some();
     for (name, checker) in &checkers {
         match run_checker(&**checker, &mut histories, log, complete) {
-            CheckResult::Holds => {}
-            CheckResult::Violated(mut evidence) => {
+            mut findings if findings.is_violated() => {
                 if may_read_stale && let Some(hint) = checker.stale_read_hint(history, reads_waited)
                 {
-                    evidence = evidence.and(hint.to_owned());
+                    findings.notes.push(hint.to_owned());
                 }
-                violations.push(locate_with((name, &**checker), history, log, evidence));
+                violations.push(locate_with((name, &**checker), history, log, &findings));
             }
-            CheckResult::Unknown(why) => unknown.push(format!("{name}: {why}")),
+            findings => unknown.extend(findings.unknown.map(|why| format!("{name}: {why}"))),
         }
     }
     let (mut tested, phase_end) = (Tested::default(), Time::ZERO + scenario.length);
@@ -120,13 +117,11 @@ fn check_custom<M: Mode>(
     unknown: &mut Vec<String>,
 ) -> GuaranteeCount {
     let name = guarantee.name();
-    let (result, judged) = custom::check(guarantee, history, complete);
-    match result {
-        CheckResult::Holds => {}
-        CheckResult::Violated(evidence) => {
-            violations.push(custom::locate(guarantee, history, log, evidence));
-        }
-        CheckResult::Unknown(why) => unknown.push(format!("{name}: {why}")),
+    let findings = custom::check(guarantee, history, complete);
+    let judged = findings.judged;
+    unknown.extend(findings.unknown.iter().map(|why| format!("{name}: {why}")));
+    if findings.is_violated() {
+        violations.push(custom::locate(guarantee, history, log, findings));
     }
     GuaranteeCount::new(name, judged, judged)
 }

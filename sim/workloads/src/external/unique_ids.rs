@@ -1,36 +1,21 @@
-//! Unique ids in recorded histories: the first rule of [`unique_ids`], since ids of other systems need not grow.
+//! Unique ids in recorded histories.
 
-use netsplit::{GeneratedId, NodeId, OpId, SortedMap, Time};
+use netsplit_checkers::{Numbers, Operation, Outcome, unique_ids};
 
 use super::read::history::RecordedHistory;
-use netsplit_checkers::history::Moment;
-use netsplit_checkers::unique_ids::{self, IssuedId};
+use super::registers::register_op::Values;
 
 /// The operations that returned an id which was issued before, each after the first one with that id.
 pub(super) fn check(recorded: &RecordedHistory<'_>, positions: &[usize]) -> Vec<(usize, usize)> {
-    let mut numbers: SortedMap<String, u64> = SortedMap::new();
-    let mut issued = Vec::new();
-    for &position in positions {
-        let operation = &recorded.operations[position];
-        let Some(id) = operation.output() else {
-            continue;
-        };
-        let next = numbers.len() as u64;
-        let id = *numbers.entry(id.to_string()).or_insert(next);
-        let moment = |order| Moment {
-            at: Time::ZERO,
-            order,
-        };
-        issued.push(IssuedId {
-            client: NodeId::client(1),
-            op: OpId(position as u32),
-            generated: GeneratedId { id, maker: 0 },
-            invoked: moment(operation.invoked),
-            returned: moment(operation.returned),
-        });
-    }
-    unique_ids::find_duplicates(&issued)
-        .iter()
-        .map(|(first, again)| (first.op.0 as usize, again.op.0 as usize))
-        .collect()
+    let mut numbers = Values::default();
+    let history = Vec::from_iter(positions.iter().map(|&position| {
+        let id = recorded.operations[position].output();
+        let id = id.map(|id| u64::from(numbers.number(&id.to_string())));
+        Operation::new(0, (), id.map_or(Outcome::Unknown, Outcome::Ok), 0, 0)
+    }));
+    let mut options = unique_ids::Options::default();
+    options.lists_each = true;
+    let found = unique_ids::check(&history, &options, &Numbers).anomalies;
+    let pairs = found.iter().map(|it| (it.operations[0], it.operations[1]));
+    Vec::from_iter(pairs.map(|(first, again)| (positions[first], positions[again])))
 }

@@ -18,7 +18,7 @@ const BOUNDS: Bounds = Bounds {
 
 #[track_caller]
 fn assert_holds(calls: &[Call], faults: &FaultLog) {
-    assert_eq!(check(calls, faults, BOUNDS), CheckResult::Holds);
+    assert_eq!(check(calls, faults, BOUNDS), Findings::default());
 }
 
 #[track_caller]
@@ -126,11 +126,7 @@ fn only_crashes_of_the_two_servers_excuse_a_stale_read() {
             &with_crash(server, crashes, crashes),
             BOUNDS,
         );
-        assert_eq!(
-            result == CheckResult::Holds,
-            excused,
-            "n{server} at {crashes}"
-        );
+        assert_eq!(result.holds(), excused, "n{server} at {crashes}");
     }
 }
 

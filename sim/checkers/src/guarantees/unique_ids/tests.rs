@@ -35,7 +35,7 @@ fn assert_violated(ids: &[IssuedId], of: &str) {
 fn no_id_is_issued_twice_to_any_clients() {
     let one = issued(1, (ms(10), ms(20)), 1, 7);
     let next = issued(2, (ms(10), ms(20)), 1, 8);
-    assert_eq!(check(&[one, next]), CheckResult::Holds);
+    assert_eq!(check(&[one, next]), Findings::default());
     let again = issued(2, (ms(10), ms(20)), 2, 7);
     assert_violated(
         &[one, again],
@@ -52,7 +52,7 @@ fn no_id_is_issued_twice_to_any_clients() {
 fn later_id_of_one_generator_is_larger() {
     let before = issued(1, (ms(10), ms(20)), 1, 8);
     let concurrent = issued(2, (ms(20), ms(30)), 1, 7);
-    assert_eq!(check(&[before, concurrent]), CheckResult::Holds);
+    assert_eq!(check(&[before, concurrent]), Findings::default());
     let after = ms(20) + Span::nanos(1);
     assert_violated(
         &[before, issued(2, (after, ms(30)), 1, 7)],
@@ -63,7 +63,7 @@ fn later_id_of_one_generator_is_larger() {
         issued(2, (after, ms(30)), 1, 9),
         issued(2, (after, ms(30)), 2, 7),
     ] {
-        assert_eq!(check(&[before, other]), CheckResult::Holds);
+        assert_eq!(check(&[before, other]), Findings::default());
     }
 }
 

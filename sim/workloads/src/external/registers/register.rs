@@ -103,11 +103,11 @@ impl Register {
         for interpretation in interpretations.iter().flatten() {
             let call = |index| call(ops, start, interpretation, index);
             let calls = Calls::Converted(ops.len() + 1, &call);
-            match linearizable::check_calls(calls, budget) {
-                CheckResult::Holds => return CheckResult::Holds,
-                CheckResult::Violated(_) => is_violated = true,
-                CheckResult::Unknown(_) if is_unknown => {}
-                CheckResult::Unknown(_) => {
+            match linearizable::check_calls(calls, budget).is_valid() {
+                Some(true) => return CheckResult::Holds,
+                Some(false) => is_violated = true,
+                None if is_unknown => {}
+                None => {
                     // The other search drops more states, and knows all interpretations.
                     if let Some(result) = in_order() {
                         return result;

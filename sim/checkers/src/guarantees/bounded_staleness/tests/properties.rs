@@ -82,7 +82,7 @@ proptest! {
     #[test]
     fn reference_model_satisfies_the_guarantee(ops in planned_ops(), planned in planned_faults()) {
         let (ops, faults) = run(&ops, &planned);
-        prop_assert_eq!(check(&log_history(ops), &faults, SMALL), CheckResult::Holds);
+        prop_assert_eq!(check(&log_history(ops), &faults, SMALL), Findings::default());
     }
 
     #[test]

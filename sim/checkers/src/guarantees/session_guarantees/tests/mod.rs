@@ -293,7 +293,7 @@ fn guarantee_has_separate_views_for_all_and_for_linearizable_operations() {
         }
         let mut views = CheckerHistories::new(&history);
         assert!(views.has_operations_for(&guarantee));
-        crate::check(&guarantee, &mut views, &no_faults(), false) == CheckResult::Holds
+        crate::check(&guarantee, &mut views, &no_faults(), false).holds()
     };
     assert!(holds(1, Request::Get(KEY)));
     assert!(!holds(2, Request::Get(KEY)));

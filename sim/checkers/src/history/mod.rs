@@ -1,0 +1,263 @@
+//! History of a run: every operation that clients invoked, and how it ended, in the order of world time.
+
+pub mod append_log;
+pub(crate) mod call;
+pub(crate) mod checker_histories;
+pub(crate) mod kv_calls;
+
+use netsplit::{NodeId, OpId, Outcome, Protocol, Span, Time};
+
+/// Instant of an invocation or return, with its position in the order of all of them.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Moment {
+    /// The instant, in world time.
+    pub at: Time,
+    /// The position in the history; no two moments share one.
+    pub order: u64,
+}
+
+/// Operation of a client.
+#[derive(Clone, Debug)]
+pub struct Operation<P: Protocol> {
+    /// The client that invoked it.
+    pub client: NodeId,
+    /// Index of the operation in the list of its mode.
+    pub operation: u8,
+    /// The request.
+    pub request: P::Request,
+    /// Time of invocation.
+    pub invoked: Moment,
+    /// Time and outcome of its end; none while it is open. An operation stays open for ever if its client crashed.
+    pub ended: Option<(Moment, Outcome<P::Response>)>,
+}
+
+impl<P: Protocol> Operation<P> {
+    /// The response, if the operation succeeded.
+    pub fn response(&self) -> Option<&P::Response> {
+        match &self.ended {
+            Some((_, Outcome::Ok(response))) => Some(response),
+            _ => None,
+        }
+    }
+}
+
+/// An [`Operation`] without its request and response. Code that reads only this is compiled once for all protocols.
+pub struct Header {
+    /// Id.
+    pub op: OpId,
+    /// Client.
+    pub client: NodeId,
+    /// Index in the operations of the mode.
+    pub operation: u8,
+    /// Invocation.
+    pub invoked: Moment,
+    /// End, and its outcome.
+    pub ended: Option<(Moment, Outcome<()>)>,
+}
+
+impl Header {
+    /// Moment of the response, if the operation succeeded.
+    pub fn returned(&self) -> Option<Moment> {
+        match self.ended {
+            Some((moment, Outcome::Ok(()))) => Some(moment),
+            _ => None,
+        }
+    }
+
+    /// Whether the operation certainly had no effect.
+    pub fn has_failed(&self) -> bool {
+        matches!(self.ended, Some((_, Outcome::Failed)))
+    }
+}
+
+/// A [`History`] of any protocol.
+trait AnyHistory {
+    fn header(&self, op: OpId) -> Option<Header>;
+}
+
+impl<P: Protocol> AnyHistory for History<P> {
+    fn header(&self, op: OpId) -> Option<Header> {
+        let operation = self.get(op)?;
+        Some(Header {
+            op,
+            client: operation.client,
+            operation: operation.operation,
+            invoked: operation.invoked,
+            ended: operation
+                .ended
+                .as_ref()
+                .map(|(moment, outcome)| match outcome {
+                    Outcome::Ok(_) => (*moment, Outcome::Ok(())),
+                    Outcome::Failed => (*moment, Outcome::Failed),
+                    Outcome::Unknown => (*moment, Outcome::Unknown),
+                }),
+        })
+    }
+}
+
+/// Iterator over the headers of a history, in the order of invocation.
+#[derive(Clone)]
+pub struct Headers<'a> {
+    history: &'a dyn AnyHistory,
+    next: OpId,
+}
+
+impl Iterator for Headers<'_> {
+    type Item = Header;
+
+    fn next(&mut self) -> Option<Header> {
+        let op = self.next;
+        self.next.0 += 1;
+        self.history.header(op)
+    }
+}
+
+/// All operations of a run, by their [`OpId`].
+#[derive(Clone, Debug)]
+pub struct History<P: Protocol> {
+    operations: Vec<Operation<P>>,
+    moments: u64,
+    /// The first of the final reads; all later operations are such reads too.
+    first_final_read: Option<OpId>,
+}
+
+impl<P: Protocol> Default for History<P> {
+    fn default() -> Self {
+        History {
+            operations: Vec::new(),
+            moments: 0,
+            first_final_read: None,
+        }
+    }
+}
+
+impl<P: Protocol> History<P> {
+    fn moment(&mut self, at: Time) -> Moment {
+        self.moments += 1;
+        Moment {
+            at,
+            order: self.moments,
+        }
+    }
+
+    /// Records the invocation of the first operation of a mode.
+    pub fn invoke(&mut self, at: Time, client: NodeId, request: P::Request) -> OpId {
+        self.invoke_operation(at, client, 0, request)
+    }
+
+    /// Records the invocation of an operation, given its index in the list of its mode.
+    pub fn invoke_operation(
+        &mut self,
+        at: Time,
+        client: NodeId,
+        operation: usize,
+        request: P::Request,
+    ) -> OpId {
+        let invoked = self.moment(at);
+        self.operations.push(Operation {
+            client,
+            operation: operation as u8,
+            request,
+            invoked,
+            ended: None,
+        });
+        OpId(self.operations.len() as u32 - 1)
+    }
+
+    /// Records the end of an operation, and returns its latency. Returns none if it has ended before, which only a
+    /// faulty client does.
+    pub fn end(&mut self, at: Time, op: OpId, outcome: Outcome<P::Response>) -> Option<Span> {
+        let moment = self.moment(at);
+        let operation = self.operations.get_mut(op.0 as usize)?;
+        if operation.ended.is_some() {
+            return None;
+        }
+        operation.ended = Some((moment, outcome));
+        Some(at.since(operation.invoked.at))
+    }
+
+    /// Records that an operation is one of the reads with which the recovery ends.
+    pub fn mark_final_read(&mut self, op: OpId) {
+        self.first_final_read.get_or_insert(op);
+    }
+
+    /// Records that the run goes on behind the reads that were marked.
+    pub fn unmark_final_reads(&mut self) {
+        self.first_final_read = None;
+    }
+
+    pub(crate) fn is_final_read(&self, op: OpId) -> bool {
+        self.first_final_read.is_some_and(|first| op.0 >= first.0)
+    }
+
+    /// The times of all moments, by their order.
+    pub fn moments(&self) -> Vec<Time> {
+        times_of(self.headers(), self.moments as usize)
+    }
+
+    /// The operations without their requests and responses.
+    pub fn headers(&self) -> Headers<'_> {
+        Headers {
+            history: self,
+            next: OpId(0),
+        }
+    }
+
+    /// The history up to its first `length` moments: later operations are missing, and those that ended later are open.
+    pub fn prefix(&self, length: usize) -> History<P> {
+        let length = length as u64;
+        let invoked = |operation: &&Operation<P>| operation.invoked.order <= length;
+        let operations = self.operations.iter().take_while(invoked).cloned();
+        let operations = operations.map(|mut operation| {
+            let ended = operation.ended.take();
+            operation.ended = ended.filter(|(moment, _)| moment.order <= length);
+            operation
+        });
+        History {
+            operations: operations.collect(),
+            moments: length,
+            first_final_read: self.first_final_read,
+        }
+    }
+
+    /// The operations, in the order of their invocation.
+    pub fn operations(&self) -> &[Operation<P>] {
+        &self.operations
+    }
+
+    /// One operation.
+    pub fn get(&self, op: OpId) -> Option<&Operation<P>> {
+        self.operations.get(op.0 as usize)
+    }
+}
+
+/// The times of this number of moments, by their order.
+fn times_of(operations: Headers<'_>, moments: usize) -> Vec<Time> {
+    let mut times = vec![Time::ZERO; moments];
+    for operation in operations {
+        let ended = operation.ended.iter().map(|(moment, _)| *moment);
+        for moment in ended.chain([operation.invoked]) {
+            times[moment.order as usize - 1] = moment.at;
+        }
+    }
+    // A moment that ended nothing, since the operation had ended before.
+    for place in 1..times.len() {
+        times[place] = times[place].max(times[place - 1]);
+    }
+    times
+}
+
+/// Latencies of the operations that succeeded, and the numbers of those that failed or have an unknown outcome.
+pub fn outcomes_of(operations: &mut dyn Iterator<Item = Header>) -> (Vec<Span>, usize, usize) {
+    let (mut latencies, mut failed, mut open) = (Vec::new(), 0, 0);
+    for operation in operations {
+        match &operation.ended {
+            Some((moment, Outcome::Ok(_))) => {
+                latencies.push(moment.at.since(operation.invoked.at));
+            }
+            Some((_, Outcome::Failed)) => failed += 1,
+            Some((_, Outcome::Unknown)) | None => open += 1,
+        }
+    }
+    (latencies, failed, open)
+}
