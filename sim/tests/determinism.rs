@@ -112,7 +112,7 @@ fn check_determinism_passes_for_worst_scenario_of_each_mode() {
     let output = Command::new(env!("CARGO_BIN_EXE_netsplit"))
         .arg("run")
         .args(&worst)
-        .args(["--seed", "1", "--twice"])
+        .args(["--seed", "1", "--check-determinism"])
         .output()
         .expect("the binary of this crate runs");
     let text = String::from_utf8_lossy(&output.stdout);

@@ -1,4 +1,4 @@
-//! Commands that keep and explain a failure: `shrink`, `replay` and `explore --out`.
+//! Commands that keep and explain a failure: `shrink` and `replay`.
 #![cfg(feature = "modes")]
 
 use std::collections::BTreeSet;
@@ -181,31 +181,6 @@ fn rolling_restart_names_only_the_nodes_that_it_has_reached() {
     let text = printed(folder.path(), &scenario, "replay a.toml");
     assert!(text.contains("rolling restart of n4 n2"), "{text}");
     assert!(!text.contains("n4 n2 n"), "{text}");
-}
-
-#[test]
-fn explore_keeps_the_scenario_of_another_bug() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let bugs = ["invents_a_value", "answers_what_nobody_wrote"];
-    for bug in bugs {
-        netsplit(
-            folder.path(),
-            &[
-                "explore",
-                "zone_sync",
-                "--bug",
-                bug,
-                "--minutes",
-                "0",
-                "--out",
-                ".",
-            ],
-        );
-    }
-    for (bug, file) in bugs.iter().zip(["zone_sync-0.toml", "zone_sync-0-2.toml"]) {
-        let kept = fs::read_to_string(folder.path().join(file)).expect("it is kept");
-        assert!(kept.contains(bug), "{kept}");
-    }
 }
 
 const REGISTRY: &str = "mode = 'session_data'\nnodes = { session = 2, data = 2, meta = 1 }\nseeds = '0..1'\n\

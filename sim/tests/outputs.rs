@@ -434,7 +434,7 @@ pub(crate) fn run_line(folder: &Path, line: &str) -> (Option<i32>, String, Strin
 #[test]
 fn sweep_artifacts_keep_their_name_unless_it_holds_another_scenario() {
     let folder = tempfile::tempdir().expect("a folder");
-    let sweep = "sweep caspaxos --mistake looks_alone --seeds 2..3 --artifacts .";
+    let sweep = "sweep caspaxos --bug reads_locally --seeds 2..3 --artifacts .";
     for (taken, infix) in ["", "-reads_locally", "-reads_locally-2"]
         .iter()
         .enumerate()
@@ -487,16 +487,6 @@ fn artifacts_of_two_files_with_one_name_are_both_kept() {
         let copy = folder.join(format!("kept/{name}-seed-0/scenario.toml"));
         assert_eq!(fs::read_to_string(copy).expect(name), text);
     }
-}
-
-#[test]
-fn explore_prints_or_writes_failing_scenarios() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let explore = "explore caspaxos --minutes 0 --bug loses_promise_flush";
-    run_line(folder.path(), &format!("{explore} --out found"));
-    let scenario = fs::read_to_string(folder.path().join("found/caspaxos-0.toml"));
-    let (_, text, _) = run_line(folder.path(), explore);
-    assert!(text.contains(&scenario.expect("it is written")), "{text}");
 }
 
 #[test]

@@ -341,7 +341,7 @@ fn merge_says_if_this_build_does_not_repeat_a_failure() {
     );
     let (code, said, _) = run(&["merge", &path]);
     assert!(code == 1 && !said.contains(WARNING), "{said}");
-    // As release 0.1.0 wrote it: without the bug, and with two goals.
+    // A stored verdict of release 0.1.0: without the bug, and with two goals.
     let former = r#"{"mode":"caspaxos","seed":0,"verdict":"violated","violated":[["durable","at 1s: lost"]],"goals":[0,0],"digest":"fa961c0c6a00c85b","events":41}"#;
     fs::write(&path, format!("{former}\n")).expect("a file");
     let (code, said, _) = run(&["merge", &path]);

@@ -12,8 +12,6 @@
 //!
 //! Safety depends on none of this: to the receiver, a forwarded request is one more retry of its client.
 
-use std::hash::{Hash, Hasher};
-
 use netsplit::kv::{Key, Request};
 use netsplit::{NodeId, Outbox, SortedMap, SortedSet, Span, Time};
 use netsplit_common::register::{self, Ballot, ChangeId};
@@ -31,7 +29,7 @@ const CONTENDED_BALLOTS: u32 = 3;
 const MANY_CLIENTS: usize = 4;
 
 /// Contention at one server.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub(super) struct Contention {
     /// Newest request of each client, until this server answers it.
     requests: SortedMap<NodeId, KnownRequest>,
@@ -39,15 +37,8 @@ pub(super) struct Contention {
     keys: SortedMap<Key, ContendedKey>,
 }
 
-/// Only contended keys count, so that runs without any keep their digests.
-impl Hash for Contention {
-    fn hash<H: Hasher>(&self, state: &mut H) {
-        self.keys.iter().for_each(|key| key.hash(state));
-    }
-}
-
 /// A request that has reached this server, from its client or from another server.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 struct KnownRequest {
     id: ChangeId,
     request: Request,

@@ -113,8 +113,6 @@ pub(super) const THEMES: &[Theme] = &[
 ];
 
 pub(super) const BENCH: BenchProfile = BenchProfile {
-    // The protocol of the paper, which stored baselines measure too.
-    options: "forwarding = false",
     writes: "put = 1",
     mixed: "put = 1, get = 9",
     least: LowerBound {

@@ -37,7 +37,7 @@ impl Server {
     /// Reads the next keys. The read of a key proposes its state again, unless a quorum of the joint configuration, and so a
     /// majority of the new acceptors, has it already (the CASPaxos paper, section 2.3).
     fn copy_next(&mut self, out: &mut Outbox<CasPaxos>) {
-        while let ChangeState { step, seq, .. } = &mut self.change.0
+        while let ChangeState { step, seq, .. } = &mut self.change
             && let Some(ChangeStep::Copying {
                 left,
                 window,

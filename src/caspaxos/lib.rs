@@ -91,7 +91,6 @@ pub mod configuration;
 mod configuration_sync;
 mod contention;
 pub mod events;
-mod former_names;
 mod generator;
 pub mod invariants;
 mod key_copy;
@@ -117,7 +116,3 @@ pub use protocol::CasPaxos;
 pub use request::{Request, Response};
 pub use server::Server;
 pub use storage::{Content, Record};
-
-/// Names of release 0.1.0.
-#[doc(hidden)]
-pub use self::{Event as Note, mode as cluster};

@@ -21,14 +21,11 @@ use super::client::Client;
 use super::configuration::{Configuration, initial_acceptors, initial_members};
 use super::invariants::{self, CasPaxosInvariants};
 use super::options::Options;
+use super::protocol::CasPaxos;
 use super::request::{self, Request, Response, some_acceptors};
 use super::server::Server;
 use super::storage::{Record, recover};
-use super::{bugs, former_names, generator, replication};
-
-/// Name of release 0.1.0, in the module `cluster`.
-#[doc(hidden)]
-pub use super::protocol::CasPaxos;
+use super::{bugs, generator, replication};
 
 const fn operations() -> [Operation<CasPaxos>; 5] {
     let [get, put, delete, cas] = kv::operations();
@@ -70,8 +67,6 @@ impl Mode for CasPaxos {
         include_str!("events.rs"),
         netsplit_common::register::EVENT_DOCS,
     ];
-    const FORMER_NAMES: &'static [(&'static str, &'static str)] = former_names::NAMES;
-    const FORMER_OPTIONS: &'static [(&'static str, &'static str)] = former_names::OPTIONS;
 
     type Server = Server;
     type Client = Client;

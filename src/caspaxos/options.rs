@@ -1,14 +1,12 @@
 //! Options of the protocol.
 
-use std::hash::{Hash, Hasher};
-
 use netsplit::{Span, SpanRange};
 use netsplit_common::register::Timeouts;
 use serde::{Deserialize, Serialize};
 
 /// Options that a scenario can set under `[options]`. The paper gives no numbers; the defaults fit messages that take a few
 /// milliseconds.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Options {
     /// Time for a majority to reply to a proposer, before it sends the request again. It has to be longer than a link takes for the
@@ -35,27 +33,6 @@ pub struct Options {
     /// round is the upper end of `retry`, and at least 8 times that of `backoff`. Without it proposers only back off, and at a
     /// latency of 50ms four clients of one key can violate `available`. Default true.
     pub forwarding: bool,
-}
-
-/// Leaves out `forwarding`, so that a run in which it has no effect has one digest with and without it.
-impl Hash for Options {
-    fn hash<H: Hasher>(&self, state: &mut H) {
-        let Options {
-            patience,
-            backoff,
-            retry,
-            operation_timeout,
-            initial_acceptors,
-            compact_after,
-            forwarding: _,
-        } = self;
-        patience.hash(state);
-        backoff.hash(state);
-        retry.hash(state);
-        operation_timeout.hash(state);
-        initial_acceptors.hash(state);
-        compact_after.hash(state);
-    }
 }
 
 impl Default for Options {

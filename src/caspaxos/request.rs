@@ -1,7 +1,6 @@
 //! Requests of clients: operations on the key-value store, and changes of the acceptors.
 
 use std::fmt;
-use std::hash::{Hash, Hasher};
 
 use netsplit::kv;
 use netsplit::process::Config;
@@ -12,7 +11,7 @@ use super::CasPaxos;
 use super::configuration::initial_acceptors;
 
 /// Request of a client.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Request {
     /// Operation on the key-value store.
     Store(kv::Request),
@@ -21,7 +20,7 @@ pub enum Request {
 }
 
 /// Response to a client.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Response {
     /// Result of an operation on the key-value store.
     Store(kv::Response),
@@ -64,27 +63,6 @@ pub fn some_acceptors(config: &Config<CasPaxos>, args: OpArgs) -> Request {
 /// Request to make these servers the acceptors.
 pub fn acceptors(servers: &[NodeId]) -> Request {
     Request::ChangeAcceptors(servers.iter().copied().collect())
-}
-
-/// An operation on the store has the hash of [`kv::Request`], so that the digests of runs do not depend on the other variant.
-impl Hash for Request {
-    fn hash<H: Hasher>(&self, state: &mut H) {
-        match self {
-            Request::Store(request) => request.hash(state),
-            Request::ChangeAcceptors(acceptors) => ("acceptors", acceptors).hash(state),
-        }
-    }
-}
-
-/// As for [`Request`].
-impl Hash for Response {
-    fn hash<H: Hasher>(&self, state: &mut H) {
-        match self {
-            Response::Store(response) => response.hash(state),
-            Response::Done => "done".hash(state),
-            Response::Refused(error) => ("refused", error).hash(state),
-        }
-    }
 }
 
 impl fmt::Display for Request {

@@ -9,7 +9,6 @@ use netsplit::{FlushId, Incarnation, NodeId, Now, Outbox, Time};
 use netsplit_common::history_variable::HistoryVariable;
 use netsplit_common::key_map::KeyMap;
 use netsplit_common::membership::Members;
-use netsplit_common::optional_state::OptionalState;
 use netsplit_common::register::{
     Action, Answer, Ballot, Change, ChangeId, ChangeOutcome, Decision, Register, carry_out,
 };
@@ -39,7 +38,7 @@ pub struct Server {
     /// Answers of the last step, after the last earlier one. A new configuration can decide the proposals of all keys at once.
     pub(super) answers: HistoryVariable<Vec<RecordedAnswer>>,
     /// Configuration, and changes of it.
-    pub(super) change: OptionalState<ChangeState>,
+    pub(super) change: ChangeState,
     /// Flush from which the disk is compacted next. Each record has a flush of its own, so flushes count records.
     pub(super) compact_at: FlushId,
     /// Last flush that is done.
@@ -103,7 +102,7 @@ impl Process for Server {
             last_key: None,
             answered: (0, None),
             answers: HistoryVariable::default(),
-            change: OptionalState::default(),
+            change: ChangeState::default(),
             compact_at: FlushId(u64::MAX),
             flushed: *out.last_flush(),
             overdue: OverdueKeys::default(),

@@ -9,7 +9,7 @@
 //! - [`key_map`]: values by key, for stores that look one up in each step;
 //! - [`node_list`]: nodes in the text of a violation;
 //! - [`operation_deadline`]: whether clients observe their timeouts;
-//! - [`history_variable`] and [`optional_state`]: state that is no part of a process, or not always.
+//! - [`history_variable`]: state that is no part of a process.
 
 pub mod availability;
 #[doc(hidden)]
@@ -22,6 +22,5 @@ pub mod kv_view;
 pub mod membership;
 pub mod node_list;
 pub mod operation_deadline;
-pub mod optional_state;
 pub mod register;
 pub mod round_robin;

@@ -234,10 +234,6 @@ impl fmt::Display for ProcessId {
     }
 }
 
-/// Names of release 0.1.0.
-#[doc(hidden)]
-pub use self::{FlushId as Ticket, Incarnation as Life, StreamIds as Opener};
-
 #[cfg(test)]
 mod tests {
     use super::*;

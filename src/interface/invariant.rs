@@ -186,7 +186,3 @@ impl InvariantViolation {
         }
     }
 }
-
-/// The name of release 0.1.0.
-#[doc(hidden)]
-pub use self::InvariantViolation as Broken;

@@ -200,7 +200,3 @@ impl fmt::Display for Revision {
         write!(f, "{}", self.0)
     }
 }
-
-/// Names of release 0.1.0.
-#[doc(hidden)]
-pub use self::{KvCall as Exchange, observed_value as told};

@@ -22,8 +22,6 @@ pub mod plural;
 pub mod process;
 pub mod real_bug;
 pub mod recovery;
-#[doc(hidden)]
-pub mod released;
 pub mod replicated_log;
 pub mod replication;
 pub mod retrying_client;
@@ -61,6 +59,3 @@ pub use site::Site;
 pub use small_world::SmallWorld;
 pub use sorted::{SortedMap, SortedSet};
 pub use time::{Now, Span, SpanRange, Time};
-
-#[doc(hidden)]
-pub use released::*;

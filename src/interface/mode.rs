@@ -39,8 +39,7 @@ pub use crate::guarantee::{
 ///   [`Self::final_reads_delay`], [`Self::startup_time`], [`Self::holds_despite`], [`Self::FORGETTABLE_FIELDS`].
 /// - **Generator and benchmarks:** [`Self::GENERATOR`], [`Self::UNAFFECTED_BY`], [`Self::THEMES`], [`Self::BANDWIDTH_LIMITS`],
 ///   [`Self::ACCEPTS_EQUAL_VALUES`], [`Self::SMALLEST_VALUE`], [`Self::BENCH`], [`Self::REPLICATION`].
-/// - **Descriptions:** [`Self::OPTION_DOCS`], [`Self::MESSAGE_DOCS`], [`Self::EVENT_DOCS`], [`Self::FORMER_NAMES`],
-///   [`Self::FORMER_OPTIONS`], [`Self::message_label`].
+/// - **Descriptions:** [`Self::OPTION_DOCS`], [`Self::MESSAGE_DOCS`], [`Self::EVENT_DOCS`], [`Self::message_label`].
 pub trait Mode: Protocol {
     // Required.
 
@@ -155,8 +154,8 @@ pub trait Mode: Protocol {
     ///
     /// # Errors
     /// The key, and what would be right.
-    fn validate(options: &Self::Options) -> Result<(), (&'static str, String)> {
-        Self::check(options)
+    fn validate(_options: &Self::Options) -> Result<(), (&'static str, String)> {
+        Ok(())
     }
 
     /// Options that do not fit the rest of a scenario, such as one that names a server which does not exist: each key, with the
@@ -177,16 +176,16 @@ pub trait Mode: Protocol {
 
     /// Whether its processes find each other through the name service ([`crate::Outbox::resolve`]). If not, they know each
     /// other from their configuration.
-    fn uses_dns(config: &Config<Self>) -> bool {
-        Self::resolves(config)
+    fn uses_dns(_config: &Config<Self>) -> bool {
+        false
     }
 
     /// The value of a key that a response shows, for operations that compare with it ([`OpArgs::known`]).
     fn observed_value(
-        request: &Self::Request,
-        response: &Self::Response,
+        _request: &Self::Request,
+        _response: &Self::Response,
     ) -> Option<(kv::Key, Option<kv::Value>)> {
-        Self::told(request, response)
+        None
     }
 
     /// The reason, if a response says that the system has refused a request of an operator. A `[[step]]` that is refused tests
@@ -227,7 +226,7 @@ pub trait Mode: Protocol {
     /// for good, unless `pause` or `partition` is excluded.
     const EXCLUDED_FAULTS: &'static [&'static str] = &[];
     /// Bugs that a scenario can inject into its servers, to test that the checkers find them. See [`bugs!`](crate::bugs).
-    const BUGS: &'static [InjectedBug<Self::Server>] = Self::MISTAKES;
+    const BUGS: &'static [InjectedBug<Self::Server>] = &[];
     /// Bugs of real systems that some of [`Mode::BUGS`] repeat.
     const REAL_BUGS: &'static [RealBug] = &[];
     /// Invariants that end no run of a scenario with `violated`, unless it names them: those that other violations cause, and in
@@ -239,8 +238,8 @@ pub trait Mode: Protocol {
     const FORGETTABLE_FIELDS: &'static [&'static str] = &[];
 
     /// Faults that it survives, and how many at once. Default: none of those that [`FaultModel`] lists.
-    fn fault_model(config: &Config<Self>) -> FaultModel {
-        Self::envelope(config)
+    fn fault_model(_config: &Config<Self>) -> FaultModel {
+        FaultModel::default()
     }
 
     /// Servers that must keep their disks, whatever [`FaultModel::lost_servers`] permits, unless the scenario expects a
@@ -259,10 +258,10 @@ pub trait Mode: Protocol {
     /// servers are needed.
     fn can_make_progress(
         config: &Config<Self>,
-        cluster: &impl Cluster<Self>,
+        _cluster: &impl Cluster<Self>,
         core: &[NodeId],
     ) -> bool {
-        Self::suffices(config, cluster, core)
+        core.len() == config.servers.len()
     }
 
     /// Work that replicas still have to catch up on, such as entries that they lack. The recovery may go on past its timeout as long
@@ -298,7 +297,7 @@ pub trait Mode: Protocol {
     // Generator.
 
     /// Limits of generated scenarios.
-    const GENERATOR: GeneratorConfig = Self::SWARM;
+    const GENERATOR: GeneratorConfig = GeneratorConfig::DEFAULT;
     /// Keys of faults that cannot affect it, such as `step_clock` if no process reads [`Now::wall`](crate::Now::wall). Generated
     /// scenarios have other faults in their place. Those of disks need not be named if [`Protocol::Record`] is [`crate::Never`].
     const UNAFFECTED_BY: &'static [&'static str] = &[];
@@ -313,7 +312,14 @@ pub trait Mode: Protocol {
     /// Slow links and disks, for every ninth generated scenario: `sweep --shard 9/9` runs only these.
     const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = &[];
     /// Benchmark profile. The default is for one class of servers.
-    const BENCH: BenchProfile = Self::LOAD;
+    const BENCH: BenchProfile = BenchProfile {
+        sizes: &[
+            nearest_size(3, Self::SERVERS),
+            nearest_size(5, Self::SERVERS),
+            nearest_size(7, Self::SERVERS),
+        ],
+        ..BenchProfile::DEFAULT
+    };
     /// Test of when a write has reached every replica, for the replicated rate, lag and backlog: see [`crate::replication`]. Only
     /// runs that report these call it. Default none: they are not measured.
     const REPLICATION: Option<Tracker<Self>> = None;
@@ -328,68 +334,10 @@ pub trait Mode: Protocol {
     const MESSAGE_DOCS: &'static [&'static str] = &[];
     /// The same for events ([`Protocol::Note`]).
     const EVENT_DOCS: &'static [&'static str] = &[];
-    /// Names that scenario files of earlier releases use for messages, events, invariants and injected bugs, each with the
-    /// name of today.
-    const FORMER_NAMES: &'static [(&'static str, &'static str)] = &[];
-    /// Options that scenario files of earlier releases call otherwise, each with the name of today. Both have a dot behind each
-    /// table that they stand in: `("data.compare", "data.compare_interval")`.
-    const FORMER_OPTIONS: &'static [(&'static str, &'static str)] = &[];
 
     /// The kind of a message on the timeline, where it is known only at run time. Default: its name in [`Kinds`](crate::Kinds).
     fn message_label(_message: &Self::Message) -> Option<String> {
         None
-    }
-
-    // Names of release 0.1.0.
-
-    /// The name of [`Mode::BUGS`] in release 0.1.0.
-    #[doc(hidden)]
-    const MISTAKES: &'static [InjectedBug<Self::Server>] = &[];
-    /// The name of [`Mode::GENERATOR`] in release 0.1.0.
-    #[doc(hidden)]
-    const SWARM: GeneratorConfig = GeneratorConfig::DEFAULT;
-    /// The name of [`Mode::BENCH`] in release 0.1.0.
-    #[doc(hidden)]
-    const LOAD: BenchProfile = BenchProfile {
-        sizes: &[
-            nearest_size(3, Self::SERVERS),
-            nearest_size(5, Self::SERVERS),
-            nearest_size(7, Self::SERVERS),
-        ],
-        ..BenchProfile::DEFAULT
-    };
-
-    /// The name of [`Mode::validate`] in release 0.1.0.
-    #[doc(hidden)]
-    fn check(_options: &Self::Options) -> Result<(), (&'static str, String)> {
-        Ok(())
-    }
-
-    /// The name of [`Mode::uses_dns`] in release 0.1.0.
-    #[doc(hidden)]
-    fn resolves(_config: &Config<Self>) -> bool {
-        false
-    }
-
-    /// The name of [`Mode::observed_value`] in release 0.1.0.
-    #[doc(hidden)]
-    fn told(
-        _request: &Self::Request,
-        _response: &Self::Response,
-    ) -> Option<(kv::Key, Option<kv::Value>)> {
-        None
-    }
-
-    /// The name of [`Mode::fault_model`] in release 0.1.0.
-    #[doc(hidden)]
-    fn envelope(_config: &Config<Self>) -> FaultModel {
-        FaultModel::default()
-    }
-
-    /// The name of [`Mode::can_make_progress`] in release 0.1.0.
-    #[doc(hidden)]
-    fn suffices(config: &Config<Self>, _cluster: &impl Cluster<Self>, core: &[NodeId]) -> bool {
-        core.len() == config.servers.len()
     }
 }
 
@@ -584,11 +532,3 @@ pub struct OpArgs {
     /// Value that any client last saw at the key, for operations that compare.
     pub known: Option<kv::Value>,
 }
-
-/// Names of release 0.1.0.
-#[doc(hidden)]
-pub use self::{
-    FaultModel as Envelope, GeneratedId as MadeId, Guarantee as Promise, LogCall as JournalCall,
-    LogOp as JournalDeed, LogView as JournalView, NodeClass as Class, OpArgs as Ask,
-    OpKind as Does, ReadFrom as CopyOf,
-};

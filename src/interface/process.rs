@@ -437,7 +437,3 @@ impl<R: Display> Display for Outcome<R> {
         }
     }
 }
-
-/// The name of release 0.1.0.
-#[doc(hidden)]
-pub use self::CloseReason as Closing;

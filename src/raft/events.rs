@@ -1,4 +1,4 @@
-//! Events that servers and clients report for traces, coverage and the `sees` of scenarios.
+//! Events that servers and clients report for traces, coverage and `sometimes` in scenarios.
 
 use std::fmt;
 

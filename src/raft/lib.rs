@@ -81,7 +81,6 @@ pub mod convergence;
 mod display;
 pub mod events;
 pub mod follower;
-mod former_names;
 mod generator;
 mod guarantees;
 pub mod inspect;
@@ -122,9 +121,3 @@ pub use server::{Role, Server};
 pub use storage::Record;
 
 pub use netsplit_common::membership;
-
-/// Names of release 0.1.0.
-#[doc(hidden)]
-pub use self::{
-    Event as Note, RaftModel as SmallRaft, Role as Standing, message as note, mode as cluster,
-};

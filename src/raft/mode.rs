@@ -19,13 +19,10 @@ use super::liveness;
 use super::membership::MAX_VOTERS;
 use super::options::Options;
 pub use super::options::{initial_voters, least_voters};
+use super::protocol::Raft;
 use super::request::{self, Request, Response, some_leader, some_voters};
 use super::server::Server;
-use super::{bugs, former_names, generator, guarantees, replication};
-
-/// Name of release 0.1.0, in the module `cluster`.
-#[doc(hidden)]
-pub use super::protocol::Raft;
+use super::{bugs, generator, guarantees, replication};
 
 const fn operations() -> [Operation<Raft>; 6] {
     let [get, put, delete, cas] = kv::operations();
@@ -70,8 +67,6 @@ impl Mode for Raft {
     const OPTION_DOCS: &'static str = include_str!("options.rs");
     const MESSAGE_DOCS: &'static [&'static str] = &[include_str!("message.rs")];
     const EVENT_DOCS: &'static [&'static str] = &[include_str!("events.rs")];
-    const FORMER_NAMES: &'static [(&'static str, &'static str)] = former_names::NAMES;
-    const FORMER_OPTIONS: &'static [(&'static str, &'static str)] = former_names::OPTIONS;
 
     type Server = Server;
     type Client = Client;

@@ -72,7 +72,6 @@ mod cluster_view;
 mod convergence;
 pub mod directory;
 pub mod events;
-mod former_names;
 mod generator;
 pub mod invariants;
 pub mod message;
@@ -99,7 +98,3 @@ pub use protocol::Ravel;
 pub use request::{Request, Response};
 pub use server::Server;
 pub use storage::Record;
-
-/// Names of release 0.1.0.
-#[doc(hidden)]
-pub use self::{Event as Note, mode as cluster};

@@ -19,14 +19,11 @@ use super::client::Client;
 use super::convergence;
 use super::invariants::{self, RavelInvariants};
 use super::options::Options;
+use super::protocol::Ravel;
 use super::request::{self, OperatorRequest, Request, Response};
 pub use super::roles::{ADMIN, admins, replicas};
 use super::server::Server;
-use super::{bugs, former_names, generator, replication};
-
-/// Name of release 0.1.0, in the module `cluster`.
-#[doc(hidden)]
-pub use super::protocol::Ravel;
+use super::{bugs, generator, replication};
 
 /// Upper bound for the time of one migration: nine messages and three flushes, one after another.
 const MIGRATION_TIME: Span = Span::millis(200);
@@ -95,8 +92,6 @@ impl Mode for Ravel {
     const MESSAGE_DOCS: &'static [&'static str] =
         &[Raft::MESSAGE_DOCS[0], include_str!("message.rs")];
     const EVENT_DOCS: &'static [&'static str] = &[Raft::EVENT_DOCS[0], include_str!("events.rs")];
-    const FORMER_NAMES: &'static [(&'static str, &'static str)] = former_names::NAMES;
-    const FORMER_OPTIONS: &'static [(&'static str, &'static str)] = former_names::OPTIONS;
 
     type Server = Server;
     type Client = Client;

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use netsplit::kv::{Key, Value};
 use netsplit::process::{Config, Damage, Input, Outcome, Process};
 use netsplit::{Incarnation, NodeId, Now, OpId, Outbox, SortedMap, StreamId};
-use netsplit_common::optional_state::OptionalState;
 
 use super::SessionData;
 use super::connection::Connection;
@@ -68,7 +67,7 @@ pub struct Subscription {
     /// Newest value that a read has returned of each registration, with its client's version.
     seen: SortedMap<RegisterId, (u64, Value)>,
     /// Registrations that `self_preservation` keeps listed.
-    pub(super) preserved: OptionalState<Preserved>,
+    pub(super) preserved: Preserved,
 }
 
 impl Subscription {

@@ -148,7 +148,6 @@ pub mod data;
 pub mod digest;
 mod display;
 pub mod events;
-mod former_names;
 mod generator;
 pub mod heartbeat;
 pub mod ids;
@@ -182,7 +181,3 @@ mod wire_size;
 pub mod write_queue;
 
 pub use protocol::SessionData;
-
-/// Names of release 0.1.0.
-#[doc(hidden)]
-pub use self::mode as cluster;

@@ -17,13 +17,10 @@ use super::convergence::{check_converged, imbalance};
 use super::ids::{DATA, META, SESSION};
 use super::invariants::{self, SessionDataInvariants};
 use super::options::{Generation, Options};
+use super::protocol::SessionData;
 use super::request::{self, Request};
 use super::server::Server;
-use super::{bugs, former_names, generator, live_instances, replication};
-
-/// Name of release 0.1.0, in the module `cluster`.
-#[doc(hidden)]
-pub use super::protocol::SessionData;
+use super::{bugs, generator, live_instances, replication};
 
 impl Mode for SessionData {
     const NAME: &'static str = "session_data";
@@ -75,8 +72,6 @@ impl Mode for SessionData {
     const MESSAGE_DOCS: &'static [&'static str] =
         &[include_str!("message.rs"), include_str!("v5/message.rs")];
     const EVENT_DOCS: &'static [&'static str] = &[include_str!("events.rs")];
-    const FORMER_NAMES: &'static [(&'static str, &'static str)] = former_names::NAMES;
-    const FORMER_OPTIONS: &'static [(&'static str, &'static str)] = former_names::OPTIONS;
     const BUGS: &'static [InjectedBug<Server>] = bugs::ALL;
     const REAL_BUGS: &'static [RealBug] = bugs::real::ALL;
     const GENERATOR: GeneratorConfig = generator::GENERATOR;

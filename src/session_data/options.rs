@@ -2,8 +2,6 @@
 
 mod defaults;
 
-use std::hash::{Hash, Hasher};
-
 use netsplit_common::register::Timeouts;
 use serde::{Deserialize, Serialize};
 
@@ -13,7 +11,7 @@ pub use super::v5::options::Ring;
 use netsplit::Span;
 
 /// Options that a scenario can set under `[options]`.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 #[serde(from = "WrittenOptions")]
 pub struct Options {
     /// Design to run: "slots" is version 6 of SOFARegistry, "ring" is version 5. Version 5 ignores the rules `order_by_connection`,
@@ -244,30 +242,6 @@ pub struct Rules {
     pub wait_for_slow_replies: bool,
     /// Digest of registrations: "strong" or "plain". Default "strong".
     pub digest: Digest,
-}
-
-/// The digest of a run includes the options. Those of self-preservation count only if set, so that stored digests stay valid.
-impl Hash for Options {
-    fn hash<H: Hasher>(&self, state: &mut H) {
-        let Options {
-            generation,
-            slots,
-            replicas,
-            self_preservation,
-            live_instances_stay_listed,
-            meta,
-            session,
-            data,
-            client,
-            rules,
-            ring,
-        } = self;
-        (generation, slots, replicas).hash(state);
-        (meta, session, data, client, rules, ring).hash(state);
-        if self.preserves() || *live_instances_stay_listed {
-            (self_preservation, live_instances_stay_listed).hash(state);
-        }
-    }
 }
 
 impl Default for Options {

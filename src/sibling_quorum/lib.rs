@@ -115,7 +115,6 @@ mod convergence;
 pub mod events;
 pub mod failover;
 mod failsafe;
-mod former_names;
 mod generator;
 pub mod group_config;
 mod ids;
@@ -156,9 +155,3 @@ pub use protocol::SiblingQuorum;
 pub use request::{Request, RequestId, Response};
 pub use server::Server;
 pub use storage::Record;
-
-/// Names of release 0.1.0.
-#[doc(hidden)]
-pub use self::{
-    Event as Note, Payload as Word, SiblingQuorumModel as SmallSiblings, mode as cluster,
-};

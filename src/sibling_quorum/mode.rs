@@ -21,14 +21,11 @@ use super::group_config::{
 use super::invariants::{self, SiblingQuorumInvariants};
 use super::message::GroupId;
 use super::options::Options;
+use super::protocol::SiblingQuorum;
 use super::quorum::MAX_BACKUPS;
 use super::request::{self, Request, Response};
 use super::server::Server;
-use super::{bugs, convergence, former_names, generator, tracking, warnings};
-
-/// Name of release 0.1.0, in the module `cluster`.
-#[doc(hidden)]
-pub use super::protocol::SiblingQuorum;
+use super::{bugs, convergence, generator, tracking, warnings};
 
 /// Resources in a message of a state transfer, from which on a transfer takes no longer than a failover.
 const LARGE_COPY_BATCH: usize = 100;
@@ -69,8 +66,6 @@ impl Mode for SiblingQuorum {
     const OPTION_DOCS: &'static str = include_str!("options.rs");
     const MESSAGE_DOCS: &'static [&'static str] = &[include_str!("message.rs")];
     const EVENT_DOCS: &'static [&'static str] = &[include_str!("events.rs")];
-    const FORMER_NAMES: &'static [(&'static str, &'static str)] = former_names::NAMES;
-    const FORMER_OPTIONS: &'static [(&'static str, &'static str)] = former_names::OPTIONS;
     const BUGS: &'static [InjectedBug<Server>] = bugs::ALL;
     const REAL_BUGS: &'static [RealBug] = bugs::real::ALL;
     const GENERATOR: GeneratorConfig = generator::GENERATOR;

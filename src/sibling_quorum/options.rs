@@ -3,15 +3,13 @@
 //! The source specifies no times; the defaults are this project's. The [`Rules`] are missing in the source or in its
 //! prototype. Each is an option, so that a scenario can show which failure it prevents.
 
-use std::hash::{Hash, Hasher};
-
 use netsplit::kv::Value;
 use netsplit::{Span, SpanRange};
 use netsplit_common::register::Timeouts;
 use serde::{Deserialize, Serialize};
 
 /// Options of a scenario, under `[options]`.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Options {
     /// Number of replication groups, from 1 to 16. Resource `k` belongs to group `k` modulo this number. The groups begin
@@ -151,65 +149,6 @@ pub enum TruncateLog {
     Always,
     /// Never.
     Never,
-}
-
-/// Leaves out `failsafe`, so that runs without it keep their digests. Where it is on, the state of a primary shows that.
-impl Hash for Options {
-    fn hash<H: Hasher>(&self, state: &mut H) {
-        let Options {
-            groups,
-            backups,
-            confirmations,
-            locations,
-            admin_targets,
-            resources,
-            resource_bytes,
-            compact_after,
-            heartbeat,
-            lease,
-            lease_margin,
-            failsafe: _,
-            register_timeout,
-            failure_timeout,
-            reported_failure_timeout,
-            takeover,
-            resend_min,
-            resend_max,
-            batch,
-            window,
-            copy_batch,
-            request_timeout,
-            redirect,
-            watch,
-            operation_timeout,
-            rules,
-        } = self;
-        groups.hash(state);
-        backups.hash(state);
-        confirmations.hash(state);
-        locations.hash(state);
-        admin_targets.hash(state);
-        resources.hash(state);
-        resource_bytes.hash(state);
-        compact_after.hash(state);
-        heartbeat.hash(state);
-        lease.hash(state);
-        lease_margin.hash(state);
-        register_timeout.hash(state);
-        failure_timeout.hash(state);
-        reported_failure_timeout.hash(state);
-        takeover.hash(state);
-        resend_min.hash(state);
-        resend_max.hash(state);
-        batch.hash(state);
-        window.hash(state);
-        copy_batch.hash(state);
-        request_timeout.hash(state);
-        redirect.hash(state);
-        watch.hash(state);
-        operation_timeout.hash(state);
-        rules.hash(state);
-    }
 }
 
 impl Default for Options {

@@ -4,7 +4,6 @@ use std::collections::VecDeque;
 
 use netsplit::kv::Key;
 use netsplit::{FlushId, NodeId, Now, Outbox, SortedMap};
-use netsplit_common::optional_state::OptionalState;
 
 use super::SiblingQuorum;
 use super::client_requests::PendingRead;
@@ -56,7 +55,7 @@ pub struct PrimaryState {
     /// Its lease.
     pub(super) lease: Lease,
     /// What it needs to serve without a lease; empty unless `failsafe` is on.
-    pub(super) failsafe: OptionalState<FailsafeState>,
+    pub(super) failsafe: FailsafeState,
     /// Reads that wait for the no-op entry or the lease, by client.
     pub(super) pending_reads: SortedMap<NodeId, PendingRead>,
     /// Clients that wait for the next update of a resource.
@@ -178,7 +177,7 @@ impl Replica {
             durable: next.before(),
             flushes: VecDeque::new(),
             lease: Lease::new(now.mono),
-            failsafe: OptionalState::default(),
+            failsafe: FailsafeState::default(),
             pending_reads: SortedMap::new(),
             subscribers: SortedMap::new(),
             hashes: VecDeque::from([self.machine.hash()]),

@@ -13,7 +13,7 @@ use netsplit_common::history_variable::HistoryVariable;
 use super::StickySession;
 use super::events::Event;
 use super::ids::{DATABASE, LogPosition};
-use super::invalidations::{IfRepeated, InvalidationCursor};
+use super::invalidations::InvalidationCursor;
 use super::message::{FillLease, Message, QueryId, Timer};
 
 /// A cache.
@@ -26,7 +26,7 @@ pub struct Cache {
     /// Leases to store a room, each with its end.
     pub(super) leases: SortedMap<Key, (FillLease, Time)>,
     pub(super) last_lease: u64,
-    cursor: IfRepeated<InvalidationCursor>,
+    cursor: Option<InvalidationCursor>,
     /// Change by the last message.
     pub(super) last_change: HistoryVariable<Option<CacheChange>>,
     /// Room that the last message has read, and the time, for invariants.
@@ -76,7 +76,7 @@ impl Cache {
             leases: SortedMap::new(),
             // Leases of different incarnations differ.
             last_lease: u64::from(incarnation.0) << 32,
-            cursor: IfRepeated(cursor),
+            cursor,
             last_change: HistoryVariable::default(),
             last_hit: HistoryVariable::default(),
         }
@@ -140,7 +140,7 @@ impl Cache {
 
     /// Asks for invalidations. The cache does not know which database is the master, and the replica ignores the request.
     fn poll(&self, now: Time, out: &mut Outbox<StickySession>) {
-        let Some(cursor) = self.cursor.0 else {
+        let Some(cursor) = self.cursor else {
             return;
         };
         out.arm(Timer::Heartbeat, self.config.options.cache.poll);
@@ -160,7 +160,7 @@ impl Cache {
         (incarnation, asked): (Incarnation, Time),
     ) {
         self.enter_epoch(up_to.epoch);
-        let Some(cursor) = &mut self.cursor.0 else {
+        let Some(cursor) = &mut self.cursor else {
             return;
         };
         if incarnation != cursor.incarnation || up_to.epoch < self.epoch {
@@ -198,7 +198,7 @@ impl Cache {
         out: &mut Outbox<StickySession>,
     ) {
         // The cache may have missed invalidations for too long. It gives no lease, since it could not show the room.
-        if self.cursor.0.is_some_and(|it| it.trusted_until <= now) {
+        if self.cursor.is_some_and(|it| it.trusted_until <= now) {
             return out.send(from, Message::Miss(query, room, None));
         }
         if let Some(cached) = self.rooms.get(&room).filter(|it| now < it.expires) {

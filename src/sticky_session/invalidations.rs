@@ -20,8 +20,6 @@
 //! after an overflow or because an earlier master had the list, the cache drops all rooms. A master whose lease has run out
 //! does not respond, since another one may have acknowledged posts.
 
-use std::hash::{Hash, Hasher};
-
 use netsplit::kv::Key;
 use netsplit::{Incarnation, NodeId, Now, Outbox, SortedMap, Time};
 
@@ -34,19 +32,6 @@ use super::store::{Change, ClientOp, Entry};
 
 /// Most rooms that a master keeps for one cache.
 pub(super) const MAX_PENDING: usize = 1_024;
-
-/// State that exists only with `cache.repeat_invalidations`. Without it nothing is hashed, so that the digest of a run does not
-/// depend on a mechanism that it does not use.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct IfRepeated<T>(pub(super) Option<T>);
-
-impl<T: Hash> Hash for IfRepeated<T> {
-    fn hash<H: Hasher>(&self, state: &mut H) {
-        if let Some(value) = &self.0 {
-            value.hash(state);
-        }
-    }
-}
 
 /// The invalidations that each cache has yet to acknowledge to a master.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -104,7 +89,7 @@ impl Database {
         let trusts_lease = |until: Time| now.mono < until || !self.config.options.rules.lease;
         let master = self.master.as_mut();
         let master = master.filter(|master| trusts_lease(master.lease_until));
-        let all = master.and_then(|master| master.invalidations.0.as_mut());
+        let all = master.and_then(|master| master.invalidations.as_mut());
         let Some(pending) = all.and_then(|all| all.0.get_mut(&cache)) else {
             return;
         };

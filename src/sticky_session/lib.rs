@@ -103,7 +103,6 @@ pub mod delivery_window;
 mod display;
 mod election;
 pub mod events;
-mod former_names;
 mod generator;
 mod guarantees;
 pub mod ids;
@@ -132,7 +131,3 @@ mod transfers;
 pub mod worker_ids;
 
 pub use protocol::StickySession;
-
-/// Names of release 0.1.0.
-#[doc(hidden)]
-pub use self::mode as cluster;

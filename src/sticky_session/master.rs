@@ -16,7 +16,7 @@ use super::database::Database;
 use super::delivery_window::DeliveryWindow;
 use super::events::Event;
 use super::ids::{ConnectionId, LogPosition, ProcessId, SERVER, SessionId};
-use super::invalidations::{IfRepeated, PendingInvalidations};
+use super::invalidations::PendingInvalidations;
 use super::large_replies::{LargeReplies, ReplyId};
 use super::log::Record;
 use super::message::{Message, Reply, ResponseMeta};
@@ -53,7 +53,7 @@ pub struct MasterState {
     /// Position of the newest snapshot at each backup store.
     backups: SortedMap<NodeId, LogPosition>,
     /// Invalidations that the caches have not acknowledged.
-    pub(super) invalidations: IfRepeated<PendingInvalidations>,
+    pub(super) invalidations: Option<PendingInvalidations>,
 }
 
 /// Work of a master in one step, for invariants.
@@ -103,7 +103,7 @@ impl MasterState {
             deliveries: SortedMap::new(),
             worker_ids,
             backups: SortedMap::new(),
-            invalidations: IfRepeated(invalidations),
+            invalidations,
         }
     }
 
@@ -141,7 +141,7 @@ impl Database {
             change,
         };
         master.replica.on_append(entry.position, now.mono);
-        if let Some(invalidations) = &mut master.invalidations.0 {
+        if let Some(invalidations) = &mut master.invalidations {
             invalidations.on_append(&entry);
         }
         if options.synchronous_commit && master.replica.is_alive(now.mono, options) {

@@ -15,13 +15,10 @@ use super::client::Client;
 use super::ids::{BACKUP, BALANCER, CACHE, DATABASE, SERVER};
 use super::invariants::{self, StickyInvariants};
 use super::options::Options;
+use super::protocol::StickySession;
 use super::request::Request;
 use super::server::Server;
-use super::{bugs, convergence, former_names, generator, guarantees, replication};
-
-/// Name of release 0.1.0, in the module `cluster`.
-#[doc(hidden)]
-pub use super::protocol::StickySession;
+use super::{bugs, convergence, generator, guarantees, replication};
 
 const fn class(
     name: &'static str,
@@ -92,8 +89,6 @@ impl Mode for StickySession {
     const OPTION_DOCS: &'static str = include_str!("options.rs");
     const MESSAGE_DOCS: &'static [&'static str] = &[include_str!("message.rs")];
     const EVENT_DOCS: &'static [&'static str] = &[include_str!("events.rs")];
-    const FORMER_NAMES: &'static [(&'static str, &'static str)] = former_names::NAMES;
-    const FORMER_OPTIONS: &'static [(&'static str, &'static str)] = former_names::OPTIONS;
     const GENERATOR: GeneratorConfig = generator::GENERATOR;
     const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = generator::BANDWIDTH_LIMITS;
     const THEMES: &'static [Theme] = generator::THEMES;

@@ -1,7 +1,5 @@
 //! Options of the system, and timeouts that follow from them.
 
-use std::hash::{Hash, Hasher};
-
 use netsplit::{Now, Span, Time};
 use netsplit_common::register::Timeouts;
 use serde::{Deserialize, Serialize};
@@ -110,7 +108,7 @@ pub struct Database {
 }
 
 /// Options of caches.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Cache {
     /// How long a room is cached. Default 10s.
@@ -261,16 +259,6 @@ impl Default for Cache {
             repeat_invalidations: false,
             poll: Span::secs(1),
             max_staleness: Span::ZERO,
-        }
-    }
-}
-
-/// Leaves out the options that no process reads, so that the digest of a run does not depend on them.
-impl Hash for Cache {
-    fn hash<H: Hasher>(&self, state: &mut H) {
-        (self.ttl, self.lease, self.on_write).hash(state);
-        if self.repeat_invalidations {
-            (self.poll, self.max_staleness).hash(state);
         }
     }
 }

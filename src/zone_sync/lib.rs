@@ -109,7 +109,6 @@ pub mod encode;
 pub mod events;
 mod expiry_queue;
 mod fair_share;
-mod former_names;
 pub mod frame;
 mod generator;
 pub mod hybrid_clock;
@@ -157,11 +156,3 @@ pub use range_digest::RangeDigest;
 pub use record::{Content, Record, Stamp, Usage, newer};
 pub use request::{Request, Response};
 pub use zone::{MergeResult, WriteResult, Zone, ZoneConfig};
-
-/// Names of release 0.1.0.
-#[doc(hidden)]
-pub use self::{
-    DecodeError as Garbage, EncodeError as NoFit, EncodedFrame as Sealed, Event as Note,
-    FrameKind as What, MergeResult as Merged, RangeDigest as RangeSum, SharedZone as Shared,
-    WriteResult as Written, ZoneConfig as Rules, mode as cluster,
-};

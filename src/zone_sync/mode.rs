@@ -16,12 +16,9 @@ use super::invariants::{self, ZoneSyncInvariants};
 use super::module::Module;
 use super::node::Node;
 use super::options::{Discovery, Options};
+use super::protocol::ZoneSync;
 use super::request::{self, Request};
-use super::{bugs, former_names, generator, replication, warnings};
-
-/// Name of release 0.1.0, in the module `cluster`.
-#[doc(hidden)]
-pub use super::protocol::ZoneSync;
+use super::{bugs, generator, replication, warnings};
 
 impl Mode for ZoneSync {
     const NAME: &'static str = "zone_sync";
@@ -101,8 +98,6 @@ impl Mode for ZoneSync {
     const MESSAGE_DOCS: &'static [&'static str] =
         &[include_str!("message.rs"), include_str!("frame.rs")];
     const EVENT_DOCS: &'static [&'static str] = &[include_str!("events.rs")];
-    const FORMER_NAMES: &'static [(&'static str, &'static str)] = former_names::NAMES;
-    const FORMER_OPTIONS: &'static [(&'static str, &'static str)] = former_names::OPTIONS;
 
     type Server = Node;
     type Client = Client;

@@ -80,12 +80,10 @@ enum Command {
     #[command(hide = true)]
     Explore(sweep::ExploreArgs),
     /// Merge the results of sweeps, written by `sweep --json`.
-    #[command(alias = "report")]
     Merge(merge::MergeArgs),
     /// Shrink a failing scenario to a minimal one with the same failure.
     Shrink(shrink::ShrinkArgs),
     /// Test the testbed: inject each known bug, and report how soon a sweep finds it.
-    #[command(alias = "exam")]
     DetectBugs(detect_bugs::DetectBugsArgs),
     /// Find the sustainable rate of a scenario, or measure throughput, latency and cost of each mode. All in virtual time.
     Bench(bench::BenchArgs),

@@ -18,7 +18,7 @@ use serde_spanned::de::{SpannedDeserializer, is_spanned};
 use toml::Spanned;
 use toml::de::{DeString, DeTable, DeValue};
 
-use super::{ScenarioError, Source, former_keys};
+use super::{ScenarioError, Source, migrate};
 
 /// A value in the file.
 #[derive(Clone, Copy)]
@@ -47,7 +47,7 @@ pub(super) fn parse(source: &Source) -> Result<Spanned<DeValue<'_>>, ScenarioErr
     let table =
         DeTable::parse(&source.text).map_err(|error| ScenarioError::toml(source, &error))?;
     let mut table = table.into_inner();
-    former_keys::update(&mut table);
+    migrate::keys(&mut table);
     Ok(Spanned::new(0..source.text.len(), DeValue::Table(table)))
 }
 

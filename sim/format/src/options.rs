@@ -11,8 +11,7 @@ use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
 use super::deserializer::Written;
-use super::former_keys::rename;
-use super::{ScenarioError, Source};
+use super::{ScenarioError, Source, migrate};
 
 /// Reads the options of a mode; those that the file leaves out have their defaults.
 ///
@@ -22,18 +21,16 @@ pub fn read<M: Mode>(table: Option<&mut Table<'_>>) -> Result<M::Options, Scenar
     let Some(table) = table else {
         return Ok(M::Options::default());
     };
-    table.use_todays_names(M::FORMER_OPTIONS);
+    let defaults = || serde_json::to_value(M::Options::default()).unwrap_or_default();
+    migrate::options(M::NAME, table.written.get_mut(), &defaults);
     // `()`, the type of a mode without options, cannot be read from a table.
-    let is_null = || serde_json::to_value(M::Options::default()).is_ok_and(|it| it.is_null());
-    if size_of::<M::Options>() == 0 && is_null() && table.written.get_ref().is_table() {
+    if size_of::<M::Options>() == 0 && defaults().is_null() && table.written.get_ref().is_table() {
         return table
             .check_is_empty(M::NAME)
             .map(|()| M::Options::default());
     }
-    let options = M::Options::deserialize(table.value()).map_err(|error| {
-        let known = serde_json::to_value(M::Options::default()).unwrap_or_default();
-        table.misread(&error, &known)
-    })?;
+    let options = M::Options::deserialize(table.value());
+    let options = options.map_err(|error| table.misread(&error, &defaults()))?;
     table.check_keys(&serde_json::to_value(&options).unwrap_or_default())?;
     M::validate(&options).map_err(|(key, help)| table.refused(key, help))?;
     Ok(options)
@@ -70,23 +67,6 @@ impl<'a> Table<'a> {
             written: file.remove("options")?,
             place: Cell::default(),
         })
-    }
-
-    /// Renames options of earlier releases. One that stands there by both names keeps both, and the former is refused as unknown.
-    fn use_todays_names(&mut self, former: &[(&str, &str)]) {
-        for (old, today) in former {
-            let (tables, old) = old.rsplit_once('.').unwrap_or(("", old));
-            let today = today.rsplit_once('.').map_or(*today, |(_, name)| name);
-            let mut tables = tables.split('.').filter(|name| !name.is_empty());
-            let table = tables.try_fold(self.written.get_mut(), |table, name| match table {
-                DeValue::Table(table) => Some(table.get_mut(name)?.get_mut()),
-                _ => None,
-            });
-            let Some(DeValue::Table(table)) = table else {
-                continue;
-            };
-            rename(table, old, today);
-        }
     }
 
     fn value(&self) -> Written<'_> {

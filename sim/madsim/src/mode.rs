@@ -113,10 +113,6 @@ impl<S: Service> AnyMode for Madsim<S> {
         Self::mode().real_bugs()
     }
 
-    fn find_bug(&self, name: &str) -> Option<&'static str> {
-        Self::mode().find_bug(name)
-    }
-
     fn schema(&self) -> Map<String, Value> {
         Self::mode().schema()
     }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-use netsplit_format::{former_keys, schema_docs::SchemaDocs};
+use netsplit_format::{migrate, schema_docs::SchemaDocs};
 use netsplit_sim::Source;
 use netsplit_testbed::scenario::ScenarioError;
 use netsplit_testbed::scenario::document::Document;
@@ -136,7 +136,7 @@ pub(crate) fn faults() -> Vec<String> {
 pub(crate) fn check(source: &Source) -> Result<(), ScenarioError> {
     // The reader of the scenario reports a file that is not TOML.
     let found = DeTable::parse(&source.text).ok().and_then(|mut file| {
-        former_keys::update(file.get_mut());
+        migrate::keys(file.get_mut());
         find(file.get_ref(), "")
     });
     let Some((place, path, reason)) = found else {

@@ -4,6 +4,7 @@ use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read};
 use std::path::Path;
 
+use netsplit_format::migrate;
 use netsplit_format::text::Text;
 
 use super::sweep::SeedResult;
@@ -45,7 +46,7 @@ pub fn read(
                 "seed {} comes more than {MOST_REPEATS} times in a row, which is the limit",
                 result.seed
             )),
-            false => take(result),
+            false => take(migrated(result)),
         }
     };
     loop {
@@ -81,6 +82,18 @@ pub fn read(
             room = LONGEST_LINE_BYTES;
         }
     }
+}
+
+/// A result with the names of today. Failures that are stored with their scenario have them already.
+fn migrated(mut result: SeedResult) -> SeedResult {
+    for (name, _) in &mut result.violated {
+        if result.scenario.is_none()
+            && let Some(today) = migrate::violation(&result.mode, name)
+        {
+            today.clone_into(name);
+        }
+    }
+    result
 }
 
 /// Whether a line is what a killed sweep leaves at the end of its file. A host that loses power can leave zeros there.
@@ -209,6 +222,15 @@ mod tests {
         assert!(error.starts_with("file, line 1: no result ends within 16 MiB"));
         let error = count(format!("{RESULT}\n").repeat(10_001).as_bytes()).unwrap_err();
         assert!(error.starts_with("file, line 10001: seed 1 comes more than"));
+    }
+
+    #[test]
+    fn former_violation_is_renamed_unless_the_line_has_its_scenario() {
+        let mut result: SeedResult = serde_json::from_str(RESULT).unwrap();
+        result.violated.push(("genuine".into(), String::new()));
+        assert_eq!(migrated(result.clone()).violated[0].0, "no_phantom_reads");
+        result.scenario = Some(String::new());
+        assert_eq!(migrated(result.clone()), result);
     }
 
     #[test]

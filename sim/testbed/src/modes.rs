@@ -11,7 +11,6 @@ use crate::run::Runnable;
 use crate::scenario::schema::of_mode;
 use crate::scenario::{
     ModeInfo, Scenario, ScenarioError, Source, USUAL_SERVERS, default_config, default_servers,
-    injected_bug,
 };
 
 /// A mode as a trait object. Every [`Mode`] implements it.
@@ -112,10 +111,6 @@ pub trait AnyMode: Sync {
     fn real_bugs(&self) -> &'static [RealBug] {
         &[]
     }
-    /// Injected bug of this present or former name.
-    fn find_bug(&self, name: &str) -> Option<&'static str> {
-        self.bugs().into_iter().find(|bug| *bug == name)
-    }
     /// Schema definitions in which modes differ, by the names of those that they replace in [`schema::of`].
     fn schema(&self) -> Map<String, Value>;
     /// Description for `netsplit list`, by heading.
@@ -206,10 +201,6 @@ impl<M: Mode> AnyMode for M {
 
     fn real_bugs(&self) -> &'static [RealBug] {
         M::REAL_BUGS
-    }
-
-    fn find_bug(&self, name: &str) -> Option<&'static str> {
-        injected_bug::<M>(name).map(|bug| bug.name)
     }
 
     fn schema(&self) -> Map<String, Value> {

@@ -76,14 +76,14 @@ pub(super) fn keeps_former_acceptors(server: &mut Server, now: Now, input: In, o
     let registers = server.registers.iter();
     let former = registers.map(|(key, register)| {
         let members = Arc::clone(&register.members);
-        (key, register.acceptors.0, members)
+        (key, register.acceptors, members)
     });
     let former: Vec<_> = former.collect();
     server.step(now, input, out);
     if server.epoch() > before {
         for (key, acceptors, members) in former {
             let register = server.register(key);
-            (register.acceptors.0, register.members) = (acceptors, members);
+            (register.acceptors, register.members) = (acceptors, members);
         }
     }
 }

@@ -45,13 +45,13 @@ pub(super) fn check(
 /// Acceptors of a register.
 fn acceptors<V>(register: &Register<V>) -> Members {
     let initial = || Members::of(register.members.iter().copied());
-    register.acceptors.0.unwrap_or_else(initial)
+    register.acceptors.unwrap_or_else(initial)
 }
 
 /// Whether a register has the acceptors of the server's configuration.
 #[inline]
 fn knows_acceptors<V>(server: &Server, register: &Register<V>) -> bool {
-    match (&register.acceptors.0, &server.change.configuration) {
+    match (&register.acceptors, &server.change.configuration) {
         (Some(acceptors), Some(configuration)) => *acceptors == configuration.acceptors,
         (None, None) if *register.members == *initial_acceptors(&server.config) => true,
         _ => acceptors(register) == server.acceptors(),

@@ -12,7 +12,6 @@ use super::message::Message;
 use super::proposer::{PendingChange, Proposer};
 use super::state::{Answer, Change, RegisterState};
 use crate::membership::Members;
-use crate::optional_state::OptionalState;
 
 /// Timeouts of a proposer.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
@@ -95,7 +94,7 @@ pub struct Register<V> {
     /// Size of a majority.
     pub quorum: usize,
     /// Acceptors that the host has set. The initial members are all acceptors.
-    pub acceptors: OptionalState<Option<Members>>,
+    pub acceptors: Option<Members>,
     /// Its timeouts.
     pub timeouts: Timeouts,
     /// Its state as an acceptor.
@@ -122,7 +121,7 @@ impl<V: Clone + Eq> Register<V> {
             life,
             members: members.into(),
             quorum: majority(members.len()),
-            acceptors: OptionalState(None),
+            acceptors: None,
             timeouts,
             acceptor: Acceptor::new(RegisterState::formatted(initial)),
             proposer: Proposer::new(),
@@ -169,7 +168,7 @@ impl<V: Clone + Eq> Register<V> {
     /// each answer has the state after the last of them. It suits hosts whose authors wait for one answer at a time: of two writes
     /// of an author, the earlier is answered as superseded. At first a proposal has one change.
     pub fn set_batching(&mut self, batches: bool) {
-        self.proposer.batches.0 = batches;
+        self.proposer.batches = batches;
     }
 
     /// Changes that have no answer yet, oldest first.

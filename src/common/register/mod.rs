@@ -120,10 +120,3 @@ pub use state::{Answer, Change, ChangeOutcome, Decision, LastChange, RegisterSta
 pub const EVENT_DOCS: &str = include_str!("member.rs");
 /// Source of [`Message`], for [`netsplit::Mode::MESSAGE_DOCS`] of a host.
 pub const MESSAGE_DOCS: &str = include_str!("message.rs");
-
-/// Names of release 0.1.0.
-#[doc(hidden)]
-pub use self::{
-    Action as Act, ChangeOutcome as Fate, Decision as Verdict, LastChange as Latest,
-    ProposerEvent as Deed, RegisterHost as Words, RegisterState as Held, Timeouts as Pace,
-};

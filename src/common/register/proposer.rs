@@ -10,7 +10,6 @@ use super::ballot::{Ballot, ChangeId};
 use super::member::{Action, ProposerEvent, Register};
 use super::message::Message;
 use super::state::{Answer, Change, ChangeOutcome, RegisterState};
-use crate::optional_state::OptionalState;
 
 /// State of a proposer.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
@@ -22,7 +21,7 @@ pub struct Proposer<V> {
     /// Proposal in progress.
     pub proposal: Option<Proposal<V>>,
     /// True if a proposal takes the queued changes along.
-    pub(super) batches: OptionalState<bool>,
+    pub(super) batches: bool,
 }
 
 /// A change that a host has asked for.
@@ -48,7 +47,7 @@ pub struct Proposal<V> {
     /// Phase that it is in.
     pub phase: Phase<V>,
     /// Queued changes that the proposed state includes. They stay in the queue until the state is chosen.
-    batch: OptionalState<Vec<ChangeId>>,
+    batch: Vec<ChangeId>,
 }
 
 /// Phase of a proposal.
@@ -84,7 +83,7 @@ impl<V> Proposer<V> {
             highest_count: 0,
             queue: VecDeque::new(),
             proposal: None,
-            batches: OptionalState(false),
+            batches: false,
         }
     }
 
@@ -157,7 +156,7 @@ impl<V: Clone + Eq> Register<V> {
                 held: Arc::clone(&self.acceptor.held),
                 unanimous: true,
             },
-            batch: OptionalState::default(),
+            batch: Vec::new(),
         });
         self.count_promises(actions);
     }
@@ -233,7 +232,7 @@ impl<V: Clone + Eq> Register<V> {
         if next.is_none() && matches!(outcome, ChangeOutcome::Decided(_)) {
             actions.push(Action::Note(ProposerEvent::AlreadyDecided(*id)));
         }
-        if self.proposer.batches.0 && !self.proposer.queue.is_empty() {
+        if self.proposer.batches && !self.proposer.queue.is_empty() {
             let first = next.map_or_else(|| Arc::clone(held), Arc::new);
             let last = self.apply_queue(first);
             return self.send_accepts(last, outcome, actions);
@@ -372,7 +371,7 @@ impl<V: Clone + Eq> Register<V> {
             ballot,
             held: Arc::clone(&held),
         }));
-        for id in proposal.batch.0 {
+        for id in proposal.batch {
             let queue = &mut self.proposer.queue;
             // The host may have withdrawn the change.
             let place = queue.iter().position(|pending| pending.id == id);

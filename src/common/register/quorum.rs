@@ -32,7 +32,7 @@ impl<V: Clone + Eq> Register<V> {
     #[must_use]
     pub fn set_acceptors(&mut self, acceptors: &Acceptors) -> Vec<Action<V>> {
         let mut actions = Vec::new();
-        self.acceptors.0 = Some(acceptors.sets);
+        self.acceptors = Some(acceptors.sets);
         self.members = Arc::clone(&acceptors.servers);
         self.propose_again(&mut actions);
         self.start_next(&mut actions);
@@ -51,7 +51,7 @@ impl<V: Clone + Eq> Register<V> {
 
     /// Whether these members are a quorum.
     pub(crate) fn is_quorum(&self, members: &[NodeId]) -> bool {
-        match &self.acceptors.0 {
+        match &self.acceptors {
             None => members.len() >= self.quorum,
             Some(acceptors) => acceptors.is_quorum(servers(members)),
         }
@@ -59,7 +59,7 @@ impl<V: Clone + Eq> Register<V> {
 
     /// Whether no quorum is left without these members.
     pub(crate) fn is_lost_without(&self, members: &[NodeId]) -> bool {
-        match &self.acceptors.0 {
+        match &self.acceptors {
             None => members.len() > self.members.len() - self.quorum,
             Some(acceptors) => {
                 let result = acceptors.vote_result(ServerSet::default(), servers(members));

@@ -191,10 +191,3 @@ impl<V: fmt::Display> fmt::Display for Change<V> {
         }
     }
 }
-
-/// Name of release 0.1.0.
-#[expect(non_upper_case_globals, reason = "it stands for a variant")]
-#[doc(hidden)]
-impl<V> Change<V> {
-    pub const Look: Change<V> = Change::Read;
-}

@@ -479,7 +479,7 @@ impl<K: Ord, V: Ord> Ord for SortedMap<K, V> {
     }
 }
 
-/// Feeds the hasher exactly what `BTreeMap` does, since the digests of runs depend on it.
+/// Equal maps have equal hashes, however they are split.
 impl<K: Hash, V: Hash> Hash for SortedMap<K, V> {
     fn hash<H: Hasher>(&self, state: &mut H) {
         self.len().hash(state);

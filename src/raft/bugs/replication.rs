@@ -292,7 +292,7 @@ pub(super) fn truncates_at_every_append(server: &mut Server, now: Now, input: In
         }
         _ => None,
     };
-    // Scenarios of release 0.1.0 expect the resulting message storm.
+    // Stored scenarios of release 0.1.0 expect the resulting message storm.
     repeat_rejected_probe(server, &input, out);
     server.step(now, input, out);
     if let Some(end) = end {

@@ -1,7 +1,6 @@
 //! Unit tests of single processes, whose effects are compared with a text.
 //!
-//! In reading order: [`steps`], the effects of single inputs, by role; [`properties`], implementations against a reference;
-//! [`former_names`].
+//! In reading order: [`steps`], the effects of single inputs, by role; [`properties`], implementations against a reference.
 //!
 //! The process under test is a managing node (`m1` if it is the primary), the controller `l1` or the client `c1`. There is
 //! one group.
@@ -24,7 +23,6 @@ use super::storage::recover;
 use super::{GroupId, Message, Options, Record, Request, Response, Rules, Server, SiblingQuorum};
 use super::{Payload, Timer};
 
-mod former_names;
 mod properties;
 mod steps;
 

@@ -9,7 +9,6 @@ mod helpers;
 mod invalidations;
 mod large_replies;
 mod master;
-mod mode;
 mod properties;
 mod snowflake;
 

@@ -151,5 +151,6 @@ fn read(path: &Path) -> Result<Results, Report> {
         .map_err(|error| miette::miette!(help = help, "{error}"))?
         .text;
     serde_json::from_str(&text)
+        .map(netsplit_format::migrate::baseline)
         .map_err(|error| miette::miette!(help = help, "{}: {error}", path.display()))
 }

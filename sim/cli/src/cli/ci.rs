@@ -28,7 +28,7 @@ pub(super) struct CiArgs {
     #[arg(long, value_name = "FOLDER", conflicts_with = "host")]
     artifacts: Option<PathBuf>,
     /// Write a page for each mode into this folder: unexpected results, passing scenarios, and known limitations.
-    #[arg(long, alias = "pages", value_name = "FOLDER", conflicts_with_all = ["seed", "seeds", "host", "options", "vary"])]
+    #[arg(long, value_name = "FOLDER", conflicts_with_all = ["seed", "seeds", "host", "options", "vary"])]
     report_dir: Option<PathBuf>,
 }
 

@@ -28,23 +28,20 @@ pub(super) struct DetectBugsArgs {
     /// Only this mode.
     mode: Option<String>,
     /// Only this bug.
-    #[arg(long, alias = "mistake", value_name = "NAME", requires = "mode")]
+    #[arg(long, value_name = "NAME", requires = "mode")]
     bug: Option<String>,
     /// First seed of the sweeps. Results from several first seeds are less a matter of chance. Default: 0; with --events one
     /// that each build has anew, so that no generator is tuned to its seeds.
-    #[arg(long, alias = "from", value_name = "SEED", value_parser = clap::value_parser!(u64).range(..u64::MAX))]
+    #[arg(long, value_name = "SEED", value_parser = clap::value_parser!(u64).range(..u64::MAX))]
     first_seed: Option<u64>,
     /// Count the failing seeds of each bug within so many simulation events, such as 5000000, in place of the seeds until the first.
-    #[arg(long, value_name = "COUNT", conflicts_with_all = ["seeds", "learn"], value_parser = clap::value_parser!(u64).range(1..))]
+    #[arg(long, value_name = "COUNT", conflicts_with = "seeds", value_parser = clap::value_parser!(u64).range(1..))]
     events: Option<u64>,
     #[command(flatten)]
     black_box: BlackBoxArgs,
     /// Number of seeds after which a bug counts as not found.
     #[arg(long, value_name = "COUNT", default_value_t = bug_detection::SEEDS, value_parser = seed_count)]
     seeds: u64,
-    /// Print only the number of runs for each bug, and exit with 0, as release 0.1.0 does.
-    #[arg(long, hide = true, conflicts_with = "out")]
-    learn: bool,
     /// Write a page for each mode into this folder, instead of printing them. A page has all bugs, so not with --bug.
     #[arg(long, value_name = "FOLDER", conflicts_with = "bug")]
     out: Option<PathBuf>,
@@ -198,8 +195,7 @@ impl Testbed<'_> {
             modes: self.modes,
             threads: threads(args.jobs),
             events: bug_detection::EVENTS,
-            // `--learn` prints no shrunk scenario.
-            enough: &|| args.learn,
+            enough: &|| false,
         };
         for mode in modes {
             lock(found).mode = mode.name();
@@ -212,13 +208,6 @@ impl Testbed<'_> {
                     &shrinker,
                 )?;
                 let seconds = watch.elapsed().as_secs_f32();
-                if args.learn {
-                    let runs =
-                        detection.map_or("not found".into(), |found| counted(found.seeds, "run"));
-                    let name = args.bug.as_deref().unwrap_or(bug);
-                    print(&format!("{} {name}: {runs}, {seconds:.1} s\n", mode.name()));
-                    continue;
-                }
                 let seeds = detection
                     .as_ref()
                     .map_or("not found".into(), |found| counted(found.seeds, "seed"));
@@ -226,9 +215,6 @@ impl Testbed<'_> {
                 let mut found = lock(found);
                 found.has_missed |= detection.is_none();
                 found.detections.push((bug, detection));
-            }
-            if args.learn {
-                continue;
             }
             let detections = std::mem::take(&mut lock(found).detections);
             let command = (mode.name(), &*flags(args.black_box.checks()));

@@ -64,7 +64,7 @@ pub(super) struct ReplayArgs {
     #[arg(long, value_name = "OUT", conflicts_with_all = ["trace", "payloads", "node", "key", "host"])]
     html: Option<PathBuf>,
     /// With --html, show a failing run beside the nearest passing one: without one fault, the injected bug, or network noise such as `loss`.
-    #[arg(long, alias = "beside", requires = "html")]
+    #[arg(long, requires = "html")]
     compare: bool,
     /// List each guarantee with the operations that it judged, and how often each fault struck.
     #[arg(long, short)]

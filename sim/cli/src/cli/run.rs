@@ -51,7 +51,7 @@ pub(super) struct RunArgs {
     verbose: bool,
     /// Repeat each run in a fresh process, and show the first event that differs, if any. On Linux for x86-64, also name the
     /// calls by which the code under test leaves the simulation.
-    #[arg(long, alias = "twice")]
+    #[arg(long)]
     check_determinism: bool,
     /// With --check-determinism, accept calls of these kinds: `clock,file`.
     #[arg(

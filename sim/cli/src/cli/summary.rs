@@ -35,7 +35,7 @@ pub(super) struct SweepSummary {
     goals: Vec<(u64, usize)>,
     /// Pairs of events that happened close together in any run.
     pub(super) event_pairs: EventPairs,
-    /// What the scenarios have tested. Results of release 0.2.0 do not say.
+    /// What the scenarios have tested. Not every stored result says.
     pub(super) coverage: Coverage,
     /// Graceful stops of all runs. Stored results have none.
     graceful_stops: GracefulStops,

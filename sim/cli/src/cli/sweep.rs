@@ -474,10 +474,13 @@ impl Testbed<'_> {
     }
 }
 
-/// Present name of an injected bug.
+/// The injected bug of this name.
 pub(super) fn known_bug(mode: &dyn AnyMode, name: &str) -> Result<&'static str, Report> {
-    mode.find_bug(name).ok_or_else(|| {
-        let help = super::suggestion(name, &mode.bugs());
-        miette::miette!(help = help, "{} has no injected bug `{name}`", mode.name())
-    })
+    mode.bugs()
+        .into_iter()
+        .find(|bug| *bug == name)
+        .ok_or_else(|| {
+            let help = super::suggestion(name, &mode.bugs());
+            miette::miette!(help = help, "{} has no injected bug `{name}`", mode.name())
+        })
 }

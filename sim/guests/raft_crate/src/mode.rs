@@ -50,8 +50,6 @@ impl Mode for RaftCrate {
     ];
     const ROLES: &'static [&'static str] = Raft::ROLES;
     const QUEUES: &'static [&'static str] = Raft::QUEUES;
-    const FORMER_NAMES: &'static [(&'static str, &'static str)] = Raft::FORMER_NAMES;
-    const FORMER_OPTIONS: &'static [(&'static str, &'static str)] = Raft::FORMER_OPTIONS;
     const BUGS: &'static [InjectedBug<Server>] = bugs::ALL;
     const GENERATOR: GeneratorConfig = GeneratorConfig {
         options: &[

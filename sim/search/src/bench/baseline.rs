@@ -8,7 +8,7 @@ use netsplit::SortedSet;
 
 pub use self::changes::{Better, Changes, number};
 use super::sync::REPLICATED;
-use super::{Figures, Results, former_names};
+use super::{Figures, Results};
 
 /// Number of message kinds that are named as the cause of a difference.
 const CAUSES: usize = 3;
@@ -16,11 +16,10 @@ const CAUSES: usize = 3;
 /// Differences, a paragraph for each case.
 pub fn compare(committed: &Results, measured: &Results) -> Vec<String> {
     let changed = measured.iter().filter_map(|(name, now)| {
-        let former = former_names::figures(committed, name, now);
-        let Some(was) = former.as_ref().or_else(|| committed.get(name)) else {
+        let Some(was) = committed.get(name) else {
             return Some(format!("{name}: not among the committed figures"));
         };
-        (was != now).then(|| format!("{name}:\n{}", difference(was, now, former.is_some())))
+        (was != now).then(|| format!("{name}:\n{}", difference(was, now)))
     });
     changed.collect()
 }
@@ -29,8 +28,7 @@ pub fn compare(committed: &Results, measured: &Results) -> Vec<String> {
 pub fn changes(committed: &Results, measured: &Results, tolerance: f64) -> Changes {
     let mut changes = Changes::new(tolerance);
     for (case, now) in measured {
-        let former = former_names::figures(committed, case, now);
-        let Some(was) = former.as_ref().or_else(|| committed.get(case)) else {
+        let Some(was) = committed.get(case) else {
             changes.add_missing(case, "not in the baseline");
             continue;
         };
@@ -60,8 +58,8 @@ pub fn changes(committed: &Results, measured: &Results, tolerance: f64) -> Chang
     changes
 }
 
-/// Changed figures of a case. With `has_former_names`, a kind of message that one side lacks may only be renamed, so it is left out.
-fn difference(was: &Figures, now: &Figures, has_former_names: bool) -> String {
+/// Changed figures of a case.
+fn difference(was: &Figures, now: &Figures) -> String {
     let mut text = String::new();
     let names: SortedSet<&String> = was.keys().chain(now.keys()).collect();
     let is_traffic = |name: &str| name.ends_with(" messages") || name.ends_with(" bytes");
@@ -92,8 +90,7 @@ fn difference(was: &Figures, now: &Figures, has_former_names: bool) -> String {
             let (before, after) = (each(was, name), each(now, name));
             let moved = (after - before).abs() / before.max(after).max(f64::MIN_POSITIVE);
             let words = format!("  {name} an operation: {before:.3} -> {after:.3}");
-            let is_in_both = was.contains_key(*name) && now.contains_key(*name);
-            (moved >= 0.01 && (is_in_both || !has_former_names)).then_some((moved, words))
+            (moved >= 0.01).then_some((moved, words))
         })
         .collect();
     causes.sort_by(|one, other| other.0.total_cmp(&one.0));
@@ -118,16 +115,6 @@ mod tests {
             .iter()
             .map(|(name, value)| ((*name).to_owned(), *value));
         Results::from([("raft steady: base".to_owned(), figures.collect())])
-    }
-
-    #[test]
-    fn renamed_messages_are_no_cause() {
-        let mut was = results(&[("ask bytes", 9), ("ask messages", 1), ("vote bytes", 4)]);
-        was.insert("raft steady: usual".into(), Figures::new());
-        let now = results(&[("get bytes", 8), ("get messages", 2), ("vote bytes", 5)]);
-        let told = compare(&was, &now).concat();
-        assert!(told.contains("base:\n  vote bytes"), "{told}");
-        assert_eq!(told.lines().count(), 2, "{told}");
     }
 
     #[test]

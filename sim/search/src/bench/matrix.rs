@@ -2,7 +2,7 @@
 //! partition.
 
 use netsplit::bench_profile::ClusterSize;
-use netsplit::{Load, OpKind, Span};
+use netsplit::{BenchProfile, OpKind, Span};
 use netsplit_format::source::key;
 use netsplit_testbed::modes::AnyMode;
 use netsplit_testbed::scenario::Source;
@@ -89,7 +89,7 @@ pub struct Variant {
 
 impl Variant {
     /// Base case. All others differ from it in one parameter.
-    pub fn base(load: &Load) -> Variant {
+    pub fn base(load: &BenchProfile) -> Variant {
         Variant {
             size: load.sizes[0],
             value: VALUES[1],
@@ -107,7 +107,7 @@ impl Variant {
     }
 
     /// Differences from the base case.
-    fn name(&self, load: &Load) -> String {
+    fn name(&self, load: &BenchProfile) -> String {
         let base = Variant::base(load);
         let parts = [
             (self.size.servers != base.size.servers)
@@ -151,7 +151,7 @@ impl Parameter {
     ];
 
     /// Values of the parameter, with their names.
-    pub fn points(self, load: &Load) -> Vec<(String, Variant)> {
+    pub fn points(self, load: &BenchProfile) -> Vec<(String, Variant)> {
         let base = Variant::base(load);
         match self {
             Parameter::Servers => {

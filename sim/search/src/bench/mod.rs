@@ -5,7 +5,6 @@
 //! differently.
 
 pub mod baseline;
-mod former_names;
 pub mod matrix;
 pub mod selection;
 pub mod sustainable;

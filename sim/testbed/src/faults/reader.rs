@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::ops::Range;
 
 use netsplit::{FaultModel, GeneratorConfig, NodeClass, NodeId, Span};
-use netsplit_format::former_keys::GUARANTEES;
+use netsplit_format::migrate;
 use netsplit_format::source::{ScenarioError, Source};
 use toml::Spanned;
 
@@ -27,8 +27,6 @@ pub(crate) struct ModeFacts {
     pub(crate) compares_flushes: bool,
     /// Kinds of messages.
     pub(crate) messages: &'static [&'static str],
-    /// Names of earlier releases, each with the name of today.
-    pub(crate) former_names: &'static [(&'static str, &'static str)],
     /// Keys of faults that it does not survive.
     pub(crate) excluded_faults: Vec<&'static str>,
     pub(crate) generator: &'static GeneratorConfig,
@@ -107,10 +105,7 @@ impl Reader<'_> {
 
     /// Position of a present or former name among the known ones.
     pub(crate) fn position(&self, name: &str, known: &[&str]) -> Option<usize> {
-        let position = |name: &str| known.iter().position(|known| *known == name);
-        let mut former = self.mode.former_names.iter().chain(&GUARANTEES);
-        let today = || former.find_map(|(old, today)| (*old == name).then(|| position(today))?);
-        position(name).or_else(today)
+        migrate::position(self.mode.name, name, known)
     }
 
     /// Value of a word.

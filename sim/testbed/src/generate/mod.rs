@@ -82,7 +82,8 @@ pub(crate) fn first_accepted<T>(
     read: &dyn Fn(Source) -> Result<T, ScenarioError>,
 ) -> Result<T, ScenarioError> {
     check_constants(mode)?;
-    let options = &overrides.renamed(mode.former_options);
+    let options =
+        &netsplit_format::migrate::option_lines(mode.name, overrides.options, &mode.options);
     let overrides = Overrides {
         options,
         ..overrides

@@ -20,17 +20,6 @@ impl<'a> Overrides<'a> {
         Overrides { bug, options: &[] }
     }
 
-    /// The options with today's names in place of former ones, as the generator writes them.
-    pub(super) fn renamed(self, names: &[(&str, &str)]) -> Vec<String> {
-        let rename = |line: String, (former, today): &(&str, &str)| match line.strip_prefix(former)
-        {
-            Some(rest) if rest.starts_with([' ', '.']) => format!("{today}{rest}"),
-            _ => line,
-        };
-        let lines = self.options.iter().cloned();
-        lines.map(|line| names.iter().fold(line, rename)).collect()
-    }
-
     /// Whether these lines of `[options]` give another value to an overridden key.
     pub(super) fn contradict(self, lines: &[&str]) -> bool {
         let differs =

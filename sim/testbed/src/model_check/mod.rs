@@ -108,7 +108,7 @@ pub fn explore<W: SmallWorld>(world: W, limits: SearchLimits) -> SearchResult {
 /// # Panics
 /// If the mode has no bug of that name.
 pub fn explore_with_bug<W: SmallWorld>(world: W, bug: &str, limits: SearchLimits) -> SearchResult {
-    let injected = crate::scenario::injected_bug::<W::Mode>(bug);
+    let injected = W::Mode::BUGS.iter().find(|injected| injected.name == bug);
     let injected =
         injected.unwrap_or_else(|| panic!("{} has no injected bug `{bug}`", W::Mode::NAME));
     search::run(&Model::new(world, Some(injected)), limits)

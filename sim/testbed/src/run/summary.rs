@@ -14,11 +14,10 @@ use netsplit_checkers::outage::Outages;
 use netsplit_checkers::unchecked::Requirement;
 use netsplit_checkers::usage::GuaranteeUsage;
 
-/// Guarantees, and one invariant of `sticky_session`, that are usually violated together with another one.
+/// Guarantees that are usually violated together with another one.
 /// A scenario that shows its expected violation need not name them.
-pub const CONSEQUENCES: [&str; 5] = [
+pub const CONSEQUENCES: [&str; 4] = [
     "available",
-    "clients_stay_at_live_servers",
     "no_needless_refusals",
     "prompt",
     "session_affinity",

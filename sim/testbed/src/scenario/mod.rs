@@ -20,7 +20,7 @@ mod vocabulary;
 
 use std::sync::Arc;
 
-use netsplit::{Config, FaultModel, InjectedBug, Mode};
+use netsplit::{Config, FaultModel, Mode};
 pub use netsplit_format::source::{ScenarioError, Source};
 pub use netsplit_format::{document, schema_docs};
 use netsplit_format::{file, options};
@@ -98,13 +98,6 @@ impl<M: Mode> Scenario<M> {
             mistake: bug.map(|number| &M::BUGS[number]),
         })
     }
-}
-
-/// Injected bug of this present or former name.
-pub(crate) fn injected_bug<M: Mode>(name: &str) -> Option<&'static InjectedBug<M::Server>> {
-    let former = M::FORMER_NAMES.iter().filter(|(former, _)| *former == name);
-    let mut names = former.map(|(_, today)| *today).chain([name]);
-    names.find_map(|name| M::BUGS.iter().find(|bug| bug.name == name))
 }
 
 /// Name of the mode that a scenario file is for.

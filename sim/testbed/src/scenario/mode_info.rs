@@ -41,8 +41,6 @@ pub(crate) struct ModeInfo {
     pub(crate) bugs: Vec<(&'static str, &'static str)>,
     /// Bugs of real systems that some of them repeat.
     pub(crate) real_bugs: &'static [RealBug],
-    /// The same for options.
-    pub(crate) former_options: &'static [(&'static str, &'static str)],
     /// Keys of the faults that cannot affect it.
     pub(crate) unaffected_by: &'static [&'static str],
     /// Whether its processes have records to write.
@@ -230,7 +228,6 @@ impl ModeInfo {
                 client_streams: M::CLIENT_STREAMS && has_clients,
                 compares_flushes: M::COMPARES_FLUSHES,
                 messages: <M::Message as Kinds>::KINDS,
-                former_names: M::FORMER_NAMES,
                 excluded_faults: M::EXCLUDED_FAULTS.to_vec(),
                 generator: &M::GENERATOR,
             },
@@ -245,7 +242,6 @@ impl ModeInfo {
                 .map(|injected| (injected.name, injected.about))
                 .collect(),
             real_bugs: M::REAL_BUGS,
-            former_options: M::FORMER_OPTIONS,
             unaffected_by: M::UNAFFECTED_BY,
             has_disks: std::any::type_name::<M::Record>()
                 != std::any::type_name::<netsplit::Never>(),
