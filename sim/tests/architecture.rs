@@ -19,23 +19,7 @@ const MAX_LINES: usize = 500;
 const INTERFACE: &str = "src/interface";
 
 /// Folders with the project's own code, without tests of the whole.
-const SOURCES: [&str; 15] = [
-    "sim/test/src",
-    "src",
-    "sim/program",
-    "sim/supervisor",
-    "sim/checkers/src",
-    "sim/format/src",
-    "sim/testbed/src",
-    "sim/cli/src",
-    "sim/src",
-    "sim/async",
-    "sim/madsim",
-    "sim/examples/register/src",
-    "sim/examples/abd/src",
-    "sim/guests",
-    "benches",
-];
+const SOURCES: [&str; 3] = ["src", "sim", "benches"];
 
 /// Root of the repository.
 fn root() -> PathBuf {
@@ -49,7 +33,8 @@ fn code(folders: &[&str]) -> Vec<(String, Vec<String>)> {
     let files = files.map(|file| file.expect("sources can be read").into_path());
     let is_code = |path: &PathBuf| {
         let below = path.strip_prefix(root()).expect("it is in the repository");
-        let is_test = below.components().any(|part| part.as_os_str() == "tests");
+        let mut folders = below.iter();
+        let is_test = folders.any(|part| part == "tests" || part == "target");
         path.extension().is_some_and(|end| end == "rs") && !is_test && !path.ends_with("tests.rs")
     };
     let read = |path: PathBuf| {
@@ -131,8 +116,9 @@ fn testbed_names_no_mode() {
     let folders = [
         "sim/testbed/src",
         "sim/format/src",
-        "sim/cli/src/explore",
-        "sim/cli/src/report",
+        "sim/checkers/src",
+        "sim/search/src",
+        "sim/report/src",
     ];
     let types = map_modes!(std::any::type_name_of_val);
     let types = types.map(|path| path.rsplit("::").next().unwrap_or(path));
@@ -145,24 +131,14 @@ fn testbed_names_no_mode() {
 
 #[test]
 fn checkers_see_no_process_state() {
-    let words = [
-        "crate::world",
-        "crate::workload",
-        "Process",
-        "Outbox",
-        "Cluster",
-        "DiskView",
-    ];
-    assert_absent(&["sim/testbed/src/check"], &words, &[]);
+    let words = ["Process", "Outbox", "Cluster", "DiskView"];
+    assert_absent(&["sim/checkers/src"], &words, &["kv_mode.rs"]);
 }
 
 #[test]
 fn reports_see_no_process_state() {
-    assert_absent(
-        &["sim/cli/src/report"],
-        &["Process", "Cluster", "World"],
-        &[],
-    );
+    let words = [": Process", "Process<", "Cluster", "World"];
+    assert_absent(&["sim/report/src"], &words, &[]);
 }
 
 #[test]

@@ -1,9 +1,21 @@
-//! Rules for the modules of the testbed that the compiler does not enforce.
+//! Rules for the packages, and for the modules of the testbed, that the compiler does not enforce.
 
 use std::fs;
 use std::path::Path;
 
 const TESTBED: &str = "sim/testbed/src/";
+
+/// The code that runs scenarios, whatever their mode.
+const ENGINE: [&str; 5] = [
+    TESTBED,
+    "sim/checkers/src",
+    "sim/search/src",
+    "sim/report/src",
+    "sim/cli/src",
+];
+
+/// Folders of the packages in `sim/`, from the bottom up.
+const PACKAGES: &str = "format supervisor checkers histories workloads testbed program search report async test madsim cli .";
 
 /// Modules of the testbed, from the bottom up.
 const LAYERS: &str = "debug_text random panics load faults setup world performance scenario quality generate model_check run modes";
@@ -43,6 +55,43 @@ fn assert_only_in(paths: &[&str], words: &[&str], allowed: Option<&str>) {
     }
 }
 
+/// Names of the packages that the one in a folder of `sim/` needs, on any system and with any feature.
+fn dependencies(folder: &str) -> Vec<String> {
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(folder);
+    let manifest = fs::read_to_string(path.join("Cargo.toml")).expect(folder);
+    let manifest: toml::Value = toml::from_str(&manifest).expect("it is TOML");
+    let targets = manifest.get("target").and_then(toml::Value::as_table);
+    let parts = targets.into_iter().flat_map(toml::Table::values);
+    let tables = parts
+        .chain([&manifest])
+        .filter_map(|part| part.get("dependencies")?.as_table());
+    tables.flat_map(toml::Table::keys).cloned().collect()
+}
+
+#[test]
+fn packages_use_only_lower_ones() {
+    let packages = Vec::from_iter(PACKAGES.split(' '));
+    for (place, folder) in packages.iter().enumerate() {
+        for needed in dependencies(folder) {
+            let own = needed
+                .strip_prefix("netsplit-")
+                .filter(|name| *name != "interface");
+            let is_lower = own.is_none_or(|name| packages[..place].contains(&name));
+            assert!(is_lower, "sim/{folder} needs {needed}");
+        }
+    }
+}
+
+#[test]
+fn only_the_command_line_needs_clap() {
+    for folder in PACKAGES.split(' ').filter(|folder| *folder != "cli") {
+        assert!(
+            !dependencies(folder).contains(&"clap".to_owned()),
+            "sim/{folder}"
+        );
+    }
+}
+
 #[test]
 fn modules_import_only_lower_ones() {
     let layer = |text: &str| {
@@ -69,7 +118,7 @@ fn modules_import_only_lower_ones() {
 
 #[test]
 fn only_runtime_names_madsim() {
-    let paths = ["src", "sim/format/src", TESTBED, "sim/cli/src"];
+    let paths = [&["src", "sim/format/src"], &ENGINE[..]].concat();
     assert_only_in(&paths, &["madsim"], Some("world/runtime/"));
 }
 
@@ -88,5 +137,5 @@ fn only_faults_name_the_variants_of_fault() {
         [" Fault::", "(Fault::"].map(|start| ('A'..='Z').map(move |it| format!("{start}{it}")));
     let variants: Vec<String> = variants.into_iter().flatten().collect();
     let variants: Vec<&str> = variants.iter().map(String::as_str).collect();
-    assert_only_in(&[TESTBED, "sim/cli/src"], &variants, Some("src/faults/"));
+    assert_only_in(&ENGINE, &variants, Some("src/faults/"));
 }

@@ -451,7 +451,7 @@ fn sweep_artifacts_keep_their_name_unless_it_holds_another_scenario() {
 }
 
 #[test]
-fn artifacts_of_relative_paths_have_released_and_visible_names() {
+fn artifacts_of_relative_paths_have_visible_names() {
     let folder = tempfile::tempdir().expect("a folder");
     let below = folder.path().join("below");
     fs::create_dir(&below).expect("a folder");
@@ -462,9 +462,7 @@ fn artifacts_of_relative_paths_have_released_and_visible_names() {
         run_line(&below, "run ./a.toml ../a.toml --seed 0 --artifacts kept");
         for (name, text) in [
             ("a", &*edited),
-            (".-a", &edited),
             ("__-a", FAILS),
-            ("..-a", FAILS),
         ] {
             let copy = below.join(format!("kept/{name}-seed-0/scenario.toml"));
             assert_eq!(fs::read_to_string(copy).expect(name), text);
@@ -483,7 +481,7 @@ fn artifacts_of_two_files_with_one_name_are_both_kept() {
         folder,
         "run ./a.toml scenarios/a.toml --seed 0 --artifacts kept",
     );
-    for (name, text) in [("a", &*other), (".-a", FAILS), ("_a", FAILS)] {
+    for (name, text) in [("a", &*other), ("_a", FAILS)] {
         let copy = folder.join(format!("kept/{name}-seed-0/scenario.toml"));
         assert_eq!(fs::read_to_string(copy).expect(name), text);
     }

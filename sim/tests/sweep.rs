@@ -6,8 +6,11 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use netsplit::{Kinds, Mode};
 use netsplit_report::diagnostic;
+use netsplit_search::generator::Generator;
+use netsplit_search::seeds::Seeds;
+use netsplit_search::seeds::Shard;
 use netsplit_search::shrink::Shrinker;
-use netsplit_search::sweep::{SeedResult, Shard, sweep};
+use netsplit_search::sweep::{SeedResult, sweep};
 use netsplit_sim::{AnyMode, Source, modes};
 use netsplit_testbed::generate::Overrides;
 use netsplit_testbed::run::{Run, Summary, Verdict};
@@ -25,7 +28,11 @@ fn sweep_results(
     threads: usize,
 ) -> Vec<SeedResult> {
     let mut all = Vec::new();
-    sweep(mode, (seeds, shard), None, threads, |one| {
+    let seeds = Seeds {
+        shard,
+        ..Seeds::new(seeds, threads)
+    };
+    sweep(Generator::new(mode, Overrides::default()), &seeds, |one| {
         all.push(one);
         ControlFlow::Continue(())
     })

@@ -76,9 +76,6 @@ enum Command {
     Replay(replay::ReplayArgs),
     /// Run generated scenarios, one for each seed, with faults that the mode survives.
     Sweep(sweep::SweepArgs),
-    /// Run a sweep for some minutes. The name of release 0.1.0.
-    #[command(hide = true)]
-    Explore(sweep::ExploreArgs),
     /// Merge the results of sweeps, written by `sweep --json`.
     Merge(merge::MergeArgs),
     /// Shrink a failing scenario to a minimal one with the same failure.
@@ -188,7 +185,6 @@ fn dispatch(testbed: &Testbed<'_>, command: Option<Command>) -> Result<u8, Repor
         Some(Command::Run(args)) => testbed.run_paths(&args),
         Some(Command::Replay(args)) => testbed.replay(&args),
         Some(Command::Sweep(args)) => testbed.sweep(&args),
-        Some(Command::Explore(args)) => testbed.sweep(&(&args).into()),
         Some(Command::Merge(args)) => testbed.merge(&args),
         Some(Command::Shrink(args)) => testbed.shrink(&args),
         Some(Command::DetectBugs(args)) => testbed.detect_bugs(&args),

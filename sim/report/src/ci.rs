@@ -14,7 +14,9 @@ use super::{counted, markdown, tested};
 
 /// A scenario that the runtime cannot run.
 pub struct Skipped {
+    /// Its file.
     pub source: Source,
+    /// The reason.
     pub why: String,
 }
 
@@ -29,7 +31,9 @@ impl Skipped {
 /// Runs that a command was asked for and has not made.
 #[derive(Clone, Copy, Default)]
 pub struct Missing<'a> {
+    /// Why the command has ended early, if it has.
     pub interruption: Option<&'a str>,
+    /// Scenarios that the runtime cannot run.
     pub skipped: &'a [Skipped],
 }
 

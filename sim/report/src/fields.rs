@@ -46,6 +46,7 @@ impl Fields {
         self.texts.get(name).cloned()
     }
 
+    /// A field as a number.
     pub fn number(&self, name: &str) -> Option<u64> {
         self.numbers.get(name).copied()
     }

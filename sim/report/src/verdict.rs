@@ -144,6 +144,7 @@ fn first(summary: &Summary) -> String {
     }
 }
 
+/// `pass`, `FAIL`, `UNKNOWN` or `expected failure`.
 pub fn word(summary: &Summary) -> &'static str {
     match summary.verdict {
         Verdict::Holds if summary.convicted => "expected failure",

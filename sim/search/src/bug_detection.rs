@@ -12,8 +12,9 @@ use rustc_hash::FxHasher;
 
 use super::generator::Generator;
 use super::in_order;
+use super::seeds::Seeds;
 use super::shrink::Shrinker;
-use super::sweep::{self, Shard};
+use super::sweep;
 
 /// Default for the largest number of seeds of a sweep for one bug.
 pub const SEEDS: u64 = 10_000;
@@ -100,25 +101,18 @@ pub fn detect_with(
 ) -> Result<Option<Detection>, ScenarioError> {
     let (mut first, mut wrong) = (None, None);
     let (from, buggy) = (seeds.start, generator.with_bug(Some(bug)));
-    sweep::sweep_until(
-        &|| false,
-        buggy,
-        (seeds, Shard::WHOLE),
-        |_| false,
-        shrinker.threads,
-        |swept| {
-            if swept.verdict != Verdict::Violated {
-                return ControlFlow::Continue(());
-            }
-            match holds_without(generator, swept.seed) {
-                // A failure that also occurs without the bug is no detection.
-                Ok(false) => return ControlFlow::Continue(()),
-                Ok(true) => first = Some(swept.seed),
-                Err(problem) => wrong = Some(problem),
-            }
-            ControlFlow::Break(())
-        },
-    )?;
+    sweep::sweep(buggy, &Seeds::new(seeds, shrinker.threads), |swept| {
+        if swept.verdict != Verdict::Violated {
+            return ControlFlow::Continue(());
+        }
+        match holds_without(generator, swept.seed) {
+            // A failure that also occurs without the bug is no detection.
+            Ok(false) => return ControlFlow::Continue(()),
+            Ok(true) => first = Some(swept.seed),
+            Err(problem) => wrong = Some(problem),
+        }
+        ControlFlow::Break(())
+    })?;
     if let Some(problem) = wrong {
         return Err(problem);
     }

@@ -11,7 +11,8 @@ use netsplit_testbed::scenario::ScenarioError;
 use netsplit_testbed::world::runtime::Backend;
 
 use super::generator::Generator;
-use super::sweep::{self, SeedResult, Shard};
+use super::seeds::Seeds;
+use super::sweep::{self, SeedResult};
 
 /// Convictions after which a bug needs no more runs: its rate is then known to about a fifth.
 pub const ENOUGH: u64 = 25;
@@ -19,13 +20,16 @@ pub const ENOUGH: u64 = 25;
 /// Result of the sweep for one bug.
 #[derive(Default)]
 pub struct Convictions {
+    /// Number of seeds that were run.
     pub seeds: u64,
+    /// Their simulated events.
     pub events: u64,
     /// Failing seeds, by what they violate first.
     pub by: SortedMap<String, u64>,
 }
 
 impl Convictions {
+    /// Number of failing seeds.
     pub fn count(&self) -> u64 {
         self.by.values().sum()
     }
@@ -33,10 +37,13 @@ impl Convictions {
 
 /// Sweeps for the bugs of one mode, with the same seeds for each.
 pub struct Trial<'a> {
+    /// Makes the scenarios, without a bug.
     pub generator: Generator<'a>,
+    /// The seed with which each sweep begins.
     pub first_seed: u64,
     /// Budget for each bug. The run that exceeds it is the last.
     pub events: u64,
+    /// Number of threads.
     pub threads: usize,
     /// Whether each seed that has failed passes without a bug.
     pub controls: SortedMap<u64, bool>,
@@ -71,11 +78,8 @@ impl Trial<'_> {
                 false => ControlFlow::Continue(()),
             }
         };
-        let (seeds, buggy) = (
-            (self.first_seed..u64::MAX, Shard::WHOLE),
-            generator.with_bug(Some(bug)),
-        );
-        sweep::sweep_until(&|| false, buggy, seeds, |_| false, self.threads, take)?;
+        let seeds = Seeds::new(self.first_seed..u64::MAX, self.threads);
+        sweep::sweep(generator.with_bug(Some(bug)), &seeds, take)?;
         wrong.map_or(Ok(found), Err)
     }
 }

@@ -26,6 +26,7 @@ pub struct SeedCoverage {
 }
 
 impl SeedCoverage {
+    /// The coverage of one run.
     pub fn of(tested: &Tested) -> SeedCoverage {
         let mut struck = BTreeMap::new();
         for fault in &tested.faults {
@@ -72,6 +73,7 @@ pub struct Coverage {
 }
 
 impl Coverage {
+    /// Adds that of another seed.
     pub fn add(&mut self, seed: &SeedCoverage) {
         if self.scenarios == 0 {
             self.missing.clone_from(&seed.missing);

@@ -9,19 +9,33 @@ use netsplit_testbed::run::Run;
 /// A measured quantity. Rates are a second, and times in virtual milliseconds.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Figure {
+    /// Operations that clients begin.
     Offered,
+    /// Operations that succeed.
     Ok,
+    /// Writes that reach every replica.
     Replicated,
+    /// Writes that a newer one replaces on their way.
     Replaced,
+    /// Median latency of the operations.
     LatencyP50,
+    /// Its 99th percentile.
     LatencyP99,
+    /// Its maximum.
     LatencyMax,
+    /// Median time until a write has reached every replica.
     LagP50,
+    /// Its 99th percentile.
     LagP99,
+    /// Its maximum.
     LagMax,
+    /// Writes that are still on their way.
     Backlog,
+    /// Bytes sent for each replicated write.
     Bytes,
+    /// Longest time in which no operation succeeded.
     Outage,
+    /// Time until the first operation succeeds.
     FirstSuccess,
 }
 
@@ -44,6 +58,7 @@ impl Figure {
         (Figure::FirstSuccess, "first_success_ms", "start ms"),
     ];
 
+    /// In the order of tables.
     pub fn all() -> impl Iterator<Item = Figure> {
         Figure::TABLE.into_iter().map(|row| row.0)
     }
@@ -53,6 +68,7 @@ impl Figure {
         Figure::TABLE[self as usize].1
     }
 
+    /// Heading in tables.
     pub fn heading(self) -> &'static str {
         Figure::TABLE[self as usize].2
     }
@@ -108,10 +124,12 @@ impl Figures {
         }
     }
 
+    /// The value of a figure, if the run has one.
     pub fn get(&self, figure: Figure) -> Option<f64> {
         self.0[figure as usize]
     }
 
+    /// Sets or removes the value of a figure.
     pub fn set(&mut self, figure: Figure, value: Option<f64>) {
         self.0[figure as usize] = value;
     }
@@ -141,9 +159,11 @@ fn longest_short_wait(performance: &Performance, started: Time) -> Option<Span> 
 /// A figure over several seeds.
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct Spread {
+    /// Smallest value.
     pub least: f64,
     /// Of an even number of seeds, the mean of the two in the middle.
     pub median: f64,
+    /// Largest value.
     pub most: f64,
 }
 

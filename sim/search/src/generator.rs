@@ -8,12 +8,16 @@ use netsplit_testbed::scenario::{ScenarioError, Source};
 /// A mode, with all that a sweep fixes of its generated scenarios.
 #[derive(Clone, Copy)]
 pub struct Generator<'a> {
+    /// The mode.
     pub mode: &'a dyn AnyMode,
+    /// The injected bug and the fixed options.
     pub overrides: Overrides<'a>,
+    /// What is checked, if the themes and invariants of the mode are left out.
     pub black_box: Option<BlackBox>,
 }
 
 impl<'a> Generator<'a> {
+    /// A generator with the themes and invariants of the mode.
     pub fn new(mode: &'a dyn AnyMode, overrides: Overrides<'a>) -> Generator<'a> {
         Generator {
             mode,
@@ -22,11 +26,13 @@ impl<'a> Generator<'a> {
         }
     }
 
+    /// The same with another injected bug, or none.
     pub fn with_bug(mut self, bug: Option<&'a str>) -> Generator<'a> {
         self.overrides.bug = bug;
         self
     }
 
+    /// The scenario of a seed.
     pub fn draw(self, seed: u64) -> Result<Source, ScenarioError> {
         match self.black_box {
             None => self.mode.draw_with(seed, self.overrides),
@@ -34,6 +40,7 @@ impl<'a> Generator<'a> {
         }
     }
 
+    /// The scenario of a seed, ready to run.
     pub fn read(self, seed: u64) -> Result<Box<dyn Runnable>, ScenarioError> {
         match self.black_box {
             None => self.mode.read_generated(seed, self.overrides),

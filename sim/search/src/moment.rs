@@ -32,14 +32,16 @@ pub struct Curve {
     pub failed: SortedMap<u64, u64>,
     /// Whether continuations leave out the later faults, since with them nearly all fail from the start.
     pub drops_faults: bool,
+    /// Number of runs that were made.
     pub runs: u64,
 }
 
 /// A rise of the curve between two points.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Jump {
-    /// Step and failures of each.
+    /// Step and failures of the earlier point.
     pub before: (u64, u64),
+    /// Step and failures of the later point.
     pub after: (u64, u64),
 }
 
@@ -88,13 +90,17 @@ impl Curve {
 
 /// Search in one failing run.
 pub struct Search<'a> {
+    /// The scenario.
     pub scenario: &'a dyn Runnable,
+    /// Its failing run.
     pub run: &'a Run,
     /// Number of the step in which the violation shows.
     pub last_step: u64,
     /// Budget of runs.
     pub runs: u64,
+    /// Number of threads.
     pub threads: usize,
+    /// Ends the search early.
     pub is_interrupted: IsInterrupted<'a>,
 }
 
@@ -114,6 +120,7 @@ pub fn usual_runs(scenario: &dyn Runnable, run: &Run, last_step: u64) -> u64 {
 }
 
 impl Search<'_> {
+    /// Measures how the share of failing continuations grows along the run.
     pub fn curve(&self) -> Curve {
         let tried = (self.runs / POINTS).clamp(*CONTINUATIONS.start(), *CONTINUATIONS.end());
         let mut curve = Curve {

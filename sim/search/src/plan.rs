@@ -8,7 +8,7 @@ use std::ops::Range;
 
 use serde::{Deserialize, Serialize};
 
-use super::sweep::Shard;
+use super::seeds::Shard;
 
 /// Shards of one sweep that are named.
 const NAMED: usize = 10;
@@ -28,6 +28,7 @@ pub struct Plan {
 }
 
 impl Plan {
+    /// The plan on a result line. `last` marks the line with which a sweep has ended early.
     pub fn new(seeds: &Range<u64>, shard: Shard, last: bool) -> Plan {
         Plan {
             start: seeds.start,
@@ -51,6 +52,7 @@ pub struct Plans {
 }
 
 impl Plans {
+    /// Adds a result line.
     pub fn add(&mut self, seed: u64, plan: Option<Plan>) {
         let Some(plan) = plan else {
             let (low, high, stride) = self.unplanned.unwrap_or((seed, seed, 0));

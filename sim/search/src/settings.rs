@@ -57,6 +57,7 @@ impl Setting {
         (first.get(..3) == top.get(..3) && first.len().abs_diff(top.len()) <= 1).then_some(top)
     }
 
+    /// As `--set` takes it.
     pub fn argument(&self) -> String {
         format!("{}={}", self.name, self.text)
     }
@@ -97,6 +98,7 @@ impl Origin {
 /// All settings of a command.
 #[derive(Default)]
 pub struct Matrix {
+    /// The settings that all cells have.
     pub fixed: Vec<Setting>,
     /// The values of each varied key.
     pub axes: Vec<Vec<Setting>>,
@@ -107,6 +109,7 @@ pub struct Matrix {
 pub struct Cell {
     /// The file as it is.
     pub file: Source,
+    /// The values that this cell has.
     pub varied: Vec<Setting>,
 }
 

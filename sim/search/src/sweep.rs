@@ -1,6 +1,6 @@
 //! Sweeps: a generated scenario for each seed.
 
-use std::ops::{ControlFlow, Range};
+use std::ops::ControlFlow;
 
 use netsplit_checkers::usage::GuaranteeUsage;
 use netsplit_testbed::generate::{BlackBox, Overrides};
@@ -15,41 +15,7 @@ use serde::{Deserialize, Serialize};
 
 use super::coverage::SeedCoverage;
 use super::generator::Generator;
-use super::{IsInterrupted, in_order_until};
-
-/// A part of the seeds, so that machines can share a sweep.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Shard {
-    /// Number of the part, from 1.
-    pub number: u64,
-    /// Number of parts.
-    pub of: u64,
-}
-
-impl Shard {
-    /// All seeds.
-    pub const WHOLE: Shard = Shard { number: 1, of: 1 };
-
-    /// Whether the seed is in this part.
-    pub fn has(self, seed: u64) -> bool {
-        seed % self.of == self.number - 1
-    }
-}
-
-impl std::str::FromStr for Shard {
-    type Err = String;
-
-    fn from_str(text: &str) -> Result<Shard, String> {
-        let numbers = text.split_once('/');
-        let numbers = numbers.and_then(|(one, of)| one.parse().ok().zip(of.parse().ok()));
-        match numbers {
-            Some((number, of)) if (1..=of).contains(&number) => Ok(Shard { number, of }),
-            _ => Err(format!(
-                "`{text}` is not a part: the second of seven is 2/7"
-            )),
-        }
-    }
-}
+use super::seeds::Seeds;
 
 /// Result of one seed, as `sweep --json` writes it.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -230,90 +196,19 @@ impl SeedResult {
     }
 }
 
-/// Runs the generated scenario of each seed of the shard, and hands the results to `take`, in order, until it has enough.
+/// Runs the generated scenario of each seed, and hands the results to `take` until it has enough.
 ///
 /// # Errors
 /// If the mode refuses every scenario that is generated for a seed.
 pub fn sweep(
-    mode: &dyn AnyMode,
-    (seeds, shard): (Range<u64>, Shard),
-    bug: Option<&str>,
-    threads: usize,
-    take: impl FnMut(SeedResult) -> ControlFlow<()> + Send,
-) -> Result<(), ScenarioError> {
-    let overrides = Overrides::with_bug(bug);
-    sweep_rest(mode, (seeds, shard), |_| false, overrides, threads, take)
-}
-
-/// Runs a [`sweep`] without the seeds that are done already.
-///
-/// # Errors
-/// If the mode refuses every scenario that is generated for a seed.
-pub fn sweep_rest(
-    mode: &dyn AnyMode,
-    seeds: (Range<u64>, Shard),
-    is_done: impl Fn(u64) -> bool + Sync,
-    overrides: Overrides,
-    threads: usize,
-    take: impl FnMut(SeedResult) -> ControlFlow<()> + Send,
-) -> Result<(), ScenarioError> {
-    let generator = Generator::new(mode, overrides);
-    sweep_until(&|| false, generator, seeds, is_done, threads, take)
-}
-
-/// The same as [`sweep_rest`]. After an interruption results come in any order.
-pub fn sweep_until(
-    is_interrupted: IsInterrupted<'_>,
     generator: Generator,
-    (seeds, shard): (Range<u64>, Shard),
-    is_done: impl Fn(u64) -> bool + Sync,
-    threads: usize,
-    mut take: impl FnMut(SeedResult) -> ControlFlow<()> + Send,
+    seeds: &Seeds,
+    take: impl FnMut(SeedResult) -> ControlFlow<()> + Send,
 ) -> Result<(), ScenarioError> {
-    let first = seeds.clone().find(|seed| shard.has(*seed));
-    let Some(first) = first else { return Ok(()) };
-    let count = (seeds.end - first).div_ceil(shard.of) as usize;
-    let play = |place: usize| {
-        let seed = first + place as u64 * shard.of;
-        if is_done(seed) {
-            return Ok(None);
-        }
+    let run = |seed| {
         let scenario = generator.read(seed)?;
         let run = scenario.run(seed, Backend::Default);
-        Ok(Some(SeedResult::of(generator, &*scenario, run)))
+        Ok(SeedResult::of(generator, &*scenario, run))
     };
-    let mut wrong = None;
-    in_order_until(is_interrupted, count, threads, play, |swept| match swept {
-        Ok(swept) => swept.map_or(ControlFlow::Continue(()), &mut take),
-        Err(problem) => {
-            wrong = Some(problem);
-            ControlFlow::Break(())
-        }
-    });
-    wrong.map_or(Ok(()), Err)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::Shard;
-
-    #[test]
-    fn parts_share_the_seeds_whatever_their_number() {
-        for of in [1, 2, 7] {
-            let parts = (1..=of).map(|number| Shard { number, of });
-            let mut seeds: Vec<u64> = parts
-                .flat_map(|part| (0..100).filter(move |seed| part.has(*seed)))
-                .collect();
-            seeds.sort_unstable();
-            assert_eq!(seeds, (0..100).collect::<Vec<_>>());
-        }
-    }
-
-    #[test]
-    fn a_part_that_does_not_exist_is_refused() {
-        assert_eq!("2/7".parse(), Ok(Shard { number: 2, of: 7 }));
-        for wrong in ["0/7", "8/7", "1/0", "7", "a/b"] {
-            assert!(wrong.parse::<Shard>().is_err(), "{wrong}");
-        }
-    }
+    seeds.run(run, take)
 }

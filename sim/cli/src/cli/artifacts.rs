@@ -42,37 +42,17 @@ impl Testbed<'_> {
             while !taken.insert(visible.clone()) {
                 visible.insert(0, '_');
             }
-            self.keep_run(folder, (&name(run), &visible), run)?;
+            self.keep_run(&folder.join(visible), run)?;
         }
         Ok(())
     }
 
-    fn keep_run(
-        &self,
-        folder: &Path,
-        (name, visible): (&str, &str),
-        (scenario, seed): (&dyn Runnable, u64),
-    ) -> Result<(), Report> {
-        let write_into = |whole: &Path| {
-            let part = whole.with_added_extension("part");
-            self.write_artifacts(&part, whole, scenario, seed)
-                .and_then(|()| replace(&part, whole))
-                .inspect_err(|_| drop(remove(&part)))
-        };
-        write_into(&folder.join(visible))?;
-        if visible_name(name) == name {
-            return Ok(());
-        }
-        let hidden = folder.join(name);
-        if hidden.is_symlink() {
-            remove(&hidden).map_err(|error| wrong(&hidden, &error))?;
-        }
-        #[cfg(unix)]
-        if std::os::unix::fs::symlink(visible, &hidden).is_ok() {
-            return Ok(());
-        }
-        // Not every file system has links, and an archive turns them into folders.
-        write_into(&hidden)
+    /// Writes the artifacts of a run into their own folder, whole or not at all.
+    fn keep_run(&self, whole: &Path, (scenario, seed): (&dyn Runnable, u64)) -> Result<(), Report> {
+        let part = whole.with_added_extension("part");
+        self.write_artifacts(&part, whole, scenario, seed)
+            .and_then(|()| replace(&part, whole))
+            .inspect_err(|_| drop(remove(&part)))
     }
 
     /// Writes the artifacts of a generated scenario. If their folder holds another scenario, the name gets the bug, and then a

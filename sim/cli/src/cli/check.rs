@@ -6,6 +6,7 @@ use std::sync::Mutex;
 use clap::Args;
 use miette::Report;
 use netsplit_checkers::CheckResult;
+use netsplit_report::output::{self, lock};
 use netsplit_testbed::scenario::ScenarioError;
 use netsplit_workloads::external::{self, CheckOptions};
 
@@ -60,8 +61,7 @@ pub(super) fn run(args: &CheckArgs) -> Result<u8, Report> {
                 is_closed: true,
                 ..Progress::default()
             };
-            let progress =
-                std::mem::replace(&mut *netsplit_report::output::lock(&progress), closed);
+            let progress = std::mem::replace(&mut *lock(&progress), closed);
             report(args, inputs.len(), &progress)
         },
     )
@@ -76,7 +76,7 @@ fn check_all(args: &CheckArgs, inputs: &[Input], progress: &Mutex<Progress>) {
     for input in inputs.iter().take_while(|_| !interrupt::asked()) {
         let has_room = args.html.is_some() && failing < MOST_ON_PAGE;
         let (checked, details) = check_one(input, &options, has_room, is_list);
-        let mut progress = netsplit_report::output::lock(progress);
+        let mut progress = lock(progress);
         if progress.is_closed {
             return;
         }
@@ -177,13 +177,9 @@ fn report(args: &CheckArgs, total: usize, progress: &Progress) -> Result<u8, Rep
         Some(Status::Holds) | None => SUCCESS,
     };
     let lines = || String::from_iter(checked.iter().map(|it| it.json.as_str()));
-    let json = args
-        .json
-        .as_ref()
-        .map(|path| netsplit_report::output::write(path, &lines()));
+    let json = args.json.as_ref().map(|path| output::write(path, &lines()));
     let html = args.html.as_ref();
-    let html =
-        html.map(|path| netsplit_report::output::write(path, &history::page(checked, total)));
+    let html = html.map(|path| output::write(path, &history::page(checked, total)));
     json.transpose().and(html.transpose())?;
     interrupt::reported(code);
     Ok(code)

@@ -5,6 +5,7 @@ use std::io::Read;
 use std::path::Path;
 
 use miette::Report;
+use netsplit_report::output::{self};
 use netsplit_testbed::scenario::document::Document;
 use netsplit_testbed::scenario::{ScenarioError, Source};
 use netsplit_workloads::external::TestSettings;
@@ -28,7 +29,7 @@ pub(super) fn settings_in(folder: &Path) -> Result<TestSettings, Report> {
     let mut head = Vec::new();
     if log.is_file() {
         let read = File::open(&log).and_then(|it| it.take(LOG_HEAD_BYTES).read_to_end(&mut head));
-        read.map_err(|error| netsplit_report::output::wrong(&log, &error))?;
+        read.map_err(|error| output::wrong(&log, &error))?;
     }
     Ok(of_log(&String::from_utf8_lossy(&head)))
 }

@@ -7,6 +7,7 @@ use std::ops::ControlFlow;
 use std::process::{Child, Command, Output, Stdio};
 use std::{env, io, thread};
 
+use netsplit_report::output::lock;
 use netsplit_testbed::run::{Run, Runnable};
 use netsplit_testbed::world::runtime::Backend;
 
@@ -247,7 +248,7 @@ fn output_of(mut child: Child) -> io::Result<Output> {
     let stderr = thread::Builder::new().spawn(|| all_of(stderr))?;
     let stdout = all_of(stdout)?;
     let stderr = stderr.join().unwrap_or_else(|_| Ok(Vec::new()))?;
-    let status = netsplit_report::output::lock(&child).wait()?;
+    let status = lock(&child).wait()?;
     Ok(Output {
         status,
         stdout,

@@ -8,6 +8,7 @@ use std::time::Duration;
 use clap::Args;
 use indicatif::ProgressBar;
 use miette::Report;
+use netsplit_report::output::lock;
 use netsplit_testbed::modes;
 use netsplit_testbed::run::{CONSEQUENCES, Run, Runnable};
 use netsplit_testbed::scenario::Source;
@@ -136,14 +137,12 @@ impl Testbed<'_> {
             super::try_target(path)?;
         }
         let so_far = Mutex::new(None);
-        let note = |failure: &Failure| {
-            *netsplit_report::output::lock(&so_far) = Some(failure.source().text)
-        };
+        let note = |failure: &Failure| *lock(&so_far) = Some(failure.source().text);
         interrupt::abandonable(
             || self.search_smallest(&source, args, &note),
             |ended| {
                 let found = ended.transpose()?.unwrap_or_else(|| {
-                    let text = netsplit_report::output::lock(&so_far).take();
+                    let text = lock(&so_far).take();
                     match text {
                         Some(_) => eprintln!("interrupted: this is the smallest scenario so far"),
                         None => eprintln!("interrupted before a run has failed"),

@@ -12,6 +12,7 @@ use std::time::Duration;
 use clap::Args;
 use miette::Report;
 use netsplit_format::source::{quoted, shell_word};
+use netsplit_report::output::lock;
 use netsplit_testbed::generate::{BlackBox, Overrides, parse_options};
 use netsplit_testbed::modes::AnyMode;
 use netsplit_testbed::run::{Runnable, Verdict};
@@ -28,7 +29,8 @@ use netsplit_report::steps::brief::Brief;
 use netsplit_report::{list_item, tested};
 use netsplit_search::generator::{Generator, flags};
 use netsplit_search::plan::Plan;
-use netsplit_search::sweep::{self, SeedResult, Shard};
+use netsplit_search::seeds::{Seeds, Shard};
+use netsplit_search::sweep::{self, SeedResult};
 
 /// Default seeds.
 const SEEDS: Range<u64> = 0..1000;
@@ -51,7 +53,7 @@ pub(super) struct SweepArgs {
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
     jobs: Option<u16>,
     /// Inject a bug into every server: see `netsplit list MODE`.
-    #[arg(long, alias = "mistake", value_name = "NAME")]
+    #[arg(long, value_name = "NAME")]
     bug: Option<String>,
     /// Set a key of `[options]` in every scenario, such as `window=1`; can be repeated. The other options still vary. Themes and slow
     /// links that need another value are left out. An option with a known weakness can make seeds fail.
@@ -85,11 +87,8 @@ pub(super) struct SweepArgs {
     #[arg(long, value_name = "FOLDER")]
     artifacts: Option<PathBuf>,
     /// Print the scenario of this seed instead of running any.
-    #[arg(long, alias = "show", value_name = "SEED", value_parser = clap::value_parser!(u64).range(..u64::MAX), conflicts_with_all = ["seeds", "minutes", "shard", "json", "resume", "event_pairs"])]
+    #[arg(long, value_name = "SEED", value_parser = clap::value_parser!(u64).range(..u64::MAX), conflicts_with_all = ["seeds", "minutes", "shard", "json", "resume", "event_pairs"])]
     print_scenario: Option<u64>,
-    /// Whether the command is `explore`, which also prints each failing scenario, or writes it as `MODE-SEED.toml`.
-    #[arg(skip)]
-    is_explore: bool,
 }
 
 #[derive(Args, Default)]
@@ -110,44 +109,6 @@ impl BlackBoxArgs {
             BlackBox::Guarantees
         };
         self.black_box.then_some(checks)
-    }
-}
-
-/// Arguments of `explore`, which release 0.1.0 had: a sweep for some minutes.
-#[derive(Args)]
-pub(super) struct ExploreArgs {
-    mode: String,
-    #[arg(long, default_value_t = 1)]
-    minutes: u32,
-    #[arg(long, value_name = "NAME")]
-    bug: Option<String>,
-    #[arg(long, value_name = "FOLDER")]
-    out: Option<PathBuf>,
-    #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
-    jobs: Option<u16>,
-}
-
-impl From<&ExploreArgs> for SweepArgs {
-    fn from(args: &ExploreArgs) -> SweepArgs {
-        SweepArgs {
-            mode: args.mode.clone(),
-            seeds: None,
-            minutes: Some(Duration::from_secs(60 * u64::from(args.minutes))),
-            shard: Shard::WHOLE,
-            jobs: args.jobs,
-            bug: args.bug.clone(),
-            options: Vec::new(),
-            black_box: BlackBoxArgs::default(),
-            strict: false,
-            verbose: false,
-            event_pairs: false,
-            json: None,
-            resume: false,
-            verify_fix: None,
-            artifacts: args.out.clone(),
-            print_scenario: None,
-            is_explore: true,
-        }
     }
 }
 
@@ -204,20 +165,6 @@ fn print_event_pairs(mode: &dyn AnyMode, sum: &SweepSummary, resumed: usize) {
         ));
     }
     print(&event_pairs::report(mode.events(), &sum.event_pairs));
-}
-
-/// Writes a generated scenario as `MODE-SEED.toml`. If that file holds another one, such as that of another bug, the name gets a number.
-fn keep_scenario(folder: &Path, source: &Source) -> Result<(), Report> {
-    let stem = source.path.trim_end_matches(".toml");
-    let (mut path, mut number) = (folder.join(&source.path), 1);
-    while std::fs::read(&path).is_ok_and(|text| text != source.text.as_bytes()) {
-        number += 1;
-        path = folder.join(format!("{stem}-{number}.toml"));
-    }
-    if number > 1 {
-        print(&format!("the scenario is in {}\n", path.display()));
-    }
-    super::write(&path, &source.text)
 }
 
 impl Testbed<'_> {
@@ -301,7 +248,7 @@ impl Testbed<'_> {
             progress(((seeds.end - seeds.start) / args.shard.of).min(needed.unwrap_or(u64::MAX)));
         let shared = Mutex::new((sum, lines, None));
         let take = |mut swept: SeedResult| {
-            let (sum, lines, broken) = &mut *netsplit_report::output::lock(&shared);
+            let (sum, lines, broken) = &mut *lock(&shared);
             swept.build = args.resume.then(this_build);
             bar.inc(1);
             sum.add(&swept, &goals);
@@ -323,13 +270,16 @@ impl Testbed<'_> {
                 .is_some_and(|it| it.seeds.contains(&seed))
         };
         let is_done = |seed| done.contains_key(&seed) || is_known(seed);
-        let part = (seeds.clone(), args.shard);
-        let threads = threads(args.jobs);
-        let work =
-            || sweep::sweep_until(&interrupt::asked, generator, part, is_done, threads, take);
+        let part = Seeds {
+            shard: args.shard,
+            is_done: &is_done,
+            is_interrupted: &interrupt::asked,
+            ..Seeds::new(seeds.clone(), threads(args.jobs))
+        };
+        let work = || sweep::sweep(generator, &part, take);
         interrupt::abandonable(work, |ended| {
             // The lock keeps abandoned runs out.
-            let (sum, _, broken) = &*netsplit_report::output::lock(&shared);
+            let (sum, _, broken) = &*lock(&shared);
             ended.transpose()?;
             if let Some(error) = broken {
                 bar.finish_and_clear();
@@ -384,33 +334,15 @@ impl Testbed<'_> {
         }
         self.tell_swept(generator, &sum.shown, done)?;
         interrupt::reported(code);
-        self.keep_failures(args, generator, &sum.shown)?;
+        if let Some(folder) = &args.artifacts {
+            for swept in &sum.shown {
+                self.keep_generated_run(folder, &*generator.read(swept.seed)?, swept.seed)?;
+            }
+        }
         Ok(match code {
             SUCCESS if interrupt::asked() => UNKNOWN,
             code => code,
         })
-    }
-
-    /// Writes the runs of failures into a folder.
-    fn keep_failures(
-        &self,
-        args: &SweepArgs,
-        generator: Generator,
-        shown: &[SeedResult],
-    ) -> Result<(), Report> {
-        for swept in shown {
-            let scenario = generator.read(swept.seed)?;
-            let source = scenario.source();
-            if let Some(folder) = &args.artifacts {
-                self.keep_generated_run(folder, &*scenario, swept.seed)?;
-                if args.is_explore {
-                    keep_scenario(folder, source)?;
-                }
-            } else if args.is_explore {
-                print(&format!("\n{}", source.text));
-            }
-        }
-        Ok(())
     }
 
     /// Repeats failures in fresh processes, and prints how to replay them.

@@ -23,10 +23,13 @@ use super::terminal::printable;
 /// Result for one history, from the best to the worst.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Status {
+    /// No anomaly was found.
     Holds,
+    /// The checker could not decide.
     Unknown,
     /// The file is no history of the model.
     Invalid,
+    /// The history has an anomaly.
     Violated,
 }
 
@@ -39,6 +42,7 @@ impl Status {
 /// A history after its check.
 #[derive(Clone, Debug)]
 pub struct Checked {
+    /// Its result.
     pub status: Status,
     /// Its line of JSON, with the line end.
     pub json: String,

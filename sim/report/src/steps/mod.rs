@@ -20,19 +20,24 @@ const WIDTH: usize = 170;
 pub enum LineKind {
     /// A message arrives, a timer fires, a flush ends, or a client gets a request.
     Input,
+    /// A message leaves.
     Send,
+    /// A write or a flush is asked for.
     Disk,
     /// An event that the process reports.
     Note,
     /// A fault begins or ends, or a process goes down, starts or changes its role.
     Upheaval,
+    /// Anything else.
     Other,
 }
 
 /// A line of the trace.
 #[derive(Clone, Debug)]
 pub struct Line {
+    /// What it is about.
     pub kind: LineKind,
+    /// Its text, without time and node.
     pub text: String,
     /// File and line of the code that has asked for it.
     pub source: Option<String>,
@@ -43,9 +48,11 @@ pub struct Line {
 pub struct Step {
     /// Number of the step of the world.
     pub number: u64,
+    /// Simulated time.
     pub at: Time,
     /// Empty for a fault.
     pub node: String,
+    /// Its lines of the trace.
     pub lines: Vec<Line>,
     /// Indexes of the steps that have sent its message, or asked for its flush.
     pub causes: Vec<usize>,
@@ -62,7 +69,9 @@ pub struct Step {
 /// An operation of a client, by the indexes of its steps.
 #[derive(Clone, Debug)]
 pub struct Operation {
+    /// The request as text.
     pub request: String,
+    /// Its first step.
     pub invoked: usize,
     /// Its last step, with the outcome.
     pub ended: Option<(usize, String)>,
@@ -71,7 +80,9 @@ pub struct Operation {
 /// A recorded run.
 #[derive(Default)]
 pub struct Steps {
+    /// The steps, in order.
     pub all: Vec<Step>,
+    /// The operations, by id.
     pub operations: SortedMap<u64, Operation>,
 }
 
@@ -103,6 +114,7 @@ pub fn last_of_accused<'a>(violation: &Violation, steps: &'a Steps) -> Option<&'
 }
 
 impl Step {
+    /// Whether it has a line of this kind.
     pub fn has(&self, kind: LineKind) -> bool {
         self.lines.iter().any(|it| it.kind == kind)
     }

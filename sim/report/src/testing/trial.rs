@@ -24,7 +24,7 @@ use crate::steps::brief::Brief;
 use crate::terminal::for_log;
 use crate::trace::{self, TraceFilter};
 use crate::{counted, diagnostic, list_item, timeline, verdict};
-use netsplit_search::in_order;
+use netsplit_search::seeds::Seeds;
 use netsplit_search::shrink::Shrinker;
 
 /// Budget of weighted events for shrinking: some seconds, also without optimisation.
@@ -219,27 +219,24 @@ impl<'a> Trial<'a> {
         fixed_faults: usize,
         has_escaped: &AtomicBool,
     ) -> Result<(), String> {
-        let run = |seed| Ok(self.read(seed)?.run(seed, self.backend));
+        let run = |seed| self.read(seed).map(|it| it.run(seed, self.backend));
         let has_escaped = || has_escaped.load(Ordering::Relaxed);
         let (mut failure, mut first, mut evidence) = (None, None, Evidence::default());
-        let count = usize::try_from(seeds.end - seeds.start).unwrap_or(usize::MAX);
-        let work = |index| run(seeds.start + index as u64);
-        in_order(count, threads(), work, |run: Result<Run, String>| {
-            match run {
-                Ok(run) if run.violations.is_empty() && !has_escaped() => {
-                    first.get_or_insert(run.digest);
-                    evidence.add(&run, fixed_faults);
-                    return ControlFlow::Continue(());
-                }
-                run => failure = Some(run.map(|it| it.seed)),
+        let ended = Seeds::new(seeds.clone(), threads()).run(run, |run: Run| {
+            if !run.violations.is_empty() || has_escaped() {
+                failure = Some(run.seed);
+                return ControlFlow::Break(());
             }
-            ControlFlow::Break(())
+            first.get_or_insert(run.digest);
+            evidence.add(&run, fixed_faults);
+            ControlFlow::Continue(())
         });
         if has_escaped() {
             return Ok(());
         }
+        ended?;
         if let Some(seed) = failure {
-            return Err(self.explain(seed?)?);
+            return Err(self.explain(seed)?);
         }
         if first != Some(run(seeds.start)?.digest) {
             return Err(self.difference(seeds.start)?);

@@ -41,15 +41,22 @@ const MANY_REPLACED: f64 = 0.1;
 /// What keeps the rate from being higher.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum End {
+    /// Writes pile up before they reach every replica.
     Backlog,
+    /// Requests queue.
     Latency,
+    /// Operations fail or time out.
     Failures,
+    /// A panic, a livelock or a storm of messages ends the run.
     Breakdown,
+    /// A scenario can have no more clients.
     Clients,
+    /// No higher rate was tried.
     LargestRate,
 }
 
 impl End {
+    /// Its name in tables and files.
     pub fn name(self) -> &'static str {
         match self {
             End::Backlog => "backlog",
@@ -61,6 +68,7 @@ impl End {
         }
     }
 
+    /// A sentence for the report.
     pub fn explanation(self) -> &'static str {
         match self {
             End::Backlog => "at a higher rate, writes pile up before they reach every replica",
@@ -87,7 +95,9 @@ impl End {
 /// The busiest link, disk or processor at the sustainable rate.
 #[derive(Clone, Debug)]
 pub struct Limit {
+    /// `link`, `disk` or `processor`.
     pub kind: &'static str,
+    /// Which one of them.
     pub name: String,
     /// Share of the time in which it works.
     pub busy: f64,
@@ -100,6 +110,7 @@ pub struct Limit {
 pub struct Sustainable {
     /// Figures at the sustainable rate. If even the lightest load is too much, the rates are zero and the rest is missing.
     pub figures: Figures,
+    /// What keeps the rate from being higher.
     pub end: End,
     /// Limits of the resources that the scenario bounds, the lowest first.
     pub limits: Vec<Limit>,

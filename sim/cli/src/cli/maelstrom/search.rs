@@ -8,6 +8,7 @@ use std::path::Path;
 use std::sync::Mutex;
 
 use netsplit_program::{MODE, Record, record};
+use netsplit_report::output::lock;
 use netsplit_testbed::run::Verdict;
 use netsplit_testbed::scenario::{ScenarioError, Source};
 
@@ -17,7 +18,7 @@ use super::scenario::Scenarios;
 use super::summary::Spread;
 use crate::cli::{interrupt, progress, threads};
 use netsplit_report::timeline;
-use netsplit_search::in_order_until;
+use netsplit_search::seeds::Seeds;
 
 /// Weighted events of all runs of a test, unless it names its seeds.
 const BUDGET_EVENTS: u64 = 8_000_000;
@@ -125,14 +126,11 @@ impl Search<'_> {
         }
         let count =
             self.number_of_seeds(MODE.read(&first.source)?.weighted_events(&first.record.run));
-        if netsplit_report::output::lock(found)
-            .take(first)
-            .is_continue()
-        {
+        if lock(found).take(first).is_continue() {
             self.run_seeds(seed + 1..seed.saturating_add(count), found)?;
         }
         let untraced = {
-            let mut found = netsplit_report::output::lock(found);
+            let mut found = lock(found);
             found.is_complete = !interrupt::asked();
             let worst = found.worst.as_ref().filter(|it| it.page.is_none());
             worst
@@ -141,7 +139,7 @@ impl Search<'_> {
         };
         if let Some(seed) = untraced {
             let again = self.with_page(seed)?;
-            if let Some(worst) = &mut netsplit_report::output::lock(found).worst
+            if let Some(worst) = &mut lock(found).worst
                 && worst.record.run.digest == again.record.run.digest
             {
                 worst.page = again.page;
@@ -165,10 +163,8 @@ impl Search<'_> {
     }
 
     fn run_seeds(&self, seeds: Range<u64>, found: &Mutex<Found>) -> Result<(), ScenarioError> {
-        let count = seeds.end - seeds.start;
-        let (bar, mut result) = (progress(count), Ok(()));
-        let run = |place: usize| {
-            let seed = seeds.start + place as u64;
+        let bar = progress(seeds.end - seeds.start);
+        let run = |seed| {
             let source = self.scenarios.source(seed, self.path);
             let record = record(&source, seed)?;
             Ok(Recorded {
@@ -177,25 +173,25 @@ impl Search<'_> {
                 page: None,
             })
         };
-        let take = |recorded: Result<Recorded, ScenarioError>| match recorded {
-            _ if interrupt::asked() => ControlFlow::Break(()),
-            Ok(recorded) => {
-                bar.inc(1);
-                netsplit_report::output::lock(found).take(recorded)
-            }
-            Err(error) => {
-                result = Err(error);
-                ControlFlow::Break(())
-            }
+        let seeds = Seeds {
+            is_interrupted: &interrupt::asked,
+            ..Seeds::new(seeds, threads(self.args.jobs))
         };
-        in_order_until(
-            &interrupt::asked,
-            count as usize,
-            threads(self.args.jobs),
-            run,
-            take,
-        );
+        let result = seeds.run(run, |recorded| {
+            if interrupt::asked() {
+                return ControlFlow::Break(());
+            }
+            bar.inc(1);
+            lock(found).take(recorded)
+        });
         bar.finish_and_clear();
-        result
+        // A node that the signal has ended is no error of the scenario.
+        result.or_else(|error| {
+            if interrupt::asked() {
+                Ok(())
+            } else {
+                Err(error)
+            }
+        })
     }
 }

@@ -5,6 +5,7 @@ use std::sync::Mutex;
 
 use miette::{Report, miette};
 use netsplit_program::{MODE, Record};
+use netsplit_report::output::lock;
 use netsplit_testbed::run::Verdict;
 use netsplit_testbed::scenario::{ScenarioError, Source};
 use netsplit_testbed::world::runtime::Backend;
@@ -160,7 +161,7 @@ impl<'a> Test<'a> {
         let code = interrupt::abandonable(
             || search.run(&found),
             |ended| {
-                let found: Found = std::mem::take(&mut *netsplit_report::output::lock(&found));
+                let found: Found = std::mem::take(&mut *lock(&found));
                 let error = ended.and_then(Result::err).filter(|_| !interrupt::asked());
                 let code = match error {
                     Some(error) => Err(without_place(&error)),
@@ -292,7 +293,7 @@ impl<'a> Test<'a> {
         interrupt::abandonable(
             || self.smallest(failing, &so_far),
             |ended| {
-                let so_far = netsplit_report::output::lock(&so_far).take();
+                let so_far = lock(&so_far).take();
                 let reported = match (ended.filter(|_| !interrupt::asked()), so_far) {
                     (Some(Ok(Some(smallest))), _) => self.report_shrunk(&smallest),
                     (Some(Ok(None)), _) | (None, None) => Ok(()),
@@ -351,7 +352,7 @@ impl<'a> Test<'a> {
         };
         let smallest = shrinker.shrink(first, |failure| {
             if !interrupt::asked() {
-                *netsplit_report::output::lock(so_far) = Some(source(failure));
+                *lock(so_far) = Some(source(failure));
             }
         });
         if interrupt::asked() {

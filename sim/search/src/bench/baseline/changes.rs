@@ -8,7 +8,9 @@ use netsplit::plural::counted;
 /// Direction in which a figure improves.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Better {
+    /// More is better, as of a rate.
     Higher,
+    /// Less is better, as of a latency.
     Lower,
     /// The two values were measured at different rates, so they are shown and not judged.
     Neither,
@@ -26,6 +28,7 @@ pub struct Changes {
 }
 
 impl Changes {
+    /// No changes yet. A figure may be worse by this share.
     pub fn new(tolerance: f64) -> Changes {
         Changes {
             tolerance,
@@ -71,10 +74,12 @@ impl Changes {
         let _ = writeln!(self.rows, "| {} | | | | | **{why}** |", code(case));
     }
 
+    /// Whether no figure is too much worse, and none is missing.
     pub fn passes(&self) -> bool {
         self.worse + self.missing == 0
     }
 
+    /// The table of the changes.
     pub fn markdown(&self) -> String {
         let cases = counted(self.cases.len(), "case");
         if self.rows.is_empty() {

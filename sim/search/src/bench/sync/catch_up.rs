@@ -13,7 +13,9 @@ pub const NAME: &str = "partition";
 
 /// Names of figures. Each is the median of the runs. A time is missing if its run has ended first.
 pub const ACKNOWLEDGED: &str = "acknowledged in the partition";
+/// Name of the figure for the writes that wait when the fault ends.
 pub const BACKLOG: &str = "backlog at its end";
+/// Name of the figure for the writes that never reach every replica.
 pub const REMAINING: &str = "never replicated";
 
 /// Seconds under load before the partition, of the partition, and after it.

@@ -18,6 +18,7 @@ use crate::figures::Figure;
 
 /// Names of figures at the sustainable rate.
 pub const REPLICATED: &str = "replicated per s";
+/// Bytes that the servers send for each write.
 pub const BYTES: &str = "bytes per write";
 /// This figure is there if the search has ended at a limit of its own.
 pub const IS_LOWER_BOUND: &str = "is lower bound";
@@ -26,6 +27,7 @@ pub const BUSY: &str = " busy percent";
 
 /// A case of the report.
 pub struct SyncCase<'a> {
+    /// Its name in the baseline.
     pub name: String,
     subject: Subject<'a>,
     /// None for the partition.

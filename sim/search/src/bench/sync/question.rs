@@ -48,25 +48,37 @@ impl Setting {
 pub struct Point {
     /// The value in the unit of the chart; none for an option that is no number.
     pub x: Option<f64>,
+    /// The value in words, with its unit.
     pub label: String,
+    /// The case to measure.
     pub setting: Setting,
 }
 
 /// A parameter that is varied.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Question {
+    /// Number of servers.
     Nodes,
+    /// Size of a value.
     Value,
+    /// Time between two rounds of replication.
     Interval,
+    /// Size of the buffers.
     Buffers,
+    /// Size of a batch.
     Batch,
+    /// Bandwidth of the links.
     Bandwidth,
+    /// Latency of the links.
     Distance,
+    /// Share of lost messages.
     Loss,
+    /// Processor time for a message.
     Processor,
 }
 
 impl Question {
+    /// In the order of the report.
     pub const ALL: [Question; 9] = [
         Question::Nodes,
         Question::Value,

@@ -42,6 +42,7 @@ fn key(line: &str) -> Option<&str> {
 /// A mode with its default options, or a variant of it.
 #[derive(Clone, Copy)]
 pub struct Subject<'a> {
+    /// The mode.
     pub mode: &'a dyn AnyMode,
     /// Words behind the name of the mode, and lines of `[options]`.
     variant: Option<(&'static String, &'static Vec<String>)>,
