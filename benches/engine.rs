@@ -113,7 +113,7 @@ fn standard_run(c: &mut Criterion) {
     );
     let text = fs::read_to_string(path).expect("the scenario file exists");
     let scenario = scenario::<Raft>(text);
-    let run = scenario.run(0, Backend::Default);
+    let run = <dyn Runnable>::run(&scenario, 0, Backend::Default);
     println!(
         "standard run: {} messages, {} operations",
         run.messages, run.ok
@@ -132,7 +132,7 @@ fn standard_run(c: &mut Criterion) {
             },
             |seed| {
                 assert_eq!(
-                    scenario.run(seed, Backend::Default).verdict(),
+                    <dyn Runnable>::run(&scenario, seed, Backend::Default).verdict(),
                     Verdict::Holds
                 )
             },

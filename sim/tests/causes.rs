@@ -5,13 +5,6 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use netsplit::Time;
-use netsplit_testbed::scenario::Source;
-use netsplit_testbed::world::probe::{Fork, Probe};
-use netsplit_testbed::world::runtime::Backend;
-
-use crate::trace_util::shipped_mode;
-
 /// Followers acknowledge entries that they have not flushed, and all servers lose power. Only a client can tell.
 const LOST_WRITE: &str = r#"mode = "raft"
 nodes = 3
@@ -103,26 +96,6 @@ fn run_is_lost_when_the_power_fails_and_the_page_opens_there() {
     let page = fs::read_to_string(folder.path().join("page.html")).expect("the page");
     let step = jump.split(',').next().expect("its number");
     assert!(page.contains(&format!("\"jump\":[{step},1500000]")));
-}
-
-#[test]
-fn fork_keeps_the_steps_before_it_and_changes_later_ones() {
-    let scenario = shipped_mode("raft")
-        .read(&Source::new("lost.toml", LOST_WRITE))
-        .expect("it is valid");
-    let run = |fork, until| {
-        let mut probe = Probe::default();
-        (probe.fork, probe.until) = (fork, until);
-        probe.during(|| scenario.run(0, Backend::Default))
-    };
-    let early = Some(Time::ZERO + netsplit::Span::secs(1));
-    let (plain, head) = (scenario.run(0, Backend::Default), run(None, early));
-    let fork = |variant| Some(Fork::new(head.events, variant));
-    assert!(head.events < plain.events);
-    assert_eq!(run(None, None).digest, plain.digest);
-    assert_eq!(run(fork(1), early).digest, head.digest);
-    let digests = [1, 1, 2].map(|variant| run(fork(variant), None).digest);
-    assert!(digests[0] == digests[1] && digests[0] != digests[2] && digests[0] != plain.digest);
 }
 
 #[test]

@@ -204,7 +204,7 @@ fn core_of_sticky_session_always_lacks_a_server_and_can_lack_any() {
     let scenario = scenario.expect("the scenario is valid");
     let mut broken = netsplit::SortedSet::new();
     for seed in 0..32 {
-        let run = scenario.run(seed, Backend::Default);
+        let run = <dyn Runnable>::run(&scenario, seed, Backend::Default);
         assert!(run.violations.is_empty(), "seed {seed}");
         let parts: Vec<_> = run.faults.iter().flat_map(|it| &it.parts).collect();
         assert!(!parts.is_empty(), "seed {seed}");
@@ -245,7 +245,7 @@ fn failure_beyond_the_fault_model_is_a_failure_and_says_so() {
         expect = { beyond_fault_model = true }
     ";
     let scenario = Scenario::<Raft>::read(&Source::new("a.toml", text)).expect("accepted");
-    let run = scenario.run(0, Backend::Default);
+    let run = <dyn Runnable>::run(&scenario, 0, Backend::Default);
     let evidence = &run.violations.first().expect("all data is lost").evidence;
     assert!(evidence.contains("beyond the fault model"), "{evidence}");
 }

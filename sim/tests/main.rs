@@ -53,6 +53,7 @@ mod replication;
 mod scenario_errors;
 mod shared_sweeps;
 mod shrinking;
+mod stopped_runs;
 mod streams;
 mod sweep;
 mod timeline;

@@ -249,7 +249,7 @@ fn choices_that_the_mode_always_refuses_are_named() {
             options: &[],
         }];
     }
-    let refused = Idle.refused_choices();
+    let refused = <dyn AnyMode>::refused_choices(&Idle);
     let named = refused
         .iter()
         .filter_map(|it| it.split_once(" is never tested: "));
@@ -313,14 +313,14 @@ fn default_benchmarks_fit_a_small_mode_without_plain_writes() {
 fn benchmarks_need_one_cluster_size() {
     {
         idle! { ANY, [Write], const BENCH: BenchProfile = BenchProfile { sizes: &[], ..BenchProfile::DEFAULT }; }
-        assert!(Idle.refuses_bench().is_some());
+        assert!(<dyn AnyMode>::refuses_bench(&Idle).is_some());
     }
     const ONE: BenchProfile = BenchProfile {
         sizes: BenchProfile::DEFAULT.sizes.split_at(1).0,
         ..BenchProfile::DEFAULT
     };
     idle! { ANY, [Write], const BENCH: BenchProfile = ONE; }
-    assert!(Idle.refuses_bench().is_none() && !matrix::of(&Idle).is_empty());
+    assert!(<dyn AnyMode>::refuses_bench(&Idle).is_none() && !matrix::of(&Idle).is_empty());
 }
 
 #[test]

@@ -460,10 +460,7 @@ fn artifacts_of_relative_paths_have_visible_names() {
         let edited = format!("{FAILS}# {version}\n");
         fs::write(below.join("a.toml"), &edited).expect("it is written");
         run_line(&below, "run ./a.toml ../a.toml --seed 0 --artifacts kept");
-        for (name, text) in [
-            ("a", &*edited),
-            ("__-a", FAILS),
-        ] {
+        for (name, text) in [("a", &*edited), ("__-a", FAILS)] {
             let copy = below.join(format!("kept/{name}-seed-0/scenario.toml"));
             assert_eq!(fs::read_to_string(copy).expect(name), text);
         }

@@ -62,7 +62,7 @@ fn fault_phase(backups: u32, crashed: &[u32]) -> RunResult<SiblingQuorum> {
     let source = Source::new("quorum.toml", text);
     let scenario: Scenario<SiblingQuorum> =
         Scenario::read(&source).unwrap_or_else(|problem| panic!("{problem}"));
-    let run = scenario.run_inline(0);
+    let run = <dyn Runnable>::run_inline(&scenario, 0);
     assert_eq!(run.verdict(), Verdict::Holds, "{run:?}\n{}", source.text);
     World::new(&scenario, 0, Runtime::plain())
         .without_checks()

@@ -12,7 +12,7 @@ use netsplit_testbed::performance::{AckedWrite, Performance};
 use netsplit_testbed::run::{Run, Runnable, Summary, Verdict};
 use netsplit_testbed::scenario::{Scenario, Source};
 use netsplit_testbed::world::runtime::{Backend, Runtime};
-use netsplit_testbed::world::{Observer, World};
+use netsplit_testbed::world::{Inspector, World};
 
 /// A small system of each mode with all its kinds of writes, and one of its replicas.
 const SYSTEMS: [(&str, &str); 8] = [
@@ -186,10 +186,10 @@ fn writes_stop_waiting_for_a_removed_replica() {
 }
 
 /// Successful writes of a run of Raft, in the order of their acknowledgement, with their indexes.
-fn raft_writes(text: &str, observer: &mut dyn Observer<Raft>) -> Vec<(Time, u64)> {
+fn raft_writes(text: &str, observer: &mut dyn Inspector<Raft>) -> Vec<(Time, u64)> {
     let scenario = Scenario::<Raft>::read(&source(text)).expect("the scenario is valid");
     let world = World::new(&scenario, 0, Runtime::plain()).without_checks();
-    let result = world.observed_by(observer).run();
+    let result = world.inspected_by(observer).run();
     let written = result.history.operations().iter().filter_map(|it| {
         let raft::Response::Store(kv::Response::Written(revision)) = it.response()? else {
             return None;
@@ -204,7 +204,7 @@ fn raft_writes(text: &str, observer: &mut dyn Observer<Raft>) -> Vec<(Time, u64)
 #[derive(Default)]
 struct Appends(BTreeMap<(u64, NodeId), Time>);
 
-impl Observer<Raft> for Appends {
+impl Inspector<Raft> for Appends {
     fn on_input(&mut self, at: Time, server: NodeId, _: &raft::Server, input: &Input<Raft>) {
         if let Input::Delivered(_, raft::Message::Append { prev, entries, .. }) = input {
             for index in (prev.index.0 + 1..).take(entries.len()) {
@@ -302,7 +302,7 @@ struct Records {
     stored: BTreeMap<(Key, NodeId), Vec<(Time, Stamp)>>,
 }
 
-impl Observer<ZoneSync> for Records {
+impl Inspector<ZoneSync> for Records {
     fn on_input(&mut self, at: Time, node: NodeId, _: &zone_sync::Node, input: &Input<ZoneSync>) {
         match input {
             Input::Delivered(_, zone_sync::Message::Request { request, .. }) => {
@@ -339,7 +339,7 @@ fn compare_with_frames(text: &str) -> (usize, usize) {
     let scenario = Scenario::<ZoneSync>::read(&source(text)).expect("the scenario is valid");
     let (it, mut records) = (unchecked(text, Span::ZERO), Records::default());
     let world = World::new(&scenario, 0, Runtime::plain()).without_checks();
-    let result = world.observed_by(&mut records).run();
+    let result = world.inspected_by(&mut records).run();
     let stamps = result
         .history
         .operations()
@@ -456,7 +456,7 @@ struct Work {
     bytes: u64,
 }
 
-impl Observer<Raft> for Work {
+impl Inspector<Raft> for Work {
     fn on_input(&mut self, now: Time, server: NodeId, _: &raft::Server, input: &Input<Raft>) {
         if now >= at(2_000) && matches!(input, Input::Delivered(..)) {
             *self.messages.entry(server).or_default() += 1;

@@ -1,10 +1,13 @@
 //! The effects of a process, in order. [`crate::process`] describes their classes.
 
+use std::any::Any;
+use std::cell::RefCell;
 use std::fmt::{self, Display};
 use std::hash::{Hash, Hasher};
 use std::iter;
 use std::mem::{self, ManuallyDrop};
 use std::panic::Location;
+use std::rc::Rc;
 
 use crate::process::{Outcome, Protocol};
 use crate::{FlushId, Host, NodeId, OpId, SpanRange, StreamId, StreamIds};
@@ -90,6 +93,7 @@ pub struct Outbox<P: Protocol> {
     client_count: u32,
     host: Host,
     sources: Option<Vec<EffectSource>>,
+    shared: Option<Rc<dyn Any>>,
 }
 
 // A derive would ask for `P: Eq` and `P: Hash`, from which nothing follows for messages.
@@ -119,6 +123,7 @@ impl<P: Protocol> Default for Outbox<P> {
             client_count: 0,
             host: Host::default(),
             sources: None,
+            shared: None,
         }
     }
 }
@@ -348,6 +353,24 @@ impl<P: Protocol> Outbox<P> {
     /// The machine of the process. A world sets it before each boot and step, if [`Mode::HOSTS_PROGRAMS`](crate::Mode::HOSTS_PROGRAMS).
     pub fn host(&mut self) -> &mut Host {
         &mut self.host
+    }
+
+    /// State that the processes of the run share, if it has this type. Only modes that host other code have any.
+    #[doc(hidden)]
+    pub fn shared<T: 'static>(&self) -> Option<Rc<RefCell<T>>> {
+        self.shared_any()?.downcast().ok()
+    }
+
+    /// The same of any type.
+    #[doc(hidden)]
+    pub fn shared_any(&self) -> Option<Rc<dyn Any>> {
+        self.shared.clone()
+    }
+
+    /// Sets that state, which is a `RefCell`. A world does so before the first boot.
+    #[doc(hidden)]
+    pub fn share(&mut self, state: Option<Rc<dyn Any>>) {
+        self.shared = state;
     }
 }
 

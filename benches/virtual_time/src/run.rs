@@ -4,7 +4,7 @@ use netsplit::{Effect, Kinds, Mode, NodeId, Outcome, Size, Span, Time};
 use netsplit_testbed::run::{Run, Verdict, percentile};
 use netsplit_testbed::scenario::{Scenario, Source};
 use netsplit_testbed::world::runtime::Runtime;
-use netsplit_testbed::world::{Observer, RunResult, Traffic, World};
+use netsplit_testbed::world::{Inspector, RunResult, Traffic, World};
 
 /// Reads a scenario.
 pub(crate) fn read<M: Mode>(text: String) -> Scenario<M> {
@@ -16,9 +16,9 @@ pub(crate) fn read<M: Mode>(text: String) -> Scenario<M> {
 pub(crate) fn run<M: Mode>(
     scenario: &Scenario<M>,
     seed: u64,
-    observer: &mut dyn Observer<M>,
+    observer: &mut dyn Inspector<M>,
 ) -> RunResult<M> {
-    let world = World::new(scenario, seed, Runtime::plain()).observed_by(observer);
+    let world = World::new(scenario, seed, Runtime::plain()).inspected_by(observer);
     let result = world.without_checks().run();
     assert_eq!(result.violations, [], "{}", scenario.source.text);
     result
@@ -27,7 +27,7 @@ pub(crate) fn run<M: Mode>(
 /// Observer that records nothing.
 pub(crate) struct NoObserver;
 
-impl<M: Mode> Observer<M> for NoObserver {}
+impl<M: Mode> Inspector<M> for NoObserver {}
 
 /// Observer that records the events of servers.
 pub(crate) struct EventRecorder<M: Mode> {
@@ -48,7 +48,7 @@ impl<M: Mode> EventRecorder<M> {
     }
 }
 
-impl<M: Mode> Observer<M> for EventRecorder<M> {
+impl<M: Mode> Inspector<M> for EventRecorder<M> {
     fn on_effect(&mut self, at: Time, _: NodeId, effect: &Effect<M>) {
         if let Effect::Note(event) = effect {
             self.events.push((at, event.clone()));

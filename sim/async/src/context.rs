@@ -31,6 +31,8 @@ pub(crate) struct Context {
     pub(crate) members: RefCell<Option<Rc<Members>>>,
     pub(crate) me: NodeId,
     pub(crate) hosts: Rc<Hosts>,
+    /// State that the processes of the run share.
+    pub(crate) shared: Option<Rc<dyn Any>>,
     /// The `Operations` of a server, until it takes them.
     pub(crate) operations: RefCell<Option<Box<dyn Any>>>,
 }

@@ -90,6 +90,7 @@ impl<S: Service> Process for AsyncProcess<S> {
             members: RefCell::default(),
             me,
             hosts: Rc::new(Hosts::new(&S::classes(&config.options), &config.servers)),
+            shared: out.shared_any(),
             operations: RefCell::default(),
         });
         let mut entry = Entry::new(&context);

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use netsplit_format::{migrate, schema_docs::SchemaDocs};
-use netsplit_sim::Source;
+use netsplit_testbed::Source;
 use netsplit_testbed::scenario::ScenarioError;
 use netsplit_testbed::scenario::document::Document;
 use netsplit_testbed::world::fault::{Facility, FaultKind, KINDS, kinds};

@@ -420,7 +420,7 @@ fn final_reads_wait_for_their_delay() {
 fn bench_is_refused_with_exit_code_3() {
     let mode = Madsim::new(Store);
     assert!(
-        mode.refuses_bench()
+        <dyn AnyMode>::refuses_bench(&mode)
             .is_some_and(|reason| reason.contains("no processor time"))
     );
     for words in [&["store", "bench"][..], &["store", "bench", "store"]] {

@@ -1,9 +1,8 @@
 //! The mode as the command line sees it.
 
-use netsplit::{BenchProfile, Mode, OpKind};
 use netsplit_testbed::generate::{BlackBox, Overrides};
 use netsplit_testbed::run::Runnable;
-use netsplit_testbed::scenario::ScenarioError;
+use netsplit_testbed::scenario::{ModeInfo, ScenarioError, Sections};
 use netsplit_testbed::{AnyMode, Source};
 use serde_json::{Map, Value, json};
 
@@ -15,16 +14,15 @@ use crate::sweep;
 pub(crate) struct Programs;
 
 impl AnyMode for Programs {
-    fn name(&self) -> &'static str {
-        Maelstrom::NAME
-    }
-
-    fn about(&self) -> &'static str {
-        Maelstrom::ABOUT
+    fn info(&self) -> ModeInfo {
+        let mut info = ModeInfo::of::<Maelstrom>();
+        info.refuses_bench = Some("the steps of a program take no simulated time");
+        (info.amend_schema, info.amend_description) = (amend_schema, amend_description);
+        info
     }
 
     fn read(&self, source: &Source) -> Result<Box<dyn Runnable>, ScenarioError> {
-        Ok(Box::new(ProgramScenario::read(source)?))
+        Ok(ProgramScenario::read(source)?.runnable())
     }
 
     fn draw(&self, seed: u64, bug: Option<&str>) -> Result<Source, ScenarioError> {
@@ -53,77 +51,53 @@ impl AnyMode for Programs {
     ) -> Result<Source, ScenarioError> {
         self.draw_with(seed, overrides)
     }
+}
 
-    fn goals(&self) -> Vec<(&'static str, usize)> {
-        Vec::new()
-    }
-
-    fn load(&self) -> &'static BenchProfile {
-        Maelstrom.load()
-    }
-
-    fn refuses_bench(&self) -> Option<&'static str> {
-        Some("the steps of a program take no simulated time")
-    }
-
-    fn operations(&self) -> Vec<(&'static str, OpKind)> {
-        Maelstrom.operations()
-    }
-
-    fn mistakes(&self) -> Vec<&'static str> {
-        Vec::new()
-    }
-
-    /// The schema has the types of the default values, and some options may be written in other ways too.
-    fn schema(&self) -> Map<String, Value> {
-        let mut schema = Maelstrom.schema();
-        let words = json!({ "type": ["array", "string"], "items": { "type": "string" } });
-        for (key, kind) in [
-            ("command", words.clone()),
-            ("consistency_models", words.clone()),
-            ("survives", words),
-            ("workload", json!({ "enum": Workload::NAMES })),
-            ("topology", json!({ "enum": Topology::NAMES })),
-            (
-                "availability",
-                json!({ "type": ["number", "string"], "minimum": 0, "maximum": 1, "pattern": "^total$" }),
-            ),
-        ] {
-            let option = schema
-                .get_mut("Options")
-                .and_then(|it| it["properties"][key].as_object_mut());
-            if let (Some(option), Value::Object(kind)) = (option, kind) {
-                option.retain(|key, _| key == "description" || key == "default");
-                option.extend(kind);
-            }
+/// The schema has the types of the default values, and some options may be written in other ways too.
+fn amend_schema(schema: &mut Map<String, Value>) {
+    let words = json!({ "type": ["array", "string"], "items": { "type": "string" } });
+    for (key, kind) in [
+        ("command", words.clone()),
+        ("consistency_models", words.clone()),
+        ("survives", words),
+        ("workload", json!({ "enum": Workload::NAMES })),
+        ("topology", json!({ "enum": Topology::NAMES })),
+        (
+            "availability",
+            json!({ "type": ["number", "string"], "minimum": 0, "maximum": 1, "pattern": "^total$" }),
+        ),
+    ] {
+        let option = schema
+            .get_mut("Options")
+            .and_then(|it| it["properties"][key].as_object_mut());
+        if let (Some(option), Value::Object(kind)) = (option, kind) {
+            option.retain(|key, _| key == "description" || key == "default");
+            option.extend(kind);
         }
-        schema
     }
+}
 
-    fn describe(&self) -> Vec<(&'static str, Vec<String>)> {
-        let words = |words: &[&str]| words.iter().map(|word| (*word).to_owned()).collect();
-        let (usual, others) = sweep::fault_names();
-        let mut sections = Maelstrom.describe();
-        for (heading, lines) in &mut sections {
-            match *heading {
-                "survives" => {
-                    *lines = vec![
-                        format!("in sweeps: {}", usual.join(", ")),
-                        format!("if the option `survives` names them: {}", others.join(", ")),
-                    ]
-                }
-                "messages" => {
-                    *lines = words(&[
-                        "request: From a client.",
-                        "reply: To a client.",
-                        "peer: From one node to another.",
-                    ])
-                }
-                _ => {}
+fn amend_description(sections: &mut Sections) {
+    let words = |words: &[&str]| words.iter().map(|word| (*word).to_owned()).collect();
+    let (usual, others) = sweep::fault_names();
+    for (heading, lines) in &mut *sections {
+        match *heading {
+            "survives" => {
+                *lines = vec![
+                    format!("in sweeps: {}", usual.join(", ")),
+                    format!("if the option `survives` names them: {}", others.join(", ")),
+                ]
             }
+            "messages" => {
+                *lines = words(&[
+                    "request: From a client.",
+                    "reply: To a client.",
+                    "peer: From one node to another.",
+                ])
+            }
+            _ => {}
         }
-        sections.push(("workloads", words(Workload::NAMES)));
-        sections.push(("faults that are refused", words(REFUSED_FAULTS)));
-        sections
     }
+    sections.push(("workloads", words(Workload::NAMES)));
+    sections.push(("faults that are refused", words(REFUSED_FAULTS)));
 }

@@ -19,7 +19,7 @@ use crate::names::Workload;
 use crate::operation::{
     Batches, COMMIT, Call, Commit, Request, Response, highest_offsets, offsets_field,
 };
-use crate::session::{self, Session, Shared};
+use crate::session::{Session, Shared};
 use crate::{edn, reply};
 
 const TIMEOUT: Span = Span::secs(5);
@@ -348,7 +348,7 @@ impl Process for Client {
         _: &[Result<Formatted, Damage>],
         out: &mut Outbox<Maelstrom>,
     ) -> Client {
-        let shared = session::current().expect("a run has a session");
+        let shared: Shared = out.shared().expect("a run has a session");
         let mut client = Client {
             session: shared.clone(),
             workload: config.options.workload,

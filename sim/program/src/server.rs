@@ -21,7 +21,7 @@ use crate::mode::{Formatted, Maelstrom, Timer, node_id};
 use crate::names::Workload;
 use crate::output::{Lines, Log, each_line, trace_exchange};
 use crate::reply;
-use crate::session::{self, Session, Shared};
+use crate::session::{Session, Shared};
 use crate::text::printable;
 use crate::topology::node_list;
 
@@ -346,7 +346,7 @@ impl Process for Server {
         disk: &[Result<Formatted, Damage>],
         out: &mut Outbox<Maelstrom>,
     ) -> Server {
-        let shared = session::current().expect("a run has a session");
+        let shared: Shared = out.shared().expect("a run has a session");
         let mut server = Server {
             config: config.clone(),
             session: shared.clone(),

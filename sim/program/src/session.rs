@@ -1,6 +1,4 @@
 //! What the processes of one run share: Maelstrom's side of the test, and what the nodes leave behind when they crash.
-//!
-//! A run executes on one thread, since its programs obey no other. So each process finds the session in a variable of that thread.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -28,23 +26,6 @@ const BYTES_PER_MESSAGE: usize = 4096;
 
 pub(crate) type Shared = Rc<RefCell<Session>>;
 
-thread_local! {
-    static CURRENT: RefCell<Option<Shared>> = const { RefCell::new(None) };
-}
-
-/// The session of the run on this thread.
-pub(crate) fn current() -> Option<Shared> {
-    CURRENT.with_borrow(Clone::clone)
-}
-
-/// Does some work with this as the current session.
-pub(crate) fn within<T>(session: &Shared, work: impl FnOnce() -> T) -> T {
-    let outer = CURRENT.replace(Some(session.clone()));
-    let result = work();
-    CURRENT.set(outer);
-    result
-}
-
 /// The constants of a run.
 #[derive(Clone)]
 pub(crate) struct Setting {
@@ -65,8 +46,10 @@ pub(crate) struct Recording {
     pub(crate) logs: BTreeMap<u32, Vec<u8>>,
     /// Why operations did not succeed, as EDN.
     pub(crate) errors: BTreeMap<OpId, String>,
-    /// The text of the history, and the outcomes in it.
-    pub(crate) history: Option<(String, Vec<(&'static str, Outcomes)>)>,
+    /// The text of the history.
+    pub(crate) history: String,
+    pub(crate) outcomes: Vec<(&'static str, Outcomes)>,
+    /// `None` if the run is not to be judged.
     pub(crate) findings: Option<Findings>,
 }
 

@@ -2,16 +2,15 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
-use std::sync::{Mutex, PoisonError};
 
 use netsplit::{NodeId, Span, SpanRange, Violation};
 use netsplit_supervisor::{Guest, Report};
 use netsplit_testbed::run::Run;
 use netsplit_testbed::run::executed::Executed;
+use netsplit_testbed::scenario::Setup;
 use netsplit_testbed::world::RECOVERS;
 use netsplit_testbed::world::latency::Latency;
-use netsplit_testbed::world::network::NetworkSetup;
-use tracing::dispatcher::{Dispatch, with_default};
+use netsplit_testbed::world::runtime::Backend;
 
 use crate::checks::OPERATIONS_SUCCEED;
 use crate::invariants::{ANSWERS_INIT, KEEPS_RUNNING, NO_ENDLESS_LOOP};
@@ -31,15 +30,15 @@ const START_COST: u64 = 10_000;
 
 const NOT_REPEATABLE: &str = "a thread ran for long without a system call and was interrupted in real time, so this seed may not repeat";
 
-const DIFFERS: &str = "NOT DETERMINISTIC: a second run of this seed took another course. Usual causes are the instruction `rdrand` in a \
-    library, a thread that spins, and a file of this machine that has changed";
-
 /// Violations by a program that has ended, and by one that has not done its work. Both modes use these names.
 const ENDS: [&str; 2] = [KEEPS_RUNNING, NO_ENDLESS_LOOP];
 const STALLS: [&str; 4] = [ANSWERS_INIT, RECOVERS, OPERATIONS_SUCCEED, "availability"];
 
-/// Gives the links that have no latency [`LEAST_LATENCY`].
-pub(crate) fn give_latency(network: &mut NetworkSetup) {
+/// Fits a scenario to its programs, which `programs` describes. Their runs stay on the thread that asks for them, since a program obeys
+/// only one. Links that have no latency get [`LEAST_LATENCY`].
+pub(crate) fn prepare(setup: &mut Setup, programs: String) {
+    (setup.backend, setup.program) = (Some(Backend::Inline), Some(programs));
+    let network = &mut setup.network;
     let between = network.between.iter_mut().map(|it| &mut it.2);
     for latency in between.chain([&mut network.latency, &mut network.client_latency]) {
         if latency.max() == Span::ZERO {
@@ -48,7 +47,8 @@ pub(crate) fn give_latency(network: &mut NetworkSetup) {
     }
 }
 
-pub(crate) fn weighted_events(run: &Run, servers: usize) -> u64 {
+/// [`Run::cost`] of a run with these gauges.
+pub(crate) fn cost(run: &Run, servers: usize) -> u64 {
     let gauges = run.gauges.iter().flat_map(|it| &it.1);
     let stops: u64 = gauges.filter(|it| it.0 == STOPS).map(|it| it.1).sum();
     EVENT_COST * run.events + STOP_COST * stops + START_COST * servers as u64
@@ -118,11 +118,11 @@ impl Reports {
     pub(crate) fn qualify(&self, run: &mut Run, trouble: Option<&str>, is_repeatable: bool) {
         run.executed = Executed::of(&self.code_files);
         if let Some(trouble) = trouble {
-            make_unknown(run, trouble.to_owned());
+            run.make_unknown(trouble.to_owned());
         } else if !run.violations.is_empty()
             && let Some(excuse) = self.excuse(run)
         {
-            acquit(run, &excuse);
+            run.acquit(&excuse);
         }
         let mut causes = String::new();
         if !self.unsupported_calls.is_empty() {
@@ -137,38 +137,5 @@ impl Reports {
                 .extend(trouble.is_none().then(|| NOT_REPEATABLE.to_owned()));
         }
         (run.violations.iter_mut()).for_each(|violation| violation.evidence += &causes);
-    }
-}
-
-fn make_unknown(run: &mut Run, reason: String) {
-    run.violations.clear();
-    run.cause.clear();
-    (run.unknown, run.missed) = (vec![reason], 0);
-}
-
-/// Turns the violations of a run into a reason for UNKNOWN, which still shows them.
-fn acquit(run: &mut Run, reason: &str) {
-    let violations = joined(&run.violations, "\n  ");
-    make_unknown(
-        run,
-        format!("{reason}. So this does not count:\n  {violations}"),
-    );
-}
-
-/// Makes a failure UNKNOWN unless a second run takes the same course. That run is in no trace.
-pub(crate) fn confirm(run: &mut Run, again: impl FnOnce() -> Run) {
-    /// The digests of the failures that have been confirmed. Reports repeat a run several times, to show it.
-    static CONFIRMED: Mutex<BTreeSet<u64>> = Mutex::new(BTreeSet::new());
-    let confirmed = || CONFIRMED.lock().unwrap_or_else(PoisonError::into_inner);
-    if run.violations.is_empty() || confirmed().contains(&run.digest) {
-        return;
-    }
-    let again = with_default(&Dispatch::none(), again);
-    if again.digest == run.digest && !again.violations.is_empty() {
-        confirmed().insert(run.digest);
-    } else {
-        let why = again.unknown.get(again.missed);
-        let why = why.map_or_else(String::new, |it| format!(". The second is UNKNOWN: {it}"));
-        acquit(run, &format!("{DIFFERS}{why}"));
     }
 }

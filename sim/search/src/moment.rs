@@ -7,8 +7,8 @@ use std::cmp::Reverse;
 use std::ops::ControlFlow;
 
 use netsplit::{SortedMap, Span, Time};
-use netsplit_testbed::run::{Run, Runnable};
-use netsplit_testbed::world::probe::{Fork, Probe};
+use netsplit_testbed::run::{Run, RunOptions, Runnable, Stop};
+use netsplit_testbed::world::probe::Probe;
 
 use super::{IsInterrupted, in_order_until};
 
@@ -115,7 +115,7 @@ fn horizon(scenario: &dyn Runnable, run: &Run) -> Option<Time> {
 /// Default budget of runs, for continuations that have about so many events.
 pub fn usual_runs(scenario: &dyn Runnable, run: &Run, last_step: u64) -> u64 {
     let events = horizon(scenario, run).map_or(run.events, |_| last_step + last_step / 8);
-    let weight = (scenario.weighted_events(run) / run.events.max(1)).max(1);
+    let weight = (run.cost / run.events.max(1)).max(1);
     (EVENTS / (events * weight).max(1)).clamp(*RUNS.start(), *RUNS.end())
 }
 
@@ -150,10 +150,16 @@ impl Search<'_> {
         let (drops_faults, until) = (curve.drops_faults, horizon(self.scenario, self.run));
         let broken = self.run.violations.first().map(|it| it.broken);
         let fails = |variant: usize| {
-            let (mut probe, mut fork) = (Probe::default(), Fork::new(step, variant as u64 + 1));
-            fork.drops_faults = drops_faults;
-            (probe.fork, probe.until) = (Some(fork), until);
-            let run = probe.during(|| self.scenario.run_unconfirmed(self.run.seed));
+            let (mut options, mut probe) = (RunOptions::default(), Probe::default());
+            probe.until = until;
+            options.probe = Some(probe);
+            let mut simulation = self.scenario.start(self.run.seed, options);
+            simulation.advance(Stop::Step(step));
+            simulation.vary(variant as u64 + 1);
+            if drops_faults {
+                simulation.drop_later_faults();
+            }
+            let run = simulation.finish();
             run.violations.iter().any(|it| Some(it.broken) == broken)
         };
         let (mut done, mut failed) = (0, 0);

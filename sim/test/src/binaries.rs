@@ -10,8 +10,8 @@ use toml::Table;
 
 use crate::bridge::Bridge;
 use crate::node::Node;
-use crate::plan::GUARANTEES;
-use crate::service::{Options, PLAIN};
+use crate::plan::{GUARANTEES, TestMode};
+use crate::service::PLAIN;
 use crate::sim::Sim;
 
 /// What sweeps of binaries inject, as scenario files and as the option `survives` name it.
@@ -88,8 +88,9 @@ pub(crate) fn options(class: &Table, excluded_faults: &[&str]) -> Table {
     ])
 }
 
-pub(crate) fn engine(options: Options) -> Box<dyn AnyMode> {
-    let start = move |start| Box::new(Bridge::start(start, options.clone())) as _;
+/// The mode `system`, with the code of a test as its clients.
+pub(crate) fn system(mode: TestMode) -> Box<dyn AnyMode> {
+    let start = move |start| Box::new(Bridge::start(start, mode.clone())) as _;
     Box::new(netsplit_program::driver::system_with(start))
 }
 

@@ -2,8 +2,10 @@
 //!
 //! Both sides get room for more bytes as soon as these have passed, so such a connection has no back pressure.
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, VecDeque};
 use std::net::{Ipv4Addr, SocketAddrV4};
+use std::rc::Rc;
 use std::sync::Arc;
 
 use netsplit::{
@@ -15,7 +17,8 @@ use netsplit_program::driver::{
     Arrival, ConnectionId, Departure, Driver, DriverInput, DriverOutput, DriverStart, Segment,
 };
 
-use crate::service::{Options, Planned};
+use crate::plan::TestMode;
+use crate::service::{Planned, TestRun};
 
 /// Time until a writer gets room again. With none, one that writes without end would stop the clock.
 const ROOM_DELAY: Span = Span::micros(100);
@@ -38,9 +41,10 @@ pub(crate) struct Bridge {
 }
 
 impl Bridge {
-    pub(crate) fn start(start: DriverStart, options: Options) -> Bridge {
+    pub(crate) fn start(start: DriverStart, mode: TestMode) -> Bridge {
         let (clients, servers): (Vec<_>, _) = start.addresses.keys().partition(|it| it.is_client());
-        let mut out = Outbox::new();
+        let (mut out, options, orders) = (Outbox::new(), mode.service_options(), start.orders);
+        out.share(Some(Rc::new(RefCell::new(TestRun { mode, orders }))));
         (*out.boot_seed(), *out.client_count()) = (start.seed, clients.len() as u32);
         *out.stream_ids() = StreamIds::new(start.me);
         let (config, life) = (

@@ -9,12 +9,13 @@ use netsplit::{Span, SpanRange};
 use netsplit_async::hosts;
 use netsplit_async::time::{Instant, sleep, timeout, timeout_at};
 use netsplit_report::diagnostic;
-use netsplit_testbed::world::director::{self, Order, Orders};
+use netsplit_testbed::world::director::{Order, Orders};
 use netsplit_testbed::world::fault::FaultSpec;
 use netsplit_testbed::{AnyMode, Source};
 use toml::{Table, Value};
 
-use crate::plan::Registered;
+use crate::plan::TestMode;
+use crate::service::TestRun;
 
 /// The time that servers have for their start before the test begins.
 const HEAD_START: Duration = Duration::from_millis(100);
@@ -91,12 +92,12 @@ pub struct Fault {
 impl Fault {
     /// Ends this fault, and no other.
     pub fn heal(&self) {
-        self.orders.borrow_mut().push(Order::End(self.index));
+        self.orders.push(Order::End(self.index));
     }
 }
 
 struct State {
-    registered: Registered,
+    mode: TestMode,
     servers: Vec<String>,
     orders: Orders,
     /// The number of faults so far.
@@ -112,11 +113,9 @@ struct State {
 pub struct Control(Rc<State>);
 
 impl Control {
-    pub(crate) fn attach(registered: Registered, servers: Vec<String>) -> Control {
-        let orders = Orders::default();
-        director::attach(orders.clone());
+    pub(crate) fn new(TestRun { mode, orders }: TestRun, servers: Vec<String>) -> Control {
         Control(Rc::new(State {
-            registered,
+            mode,
             servers,
             orders,
             count: Cell::new(0),
@@ -126,7 +125,7 @@ impl Control {
 
     /// Runs the code of the test, and ends the run.
     pub(crate) async fn run_test(self) {
-        let plan = self.0.registered.plan.clone();
+        let plan = self.0.mode.plan.clone();
         let Some(body) = &plan.body else { return };
         sleep(HEAD_START).await;
         match timeout(plan.time_limit(), body(self.clone())).await {
@@ -142,7 +141,7 @@ impl Control {
         } else {
             Order::Finish
         };
-        self.0.orders.borrow_mut().push(last);
+        self.0.orders.push(last);
     }
 
     /// The names of all servers.
@@ -175,13 +174,8 @@ impl Control {
 
     fn read(&self, mut fault: Table) -> Result<FaultSpec, String> {
         fault.insert("at".to_owned(), "0s".into());
-        let text = self
-            .0
-            .registered
-            .script()
-            .with_faults(vec![fault])
-            .write("");
-        let scenario = self.0.registered.read(&Source::new("the fault", text));
+        let text = self.0.mode.script().with_faults(vec![fault]).write("");
+        let scenario = self.0.mode.read(&Source::new("the fault", text));
         let scenario = scenario.map_err(|error| diagnostic::plain(&error))?;
         let spec = scenario.fault_specs().first().cloned();
         spec.ok_or_else(|| "this is no fault".to_owned())
@@ -210,7 +204,7 @@ impl Control {
             active,
             ..
         } = &*self.0;
-        orders.borrow_mut().push(Order::Strike(spec));
+        orders.push(Order::Strike(spec));
         let (orders, index) = (orders.clone(), count.replace(count.get() + 1));
         let fault = Fault { orders, index };
         active.borrow_mut().push(fault.clone());

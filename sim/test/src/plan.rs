@@ -1,26 +1,21 @@
 //! The code of a test, and the mode by which the engine finds it.
-//!
-//! A scenario is text, so it names its plan by a number under `[options]`. That is added when a scenario is read: files have none.
 
-use std::collections::BTreeMap;
 use std::pin::Pin;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
-use netsplit::{BenchProfile, OpKind};
 use netsplit_async::Async;
 use netsplit_testbed::generate::{Fitted, Overrides};
 use netsplit_testbed::run::Runnable;
-use netsplit_testbed::scenario::ScenarioError;
 use netsplit_testbed::scenario::document::{Document, merge};
+use netsplit_testbed::scenario::{ModeInfo, Scenario, ScenarioError};
 use netsplit_testbed::{AnyMode, Source};
-use serde_json::Map;
 use toml::{Table, Value};
 
 use crate::control::Control;
 use crate::kv::KvClients;
 use crate::node::Node;
-use crate::service::{Options, Planned};
+use crate::service::{Options, Planned, TestRun};
 
 /// What the clients of binaries check.
 pub(crate) const GUARANTEES: [&str; 2] = ["linearizable", "durable"];
@@ -90,43 +85,13 @@ impl Plan {
     }
 }
 
-static PLANS: Mutex<BTreeMap<u32, Arc<Plan>>> = Mutex::new(BTreeMap::new());
-
-fn plans() -> MutexGuard<'static, BTreeMap<u32, Arc<Plan>>> {
-    PLANS.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-/// A plan that runs can find.
+/// A plan as a mode. The options of its scenarios follow from the plan, and are added when one is read: files have none.
 #[derive(Clone)]
-pub(crate) struct Registered {
-    number: u32,
+pub(crate) struct TestMode {
     pub(crate) plan: Arc<Plan>,
 }
 
-/// Keeps a plan registered.
-pub(crate) struct Registration(pub(crate) Registered);
-
-impl Registration {
-    pub(crate) fn of(plan: Plan) -> Registration {
-        let (plan, mut all) = (Arc::new(plan), plans());
-        let number = all.last_key_value().map_or(0, |it| it.0 + 1);
-        all.insert(number, plan.clone());
-        Registration(Registered { number, plan })
-    }
-}
-
-impl Drop for Registration {
-    fn drop(&mut self) {
-        plans().remove(&self.0.number);
-    }
-}
-
-impl Registered {
-    pub(crate) fn find(number: u32) -> Option<Registered> {
-        let plan = plans().get(&number)?.clone();
-        Some(Registered { number, plan })
-    }
-
+impl TestMode {
     /// The scenario of a test whose code injects the faults.
     pub(crate) fn script(&self) -> Document {
         let Plan {
@@ -173,9 +138,8 @@ impl Registered {
         document
     }
 
-    fn service_options(&self) -> Options {
+    pub(crate) fn service_options(&self) -> Options {
         Options {
-            plan: self.number,
             classes: self.plan.classes.clone(),
             membership_ms: (self.plan.membership).map_or(0, |it| it.as_millis().max(1) as u64),
             has_clients: self.plan.clients.is_some(),
@@ -198,16 +162,17 @@ impl Registered {
         Table::try_from(self.service_options()).unwrap_or_default()
     }
 
-    fn engine(&self) -> Box<dyn AnyMode> {
+    /// The mode `system`, if the servers are binaries.
+    fn system(&self) -> Option<Box<dyn AnyMode>> {
         #[cfg(feature = "binaries")]
         if self.plan.binaries.is_some() {
-            return crate::binaries::engine(self.service_options());
+            return Some(crate::binaries::system(self.clone()));
         }
-        Box::new(Async::new(Planned))
+        None
     }
 
     /// The mode `system` varies a file.
-    fn draw_for_binaries(&self, seed: u64) -> Result<Source, ScenarioError> {
+    fn draw_for_binaries(&self, system: &dyn AnyMode, seed: u64) -> Result<Source, ScenarioError> {
         let mut file = self
             .script()
             .with(&["duration"], Some(BINARIES_DURATION.into()));
@@ -222,7 +187,7 @@ impl Registered {
             "file = 'the test'".to_owned(),
             format!("text = {}", Value::from(text)),
         ];
-        self.engine().draw_with(
+        system.draw_with(
             seed,
             Overrides {
                 options: &options,
@@ -232,13 +197,10 @@ impl Registered {
     }
 }
 
-impl AnyMode for Registered {
-    fn name(&self) -> &'static str {
-        self.engine().name()
-    }
-
-    fn about(&self) -> &'static str {
-        self.engine().about()
+impl AnyMode for TestMode {
+    fn info(&self) -> ModeInfo {
+        let system = self.system();
+        system.map_or_else(ModeInfo::of::<Async<Planned>>, |system| system.info())
     }
 
     fn read(&self, source: &Source) -> Result<Box<dyn Runnable>, ScenarioError> {
@@ -256,7 +218,15 @@ impl AnyMode for Registered {
                 .with(&["options"], Some(self.options().into()))
                 .write(""),
         };
-        self.engine().read(&Source::new(source.path.clone(), text))
+        let (source, mode) = (Source::new(source.path.clone(), text), self.clone());
+        if let Some(system) = self.system() {
+            return system.read(&source);
+        }
+        let scenario = Scenario::<Async<Planned>>::read(&source)?;
+        Ok(scenario.with_sessions(move |_, _, options| TestRun {
+            mode: mode.clone(),
+            orders: options.orders(),
+        }))
     }
 
     fn draw(&self, seed: u64, bug: Option<&str>) -> Result<Source, ScenarioError> {
@@ -267,8 +237,8 @@ impl AnyMode for Registered {
             .map_or(&["get"][..], KvClients::operations);
         let lines = (self.options().into_iter()).map(|(key, value)| format!("{key} = {value}"));
         let options = &Vec::from_iter(lines);
-        let source = match plan.binaries {
-            Some(_) => self.draw_for_binaries(seed)?,
+        let source = match self.system() {
+            Some(system) => self.draw_for_binaries(&*system, seed)?,
             None => Fitted::of::<Async<Planned>>(&plan.nodes().to_string())
                 .with_operations(operations)
                 .without_faults(&plan.excluded_faults)
@@ -277,29 +247,5 @@ impl AnyMode for Registered {
         let mut document = Document::read(&source)?.with(&["options"], None);
         apply(&mut document, plan.settings.0.clone());
         Ok(Source::new(source.path, document.write("")))
-    }
-
-    fn goals(&self) -> Vec<(&'static str, usize)> {
-        Vec::new()
-    }
-
-    fn load(&self) -> &'static BenchProfile {
-        self.engine().load()
-    }
-
-    fn operations(&self) -> Vec<(&'static str, OpKind)> {
-        self.engine().operations()
-    }
-
-    fn mistakes(&self) -> Vec<&'static str> {
-        Vec::new()
-    }
-
-    fn schema(&self) -> Map<String, serde_json::Value> {
-        self.engine().schema()
-    }
-
-    fn describe(&self) -> Vec<(&'static str, Vec<String>)> {
-        self.engine().describe()
     }
 }

@@ -1,26 +1,43 @@
-//! The one service behind all tests. Its options say whose code it runs.
+//! The one service behind all tests. The session of a run says whose code it runs.
 
 use std::ops::RangeInclusive;
 
 use netsplit::{
     FaultModel, GeneratorConfig, Guarantee, Membership, Operation, Span, SpanRange, kv,
 };
-use netsplit_async::{Async, Class, Operations, Service, spawn};
+use netsplit_async::{Async, AsyncProcess, Class, Operations, Service, spawn};
 use netsplit_report::testing::SERVER_ERROR;
+use netsplit_testbed::run::Session;
 use netsplit_testbed::world::current_step;
+use netsplit_testbed::world::director::Orders;
 use serde::{Deserialize, Serialize};
 
 use crate::control::Control;
 use crate::node::Node;
-use crate::plan::Registered;
+use crate::plan::TestMode;
 
 pub(crate) struct Planned;
+
+/// What the processes of a run share.
+#[derive(Clone)]
+pub(crate) struct TestRun {
+    pub(crate) mode: TestMode,
+    pub(crate) orders: Orders,
+}
+
+impl Session<Async<Planned>> for TestRun {}
+
+impl TestRun {
+    /// The run of the process that runs now.
+    fn current() -> TestRun {
+        let shared = AsyncProcess::<Planned>::shared::<TestRun>();
+        shared.expect("a test runs in a session").borrow().clone()
+    }
+}
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Options {
-    /// The number under which the plan is registered.
-    pub(crate) plan: u32,
     pub(crate) classes: Vec<(String, u32)>,
     /// The bound for views; 0 if there are none.
     pub(crate) membership_ms: u64,
@@ -51,9 +68,9 @@ impl Service for Planned {
     type Options = Options;
 
     async fn server(node: netsplit_async::Node<Options>) {
-        let (registered, class) = (Registered::find(node.options.plan), node.class());
+        let (plan, class) = (TestRun::current().mode.plan, node.class());
         let index = node.options.classes.iter().position(|it| it.0 == class);
-        let Some(main) = (registered.as_ref()).and_then(|it| it.plan.servers.get(index?)) else {
+        let Some(main) = index.and_then(|index| plan.servers.get(index)) else {
             return;
         };
         let node = Node {
@@ -68,39 +85,28 @@ impl Service for Planned {
         }
     }
 
-    // The world takes a director only while it boots, and the future may be polled later.
-    fn client(
-        node: netsplit_async::Node<Options>,
-        mut operations: Operations<Planned>,
-    ) -> impl Future<Output = ()> + 'static {
-        let (registered, number) = (Registered::find(node.options.plan), node.id().number());
-        let runs_test = registered
-            .clone()
-            .filter(|it| it.plan.body.is_some() && number == 1);
-        let control = runs_test.map(|it| Control::attach(it, node.servers.clone()));
-        async move {
-            if let Some(control) = control {
-                assert!(
-                    node.restarts == 0,
-                    "a fault has restarted c1, on which the test runs"
-                );
-                spawn(control.run_test());
-            }
-            if let Some(Registered { plan, .. }) = &registered
-                && let Some(clients) = &plan.clients
-            {
-                let asked = match plan.binaries {
-                    Some(_) => node.servers.clone(),
-                    None => node.servers_of(&plan.classes[0].0),
-                };
-                return clients
-                    .serve((number, &asked), plan.patience(), operations)
-                    .await;
-            }
-            // The client of a test exists through a workload, which it need not do.
-            while let Some(operation) = operations.next().await {
-                operation.ok(kv::Response::Found(None, kv::Revision(0)));
-            }
+    async fn client(node: netsplit_async::Node<Options>, mut operations: Operations<Planned>) {
+        let (run, number) = (TestRun::current(), node.id().number());
+        let plan = run.mode.plan.clone();
+        if plan.body.is_some() && number == 1 {
+            assert!(
+                node.restarts == 0,
+                "a fault has restarted c1, on which the test runs"
+            );
+            spawn(Control::new(run, node.servers.clone()).run_test());
+        }
+        if let Some(clients) = &plan.clients {
+            let asked = match plan.binaries {
+                Some(_) => node.servers.clone(),
+                None => node.servers_of(&plan.classes[0].0),
+            };
+            return clients
+                .serve((number, &asked), plan.patience(), operations)
+                .await;
+        }
+        // The client of a test exists through a workload, which it need not do.
+        while let Some(operation) = operations.next().await {
+            operation.ok(kv::Response::Found(None, kv::Revision(0)));
         }
     }
 

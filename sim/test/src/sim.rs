@@ -13,7 +13,7 @@ use crate::control::Control;
 use crate::ending::Ending;
 use crate::kv::KvClients;
 use crate::node::Node;
-use crate::plan::{Plan, Registration, apply};
+use crate::plan::{Plan, TestMode, apply};
 use crate::service::PLAIN;
 
 /// The seeds of a test that names none.
@@ -239,8 +239,8 @@ impl Sim {
         if let Err(message) = self.plan.check() {
             panic!("{message}");
         }
-        let registration = Registration::of(self.plan);
-        let mode = &registration.0;
+        let plan = Arc::new(self.plan);
+        let mode = &TestMode { plan };
         let script = Source::new("the test", mode.script().write(""));
         let (written, generated) = (|_| Ok(script.clone()), |seed| mode.draw(seed, None));
         let trial = match mode.plan.body {

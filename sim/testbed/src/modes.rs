@@ -2,7 +2,7 @@
 
 pub mod schema;
 
-use netsplit::{BenchProfile, Config, Kinds, Mode, NodeClass, OpKind, RealBug};
+use netsplit::{BenchProfile, Config, Mode, NodeClass, OpKind, RealBug};
 use netsplit_format::{kind_docs, option_docs};
 use serde_json::{Map, Value};
 
@@ -10,21 +10,17 @@ use crate::generate::{self, BlackBox, Overrides};
 use crate::run::Runnable;
 use crate::scenario::schema::of_mode;
 use crate::scenario::{
-    ModeInfo, Scenario, ScenarioError, Source, USUAL_SERVERS, default_config, default_servers,
+    ModeInfo, Scenario, ScenarioError, Sections, Source, USUAL_SERVERS, default_config,
+    default_servers,
 };
 
 /// A mode as a trait object. Every [`Mode`] implements it.
 pub trait AnyMode: Sync {
+    /// Its constants, and what follows from its default options.
+    fn info(&self) -> ModeInfo;
     /// Name.
-    fn name(&self) -> &'static str;
-    /// Description in one sentence.
-    fn about(&self) -> &'static str;
-    /// Checks the constants that every scenario needs.
-    ///
-    /// # Errors
-    /// Names the constant that is wrong.
-    fn check_declaration(&self) -> Result<(), ScenarioError> {
-        Ok(())
+    fn name(&self) -> &'static str {
+        self.info().name
     }
     /// Reads a scenario of this mode.
     ///
@@ -83,51 +79,15 @@ pub trait AnyMode: Sync {
     fn left_out(&self, _overrides: Overrides) -> Vec<String> {
         Vec::new()
     }
-    /// A sentence for each value in the constants of the generator that the mode always refuses, so that no sweep tests it.
-    fn refused_choices(&self) -> Vec<String> {
-        Vec::new()
-    }
-    /// Kinds of events.
-    fn events(&self) -> &'static [&'static str] {
-        &[]
-    }
-    /// Coverage goals: names, and their numbers of steps.
-    fn goals(&self) -> Vec<(&'static str, usize)>;
-    /// Benchmark profile.
-    fn load(&self) -> &'static BenchProfile;
-    /// Reason why the mode cannot be benchmarked, if there is one.
-    fn refuses_bench(&self) -> Option<&'static str> {
-        None
-    }
-    /// Operations, and whether they read or write.
-    fn operations(&self) -> Vec<(&'static str, OpKind)>;
-    /// Names of the injected bugs.
-    fn bugs(&self) -> Vec<&'static str> {
-        self.mistakes()
-    }
-    /// Names of the injected bugs: implement this method, and call [`AnyMode::bugs`].
-    fn mistakes(&self) -> Vec<&'static str>;
-    /// Bugs of real systems that some of them repeat.
-    fn real_bugs(&self) -> &'static [RealBug] {
-        &[]
-    }
-    /// Schema definitions in which modes differ, by the names of those that they replace in [`schema::of`].
-    fn schema(&self) -> Map<String, Value>;
-    /// Description for `netsplit list`, by heading.
-    fn describe(&self) -> Vec<(&'static str, Vec<String>)>;
 }
 
 impl<M: Mode> AnyMode for M {
+    fn info(&self) -> ModeInfo {
+        ModeInfo::of::<M>()
+    }
+
     fn name(&self) -> &'static str {
         M::NAME
-    }
-
-    fn about(&self) -> &'static str {
-        M::ABOUT
-    }
-
-    fn check_declaration(&self) -> Result<(), ScenarioError> {
-        ModeInfo::of::<M>().check_declaration()
     }
 
     fn read(&self, source: &Source) -> Result<Box<dyn Runnable>, ScenarioError> {
@@ -160,60 +120,86 @@ impl<M: Mode> AnyMode for M {
     ) -> Result<Source, ScenarioError> {
         checks.draw(ModeInfo::of::<M>(), seed, overrides)
     }
+}
 
-    fn refused_choices(&self) -> Vec<String> {
-        generate::refused_choices(&ModeInfo::of::<M>())
+impl dyn AnyMode + '_ {
+    /// Description in one sentence.
+    pub fn about(&self) -> &'static str {
+        self.info().about
     }
 
-    fn events(&self) -> &'static [&'static str] {
-        <M::Note as Kinds>::KINDS
+    /// Checks the constants that every scenario needs.
+    ///
+    /// # Errors
+    /// Names the constant that is wrong.
+    pub fn check_declaration(&self) -> Result<(), ScenarioError> {
+        self.info().check_declaration()
     }
 
-    fn goals(&self) -> Vec<(&'static str, usize)> {
-        let goals = M::GENERATOR.goals.iter();
+    /// A sentence for each value in the constants of the generator that the mode always refuses, so that no sweep tests it.
+    pub fn refused_choices(&self) -> Vec<String> {
+        generate::refused_choices(&self.info())
+    }
+
+    /// Kinds of events.
+    pub fn events(&self) -> &'static [&'static str] {
+        self.info().events
+    }
+
+    /// Coverage goals: names, and their numbers of steps.
+    pub fn goals(&self) -> Vec<(&'static str, usize)> {
+        let goals = self.info().generator.goals.iter();
         goals.map(|(name, steps)| (*name, steps.len())).collect()
     }
 
-    fn load(&self) -> &'static BenchProfile {
-        &M::BENCH
+    /// Benchmark profile.
+    pub fn load(&self) -> &'static BenchProfile {
+        self.info().bench
     }
 
-    fn refuses_bench(&self) -> Option<&'static str> {
-        if !M::has_clients(&M::Options::default()) {
-            return Some("it has no clients, whose operations a benchmark measures");
-        }
-        M::BENCH
-            .sizes
-            .is_empty()
-            .then_some("`sizes` of `Mode::BENCH` is empty")
+    /// Reason why the mode cannot be benchmarked, if there is one.
+    pub fn refuses_bench(&self) -> Option<&'static str> {
+        let info = self.info();
+        info.refuses_bench.or(if !info.has_clients {
+            Some("it has no clients, whose operations a benchmark measures")
+        } else {
+            (info.bench.sizes.is_empty()).then_some("`sizes` of `Mode::BENCH` is empty")
+        })
     }
 
-    fn operations(&self) -> Vec<(&'static str, OpKind)> {
-        let all = ModeInfo::of::<M>().operations.into_iter();
+    /// Operations, and whether they read or write.
+    pub fn operations(&self) -> Vec<(&'static str, OpKind)> {
+        let all = self.info().operations.into_iter();
         all.map(|operation| (operation.name, operation.does))
             .collect()
     }
 
-    fn mistakes(&self) -> Vec<&'static str> {
-        let all = ModeInfo::of::<M>().bugs.into_iter();
-        all.map(|(name, _)| name).collect()
+    /// Names of the injected bugs.
+    pub fn bugs(&self) -> Vec<&'static str> {
+        self.info().bugs.iter().map(|(name, _)| *name).collect()
     }
 
-    fn real_bugs(&self) -> &'static [RealBug] {
-        M::REAL_BUGS
+    /// Bugs of real systems that some of them repeat.
+    pub fn real_bugs(&self) -> &'static [RealBug] {
+        self.info().real_bugs
     }
 
-    fn schema(&self) -> Map<String, Value> {
-        of_mode(&ModeInfo::of::<M>())
+    /// Schema definitions in which modes differ, by the names of those that they replace in [`schema::of`].
+    pub fn schema(&self) -> Map<String, Value> {
+        of_mode(&self.info())
     }
 
-    fn describe(&self) -> Vec<(&'static str, Vec<String>)> {
-        describe(&ModeInfo::of::<M>())
+    /// Description for `netsplit list`, by heading.
+    pub fn describe(&self) -> Sections {
+        let info = self.info();
+        let mut sections = describe(&info);
+        (info.amend_description)(&mut sections);
+        sections
     }
 }
 
 /// Lines of `netsplit list` for a mode, by heading.
-fn describe(mode: &ModeInfo) -> Vec<(&'static str, Vec<String>)> {
+fn describe(mode: &ModeInfo) -> Sections {
     let words = |words: &[&str]| words.iter().map(|word| (*word).to_owned()).collect();
     let number = |class: &NodeClass| {
         let (least, most) = (class.number.start(), class.number.end());

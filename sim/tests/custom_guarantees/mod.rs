@@ -197,10 +197,10 @@ fn guarantee_that_options_turn_off_is_a_gap_unless_untested() {
 
 #[test]
 fn list_and_schema_name_the_guarantee() {
-    let described = Store.describe();
+    let described = <dyn AnyMode>::describe(&Store);
     let guarantees = described.iter().find(|it| it.0 == "guarantees");
     assert!(guarantees.is_some_and(|it| it.1[0].starts_with("eventual_set")));
-    let schema = serde_json::Value::Object(Store.schema()).to_string();
+    let schema = serde_json::Value::Object(<dyn AnyMode>::schema(&Store)).to_string();
     assert!(schema.contains("eventual_set"));
 }
 

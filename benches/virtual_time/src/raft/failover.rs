@@ -3,7 +3,7 @@
 use netsplit::raft::log::Index;
 use netsplit::raft::{Event, Raft, Response, Server};
 use netsplit::{Effect, NodeId, Outcome, Span, Time, kv};
-use netsplit_testbed::world::Observer;
+use netsplit_testbed::world::Inspector;
 
 use crate::run::{cells, millis, read, run};
 
@@ -75,7 +75,7 @@ struct ElectionObserver {
     elections: Vec<(Time, Index)>,
 }
 
-impl Observer<Raft> for ElectionObserver {
+impl Inspector<Raft> for ElectionObserver {
     fn on_effect(&mut self, _: Time, _: NodeId, effect: &Effect<Raft>) {
         self.has_won |= matches!(effect, Effect::Note(Event::BecomesLeader(_)));
     }

@@ -3,7 +3,7 @@
 use netsplit::raft::log::Index;
 use netsplit::raft::{Message, Raft, Server};
 use netsplit::{Effect, NodeId, Time};
-use netsplit_testbed::world::{Observer, Traffic};
+use netsplit_testbed::world::{Inspector, Traffic};
 
 use crate::run::{count, read, run};
 
@@ -24,7 +24,7 @@ pub(crate) struct CatchUpObserver {
     pub(crate) caught_up: Option<Time>,
 }
 
-impl Observer<Raft> for CatchUpObserver {
+impl Inspector<Raft> for CatchUpObserver {
     fn on_effect(&mut self, at: Time, _: NodeId, effect: &Effect<Raft>) {
         if let Effect::Send { to, message, .. } = effect
             && *to == LAGGING

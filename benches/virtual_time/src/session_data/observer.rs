@@ -7,7 +7,7 @@ use netsplit::session_data::SessionData;
 use netsplit::session_data::message::{ClientRequest, Message};
 use netsplit::session_data::server::Server;
 use netsplit::{Effect, Input, Kinds, NodeId, Span, Time};
-use netsplit_testbed::world::{Observer, Traffic};
+use netsplit_testbed::world::{Inspector, Traffic};
 
 use crate::run::{count, read, run};
 
@@ -30,7 +30,7 @@ pub(crate) struct RegistryObserver {
     pushed_services: BTreeSet<(NodeId, Key)>,
 }
 
-impl Observer<SessionData> for RegistryObserver {
+impl Inspector<SessionData> for RegistryObserver {
     fn on_input(&mut self, at: Time, _: NodeId, _: &Server, input: &Input<SessionData>) {
         let Input::Delivered(_, Message::Register { requests, .. }) = input else {
             return;

@@ -63,7 +63,7 @@ impl Repair {
                 fault.at.min = fault.at.min + delay;
                 fault.at.max = fault.at.max + delay;
             }
-            scenario.run_inline(seed as u64)
+            <dyn Runnable>::run_inline(&scenario, seed as u64)
         };
         in_order(SEEDS, threads, run, |run| {
             runs.push(run);

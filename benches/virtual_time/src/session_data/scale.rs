@@ -30,7 +30,7 @@ pub(crate) fn row(publishers: u32) -> String {
         publishers / 20,
         partitioned.join(", ")
     );
-    let run = read::<SessionData>(scenario).run_inline(0);
+    let run = <dyn Runnable>::run_inline(&read::<SessionData>(scenario), 0);
     let [registrations, subscriptions] =
         ["registrations", "subscriptions"].map(|gauge| sum_of_sessions(&run.gauges, gauge));
     let recovered = run.converged.map_or("never".into(), seconds);

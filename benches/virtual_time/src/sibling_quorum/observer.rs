@@ -2,7 +2,7 @@
 
 use netsplit::sibling_quorum::{Payload, Request, Server, SiblingQuorum};
 use netsplit::{Effect, Input, NodeId, Span, Time};
-use netsplit_testbed::world::{Observer, RunResult};
+use netsplit_testbed::world::{Inspector, RunResult};
 
 use crate::run::{EventRecorder, read, run};
 
@@ -15,7 +15,7 @@ pub(crate) struct ReplicaObserver {
     pub(crate) replay: Option<Span>,
 }
 
-impl Observer<SiblingQuorum> for ReplicaObserver {
+impl Inspector<SiblingQuorum> for ReplicaObserver {
     fn on_input(&mut self, at: Time, _: NodeId, _: &Server, input: &Input<SiblingQuorum>) {
         if let Input::Delivered(_, message) = input
             && let Payload::Replayed { .. } = message.payload

@@ -6,7 +6,7 @@ use netsplit::sticky_session::StickySession;
 use netsplit::sticky_session::message::{ClientMessage, Message};
 use netsplit::sticky_session::server::Server;
 use netsplit::{Input, NodeId, Time};
-use netsplit_testbed::world::Observer;
+use netsplit_testbed::world::Inspector;
 
 /// Observer of the clients of server `s1`, which crashes.
 pub(crate) struct ReconnectObserver {
@@ -15,7 +15,7 @@ pub(crate) struct ReconnectObserver {
     pub(crate) reconnects: BTreeMap<NodeId, Time>,
 }
 
-impl Observer<StickySession> for ReconnectObserver {
+impl Inspector<StickySession> for ReconnectObserver {
     fn on_input(&mut self, at: Time, _: NodeId, _: &Server, input: &Input<StickySession>) {
         if let Input::Delivered(client, message) = input
             && let Message::Upstream(_, route, ClientMessage::Hello { .. }) = message

@@ -9,7 +9,7 @@ use netsplit::zone_sync::{
     Content, FrameKind, Message, Module, Node, Record, Stamp, Timer, Zone, ZoneSync, decode,
 };
 use netsplit::{Bug, InjectedBug, Input, NodeId, Now, Outbox, Process, Span, Time};
-use netsplit_testbed::world::Observer;
+use netsplit_testbed::world::Inspector;
 
 use crate::run::{read, run};
 
@@ -131,7 +131,7 @@ impl Bug<Node> for Preloaded {
     }
 }
 
-impl Observer<ZoneSync> for ZoneObserver {
+impl Inspector<ZoneSync> for ZoneObserver {
     fn on_input(&mut self, at: Time, id: NodeId, node: &Node, input: &Input<ZoneSync>) {
         let counts = at >= self.setup.from;
         if counts {

@@ -21,7 +21,7 @@ pub(crate) fn row() -> String {
         "#
         .into(),
     );
-    let run = scenario.run_inline(0);
+    let run = <dyn Runnable>::run_inline(&scenario, 0);
     let recovered = run.converged.map_or("never".into(), |span| {
         format!("{:.0} ms", span.as_millis_f64())
     });

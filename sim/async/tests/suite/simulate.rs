@@ -195,7 +195,7 @@ fn generated_scenarios_leave_out_what_the_service_excludes() {
 
 #[test]
 fn options_are_described_by_their_doc_comments() {
-    let description = format!("{:?}", Async::new(Case::<false>).describe());
+    let description = format!("{:?}", <dyn AnyMode>::describe(&Async::new(Case::<false>)));
     assert!(description.contains("ndex of the case"), "{description}");
 }
 

@@ -45,7 +45,11 @@ pub fn locate<P: Protocol>(
     }
 }
 
-fn client_history<P: Protocol>(history: &History<P>, is_complete: bool) -> ClientHistory<'_, P> {
+/// A history as the checker of a custom guarantee sees it.
+pub fn client_history<P: Protocol>(
+    history: &History<P>,
+    is_complete: bool,
+) -> ClientHistory<'_, P> {
     let position = |moment: Moment| Position::new(moment.order, moment.at);
     let operations = (0..).map(OpId).zip(history.operations()).map(|(id, it)| {
         let mut operation = ClientOperation::new(id, it.client, &it.request, position(it.invoked));

@@ -76,7 +76,7 @@ pub(super) struct ReplayArgs {
     #[arg(long, hide = true, requires = "digest")]
     announce_steps: bool,
     /// Runtime of the nodes.
-    #[arg(long, default_value = "world")]
+    #[arg(long, default_value = "world", value_parser = super::run::backends())]
     host: Backend,
     #[command(flatten)]
     explain: ExplainArgs,
@@ -198,8 +198,7 @@ impl Testbed<'_> {
         if let Some(node) = state {
             probe.states = States::Changes(node, args.range().from.unwrap_or(Time::ZERO));
         }
-        let traced_run =
-            || on_fresh_thread(|| probe.during(|| scenario.run_traced(seed, args.host)));
+        let traced_run = || on_fresh_thread(|| scenario.run_probed(seed, args.host, &probe));
         let run = match (
             &args.html,
             wanted.filter(|_| explain.at.is_none()),

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use std::sync::Mutex;
 
 use clap::Args;
-use clap::builder::{PossibleValuesParser, TypedValueParser as _};
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use miette::Report;
 use netsplit_report::escapes::Kind;
 use netsplit_testbed::run::{Run, Runnable, Summary, Verdict};
@@ -70,8 +70,17 @@ pub(super) struct RunArgs {
     #[command(flatten)]
     ci: ci::CiArgs,
     /// Runtime of the nodes. A protocol should pass on each. `sweep` and `shrink` always use the default.
-    #[arg(long, default_value = "world")]
+    #[arg(long, default_value = "world", value_parser = backends())]
     host: Backend,
+}
+
+/// Parser of `--host`.
+pub(super) fn backends() -> impl TypedValueParser<Value = Backend> {
+    let values = Backend::CHOICES.map(|(_, name, about)| PossibleValue::new(name).help(about));
+    PossibleValuesParser::new(values).map(|name| {
+        let choice = Backend::CHOICES.iter().find(|choice| choice.1 == name);
+        choice.map_or(Backend::Default, |choice| choice.0)
+    })
 }
 
 impl RunArgs {

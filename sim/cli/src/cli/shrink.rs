@@ -51,7 +51,7 @@ pub(super) struct ShrinkArgs {
 /// Limits of shrinking. Without any, the budget of events is one that suits the failure.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct Limits {
-    /// Budget of weighted events: see [`Runnable::weighted_events`].
+    /// Budget of weighted events: see [`Run::cost`].
     pub(crate) events: Option<u64>,
     /// Real time.
     pub(crate) time: Option<Duration>,
@@ -111,7 +111,7 @@ fn failing_seed(
     for seed in seeds {
         let run = scenario.run(seed, Backend::Default);
         tried.end += 1;
-        events = events.saturating_sub(scenario.weighted_events(&run).max(1));
+        events = events.saturating_sub(run.cost.max(1));
         let shown = Shown::in_run(&run, scenario.violated());
         best = best.into_iter().chain(shown.map(|it| (it, seed))).min();
         let is_over = events == 0 || limits.is_time_up(&watch) || interrupt::asked();
@@ -216,7 +216,7 @@ impl Testbed<'_> {
     /// The repetitions come after `--seconds`, so no further one begins after [`REPEAT_TIME`].
     fn repeats(&self, source: &Source, run: &Run) -> Result<bool, Report> {
         let scenario = modes::read(self.modes, source)?;
-        let times = (100_000 / scenario.weighted_events(run).max(1)).clamp(1, 16);
+        let times = (100_000 / run.cost.max(1)).clamp(1, 16);
         let watch = ProgressBar::hidden();
         let mut repetitions =
             (0..times).take_while(|done| *done == 0 || watch.elapsed() < REPEAT_TIME);

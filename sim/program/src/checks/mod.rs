@@ -3,8 +3,11 @@
 mod kafka;
 mod rules;
 
+use std::sync::mpsc;
+
 use netsplit::plural::counted;
 use netsplit::{ClientHistory, ClientOperation, CustomGuarantee, Judgement, Outcome};
+use netsplit_checkers::Findings;
 use netsplit_workloads::typed::{RunNames, Translation, from_checker};
 
 use crate::mode::Maelstrom;
@@ -12,9 +15,10 @@ use crate::operation::{COMMIT, Call, Commit, Request, Response};
 use crate::options::Options;
 use crate::record::Outcomes;
 use crate::values::Availability;
-use crate::{edn, session};
 
 pub(crate) const OPERATIONS_SUCCEED: &str = "operations_succeed";
+
+const RULE: (&str, &str) = ("workload_rule", "the replies keep the rule of the workload");
 
 /// Number of attempts from which on it is no bad luck that none has succeeded.
 const ENOUGH_ATTEMPTS: u64 = 10;
@@ -41,50 +45,49 @@ pub(crate) fn guarantees(options: &Options) -> Vec<CustomGuarantee<Maelstrom>> {
     all
 }
 
-/// The rule of the workload. Its first check is that of the whole history, and fills the record of the run if there is one.
-fn workload_rule(options: &Options) -> CustomGuarantee<Maelstrom> {
-    let (name, about) = ("workload_rule", "the replies keep the rule of the workload");
-    let (workload, options) = (options.workload, options.clone());
+/// The rule of the workload, which hands what it finds to `keep`.
+fn rule(
+    options: &Options,
+    keep: impl Fn(&Findings) + Send + Sync + 'static,
+) -> CustomGuarantee<Maelstrom> {
+    let (options, (name, about)) = (options.clone(), RULE);
     let view = |request: &Request, response: Option<&Response>| {
         Some(Translation::new(request.clone(), response.cloned()))
     };
-    let rule = from_checker(name, about, view, move |history, names: &RunNames| {
+    from_checker(name, about, view, move |history, names: &RunNames| {
         let findings = rules::check(&options, &history, names);
-        if let Some(session) = session::current()
-            && let Some(recording) = &mut session.borrow_mut().recording
-        {
-            recording.findings.get_or_insert_with(|| findings.clone());
-        }
+        keep(&findings);
         findings
-    });
+    })
+}
+
+fn workload_rule(options: &Options) -> CustomGuarantee<Maelstrom> {
+    let (rule, (name, about)) = (rule(options, |_| {}), RULE);
     CustomGuarantee::new(name, about, move |history: &History<'_>| {
-        if let Some(session) = session::current() {
-            let session = &mut *session.borrow_mut();
-            if let Some(recording) = session.recording.as_mut().filter(|it| it.history.is_none()) {
-                let text = edn::history(
-                    workload,
-                    history,
-                    session.setting.clients,
-                    &recording.errors,
-                );
-                recording.history = Some((text, outcomes(history)));
-            }
-        }
         let mut judgement = rule.check(history);
         // A run in which some kind of request never succeeds is no evidence for the rule. Other seeds may be.
-        if let Some((kind, attempts)) = attempts(history).iter().find(|it| !it.1.has_success) {
+        if attempts(history).values().any(|kind| !kind.has_success) {
             judgement.judged = 0;
-            if let Some(session) = session::current().filter(|_| history.is_complete)
-                && let Some(recording) = &mut session.borrow_mut().recording
-                && let Some(findings) = recording.findings.as_mut()
-                && findings.unknown.is_none()
-            {
-                findings.unknown = Some(attempts.lack(kind) + "; raise the rate or the duration");
-                findings.lacks_evidence = true;
-            }
         }
         judgement
     })
+}
+
+/// What the rule of the workload finds in a history, for the record of its run.
+pub(crate) fn findings(options: &Options, history: &History<'_>) -> Findings {
+    let (sender, found) = mpsc::channel();
+    rule(options, move |findings| drop(sender.send(findings.clone()))).check(history);
+    let Ok(mut findings) = found.try_recv() else {
+        return Findings::default();
+    };
+    if let Some((kind, attempts)) = attempts(history).iter().find(|it| !it.1.has_success)
+        && history.is_complete
+        && findings.unknown.is_none()
+    {
+        findings.unknown = Some(attempts.lack(kind) + "; raise the rate or the duration");
+        findings.lacks_evidence = true;
+    }
+    findings
 }
 
 fn is_success(operation: &ClientOperation<'_, Maelstrom>) -> bool {
@@ -94,7 +97,7 @@ fn is_success(operation: &ClientOperation<'_, Maelstrom>) -> bool {
 }
 
 /// The outcomes of each kind of operation, ordered by name.
-fn outcomes(history: &History<'_>) -> Vec<(&'static str, Outcomes)> {
+pub(crate) fn outcomes(history: &History<'_>) -> Vec<(&'static str, Outcomes)> {
     let mut all = std::collections::BTreeMap::<_, Outcomes>::new();
     for operation in &history.operations {
         let counts = all.entry(operation.request.call.name()).or_default();

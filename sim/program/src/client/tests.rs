@@ -36,16 +36,16 @@ impl Bench {
             servers: Vec::new(),
             options,
         });
-        let client = session::within(&session, || {
-            Client::boot(
-                &config,
-                NodeId::client(1),
-                Incarnation(0),
-                Now::default(),
-                &[],
-                &mut Outbox::new(),
-            )
-        });
+        let mut out = Outbox::new();
+        out.share(Some(session.clone()));
+        let client = Client::boot(
+            &config,
+            NodeId::client(1),
+            Incarnation(0),
+            Now::default(),
+            &[],
+            &mut out,
+        );
         Bench {
             client,
             session,

@@ -1,13 +1,10 @@
 //! The mode as the command line sees it.
 
-use netsplit::{BenchProfile, Config, Mode, NodeId, OpKind};
-use netsplit_format::option_docs;
+use netsplit::{Config, NodeId, OpKind};
 use netsplit_testbed::generate::{BlackBox, Overrides};
 use netsplit_testbed::run::Runnable;
-use netsplit_testbed::scenario::{Contract, ScenarioError};
-use netsplit_testbed::world::runtime::Backend;
+use netsplit_testbed::scenario::{Contract, ModeInfo, ScenarioError, Sections};
 use netsplit_testbed::{AnyMode, Source};
-use serde_json::{Map, Value};
 
 use super::driver::Drivers;
 use super::mode::{OWN_EVENTS, System};
@@ -20,16 +17,16 @@ use crate::values::Words;
 pub(crate) struct Systems(pub(crate) Option<Drivers>);
 
 impl AnyMode for Systems {
-    fn name(&self) -> &'static str {
-        System::NAME
-    }
-
-    fn about(&self) -> &'static str {
-        System::ABOUT
+    fn info(&self) -> ModeInfo {
+        let mut info = ModeInfo::of::<System>();
+        info.operations.retain(|it| it.does != OpKind::Admin);
+        info.refuses_bench = Some("the steps of a real server take no simulated time");
+        (info.amend_schema, info.amend_description) = (schema::amend, amend_description);
+        info
     }
 
     fn read(&self, source: &Source) -> Result<Box<dyn Runnable>, ScenarioError> {
-        Ok(Box::new(SystemScenario::read(source, self.0.clone())?))
+        Ok(SystemScenario::read(source, self.0.clone())?.runnable())
     }
 
     fn sweeps_files(&self) -> bool {
@@ -42,8 +39,8 @@ impl AnyMode for Systems {
 
     fn draw_with(&self, seed: u64, overrides: Overrides) -> Result<Source, ScenarioError> {
         let original = sweep::original(overrides.options, self.0.clone())?;
-        match original.refuses(Backend::Default) {
-            Some(why) => Err(ScenarioError::new(original.source(), None, why)),
+        match &original.setup().missing {
+            Some(why) => Err(ScenarioError::new(&original.setup().source, None, why)),
             None => sweep::scenario(&original, seed),
         }
     }
@@ -62,71 +59,42 @@ impl AnyMode for Systems {
     ) -> Result<Source, ScenarioError> {
         self.draw_with(seed, overrides)
     }
+}
 
-    fn goals(&self) -> Vec<(&'static str, usize)> {
-        Vec::new()
-    }
-
-    fn load(&self) -> &'static BenchProfile {
-        System.load()
-    }
-
-    fn refuses_bench(&self) -> Option<&'static str> {
-        Some("the steps of a real server take no simulated time")
-    }
-
-    fn operations(&self) -> Vec<(&'static str, OpKind)> {
-        let all = System.operations().into_iter();
-        all.filter(|it| it.1 != OpKind::Admin).collect()
-    }
-
-    fn mistakes(&self) -> Vec<&'static str> {
-        Vec::new()
-    }
-
-    fn schema(&self) -> Map<String, Value> {
-        schema::definitions()
-    }
-
-    fn describe(&self) -> Vec<(&'static str, Vec<String>)> {
-        let words = |words: &[&str]| Vec::from_iter(words.iter().map(|word| (*word).to_owned()));
-        let options = Options {
-            guarantees: Words::List(words(&guarantees::ALL.map(|it| it.0))),
-            ..Options::default()
-        };
-        let servers = vec![NodeId::server(1)];
-        let offered = Contract::of(&Config::<System> { servers, options }).guarantees;
-        let mut sections = System.describe();
-        for (heading, lines) in &mut sections {
-            match *heading {
-                "nodes" => *lines = words(&["1 to 250 of each class under [options.nodes]"]),
-                "survives" => {
-                    *lines = vec![format!(
-                        "what the option `survives` names, of: {}",
-                        sweep::fault_names().join(", ")
-                    )]
-                }
-                "options" => *lines = option_docs::lines("options", &self.schema()["Options"]),
-                "roles" => *lines = words(&["those under `roles` of a class"]),
-                "operations" => lines.truncate(self.operations().len()),
-                "events" => {
-                    *lines = words(
-                        &[
-                            OWN_EVENTS,
-                            &["becomes ROLE", "those under `events` of a class"],
-                        ]
-                        .concat(),
-                    )
-                }
-                "guarantees" => {
-                    *lines = offered
-                        .iter()
-                        .map(|(name, about)| format!("{name}: {about}"))
-                        .collect()
-                }
-                _ => {}
+fn amend_description(sections: &mut Sections) {
+    let words = |words: &[&str]| Vec::from_iter(words.iter().map(|word| (*word).to_owned()));
+    let options = Options {
+        guarantees: Words::List(words(&guarantees::ALL.map(|it| it.0))),
+        ..Options::default()
+    };
+    let servers = vec![NodeId::server(1)];
+    let offered = Contract::of(&Config::<System> { servers, options }).guarantees;
+    for (heading, lines) in &mut *sections {
+        match *heading {
+            "nodes" => *lines = words(&["1 to 250 of each class under [options.nodes]"]),
+            "survives" => {
+                *lines = vec![format!(
+                    "what the option `survives` names, of: {}",
+                    sweep::fault_names().join(", ")
+                )]
             }
+            "roles" => *lines = words(&["those under `roles` of a class"]),
+            "events" => {
+                *lines = words(
+                    &[
+                        OWN_EVENTS,
+                        &["becomes ROLE", "those under `events` of a class"],
+                    ]
+                    .concat(),
+                )
+            }
+            "guarantees" => {
+                *lines = offered
+                    .iter()
+                    .map(|(name, about)| format!("{name}: {about}"))
+                    .collect()
+            }
+            _ => {}
         }
-        sections
     }
 }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use netsplit::{NodeId, Now, OpId, Outcome, Span, kv};
 pub use netsplit_supervisor::{Arrival, ConnectionId, Departure, Segment};
 use netsplit_testbed::AnyMode;
+use netsplit_testbed::world::director::Orders;
 
 use super::any_mode::Systems;
 
@@ -52,6 +53,8 @@ pub struct DriverStart {
     pub now: Now,
     /// The seed of its random choices.
     pub seed: u64,
+    /// The director of its run.
+    pub orders: Orders,
     /// All servers and clients.
     pub addresses: BTreeMap<NodeId, Ipv4Addr>,
 }

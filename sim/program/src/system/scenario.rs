@@ -1,21 +1,16 @@
-//! A scenario whose system has been described. Its runs execute on the thread that asks for them, since a program obeys only one.
+//! A scenario whose system has been described, and the sessions of its runs.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::hash::{BuildHasher, Hasher};
-use std::ops::Range;
 use std::rc::Rc;
 use std::sync::Arc;
 
 use netsplit::{NodeId, Span};
-use netsplit_checkers::Call;
 use netsplit_testbed::Source;
-use netsplit_testbed::performance::Performance;
-use netsplit_testbed::run::{Measured, Run, Runnable, in_progress};
+use netsplit_testbed::run::{Measures, Run, RunOptions, Runnable, Session};
 use netsplit_testbed::scenario::{Scenario, ScenarioError, Setup};
-use netsplit_testbed::world::RECOVERS;
-use netsplit_testbed::world::fault::FaultSpec;
-use netsplit_testbed::world::runtime::{Backend, Runtime};
+use netsplit_testbed::world::{RECOVERS, RunResult};
 use rustc_hash::FxBuildHasher;
 
 use super::description::{Description, invalid};
@@ -35,7 +30,6 @@ const SHOWN_COMPLAINTS: usize = 3;
 pub(super) struct SystemScenario {
     scenario: Scenario<System>,
     system: Arc<Description>,
-    identity: Identity,
 }
 
 /// One identity for all programs of a system.
@@ -89,7 +83,8 @@ impl SystemScenario {
             return Err(invalid(source, &["times_from"], help));
         }
         let (identity, setup) = (identity(&system), &mut scenario.setup);
-        supervised::give_latency(&mut setup.network);
+        supervised::prepare(setup, describe(&system, &identity));
+        (setup.missing, setup.is_described_by_options) = (system.missing.clone(), true);
         if system.missing.is_none() {
             setup.warnings.extend(file::difference(
                 source,
@@ -104,16 +99,24 @@ impl SystemScenario {
             setup.source = file::with_texts(&pinned, "identity", &identity.parts());
         }
         let system = Arc::new(system);
-        Ok(SystemScenario {
-            scenario,
-            system,
-            identity,
+        Ok(SystemScenario { scenario, system })
+    }
+
+    pub(super) fn runnable(self) -> Box<dyn Runnable> {
+        let SystemScenario { scenario, system } = self;
+        scenario.with_sessions(move |scenario, seed, options| {
+            let bytes = scenario.workload.value_bytes;
+            shared::Run::new(seed, system.clone(), bytes, options.orders())
         })
     }
 
     /// Its file, its options and its servers.
     pub(super) fn parts(&self) -> (&Source, &Options, &[NodeId]) {
-        (self.source(), &self.system.options, &self.scenario.servers)
+        (
+            &self.scenario.source,
+            &self.system.options,
+            &self.scenario.servers,
+        )
     }
 
     pub(super) fn duration(&self) -> Span {
@@ -124,47 +127,60 @@ impl SystemScenario {
         &self.scenario
     }
 
-    /// Its operations whose effect a read can show. `delete` is last, since it needs one of the others.
-    pub(super) fn writes(&self) -> Vec<&'static str> {
-        let used = operations(&self.scenario, &self.system.options);
-        let mut writes = Vec::from_iter(
-            ["put", "add", "cas"]
-                .into_iter()
-                .filter(|it| used.contains(it)),
-        );
-        writes.extend((!writes.is_empty() && used.contains(&"delete")).then_some("delete"));
-        writes
-    }
-
     /// Runs it as a trial, and judges the evidence. The error says what has kept it from a result.
     pub(super) fn try_out<T>(&self, judge: impl FnOnce(&Evidence) -> T) -> Result<T, String> {
-        let work = || {
-            let examples = Examples::wanting(self.writes());
-            shared::current().borrow_mut().evidence.examples = Some(examples);
-            self.scenario.measure(0, Span::ZERO)
-        };
-        let (_, run) = self.within_run(0, work);
+        let mut options = RunOptions::default().measuring(Measures::Traffic { from: Span::ZERO });
+        let bytes = self.scenario.workload.value_bytes;
+        let mut run = shared::Run::new(0, self.system.clone(), bytes, options.orders());
+        run.evidence.examples = Some(Examples::wanting(writes(&self.scenario)));
+        let run = Rc::new(RefCell::new(run));
+        self.scenario.run_in(&run, 0, options);
         let run = run.borrow();
         match run.failure.as_ref().filter(|_| !run.evidence.ends_trial()) {
             Some(failure) => Err(failure.evidence.clone()),
             None => Ok(judge(&run.evidence)),
         }
     }
+}
 
-    fn within_run<T>(&self, seed: u64, work: impl FnOnce() -> T) -> (T, shared::Shared) {
-        let run = shared::Run::new(
-            seed,
-            self.system.clone(),
-            self.scenario.workload.value_bytes,
-        );
-        let run = Rc::new(RefCell::new(run));
-        let _listed = in_progress::begin(&self.scenario.source.path, seed);
-        (shared::within(&run, work), run)
+/// The operations of a scenario whose effect a read can show. `delete` is last, since it needs one of the others.
+pub(super) fn writes(scenario: &Scenario<System>) -> Vec<&'static str> {
+    let used = operations(scenario, &scenario.config.options);
+    let mut writes = Vec::from_iter(
+        ["put", "add", "cas"]
+            .into_iter()
+            .filter(|it| used.contains(it)),
+    );
+    writes.extend((!writes.is_empty() && used.contains(&"delete")).then_some("delete"));
+    writes
+}
+
+/// The programs of a system, with what else a result depends on.
+fn describe(system: &Description, identity: &Identity) -> String {
+    let paths = (system.commands.iter()).map(|it| it.program.path().as_os_str().as_encoded_bytes());
+    let paths = BTreeSet::from_iter(paths.map(|path| printable(path, 400)));
+    let identity = identity
+        .parts()
+        .map(|(key, value)| format!("{key} {value}"));
+    format!("{} ({})", joined(paths, ", "), joined(identity, ", "))
+}
+
+impl Session<System> for shared::Run {
+    fn export(
+        &mut self,
+        scenario: &Scenario<System>,
+        result: &RunResult<System>,
+    ) -> Option<String> {
+        Some(scenario.export(&result.history, operation::exported))
+    }
+
+    fn complete(&mut self, scenario: &Scenario<System>, run: &mut Run) {
+        complete(scenario, run, self);
     }
 }
 
 /// Adds to a result what only the processes of its run know.
-fn complete(scenario: &SystemScenario, mut run: Run, shared: &shared::Run) -> Run {
+fn complete(scenario: &Scenario<System>, run: &mut Run, shared: &shared::Run) {
     run.digest = netsplit::hash::mix(run.digest ^ shared.digest.finish());
     let starts = |node| {
         (
@@ -177,6 +193,7 @@ fn complete(scenario: &SystemScenario, mut run: Run, shared: &shared::Run) -> Ru
         .iter()
         .map(|(node, stops)| (*node, vec![(STOPS, *stops), starts(node)]));
     run.gauges = gauges.collect();
+    run.cost = supervised::cost(run, scenario.servers.len());
     let (servers, clients): (Vec<_>, Vec<_>) =
         shared.complaints.iter().partition(|it| !it.0.is_client());
     let complaints = servers
@@ -201,147 +218,10 @@ fn complete(scenario: &SystemScenario, mut run: Run, shared: &shared::Run) -> Ru
              If that is intended, write under [expect]: untested = \"{RECOVERS}\""
         )));
     }
-    setup::judge(scenario.setup(), &mut run, shared, &complaints);
-    trial::judge(scenario, &mut run, shared);
+    setup::judge(scenario, run, shared, &complaints);
+    trial::judge(scenario, run, shared);
     let (trouble, interruption) = (shared.trouble.as_deref(), &shared.interruption);
-    (shared.reports).qualify(&mut run, trouble, interruption.is_none());
+    (shared.reports).qualify(run, trouble, interruption.is_none());
     run.unknown
         .extend(interruption.clone().filter(|_| trouble.is_none()));
-    run
-}
-
-impl Runnable for SystemScenario {
-    fn program(&self) -> Option<String> {
-        let paths = self
-            .system
-            .commands
-            .iter()
-            .map(|it| it.program.path().as_os_str().as_encoded_bytes());
-        let paths = joined(
-            BTreeSet::from_iter(paths.map(|it| printable(it, 400))),
-            ", ",
-        );
-        let identity = joined(
-            self.identity.parts().map(|(key, it)| format!("{key} {it}")),
-            ", ",
-        );
-        Some(format!("{paths} ({identity})"))
-    }
-
-    fn fault_specs(&self) -> &[FaultSpec] {
-        self.scenario.fault_specs()
-    }
-
-    fn is_described_by_options(&self) -> bool {
-        true
-    }
-
-    fn refuses(&self, backend: Backend) -> Option<String> {
-        let madsim = || {
-            (backend == Backend::Madsim)
-                .then(|| "a real server runs under its supervisor, not on madsim".to_owned())
-        };
-        self.system.missing.clone().or_else(madsim)
-    }
-
-    fn run(&self, seed: u64, _: Backend) -> Run {
-        self.run_inline(seed)
-    }
-
-    fn run_and_measure_service(&self, seed: u64, _: Backend) -> Run {
-        self.run_inline(seed)
-    }
-
-    fn run_and_measure_performance(&self, seed: u64, _: Backend) -> (Run, Option<Performance>) {
-        let ((run, performance), shared) =
-            self.within_run(seed, || self.scenario.run_inline_with_performance(seed));
-        let mut run = complete(self, run, &shared.borrow());
-        supervised::confirm(&mut run, || self.run_unconfirmed(seed));
-        (run, performance)
-    }
-
-    fn run_inline(&self, seed: u64) -> Run {
-        let mut run = self.run_unconfirmed(seed);
-        supervised::confirm(&mut run, || self.run_unconfirmed(seed));
-        run
-    }
-
-    fn run_unconfirmed(&self, seed: u64) -> Run {
-        let (run, shared) = self.within_run(seed, || self.scenario.run_inline(seed));
-        complete(self, run, &shared.borrow())
-    }
-
-    fn measure(&self, seed: u64, from: Span) -> Measured {
-        self.within_run(seed, || self.scenario.measure(seed, from))
-            .0
-    }
-
-    fn history(&self, seed: u64) -> Option<Vec<Call>> {
-        self.within_run(seed, || self.scenario.history(seed)).0
-    }
-
-    fn history_text(&self, seed: u64) -> Option<String> {
-        let export = || (self.scenario).export_history(seed, Runtime::plain(), operation::exported);
-        Some(self.within_run(seed, export).0)
-    }
-
-    fn weighted_events(&self, run: &Run) -> u64 {
-        supervised::weighted_events(run, self.scenario.servers.len())
-    }
-
-    fn source(&self) -> &Source {
-        self.scenario.source()
-    }
-
-    fn story(&self) -> &str {
-        self.scenario.story()
-    }
-
-    fn mode(&self) -> &'static str {
-        self.scenario.mode()
-    }
-
-    fn seeds(&self) -> Range<u64> {
-        self.scenario.seeds()
-    }
-
-    fn nodes(&self) -> Vec<NodeId> {
-        Runnable::nodes(&self.scenario)
-    }
-
-    fn bug(&self) -> Option<&'static str> {
-        None
-    }
-
-    fn violated(&self) -> &[&'static str] {
-        self.scenario.violated()
-    }
-
-    fn sometimes(&self) -> &[usize] {
-        self.scenario.sometimes()
-    }
-
-    fn never(&self) -> &[usize] {
-        self.scenario.never()
-    }
-
-    fn notes(&self) -> &'static [&'static str] {
-        self.scenario.notes()
-    }
-
-    fn fault_phase(&self) -> Span {
-        self.scenario.fault_phase()
-    }
-
-    fn rate(&self) -> u64 {
-        self.scenario.rate()
-    }
-
-    fn warnings(&self) -> &[ScenarioError] {
-        self.scenario.warnings()
-    }
-
-    fn recovery_timeout(&self) -> Span {
-        Runnable::recovery_timeout(&self.scenario)
-    }
 }

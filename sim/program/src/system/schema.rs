@@ -2,27 +2,20 @@
 //! options that may be written in two ways.
 
 use netsplit_format::option_docs;
-use netsplit_testbed::AnyMode;
 use serde_json::{Map, Value, json};
 
-use super::mode::System;
 use super::options::Class;
 use super::{guarantees, sweep};
 
 /// The key that stands for the name of any class in the list of options.
 const ANY_CLASS: &str = "CLASS";
 
-pub(super) fn definitions() -> Map<String, Value> {
-    let mut all = System.schema();
+pub(super) fn amend(all: &mut Map<String, Value>) {
     all["Nodes"] = json!({ "anyOf": [all["Nodes"], table_of(&all["Nodes"])] });
     all["Event"] = json!({ "type": "string" });
     all["Notes"] = words();
     all["Promises"] = words();
-    if let Some(mix) = all["Mix"]["properties"].as_object_mut() {
-        mix.retain(|name, _| !name.starts_with("command_"));
-    }
     complete(&mut all["Options"]["properties"]);
-    all
 }
 
 fn complete(options: &mut Value) {

@@ -16,7 +16,7 @@ use super::hosted::{Hosted, clock};
 use super::links::{Links, Owner};
 use super::mode::{EXITS, IS_READY, KEEPS_RUNNING, STARTS, System, Timer};
 use super::options::FileSystem;
-use super::shared::{self, Run, Shared};
+use super::shared::{Run, Shared};
 use super::storage::{Storage, Written};
 use crate::output::{Lines, each_line};
 use crate::text::{joined, printable};
@@ -316,7 +316,7 @@ impl Process for Server {
         _: &[Result<Written, Damage>],
         out: &mut Outbox<System>,
     ) -> Server {
-        let shared = shared::current();
+        let shared: Shared = out.shared().expect("a run has a session");
         let run = &mut *shared.borrow_mut();
         run.quitters.remove(&me);
         let [of_links, draws] =

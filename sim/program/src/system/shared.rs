@@ -1,6 +1,4 @@
 //! What the processes of one run share, and what the nodes leave behind when they crash.
-//!
-//! A run executes on one thread, since its programs obey no other. So each process finds it in a variable of that thread.
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,24 +17,6 @@ use super::storage::Storage;
 use crate::supervised::Reports;
 
 pub(super) type Shared = Rc<RefCell<Run>>;
-
-thread_local! {
-    static CURRENT: RefCell<Option<Shared>> = const { RefCell::new(None) };
-}
-
-/// The run on this thread.
-pub(super) fn current() -> Shared {
-    let run = CURRENT.with_borrow(Clone::clone);
-    run.expect("a process starts only within a run")
-}
-
-/// Does some work with this as the current run.
-pub(super) fn within<T>(run: &Shared, work: impl FnOnce() -> T) -> T {
-    let outer = CURRENT.replace(Some(run.clone()));
-    let result = work();
-    CURRENT.set(outer);
-    result
-}
 
 /// The ports of a stream, and whether nobody listened at the second.
 #[derive(Clone, Copy)]
@@ -99,7 +79,12 @@ pub(super) struct Run {
 }
 
 impl Run {
-    pub(super) fn new(seed: u64, system: Arc<Description>, value_bytes: u32) -> Run {
+    pub(super) fn new(
+        seed: u64,
+        system: Arc<Description>,
+        value_bytes: u32,
+        orders: Orders,
+    ) -> Run {
         let servers = system.servers.keys().copied();
         let (starting, waiting) = servers.partition(|it| system.class(*it).starts_after.is_empty());
         Run {
@@ -112,7 +97,7 @@ impl Run {
             has_been_ready: false,
             setup_done: 0,
             is_setup_overdue: false,
-            orders: Orders::default(),
+            orders,
             evidence: Evidence::default(),
             has_commanded: false,
             quitters: BTreeSet::new(),

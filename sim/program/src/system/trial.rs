@@ -10,13 +10,14 @@ use std::thread;
 use netsplit::Span;
 use netsplit_testbed::Source;
 use netsplit_testbed::run::Run;
+use netsplit_testbed::scenario::Scenario;
 use netsplit_testbed::scenario::document::{Document, merge};
 use netsplit_testbed::world::{RECOVERS, SHORT_OUTAGES, WORLD_GUARANTEES};
 use toml::{Table, Value};
 
 use super::evidence::Evidence;
-use super::mode::{KEEPS_RUNNING, VALID_RESPONSE};
-use super::scenario::SystemScenario;
+use super::mode::{KEEPS_RUNNING, System, VALID_RESPONSE};
+use super::scenario::{SystemScenario, writes};
 use super::shared;
 
 /// Bounds on the time in which a trial waits for its evidence.
@@ -39,17 +40,14 @@ struct Finding {
 }
 
 /// Makes a run unknown if its description does not work.
-pub(super) fn judge(scenario: &SystemScenario, run: &mut Run, shared: &shared::Run) {
+pub(super) fn judge(scenario: &Scenario<System>, run: &mut Run, shared: &shared::Run) {
     let is_without_clients = |name: &str| {
         name == KEEPS_RUNNING
             || WORLD_GUARANTEES.contains(&name) && ![RECOVERS, SHORT_OUTAGES].contains(&name)
     };
     let mut broken = run.violations.iter().map(|it| it.broken);
     let is_decided = shared.trouble.is_some() || broken.clone().any(is_without_clients);
-    let is_proved = scenario
-        .writes()
-        .iter()
-        .all(|it| shared.evidence.proves(it))
+    let is_proved = writes(scenario).iter().all(|it| shared.evidence.proves(it))
         && !broken.clone().any(|it| it == VALID_RESPONSE);
     // The clients of a Rust test have no description.
     if is_decided || is_proved || !shared.is_open() || shared.system.drivers.is_some() {
@@ -67,7 +65,7 @@ pub(super) fn judge(scenario: &SystemScenario, run: &mut Run, shared: &shared::R
     );
 }
 
-fn result(scenario: &SystemScenario) -> Option<Finding> {
+fn result(scenario: &Scenario<System>) -> Option<Finding> {
     let source = source(scenario)?;
     let mut results = RESULTS.lock().unwrap_or_else(PoisonError::into_inner);
     let result = results.entry(source.text.clone()).or_default().clone();
@@ -76,7 +74,7 @@ fn result(scenario: &SystemScenario) -> Option<Finding> {
         let trial = SystemScenario::read(&source, None).map_err(|it| it.without_place())?;
         trial.try_out(finding)
     };
-    // The trace and the probe of a run belong to its thread, and the trial is no part of them.
+    // The trace of a run belongs to its thread, and the trial is no part of it.
     let apart = || {
         let found = thread::scope(|scope| {
             let thread = thread::Builder::new()
@@ -96,8 +94,8 @@ fn result(scenario: &SystemScenario) -> Option<Finding> {
 }
 
 /// The scenario of the trial. It keeps the steps with commands, since one may be what makes the system serve.
-fn source(scenario: &SystemScenario) -> Option<Source> {
-    let (source, options, _) = scenario.parts();
+fn source(scenario: &Scenario<System>) -> Option<Source> {
+    let (source, options) = (&scenario.source, &scenario.config.options);
     let original = Document::read(source).ok()?;
     let steps = original.at(&["step"]).and_then(Value::as_array);
     let command = |step: &Value| {
@@ -112,9 +110,9 @@ fn source(scenario: &SystemScenario) -> Option<Source> {
     let steps = Vec::from_iter(steps.into_iter().flatten().filter_map(command));
     let mut duration = (options.recovery + options.convergence).clamp(SHORTEST, LONGEST);
     if !steps.is_empty() {
-        duration = (duration * 2).max(scenario.duration());
+        duration = (duration * 2).max(scenario.length);
     }
-    let mix = String::from_iter(scenario.writes().iter().map(|it| format!(", {it} = 1")));
+    let mix = String::from_iter(writes(scenario).iter().map(|it| format!(", {it} = 1")));
     // The first reads find the key absent.
     let changes = format!(
         "seeds = '0..1'

@@ -28,7 +28,7 @@ pub fn record(scenario: &dyn Runnable, seed: u64, mut probe: Probe) -> (Run, Ste
     probe.shows_steps = true;
     let shared = Arc::new(Mutex::new(Recorder::default()));
     let run = trace::with_layer(Shared(shared.clone()), || {
-        on_fresh_thread(|| probe.during(|| scenario.run_traced(seed, Backend::Default)))
+        on_fresh_thread(|| scenario.run_probed(seed, Backend::Default, &probe))
     });
     let mut recorder = shared.lock().unwrap_or_else(PoisonError::into_inner);
     (run, std::mem::take(&mut recorder.steps))

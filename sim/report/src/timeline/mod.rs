@@ -154,7 +154,7 @@ pub fn beside_in_range(
 fn record(scenario: &dyn Runnable, seed: u64) -> (Run, Recording) {
     let probe = steps::with_sources(scenario);
     events::record(&names(scenario), || {
-        on_fresh_thread(|| probe.during(|| scenario.run_inline(seed)))
+        on_fresh_thread(|| scenario.run_probed(seed, Backend::Inline, &probe))
     })
 }
 

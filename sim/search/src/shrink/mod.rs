@@ -117,7 +117,7 @@ pub struct Shrinker<'a> {
     pub modes: &'a [&'a dyn AnyMode],
     /// Number of parallel runs.
     pub threads: usize,
-    /// Budget of simulation events over all runs, weighted by [`weighted_events`](netsplit_testbed::run::Runnable::weighted_events).
+    /// Budget of simulation events over all runs, each counted by its [`cost`](netsplit_testbed::run::Run::cost).
     /// They are counted as in sequential runs, so that the result does not depend on the machine or on `threads`. A few runs that
     /// tidy the result come on top.
     pub events: u64,

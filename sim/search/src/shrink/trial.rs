@@ -46,7 +46,7 @@ impl<'a> Trial<'a> {
 
     fn run(&self, scenario: &dyn Runnable, seed: u64) -> Run {
         let run = scenario.run_unconfirmed(seed);
-        let cost = scenario.weighted_events(&run).max(1);
+        let cost = run.cost.max(1);
         self.cost.set(self.cost().saturating_add(cost));
         run
     }
@@ -81,7 +81,7 @@ impl<'a> Trial<'a> {
             keeps_options: scenario.is_described_by_options(),
             is_injected: self.passes_without_bug(&document),
             rare_events: rarest_events(&*scenario, &run),
-            cost: scenario.weighted_events(&run),
+            cost: run.cost,
             document: identities::implicit(document),
             run,
             nodes: scenario.nodes().len(),
@@ -105,7 +105,7 @@ impl<'a> Trial<'a> {
             keeps_options: failure.keeps_options,
             expected: failure.expected.clone(),
             rare_events: rarest_events(&*scenario, &run),
-            cost: scenario.weighted_events(&run),
+            cost: run.cost,
             run,
             nodes: scenario.nodes().len(),
         })

@@ -13,7 +13,7 @@ use crate::random::Chance;
 
 /// Constants of a mode on which faults depend.
 #[derive(Clone)]
-pub(crate) struct ModeFacts {
+pub struct ModeFacts {
     pub(crate) name: &'static str,
     pub(crate) servers: &'static [NodeClass],
     pub(crate) roles: &'static [&'static str],

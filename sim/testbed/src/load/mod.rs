@@ -108,6 +108,7 @@ pub enum LoadInterval {
 }
 
 /// Generator of the operations of a run.
+#[derive(Clone)]
 pub struct Workload {
     config: WorkloadConfig,
     clients: Vec<Stream>,

@@ -16,6 +16,7 @@ use super::{GeneratedOp, Replica, Workload, WorkloadConfig};
 /// Each operation belongs to one client, which invokes them one by one, after the operation that it has still open from
 /// the fault phase. So the system has not recovered while any client is locked out, and writes that are acknowledged
 /// late are read too.
+#[derive(Clone)]
 pub(super) struct RecoveryOps {
     /// The operations of the present round that each client has yet to invoke.
     pending: Vec<VecDeque<GeneratedOp>>,

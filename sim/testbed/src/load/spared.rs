@@ -9,7 +9,7 @@ use netsplit::kv::Key;
 use crate::random;
 
 /// At most half of the keys, each the last that was written before some crash.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct SparedKeys {
     keys: Vec<Key>,
     /// Key of the last acknowledged write, unless a crash has followed it.

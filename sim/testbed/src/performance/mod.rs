@@ -70,18 +70,20 @@ pub struct ResourceLoad {
 impl Performance {
     pub(crate) fn new(
         setup: &Setup,
-        (names, headers): (&[&'static str], Headers<'_>),
+        headers: Headers<'_>,
         (readings, has_writes): (Readings, bool),
-        ended: Time,
+        (origin, ended): (Time, Time),
     ) -> Performance {
         let operations = headers.map(|it| TimedOperation {
-            name: names[usize::from(it.operation)],
+            name: setup.operations[usize::from(it.operation)],
             invoked: it.invoked.at,
             ended: it.ended.map(|(moment, outcome)| (moment.at, outcome)),
         });
         let [before, after] = &readings.work;
         let link_bytes = growth(&before.link_bytes, &after.link_bytes);
+        // Only real servers have another origin, and of these the meter follows no writes.
         let Range { start, end } = readings.window;
+        let [start, end] = [start, end].map(|time| origin + time.since(Time::ZERO));
         Performance {
             window: start.min(ended)..end.min(ended),
             ended,

@@ -9,9 +9,7 @@ use netsplit::{Guarantee, Mode, NodeId, Outcome, SortedMap};
 use serde_json::{Value, json};
 
 use crate::scenario::Scenario;
-use crate::world::World;
-use crate::world::runtime::Runtime;
-use netsplit_checkers::history::Moment;
+use netsplit_checkers::history::{History, Moment};
 use netsplit_checkers::profile::{CheckedOperations, CheckerProfile, linearizable_view};
 use netsplit_checkers::sort::SortByNumber;
 use netsplit_workloads::external::json_lines;
@@ -71,9 +69,8 @@ struct Event {
 }
 
 impl<M: Mode> Scenario<M> {
-    /// Makes a run, and returns its history as JSON lines.
-    pub fn export_history(&self, seed: u64, runtime: Runtime, own: ExportView<M>) -> String {
-        let history = World::new(self, seed, runtime).run().history;
+    /// The history of a run as JSON lines.
+    pub fn export(&self, history: &History<M>, own: ExportView<M>) -> String {
         let guarantees = M::promises(&self.config);
         if let Some(view) = linearizable_view(&guarantees) {
             return json_lines::write(&history.calls(view));

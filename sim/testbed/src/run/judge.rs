@@ -1,7 +1,5 @@
 //! From the result of a world to a [`Run`]: the checks of its guarantees and of what its scenario expects, and its figures.
 
-use std::time::Duration;
-
 use netsplit::plural::counted;
 use netsplit::{CustomGuarantee, Guarantee, Mode, NodeId, Span, Time, Violation};
 
@@ -310,7 +308,7 @@ pub(super) fn check_run<M: Mode>(
         origin: result.origin,
         set_up: result.set_up,
         ended: result.ended,
-        took: Duration::ZERO,
+        ..Run::default()
     }
 }
 

@@ -26,7 +26,8 @@ pub use netsplit_format::{document, schema_docs};
 use netsplit_format::{file, options};
 
 pub use self::effect::cut_to_phase;
-pub(crate) use self::mode_info::{ModeInfo, USUAL_SERVERS, default_config, default_servers};
+pub use self::mode_info::{ModeInfo, OperationInfo, Sections};
+pub(crate) use self::mode_info::{USUAL_SERVERS, default_config, default_servers};
 pub use self::resources::Machine;
 use self::validator::Validator;
 pub use self::validator::{scenario_seeds, seed_range};

@@ -4,10 +4,10 @@ use std::ops::Deref;
 
 use netsplit::generator::{BandwidthLimit, Theme};
 use netsplit::{
-    Action, Config, CustomGuarantee, Guarantee, Invariants, Kinds, Mode, NodeClass, NodeId, OpKind,
-    RealBug, Span,
+    Action, BenchProfile, Config, CustomGuarantee, Guarantee, Invariants, Kinds, Mode, NodeClass,
+    NodeId, OpKind, RealBug, Span,
 };
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use super::{Contract, Scenario, ScenarioError, Setup, Source, disabled_guarantees};
 use crate::faults::ModeFacts;
@@ -22,16 +22,27 @@ use netsplit_checkers::{final_reads, membership};
 /// Number of servers of each class in descriptions of a mode, if it can have as many.
 pub(crate) const USUAL_SERVERS: u32 = 3;
 
+/// Lines of `netsplit list` for a mode, by heading.
+pub type Sections = Vec<(&'static str, Vec<String>)>;
+
 /// Classes of servers, and whether there are clients.
 type ClusterShape = (&'static [NodeClass], bool);
 
 /// Constants of a [`Mode`], and its answers to what depends on options.
 #[derive(Clone)]
-pub(crate) struct ModeInfo {
+pub struct ModeInfo {
+    /// Reason why its steps tell nothing about performance, if there is one.
+    pub refuses_bench: Option<&'static str>,
+    /// Corrects the definitions of its schema, which follow from its default options.
+    pub amend_schema: fn(&mut Map<String, Value>),
+    /// Corrects its description.
+    pub amend_description: fn(&mut Sections),
+    pub(crate) bench: &'static BenchProfile,
     pub(crate) facts: ModeFacts,
     pub(crate) about: &'static str,
     pub(crate) numbers_from_zero: bool,
-    pub(crate) operations: Vec<OperationInfo>,
+    /// Its operations.
+    pub operations: Vec<OperationInfo>,
     /// Operations whose servers a scenario can name.
     pub(crate) actions: Vec<ActionInfo>,
     /// Kinds of events.
@@ -85,10 +96,13 @@ impl Deref for ModeInfo {
 
 /// An [`Operation`](netsplit::Operation) without the request that it makes.
 #[derive(Clone)]
-pub(crate) struct OperationInfo {
-    pub(crate) name: &'static str,
-    pub(crate) about: &'static str,
-    pub(crate) does: OpKind,
+pub struct OperationInfo {
+    /// Name in scenario files.
+    pub name: &'static str,
+    /// Description.
+    pub about: &'static str,
+    /// Whether it reads or writes.
+    pub does: OpKind,
 }
 
 /// An [`Action`] without its request.
@@ -209,7 +223,8 @@ fn mentions(options: &serde_json::Value, guarantee: &str) -> bool {
 }
 
 impl ModeInfo {
-    pub(crate) fn of<M: Mode>() -> ModeInfo {
+    /// The constants of a mode.
+    pub fn of<M: Mode>() -> ModeInfo {
         let operations = M::OPERATIONS.iter().map(|operation| OperationInfo {
             name: operation.name,
             about: operation.about,
@@ -218,6 +233,10 @@ impl ModeInfo {
         let bugs = M::BUGS.iter();
         let has_clients = M::has_clients(&M::Options::default());
         ModeInfo {
+            refuses_bench: None,
+            amend_schema: |_| {},
+            amend_description: |_| {},
+            bench: &M::BENCH,
             facts: ModeFacts {
                 name: M::NAME,
                 servers: default_classes::<M>(),

@@ -37,7 +37,9 @@ pub(crate) fn of_mode(mode: &ModeInfo) -> Map<String, Value> {
         ("Notes", one_or_more_of(mode.events)),
     ];
     let words = words.map(|(name, schema)| (name.to_owned(), schema));
-    words.into_iter().collect()
+    let mut definitions = words.into_iter().collect();
+    (mode.amend_schema)(&mut definitions);
+    definitions
 }
 
 /// Number of servers, or of each class.

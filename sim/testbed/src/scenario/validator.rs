@@ -156,7 +156,15 @@ impl<'a> Validator<'a> {
             file.expect.recovers_within.as_ref(),
             contract.recovery_timeout,
         );
-        let setup = Setup {
+        let mut setup = Setup {
+            mode: self.mode.name,
+            bug: None,
+            backend: None,
+            program: None,
+            missing: None,
+            is_described_by_options: false,
+            messages: self.mode.messages,
+            roles: self.mode.roles,
             story: story(&self.source.text),
             fault_identities: self.identities(&identity_keys, &faults)?,
             faults,
@@ -182,7 +190,9 @@ impl<'a> Validator<'a> {
             zones: self.zones.clone(),
             warnings: self.warnings.take(),
         };
-        Ok((setup, file.bug.map(|name| self.bug(&name)).transpose()?))
+        let bug = file.bug.map(|name| self.bug(&name)).transpose()?;
+        setup.bug = bug.map(|index| self.mode.bugs[index].0);
+        Ok((setup, bug))
     }
 
     /// Index of an injected bug.

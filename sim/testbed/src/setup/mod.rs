@@ -39,6 +39,18 @@ pub struct Scenario<M: Mode> {
 /// A scenario without the types of its mode.
 #[derive(Clone)]
 pub struct Setup {
+    /// Name of the mode.
+    pub mode: &'static str,
+    /// Name of the injected bug.
+    pub bug: Option<&'static str>,
+    /// The only backend on which its processes run, if they do not run on all.
+    pub backend: Option<Backend>,
+    /// The programs that its runs start, with what else a result depends on; `None` if they start none.
+    pub program: Option<String>,
+    /// What this machine lacks to run it.
+    pub missing: Option<String>,
+    /// Whether its options describe the system itself. Shrinking then keeps them: without one it would be another system.
+    pub is_described_by_options: bool,
     /// File.
     pub source: Source,
     /// Comment at the top of the file.
@@ -73,8 +85,13 @@ pub struct Setup {
     pub fault_keys: Vec<&'static str>,
     /// For each of the faults, what its random draws are keyed by.
     pub(crate) fault_identities: Vec<FaultIdentity>,
-    /// Names of the kinds of events, and of the operations.
-    pub(crate) events: &'static [&'static str],
+    /// Names of the kinds of messages.
+    pub messages: &'static [&'static str],
+    /// Names of the roles.
+    pub roles: &'static [&'static str],
+    /// Names of the kinds of events.
+    pub events: &'static [&'static str],
+    /// Names of the operations.
     pub(crate) operations: Vec<&'static str>,
     /// Terms of its membership protocol, if it has one.
     pub(crate) membership: Option<membership::Terms>,
@@ -86,6 +103,20 @@ pub struct Setup {
     pub(crate) checks: OptionalChecks,
     /// Parts of the file that test less than they say.
     pub warnings: Vec<ScenarioError>,
+}
+
+/// What executes a run. The module `world::runtime` describes them.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum Backend {
+    /// The simulation's own event queue and network, on a fresh thread, inside a madsim runtime where that is compiled in.
+    #[default]
+    Default,
+    /// The same without a madsim runtime in any case.
+    Plain,
+    /// The same on the thread of the caller.
+    Inline,
+    /// madsim: a node for each server and client, with tasks on madsim's clock and network.
+    Madsim,
 }
 
 /// Checks and faults that a scenario has to ask for.

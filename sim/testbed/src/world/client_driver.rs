@@ -25,6 +25,7 @@ const RETRY_DELAY: Span = Span::millis(1);
 const EXTERNAL_INSTANT: Span = Span::micros(100);
 
 /// State of all clients, by client number from 0.
+#[derive(Clone)]
 pub(crate) struct ClientDriver {
     pub(crate) workload: Workload,
     /// Open operation of each client.

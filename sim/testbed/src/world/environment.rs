@@ -5,7 +5,6 @@
 //! event are `#[inline]`, so that they are optimised together with the protocol.
 
 use std::hash::Hasher;
-use std::sync::Arc;
 
 use netsplit::{NodeId, Role, StreamId, Time, Violation};
 use rustc_hash::FxHasher;
@@ -29,10 +28,12 @@ use crate::world::net::dns::{DnsResponse, NameService};
 use crate::world::net::network::Network;
 use crate::world::net::streams::{FirstSegment, Streams};
 use crate::world::nodes::any_message::AnyMessage;
-use crate::world::probe::{self, Probe};
+use crate::world::observer::Observations;
+use crate::world::probe::Probe;
 use netsplit_checkers::fault_log::FaultLog;
 
 /// Event that depends on no protocol.
+#[derive(Clone)]
 pub(crate) enum EnvEvent {
     /// A client's next operation is due.
     Invoke { client: u32 },
@@ -166,6 +167,7 @@ pub struct Traffic {
 }
 
 /// Statistics of a run: counters, reached goals and the digest.
+#[derive(Clone)]
 pub(crate) struct RunStats {
     pub(crate) digest: FxHasher,
     /// Hash of the receivers of all messages, in the order of sending, for the digest. Arrivals show this order only if sends take time.
@@ -197,10 +199,13 @@ impl RunStats {
 }
 
 /// Simulation state that depends on no protocol.
+#[derive(Clone)]
 pub(crate) struct Environment<'a> {
     pub(crate) setup: &'a Setup,
     pub(crate) seed: u64,
     pub(crate) now: Time,
+    /// Number of events so far, with the present one.
+    pub(crate) steps: u64,
     /// Time from which the times of the scenario count.
     pub(crate) origin: Time,
     /// Time at which a process has said that the system is set up.
@@ -221,7 +226,8 @@ pub(crate) struct Environment<'a> {
     pub(crate) clients: ClientDriver,
     pub(crate) schedule: FaultSchedule,
     pub(crate) watch: Option<Box<Watch>>,
-    pub(crate) probe: Option<Arc<Probe>>,
+    pub(crate) probe: Option<Box<Probe>>,
+    pub(crate) observations: Option<Observations>,
     pub(crate) log: FaultLog,
     pub(crate) stats: RunStats,
     pub(crate) violations: Vec<Violation>,
@@ -230,13 +236,14 @@ pub(crate) struct Environment<'a> {
     /// Cause of the violation, for guarantees that can fail in several ways.
     pub(crate) cause: String,
     pub(crate) over: bool,
-    /// Whether a `tracing` subscriber may be active. Without one, a run skips all traces after a single check.
+    /// Whether there is an observer, or a `tracing` subscriber may be active. Otherwise a run skips all traces after a single check.
     pub(crate) traced: bool,
 }
 
 impl<'a> Environment<'a> {
-    /// Creates the environment of a run; `kinds` holds the number of message kinds and of event kinds.
-    pub(crate) fn new(setup: &'a Setup, seed: u64, kinds: (usize, usize)) -> Environment<'a> {
+    /// Creates the environment of a run.
+    pub(crate) fn new(setup: &'a Setup, seed: u64) -> Environment<'a> {
+        let kinds = (setup.messages.len(), setup.events.len());
         let (ids, servers) = (setup.nodes(), setup.servers.len());
         let zones: Vec<Option<u16>> = ids.iter().map(|id| setup.zones.of(*id)).collect();
         let machines = (0..).zip(&ids);
@@ -257,7 +264,9 @@ impl<'a> Environment<'a> {
             clients: ClientDriver::new(seed, setup),
             schedule: FaultSchedule::new(seed, setup),
             watch: Watch::of(setup),
-            probe: probe::attached(),
+            probe: None,
+            observations: None,
+            steps: 0,
             log: FaultLog::new(ids[..servers].to_vec()),
             stats: RunStats {
                 digest: FxHasher::default(),
@@ -308,6 +317,17 @@ impl<'a> Environment<'a> {
             self.clients.workload.delay(delay);
             self.schedule_faults(nodes);
             self.schedule_first_operations(nodes);
+        }
+    }
+
+    /// Varies all later draws that depend on no protocol.
+    pub(crate) fn vary(&mut self, salt: u64) {
+        self.seed ^= salt;
+        self.network.vary(salt);
+        self.clients.workload.vary(salt);
+        self.schedule.vary(salt);
+        for machine in &mut self.machines {
+            machine.disk_draws = machine.disk_draws.varied(salt);
         }
     }
 

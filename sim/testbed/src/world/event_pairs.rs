@@ -34,6 +34,7 @@ impl EventPairs {
 }
 
 /// Events of a run that can still meet others.
+#[derive(Clone)]
 pub(crate) struct EventPairCounter {
     pairs: EventPairs,
     /// Time and kind, by time.

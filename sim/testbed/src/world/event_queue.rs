@@ -19,7 +19,7 @@ const WIDTH: usize = u64::BITS as usize;
 const CELLS: usize = WIDTH * WIDTH;
 
 /// Events ordered by time; events of the same time keep their order.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct EventQueue<E> {
     /// Time of the last event taken.
     now: Time,
@@ -31,7 +31,7 @@ pub struct EventQueue<E> {
 }
 
 /// Events of the next [`WIDTH`] groups of cells, the present group included.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 struct Wheel {
     /// Bitmap of the groups that have an event, and for each group a bitmap of its cells that have one.
     groups: u64,
@@ -59,20 +59,27 @@ impl Wheel {
         displaced
     }
 
-    /// Takes the next event, if it is before `limit`.
+    /// The next event, and its group.
     #[inline]
-    fn pop_before(&mut self, now: Time, limit: Time) -> Option<(Time, Slot)> {
+    fn next(&self, now: Time) -> Option<((Time, Slot), usize)> {
         if self.groups == 0 {
             return None;
         }
         let present = cell_and_group(now).1 as usize % WIDTH;
         let ahead = self.groups.rotate_right(present as u32).trailing_zeros();
         let group = (present + ahead as usize) % WIDTH;
-        let filled = self.filled[group];
-        let (at, slot) = self.cells[(group * WIDTH + filled.trailing_zeros() as usize) % CELLS];
+        let cell = group * WIDTH + self.filled[group].trailing_zeros() as usize;
+        Some((self.cells[cell % CELLS], group))
+    }
+
+    /// Takes the next event, if it is before `limit`.
+    #[inline]
+    fn pop_before(&mut self, now: Time, limit: Time) -> Option<(Time, Slot)> {
+        let ((at, slot), group) = self.next(now)?;
         if at >= limit {
             return None;
         }
+        let filled = self.filled[group];
         self.filled[group] = filled & (filled - 1);
         self.groups &= !(u64::from(self.filled[group] == 0) << group);
         Some((at, slot))
@@ -147,6 +154,13 @@ impl<E> EventQueue<E> {
         Some((at, self.events[slot as usize].take()?))
     }
 
+    /// Time of the next event; [`Time::NEVER`] if there is none.
+    pub(crate) fn next_time(&self) -> Time {
+        let near = self.wheel.next(self.now);
+        near.map_or(Time::NEVER, |((at, _), _)| at)
+            .min(self.heap.earliest())
+    }
+
     /// The queued events, in no order of time.
     pub(crate) fn iter(&self) -> impl Iterator<Item = &E> {
         self.events.iter().flatten()
@@ -216,6 +230,7 @@ mod tests {
                 for _ in 0..taken.min(sorted.len()) {
                     let next = sorted.remove(0);
                     now = next.0;
+                    prop_assert_eq!(events.next_time(), Time::from_nanos(now));
                     prop_assert_eq!(events.pop(), Some((Time::from_nanos(next.0), next.1)));
                 }
                 prop_assert_eq!(events.len(), sorted.len());

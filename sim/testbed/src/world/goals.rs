@@ -1,7 +1,7 @@
 //! Progress towards the coverage goals of a mode.
 
 /// Steps reached of each goal. A goal is a list of kinds of events that have to occur in this order.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct GoalProgress(Vec<usize>);
 
 impl GoalProgress {

@@ -6,6 +6,7 @@ use netsplit::NodeId;
 const CLASSES: usize = 32;
 
 /// Index from node names to slots.
+#[derive(Clone)]
 pub(crate) struct NodeIndex {
     /// By letter of the name: slot and number of the first node, and how many there are.
     classes: [(u32, u32, u32); CLASSES],

@@ -1,7 +1,7 @@
-//! Repeating a run to learn about it: up to an instant, with another continuation, or with more in its trace.
+//! Repeating a run to learn about it: up to an instant, or with more in its trace.
 //!
 //! A *step* is one event of the world, counted from 1: a message arrives, a timer fires, a fault begins. The first boots are step 0.
-//! A probe changes no step before its fork, so their numbers hold in each repetition.
+//! A probe changes no step, so their numbers hold in each repetition.
 //!
 //! | target of the `tracing` event | comes | fields |
 //! |---|---|---|
@@ -9,10 +9,8 @@
 //! | [`SOURCE`] | before the line of a send, a write or an event; for a flush it is the line | `at`, `node`, `place`, `flush` |
 //! | [`STATE`] | after a process has taken a step, and at the end of the run | `at`, `node`, `changes`, `state` |
 
-use std::cell::RefCell;
-use std::sync::Arc;
-
 use netsplit::{NodeId, SortedSet, Time};
+use tracing::trace;
 
 use super::environment::Environment;
 
@@ -27,8 +25,6 @@ pub const STATE: &str = "state";
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Probe {
-    /// The run goes on in another way from here.
-    pub fork: Option<Fork>,
     /// The run ends before the first step that is later.
     pub until: Option<Time>,
     /// Whether its trace has the beginnings of steps.
@@ -37,30 +33,6 @@ pub struct Probe {
     pub shows_sources: bool,
     /// States that its trace has.
     pub states: States,
-}
-
-/// Another continuation of a run: all later draws differ. Messages in flight and armed timers keep their times, and so do faults.
-#[derive(Clone, Copy, Debug)]
-#[non_exhaustive]
-pub struct Fork {
-    /// Number of the last step that stays the same.
-    pub after_step: u64,
-    /// Which of the continuations it is.
-    pub variant: u64,
-    /// Whether the faults that have not begun by then are left out.
-    pub drops_faults: bool,
-}
-
-impl Fork {
-    /// The continuation with this number, with all faults.
-    #[must_use]
-    pub fn new(after_step: u64, variant: u64) -> Fork {
-        Fork {
-            after_step,
-            variant,
-            drops_faults: false,
-        }
-    }
 }
 
 /// States of processes in a trace.
@@ -78,44 +50,28 @@ pub enum States {
     AtEnd(NodeId),
 }
 
-thread_local! {
-    static ATTACHED: RefCell<Option<Arc<Probe>>> = const { RefCell::new(None) };
-}
-
-impl Probe {
-    /// Applies it to each run that `work` starts on this thread.
-    pub fn during<R>(&self, work: impl FnOnce() -> R) -> R {
-        inherit(Some(Arc::new(self.clone())), work)
-    }
-}
-
-/// The probe of this thread.
-pub(super) fn attached() -> Option<Arc<Probe>> {
-    ATTACHED.with_borrow(Clone::clone)
-}
-
-/// Runs `work` with the probe of another thread.
-pub(super) fn inherit<R>(probe: Option<Arc<Probe>>, work: impl FnOnce() -> R) -> R {
-    /// Puts the outer probe back, also after a panic.
-    struct Outer(Option<Arc<Probe>>);
-    impl Drop for Outer {
-        fn drop(&mut self) {
-            ATTACHED.set(self.0.take());
-        }
-    }
-    let _outer = Outer(ATTACHED.replace(probe));
-    work()
-}
-
 impl Environment<'_> {
-    /// Varies the draws of all that depends on no protocol.
-    pub(super) fn fork(&mut self, fork: Fork, salt: u64) {
-        self.seed ^= salt;
-        self.network.vary(salt);
-        self.clients.workload.vary(salt);
-        self.schedule.vary(salt, fork.drops_faults);
-        for machine in &mut self.machines {
-            machine.disk_draws = machine.disk_draws.varied(salt);
+    /// Begins the next step at this time. Returns false if the probe ends the run before it.
+    #[inline(never)]
+    pub(super) fn begin_probed_step(&self, at: Time) -> bool {
+        let Some(probe) = &self.probe else {
+            return true;
+        };
+        let goes_on = probe.until.is_none_or(|until| at <= until);
+        if goes_on && probe.shows_steps {
+            trace!(target: "step", %at, number = self.steps + 1);
+        }
+        goes_on
+    }
+
+    /// Whether the changes of a node in this step are wanted, and whether its whole state is.
+    pub(super) fn wanted_state(&self, slot: usize) -> (bool, bool) {
+        match self.probe.as_ref().map(|probe| &probe.states) {
+            Some(States::Changes(node, from)) => {
+                (*node == self.ids[slot] && self.now >= *from, false)
+            }
+            Some(States::AtSteps(steps)) if steps.contains(&self.steps) => (true, true),
+            _ => (false, false),
         }
     }
 }

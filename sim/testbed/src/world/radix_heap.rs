@@ -19,7 +19,7 @@ const LEVELS: usize = u64::BITS.div_ceil(DIGIT_BITS) as usize;
 const KEPT_CAPACITY: usize = 1024;
 
 /// Slots of events, ordered by time.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct RadixHeap {
     /// Time of the last entry taken, and the remaining entries of that time.
     now: Time,

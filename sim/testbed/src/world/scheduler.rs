@@ -2,7 +2,7 @@
 
 use std::any::Any;
 
-use netsplit::{Incarnation, Protocol, Time};
+use netsplit::{Incarnation, NodeId, Protocol, Time};
 
 use super::environment::EnvEvent;
 use super::event_queue::EventQueue;
@@ -10,6 +10,7 @@ use crate::world::net::network::LinkRule;
 use crate::world::net::streams::FirstSegment;
 
 /// Simulation event. The variants are the most frequent events and those that depend on the protocol.
+#[derive(Clone)]
 pub(crate) enum Event<P: Protocol> {
     Deliver {
         from: u32,
@@ -78,6 +79,20 @@ pub(crate) trait ExternalSimulator {
 }
 
 impl<P: Protocol> Event<P> {
+    /// The end of the evidence of a livelock whose last event this is.
+    #[cold]
+    pub(super) fn describe(self, ids: &[NodeId]) -> String {
+        let id = |slot: u32| ids[slot as usize];
+        match self {
+            Event::Timer { host, .. } => format!("; the last is a timer of {}", id(host)),
+            Event::Flushed { host, .. } => format!("; the last is a flush of {}", id(host)),
+            Event::Deliver { from, to, .. } => {
+                format!("; the last is a message from {} to {}", id(from), id(to))
+            }
+            Event::Segment(_) | Event::Env(_) => String::new(),
+        }
+    }
+
     /// Slot of the host at which the event happens, if it happens at one.
     fn host(&self) -> Option<usize> {
         match self {
@@ -132,6 +147,14 @@ impl<P: Protocol> Scheduler<P> {
                 let event = event.downcast().expect("a run has one protocol");
                 Some((at, *event))
             }
+        }
+    }
+
+    /// Time of the next event. An external simulator knows only the present time.
+    pub(crate) fn next_time(&self) -> Time {
+        match self {
+            Scheduler::Queue(events) => events.next_time(),
+            Scheduler::External(nodes) => nodes.now(),
         }
     }
 

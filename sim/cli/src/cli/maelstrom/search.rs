@@ -124,8 +124,7 @@ impl Search<'_> {
         if interrupt::asked() {
             return Ok(());
         }
-        let count =
-            self.number_of_seeds(MODE.read(&first.source)?.weighted_events(&first.record.run));
+        let count = self.number_of_seeds(first.record.run.cost);
         if lock(found).take(first).is_continue() {
             self.run_seeds(seed + 1..seed.saturating_add(count), found)?;
         }

@@ -157,7 +157,7 @@ pub(super) fn run_with_trap(scenario: &dyn Runnable, seed: u64, step: u64) -> Ru
         trap();
     }
     trace::with_layer(Trap(step), || {
-        on_fresh_thread(|| probe.during(|| scenario.run_traced(seed, Backend::Default)))
+        on_fresh_thread(|| scenario.run_probed(seed, Backend::Default, &probe))
     })
 }
 

@@ -5,6 +5,7 @@ mod faults;
 mod folder;
 mod misbehaviour;
 mod scenario;
+mod stopped;
 mod supervision;
 mod systems;
 mod workloads;
@@ -43,6 +44,7 @@ fn main() -> ExitCode {
         faults::all,
         misbehaviour::all,
         commands::all,
+        stopped::all,
         supervision::all,
         systems::all,
     ];

@@ -27,7 +27,7 @@ put = { request = "PUT /{{ key }}", body = "{{ value }}" }
 "#;
 
 /// A folder with `store.toml`, which is [`STORE`] with some texts replaced.
-fn store(changes: &[(&str, &str)]) -> Folder {
+pub(crate) fn store(changes: &[(&str, &str)]) -> Folder {
     let changed = changes.iter().fold(STORE.to_owned(), |text, (old, new)| {
         assert!(text.contains(old), "{old}");
         text.replacen(old, new, 1)
@@ -48,7 +48,7 @@ const TRACE: &str = "replay store.toml --trace";
 const NO_FAULTS: &str = "fault = []";
 const SERVE: &str = "command = \"server serve\"";
 const NO_SYNC: (&str, &str) = ("server serve", "server serve no-sync");
-const POWER_LOSS: (&str, &str) = (
+pub(crate) const POWER_LOSS: (&str, &str) = (
     NO_FAULTS,
     "fault = [{ at = '300ms', every = '300ms', for = '20ms', power_loss = 'n1' }]",
 );

@@ -33,7 +33,7 @@ impl Client {
         run.is_setup_overdue |=
             !is_done && options.times_from == TimesFrom::Setup && self.waited_for_setup > patience;
         match is_done || run.is_setup_overdue {
-            true => run.orders.borrow_mut().push(Order::SetUp),
+            true => run.orders.push(Order::SetUp),
             false => out.arm(Timer::Setup, POLL_INTERVAL),
         }
     }

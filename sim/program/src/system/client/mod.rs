@@ -21,7 +21,7 @@ use netsplit::{
 };
 use netsplit_supervisor::Arrival;
 use netsplit_testbed::random::{Key, Purpose, Stream};
-use netsplit_testbed::world::director::{self, Order};
+use netsplit_testbed::world::director::Order;
 
 use self::caller::Caller;
 pub(super) use self::check::{check, check_operation, check_padding};
@@ -35,7 +35,7 @@ use super::links::{Links, Owner};
 use super::mode::{System, Timer, VALID_RESPONSE};
 use super::operation::{Request, Response};
 use super::options::TimesFrom;
-use super::shared::{self, Run, Shared};
+use super::shared::{Run, Shared};
 use super::storage::Written;
 use crate::output::trace_exchange;
 use crate::text::{joined, printable};
@@ -216,7 +216,7 @@ impl Client {
             out.respond(op, outcome);
         }
         if run.evidence.ends_trial() {
-            run.orders.borrow_mut().push(Order::Finish);
+            run.orders.push(Order::Finish);
         }
     }
 
@@ -344,17 +344,16 @@ impl Process for Client {
         _: &[Result<Written, Damage>],
         out: &mut Outbox<System>,
     ) -> Client {
-        let shared = shared::current();
+        let shared: Shared = out.shared().expect("a run has a session");
         let (system, bytes) = (shared.borrow().system.clone(), shared.borrow().value_bytes);
         let [of_links, draws] =
             [0, 1].map(|it| Key::new(*out.boot_seed(), Purpose::Process(it)).stream());
         out.arm(Timer::Poll, POLL_INTERVAL);
+        let has_setup =
+            !system.options.setup.is_empty() || system.options.times_from == TimesFrom::Setup;
         // A Rust test gives orders of its own.
-        if system.drivers.is_none() && me.number() == 1 {
-            director::attach(shared.borrow().orders.clone());
-            if !system.options.setup.is_empty() || system.options.times_from == TimesFrom::Setup {
-                out.arm(Timer::Setup, POLL_INTERVAL);
-            }
+        if system.drivers.is_none() && me.number() == 1 && has_setup {
+            out.arm(Timer::Setup, POLL_INTERVAL);
         }
         let driver = system.drivers.as_ref().map(|drivers| {
             out.arm(Timer::Wake(Owner::Caller), POLL_INTERVAL);
@@ -363,6 +362,7 @@ impl Process for Client {
                 restarts: life.0,
                 now,
                 seed: *out.boot_seed(),
+                orders: shared.borrow().orders.clone(),
                 addresses: system
                     .nodes
                     .iter()

@@ -227,14 +227,14 @@ impl Environment<'_> {
 
     /// Traces the state of a process after a step, for the timeline. Transcripts leave it out.
     #[inline]
-    pub(crate) fn trace_status(&self, nodes: &dyn Processes, slot: usize) {
+    pub(crate) fn trace_status(&mut self, nodes: &dyn Processes, slot: usize) {
         if self.traced {
             self.emit_status(nodes, slot);
         }
     }
 
     #[cold]
-    fn emit_status(&self, nodes: &dyn Processes, slot: usize) {
+    fn emit_status(&mut self, nodes: &dyn Processes, slot: usize) {
         let machine = &self.machines[slot];
         let role = || nodes.role(slot);
         trace!(
@@ -246,5 +246,8 @@ impl Environment<'_> {
             role = role().map(|role| role.name),
             rank = role().map(|role| role.rank),
         );
+        let roles = self.setup.roles;
+        let index = |role: netsplit::Role| roles.iter().position(|name| *name == role.name);
+        self.observe_role(slot, &|| role().and_then(index));
     }
 }

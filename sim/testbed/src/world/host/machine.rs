@@ -10,6 +10,7 @@ use crate::faults::CrashPoint;
 use crate::random::{Key, Purpose};
 
 /// Machine of a process.
+#[derive(Clone)]
 pub(crate) struct Machine {
     pub(crate) id: NodeId,
     /// Whether the process is up.
@@ -148,6 +149,7 @@ impl Machine {
 }
 
 /// Crash point of a process, and the part of the fault that set it.
+#[derive(Clone)]
 pub(crate) struct CrashTrigger {
     pub(crate) part: (usize, usize),
     pub(crate) point: CrashPoint,
@@ -156,7 +158,7 @@ pub(crate) struct CrashTrigger {
 }
 
 /// Processor that does one thing at a time.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Cpu {
     /// Time until which it is busy.
     pub(crate) busy_until: Time,
@@ -191,7 +193,7 @@ impl Cpu {
 }
 
 /// Number of active disk faults of each kind.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct ActiveDiskFaults {
     pub(crate) slow: Slowdowns,
     pub(crate) stalled: u16,
@@ -221,7 +223,7 @@ impl ActiveDiskFaults {
 }
 
 /// Factors of all active slowdowns; the greatest one applies.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Slowdowns(Vec<u32>);
 
 impl Slowdowns {

@@ -1,9 +1,9 @@
 //! Faults that the code of a test orders while it runs, beside those of its scenario.
 //!
-//! The code runs in a process, on the thread of the world. Its orders take effect right after the step in which it gives them.
+//! An order of a process takes effect right after its step, and one for a stopped run when that continues.
 
-use std::cell::RefCell;
-use std::rc::Rc;
+use std::collections::VecDeque;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use netsplit::Time;
 
@@ -34,28 +34,31 @@ pub enum Order {
 }
 
 /// The orders of one run that the world has yet to obey.
-pub type Orders = Rc<RefCell<Vec<Order>>>;
+#[derive(Clone, Debug, Default)]
+pub struct Orders(Arc<Mutex<VecDeque<Order>>>);
 
-thread_local! {
-    static ATTACHED: RefCell<Option<Orders>> = const { RefCell::new(None) };
-}
+impl Orders {
+    /// Gives an order.
+    pub fn push(&self, order: Order) {
+        self.queue().push_back(order);
+    }
 
-/// Makes the world obey these orders. It has an effect only while the processes of a run boot for the first time.
-pub fn attach(orders: Orders) {
-    ATTACHED.set(Some(orders));
-}
+    fn pop(&self) -> Option<Order> {
+        self.queue().pop_front()
+    }
 
-/// What has been attached on this thread since the last call.
-pub(crate) fn take_attached() -> Option<Orders> {
-    ATTACHED.take()
+    fn queue(&self) -> MutexGuard<'_, VecDeque<Order>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
 }
 
 impl Environment<'_> {
     /// Obeys all orders, also those that they cause.
     #[cold]
     pub(crate) fn obey(&mut self, nodes: &mut dyn Processes, orders: &Orders) {
-        while !self.over && !orders.borrow().is_empty() {
-            let order = orders.borrow_mut().remove(0);
+        while !self.over
+            && let Some(order) = orders.pop()
+        {
             if matches!(order, Order::Recover | Order::Finish) {
                 self.check_that_a_server_runs();
             }

@@ -29,8 +29,8 @@ use crate::faults::target::{Candidates, Few, Target};
 use crate::faults::{Category, EventTrigger, Fault, FaultAction, FaultSpec};
 use crate::random::Stream;
 use crate::setup::Setup;
-use crate::world::digest_tag;
 use crate::world::environment::{EnvEvent, Environment, Processes};
+use crate::world::{Observed, digest_tag};
 
 /// Interval at which a fault without a matching target tries again.
 const TARGET_RETRY: Span = Span::millis(5);
@@ -45,6 +45,7 @@ enum Obstacle {
 }
 
 /// Faults of a run, scheduled and active.
+#[derive(Clone)]
 pub(crate) struct FaultSchedule {
     pub(crate) faults: Vec<ScheduledFault>,
     /// Faults that happened.
@@ -60,6 +61,7 @@ pub(crate) struct FaultSchedule {
 }
 
 /// Scheduled fault.
+#[derive(Clone)]
 pub(crate) struct ScheduledFault {
     /// Index of its specification in the scenario.
     spec: usize,
@@ -131,6 +133,7 @@ impl ScheduledFault {
 }
 
 /// Part of a fault that begins and ends at one time.
+#[derive(Clone)]
 pub(crate) struct ScheduledPart {
     /// Affected slots, by group of targets.
     pub(crate) groups: Vec<Vec<usize>>,
@@ -185,10 +188,16 @@ impl FaultSchedule {
     }
 
     /// Goes on with other draws. With `drops`, the faults that have not begun never do.
-    pub(crate) fn vary(&mut self, salt: u64, drops: bool) {
+    pub(crate) fn vary(&mut self, salt: u64) {
+        self.faults
+            .iter_mut()
+            .for_each(|fault| fault.draws.vary(salt));
+    }
+
+    /// Leaves out the faults that have not begun. Steps stay.
+    pub(crate) fn drop_later_faults(&mut self) {
         for fault in &mut self.faults {
-            fault.draws.vary(salt);
-            fault.is_ended |= drops && fault.began_at == Time::NEVER && !fault.is_step();
+            fault.is_ended |= fault.began_at == Time::NEVER && !fault.is_step();
         }
     }
 
@@ -431,6 +440,10 @@ impl Environment<'_> {
             info!(target: "world", at = %self.now, fault = true, "{} {text}", if on { "FAULT" } else { "HEAL" });
         }
         self.add_to_digest(digest_tag::FAULT | u64::from(on), fault as u32, part as u32);
+        self.observe(Observed::Fault {
+            fault: self.schedule.faults[fault].spec,
+            is_on: on,
+        });
         self.apply(nodes, (fault, part), &groups, on);
         if category == Category::Instant {
             self.schedule.faults[fault].affected = true;

@@ -10,13 +10,13 @@ use crate::world::environment::{Environment, Processes};
 const RARE: u64 = 16;
 
 /// Counts of messages by kind.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Rarity {
     total: u64,
     kinds: SortedMap<String, KindCount>,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct KindCount {
     seen: u64,
     /// Number of strikes behind it. The first rare message of an exchange would otherwise get them all, and the last none.
@@ -50,6 +50,7 @@ impl Rarity {
 }
 
 /// What the world remembers of the servers, to tell a rare message or a new role.
+#[derive(Clone)]
 pub(crate) struct Watch {
     /// Whether a fault of the scenario waits for each event.
     is_wanted: [bool; WorldEvent::NAMES.len()],

@@ -10,6 +10,7 @@ use crate::world::environment::{Environment, Processes};
 use crate::world::nodes::any_message::AnyMessage;
 
 /// Message on a clogged link.
+#[derive(Clone)]
 pub(crate) struct HeldMessage {
     /// Time of the step that sent it.
     pub(crate) step_at: Time,
@@ -19,14 +20,14 @@ pub(crate) struct HeldMessage {
 }
 
 /// Messages that one link holds, oldest first, and their bytes with headers.
-#[derive(Default)]
+#[derive(Clone, Default)]
 struct Clog {
     messages: VecDeque<HeldMessage>,
     bytes: u64,
 }
 
 /// Messages held by all links, and their total number, which is needed for every event.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Clogs {
     links: SortedMap<(usize, usize), Clog>,
     waiting: usize,

@@ -21,6 +21,7 @@ pub const LOOKUP_LATENCY: SpanRange = SpanRange {
 };
 
 /// Directory of the name service, and its active faults.
+#[derive(Clone)]
 pub(crate) struct NameService {
     /// Number of faults that have removed each server, by slot.
     removed: Vec<u16>,
@@ -32,6 +33,7 @@ pub(crate) struct NameService {
 }
 
 /// Active fault of the name service, with the affected slots and the directory as of its beginning.
+#[derive(Clone)]
 struct ActiveFault {
     part: (usize, usize),
     on: SortedSet<usize>,
@@ -108,6 +110,7 @@ impl NameService {
 
 /// Response that is on its way. It is boxed in the event queue, so that events stay small: a large system has a hundred
 /// thousand of them queued.
+#[derive(Clone)]
 pub(crate) struct DnsResponse {
     host: usize,
     /// Incarnation that sent the lookup.

@@ -54,6 +54,7 @@ pub enum Blocked {
 }
 
 /// Active link rule.
+#[derive(Clone)]
 struct ActiveRule {
     /// Fault part that it belongs to.
     part: (usize, usize),
@@ -63,6 +64,7 @@ struct ActiveRule {
 }
 
 /// Links of a run.
+#[derive(Clone)]
 pub struct Network {
     /// Whether an external network carries the messages. Then they arrive there when they are sent.
     external: bool,

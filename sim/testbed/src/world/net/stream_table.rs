@@ -9,6 +9,7 @@ use slab::Slab;
 use crate::world::node_index::NodeIndex;
 
 /// Values by the id of their stream.
+#[derive(Clone)]
 pub(crate) struct StreamTable<T> {
     node_index: NodeIndex,
     openers: Vec<Opened<T>>,
@@ -16,6 +17,7 @@ pub(crate) struct StreamTable<T> {
 }
 
 /// Streams that one node has opened.
+#[derive(Clone)]
 struct Opened<T> {
     /// Key of each stream in `values`, by its number.
     keys: Vec<u32>,

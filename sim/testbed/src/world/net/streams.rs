@@ -29,6 +29,7 @@ use crate::world::node_index::NodeIndex;
 use crate::world::nodes::any_message::AnyMessage;
 
 /// Streams of a run.
+#[derive(Clone)]
 pub(crate) struct Streams {
     all: StreamTable<Stream>,
     window: u32,

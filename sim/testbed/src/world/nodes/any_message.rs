@@ -9,6 +9,8 @@ use netsplit::{Kinds, Size};
 trait Message: Display + Any + Send + Sync {
     /// Name of the kind.
     fn name(&self) -> &'static str;
+    /// A copy in a box of its own.
+    fn copy(&self) -> Box<dyn Message>;
 }
 
 /// Content of a box; `None` while the box is empty.
@@ -20,10 +22,20 @@ impl<T: Display> Display for Content<T> {
     }
 }
 
-impl<T: Kinds + Display + Any + Send + Sync> Message for Content<T> {
+impl<T: Clone + Kinds + Display + Any + Send + Sync> Message for Content<T> {
+    fn copy(&self) -> Box<dyn Message> {
+        Box::new(Content(self.0.clone()))
+    }
+
     fn name(&self) -> &'static str {
         let message = self.0.as_ref();
         message.map_or("", |message| T::KINDS[message.kind()])
+    }
+}
+
+impl Clone for Box<dyn Message> {
+    fn clone(&self) -> Self {
+        self.copy()
     }
 }
 
@@ -40,6 +52,7 @@ impl<T> Default for Boxes<T> {
 }
 
 /// Boxed message with its kind and size.
+#[derive(Clone)]
 pub(crate) struct AnyMessage {
     pub(crate) kind: u32,
     pub(crate) bytes: u32,
@@ -48,7 +61,7 @@ pub(crate) struct AnyMessage {
 
 impl AnyMessage {
     #[inline]
-    pub(crate) fn new<T: Kinds + Size + Display + Send + Sync + 'static>(
+    pub(crate) fn new<T: Clone + Kinds + Size + Display + Send + Sync + 'static>(
         message: T,
         boxes: &mut Boxes<T>,
     ) -> AnyMessage {

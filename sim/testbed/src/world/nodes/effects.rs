@@ -2,6 +2,7 @@
 //!
 //! Disk effects enter the cache at once. Outward effects wait for every flush that the node requested before them.
 
+use std::fmt::Display;
 use std::hash::{Hash, Hasher};
 
 use netsplit::plural::counted;
@@ -17,9 +18,10 @@ use super::node::OutwardEffect;
 use super::participant::Participant;
 use crate::faults::CrashPoint;
 use crate::faults::world_event::WorldEvent;
+use crate::world::Observed;
 use crate::world::current_step;
 use crate::world::digest_tag;
-use crate::world::environment::{EnvEvent, Environment, RunStats, Traffic};
+use crate::world::environment::{EnvEvent, Environment, Processes, Traffic};
 use crate::world::net::clog::HeldMessage;
 use crate::world::net::network::Delivery;
 use crate::world::scheduler::Event;
@@ -34,8 +36,8 @@ impl<M: Mode> Nodes<'_, M> {
         let machine = &mut env.machines[slot];
         machine.last_flush = *self.out.last_flush();
         machine.stream_ids = *self.out.stream_ids();
-        if self.observer.is_some() && !self.booting {
-            self.notify_observer(env, slot);
+        if self.inspector.is_some() && !self.booting {
+            self.notify_inspector(env, slot);
         }
         let has_effects = !self.out.effects().is_empty();
         let executed = if has_effects {
@@ -114,8 +116,8 @@ impl<M: Mode> Nodes<'_, M> {
     }
 
     #[cold]
-    fn notify_observer(&mut self, env: &Environment, slot: usize) {
-        let Some(observer) = &mut self.observer else {
+    fn notify_inspector(&mut self, env: &Environment, slot: usize) {
+        let Some(inspector) = &mut self.inspector else {
             return;
         };
         let process = self.all[slot].process.as_ref();
@@ -124,9 +126,9 @@ impl<M: Mode> Nodes<'_, M> {
         };
         let (at, id) = (env.now, env.ids[slot]);
         for effect in self.out.effects() {
-            observer.on_effect(at, id, effect);
+            inspector.on_effect(at, id, effect);
         }
-        observer.on_step(at, id, server);
+        inspector.on_step(at, id, server);
     }
 
     /// Executes one effect.
@@ -197,17 +199,7 @@ impl<M: Mode> Nodes<'_, M> {
             }
             Effect::Disarm(timer) => node.timers.cancel(timer),
             Effect::Note(note) => {
-                let kind = note.kind();
-                let kinds = self.scenario.events;
-                count_note(&mut env.stats, (kind, env.now, machine.id), kinds);
-                let goals = M::GENERATOR.goals;
-                env.stats.goals.add(kinds[kind], goals);
-                env.stats.event_pairs.add(env.now, kind);
-                debug!(target: "note", at = %env.now, node = %machine.id, "{note}");
-                env.add_to_digest(digest_tag::PROTOCOL_EVENT, slot as u32, kind as u32);
-                if env.schedule.has_triggers() {
-                    env.event_happened(self, slot, kind);
-                }
+                env.protocol_event(self, slot, (note.kind(), &note), M::GENERATOR.goals);
             }
             Effect::Stop(reason) => self.stop(env, slot, reason),
         }
@@ -287,7 +279,7 @@ impl<M: Mode> Nodes<'_, M> {
             self.watch_send(env, slot, to, &message);
         }
         let (kind, bytes) = (message.kind(), message.size());
-        if let Some(sent_at) = self.begin_send(env, slot, kind, bytes) {
+        if let Some(sent_at) = self.begin_send(env, (slot, |_| to), kind, bytes) {
             let Some(receiver) = env.node_index.find(to) else {
                 no_such_receiver(env.ids[slot], M::Message::KINDS[kind], to)
             };
@@ -303,7 +295,7 @@ impl<M: Mode> Nodes<'_, M> {
         }
         let message = AnyMessage::new(message, &mut self.boxes);
         let (kind, bytes) = (message.kind as usize, message.bytes as usize);
-        if let Some(sent_at) = self.begin_send(env, slot, kind, bytes) {
+        if let Some(sent_at) = self.begin_send(env, (slot, |me| stream.other(me)), kind, bytes) {
             stream.hash(&mut env.stats.receivers);
             env.push(self, slot, stream, sent_at, message);
         }
@@ -315,7 +307,7 @@ impl<M: Mode> Nodes<'_, M> {
     fn begin_send(
         &mut self,
         env: &mut Environment,
-        slot: usize,
+        (slot, receiver): (usize, impl FnOnce(NodeId) -> NodeId),
         kind: usize,
         bytes: usize,
     ) -> Option<Time> {
@@ -325,6 +317,8 @@ impl<M: Mode> Nodes<'_, M> {
         }
         if env.traced {
             self.trace_source(env, slot, false);
+            let (from, to) = (env.ids[slot], receiver(env.ids[slot]));
+            env.observe(Observed::Sent { from, to, kind });
         }
         let sent: &mut Traffic = counter(&mut env.stats.messages, kind, M::Message::KINDS);
         sent.messages += 1;
@@ -460,14 +454,32 @@ impl<M: Mode> Nodes<'_, M> {
     }
 }
 
-/// Counts a protocol event, given by kind, time and node, and keeps the first of its kind.
-#[inline]
-fn count_note(stats: &mut RunStats, note: (usize, Time, NodeId), kinds: &[&str]) {
-    let count = counter(&mut stats.notes, note.0, kinds);
-    if *count == 0 {
-        stats.first_notes.push(note);
+impl Environment<'_> {
+    /// Counts a protocol event of a kind, and begins the faults that wait for it.
+    fn protocol_event(
+        &mut self,
+        nodes: &mut dyn Processes,
+        slot: usize,
+        (kind, note): (usize, &dyn Display),
+        goals: &[(&str, &[&str])],
+    ) {
+        let (kinds, node) = (self.setup.events, self.ids[slot]);
+        let count = counter(&mut self.stats.notes, kind, kinds);
+        if *count == 0 {
+            self.stats.first_notes.push((kind, self.now, node));
+        }
+        *count += 1;
+        self.stats.goals.add(kinds[kind], goals);
+        self.stats.event_pairs.add(self.now, kind);
+        if self.traced {
+            debug!(target: "note", at = %self.now, %node, "{note}");
+            self.observe(Observed::Event { node, kind });
+        }
+        self.add_to_digest(digest_tag::PROTOCOL_EVENT, slot as u32, kind as u32);
+        if self.schedule.has_triggers() {
+            self.event_happened(nodes, slot, kind);
+        }
     }
-    *count += 1;
 }
 
 /// Counter of a kind.

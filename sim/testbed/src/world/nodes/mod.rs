@@ -36,8 +36,8 @@ use crate::world::net::streams::FirstSegment;
 use crate::world::scheduler::{Event, ExternalSimulator, Scheduler};
 use netsplit_checkers::history::History;
 
-/// Read-only observer of a run, for benchmarks that measure more than its result.
-pub trait Observer<M: Mode> {
+/// Reader of the servers of a run, for benchmarks that measure more than its result.
+pub trait Inspector<M: Mode> {
     /// Called before a server takes an input.
     fn on_input(&mut self, _at: Time, _server: NodeId, _process: &M::Server, _input: &Input<M>) {}
     /// Called before an effect of a server is executed.
@@ -60,7 +60,7 @@ pub(crate) struct Nodes<'a, M: Mode> {
     pub(crate) rewrites: Option<rewrites::Rewrites<M>>,
     pub(crate) out: Outbox<M>,
     pub(crate) boxes: Boxes<M::Message>,
-    pub(crate) observer: Option<&'a mut dyn Observer<M>>,
+    pub(crate) inspector: Option<&'a mut dyn Inspector<M>>,
     pub(crate) meter: Option<Box<meter::Meter<M>>>,
     /// Process that takes a step now, for the report of a panic.
     pub(crate) stepping_node: Option<NodeId>,
@@ -88,7 +88,7 @@ impl<M: Mode> Nodes<'_, M> {
             self.watch_input(env, slot, &input);
         }
         if env.traced {
-            self.before_probed_step(env, slot);
+            self.before_probed_step(env, slot, &input);
         }
         let node = &mut self.all[slot];
         let Some(process) = &mut node.process else {
@@ -103,8 +103,8 @@ impl<M: Mode> Nodes<'_, M> {
         if M::HOSTS_PROGRAMS {
             *self.out.host() = machine.host();
         }
-        if let (Some(observer), Some(server)) = (&mut self.observer, process.server()) {
-            observer.on_input(env.now, machine.id, server, &input);
+        if let (Some(inspector), Some(server)) = (&mut self.inspector, process.server()) {
+            inspector.on_input(env.now, machine.id, server, &input);
         }
         process.step(&mut node.bug, now, input, &mut self.out);
         self.execute_effects(env, slot);

@@ -1,23 +1,21 @@
-//! The part of a [`Probe`](crate::world::probe::Probe) that needs the processes: forks, sources and states.
+//! The part of a [`Probe`](crate::world::probe::Probe) that needs the processes: sources and states.
 
 use std::fmt::Write as _;
 
-use netsplit::hash::mix;
 use netsplit::plural::counted;
-use netsplit::{Damage, Effect, Mode, Time};
+use netsplit::{Damage, Effect, Input, Kinds, Mode};
 use tracing::trace;
 
 use super::Nodes;
 use super::participant::Participant;
 use crate::debug_text::DebugText;
+use crate::world::Observed;
 use crate::world::environment::Environment;
 use crate::world::probe::States;
 
 /// What a probe remembers within a step.
 #[derive(Default)]
 pub(crate) struct Probed {
-    /// Number of the step.
-    step: u64,
     /// Text of the process before it, if its changes are wanted.
     before: Option<String>,
     /// Place in the code of the effect that is being executed.
@@ -25,30 +23,6 @@ pub(crate) struct Probed {
 }
 
 impl<M: Mode> Nodes<'_, M> {
-    /// Begins a step at this time. Returns false if the run ends before it.
-    #[inline(never)]
-    pub(crate) fn begin_probed_step(
-        &mut self,
-        env: &mut Environment,
-        at: Time,
-        number: u64,
-    ) -> bool {
-        let Some(probe) = &env.probe else { return true };
-        if probe.until.is_some_and(|until| at > until) {
-            return false;
-        }
-        self.probed.step = number;
-        if probe.shows_steps {
-            trace!(target: "step", %at, number);
-        }
-        if let Some(fork) = probe.fork.filter(|it| it.after_step + 1 == number) {
-            let salt = mix(fork.variant);
-            env.fork(fork, salt);
-            self.all.iter_mut().for_each(|node| node.timers.vary(salt));
-        }
-        true
-    }
-
     fn process_text(&self, slot: usize) -> Option<String> {
         Some(match self.all[slot].process.as_ref()? {
             Participant::Server(server) => format!("{server:?}"),
@@ -56,20 +30,23 @@ impl<M: Mode> Nodes<'_, M> {
         })
     }
 
-    /// Whether the changes of a node in this step are wanted, and whether its whole state is.
-    fn wanted_state(&self, env: &Environment, slot: usize) -> (bool, bool) {
-        match env.probe.as_ref().map(|it| &it.states) {
-            Some(States::Changes(node, from)) => {
-                (*node == env.ids[slot] && env.now >= *from, false)
-            }
-            Some(States::AtSteps(steps)) if steps.contains(&self.probed.step) => (true, true),
-            _ => (false, false),
-        }
-    }
-
     #[cold]
-    pub(super) fn before_probed_step(&mut self, env: &Environment, slot: usize) {
-        let is_wanted = self.wanted_state(env, slot).0;
+    pub(super) fn before_probed_step(
+        &mut self,
+        env: &mut Environment,
+        slot: usize,
+        input: &Input<M>,
+    ) {
+        let to = env.ids[slot];
+        let received = match input {
+            Input::Delivered(from, message) => Some((*from, message.kind())),
+            Input::Arrived(stream, message) => Some((stream.other(to), message.kind())),
+            _ => None,
+        };
+        if let Some((from, kind)) = received {
+            env.observe(Observed::Received { from, to, kind });
+        }
+        let is_wanted = env.wanted_state(slot).0;
         self.probed.before = is_wanted.then(|| self.process_text(slot)).flatten();
     }
 
@@ -78,8 +55,7 @@ impl<M: Mode> Nodes<'_, M> {
         if let Some(sources) = self.out.sources() {
             sources.clear();
         }
-        let (before, (is_wanted, is_whole)) =
-            (self.probed.before.take(), self.wanted_state(env, slot));
+        let (before, (is_wanted, is_whole)) = (self.probed.before.take(), env.wanted_state(slot));
         if is_wanted {
             let both = before.zip(self.process_text(slot));
             let changes =

@@ -36,36 +36,63 @@ mod task;
 
 use std::thread;
 
-use clap::ValueEnum;
 use netsplit::Span;
 use tracing::dispatcher::{Dispatch, get_default, with_default};
 
-use super::probe;
 use super::scheduler::ExternalSimulator;
+pub use crate::setup::Backend;
+use crate::setup::Setup;
 use crate::world::net::network::NetworkSetup;
 
 /// Time that madsim adds to the latency of each message: a millisecond each for sending and receiving.
 const MADSIM_DELAY: Span = Span::millis(2);
 
-/// Backend that executes a run.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
-pub enum Backend {
-    /// The simulation's own event queue and network, inside a madsim runtime where that is compiled in.
-    #[value(name = "world")]
-    Default,
-    /// The same without a madsim runtime in any case.
-    #[value(skip)]
-    Plain,
-    /// madsim: a node for each server and client, with tasks on madsim's clock and network. A message takes 2 ms or more.
-    #[value(name = "madsim")]
-    Madsim,
-}
-
 impl Backend {
+    /// The backends that a command line offers, each with its name and a description.
+    pub const CHOICES: [(Backend, &'static str, &'static str); 2] = [
+        (
+            Backend::Default,
+            "world",
+            "The simulation's own event queue and network, inside a madsim runtime where that is compiled in",
+        ),
+        (
+            Backend::Madsim,
+            "madsim",
+            "madsim: a node for each server and client, with tasks on madsim's clock and network. A message takes 2 ms or more",
+        ),
+    ];
+
+    /// Whether a run can be stopped and continued. madsim keeps the thread until its run is over.
+    pub fn can_stop(self) -> bool {
+        self != Backend::Madsim
+    }
+
+    /// The same backend on the thread of the caller, if it can run there.
+    #[must_use]
+    pub fn inline(self) -> Backend {
+        if self.can_stop() {
+            Backend::Inline
+        } else {
+            self
+        }
+    }
+
+    /// Reason why a scenario cannot run if this backend is asked for; none if it can.
+    pub(crate) fn refuses_scenario(self, setup: &Setup) -> Option<String> {
+        let backend = setup.backend.unwrap_or(self);
+        if self == Backend::Madsim && setup.program.is_some() {
+            Some("a program runs under its supervisor, not on madsim".into())
+        } else if backend == Backend::Madsim && setup.expect.violated.contains(&"no_livelock") {
+            Some("a livelock cannot stop the time there".into())
+        } else {
+            backend.refuses(&setup.network)
+        }
+    }
+
     /// Command line flags that select this backend.
     pub fn flags(self) -> &'static [&'static str] {
         match self {
-            Backend::Default | Backend::Plain => &[],
+            Backend::Default | Backend::Plain | Backend::Inline => &[],
             Backend::Madsim => &["--host", "madsim"],
         }
     }
@@ -73,7 +100,7 @@ impl Backend {
     /// Time that a message takes even if the scenario sets a lower latency.
     pub(crate) fn least_latency(self) -> Span {
         match self {
-            Backend::Default | Backend::Plain => Span::ZERO,
+            Backend::Default | Backend::Plain | Backend::Inline => Span::ZERO,
             Backend::Madsim => MADSIM_DELAY,
         }
     }
@@ -81,7 +108,7 @@ impl Backend {
     /// Reason why the backend cannot simulate such a network; none if it can.
     pub fn refuses(self, network: &NetworkSetup) -> Option<String> {
         match self {
-            Backend::Default | Backend::Plain => None,
+            Backend::Default | Backend::Plain | Backend::Inline => None,
             #[cfg(madsim)]
             Backend::Madsim => madsim_backend::config(network).err(),
             #[cfg(not(madsim))]
@@ -150,7 +177,7 @@ impl Runtime {
     }
 }
 
-/// Runs `work` on a fresh OS thread with the chosen backend. The `tracing` subscriber of this thread is active there too.
+/// Runs `work` with the chosen backend, on a fresh OS thread unless that is [`Backend::Inline`]. The `tracing` subscriber of this thread is active there too.
 ///
 /// The thread is fresh because a madsim runtime seeds thread-local state: hash seeds and task ids.
 ///
@@ -163,7 +190,7 @@ pub fn start<R: Send>(
     work: impl FnOnce(Runtime) -> R + Send,
 ) -> R {
     let (mut work, mut result) = (Some(work), None);
-    on_new_thread(seed, backend, network, &mut |runtime| {
+    on_backend(seed, backend, network, &mut |runtime| {
         result = work.take().map(|work| work(runtime));
     });
     result.expect("a thread that has ended has done its work")
@@ -183,19 +210,21 @@ pub fn thread_builder() -> thread::Builder {
 }
 
 /// Part of [`start`] that is compiled once, because a runtime with its thread is much code.
-fn on_new_thread(
+fn on_backend(
     seed: u64,
     backend: Backend,
     network: &NetworkSetup,
     work: &mut (dyn FnMut(Runtime) + Send),
 ) {
-    let (listener, probe) = (get_default(Dispatch::clone), probe::attached());
+    if backend == Backend::Inline {
+        return work(Runtime::plain());
+    }
+    let listener = get_default(Dispatch::clone);
     thread::scope(|scope| {
         let run = thread_builder()
             .name(format!("seed-{seed}"))
             .spawn_scoped(scope, || {
-                let run = || with_default(&listener, || run_on(seed, backend, network, work));
-                probe::inherit(probe, run);
+                with_default(&listener, || run_on(seed, backend, network, work));
             });
         let run = run.expect("a system that cannot start a thread cannot run a simulation");
         run.join()
@@ -209,7 +238,7 @@ fn run_on(seed: u64, backend: Backend, network: &NetworkSetup, work: &mut dyn Fn
     use madsim::time::TimeHandle;
 
     let (config, guest_network) = match backend {
-        Backend::Plain => return work(Runtime::plain()),
+        Backend::Plain | Backend::Inline => return work(Runtime::plain()),
         Backend::Default => (madsim::Config::default(), None),
         Backend::Madsim => {
             let config = madsim_backend::config(network);

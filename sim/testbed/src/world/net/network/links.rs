@@ -8,6 +8,7 @@ use netsplit::{SortedMap, Time};
 use crate::random::{Draw, Key, Purpose};
 
 /// Directed link between two nodes.
+#[derive(Clone)]
 pub(super) struct Link {
     /// Random draws for its messages. The ordinal consists of the kind of message and the number of earlier messages of
     /// that kind.
@@ -23,6 +24,7 @@ pub(super) struct Link {
 }
 
 /// Placement of the nodes, which determines their links.
+#[derive(Clone)]
 pub(super) struct Placement {
     pub(super) seed: u64,
     /// Number of servers, whose slots come first.
@@ -53,6 +55,7 @@ impl Placement {
 }
 
 /// Links of a run.
+#[derive(Clone)]
 pub(super) struct Links {
     placement: Placement,
     kinds: usize,

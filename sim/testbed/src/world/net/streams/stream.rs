@@ -22,6 +22,7 @@ const MAX_KEPT_CAPACITY: usize = 16;
 
 /// Segment of a stream. With a tag of one byte it is copied in pieces that straddle its fields, which stalls the processor.
 #[repr(u64)]
+#[derive(Clone)]
 pub(super) enum Segment {
     Open,
     Accept,
@@ -70,6 +71,7 @@ impl FirstSegment {
 }
 
 /// Queued segment.
+#[derive(Clone)]
 pub(super) struct QueuedSegment {
     /// Time at which it leaves the sender's processor. No transmission is earlier.
     sent_at: Time,
@@ -127,6 +129,7 @@ impl QueuedSegment {
 }
 
 /// One direction of a stream.
+#[derive(Clone)]
 pub(super) struct Direction {
     /// Queued segments, in order.
     pub(super) segments: VecDeque<QueuedSegment>,
@@ -228,6 +231,7 @@ impl Direction {
 
 /// Stream: the slots of its ends, opener first; which ends still know of it; and the direction from each end to the
 /// other.
+#[derive(Clone)]
 pub(super) struct Stream {
     pub(super) ends: [usize; 2],
     pub(super) open: [bool; 2],

@@ -1,0 +1,68 @@
+//! How a run is made, beside its scenario and its seed.
+
+use netsplit::Span;
+
+use crate::world::Observer;
+use crate::world::director::Orders;
+use crate::world::probe::Probe;
+use crate::world::runtime::Backend;
+
+/// Arguments of a run. Only a director changes its course.
+#[derive(Default)]
+pub struct RunOptions<'a> {
+    /// What executes it, unless its scenario can run on one backend only.
+    pub backend: Backend,
+    /// What its trace shows besides, and where it ends early.
+    pub probe: Option<Probe>,
+    /// Orders that it obeys after each step, and whenever it continues.
+    pub director: Option<Orders>,
+    /// Figures that it gathers.
+    pub measures: Measures,
+    /// Is told what happens.
+    pub observer: Option<Observer<'a>>,
+}
+
+impl RunOptions<'_> {
+    /// The defaults, on this backend.
+    pub fn on(backend: Backend) -> Self {
+        RunOptions {
+            backend,
+            ..RunOptions::default()
+        }
+    }
+
+    /// The same with these measurements.
+    #[must_use]
+    pub fn measuring(self, measures: Measures) -> Self {
+        RunOptions { measures, ..self }
+    }
+
+    /// The orders of the director. The run gets one if it has none.
+    pub fn orders(&mut self) -> Orders {
+        self.director.get_or_insert_default().clone()
+    }
+}
+
+/// Figures that a run gathers beyond those of every run. With the last three no checker runs, so the verdict is unknown.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum Measures {
+    /// None.
+    #[default]
+    Nothing,
+    /// The quality of the service.
+    Service,
+    /// That, and the performance.
+    Performance,
+    /// The history of client operations, as the text of a file: see [`export`](super::export).
+    History,
+    /// Latencies and traffic of a run without invariants and recovery phase.
+    Traffic {
+        /// End of the warm-up.
+        from: Span,
+    },
+    /// The performance of such a run. A panic, a livelock or a storm of messages ends the window early.
+    Load {
+        /// End of the warm-up.
+        from: Span,
+    },
+}

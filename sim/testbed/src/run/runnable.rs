@@ -1,0 +1,215 @@
+//! A scenario of any mode, and the usual ways to run it.
+
+use std::ops::Range;
+
+use netsplit::{Mode, NodeId, Span};
+
+use super::simulation::{self, Running};
+use super::{Measured, Measures, Run, RunOptions, Simulation};
+use crate::faults::FaultSpec;
+use crate::performance::Performance;
+use crate::scenario::{Scenario, ScenarioError, Setup, Source};
+use crate::world::probe::Probe;
+use crate::world::runtime::Backend;
+
+/// A scenario of any mode.
+pub trait Runnable: Send + Sync {
+    /// The scenario without the types of its mode.
+    fn setup(&self) -> &Setup;
+    /// Makes the run of a seed. No step happens before it is advanced or finished.
+    fn start<'a>(&'a self, seed: u64, options: RunOptions<'a>) -> Box<dyn Simulation + 'a>;
+}
+
+impl<M: Mode> Runnable for Scenario<M> {
+    fn setup(&self) -> &Setup {
+        &self.setup
+    }
+
+    fn start<'a>(&'a self, seed: u64, options: RunOptions<'a>) -> Box<dyn Simulation + 'a> {
+        let begin = move |options, runtime| Running::boxed(self, seed, (options, runtime), None);
+        simulation::start(self, seed, options, Box::new(begin))
+    }
+}
+
+impl dyn Runnable + '_ {
+    /// Makes a whole run. A failure of supervised programs counts only if a second run confirms it.
+    pub fn run_with<'a>(&'a self, seed: u64, options: RunOptions<'a>) -> Run {
+        // Orders are used up by the first run.
+        let confirms = self.setup().program.is_some() && options.director.is_none();
+        let again = RunOptions {
+            probe: options.probe.clone().filter(|_| confirms),
+            ..RunOptions::default()
+        };
+        let mut run = self.start(seed, options).finish();
+        if confirms {
+            run.confirm(|| self.start(seed, again).finish());
+        }
+        run
+    }
+
+    /// Runs it with the default options.
+    pub fn run(&self, seed: u64, backend: Backend) -> Run {
+        self.run_with(seed, RunOptions::on(backend))
+    }
+
+    /// The same without a second run, for a search among many failures.
+    pub fn run_unconfirmed(&self, seed: u64) -> Run {
+        self.start(seed, RunOptions::default()).finish()
+    }
+
+    /// Runs it, and measures the service.
+    pub fn run_and_measure_service(&self, seed: u64, backend: Backend) -> Run {
+        self.run_with(seed, RunOptions::on(backend).measuring(Measures::Service))
+    }
+
+    /// The same, and measures its performance too.
+    pub fn run_and_measure_performance(
+        &self,
+        seed: u64,
+        backend: Backend,
+    ) -> (Run, Option<Performance>) {
+        let mut run = self.run_with(
+            seed,
+            RunOptions::on(backend).measuring(Measures::Performance),
+        );
+        let performance = run.performance.take().map(|boxed| *boxed);
+        (run, performance)
+    }
+
+    /// Runs it on this thread without a runtime, and measures the service.
+    pub fn run_inline(&self, seed: u64) -> Run {
+        self.run_and_measure_service(seed, Backend::Inline)
+    }
+
+    /// The same on a backend, as far as it can run on this thread.
+    pub fn run_traced(&self, seed: u64, backend: Backend) -> Run {
+        self.run_and_measure_service(seed, backend.inline())
+    }
+
+    /// The same with a probe.
+    pub fn run_probed(&self, seed: u64, backend: Backend, probe: &Probe) -> Run {
+        let mut options = RunOptions::on(backend.inline()).measuring(Measures::Service);
+        options.probe = Some(probe.clone());
+        self.run_with(seed, options)
+    }
+
+    fn run_unjudged(&self, seed: u64, measures: Measures) -> Run {
+        self.run_with(seed, RunOptions::on(Backend::Inline).measuring(measures))
+    }
+
+    /// Measures the traffic of a run on this thread, from an instant on.
+    pub fn measure(&self, seed: u64, from: Span) -> Measured {
+        let run = self.run_unjudged(seed, Measures::Traffic { from });
+        *run.measured.unwrap_or_default()
+    }
+
+    /// Measures the performance of a run on this thread, from an instant on; `None` if its processes run outside of the world's
+    /// processors.
+    pub fn performance(&self, seed: u64, from: Span) -> Option<Performance> {
+        let run = || self.run_unjudged(seed, Measures::Load { from }).performance;
+        Some(*self.setup().backend.is_none().then(run)??)
+    }
+
+    /// History of the client operations of a run, as the text of a file: see [`export`](super::export).
+    pub fn history_text(&self, seed: u64) -> Option<String> {
+        self.run_unjudged(seed, Measures::History).history
+    }
+
+    /// Reason why it cannot run on a backend, if it cannot.
+    pub fn refuses(&self, backend: Backend) -> Option<String> {
+        self.setup()
+            .missing
+            .clone()
+            .or_else(|| backend.refuses_scenario(self.setup()))
+    }
+
+    /// Scenario file.
+    pub fn source(&self) -> &Source {
+        &self.setup().source
+    }
+
+    /// Comment at the top of the file.
+    pub fn story(&self) -> &str {
+        &self.setup().story
+    }
+
+    /// The programs that its runs start, with what else a result depends on; `None` if they start none.
+    pub fn program(&self) -> Option<String> {
+        self.setup().program.clone()
+    }
+
+    /// Whether its options describe the system itself.
+    pub fn is_described_by_options(&self) -> bool {
+        self.setup().is_described_by_options
+    }
+
+    /// Its faults and steps.
+    pub fn fault_specs(&self) -> &[FaultSpec] {
+        &self.setup().faults
+    }
+
+    /// Name of the mode.
+    pub fn mode(&self) -> &'static str {
+        self.setup().mode
+    }
+
+    /// Seeds of the file.
+    pub fn seeds(&self) -> Range<u64> {
+        self.setup().seeds.clone()
+    }
+
+    /// Servers and clients.
+    pub fn nodes(&self) -> Vec<NodeId> {
+        self.setup().nodes()
+    }
+
+    /// Name of the injected bug.
+    pub fn bug(&self) -> Option<&'static str> {
+        self.setup().bug
+    }
+
+    /// Guarantees and invariants that must be violated, each at least once. Empty if all must hold.
+    pub fn violated(&self) -> &[&'static str] {
+        &self.setup().expect.violated
+    }
+
+    /// Kinds of events that must occur, by index.
+    pub fn sometimes(&self) -> &[usize] {
+        &self.setup().expect.sees
+    }
+
+    /// Kinds of events that must not occur, by index.
+    pub fn never(&self) -> &[usize] {
+        &self.setup().expect.never
+    }
+
+    /// Names of the kinds of events.
+    pub fn notes(&self) -> &'static [&'static str] {
+        self.setup().events
+    }
+
+    /// Duration of the fault phase.
+    pub fn fault_phase(&self) -> Span {
+        self.setup().length
+    }
+
+    /// Operations a second that all clients together should begin in the fault phase; 0 if the load has phases.
+    pub fn rate(&self) -> u64 {
+        let workload = &self.setup().workload;
+        if !workload.phases.is_empty() {
+            return 0;
+        }
+        let clients = Span::secs(u64::from(workload.clients));
+        clients.as_nanos() / workload.interval.as_nanos().max(1)
+    }
+
+    /// Parts of the file that test less than they say.
+    pub fn warnings(&self) -> &[ScenarioError] {
+        &self.setup().warnings
+    }
+
+    /// Recovery timeout of the mode.
+    pub fn recovery_timeout(&self) -> Span {
+        self.setup().contract.recovery_timeout
+    }
+}
