@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use netsplit_sim::Source;
-use netsplit_workloads::external::{CheckOptions, CheckReport, HistoryModel, check_with};
+use netsplit_workloads::{CheckOptions, CheckReport, check, find};
 
 fn source(file: &str) -> Source {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/histories");
@@ -17,7 +17,7 @@ fn source(file: &str) -> Source {
 /// The options for a model and a level of the table.
 fn options(model: &str, level: &str) -> CheckOptions {
     let mut options = CheckOptions::default();
-    options.model = Some(model.parse().expect("it is a model"));
+    options.model = Some(find(model).expect("it is a model"));
     match (model, level) {
         ("list-append" | "rw-register", _) => options.consistency_models = vec![level.to_owned()],
         ("broadcast" | "set-full", "linearizable") => options.linearizable = true,
@@ -35,7 +35,7 @@ fn options(model: &str, level: &str) -> CheckOptions {
 }
 
 fn report(file: &str, model: &str) -> CheckReport {
-    check_with(&source(file), &options(model, "-")).expect("it is a history")
+    check(&source(file), &options(model, "-")).expect("it is a history")
 }
 
 fn rows() -> Vec<Vec<String>> {
@@ -47,8 +47,7 @@ fn rows() -> Vec<Vec<String>> {
 #[test]
 fn histories_have_their_verdicts_and_anomalies() {
     for row in rows() {
-        let report =
-            check_with(&source(&row[0]), &options(&row[1], &row[2])).expect("it is a history");
+        let report = check(&source(&row[0]), &options(&row[1], &row[2])).expect("it is a history");
         let findings = report.findings();
         assert_eq!(
             findings.is_valid(),
@@ -67,9 +66,9 @@ fn histories_have_their_verdicts_and_anomalies() {
 #[test]
 fn histories_show_their_model_unless_two_rules_fit() {
     for row in rows() {
-        match check_with(&source(&row[0]), &CheckOptions::default()) {
+        match check(&source(&row[0]), &CheckOptions::default()) {
             Ok(report) => assert_eq!(
-                (report.model().name(), report.is_inferred()),
+                (report.model().name, report.is_inferred()),
                 (&*row[1], true),
                 "{row:?}"
             ),
@@ -80,14 +79,14 @@ fn histories_show_their_model_unless_two_rules_fit() {
         }
     }
     let mut options = CheckOptions::default();
-    options.model_hint = Some(HistoryModel::GSet);
+    options.model_hint = find("g-set").ok();
     let model = |file| {
-        check_with(&source(file), &options)
+        check(&source(file), &options)
             .expect("it is a history")
             .model()
     };
-    assert_eq!(model("set_full_stale.edn"), HistoryModel::GSet);
-    assert_eq!(model("counter_valid.edn"), HistoryModel::Counter);
+    assert_eq!(model("set_full_stale.edn").name, "g-set");
+    assert_eq!(model("counter_valid.edn").name, "counter");
 }
 
 #[test]

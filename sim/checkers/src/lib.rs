@@ -14,7 +14,6 @@
 //!
 //! The list below gives each module that another package uses its one path.
 
-mod check_result;
 mod faults;
 mod findings;
 mod guarantees;
@@ -31,7 +30,6 @@ pub mod sort;
 mod test_util;
 mod util;
 
-pub use self::check_result::CheckResult;
 pub use self::faults::{fault_free, fault_log, view_log};
 pub use self::findings::{Anomaly, Edge, Figure, Findings};
 pub use self::guarantees::{

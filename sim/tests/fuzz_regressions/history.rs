@@ -2,7 +2,7 @@
 
 use netsplit_report::diagnostic;
 use netsplit_sim::Source;
-use netsplit_workloads::external::{CheckOptions, HistoryModel, Model, check, check_with};
+use netsplit_workloads::{ALL, CheckOptions, check};
 
 /// Limit of visited states, so that a hard history ends in time.
 const BUDGET: u64 = 2_000;
@@ -10,14 +10,10 @@ const BUDGET: u64 = 2_000;
 /// Checks a text against each model, and against the one that it fits.
 pub(crate) fn holds(text: &str) {
     let source = Source::new("fuzz", text);
-    match check(&source, Model::Kv, BUDGET) {
-        Ok(report) => drop(report.to_string()),
-        Err(problem) => drop(diagnostic::plain(&problem)),
-    }
-    for model in HistoryModel::ALL.iter().copied().map(Some).chain([None]) {
+    for model in ALL.iter().copied().map(Some).chain([None]) {
         let mut options = CheckOptions::default();
         (options.model, options.budget) = (model, BUDGET);
-        let report = match check_with(&source, &options) {
+        let report = match check(&source, &options) {
             Ok(report) => report,
             Err(problem) => {
                 // All models share most errors, and drawing one takes longer than a check.

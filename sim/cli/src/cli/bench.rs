@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 
 use clap::Args;
 use miette::Report;
+use netsplit_histories::InputLimit;
 use netsplit_testbed::scenario::scenario_seeds;
-use netsplit_workloads::external::InputLimit;
 
 use super::bench_report::FIGURES;
 use super::exit_code::{SUCCESS, VIOLATION};

@@ -5,8 +5,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
 use miette::Report;
+use netsplit_histories::InputLimit;
 use netsplit_testbed::run::Runnable;
-use netsplit_workloads::external::InputLimit;
 
 use super::bench::BenchArgs;
 use super::exit_code::{INVALID, SUCCESS, UNKNOWN, VIOLATION};

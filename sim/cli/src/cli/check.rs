@@ -5,10 +5,9 @@ use std::sync::Mutex;
 
 use clap::Args;
 use miette::Report;
-use netsplit_checkers::CheckResult;
 use netsplit_report::output::{self, lock};
 use netsplit_testbed::scenario::ScenarioError;
-use netsplit_workloads::external::{self, CheckOptions};
+use netsplit_workloads::CheckOptions;
 
 use super::check_inputs::{self, Input};
 use super::check_options::{ModelArgs, model_hint};
@@ -101,8 +100,8 @@ fn check_one(
         let mut options = options.clone();
         options.model_hint = model_hint(&input.names_in_path());
         options.settings = input.settings()?;
-        let report = external::check_with(&source, &options)?;
-        let is_on_page = has_room_on_page && !(is_list && report.result == CheckResult::Holds);
+        let report = netsplit_workloads::check(&source, &options)?;
+        let is_on_page = has_room_on_page && !(is_list && report.findings().holds());
         Ok((
             Checked::new(&source, &report, is_on_page),
             report.to_string(),

@@ -5,8 +5,9 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use miette::Report;
+use netsplit_histories::InputLimit;
 use netsplit_testbed::scenario::Source;
-use netsplit_workloads::external::{InputLimit, TestSettings};
+use netsplit_workloads::TestSettings;
 
 use super::{check_store, files};
 use netsplit_report::history::is_json_result;

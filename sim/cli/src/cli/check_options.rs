@@ -5,7 +5,7 @@ use std::ffi::OsStr;
 use clap::builder::{PossibleValue, TypedValueParser};
 use clap::{Arg, Args, Command};
 use netsplit_checkers::BUDGET;
-use netsplit_workloads::external::{CheckOptions, HistoryModel, InitialValue};
+use netsplit_workloads::{ALL, CheckOptions, InitialValue, Workload, find};
 
 const REGISTERS: &str = "Registers and keys";
 const TRANSACTIONS: &str = "Transactions (list-append, rw-register)";
@@ -17,7 +17,7 @@ pub(super) struct ModelArgs {
     /// several do, the one that the path names.
     /// Independent keys are in `:key`, or each value is `[key value]`.
     #[arg(long, short, value_parser = ModelParser)]
-    model: Option<HistoryModel>,
+    model: Option<&'static Workload>,
     /// Largest number of states that the search for a linearization visits, for each key.
     #[arg(long, value_name = "STATES", default_value_t = BUDGET, help_heading = REGISTERS)]
     budget: u64,
@@ -86,32 +86,28 @@ impl ModelArgs {
 struct ModelParser;
 
 impl TypedValueParser for ModelParser {
-    type Value = HistoryModel;
+    type Value = &'static Workload;
 
     fn parse_ref(
         &self,
         command: &Command,
         arg: Option<&Arg>,
         value: &OsStr,
-    ) -> Result<HistoryModel, clap::Error> {
-        str::parse::<HistoryModel>.parse_ref(command, arg, value)
+    ) -> Result<&'static Workload, clap::Error> {
+        find.parse_ref(command, arg, value)
     }
 
     fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
-        Some(Box::new(HistoryModel::ALL.iter().map(|model| {
-            let others = model
-                .other_names()
-                .iter()
-                .map(|it| format!("; also `{it}`"));
-            PossibleValue::new(model.name())
-                .help(model.description().to_owned() + &String::from_iter(others))
+        Some(Box::new(ALL.iter().map(|model| {
+            let others = model.other_name.iter().map(|it| format!("; also `{it}`"));
+            PossibleValue::new(model.name).help(model.about.to_owned() + &String::from_iter(others))
         })))
     }
 }
 
 /// The model that the first of these names of files or folders has among its words, as `etcd list-append` has. Of several in one
 /// name the longest counts, so `pn-counter` is no `counter`.
-pub(super) fn model_hint(names: &[String]) -> Option<HistoryModel> {
+pub(super) fn model_hint(names: &[String]) -> Option<&'static Workload> {
     let words = |name: &str| {
         format!(
             "-{}-",
@@ -120,12 +116,12 @@ pub(super) fn model_hint(names: &[String]) -> Option<HistoryModel> {
         )
     };
     names.iter().map(|it| words(it)).find_map(|name| {
-        let known = HistoryModel::ALL.iter().flat_map(|model| {
-            let names = model.other_names().iter().copied().chain([model.name()]);
+        let known = ALL.iter().flat_map(|model| {
+            let names = model.names();
             names.map(move |it| (it, *model))
         });
         // Jepsen's tests that are called `set` may use the checker `set-full`, which allows more.
-        let known = known.filter(|it| it.1 != HistoryModel::Set);
+        let known = known.filter(|it| it.1.name != "set");
         let found = known.filter(|it| name.contains(&words(it.0)));
         found.max_by_key(|it| it.0.len()).map(|it| it.1)
     })
@@ -139,7 +135,7 @@ mod tests {
     fn hint_is_the_longest_model_in_the_nearest_name() {
         let hint = |path: &str| {
             let names = Vec::from_iter(path.rsplit('/').map(str::to_owned));
-            model_hint(&names).map(HistoryModel::name)
+            model_hint(&names).map(|it| it.name)
         };
         assert_eq!(hint("g-set/20240101T000000/history.edn"), Some("g-set"));
         assert_eq!(hint("lin-kv/1/history.edn"), Some("cas-register"));

@@ -8,7 +8,7 @@ use miette::Report;
 use netsplit_report::output::{self};
 use netsplit_testbed::scenario::document::Document;
 use netsplit_testbed::scenario::{ScenarioError, Source};
-use netsplit_workloads::external::TestSettings;
+use netsplit_workloads::TestSettings;
 use toml::Value;
 
 use super::files;
@@ -41,7 +41,9 @@ pub(super) fn of_scenario(source: &Source) -> Result<TestSettings, ScenarioError
         return Ok(settings);
     }
     let option = |name| document.at(&["options", name]);
-    let model = option("workload").and_then(Value::as_str).map(str::parse);
+    let model = option("workload")
+        .and_then(Value::as_str)
+        .map(netsplit_workloads::find);
     let refused = |error| ScenarioError::new(source, None, format!("`workload`: {error}"));
     settings.model = model.transpose().map_err(refused)?;
     let lists = match option("consistency_models") {

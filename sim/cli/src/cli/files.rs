@@ -5,8 +5,8 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use miette::Report;
+use netsplit_histories::InputLimit;
 use netsplit_testbed::scenario::Source;
-use netsplit_workloads::external::InputLimit;
 
 use netsplit_report::output::{stdout, try_target, wrong};
 use netsplit_search::result_lines;

@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 use netsplit::{NodeId, Span, SpanRange};
+use netsplit_histories::InputLimit;
 use netsplit_testbed::Source;
 use netsplit_testbed::generate::DenseFaults;
 use netsplit_testbed::scenario::ScenarioError;
 use netsplit_testbed::scenario::document::{Document, merge};
-use netsplit_workloads::external::InputLimit;
 use toml::{Table, Value};
 
 use super::description::invalid;

@@ -1,8 +1,7 @@
 //! A result as one line of JSON, with the keys of Elle and Jepsen where they have one.
 
-use netsplit_checkers::CheckResult;
 use netsplit_checkers::{Anomaly, Figure};
-use netsplit_workloads::external::CheckReport;
+use netsplit_workloads::CheckReport;
 use serde_json::{Map, Value, json};
 
 use super::operations::Operations;
@@ -17,10 +16,10 @@ pub fn is_json_result(head: &str) -> bool {
 
 pub(super) fn of_report(name: &str, report: &CheckReport, operations: &Operations<'_>) -> String {
     let findings = report.findings();
-    let (valid, reason) = match &report.result {
-        CheckResult::Holds => (json!(true), None),
-        CheckResult::Violated(_) => (json!(false), None),
-        CheckResult::Unknown(why) => (json!("unknown"), Some(("reason", json!(why)))),
+    let (valid, reason) = match &findings.unknown {
+        _ if findings.is_violated() => (json!(false), None),
+        Some(why) => (json!("unknown"), Some(("reason", json!(why)))),
+        None => (json!(true), None),
     };
     let anomalies = findings.anomalies.iter();
     let anomalies = anomalies.map(|it| (it.name.to_owned(), anomaly(it, operations)));
@@ -31,7 +30,7 @@ pub(super) fn of_report(name: &str, report: &CheckReport, operations: &Operation
     let [ok, fail, info] = operations.counts();
     let fields = [
         ("file", json!(name)),
-        ("model", json!(report.model().name())),
+        ("model", json!(report.model().name)),
         ("model-inferred", json!(report.is_inferred())),
         ("guarantee", json!(report.guarantee())),
         ("not-checked", json!(findings.unchecked)),

@@ -10,9 +10,8 @@ mod page;
 mod timeline;
 
 use netsplit::plural::counted;
-use netsplit_checkers::CheckResult;
 use netsplit_testbed::scenario::Source;
-use netsplit_workloads::external::{CheckReport, HistoryModel};
+use netsplit_workloads::{CheckReport, Workload};
 
 pub use self::json::is_json_result;
 use self::operations::{Ending, Operations};
@@ -51,7 +50,7 @@ pub struct Checked {
     holds_in_part: bool,
     name: String,
     /// The model and the number of operations, unless the file is invalid.
-    read_as: Option<(HistoryModel, usize)>,
+    read_as: Option<(&'static Workload, usize)>,
     /// In one line: the guarantee that holds, the anomalies, or what prevents a verdict.
     reason: String,
     /// Its part of the page, if it has one.
@@ -62,10 +61,10 @@ impl Checked {
     /// The result for a history. `is_on_page` says whether [`page()`] shows it in detail.
     pub fn new(source: &Source, report: &CheckReport, is_on_page: bool) -> Checked {
         let names = Vec::from_iter(report.findings().anomalies.iter().map(|it| it.name));
-        let (status, reason) = match &report.result {
-            CheckResult::Holds => (Status::Holds, what_holds(report)),
-            CheckResult::Violated(_) => (Status::Violated, names.join(", ")),
-            CheckResult::Unknown(why) => (Status::Unknown, why.clone()),
+        let (status, reason) = match &report.findings().unknown {
+            _ if !names.is_empty() => (Status::Violated, names.join(", ")),
+            Some(why) => (Status::Unknown, why.clone()),
+            None => (Status::Holds, what_holds(report)),
         };
         let operations = Operations::new(report, source);
         Checked {

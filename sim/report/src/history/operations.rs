@@ -2,7 +2,7 @@
 
 use netsplit_checkers::Outcome;
 use netsplit_testbed::scenario::Source;
-use netsplit_workloads::external::{CheckReport, RecordedOperation};
+use netsplit_workloads::{CheckReport, RecordedOperation};
 
 /// How an operation ended.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use netsplit_checkers::CheckResult;
 use netsplit_checkers::{Anomaly, Figure};
-use netsplit_workloads::external::CheckReport;
+use netsplit_workloads::CheckReport;
 
 use super::operations::{Ending, Operations};
 use super::{Checked, Status, counts, cycle, duration, latency, shortened, text, timeline};
@@ -55,7 +54,7 @@ fn list(checked: &[Checked]) -> String {
         }
         let (model, operations) = history
             .read_as
-            .map(|it| (it.0.name(), it.1.to_string()))
+            .map(|it| (it.0.name, it.1.to_string()))
             .unwrap_or_default();
         let _ = writeln!(
             rows,
@@ -102,7 +101,7 @@ pub(super) fn section(status: Status, report: &CheckReport, operations: &Operati
         let names = text(&findings.also_ruled_out.join(", "));
         let _ = write!(more, "<p class=\"muted\">And with them: {names}</p>");
     }
-    if let CheckResult::Unknown(why) = &report.result {
+    if let (Status::Unknown, Some(why)) = (status, &report.findings().unknown) {
         let _ = write!(more, "<p>{}</p>", text(why));
     }
     let mut html = match status {

@@ -2,7 +2,7 @@
 //!
 //! All runs are [watched](escapes::watch), also those of shrinking, so that none changes a real file.
 
-use netsplit_workloads::external::InputLimit;
+use netsplit_histories::InputLimit;
 use std::fmt::Write as _;
 use std::io::Write as _;
 use std::ops::{ControlFlow, Range};

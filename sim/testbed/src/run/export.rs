@@ -12,7 +12,7 @@ use crate::scenario::Scenario;
 use netsplit_checkers::history::{History, Moment};
 use netsplit_checkers::profile::{CheckedOperations, CheckerProfile, linearizable_view};
 use netsplit_checkers::sort::SortByNumber;
-use netsplit_workloads::external::json_lines;
+use netsplit_histories::json_lines;
 
 /// What an event of a history says of its operation.
 #[derive(Clone, PartialEq, Debug)]

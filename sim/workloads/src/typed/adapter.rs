@@ -1,11 +1,11 @@
 //! A checker of [`netsplit_checkers`] as the guarantee of a mode.
 
-use std::fmt::Write;
-
 use netsplit::{
     ClientHistory, ClientOperation, CustomGuarantee, Judgement, NodeId, OpId, Protocol, SortedMap,
 };
 use netsplit_checkers::{Findings, Names, Operation, Outcome};
+
+use crate::run::evidence;
 
 /// An operation of a mode in the terms of a checker.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -228,7 +228,9 @@ impl Sum {
     fn add(&mut self, findings: &Findings, names: &RunNames) {
         self.judged += findings.judged;
         if !findings.anomalies.is_empty() {
-            (self.violation).get_or_insert_with(|| evidence(findings, names));
+            let shown = findings.anomalies.iter().flat_map(|it| &it.operations);
+            let ids = shown.filter_map(|it| names.id(*it));
+            (self.violation).get_or_insert_with(|| (evidence(findings), ids.collect()));
         }
         match &findings.unknown {
             // Other objects or other seeds may have the evidence. If none has, the count of judged operations shows it.
@@ -250,23 +252,4 @@ impl Sum {
             (None, _) => Judgement::holds(self.judged),
         }
     }
-}
-
-/// A line for each kind of anomaly and for each edge of its cycle, and the operations that show them.
-fn evidence(findings: &Findings, names: &RunNames) -> (String, Vec<OpId>) {
-    let (mut lines, mut operations) = (Vec::new(), Vec::new());
-    for anomaly in &findings.anomalies {
-        let mut line = format!("{}: {}", anomaly.name, anomaly.text);
-        if anomaly.count > 1 {
-            let _ = write!(line, "; and {} more like this", anomaly.count - 1);
-        }
-        lines.push(line);
-        let edges = anomaly.cycle.iter();
-        lines.extend(edges.map(|edge| format!("  {}: {}", edge.kind, edge.text)));
-        operations.extend(anomaly.operations.iter().filter_map(|it| names.id(*it)));
-    }
-    if !findings.ruled_out.is_empty() {
-        lines.push(format!("this rules out {}", findings.ruled_out.join(", ")));
-    }
-    (lines.join("\n"), operations)
 }

@@ -12,7 +12,7 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 /// type:
 ///
 /// ```
-/// use netsplit_testbed::workloads::transactions::Isolation;
+/// use netsplit_workloads::typed::transactions::Isolation;
 ///
 /// assert_eq!("snapshot-isolation".parse(), Ok(Isolation::SNAPSHOT_ISOLATION));
 /// assert!("snapshot".parse::<Isolation>().is_err_and(|it| it.contains("snapshot-isolation")));

@@ -6,9 +6,9 @@
 use std::fmt;
 
 use netsplit::kv::{Key, Value};
-use netsplit::{CustomGuarantee, Mode, NodeId, OpKind, Operation, Protocol, SortedSet};
+use netsplit::{CustomGuarantee, Mode, NodeId, OpKind, Operation, Protocol};
 use netsplit_checkers::set_full::{self, Input, Output};
-use netsplit_checkers::{self as checkers, Findings, Names};
+use netsplit_checkers::{self as checkers, Findings};
 use serde::{Deserialize, Serialize};
 
 use super::{RunNames, Translation, from_checker};
@@ -107,39 +107,9 @@ fn translate(request: Request, response: Option<Response>) -> Translation<Input,
 fn check(mut history: Vec<checkers::Operation<Input, Output>>, names: &RunNames) -> Findings {
     names.mark_final_reads(&mut history, Input::Read, Input::FinalRead);
     let mut options = set_full::Options::default();
-    options.strict = true;
-    let mut findings = set_full::check(&history, &options, names);
-    let finals = history.iter().enumerate();
-    let finals = finals.filter(|(_, it)| it.input == Input::FinalRead);
-    let finals = Vec::from_iter(finals.filter_map(|(index, it)| Some((index, it.output()?))));
-    if finals.is_empty() {
-        findings.unknown = Some("no final read completed".to_owned());
-        findings.lacks_evidence = false;
-    }
-    if !names.is_complete() || finals.is_empty() {
-        // The last read may be stale.
-        findings.anomalies.retain(|it| it.name != "lost");
-    } else if findings.anomalies.is_empty() {
-        compare_replicas(&finals, names, &mut findings);
-    }
-    findings
-}
-
-/// Finds elements that only some replicas end with, although no client was told that they were added.
-fn compare_replicas(finals: &[(usize, &Output)], names: &RunNames, findings: &mut Findings) {
-    let sets = finals.iter();
-    let sets = sets.map(|(index, elements)| (*index, SortedSet::from_iter(elements.iter())));
-    let sets = Vec::from_iter(sets);
-    for (one, other) in sets.iter().zip(sets.iter().cycle().skip(1)) {
-        if let Some(element) = one.1.iter().find(|it| !other.1.contains(*it)) {
-            findings.report("final-reads-differ", || {
-                let (has, lacks) = (names.operation(one.0), names.operation(other.0));
-                let element = names.value(**element);
-                let text = format!("expected all final reads to agree, but {has} has {element} and {lacks} lacks it");
-                (text, vec![one.0, other.0])
-            });
-        }
-    }
+    (options.strict, options.replicas_agree) = (true, true);
+    options.is_prefix = !names.is_complete();
+    set_full::check(&history, &options, names)
 }
 
 impl fmt::Display for Request {

@@ -9,7 +9,7 @@ use netsplit_report::output::lock;
 use netsplit_testbed::run::Verdict;
 use netsplit_testbed::scenario::{ScenarioError, Source};
 use netsplit_testbed::world::runtime::Backend;
-use netsplit_workloads::external::{self, CheckOptions};
+use netsplit_workloads::CheckOptions;
 
 use super::flags::TestArgs;
 use super::net_log::NetLog;
@@ -105,7 +105,7 @@ fn history_page(history: &Source, scenario: &Source) -> String {
     let report = check_store::of_scenario(scenario).and_then(|settings| {
         let mut options = CheckOptions::default();
         options.settings = settings;
-        external::check_with(history, &options)
+        netsplit_workloads::check(history, &options)
     });
     let checked = match report {
         Ok(report) => Checked::new(history, &report, true),

@@ -1,0 +1,60 @@
+//! The list of all workloads, and what their files use. Workloads that differ in a few words share a file.
+
+use netsplit_checkers::{Findings, Names, Outcome};
+use netsplit_format::source::{ScenarioError, nearest};
+use netsplit_histories::{Datum, Form, FormKind, Op};
+
+use crate::check::{Call, Check, Checked, Conversion, Converted, Words};
+use crate::generator::Turn;
+use crate::{CheckOptions, Keys, Operation, Reply, Workload};
+
+/// Declares each file as a module, and lists its workloads.
+macro_rules! workloads {
+    ($($file:ident: $($workload:ident),+;)+) => {
+        $(pub(crate) mod $file;)+
+
+        /// All workloads.
+        pub static ALL: &[&Workload] = &[$($(&$file::$workload),+),+];
+    };
+}
+
+workloads! {
+    register: REGISTER, CAS_REGISTER, KV;
+    set: SET;
+    ids: IDS;
+    transactions: LIST_APPEND, RW_REGISTER;
+    set_full: SET_FULL, BROADCAST, G_SET;
+    counter: COUNTER, G_COUNTER, PN_COUNTER;
+    bank: BANK;
+    mutex: MUTEX;
+    total_queue: TOTAL_QUEUE;
+    kafka: KAFKA;
+    long_fork: LONG_FORK;
+    multi_register: MULTI_REGISTER;
+    echo: ECHO;
+}
+
+/// The workloads whose operations clients can invoke. The others are only for `netsplit check`.
+pub fn generated() -> impl Iterator<Item = &'static Workload> + Clone {
+    let all = ALL.iter().copied();
+    all.filter(|it| it.generated_operations().next().is_some())
+}
+
+/// The workload that Jepsen or Maelstrom calls so.
+///
+/// # Errors
+/// If there is none. The error names the nearest one.
+pub fn find(name: &str) -> Result<&'static Workload, String> {
+    if let Some(found) = ALL.iter().find(|it| it.names().any(|known| known == name)) {
+        return Ok(found);
+    }
+    let names = Vec::from_iter(ALL.iter().flat_map(|it| it.names()));
+    let hint = nearest(name, &names).map_or(".".to_owned(), |it| format!("; did you mean `{it}`?"));
+    let (name, all) = (name.escape_debug(), names_of(ALL.iter().copied()));
+    Err(format!("`{name}` is no model{hint} The models are {all}"))
+}
+
+/// As in `register, kv`.
+pub(crate) fn names_of(workloads: impl Iterator<Item = &'static Workload>) -> String {
+    Vec::from_iter(workloads.map(|it| it.name)).join(", ")
+}
