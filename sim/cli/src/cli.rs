@@ -94,9 +94,9 @@ enum Command {
     /// Test a node that was written for Maelstrom, in any language, with Maelstrom's command line.
     #[command(subcommand)]
     Maelstrom(maelstrom::MaelstromCommand),
-    /// List modes, with their roles, operations, options, guarantees, invariants and injected bugs; and faults.
+    /// List modes, with their roles, operations, options, guarantees, invariants and injected bugs; faults; and workloads.
     List {
-        /// Only this mode; `faults` for the faults alone.
+        /// Only this mode; `faults` or `workloads` for those alone.
         mode: Option<String>,
     },
     /// Print the JSON Schema of scenario files, for editors.
@@ -345,10 +345,17 @@ fn suggestion(name: &str, known: &[&str]) -> String {
 fn list(modes: &[&dyn AnyMode], only: Option<&str>) -> Result<u8, Report> {
     let wanted = match only {
         Some("faults") if find_mode(modes, "faults").is_err() => Vec::new(),
+        Some("workloads") if find_mode(modes, "workloads").is_err() => {
+            print(&list::workloads());
+            return Ok(SUCCESS);
+        }
         Some(name) => vec![find_mode(modes, name)?],
         None => modes.to_vec(),
     };
     print(&list::render(&wanted, &schema::docs(modes)));
+    if only.is_none() {
+        print(&list::workloads());
+    }
     Ok(SUCCESS)
 }
 

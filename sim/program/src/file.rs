@@ -15,7 +15,7 @@ use rustc_hash::FxBuildHasher;
 use toml::de::DeTable;
 
 use crate::identity::Identity;
-use crate::mode::OPERATION;
+use crate::maelstrom::mode::OPERATION;
 use crate::named_files::with_started;
 use crate::text::joined;
 use crate::values::Words;

@@ -12,8 +12,8 @@ use netsplit_testbed::world::RECOVERS;
 use netsplit_testbed::world::latency::Latency;
 use netsplit_testbed::world::runtime::Backend;
 
-use crate::checks::OPERATIONS_SUCCEED;
-use crate::invariants::{ANSWERS_INIT, KEEPS_RUNNING, NO_ENDLESS_LOOP};
+use crate::maelstrom::checks::OPERATIONS_SUCCEED;
+use crate::maelstrom::invariants::{ANSWERS_INIT, KEEPS_RUNNING, NO_ENDLESS_LOOP};
 use crate::text::joined;
 
 /// The latency that takes the place of none. Steps take no time, so without it no two requests would overlap, and a node that

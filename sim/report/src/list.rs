@@ -1,4 +1,4 @@
-//! Output of `netsplit list`: names of modes and faults.
+//! Output of `netsplit list`: names of modes, faults and workloads.
 
 use netsplit_testbed::modes::AnyMode;
 use netsplit_testbed::scenario::schema_docs::{Key, SchemaDocs};
@@ -17,6 +17,22 @@ pub fn render(modes: &[&dyn AnyMode], form: &SchemaDocs) -> String {
         }
     }
     text + &faults(form)
+}
+
+/// The workloads, each with its rule and its operations.
+pub fn workloads() -> String {
+    let mut text = String::from("workloads\n");
+    for workload in netsplit_workloads::ALL {
+        let names = Vec::from_iter(workload.names()).join(", ");
+        text += &format!("  {names}: {}\n", workload.about);
+        for operation in workload.generated_operations() {
+            text += &format!("    {}: {}\n", operation.name, operation.about);
+        }
+        if workload.generated_operations().next().is_none() {
+            text += "    only for `check`\n";
+        }
+    }
+    text
 }
 
 /// Keys of a fault, one a line.

@@ -24,6 +24,6 @@ pub use self::check::{
     CheckOptions, CheckReport, InitialValue, RecordedOperation, TestSettings, check,
 };
 pub use self::generator::{Generator, Limits};
-pub use self::list::{ALL, find, generated};
+pub use self::list::{ALL, find, find_generated, generated};
 pub use self::run::{Seen, View, history_text, judgement};
 pub use self::workload::{Keys, Operation, Reply, Workload};

@@ -26,7 +26,7 @@ pub struct Workload {
     /// The operations with which a run ends, at every server, once the replicas have had time to converge.
     pub(crate) final_reads: &'static [&'static str],
     /// The flags of `netsplit check` that apply to it, besides `--budget`.
-    pub(crate) flags: &'static [&'static str],
+    pub flags: &'static [&'static str],
     /// Converts the operations of a history, and calls the checker.
     pub(crate) check: fn(&mut Check<'_, '_>) -> Checked,
 }

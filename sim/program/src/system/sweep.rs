@@ -16,7 +16,7 @@ use super::driver::Drivers;
 use super::options::Options;
 use super::scenario::SystemScenario;
 use crate::file::place;
-use crate::sweep::{Choices, is_dense};
+use crate::maelstrom::sweep::{Choices, is_dense};
 use crate::text::joined;
 
 /// Every so many seeds one has no faults.

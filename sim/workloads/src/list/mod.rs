@@ -54,6 +54,27 @@ pub fn find(name: &str) -> Result<&'static Workload, String> {
     Err(format!("`{name}` is no model{hint} The models are {all}"))
 }
 
+/// The same among the workloads that clients can run.
+///
+/// # Errors
+/// If there is none of this name, or only `netsplit check` has it.
+pub fn find_generated(name: &str) -> Result<&'static Workload, String> {
+    let found = generated().find(|it| it.names().any(|known| known == name));
+    found.ok_or_else(|| {
+        let names = Vec::from_iter(generated().map(Workload::maelstrom_name));
+        let why = match (find(name), nearest(name, &names)) {
+            (Ok(_), _) => "has no clients, and is only for `netsplit check`.".to_owned(),
+            (_, Some(near)) => format!("is no workload; did you mean `{near}`?"),
+            (_, None) => "is no workload.".to_owned(),
+        };
+        format!(
+            "`{}` {why} Use one of {}",
+            name.escape_debug(),
+            names.join(", ")
+        )
+    })
+}
+
 /// As in `register, kv`.
 pub(crate) fn names_of(workloads: impl Iterator<Item = &'static Workload>) -> String {
     Vec::from_iter(workloads.map(|it| it.name)).join(", ")

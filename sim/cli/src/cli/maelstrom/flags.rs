@@ -3,8 +3,10 @@
 use std::ops::Range;
 use std::path::PathBuf;
 
+use clap::builder::{PossibleValue, PossibleValuesParser};
 use clap::{Args, Subcommand, ValueEnum, value_parser};
 use netsplit_testbed::scenario::scenario_seeds;
+use netsplit_workloads::{Workload, generated};
 
 const TRANSACTIONS: &str = "Transactions and logs";
 const NETWORK: &str = "Network and faults";
@@ -43,7 +45,7 @@ pub(in crate::cli) struct TestArgs {
     #[arg(value_name = "ARGUMENT")]
     pub(super) arguments: Vec<String>,
     /// What clients ask, and how the responses are checked.
-    #[arg(long, short, value_name = "NAME", default_value = "lin-kv", value_parser = WORKLOADS)]
+    #[arg(long, short, value_name = "NAME", default_value = "lin-kv", value_parser = workloads())]
     pub(super) workload: String,
     /// Number of nodes, named n0, n1 and so on. Default: 5.
     #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..))]
@@ -143,18 +145,11 @@ struct JepsenArgs {
     logging_json: bool,
 }
 
-pub(super) const WORKLOADS: [&str; 10] = [
-    "broadcast",
-    "echo",
-    "g-counter",
-    "g-set",
-    "kafka",
-    "lin-kv",
-    "pn-counter",
-    "txn-list-append",
-    "txn-rw-register",
-    "unique-ids",
-];
+/// The workloads that clients can run, under Maelstrom's names.
+fn workloads() -> PossibleValuesParser {
+    let value = |it: &Workload| PossibleValue::new(it.maelstrom_name()).alias(it.name);
+    PossibleValuesParser::new(generated().map(value))
+}
 
 const TOPOLOGIES: [&str; 7] = ["grid", "line", "total", "tree", "tree2", "tree3", "tree4"];
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use netsplit_testbed::random::Draw;
 
-use crate::message::{Address, Body, canonical};
+use super::message::{Address, Body, canonical};
 
 /// Number of states of `seq-kv` that a request can see.
 const STATES: usize = 32;

@@ -7,8 +7,7 @@ use netsplit_testbed::Source;
 use netsplit_testbed::generate::{DenseFaults, Overrides};
 use netsplit_testbed::random::{Key, Purpose, Stream};
 
-use crate::names::Workload;
-use crate::options::Options;
+use super::options::Options;
 
 /// Every so many seeds one has no faults.
 const FAULT_FREE: u64 = 16;
@@ -129,8 +128,8 @@ pub(crate) fn scenario(seed: u64, overrides: Overrides<'_>) -> Source {
     let options: Options = toml::from_str(&lines).unwrap_or_default();
     let mut choices = Choices::of(seed);
     let nodes = choices.one(&[2, 3, 3, 4, 5, 5]);
-    let (rates, latencies): (_, &[&str]) = match options.workload {
-        Workload::Broadcast | Workload::GSet | Workload::Echo => (
+    let (rates, latencies): (_, &[&str]) = match options.workload.0.name {
+        "broadcast" | "g-set" | "echo" => (
             (10, 50),
             &["100us..1ms", "1ms..5ms", "5ms..20ms", "50ms..100ms"],
         ),
@@ -138,7 +137,7 @@ pub(crate) fn scenario(seed: u64, overrides: Overrides<'_>) -> Source {
         _ => ((20, 150), &["100us..1ms", "100us..1ms", "1ms..5ms"]),
     };
     let clients = nodes
-        * if options.workload == Workload::LinKv {
+        * if options.workload.0.keys == netsplit_workloads::Keys::Required {
             2
         } else {
             choices.between(1, 2)
@@ -225,7 +224,7 @@ mod tests {
     use netsplit_testbed::scenario::Scenario;
 
     use super::*;
-    use crate::mode::Maelstrom;
+    use crate::maelstrom::mode::Maelstrom;
 
     /// Keys of the faults in the scenarios of many seeds, all of which must be valid.
     fn keys(options: &[String]) -> Vec<&'static str> {

@@ -15,15 +15,14 @@ use netsplit::{
 use netsplit_supervisor::{Clock, Directory, Ending, Guest, Start};
 use netsplit_testbed::random::{Key, Purpose, Stream};
 
-use crate::invariants::{ANSWERS_INIT, KEEPS_RUNNING, NO_ENDLESS_LOOP, VALID_MESSAGE, VALID_REPLY};
-use crate::message::{Address, Message};
-use crate::mode::{Formatted, Maelstrom, Timer, node_id};
-use crate::names::Workload;
+use super::exchange;
+use super::invariants::{ANSWERS_INIT, KEEPS_RUNNING, NO_ENDLESS_LOOP, VALID_MESSAGE, VALID_REPLY};
+use super::message::{Address, Message};
+use super::mode::{Formatted, Maelstrom, Timer, node_id};
+use super::session::{Session, Shared};
+use super::topology::node_list;
 use crate::output::{Lines, Log, each_line, trace_exchange};
-use crate::reply;
-use crate::session::{Session, Shared};
 use crate::text::printable;
-use crate::topology::node_list;
 
 /// Seconds within which a request of the setup is answered. They are counted one by one, so that a pause takes at most one.
 const SETUP_SECONDS: u32 = 10;
@@ -133,11 +132,11 @@ impl Server {
         } else if body.kind().strip_suffix("_ok") != Some(kind) {
             let what = format!("n{node} answered `{kind}` with {reply} (expected: `{kind}_ok`)");
             session.fail(ANSWERS_INIT, what + &self.log.last_lines());
-        } else if kind == "init" && self.config.options.workload == Workload::Broadcast {
+        } else if kind == "init" && self.config.options.workload.0.name == "broadcast" {
             let topology = self.config.options.topology.json(session.setting.nodes);
             self.ask(session, "topology", &format!(r#""topology":{topology}"#));
         } else if let (false, Err(expected)) =
-            (kind == "init", reply::check_form(&body, kind, None))
+            (kind == "init", exchange::check_form(&body, kind, None))
         {
             let what = format!("n{node} answered `{kind}` with {reply} (expected: {expected})");
             session.fail(VALID_REPLY, what);

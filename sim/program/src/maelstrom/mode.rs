@@ -7,14 +7,15 @@ use netsplit::{
     OpKind, Operation, Protocol, Size, Span,
 };
 
-use crate::client::Client;
-use crate::invariants::Failures;
-use crate::message::Message;
-use crate::operation::{Call, Request, Response};
-use crate::options::Options;
-use crate::server::Server;
+use super::client::Client;
+use super::consumer;
+use super::exchange::{Request, Response};
+use super::invariants::Failures;
+use super::message::Message;
+use super::options::Options;
+use super::server::Server;
+use super::{checks, sweep};
 use crate::text::printable;
-use crate::{checks, sweep};
 
 /// The name of the only operation that the world knows.
 pub(crate) const OPERATION: &str = "request";
@@ -66,24 +67,21 @@ impl Protocol for Maelstrom {
 impl Mode for Maelstrom {
     const NAME: &'static str = "program";
     const ABOUT: &'static str =
-        "an unchanged node for Maelstrom, in any language, under one of its ten workloads";
+        "an unchanged node for Maelstrom, in any language, under one of the workloads";
     const SERVERS: &'static [NodeClass] = &[NodeClass::alike(1..=100)];
     const OPERATIONS: &'static [Operation<Self>] = &[Operation::new(
         OPERATION,
         "the next operation of the workload, so `mix` may be left out",
         OpKind::ReadWrite,
         // The clients choose their own.
-        |_, _| Request {
-            node: 0,
-            call: Call::Read,
-        },
+        |_, _| Request::new(0, consumer::poll()),
     )];
     const NUMBERS_FROM_ZERO: bool = true;
     const CLIENTS_CHOOSE: bool = true;
     const HOLDS_EFFECTS: bool = false;
     const READS_SYSTEM_CLOCK: bool = false;
     const OPTION_DOCS: &'static str =
-        concat!(include_str!("options.rs"), include_str!("identity.rs"));
+        concat!(include_str!("options.rs"), include_str!("../identity.rs"));
 
     type Server = Server;
     type Client = Client;
@@ -110,11 +108,8 @@ impl Mode for Maelstrom {
     }
 
     fn final_reads_delay(config: &Config<Self>) -> Option<Span> {
-        config
-            .options
-            .workload
-            .has_final_reads()
-            .then_some(Span::secs(10))
+        let workload = config.options.workload;
+        (workload.0.has_final_reads() || workload.has_logs()).then_some(Span::secs(10))
     }
 
     fn choose_request(client: &mut Client, is_final: bool) -> Option<Request> {

@@ -1,26 +1,24 @@
 //! Maelstrom's client. It belongs to one node, has one request open, and never sends it again.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
 use netsplit::{
-    Config, Damage, Incarnation, Input, NodeId, Now, OpId, Outbox, Outcome, Process, Span, Time,
+    Config, Damage, Incarnation, Input, NodeId, Now, OpId, OpKind, Outbox, Outcome, Process, Span,
 };
+use netsplit_histories::Datum;
 use netsplit_testbed::random::{Key, Purpose, Stream};
 use netsplit_testbed::world::latency::Latency;
+use netsplit_workloads::{Keys, Operation, Workload};
 
-use crate::final_reads::FinalReads;
-use crate::invariants::VALID_REPLY;
-use crate::message::{Address, Message};
-use crate::mode::{Formatted, Maelstrom, Timer, node_id};
-use crate::names::Workload;
-use crate::operation::{
-    Batches, COMMIT, Call, Commit, Request, Response, highest_offsets, offsets_field,
-};
-use crate::session::{Session, Shared};
-use crate::{edn, reply};
+use super::consumer::{COMMIT, Consumer, highest_offsets};
+use super::exchange::{self, Request, Response};
+use super::final_reads::FinalReads;
+use super::invariants::VALID_REPLY;
+use super::message::{Address, Message};
+use super::mode::{Formatted, Maelstrom, Timer, node_id};
+use super::session::{Session, Shared};
 
 const TIMEOUT: Span = Span::secs(5);
 /// Time before a final read is repeated.
@@ -28,21 +26,30 @@ const RETRY: Span = Span::secs(1);
 /// Attempts at a final read; more if messages are still lost.
 const PATIENCE: u32 = 10;
 const PATIENCE_WITH_LOSS: u32 = 200;
-/// One of so many operations of `kafka` chooses other keys.
-const ASSIGN_ONE_IN: u64 = 64;
-/// Mean time after which a client of `kafka` is replaced.
-const CONSUMER_LIFE: Span = Span::secs(30);
+/// The workloads whose clients keep their names after an operation of unknown outcome, as they do in Maelstrom.
+const REUSABLE: [&str; 4] = ["cas-register", "ids", "list-append", "rw-register"];
 
 struct Open {
     op: OpId,
     request: Request,
+    operation: &'static Operation,
     /// The result of a poll whose commit is open.
-    polled: Option<Batches>,
+    polled: Option<Datum>,
+}
+
+impl Open {
+    /// The `type` of its open request.
+    fn kind(&self) -> &'static str {
+        match self.polled {
+            Some(_) => COMMIT,
+            None => self.operation.message_type(),
+        }
+    }
 }
 
 pub(crate) struct Client {
     session: Shared,
-    workload: Workload,
+    workload: &'static Workload,
     /// Its place among the clients, from 0.
     place: usize,
     name: Address,
@@ -50,9 +57,8 @@ pub(crate) struct Client {
     msg_id: u64,
     open: Option<Open>,
     draws: Stream,
-    /// In `kafka`: the offset from which it polls each of its keys, and when it is replaced.
-    positions: BTreeMap<u64, i64>,
-    replaced_at: Time,
+    /// Only a client of logs has one.
+    consumer: Option<Consumer>,
     final_reads: Option<FinalReads>,
 }
 
@@ -65,45 +71,46 @@ impl Client {
             if self.final_reads.is_none() {
                 self.final_reads = Some(self.plan_final_reads(session));
             }
-            return self.final_reads.as_mut()?.next(&self.positions);
+            return self.final_reads.as_mut()?.next(self.consumer.as_ref());
         }
         if session.starting > 0 {
             return None;
         }
-        let rewinds = self.positions.is_empty();
-        let assigns = self.workload == Workload::Kafka
-            && (rewinds || self.draws.next_draw().below(ASSIGN_ONE_IN) == 0);
-        let mut call = match assigns {
-            true => Call::Assign {
-                keys: session.generator.some_keys(&mut self.draws),
-                rewinds,
-            },
-            false => session.generator.next(self.place, &mut self.draws),
+        let assigns = (self.consumer.as_ref()).is_some_and(|it| it.assigns(&mut self.draws));
+        let draws = &mut || self.draws.next_draw().bits();
+        let op = match assigns {
+            true => session.generator.named("assign", None, self.place, draws)?,
+            false => session.generator.next(self.place, draws),
         };
-        if let Call::Poll(offsets) = &mut call {
-            offsets.extend(self.positions.clone());
+        let mut request = Request::new((self.place % session.setting.nodes) as u32, op);
+        if let Some(consumer) = &self.consumer {
+            request.rewinds = consumer.positions.is_empty();
+            if request.op.f == "poll" {
+                request.offsets.extend(consumer.positions.clone());
+            }
         }
-        let node = (self.place % session.setting.nodes) as u32;
-        Some(Request { node, call })
+        Some(request)
     }
 
     /// Each client reads its own node, and its share of those that have none. Logs are long, and one client reads those of a node.
     fn plan_final_reads(&self, session: &Session) -> FinalReads {
-        let (setting, is_kafka) = (&session.setting, self.workload == Workload::Kafka);
-        let first = if is_kafka {
-            self.place
-        } else {
-            self.place % setting.nodes
+        let setting = &session.setting;
+        let first = match self.consumer {
+            Some(_) => self.place,
+            None => self.place % setting.nodes,
         };
         let nodes = (first..setting.nodes).step_by(setting.clients).rev();
-        let nodes = nodes.filter(|_| self.workload.has_final_reads());
-        let patience = if setting.is_lossy {
-            PATIENCE_WITH_LOSS
-        } else {
-            PATIENCE
+        let patience = match setting.is_lossy {
+            true => PATIENCE_WITH_LOSS,
+            false => PATIENCE,
         };
-        let logs = is_kafka.then(|| Vec::from_iter(session.offsets.clone()));
-        FinalReads::new(nodes.map(|it| it as u32).collect(), patience, logs)
+        let (reads, logs) = (self.workload.final_reads(None), session.offsets.clone());
+        FinalReads::new(
+            nodes.map(|it| it as u32).collect(),
+            patience,
+            reads,
+            Vec::from_iter(logs),
+        )
     }
 
     fn timeout(&self, session: &Session) -> Span {
@@ -113,26 +120,24 @@ impl Client {
             }
             Latency::Exponential { least, mean } => least + mean,
         };
-        match self.workload {
-            Workload::LinKv => (mean * 10).max(Span::secs(1)),
+        match self.workload.keys {
+            Keys::Required => (mean * 10).max(Span::secs(1)),
             _ => TIMEOUT,
         }
     }
 
     /// Sends the request of the open operation, or the commit of its poll.
     fn send(&mut self, session: &mut Session, out: &mut Outbox<Maelstrom>) {
-        let Some(Open {
-            request, polled, ..
-        }) = &self.open
-        else {
+        let Some(open) = &self.open else {
             return;
         };
-        let (kind, fields) = match polled {
-            Some(batches) => (COMMIT, offsets_field(&highest_offsets(batches))),
-            None => (request.call.kind(), request.call.fields()),
+        let request = &open.request;
+        let fields = match &open.polled {
+            Some(polled) => vec![exchange::offsets_field(&highest_offsets(polled))],
+            None => request.fields(open.operation),
         };
         self.msg_id += 1;
-        let body = format!(r#"{{"type":"{kind}"{fields},"msg_id":{}}}"#, self.msg_id);
+        let body = exchange::body(open.kind(), &fields, self.msg_id);
         let message = session.message(self.name, Address::Node(request.node), &body);
         session.requests_in_flight.insert(message.id);
         out.send(node_id(request.node), message);
@@ -147,13 +152,22 @@ impl Client {
         out: &mut Outbox<Maelstrom>,
     ) {
         session.network.operations += 1;
-        if let (Some(_), Call::Assign { keys, .. }) = (&self.final_reads, &request.call) {
-            self.positions = keys.iter().map(|key| (*key, 0)).collect();
+        if let Some(consumer) = self
+            .consumer
+            .as_mut()
+            .filter(|_| request.is_final && request.rewinds)
+        {
+            consumer.positions.clear();
+            consumer.learn(&request.op, &Datum::Nil, &mut session.offsets);
             return out.respond(op, Outcome::Ok(Response::Done));
         }
+        let Some(operation) = self.workload.operation(request.op.f) else {
+            return out.respond(op, Outcome::Failed);
+        };
         self.open = Some(Open {
             op,
             request,
+            operation,
             polled: None,
         });
         if self.final_reads.as_ref().is_some_and(FinalReads::repeats) {
@@ -177,24 +191,17 @@ impl Client {
         let Some(open) = self.open.as_ref().filter(|_| is_awaited) else {
             return;
         };
-        let (call, commits) = (&open.request.call, open.polled.is_some());
-        let kind = if commits { COMMIT } else { call.kind() };
+        let (op, kind) = (&open.request.op, open.kind());
         if body.kind() == "error" {
             let code = body.get("code").unwrap_or(-1);
-            let outcome = match (call, code) {
-                (Call::ReadKey(_), 20) | (Call::Cas { .. }, 20 | 22) => {
-                    Outcome::Ok(Response::Refused(code))
-                }
-                _ if reply::is_definite(code) => Outcome::Failed,
-                _ => Outcome::Unknown,
-            };
-            let error = edn::error(code, &body.get::<String>("text").unwrap_or_default());
+            let outcome = exchange::outcome_of_error(op, open.operation.kind, code);
+            let error = exchange::error(code, body.get("text").unwrap_or_default());
             self.note_error(session, &format_args!("{from} answered {reply}"), error);
             return self.on_outcome(session, outcome, out);
         }
-        let response = match commits {
-            true => reply::check_form(&body, COMMIT, None).map(|()| Response::Done),
-            false => reply::read(self.workload, call, &body),
+        let response = match open.polled {
+            Some(_) => exchange::check_form(&body, COMMIT, None).map(|()| Response::Done),
+            None => exchange::result(open.operation, op, &body),
         };
         match response {
             Ok(response) => {
@@ -213,24 +220,19 @@ impl Client {
     }
 
     /// Notes why the open request has not succeeded: in words, and for the history.
-    fn note_error(&self, session: &mut Session, what: &dyn fmt::Display, edn: String) {
+    fn note_error(&self, session: &mut Session, what: &dyn fmt::Display, error: Datum) {
         let Some(open) = &self.open else {
             return;
         };
-        let kind = if open.polled.is_some() {
-            COMMIT
-        } else {
-            open.request.call.kind()
-        };
         if let Some(last) = session
             .last_errors
-            .entry(kind)
+            .entry(open.kind())
             .or_insert(Some(String::new()))
         {
             *last = what.to_string();
         }
         if let Some(recording) = &mut session.recording {
-            recording.errors.insert(open.op, edn);
+            recording.errors.insert(open.op, error);
         }
     }
 
@@ -241,43 +243,43 @@ impl Client {
         outcome: Outcome<Response>,
         out: &mut Outbox<Maelstrom>,
     ) {
-        let Some(Open {
-            op,
-            request,
-            polled,
-        }) = self.open.take()
-        else {
+        let Some(mut open) = self.open.take() else {
             return;
         };
-        let is_progress = match &outcome {
-            Outcome::Ok(response) => self.learn(session, &request.call, response),
-            _ => false,
-        };
-        let outcome = match (outcome, polled) {
-            (outcome, Some(batches)) => {
-                let commit = match outcome {
-                    Outcome::Ok(_) => Commit::Done,
-                    Outcome::Failed => Commit::Failed,
-                    Outcome::Unknown => Commit::Unknown,
-                };
-                Outcome::Ok(Response::Polled(batches, Some(commit)))
+        let op = &open.request.op;
+        let is_progress = match (&outcome, &mut self.consumer) {
+            (Outcome::Ok(Response::Found(result)), Some(consumer)) => {
+                consumer.learn(op, result, &mut session.offsets)
             }
-            (Outcome::Ok(Response::Polled(batches, _)), None)
-                if self.final_reads.is_none() && !highest_offsets(&batches).is_empty() =>
+            _ => matches!(outcome, Outcome::Ok(_)),
+        };
+        let commits = self.consumer.is_some() && op.f == "poll" && !open.request.is_final;
+        // What changes nothing has failed if its outcome is unknown.
+        let is_read =
+            open.operation.kind == OpKind::Read || self.consumer.is_some() && op.f == "assign";
+        let outcome = match (outcome, open.polled.take()) {
+            (Outcome::Ok(_), Some(polled)) => {
+                Outcome::Ok(Response::Committed(polled, Outcome::Ok(())))
+            }
+            (Outcome::Failed, Some(polled)) => {
+                Outcome::Ok(Response::Committed(polled, Outcome::Failed))
+            }
+            (Outcome::Unknown, Some(polled)) => {
+                Outcome::Ok(Response::Committed(polled, Outcome::Unknown))
+            }
+            (Outcome::Ok(Response::Found(polled)), None)
+                if commits && !highest_offsets(&polled).is_empty() =>
             {
-                self.open = Some(Open {
-                    op,
-                    request,
-                    polled: Some(batches),
-                });
+                open.polled = Some(polled);
+                self.open = Some(open);
                 return self.send(session, out);
             }
-            (Outcome::Unknown, None) if request.call.is_read() => Outcome::Failed,
+            (Outcome::Unknown, None) if is_read => Outcome::Failed,
             (outcome, None) => outcome,
         };
         if outcome == Outcome::Unknown {
-            session.generator.note_unknown(&request.call);
-            if !self.keeps_name() {
+            session.generator.note_unknown(op);
+            if !REUSABLE.contains(&self.workload.name) {
                 self.replace(session);
             }
         }
@@ -286,54 +288,15 @@ impl Client {
         }
         out.disarm(Timer::Timeout);
         out.disarm(Timer::Retry);
-        out.respond(op, outcome);
-    }
-
-    /// Follows the offsets in a response. Returns false for a poll that has brought nothing new.
-    fn learn(&mut self, session: &mut Session, call: &Call, response: &Response) -> bool {
-        match (call, response) {
-            (Call::Send { key, .. }, Response::Number(offset)) => {
-                let highest = session.offsets.entry(*key).or_insert(*offset);
-                *highest = (*highest).max(*offset);
-            }
-            // As in Maelstrom, a new key is polled from its beginning, whatever is committed.
-            (Call::Assign { keys, .. }, _) => {
-                let position = |key: &u64| (*key, self.positions.get(key).copied().unwrap_or(0));
-                self.positions = keys.iter().map(position).collect();
-            }
-            (Call::Poll(_), Response::Polled(batches, _)) => {
-                let mut is_progress = false;
-                for (key, offset) in highest_offsets(batches) {
-                    if let Some(position) = self.positions.get_mut(&key) {
-                        is_progress |= offset.saturating_add(1) > *position;
-                        *position = (*position).max(offset.saturating_add(1));
-                    }
-                }
-                return is_progress;
-            }
-            _ => {}
-        }
-        true
-    }
-
-    /// Whether it keeps its name after an operation of unknown outcome.
-    fn keeps_name(&self) -> bool {
-        use Workload::{LinKv, TxnListAppend, TxnRwRegister, UniqueIds};
-        matches!(
-            self.workload,
-            LinKv | UniqueIds | TxnListAppend | TxnRwRegister
-        )
+        out.respond(open.op, outcome);
     }
 
     /// Becomes a new client.
     fn replace(&mut self, session: &mut Session) {
         (self.name, self.msg_id) = (session.new_client(Some(self.place)), 0);
-        self.positions.clear();
-    }
-
-    fn draw_life(&mut self, now: Now) {
-        let life = self.draws.next_draw().below(2 * CONSUMER_LIFE.as_nanos());
-        self.replaced_at = now.mono + Span::nanos(life);
+        if let Some(consumer) = &mut self.consumer {
+            consumer.positions.clear();
+        }
     }
 }
 
@@ -351,21 +314,20 @@ impl Process for Client {
         let shared: Shared = out.shared().expect("a run has a session");
         let mut client = Client {
             session: shared.clone(),
-            workload: config.options.workload,
+            workload: config.options.workload.0,
             place: me.number() as usize - 1,
             name: Address::Client(me.number()),
             msg_id: 0,
             open: None,
             draws: Key::new(*out.boot_seed(), Purpose::Workload(0)).stream(),
-            positions: BTreeMap::new(),
-            replaced_at: Time::NEVER,
+            consumer: config.options.workload.has_logs().then(Consumer::default),
             final_reads: None,
         };
         if life.0 > 0 {
             client.replace(&mut shared.borrow_mut());
         }
-        if client.workload == Workload::Kafka {
-            client.draw_life(now);
+        if let Some(consumer) = &mut client.consumer {
+            consumer.draw_life(now.mono, &mut client.draws);
         }
         client
     }
@@ -382,22 +344,26 @@ impl Process for Client {
                 let what = format_args!(
                     "no reply with its `msg_id` as `in_reply_to` came within {timeout}"
                 );
-                self.note_error(session, &what, ":net-timeout".to_owned());
+                self.note_error(session, &what, Datum::Keyword("net-timeout"));
                 self.on_outcome(session, Outcome::Unknown, out);
             }
             Input::Quit => out.stop("was asked to stop"),
             _ => {}
         }
-        if now.mono >= self.replaced_at && self.open.is_none() && self.final_reads.is_none() {
+        if let Some(consumer) = &mut self.consumer
+            && now.mono >= consumer.replaced_at
+            && self.open.is_none()
+            && self.final_reads.is_none()
+        {
+            consumer.draw_life(now.mono, &mut self.draws);
             self.replace(session);
-            self.draw_life(now);
         }
     }
 }
 
 impl Hash for Client {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        (self.msg_id, &self.positions).hash(state);
+        (self.msg_id, &self.consumer).hash(state);
     }
 }
 

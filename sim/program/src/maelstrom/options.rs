@@ -1,10 +1,11 @@
 //! The table `[options]`.
 
 use netsplit_checkers::transactions;
+use netsplit_workloads::{Workload, generated};
 use serde::{Deserialize, Serialize};
 
+use super::topology::Topology;
 use crate::identity::Identity;
-use crate::names::{Topology, Workload};
 use crate::values::{Availability, Words};
 
 /// The program, and what its clients ask and expect.
@@ -14,7 +15,7 @@ pub(crate) struct Options {
     /// The program with its arguments, as a list or as one string; required. Paths are relative to the scenario file.
     pub(crate) command: Words,
     /// Maelstrom's workload, such as `broadcast`. It is required.
-    pub(crate) workload: Workload,
+    pub(crate) workload: Chosen,
     /// The neighbours that `broadcast` suggests: `grid`, `line`, `total`, `tree`, `tree2`, `tree3` or `tree4`.
     pub(crate) topology: Topology,
     /// The least share of operations that succeed, from 0 to 1, or `total`.
@@ -37,7 +38,7 @@ impl Default for Options {
     fn default() -> Options {
         Options {
             command: Words::List(Vec::new()),
-            workload: Workload::default(),
+            workload: Chosen::default(),
             topology: Topology::default(),
             availability: Availability(0),
             consistency_models: Words::List(vec!["strict-serializable".to_owned()]),
@@ -62,15 +63,45 @@ impl Options {
                 return Err((key, format!("from 1 to {most}")));
             }
         }
-        let models = self.transaction_rules();
+        let models = transactions::Options::default().with_models(self.consistency_models.names());
         models.map(drop).map_err(|why| ("consistency_models", why))
     }
+}
 
-    /// What the checkers of transactions look for.
-    pub(crate) fn transaction_rules(&self) -> Result<transactions::Options, String> {
-        let rules =
-            transactions::Options::default().with_models(self.consistency_models.names())?;
-        // Maelstrom assumes it of registers.
-        rules.with_assumptions((self.workload == Workload::TxnRwRegister).then_some("wfr-keys"))
+/// A workload whose operations clients can invoke. It is written with Maelstrom's name.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[serde(try_from = "String", into = "String")]
+pub(crate) struct Chosen(pub(crate) &'static Workload);
+
+impl Chosen {
+    /// The names of all that can be chosen.
+    pub(crate) fn names() -> Vec<&'static str> {
+        generated().map(Workload::maelstrom_name).collect()
+    }
+
+    /// Whether its clients are consumers, which poll logs.
+    pub(crate) fn has_logs(self) -> bool {
+        self.0.name == "kafka"
+    }
+}
+
+impl Default for Chosen {
+    /// A scenario must name its workload, so any will do.
+    fn default() -> Chosen {
+        Chosen(netsplit_workloads::find("echo").unwrap_or(netsplit_workloads::ALL[0]))
+    }
+}
+
+impl TryFrom<String> for Chosen {
+    type Error = String;
+
+    fn try_from(name: String) -> Result<Chosen, String> {
+        netsplit_workloads::find_generated(&name).map(Chosen)
+    }
+}
+
+impl From<Chosen> for String {
+    fn from(chosen: Chosen) -> String {
+        chosen.0.maelstrom_name().to_owned()
     }
 }

@@ -16,13 +16,13 @@ use netsplit_testbed::run::{self, Measures, Run, RunOptions, Runnable};
 use netsplit_testbed::scenario::{Scenario, ScenarioError};
 use netsplit_testbed::world::RunResult;
 
-use crate::checks::{self, OPERATIONS_SUCCEED};
-use crate::edn;
+use super::checks::{self, OPERATIONS_SUCCEED};
+use super::exchange::view;
+use super::mode::{Maelstrom, OPERATION, node_id};
+use super::options::Chosen;
+use super::record::Record;
+use super::session::{Recording, Session, Setting};
 use crate::file::{self, Command};
-use crate::mode::{Maelstrom, OPERATION, node_id};
-use crate::names::Workload;
-use crate::record::Record;
-use crate::session::{Recording, Session, Setting};
 use crate::supervised::{self, STOPS};
 use crate::text::{joined, printable};
 
@@ -81,7 +81,7 @@ impl ProgramScenario {
                 file::place(source, &["options"]),
                 "the option `workload` is missing",
             );
-            return Err(error.help(format!("set it to one of {}", Workload::NAMES.join(", "))));
+            return Err(error.help(format!("set it to one of {}", Chosen::names().join(", "))));
         }
         let difference =
             file::difference(source, &scenario.config.options.identity, &command.identity);
@@ -168,8 +168,11 @@ impl run::Session<Maelstrom> for Session {
             return;
         };
         let history = client_history(&result.history, result.converged.is_some());
-        let (options, clients) = (&scenario.config.options, self.setting.clients);
-        recording.history = edn::history(options.workload, &history, clients, &recording.errors);
+        let (options, error) = (&scenario.config.options, |id| {
+            recording.errors.get(&id).cloned()
+        });
+        recording.history =
+            netsplit_workloads::history_text(options.workload.0, &history, view, &error);
         recording.outcomes = checks::outcomes(&history);
         if let Some(findings) = &mut recording.findings {
             *findings = checks::findings(options, &history);

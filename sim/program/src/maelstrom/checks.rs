@@ -1,24 +1,20 @@
 //! The guarantees of the mode: the rule of the workload, and those about how many operations succeed.
 
-mod kafka;
-mod rules;
-
-use std::sync::mpsc;
+use std::collections::BTreeMap;
 
 use netsplit::plural::counted;
 use netsplit::{ClientHistory, ClientOperation, CustomGuarantee, Judgement, Outcome};
 use netsplit_checkers::Findings;
-use netsplit_workloads::typed::{RunNames, Translation, from_checker};
+use netsplit_workloads::{CheckOptions, Workload, judgement};
 
-use crate::mode::Maelstrom;
-use crate::operation::{COMMIT, Call, Commit, Request, Response};
-use crate::options::Options;
-use crate::record::Outcomes;
+use super::consumer::COMMIT;
+use super::exchange::{Response, view};
+use super::mode::Maelstrom;
+use super::options::Options;
+use super::record::Outcomes;
 use crate::values::Availability;
 
 pub(crate) const OPERATIONS_SUCCEED: &str = "operations_succeed";
-
-const RULE: (&str, &str) = ("workload_rule", "the replies keep the rule of the workload");
 
 /// Number of attempts from which on it is no bad luck that none has succeeded.
 const ENOUGH_ATTEMPTS: u64 = 10;
@@ -28,11 +24,23 @@ const ENOUGH_REFUSALS: u64 = 200;
 type History<'a> = ClientHistory<'a, Maelstrom>;
 
 pub(crate) fn guarantees(options: &Options) -> Vec<CustomGuarantee<Maelstrom>> {
+    let (workload, rules) = (options.workload.0, options.clone());
+    let rule = move |history: &History<'_>| {
+        let mut judgement = judgement(&judge(&rules, history), history.is_complete);
+        // A run in which some kind of request never succeeds is no evidence for the rule. Other seeds may be.
+        if attempts(workload, history)
+            .values()
+            .any(|it| !it.has_success)
+        {
+            judgement.judged = 0;
+        }
+        judgement
+    };
+    let about = "the replies keep the rule of the workload";
+    let mut all = vec![CustomGuarantee::new("workload_rule", about, rule).essential()];
     let about = "each kind of operation succeeds at least once";
-    let mut all = vec![
-        workload_rule(options).essential(),
-        CustomGuarantee::new(OPERATIONS_SUCCEED, about, operations_succeed),
-    ];
+    let succeed = move |history: &History<'_>| operations_succeed(workload, history);
+    all.push(CustomGuarantee::new(OPERATIONS_SUCCEED, about, succeed));
     let least = options.availability;
     if least.0 > 0 {
         let about = "the share of operations that `availability` asks for succeeds";
@@ -45,42 +53,35 @@ pub(crate) fn guarantees(options: &Options) -> Vec<CustomGuarantee<Maelstrom>> {
     all
 }
 
-/// The rule of the workload, which hands what it finds to `keep`.
-fn rule(
-    options: &Options,
-    keep: impl Fn(&Findings) + Send + Sync + 'static,
-) -> CustomGuarantee<Maelstrom> {
-    let (options, (name, about)) = (options.clone(), RULE);
-    let view = |request: &Request, response: Option<&Response>| {
-        Some(Translation::new(request.clone(), response.cloned()))
-    };
-    from_checker(name, about, view, move |history, names: &RunNames| {
-        let findings = rules::check(&options, &history, names);
-        keep(&findings);
-        findings
-    })
-}
-
-fn workload_rule(options: &Options) -> CustomGuarantee<Maelstrom> {
-    let (rule, (name, about)) = (rule(options, |_| {}), RULE);
-    CustomGuarantee::new(name, about, move |history: &History<'_>| {
-        let mut judgement = rule.check(history);
-        // A run in which some kind of request never succeeds is no evidence for the rule. Other seeds may be.
-        if attempts(history).values().any(|kind| !kind.has_success) {
-            judgement.judged = 0;
+/// What the checker of the workload finds, and the nodes that have answered no final read.
+fn judge(options: &Options, history: &History<'_>) -> Findings {
+    let mut rules = CheckOptions::default();
+    let models = options.consistency_models.names().into_iter();
+    rules.consistency_models = models.map(str::to_owned).collect();
+    let mut findings = options.workload.0.judge(history, view, &rules);
+    // Maelstrom leaves out a node that does not answer, and so misses what it lacks.
+    let mut silent = BTreeMap::new();
+    for read in history.operations.iter().filter(|it| it.is_final_read) {
+        let last = silent.entry(read.request.node).or_insert(Some(read.id));
+        *last = last.and(read.response().is_none().then_some(read.id));
+    }
+    for (node, last) in silent.into_iter().filter(|_| history.is_complete) {
+        if let Some(last) = last {
+            findings.report("no-final-read", || {
+                let text = format!("expected n{node} to answer a read once the faults are over, but all attempts failed");
+                (text, vec![last.0 as usize])
+            });
         }
-        judgement
-    })
+    }
+    findings
 }
 
 /// What the rule of the workload finds in a history, for the record of its run.
 pub(crate) fn findings(options: &Options, history: &History<'_>) -> Findings {
-    let (sender, found) = mpsc::channel();
-    rule(options, move |findings| drop(sender.send(findings.clone()))).check(history);
-    let Ok(mut findings) = found.try_recv() else {
-        return Findings::default();
-    };
-    if let Some((kind, attempts)) = attempts(history).iter().find(|it| !it.1.has_success)
+    let (mut findings, workload) = (judge(options, history), options.workload.0);
+    if let Some((kind, attempts)) = attempts(workload, history)
+        .iter()
+        .find(|it| !it.1.has_success)
         && history.is_complete
         && findings.unknown.is_none()
     {
@@ -98,9 +99,9 @@ fn is_success(operation: &ClientOperation<'_, Maelstrom>) -> bool {
 
 /// The outcomes of each kind of operation, ordered by name.
 pub(crate) fn outcomes(history: &History<'_>) -> Vec<(&'static str, Outcomes)> {
-    let mut all = std::collections::BTreeMap::<_, Outcomes>::new();
+    let mut all = BTreeMap::<_, Outcomes>::new();
     for operation in &history.operations {
-        let counts = all.entry(operation.request.call.name()).or_default();
+        let counts = all.entry(operation.request.op.f).or_default();
         match operation.outcome {
             _ if is_success(operation) => counts.ok += 1,
             Outcome::Unknown => counts.info += 1,
@@ -135,15 +136,17 @@ impl Attempts {
 }
 
 /// The requests of a history, by their type.
-fn attempts(history: &History<'_>) -> std::collections::BTreeMap<&'static str, Attempts> {
-    let mut kinds = std::collections::BTreeMap::<_, Attempts>::new();
+fn attempts(workload: &Workload, history: &History<'_>) -> BTreeMap<&'static str, Attempts> {
+    let mut kinds = BTreeMap::<_, Attempts>::new();
     for operation in &history.operations {
-        let (call, response) = (&operation.request.call, operation.response());
-        let own = (call.kind(), is_success(operation));
-        let own =
-            Some(own).filter(|_| !(operation.is_final_read && matches!(call, Call::Assign { .. })));
+        let (request, response) = (operation.request, operation.response());
+        // The `assign` before final polls asks no node.
+        let own = workload
+            .operation(request.op.f)
+            .filter(|_| !(request.is_final && request.rewinds));
+        let own = own.map(|it| (it.message_type(), is_success(operation)));
         let commit = match response {
-            Some(Response::Polled(_, Some(commit))) => Some((COMMIT, *commit == Commit::Done)),
+            Some(Response::Committed(_, commit)) => Some((COMMIT, *commit == Outcome::Ok(()))),
             _ => None,
         };
         for (kind, is_success) in own.into_iter().chain(commit) {
@@ -157,8 +160,8 @@ fn attempts(history: &History<'_>) -> std::collections::BTreeMap<&'static str, A
     kinds
 }
 
-fn operations_succeed(history: &History<'_>) -> Judgement {
-    let (judged, kinds) = (history.operations.len() as u64, attempts(history));
+fn operations_succeed(workload: &Workload, history: &History<'_>) -> Judgement {
+    let (judged, kinds) = (history.operations.len() as u64, attempts(workload, history));
     match kinds
         .iter()
         .find(|it| history.is_complete && it.1.have_failed())

@@ -1,9 +1,35 @@
 //! The neighbours of each node.
 
-use crate::names::Topology;
+use serde::{Deserialize, Serialize};
+
 use crate::text::joined;
 
+/// The neighbours that the workload `broadcast` suggests to each node.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum Topology {
+    /// A square, filled row by row.
+    #[default]
+    Grid,
+    /// A chain.
+    Line,
+    /// Every node with every other.
+    Total,
+    /// A binary tree.
+    Tree,
+    /// The same.
+    Tree2,
+    /// A tree with three children at each node.
+    Tree3,
+    /// A tree with four.
+    Tree4,
+}
+
 impl Topology {
+    /// The names of all.
+    pub(crate) const NAMES: [&str; 7] =
+        ["grid", "line", "total", "tree", "tree2", "tree3", "tree4"];
+
     /// The neighbours of a node among `count`, in Maelstrom's order.
     fn neighbours(self, node: usize, count: usize) -> Vec<usize> {
         let tree = |width: usize| {
@@ -63,14 +89,13 @@ mod tests {
 
     #[test]
     fn every_topology_is_symmetric_and_connected() {
-        for (topology, count) in Topology::ALL
-            .iter()
-            .flat_map(|it| (1..30).map(move |n| (it, n)))
-        {
+        let all =
+            Topology::NAMES.map(|name| serde_json::from_value::<Topology>(name.into()).unwrap());
+        for (topology, count) in all.iter().flat_map(|it| (1..30).map(move |n| (it, n))) {
             for node in 0..count {
                 let neighbours = topology.neighbours(node, count);
                 let knows_it = |other: &usize| topology.neighbours(*other, count).contains(&node);
-                assert!(neighbours.iter().all(knows_it), "{topology} of {count}");
+                assert!(neighbours.iter().all(knows_it), "{topology:?} of {count}");
                 assert!(node == 0 || neighbours.iter().any(|other| *other < node));
             }
         }

@@ -6,16 +6,17 @@ use std::rc::Rc;
 
 use netsplit::{InvariantViolation, OpId, Size, Span};
 use netsplit_checkers::Findings;
+use netsplit_histories::Datum;
 use netsplit_supervisor::{Directory, Program};
 use netsplit_testbed::world::latency::Latency;
+use netsplit_workloads::{Generator, Limits};
 use rustc_hash::FxHasher;
 
-use crate::generator::Generator;
-use crate::invariants::{BOUNDED_MESSAGES, KEEPS_RUNNING};
-use crate::message::{Address, Message};
-use crate::options::Options;
-use crate::record::{NetworkCounts, Outcomes};
-use crate::services::Services;
+use super::invariants::{BOUNDED_MESSAGES, KEEPS_RUNNING};
+use super::message::{Address, Message};
+use super::options::Options;
+use super::record::{NetworkCounts, Outcomes};
+use super::services::Services;
 use crate::supervised::Reports;
 
 /// Messages that every run may send, and how many more for each simulated second. See [`Session::allowance`].
@@ -44,8 +45,8 @@ pub(crate) struct Setting {
 #[derive(Default)]
 pub(crate) struct Recording {
     pub(crate) logs: BTreeMap<u32, Vec<u8>>,
-    /// Why operations did not succeed, as EDN.
-    pub(crate) errors: BTreeMap<OpId, String>,
+    /// Why operations did not succeed.
+    pub(crate) errors: BTreeMap<OpId, Datum>,
     /// The text of the history.
     pub(crate) history: String,
     pub(crate) outcomes: Vec<(&'static str, Outcomes)>,
@@ -86,8 +87,15 @@ pub(crate) struct Session {
 
 impl Session {
     pub(crate) fn new(setting: Setting, options: &Options) -> Session {
+        let limits = Limits {
+            clients: setting.clients,
+            nodes: setting.nodes,
+            key_count: options.key_count,
+            max_txn_length: options.max_txn_length,
+            max_writes_per_key: options.max_writes_per_key,
+        };
         Session {
-            generator: Generator::new(options, setting.nodes, setting.clients),
+            generator: Generator::new(options.workload.0, limits),
             services: Services::default(),
             directories: BTreeMap::new(),
             starting: setting.nodes,

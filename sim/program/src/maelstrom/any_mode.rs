@@ -6,10 +6,11 @@ use netsplit_testbed::scenario::{ModeInfo, ScenarioError, Sections};
 use netsplit_testbed::{AnyMode, Source};
 use serde_json::{Map, Value, json};
 
-use crate::mode::Maelstrom;
-use crate::names::{Topology, Workload};
-use crate::scenario::{ProgramScenario, REFUSED_FAULTS};
-use crate::sweep;
+use super::mode::Maelstrom;
+use super::options::Chosen;
+use super::scenario::{ProgramScenario, REFUSED_FAULTS};
+use super::sweep;
+use super::topology::Topology;
 
 pub(crate) struct Programs;
 
@@ -60,7 +61,7 @@ fn amend_schema(schema: &mut Map<String, Value>) {
         ("command", words.clone()),
         ("consistency_models", words.clone()),
         ("survives", words),
-        ("workload", json!({ "enum": Workload::NAMES })),
+        ("workload", json!({ "enum": Chosen::names() })),
         ("topology", json!({ "enum": Topology::NAMES })),
         (
             "availability",
@@ -98,6 +99,11 @@ fn amend_description(sections: &mut Sections) {
             _ => {}
         }
     }
-    sections.push(("workloads", words(Workload::NAMES)));
+    sections.push((
+        "workloads",
+        netsplit_workloads::generated()
+            .map(|it| format!("{}: {}", it.maelstrom_name(), it.about))
+            .collect(),
+    ));
     sections.push(("faults that are refused", words(REFUSED_FAULTS)));
 }

@@ -2,7 +2,7 @@
 
 use netsplit::{Cluster, InvariantViolation, Invariants, NodeId};
 
-use crate::mode::Maelstrom;
+use super::mode::Maelstrom;
 
 netsplit::invariants! {
     valid_message as VALID_MESSAGE: "each line on stdout is a message between known nodes, clients or services",

@@ -4,10 +4,11 @@ use std::cell::RefCell;
 use std::rc::Rc;
 
 use netsplit::{Effect, SpanRange};
+use netsplit_histories::Op;
 
 use super::*;
-use crate::options::Options;
-use crate::session::Setting;
+use crate::maelstrom::options::Options;
+use crate::maelstrom::session::Setting;
 
 struct Bench {
     client: Client,
@@ -17,9 +18,9 @@ struct Bench {
 }
 
 impl Bench {
-    fn new(workload: Workload, nodes: usize) -> Bench {
+    fn new(workload: &str, nodes: usize) -> Bench {
         let options = Options {
-            workload,
+            workload: workload.to_owned().try_into().unwrap(),
             ..Options::default()
         };
         let latency = Latency::Uniform(SpanRange::exactly(Span::millis(1)));
@@ -68,8 +69,12 @@ impl Bench {
         shown.collect()
     }
 
-    fn ask(&mut self, call: Call) -> String {
-        self.step(Input::Requested(OpId(0), Request { node: 0, call }))
+    fn ask(&mut self, f: &'static str, value: impl Into<Datum>) -> String {
+        let (key, value) = ((f == "cas").then_some(0), value.into());
+        self.step(Input::Requested(
+            OpId(0),
+            Request::new(0, Op { f, key, value }),
+        ))
     }
 
     /// Answers the last request.
@@ -88,14 +93,17 @@ impl Bench {
 
 #[test]
 fn client_gets_new_name_after_unknown_outcome_and_ignores_late_reply() {
-    let mut bench = Bench::new(Workload::Broadcast, 1);
+    let mut bench = Bench::new("broadcast", 1);
     assert_eq!(
-        bench.ask(Call::Broadcast(7)),
+        bench.ask("broadcast", 7_u64),
         r#"c1 n0 {"type":"broadcast","message":7,"msg_id":1}"#
     );
     let first = bench.sent.clone();
     assert_eq!(bench.step(Input::Fired(Timer::Timeout)), "unknown");
-    assert_eq!(bench.ask(Call::Read), r#"c2 n0 {"type":"read","msg_id":1}"#);
+    assert_eq!(
+        bench.ask("read", Datum::Nil),
+        r#"c2 n0 {"type":"read","msg_id":1}"#
+    );
     bench.sent = first;
     assert_eq!(bench.reply(r#""type":"broadcast_ok""#), "");
     assert_eq!(bench.step(Input::Fired(Timer::Timeout)), "failed");
@@ -103,22 +111,14 @@ fn client_gets_new_name_after_unknown_outcome_and_ignores_late_reply() {
 
 #[test]
 fn error_code_decides_the_outcome() {
-    let mut bench = Bench::new(Workload::LinKv, 1);
+    let mut bench = Bench::new("lin-kv", 1);
     for (code, outcome) in [
         (11, "failed"),
         (13, "unknown"),
         (1000, "unknown"),
         (22, "ok precondition failed"),
     ] {
-        assert!(
-            bench
-                .ask(Call::Cas {
-                    key: 0,
-                    from: 1,
-                    to: 2
-                })
-                .starts_with("c1 ")
-        );
+        assert!(bench.ask("cas", [1_u64, 2]).starts_with("c1 "));
         assert_eq!(
             bench.reply(&format!(r#""type":"error","code":{code}"#)),
             outcome
@@ -128,8 +128,8 @@ fn error_code_decides_the_outcome() {
 
 #[test]
 fn reply_of_another_type_is_a_failure() {
-    let mut bench = Bench::new(Workload::UniqueIds, 1);
-    bench.ask(Call::Generate);
+    let mut bench = Bench::new("unique-ids", 1);
+    bench.ask("generate", Datum::Nil);
     assert_eq!(bench.reply(r#""type":"generate","id":1"#), "unknown");
     assert_eq!(
         bench.session.borrow().failure.as_ref().unwrap().invariant,
@@ -139,27 +139,24 @@ fn reply_of_another_type_is_a_failure() {
 
 #[test]
 fn poll_commits_what_it_got_and_goes_on_behind_it() {
-    let mut bench = Bench::new(Workload::Kafka, 1);
-    bench.ask(Call::Assign {
-        keys: vec![3],
-        rewinds: true,
-    });
+    let mut bench = Bench::new("kafka", 1);
+    bench.ask("assign", [Datum::Text("3".into())]);
     bench.reply(r#""type":"list_committed_offsets_ok","offsets":{}"#);
-    bench.ask(Call::Poll(vec![(3, 0)]));
+    bench.ask("poll", [[Datum::Keyword("poll")]]);
     assert_eq!(
         bench.reply(r#""type":"poll_ok","msgs":{"3":[[1,8],[4,9]]}"#),
         r#"c1 n0 {"type":"commit_offsets","offsets":{"3":4},"msg_id":3}"#
     );
     assert_eq!(
         bench.reply(r#""type":"commit_offsets_ok""#),
-        "ok [k3@1=8 k3@4=9]"
+        r#"ok poll {"3" [[1 8] [4 9]]}"#
     );
-    assert_eq!(bench.client.positions, [(3, 5)].into());
+    assert_eq!(bench.client.consumer.unwrap().positions, [(3, 5)].into());
 }
 
 #[test]
 fn clients_wait_for_the_setup_and_end_with_a_read_of_every_node() {
-    let mut bench = Bench::new(Workload::GCounter, 3);
+    let mut bench = Bench::new("g-counter", 3);
     assert_eq!(bench.client.choose(false), None);
     let mut nodes = Vec::new();
     while let Some(request) = bench.client.choose(true) {

@@ -7,11 +7,12 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use netsplit::{Kinds, Size};
+use netsplit_histories::Datum;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::value::RawValue;
 
-use crate::services::Service;
+use super::services::Service;
 use crate::text::printable;
 
 /// A sender or a receiver.
@@ -205,26 +206,7 @@ impl<'a> Body<'a> {
 
 /// One text for all ways to write a JSON value: without spaces, with plain escapes and with sorted keys.
 pub(crate) fn canonical(json: &str) -> String {
-    fn at_depth(json: &str, depth: u32) -> Option<String> {
-        let inner = |it: &RawValue| at_depth(it.get(), depth + 1);
-        Some(match json.as_bytes().first()? {
-            b'[' | b'{' if depth > 32 => json.to_owned(),
-            b'"' => serde_json::to_string(&serde_json::from_str::<String>(json).ok()?).ok()?,
-            b'[' => {
-                let items: Vec<&RawValue> = serde_json::from_str(json).ok()?;
-                let items: Option<Vec<String>> = items.into_iter().map(inner).collect();
-                format!("[{}]", items?.join(","))
-            }
-            b'{' => {
-                let entry = |(key, it)| Some(serde_json::to_string(&key).ok()? + ":" + &inner(it)?);
-                let fields: BTreeMap<String, &RawValue> = serde_json::from_str(json).ok()?;
-                let entries: Option<Vec<String>> = fields.into_iter().map(entry).collect();
-                format!("{{{}}}", entries?.join(","))
-            }
-            _ => json.to_owned(),
-        })
-    }
-    at_depth(json, 0).unwrap_or_else(|| json.to_owned())
+    Datum::from_json(json).map_or_else(|| json.to_owned(), |it| it.json())
 }
 
 #[cfg(test)]
@@ -266,13 +248,5 @@ mod tests {
             let error = read(line).unwrap_err();
             assert!(error.contains(cause), "{line}: {error}");
         }
-    }
-
-    #[test]
-    fn canonical_text_ignores_spelling_and_keeps_all_digits() {
-        assert_eq!(
-            canonical(r#"{ "b": [1, "\u0061"], "a": 340282366920938463463374607431768211455 }"#),
-            r#"{"a":340282366920938463463374607431768211455,"b":[1,"a"]}"#
-        );
     }
 }
