@@ -31,6 +31,29 @@ pub(crate) fn place(source: &Source, path: &[&str]) -> Option<Range<usize>> {
     Some(value.span())
 }
 
+/// An error at an option, or at the nearest table above it that the file has.
+pub(crate) fn error_at(
+    source: &Source,
+    path: &[&str],
+    message: impl Into<String>,
+) -> ScenarioError {
+    let path = [&["options"], path].concat();
+    let at = (1..=path.len())
+        .rev()
+        .find_map(|end| place(source, &path[..end]));
+    ScenarioError::new(source, at, message)
+}
+
+/// The error for an option with a wrong value.
+pub(crate) fn invalid(source: &Source, path: &[&str], help: impl Into<String>) -> ScenarioError {
+    error_at(
+        source,
+        path,
+        format!("invalid value of the option `{}`", path.join(".")),
+    )
+    .help(help)
+}
+
 /// The file with a new table within one that it has at its top.
 fn with_table(source: &Source, (outer, name): (&str, &str), entries: &[String]) -> Source {
     let mut changed = source.clone();

@@ -23,8 +23,11 @@
 //! |---|---|
 //! | `maelstrom/` | the mode `program`, [`MODE`] |
 //! | `system/` | the mode `system`, [`SYSTEM`]: real servers with sockets and files |
+//! | `host/`, [`clients`], `templates` | their processes in the world; the protocols in which they are asked; Jinja |
 
+pub mod clients;
 mod file;
+mod host;
 mod identity;
 mod known;
 mod maelstrom;
@@ -32,6 +35,7 @@ mod named_files;
 mod output;
 mod supervised;
 mod system;
+mod templates;
 mod text;
 mod values;
 
@@ -47,7 +51,7 @@ pub static MODE: &dyn AnyMode = &maelstrom::any_mode::Programs;
 /// The mode `system`.
 pub static SYSTEM: &dyn AnyMode = &system::Systems(None);
 
-pub use system::driver;
+pub use clients::driver;
 
 /// Runs a scenario of the mode `program` under one seed, on this thread. The run is the same as without a record.
 ///

@@ -12,7 +12,7 @@ const SHOWN_LINES: usize = 20;
 const LINE_WIDTH: usize = 300;
 
 /// Output whose last line may be incomplete.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Lines(Vec<u8>);
 
 impl Lines {

@@ -6,15 +6,15 @@ use netsplit_testbed::run::Runnable;
 use netsplit_testbed::scenario::{Contract, ModeInfo, ScenarioError, Sections};
 use netsplit_testbed::{AnyMode, Source};
 
-use super::driver::Drivers;
 use super::mode::{OWN_EVENTS, System};
 use super::options::Options;
 use super::scenario::SystemScenario;
 use super::{guarantees, schema, sweep};
+use crate::clients::Start;
 use crate::values::Words;
 
 /// With the clients that stand in for those of each scenario, if there are any.
-pub(crate) struct Systems(pub(crate) Option<Drivers>);
+pub(crate) struct Systems(pub(crate) Option<Start>);
 
 impl AnyMode for Systems {
     fn info(&self) -> ModeInfo {

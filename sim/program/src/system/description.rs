@@ -8,85 +8,82 @@ use minijinja::Value;
 use netsplit::NodeId;
 use netsplit_supervisor::{Network, StartError};
 use netsplit_testbed::Source;
-use netsplit_testbed::scenario::{ScenarioError, Vocabulary};
+use netsplit_testbed::scenario::{ScenarioError, Setup, Vocabulary};
 use regex_lite::Regex;
 use toml::Spanned;
 
-use super::client;
-use super::driver::Drivers;
 use super::mode::{Event, IS_READY};
 use super::options::{Class, Options};
-use super::programs::{Command, DIRECTORY};
-use super::templates::{self, Node, Variables};
 use super::vocabulary::event_of;
-use crate::file::{folder_of, place};
+use crate::clients::Start;
+use crate::clients::table::{Chosen, Table};
+use crate::file::{error_at, folder_of, invalid};
+use crate::host::programs::{Command, DIRECTORY};
+use crate::templates::{self, Node, Variables};
 use crate::values::Words;
 
 /// The second byte of the addresses of clients. That of servers is the number of their class.
 const CLIENT_NETWORK: u8 = 100;
 
-pub(super) struct Description {
-    pub(super) options: Options,
-    pub(super) vocabulary: Vocabulary,
+pub(crate) struct Description {
+    pub(crate) options: Options,
+    pub(crate) vocabulary: Vocabulary,
     /// The folder of the scenario.
-    pub(super) folder: PathBuf,
+    pub(crate) folder: PathBuf,
     /// Servers and clients.
-    pub(super) nodes: BTreeMap<NodeId, Node>,
-    pub(super) servers: BTreeMap<NodeId, Installation>,
+    pub(crate) nodes: BTreeMap<NodeId, Node>,
+    pub(crate) servers: BTreeMap<NodeId, Installation>,
     /// The servers that clients ask.
-    pub(super) asked: Vec<NodeId>,
+    pub(crate) asked: Vec<NodeId>,
     /// All commands that the scenario has, for one node each.
-    pub(super) commands: Vec<Command>,
+    pub(crate) commands: Vec<Command>,
     /// Why it cannot run on this machine.
-    pub(super) missing: Option<String>,
-    pub(super) drivers: Option<Drivers>,
+    pub(crate) missing: Option<String>,
+    pub(crate) client: Chosen,
+    /// Whether its clients are those of a Rust test.
+    pub(crate) is_driven: bool,
+    /// The operations that its clients do.
+    pub(crate) used: Vec<&'static str>,
 }
 
 /// What a server is given.
-pub(super) struct Installation {
+pub(crate) struct Installation {
     /// The commands of `init`, and last that of the server.
-    pub(super) commands: Vec<Command>,
-    pub(super) files: Vec<(PathBuf, String)>,
-    pub(super) patterns: Vec<Pattern>,
+    pub(crate) commands: Vec<Command>,
+    pub(crate) files: Vec<(PathBuf, String)>,
+    pub(crate) patterns: Vec<Pattern>,
 }
 
 /// A line of a log that is an event.
-pub(super) struct Pattern {
-    pub(super) regex: Regex,
-    pub(super) event: Event,
-    pub(super) role: Option<&'static str>,
+pub(crate) struct Pattern {
+    pub(crate) regex: Regex,
+    pub(crate) event: Event,
+    pub(crate) role: Option<&'static str>,
 }
 
-/// An error at an option, or at the nearest table above it that the file has.
-pub(super) fn error_at(
+fn asked_servers(
     source: &Source,
-    path: &[&str],
-    message: impl Into<String>,
-) -> ScenarioError {
-    let path = [&["options"], path].concat();
-    let at = (1..=path.len())
-        .rev()
-        .find_map(|end| place(source, &path[..end]));
-    ScenarioError::new(source, at, message)
-}
-
-/// The error for an option with a wrong value.
-pub(super) fn invalid(source: &Source, path: &[&str], help: impl Into<String>) -> ScenarioError {
-    error_at(
-        source,
-        path,
-        format!("invalid value of the option `{}`", path.join(".")),
-    )
-    .help(help)
+    options: &Options,
+    nodes: &BTreeMap<NodeId, Node>,
+) -> Result<Vec<NodeId>, ScenarioError> {
+    let (asks, classes) = (&options.client.asks, &options.nodes);
+    if !classes.contains_key(asks) && (classes.len() > 1 || !asks.is_empty()) {
+        let names = crate::text::joined(classes.keys(), ", ");
+        let help = format!("set it to the class whose servers the clients ask: one of {names}");
+        return Err(invalid(source, &["client", "asks"], help));
+    }
+    let servers = nodes.values().filter(|node| !node.id.is_client());
+    let asked = servers.filter(|node| asks.is_empty() || node.class == *asks);
+    Ok(asked.map(|node| node.id).collect())
 }
 
 impl Description {
-    pub(super) fn new(
+    pub(crate) fn new(
         source: &Source,
         options: Options,
         vocabulary: Vocabulary,
-        ids: &[NodeId],
-        drivers: Option<Drivers>,
+        (setup, used): (&Setup, Vec<&'static str>),
+        drivers: Option<Start>,
     ) -> Result<Description, ScenarioError> {
         let node = |id: &NodeId| {
             let mut classes = (1..).zip(vocabulary.servers);
@@ -105,41 +102,41 @@ impl Description {
         };
         let origin = Some(PathBuf::from(&options.origin.folder)).filter(|it| it.is_dir());
         let folder = origin.unwrap_or_else(|| folder_of(source));
+        let nodes = BTreeMap::from_iter(setup.nodes().iter().map(node));
+        let (asked, is_driven) = (asked_servers(source, &options, &nodes)?, drivers.is_some());
+        let table = Table {
+            source,
+            setup,
+            keys: &options.client.keys,
+            nodes: &nodes,
+            asked: &asked,
+            samples: &options.samples(),
+            used: &used,
+        };
         let mut system = Description {
+            client: table.choose(drivers, &serde_json::json!(Options::default()))?,
             folder: folder.canonicalize().unwrap_or(folder),
-            nodes: ids.iter().map(node).collect(),
+            nodes,
             servers: BTreeMap::new(),
-            asked: Vec::new(),
+            asked,
             commands: Vec::new(),
             missing: None,
-            drivers,
+            is_driven,
+            used,
             options: options.clone(),
             vocabulary,
         };
-        for id in ids.iter().filter(|it| !it.is_client()) {
+        for id in setup.nodes().iter().filter(|it| !it.is_client()) {
             let class = &options.nodes[system.nodes[id].class];
             let installation = system.install(source, *id, class)?;
             system.servers.insert(*id, installation);
         }
-        system.asked = system.asked_servers(source)?;
         system.check_commands(source, &options)?;
-        client::check(source, &system)?;
         Ok(system)
     }
 
-    fn asked_servers(&self, source: &Source) -> Result<Vec<NodeId>, ScenarioError> {
-        let (asks, classes) = (&self.options.client.asks, &self.options.nodes);
-        if !classes.contains_key(asks) && (classes.len() > 1 || !asks.is_empty()) {
-            let names = crate::text::joined(classes.keys(), ", ");
-            let help = format!("set it to the class whose servers the clients ask: one of {names}");
-            return Err(invalid(source, &["client", "asks"], help));
-        }
-        let is_asked = |id: &NodeId| asks.is_empty() || self.nodes[id].class == asks;
-        Ok(self.servers.keys().copied().filter(is_asked).collect())
-    }
-
     /// The network as a node sees it. The name of a class stands for all its servers.
-    pub(super) fn network(&self, me: NodeId) -> Network {
+    pub(crate) fn network(&self, me: NodeId) -> Network {
         let host = |node: &Node| {
             (
                 node.address,
@@ -153,11 +150,11 @@ impl Description {
     }
 
     /// The class of a server.
-    pub(super) fn class(&self, server: NodeId) -> &Class {
+    pub(crate) fn class(&self, server: NodeId) -> &Class {
         &self.options.nodes[self.nodes[&server].class]
     }
 
-    pub(super) fn node_at(&self, address: Ipv4Addr) -> Option<NodeId> {
+    pub(crate) fn node_at(&self, address: Ipv4Addr) -> Option<NodeId> {
         Some(self.nodes.values().find(|it| it.address == address)?.id)
     }
 
@@ -199,7 +196,7 @@ impl Description {
     }
 
     /// A command that a client runs.
-    pub(super) fn client_command(
+    pub(crate) fn client_command(
         &self,
         command: &Words,
         me: NodeId,
@@ -210,7 +207,7 @@ impl Description {
     }
 
     /// Checks that the command of a step, such as `remove n2`, can be filled in with the servers that it names.
-    pub(super) fn check_step(
+    pub(crate) fn check_step(
         &self,
         source: &Source,
         step: &Spanned<String>,
@@ -265,16 +262,14 @@ impl Description {
         let setup =
             (indexes.iter().zip(&options.setup)).map(|(index, it)| (vec!["setup", index], it));
         let steps = (options.commands.iter()).map(|(name, it)| (vec!["commands", name], it));
-        let program = Some((vec!["client", "command"], &options.client.command));
+        let program = self.client.program.clone();
+        let program = program.iter().map(|(key, it)| (vec!["client", key], it));
         let packages = options.nodes.values().map(|it| &it.package);
         let package = [&options.client.package]
             .into_iter()
             .chain(packages)
             .find(|it| !it.is_empty());
-        for (path, command) in setup
-            .chain(steps)
-            .chain(program.filter(|it| !it.1.is_empty()))
-        {
+        for (path, command) in setup.chain(steps).chain(program) {
             // Only a step names servers, and may name all.
             let named = Vec::from_iter(
                 self.servers

@@ -1,77 +1,139 @@
-//! The guarantees from which a scenario chooses.
+//! The workload of a scenario, and the guarantees from which it chooses.
 
 use std::collections::BTreeMap;
 
-use netsplit::kv::{self, Key, KvCall, Revision};
-use netsplit::{ClientHistory, Config, CustomGuarantee, Guarantee, Judgement, NodeId};
-use netsplit_workloads::typed::{counter, set};
+use netsplit::kv::{self, KvCall, Revision};
+use netsplit::{ClientHistory, Config, CustomGuarantee, Guarantee, Judgement, NodeId, OpArgs};
+use netsplit_histories::{Datum, Op};
+use netsplit_workloads::{CheckOptions, Keys, Limits, Operation, Workload};
 
 use super::mode::System;
-use super::operation::{Data, Request, Response};
+use super::operation::{Calls, Request, Response, seen};
 use super::options::Options;
 use super::vocabulary;
+use crate::clients::{Call, sized};
+use crate::text::joined;
+use crate::values::Words;
 
 const REPLICAS_AGREE: &str = "replicas_agree";
 
-/// Each guarantee, and what it is about.
-pub(super) const ALL: [(&str, Data); 6] = [
-    ("linearizable", Data::Registers),
-    ("durable", Data::Registers),
-    ("no_phantom_reads", Data::Registers),
-    (REPLICAS_AGREE, Data::Registers),
-    ("eventual_set", Data::Sets),
-    ("eventual_counter", Data::Counters),
+/// The workload whose guarantees have checkers of their own, which also see the faults.
+const STORE: &str = "kv";
+
+/// Each name under `guarantees`, and the workload that it stands for.
+pub(super) const ALL: [(&str, &str); 6] = [
+    ("linearizable", STORE),
+    ("durable", STORE),
+    ("no_phantom_reads", STORE),
+    (REPLICAS_AGREE, STORE),
+    ("eventual_set", "g-set"),
+    ("eventual_counter", "g-counter"),
 ];
 
-fn data_of(name: &str) -> Option<Data> {
-    Some(ALL.iter().find(|it| it.0 == name)?.1)
+fn workload_of(guarantee: &str) -> Option<&'static str> {
+    Some(ALL.iter().find(|it| it.0 == guarantee)?.1)
 }
 
 impl Options {
-    pub(super) fn data(&self) -> Data {
-        let first = self.guarantees.names().into_iter().find_map(data_of);
-        first.unwrap_or(Data::Registers)
+    pub(super) fn names_workload(&self) -> bool {
+        !self.workload.is_empty()
+    }
+
+    pub(super) fn workload(&self) -> &'static Workload {
+        let implied = self.guarantees.names().into_iter().find_map(workload_of);
+        let names = [self.workload.as_str(), implied.unwrap_or(STORE)];
+        let found = names.into_iter().find_map(find);
+        found.expect("the list has the workload of each guarantee")
+    }
+
+    /// The operations of its workload, with their names in the scenario. With `guarantees`, each read is called `get`.
+    pub(super) fn operations(&self) -> impl Iterator<Item = (&'static str, &'static Operation)> {
+        let all = self.workload().generated_operations();
+        all.map(|operation| match operation.name {
+            "read" if !self.names_workload() => ("get", operation),
+            name => (name, operation),
+        })
+    }
+
+    /// Each operation that can have a request, in the forms that a template may tell apart. A file with `guarantees` may have requests
+    /// for the operations of all of them.
+    pub(super) fn samples(&self) -> Vec<Call> {
+        let others = ALL.iter().filter(|_| !self.names_workload());
+        let others = others.map(|(name, _)| Options {
+            guarantees: Words::Text((*name).to_owned()),
+            ..Options::default()
+        });
+        let (key, value) = (kv::Key(0), kv::Value { name: 1, bytes: 1 });
+        let mut samples = Vec::<Call>::new();
+        for options in [self].into_iter().chain(&Vec::from_iter(others)) {
+            let mut calls = Calls::new(options, Limits::default(), 0);
+            for (name, _) in options.operations() {
+                if samples.iter().all(|sample| sample.name != name) {
+                    let args = [None, Some(value)].map(|known| OpArgs { key, value, known });
+                    samples.extend(args.into_iter().filter_map(|it| calls.next(name, it, 0)));
+                }
+            }
+        }
+        samples
     }
 
     /// Whether the final reads wait for `convergence`.
     pub(super) fn allows_stale_reads(&self) -> bool {
-        self.guarantees.names().contains(&REPLICAS_AGREE)
-            || !self.guarantees.names().contains(&"linearizable")
+        let names = self.guarantees.names();
+        match self.names_workload() {
+            true => self.workload().has_final_reads(),
+            false => names.contains(&REPLICAS_AGREE) || !names.contains(&"linearizable"),
+        }
     }
 }
 
-/// Checks the names under `guarantees`. The error says what would be right.
-pub(super) fn check(options: &Options) -> Result<(), String> {
+/// The workload of this name, if it has a generator.
+fn find(name: &str) -> Option<&'static Workload> {
+    netsplit_workloads::generated().find(|workload| workload.names().any(|own| own == name))
+}
+
+/// Checks `workload` and `guarantees`. The error has the key, and what would be right.
+pub(super) fn check(options: &Options) -> Result<(), (&'static str, String)> {
     let names = options.guarantees.names();
-    if names.is_empty() || names.iter().any(|it| data_of(it).is_none()) {
-        return Err(format!(
-            "name one or more of {}",
-            ALL.map(|it| it.0).join(", ")
-        ));
+    if options.names_workload() {
+        let all = joined(netsplit_workloads::generated(), ", ");
+        return match (find(&options.workload), names.is_empty()) {
+            (None, _) => Err(("workload", format!("name one of {all}"))),
+            (_, false) => Err((
+                "guarantees",
+                "leave it out: a `workload` has its own".into(),
+            )),
+            _ => Ok(()),
+        };
     }
-    match names.iter().find(|it| data_of(it) != Some(options.data())) {
-        Some(other) => Err(format!(
+    let other = names
+        .iter()
+        .find(|it| workload_of(it) != workload_of(names[0]));
+    let help = match other {
+        _ if names.is_empty() || names.iter().any(|it| workload_of(it).is_none()) => {
+            let all = ALL.map(|it| it.0).join(", ");
+            format!("name one or more of {all}, or else a `workload`")
+        }
+        Some(other) => format!(
             "`{}` and `{other}` are about different kinds of data: write a scenario for each",
             names[0]
-        )),
-        None => Ok(()),
-    }
+        ),
+        None => return Ok(()),
+    };
+    Err(("guarantees", help))
 }
 
 /// Real servers name no revisions, so only values are compared.
 pub(super) fn view(request: &Request, response: Option<&Response>) -> Option<KvCall> {
-    let request = match request {
-        Request::Kv(request) => *request,
-        Request::GetAt(key, _) => kv::Request::Get(*key),
-        _ => return None,
-    };
     let response = match response {
         None | Some(Response::Accepted) => None,
-        Some(Response::Found(value)) => Some(kv::Response::Found(*value, Revision(0))),
+        Some(Response::Found { value, bytes, .. }) => {
+            Some(kv::Response::Found(sized(value, *bytes), Revision(0)))
+        }
         Some(Response::Done) => Some(kv::Response::Written(Revision(0))),
         Some(_) => return None,
     };
-    Some(KvCall::new(request, response))
+    Some(KvCall::new(request.call()?.stored()?, response))
 }
 
 pub(super) fn built_in(options: &Options) -> Vec<Guarantee<System>> {
@@ -86,80 +148,71 @@ pub(super) fn built_in(options: &Options) -> Vec<Guarantee<System>> {
         .collect()
 }
 
-/// Those about the state on which the replicas end. They read every key at every server that clients ask.
-pub(super) fn eventual(config: &Config<System>) -> Vec<CustomGuarantee<System>> {
+/// The others. Those about the state on which the replicas end read every key at every server that clients ask.
+pub(super) fn custom(config: &Config<System>) -> Vec<CustomGuarantee<System>> {
     let (options, names) = (&config.options, config.options.guarantees.names());
-    let classes = vocabulary::of(options).servers.iter();
-    let letter = classes
-        .filter(|it| it.name == options.client.asks)
-        .map(|it| it.letter)
-        .next();
-    let read_at = move |key, server: NodeId| {
-        (letter.is_none_or(|it| it == server.letter())).then_some(Request::GetAt(key, server))
+    let mut check = CheckOptions::default();
+    check.replicas_agree = true;
+    let of_guarantee = |&(name, workload): &(&'static str, &str)| match name {
+        REPLICAS_AGREE => {
+            let about = "in the end every server returns the same value for each key";
+            Some(CustomGuarantee::new(name, about, replicas_agree).eventual())
+        }
+        _ if workload == STORE => None,
+        _ => Some(find(workload)?.guarantee(name, check.clone(), seen)),
     };
-    let about = "in the end every server returns the same value for each key";
-    let all = [
-        CustomGuarantee::new(REPLICAS_AGREE, about, replicas_agree).eventual(),
-        set::guarantee_with_view(as_set),
-        counter::guarantee_with_view(as_counter),
-    ];
-    let chosen = all.into_iter().filter(|it| names.contains(&it.name()));
-    chosen.map(|it| it.with_final_reads(read_at)).collect()
+    let chosen = ALL.iter().filter(|it| names.contains(&it.0));
+    let named = find(&options.workload).map(|it| it.guarantee(it.name, check.clone(), seen));
+    let all = chosen
+        .filter_map(of_guarantee)
+        .chain(named.map(CustomGuarantee::essential));
+    let with_reads = |guarantee: CustomGuarantee<System>| match guarantee.is_eventual() {
+        true => guarantee.with_final_reads(final_read(options)),
+        false => guarantee,
+    };
+    all.map(with_reads).collect()
+}
+
+/// Makes the final read of a key at a server.
+fn final_read(options: &Options) -> impl Fn(kv::Key, NodeId) -> Option<Request> + use<> {
+    let classes = vocabulary::of(options).servers;
+    let asked = classes.iter().find(|it| it.name == options.client.asks);
+    let (letter, workload) = (asked.map(|it| it.letter), options.workload());
+    let last = workload.final_reads(None).first().map(|op| op.f);
+    let read = options
+        .operations()
+        .find(|(name, it)| last.unwrap_or("get") == it.name || *name == "get");
+    move |key, server| {
+        let (name, operation) = read.filter(|_| letter.is_none_or(|it| it == server.letter()))?;
+        let op = Op {
+            f: operation.name,
+            key: (workload.keys != Keys::InValue).then_some(key.0.into()),
+            value: Datum::Nil,
+        };
+        Some(Request::Call(Call::new(name, workload, op), Some(server)))
+    }
 }
 
 fn replicas_agree(history: &ClientHistory<'_, System>) -> Judgement {
-    let mut first = BTreeMap::<Key, _>::new();
+    let mut first = BTreeMap::new();
     let mut judged = 0;
-    let nothing = &Response::Found(None);
     for read in history.operations.iter().filter(|it| it.is_final_read) {
-        let (Request::GetAt(key, server), Some(found)) = (read.request, read.response()) else {
+        let (Request::Call(call, Some(server)), Some(found @ Response::Found { value, .. })) =
+            (read.request, read.response())
+        else {
             continue;
         };
-        let (id, other, expected) = *first.entry(*key).or_insert((read.id, server, found));
+        let key = call.op.key.unwrap_or_default();
+        let (id, other, expected, held) =
+            *first.entry(key).or_insert((read.id, server, found, value));
         // Servers that were never connected agree that a key is absent.
-        judged += u64::from(id != read.id && [found, expected] != [nothing; 2]);
-        if found != expected {
+        judged += u64::from(id != read.id && !(value.is_nil() && held.is_nil()));
+        if value != held {
             let evidence = format!(
-                "the servers end with different values of {key}: {other} {expected}, and {server} {found}"
+                "the servers end with different values of k{key}: {other} {expected}, and {server} {found}"
             );
             return Judgement::violated(judged, evidence, [id, read.id]);
         }
     }
     Judgement::holds(judged)
-}
-
-fn as_set(
-    request: &Request,
-    response: Option<&Response>,
-) -> Option<(set::Request, Option<set::Response>)> {
-    let request = match *request {
-        Request::Insert(key, element) => set::Request::Add(key, element),
-        Request::Kv(kv::Request::Get(key)) => set::Request::Read(key),
-        Request::GetAt(key, server) => set::Request::ReadAt(key, server),
-        _ => return None,
-    };
-    let response = response.filter(|it| **it != Response::Accepted);
-    let response = response.map(|it| match it {
-        Response::Elements(elements) => set::Response::Elements(elements.clone()),
-        _ => set::Response::Added,
-    });
-    Some((request, response))
-}
-
-fn as_counter(
-    request: &Request,
-    response: Option<&Response>,
-) -> Option<(counter::Request, Option<counter::Response>)> {
-    let request = match *request {
-        Request::Increase(key, amount) => counter::Request::Add(key, amount),
-        Request::Kv(kv::Request::Get(key)) => counter::Request::Read(key),
-        Request::GetAt(key, server) => counter::Request::ReadAt(key, server),
-        _ => return None,
-    };
-    let response = response.filter(|it| **it != Response::Accepted);
-    let response = response.map(|it| match it {
-        Response::Sum(sum) => counter::Response::Sum(*sum),
-        _ => counter::Response::Added,
-    });
-    Some((request, response))
 }

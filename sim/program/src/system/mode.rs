@@ -2,20 +2,22 @@
 
 use std::fmt;
 
-use netsplit::hash::mix;
 use netsplit::{
     Action, Cluster, Config, CustomGuarantee, FaultModel, Guarantee, InvariantViolation,
     Invariants, Kinds, Mode, NodeClass, NodeId, OpArgs, OpKind, Operation, Protocol, Span, kv,
 };
 
-use super::client::Client;
-use super::links::Owner;
-use super::message::Message;
-use super::operation::{Data, Request, Response};
+use netsplit_workloads::{Keys, Limits};
+
+use super::operation::{Calls, Request, Response};
 use super::options::Options;
-use super::server::Server;
-use super::storage::Written;
 use super::{guarantees, sweep};
+use crate::clients::sized;
+use crate::host::client::Client;
+use crate::host::links::Owner;
+use crate::host::message::Message;
+use crate::host::server::Server;
+use crate::host::storage::Written;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct System;
@@ -37,15 +39,15 @@ pub(crate) enum Timer {
 /// An event of a server, with its index among those of the scenario.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct Event {
-    pub(super) kind: usize,
-    pub(super) name: &'static str,
+    pub(crate) kind: usize,
+    pub(crate) name: &'static str,
 }
 
 /// The events that every system has.
-pub(super) const OWN_EVENTS: &[&str] = &["starts", "is ready", "exits"];
-pub(super) const STARTS: Event = Event::own(0);
-pub(super) const IS_READY: Event = Event::own(1);
-pub(super) const EXITS: Event = Event::own(2);
+pub(crate) const OWN_EVENTS: &[&str] = &["starts", "is ready", "exits"];
+pub(crate) const STARTS: Event = Event::own(0);
+pub(crate) const IS_READY: Event = Event::own(1);
+pub(crate) const EXITS: Event = Event::own(2);
 
 impl Event {
     const fn own(kind: usize) -> Event {
@@ -78,12 +80,17 @@ impl Protocol for System {
     type Options = Options;
 }
 
-fn add(config: &Config<System>, OpArgs { key, value, .. }: OpArgs) -> Request {
-    match config.options.data() {
-        // With equal amounts, an add that is lost and one that counts twice would cancel.
-        Data::Counters => Request::Increase(key, 1 + (mix(value.name) % 100) as i64),
-        _ => Request::Insert(key, value),
-    }
+/// A request of an operation, or of the first one if the workload has no such. A run takes its own from its session.
+fn sample(config: &Config<System>, name: &str, args: OpArgs) -> Request {
+    let mut calls = Calls::new(&config.options, Limits::default(), args.value.name);
+    let mut names = [name]
+        .into_iter()
+        .chain(config.options.operations().map(|it| it.0));
+    let call = names.find_map(|name| calls.next(name, args, 0));
+    Request::Call(
+        call.expect("a workload with a generator has an operation"),
+        None,
+    )
 }
 
 fn command<const INDEX: usize>(config: &Config<System>, servers: &[NodeId]) -> Request {
@@ -102,8 +109,12 @@ macro_rules! operations {
             request: command::<$index>,
         }),+];
         const OPERATIONS: &[Operation<System>] = &{
-            let [get, put, delete, cas] = kv::operations();
-            let add = Operation::new("add", "add an element to a set, or an amount to a counter", OpKind::Write, add);
+            use OpKind::{Read, Write};
+            let get = Operation::new("get", "read a key", Read, |it, args| sample(it, "get", args));
+            let put = Operation::new("put", "write a key", Write, |it, args| sample(it, "put", args));
+            let delete = Operation::new("delete", "delete a key", Write, |it, args| sample(it, "delete", args));
+            let cas = Operation::new("cas", "compare and set: write a key if it still holds what was seen last", Write, |it, args| sample(it, "cas", args));
+            let add = Operation::new("add", "add an element to a set, or an amount to a counter", Write, |it, args| sample(it, "add", args));
             [get, put, delete, cas, add, $(Operation::new(
                 concat!("command_", $index),
                 "a command under [options.commands]",
@@ -130,7 +141,7 @@ impl Mode for System {
     const HOSTS_PROGRAMS: bool = true;
     const OPTION_DOCS: &'static str =
         concat!(include_str!("options.rs"), include_str!("../identity.rs"));
-    const MESSAGE_DOCS: &'static [&'static str] = &[include_str!("message.rs")];
+    const MESSAGE_DOCS: &'static [&'static str] = &[include_str!("../host/message.rs")];
 
     type Server = Server;
     type Client = Client;
@@ -141,7 +152,7 @@ impl Mode for System {
     }
 
     fn custom_guarantees(config: &Config<Self>) -> Vec<CustomGuarantee<Self>> {
-        guarantees::eventual(config)
+        guarantees::custom(config)
     }
 
     fn calm_budget(config: &Config<Self>) -> Span {
@@ -162,7 +173,7 @@ impl Mode for System {
     }
 
     fn validate(options: &Options) -> Result<(), (&'static str, String)> {
-        guarantees::check(options).map_err(|help| ("guarantees", help))?;
+        guarantees::check(options)?;
         sweep::check_faults(&options.survives.names()).map_err(|help| ("survives", help))?;
         let spans = [
             ("recovery", options.recovery),
@@ -184,8 +195,15 @@ impl Mode for System {
         request: &Request,
         response: &Response,
     ) -> Option<(kv::Key, Option<kv::Value>)> {
-        let call = guarantees::view(request, Some(response))?;
-        kv::observed_value(&call.request, &call.response?)
+        let call = request
+            .call()
+            .filter(|it| it.workload.keys == Keys::Required)?;
+        let value = match response {
+            Response::Found { value, bytes, .. } => sized(value, *bytes),
+            Response::Done => sized(call.values().1, call.bytes),
+            _ => return None,
+        };
+        Some((kv::Key(call.op.key? as u32), value))
     }
 
     fn refusal(response: &Response) -> Option<String> {

@@ -2,127 +2,195 @@
 
 use std::fmt;
 
-use netsplit::NodeId;
-use netsplit::kv::{self, Key, Value};
+use netsplit::{NodeId, OpArgs, OpKind, Outcome, kv};
+use netsplit_histories::{Datum, Op};
+use netsplit_testbed::random::{Key, Purpose, Stream};
 use netsplit_testbed::run::export::Exported;
+use netsplit_workloads::{Generator, Limits, Seen, Workload};
 
-use crate::text::joined;
-
-/// What the keys of a system hold. It follows from its guarantees.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Data {
-    Registers,
-    Sets,
-    Counters,
-}
+use super::options::Options;
+use crate::clients::{Answer, Call, PADDING};
+use crate::text::{joined, printable};
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) enum Request {
-    Kv(kv::Request),
-    /// Reads a key at this server, and at no other.
-    GetAt(Key, NodeId),
-    /// Adds an element to a set.
-    Insert(Key, Value),
-    /// Adds to a counter.
-    Increase(Key, i64),
+    /// An operation of the workload. With a server, it is for that one and no other.
+    Call(Call, Option<NodeId>),
     /// Runs the command of this name, for these servers.
     Command(String, Vec<NodeId>),
 }
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) enum Response {
-    /// The value of a key. To a `cas` it says that nothing was written.
-    Found(Option<Value>),
     Done,
+    /// What an operation has returned. To a `cas` it says that nothing was written.
+    Found {
+        value: Datum,
+        /// The size of the value of a register.
+        bytes: u32,
+        /// What servers have pushed to the client since its last such response.
+        events: Vec<Op>,
+    },
     /// The server has taken a write, and does not say whether it is done. The client is served, and the outcome is unknown.
     Accepted,
     /// A `cas` has not written, and the server has not said what the key holds.
     Mismatch,
-    Elements(Vec<Value>),
-    Sum(i64),
     /// A command has failed, for this reason.
     Refused(String),
 }
 
-impl From<kv::Request> for Request {
-    fn from(request: kv::Request) -> Request {
-        Request::Kv(request)
+/// The source of the operations of a workload.
+pub(super) struct Calls {
+    workload: &'static Workload,
+    /// The name of each operation in the scenario, and in the workload.
+    names: Vec<(&'static str, &'static str)>,
+    generator: Generator,
+    draws: Stream,
+}
+
+impl Calls {
+    pub(super) fn new(options: &Options, limits: Limits, seed: u64) -> Calls {
+        let names = options.operations().map(|(name, it)| (name, it.name));
+        Calls {
+            workload: options.workload(),
+            names: names.collect(),
+            generator: Generator::new(options.workload(), limits),
+            // The world has the purposes from 0 on, one for each client.
+            draws: Key::new(seed, Purpose::Workload(u32::MAX)).stream(),
+        }
+    }
+
+    /// The next operation of this name; none if the workload has no such operation.
+    pub(super) fn next(&mut self, name: &str, args: OpArgs, client: usize) -> Option<Call> {
+        let &(name, f) = self.names.iter().find(|(own, _)| *own == name)?;
+        let draws = &mut || self.draws.next_draw().bits();
+        let op = self.generator.named(f, args, client, draws)?;
+        Some(Call {
+            bytes: args.value.bytes,
+            old_bytes: args.known.map_or(0, |value| value.bytes),
+            ..Call::new(name, self.workload, op)
+        })
     }
 }
 
 impl Request {
-    /// The name of its operation; none for a command.
-    pub(super) fn operation(&self) -> Option<&'static str> {
-        Some(match self {
-            Request::Kv(kv::Request::Get(_)) | Request::GetAt(..) => "get",
-            Request::Kv(kv::Request::Put(..)) => "put",
-            Request::Kv(kv::Request::Delete(_)) => "delete",
-            Request::Kv(kv::Request::Cas(..)) => "cas",
-            Request::Insert(..) | Request::Increase(..) => "add",
-            Request::Command(..) => return None,
-        })
-    }
-
-    pub(super) fn key(&self) -> Option<Key> {
+    pub(crate) fn call(&self) -> Option<&Call> {
         match self {
-            Request::Kv(request) => Some(request.key()),
-            Request::GetAt(key, _) | Request::Insert(key, _) | Request::Increase(key, _) => {
-                Some(*key)
-            }
+            Request::Call(call, _) => Some(call),
             Request::Command(..) => None,
-        }
-    }
-
-    /// The value or the element that it writes.
-    pub(super) fn value(&self) -> Option<Value> {
-        match self {
-            Request::Kv(kv::Request::Put(_, value) | kv::Request::Cas(_, _, value))
-            | Request::Insert(_, value) => Some(*value),
-            _ => None,
-        }
-    }
-
-    /// The number that it writes or adds.
-    pub(super) fn number(&self) -> Option<i64> {
-        match self {
-            Request::Increase(_, amount) => Some(*amount),
-            _ => self.value().map(|it| it.name as i64),
-        }
-    }
-
-    /// The value that a `cas` expects, if it expects any.
-    pub(super) fn old(&self) -> Option<u64> {
-        match self {
-            Request::Kv(kv::Request::Cas(_, old, _)) => old.map(|it| it.name),
-            _ => None,
         }
     }
 }
 
-/// An operation as the models `kv`, `set-full` and `counter` of `netsplit check` read it.
-pub(super) fn exported(request: &Request, response: Option<&Response>) -> Option<Exported> {
-    let (name, key) = (request.operation()?, request.key()?);
-    let value = match response {
-        Some(Response::Found(value)) => value.map(|it| it.name).into(),
-        Some(Response::Elements(all)) => all.iter().map(|it| it.name).collect(),
-        Some(Response::Sum(sum)) => (*sum).into(),
-        _ if name == "cas" => serde_json::json!([request.old(), request.number()]),
-        _ => request.number().into(),
+/// The outcome of an operation that a client has ended so. The error says what the workload cannot understand.
+pub(crate) fn outcome(call: &Call, answer: Answer) -> Result<Outcome<Response>, String> {
+    let found = |value| {
+        let (value, bytes, events) = (understood(call, value)?, 0, Vec::new());
+        Ok::<_, String>(Response::Found {
+            value,
+            bytes,
+            events,
+        })
     };
-    let name = if name == "get" { "read" } else { name };
-    Some(
-        Exported::named(name, key, value)
-            .with_unknown_outcome(response == Some(&Response::Accepted)),
-    )
+    Ok(Outcome::Ok(match answer {
+        Answer::Done(value) if call.returns_value() => found(value)?,
+        Answer::Done(_) => Response::Done,
+        Answer::Accepted => Response::Accepted,
+        Answer::Mismatch(Some(value)) => found(value)?,
+        Answer::Mismatch(None) => Response::Mismatch,
+        Answer::Failed => return Ok(Outcome::Failed),
+        _ => return Ok(Outcome::Unknown),
+    }))
+}
+
+/// A result in the form that the workload expects. Servers write numbers as digits, sets as texts, and nothing for a counter at 0.
+fn understood(call: &Call, found: Datum) -> Result<Datum, String> {
+    let numbers = with_numbers(&found);
+    // A `cas` that has not written says what a read would.
+    let mut all = call.workload.operations.iter();
+    let read = all.find(|it| call.is_cas() && it.kind == OpKind::Read);
+    let Some(reply) = read.or(call.operation()).and_then(|it| it.reply) else {
+        return Ok(numbers);
+    };
+    let read = |form| (reply.read)(&call.op, form);
+    let list = || match (&found, &numbers) {
+        (_, Datum::Nil) => Datum::List(Vec::new()),
+        (Datum::Text(text), _) => {
+            let words = text
+                .split([',', ' ', '\n', '\r'])
+                .filter(|it| !it.is_empty());
+            words.map(number_in).collect()
+        }
+        (Datum::Map(entries), _) => entries.iter().map(|(key, _)| with_numbers(key)).collect(),
+        _ => [numbers.clone()].into(),
+    };
+    (read(found.clone()).or_else(|| read(numbers.clone())))
+        .or_else(|| read(list()))
+        .or_else(|| read(Datum::Int(0)).filter(|_| numbers.is_nil()))
+        .ok_or_else(|| {
+            let (found, expected) = (printable(found.json(), 100), reply.expected);
+            format!("`{found}` is not a value of the workload, which expects {expected}")
+        })
+}
+
+fn with_numbers(datum: &Datum) -> Datum {
+    match datum {
+        Datum::Text(text) if text.is_empty() => Datum::Nil,
+        Datum::Text(text) => number_in(text),
+        Datum::List(items) => items.iter().map(with_numbers).collect(),
+        Datum::Map(entries) => {
+            let entry = |(key, value): &(_, _)| (with_numbers(key), with_numbers(value));
+            Datum::Map(entries.iter().map(entry).collect())
+        }
+        other => other.clone(),
+    }
+}
+
+fn number_in(text: &str) -> Datum {
+    let number = text.trim().trim_end_matches(PADDING).parse();
+    number.map_or_else(|_| Datum::Text(text.to_owned()), Datum::Int)
+}
+
+/// An operation as the checker of its workload sees it.
+pub(super) fn seen<'a>(request: &'a Request, response: Option<&'a Response>) -> Option<Seen<'a>> {
+    let call = request.call()?;
+    let outcome = match response {
+        Some(Response::Done) => Outcome::Ok(&Datum::Nil),
+        Some(Response::Found { value, .. }) if !call.is_cas() => Outcome::Ok(value),
+        Some(Response::Found { .. } | Response::Mismatch) => Outcome::Failed,
+        _ => Outcome::Unknown,
+    };
+    let mut seen = Seen::new(&call.op, outcome);
+    if let Some(Response::Found { events, .. }) = response
+        && !events.is_empty()
+    {
+        let step = |it: &Op| Datum::from([Datum::Keyword(it.f), it.key.into(), it.value.clone()]);
+        seen.parts
+            .push(("events", events.iter().map(step).collect()));
+    }
+    Some(seen)
+}
+
+/// An operation as `netsplit check` reads it.
+pub(super) fn exported(request: &Request, response: Option<&Response>) -> Option<Exported> {
+    let Op { f, key, value } = &request.call()?.op;
+    let value = match response {
+        Some(Response::Found { value, .. }) => value,
+        _ => value,
+    };
+    let (name, key) = (
+        if *f == "get" { "read" } else { f },
+        key.map(|it| kv::Key(it as u32)),
+    );
+    let exported = Exported::named(name, key, serde_json::json!(value));
+    Some(exported.with_unknown_outcome(response == Some(&Response::Accepted)))
 }
 
 impl fmt::Display for Request {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Request::Kv(request) => write!(f, "{request}"),
-            Request::GetAt(key, server) => write!(f, "get {key} at {server}"),
-            Request::Insert(key, element) => write!(f, "add {key} {element}"),
-            Request::Increase(key, amount) => write!(f, "add {key} {amount:+}"),
+            Request::Call(call, None) => write!(f, "{call}"),
+            Request::Call(call, Some(server)) => write!(f, "{call} at {server}"),
             Request::Command(name, servers) if servers.is_empty() => f.write_str(name),
             Request::Command(name, servers) => write!(f, "{name} {}", joined(servers, " ")),
         }
@@ -132,13 +200,11 @@ impl fmt::Display for Request {
 impl fmt::Display for Response {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Response::Found(Some(value)) => write!(f, "found {value}"),
-            Response::Found(None) => f.write_str("found nothing"),
+            Response::Found { value, .. } if value.is_nil() => f.write_str("found nothing"),
+            Response::Found { value, .. } => write!(f, "found {}", value.in_words()),
             Response::Done => f.write_str("done"),
             Response::Accepted => f.write_str("accepted"),
             Response::Mismatch => f.write_str("no match"),
-            Response::Elements(elements) => write!(f, "{{{}}}", joined(elements, " ")),
-            Response::Sum(sum) => write!(f, "{sum}"),
             Response::Refused(why) => write!(f, "refused: {why}"),
         }
     }

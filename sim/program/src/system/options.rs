@@ -1,12 +1,9 @@
 //! The table `[options]`, which describes the system.
 
 use std::collections::BTreeMap;
-use std::fmt;
 
 use netsplit::Span;
-use serde::de::value::MapAccessDeserializer;
-use serde::de::{MapAccess, Visitor};
-use serde::{Deserialize, Deserializer, Serialize};
+use serde::{Deserialize, Serialize};
 
 use crate::identity::Identity;
 use crate::values::Words;
@@ -15,9 +12,11 @@ use crate::values::Words;
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Options {
-    /// What the system guarantees; required. For keys with values: `linearizable`, `durable`, `no_phantom_reads`, `replicas_agree`.
+    /// What the system guarantees. For keys with values: `linearizable`, `durable`, `no_phantom_reads`, `replicas_agree`.
     /// Or one of `eventual_set` and `eventual_counter`.
     pub(crate) guarantees: Words,
+    /// A workload with a guarantee of its own, such as `list-append`, in place of `guarantees`.
+    pub(crate) workload: String,
     /// Faults that sweeps generate, such as `partition`, `crash` or `power_loss`.
     pub(crate) survives: Words,
     /// Time after the faults within which all servers are ready, and every client is served.
@@ -120,55 +119,17 @@ pub(crate) enum TimesFrom {
 
 /// The protocol of the clients, and their requests.
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-#[serde(default, deny_unknown_fields)]
+#[serde(default)]
 pub(crate) struct Client {
-    /// Port at which the servers speak HTTP.
-    pub(crate) http: u16,
-    /// Port at which they speak the protocol of Redis.
-    pub(crate) redis: u16,
-    /// A program that takes the operations as JSON lines, in place of a port and requests.
-    pub(crate) command: Words,
-    /// What to install if that program, or that of a command, is missing.
+    /// What to install if the program of the clients, or that of a command, is missing.
     pub(crate) package: String,
     /// The class whose servers are asked, if there are several.
     pub(crate) asks: String,
     /// Time after which the outcome of an operation is unknown.
     pub(crate) timeout: Span,
-    /// Request that reads a key.
-    #[serde(deserialize_with = "request")]
-    pub(crate) get: Exchange,
-    /// Request that writes a key.
-    #[serde(deserialize_with = "request")]
-    pub(crate) put: Exchange,
-    /// Request that deletes a key.
-    #[serde(deserialize_with = "request")]
-    pub(crate) delete: Exchange,
-    /// Request that writes a key if it holds `old`.
-    #[serde(deserialize_with = "request")]
-    pub(crate) cas: Exchange,
-    /// Request that adds an element to a set, or an amount to a counter.
-    #[serde(deserialize_with = "request")]
-    pub(crate) add: Exchange,
-}
-
-/// A request, and how its response is read. A string stands for a table with only `request`.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
-#[serde(default, deny_unknown_fields)]
-pub(crate) struct Exchange {
-    /// Method and path for HTTP; a command on each line for Redis.
-    pub(crate) request: String,
-    /// Headers for HTTP.
-    pub(crate) headers: BTreeMap<String, String>,
-    /// Body for HTTP.
-    pub(crate) body: String,
-    /// Expression for the value that the key holds.
-    pub(crate) value: String,
-    /// Expression for whether the server has done the request.
-    pub(crate) ok: String,
-    /// Expression for whether it certainly has not.
-    pub(crate) failed: String,
-    /// Expression for whether a `cas` has written.
-    pub(crate) swapped: String,
+    /// The keys of the protocols, and the requests. `clients/` checks them.
+    #[serde(flatten)]
+    pub(crate) keys: BTreeMap<String, serde_json::Value>,
 }
 
 /// The place of the original file.
@@ -183,6 +144,7 @@ impl Default for Options {
     fn default() -> Options {
         Options {
             guarantees: Words::default(),
+            workload: String::new(),
             survives: Words::List(vec!["partition".to_owned(), "crash".to_owned()]),
             recovery: Span::secs(60),
             convergence: Span::secs(10),
@@ -201,77 +163,10 @@ impl Default for Options {
 impl Default for Client {
     fn default() -> Client {
         Client {
-            http: 0,
-            redis: 0,
-            command: Words::default(),
             package: String::new(),
             asks: String::new(),
             timeout: Span::secs(1),
-            get: Exchange::default(),
-            put: Exchange::default(),
-            delete: Exchange::default(),
-            cas: Exchange::default(),
-            add: Exchange::default(),
+            keys: crate::clients::table::defaults(),
         }
     }
-}
-
-impl Client {
-    /// Its requests by name, in the order of the mode's operations.
-    pub(crate) fn exchanges(&self) -> [(&'static str, &Exchange); 5] {
-        [
-            ("get", &self.get),
-            ("put", &self.put),
-            ("delete", &self.delete),
-            ("cas", &self.cas),
-            ("add", &self.add),
-        ]
-    }
-
-    /// The port at which it asks; 0 for a program.
-    pub(crate) fn port(&self) -> u16 {
-        self.http.max(self.redis)
-    }
-}
-
-impl Exchange {
-    /// Its templates, each with the path of its key.
-    pub(crate) fn templates(&self) -> impl Iterator<Item = (Vec<&str>, &str)> {
-        let headers = self
-            .headers
-            .iter()
-            .map(|(name, it)| (vec!["headers", name], &**it));
-        [
-            (vec!["request"], &*self.request),
-            (vec!["body"], &*self.body),
-        ]
-        .into_iter()
-        .chain(headers)
-    }
-}
-
-/// Reads a table or a string. Unlike an untagged enum, it keeps the errors of the table.
-fn request<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Exchange, D::Error> {
-    struct Either;
-
-    impl<'de> Visitor<'de> for Either {
-        type Value = Exchange;
-
-        fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-            f.write_str("a request as a string, or a table with the key `request`")
-        }
-
-        fn visit_str<E>(self, text: &str) -> Result<Exchange, E> {
-            Ok(Exchange {
-                request: text.to_owned(),
-                ..Exchange::default()
-            })
-        }
-
-        fn visit_map<A: MapAccess<'de>>(self, map: A) -> Result<Exchange, A::Error> {
-            Exchange::deserialize(MapAccessDeserializer::new(map))
-        }
-    }
-
-    deserializer.deserialize_any(Either)
 }

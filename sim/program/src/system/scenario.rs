@@ -6,20 +6,20 @@ use std::hash::{BuildHasher, Hasher};
 use std::rc::Rc;
 use std::sync::Arc;
 
-use netsplit::{NodeId, Span};
+use netsplit::{NodeId, OpKind, Span};
 use netsplit_testbed::Source;
 use netsplit_testbed::run::{Measures, Run, RunOptions, Runnable, Session};
 use netsplit_testbed::scenario::{Scenario, ScenarioError, Setup};
 use netsplit_testbed::world::{RECOVERS, RunResult};
 use rustc_hash::FxBuildHasher;
 
-use super::description::{Description, invalid};
-use super::driver::Drivers;
+use super::description::Description;
 use super::evidence::{Evidence, Examples};
 use super::mode::{NAMES, System};
 use super::options::{Options, TimesFrom};
-use super::{client, operation, setup, shared, trial, vocabulary};
-use crate::file;
+use super::{operation, setup, shared, trial, vocabulary};
+use crate::clients::Start;
+use crate::file::{self, invalid};
 use crate::identity::Identity;
 use crate::supervised::{self, STOPS};
 use crate::text::{joined, printable};
@@ -46,39 +46,50 @@ fn identity(system: &Description) -> Identity {
     }
 }
 
-/// The operations that the clients of a scenario do. Every run ends with reads.
-fn operations(scenario: &Scenario<System>, options: &Options) -> Vec<&'static str> {
-    let workload = &scenario.workload;
+/// The operations that the clients of a scenario do. Every run ends with all reads of its workload.
+fn used(setup: &Setup, options: &Options) -> Result<Vec<&'static str>, ScenarioError> {
+    let (source, workload) = (&setup.source, &setup.workload);
     let mixes = workload.phases.iter().filter_map(|it| it.mix.as_ref());
     let mixes = mixes.chain([&workload.mix]);
-    let is_used = |(index, name): &(usize, &str)| {
-        *name == "get"
-            || scenario.fault_keys.contains(name)
-            || mixes.clone().any(|mix| mix.get(*index) > Some(&0))
+    let is_used = |&(index, name): &(usize, _)| match workload.kinds[index] {
+        OpKind::Read => true,
+        OpKind::Admin => false,
+        _ => setup.fault_keys.contains(name) || mixes.clone().any(|mix| mix[index] > 0),
     };
-    let all = options.client.exchanges().map(|it| it.0).into_iter();
-    all.enumerate().filter(is_used).map(|it| it.1).collect()
+    let own = |(_, name): (_, &&str)| {
+        let own = options.operations().find(|(own, _)| own == name);
+        own.map(|(name, _)| name).ok_or_else(|| {
+            let at = file::place(source, &["workload", "mix", name]);
+            let at = at.or_else(|| file::place(source, &["options", "guarantees"]));
+            let help = "`eventual_set` and `eventual_counter` have `get` and `add`; the others have get, put, delete and cas";
+            let message = format!("no guarantee of this scenario checks `{name}`");
+            ScenarioError::new(source, at, message).help(help)
+        })
+    };
+    setup
+        .operations
+        .iter()
+        .enumerate()
+        .filter(is_used)
+        .map(own)
+        .collect()
 }
 
 impl SystemScenario {
     pub(super) fn read(
         source: &Source,
-        drivers: Option<Drivers>,
+        drivers: Option<Start>,
     ) -> Result<SystemScenario, ScenarioError> {
         let (file, mut table) = netsplit_format::file::read(source)?;
         let options = netsplit_format::options::read::<System>(table.as_mut())?;
         vocabulary::check(&options).map_err(|(path, help)| invalid(source, &path, help))?;
         let names = vocabulary::of(&options);
         let mut scenario = Scenario::<System>::read_with(source, &names)?;
-        let system = Description::new(source, options, names, &scenario.setup.nodes(), drivers)?;
-        let used = operations(&scenario, &system.options);
-        for name in &used {
-            client::check_operation(source, &system, name)?;
-        }
-        client::check_padding(source, &system, &scenario, &used)?;
+        let used = used(&scenario, &options)?;
+        let system = Description::new(source, options, names, (&scenario, used), drivers)?;
         (file.step.iter()).try_for_each(|it| system.check_step(source, &it.get_ref().action))?;
         scenario.waits_for_setup = system.options.times_from == TimesFrom::Setup;
-        if scenario.waits_for_setup && system.drivers.is_some() {
+        if scenario.waits_for_setup && system.is_driven {
             let help = "leave it out: the clients of a Rust test wait for the servers themselves";
             return Err(invalid(source, &["times_from"], help));
         }
@@ -105,8 +116,7 @@ impl SystemScenario {
     pub(super) fn runnable(self) -> Box<dyn Runnable> {
         let SystemScenario { scenario, system } = self;
         scenario.with_sessions(move |scenario, seed, options| {
-            let bytes = scenario.workload.value_bytes;
-            shared::Run::new(seed, system.clone(), bytes, options.orders())
+            shared::Run::new(seed, system.clone(), scenario, options.orders())
         })
     }
 
@@ -127,32 +137,27 @@ impl SystemScenario {
         &self.scenario
     }
 
-    /// Runs it as a trial, and judges the evidence. The error says what has kept it from a result.
-    pub(super) fn try_out<T>(&self, judge: impl FnOnce(&Evidence) -> T) -> Result<T, String> {
-        let mut options = RunOptions::default().measuring(Measures::Traffic { from: Span::ZERO });
-        let bytes = self.scenario.workload.value_bytes;
-        let mut run = shared::Run::new(0, self.system.clone(), bytes, options.orders());
-        run.evidence.examples = Some(Examples::wanting(writes(&self.scenario)));
-        let run = Rc::new(RefCell::new(run));
-        self.scenario.run_in(&run, 0, options);
-        let run = run.borrow();
-        match run.failure.as_ref().filter(|_| !run.evidence.ends_trial()) {
+    /// Runs it as a trial, and judges the evidence and the violations. The error says what has kept it from a result.
+    pub(super) fn try_out<T>(&self, judge: impl FnOnce(&Evidence, &Run) -> T) -> Result<T, String> {
+        // Only a named workload needs the checkers.
+        let mut options = match self.system.options.names_workload() {
+            true => RunOptions::default(),
+            false => RunOptions::default().measuring(Measures::Traffic { from: Span::ZERO }),
+        };
+        let mut shared = shared::Run::new(0, self.system.clone(), &self.scenario, options.orders());
+        shared.evidence.examples = Some(Examples::wanting(trial::writes(&self.system)));
+        let shared = Rc::new(RefCell::new(shared));
+        let run = self.scenario.run_in(&shared, 0, options);
+        let shared = shared.borrow();
+        match shared
+            .failure
+            .as_ref()
+            .filter(|_| !shared.evidence.ends_trial())
+        {
             Some(failure) => Err(failure.evidence.clone()),
-            None => Ok(judge(&run.evidence)),
+            None => Ok(judge(&shared.evidence, &run)),
         }
     }
-}
-
-/// The operations of a scenario whose effect a read can show. `delete` is last, since it needs one of the others.
-pub(super) fn writes(scenario: &Scenario<System>) -> Vec<&'static str> {
-    let used = operations(scenario, &scenario.config.options);
-    let mut writes = Vec::from_iter(
-        ["put", "add", "cas"]
-            .into_iter()
-            .filter(|it| used.contains(it)),
-    );
-    writes.extend((!writes.is_empty() && used.contains(&"delete")).then_some("delete"));
-    writes
 }
 
 /// The programs of a system, with what else a result depends on.

@@ -6,15 +6,18 @@ use serde_json::{Map, Value, json};
 
 use super::options::Class;
 use super::{guarantees, sweep};
+use crate::clients::table;
 
-/// The key that stands for the name of any class in the list of options.
+/// The keys that stand for the name of any class and of any operation in the list of options.
 const ANY_CLASS: &str = "CLASS";
+const ANY_OPERATION: &str = "OPERATION";
 
 pub(super) fn amend(all: &mut Map<String, Value>) {
     all["Nodes"] = json!({ "anyOf": [all["Nodes"], table_of(&all["Nodes"])] });
     all["Event"] = json!({ "type": "string" });
     all["Notes"] = words();
     all["Promises"] = words();
+    all["Mix"]["additionalProperties"] = json!({ "type": "integer", "minimum": 0 });
     complete(&mut all["Options"]["properties"]);
 }
 
@@ -30,12 +33,13 @@ fn complete(options: &mut Value) {
     let class = class();
     replace(&mut options["nodes"], table_of(&class));
     options["nodes"]["properties"] = json!({ ANY_CLASS: class });
-    let client = &mut options["client"]["properties"];
-    replace(&mut client["command"], words());
-    for name in ["get", "put", "delete", "cas", "add"] {
-        client[name]["type"] = json!(["object", "string"]);
-        replace(&mut client[name]["properties"]["headers"], texts());
-    }
+    let (client, (keys, request)) = (&mut options["client"], table::schema());
+    keys.into_iter()
+        .for_each(|(name, key)| client["properties"][name] = key);
+    client["properties"][ANY_OPERATION] = request.clone();
+    client["additionalProperties"] = request;
+    let workloads = netsplit_workloads::generated().flat_map(|it| it.names());
+    options["workload"]["enum"] = [""].into_iter().chain(workloads).collect();
 }
 
 fn class() -> Value {

@@ -6,28 +6,31 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use netsplit::{InvariantViolation, NodeId, StreamId};
+use netsplit_testbed::scenario::Setup;
 use netsplit_testbed::world::director::Orders;
+use netsplit_workloads::Limits;
 use rustc_hash::FxHasher;
 use tracing::{Level, enabled};
 
 use super::description::Description;
 use super::evidence::Evidence;
-use super::message::Payload;
-use super::storage::Storage;
+use super::operation::Calls;
+use crate::host::message::Payload;
+use crate::host::storage::Storage;
 use crate::supervised::Reports;
 
-pub(super) type Shared = Rc<RefCell<Run>>;
+pub(crate) type Shared = Rc<RefCell<Run>>;
 
 /// The ports of a stream, and whether nobody listened at the second.
 #[derive(Clone, Copy)]
-pub(super) struct Dial {
-    pub(super) from: u16,
-    pub(super) to: u16,
-    pub(super) is_refused: bool,
+pub(crate) struct Dial {
+    pub(crate) from: u16,
+    pub(crate) to: u16,
+    pub(crate) is_refused: bool,
 }
 
 impl Dial {
-    pub(super) fn new(from: u16, to: u16) -> Dial {
+    pub(crate) fn new(from: u16, to: u16) -> Dial {
         Dial {
             from,
             to,
@@ -36,60 +39,60 @@ impl Dial {
     }
 }
 
-pub(super) struct Run {
-    pub(super) seed: u64,
-    pub(super) system: Arc<Description>,
-    /// The size of the values of the workload.
-    pub(super) value_bytes: u32,
-    pub(super) storages: BTreeMap<NodeId, Storage>,
-    pub(super) dials: BTreeMap<StreamId, Dial>,
+pub(crate) struct Run {
+    pub(crate) seed: u64,
+    pub(crate) system: Arc<Description>,
+    pub(super) calls: Calls,
+    pub(crate) storages: BTreeMap<NodeId, Storage>,
+    pub(crate) dials: BTreeMap<StreamId, Dial>,
     /// The servers whose first life is not ready, and not over.
-    pub(super) starting: BTreeSet<NodeId>,
+    pub(crate) starting: BTreeSet<NodeId>,
     /// The servers that wait for the command under their `starts_after`.
-    pub(super) waiting: BTreeSet<NodeId>,
+    pub(crate) waiting: BTreeSet<NodeId>,
     /// Whether a server that clients ask has ever been ready.
-    pub(super) has_been_ready: bool,
+    pub(crate) has_been_ready: bool,
     /// How many commands of the setup have succeeded.
-    pub(super) setup_done: usize,
+    pub(crate) setup_done: usize,
     /// Whether the setup was still not over when the fault phase could wait no longer.
-    pub(super) is_setup_overdue: bool,
+    pub(crate) is_setup_overdue: bool,
     /// What the clients ask of the world.
-    pub(super) orders: Orders,
-    pub(super) evidence: Evidence,
+    pub(crate) orders: Orders,
+    pub(crate) evidence: Evidence,
     /// Whether a step has begun a command, which may tell a server to leave.
-    pub(super) has_commanded: bool,
+    pub(crate) has_commanded: bool,
     /// The servers that have exited with 0 though nobody told them to, and have not started since.
-    pub(super) quitters: BTreeSet<NodeId>,
+    pub(crate) quitters: BTreeSet<NodeId>,
     /// How many guests each node has started.
-    pub(super) starts: BTreeMap<NodeId, u32>,
+    pub(crate) starts: BTreeMap<NodeId, u32>,
     /// What each node did not get done, as far as it is known: the likely causes if the run does not recover.
-    pub(super) complaints: BTreeMap<NodeId, String>,
+    pub(crate) complaints: BTreeMap<NodeId, String>,
     /// Digest of all output with its times, and of the paths of system calls.
-    pub(super) digest: FxHasher,
+    pub(crate) digest: FxHasher,
     /// What has gone wrong first.
-    pub(super) failure: Option<InvariantViolation>,
+    pub(crate) failure: Option<InvariantViolation>,
     /// What has gone wrong on this machine or in the scenario, through no fault of the system.
-    pub(super) trouble: Option<String>,
-    pub(super) reports: Reports,
+    pub(crate) trouble: Option<String>,
+    pub(crate) reports: Reports,
     /// How often the guests of each node have stopped for their supervisor.
-    pub(super) stops: BTreeMap<NodeId, u64>,
+    pub(crate) stops: BTreeMap<NodeId, u64>,
     /// Where a thread was first interrupted in real time.
-    pub(super) interruption: Option<String>,
+    pub(crate) interruption: Option<String>,
     shows_payloads: bool,
 }
 
 impl Run {
-    pub(super) fn new(
-        seed: u64,
-        system: Arc<Description>,
-        value_bytes: u32,
-        orders: Orders,
-    ) -> Run {
+    pub(super) fn new(seed: u64, system: Arc<Description>, setup: &Setup, orders: Orders) -> Run {
+        let limits = Limits {
+            clients: setup.workload.clients as usize,
+            nodes: system.asked.len(),
+            key_count: setup.workload.keys.min(Limits::default().key_count),
+            ..Limits::default()
+        };
         let servers = system.servers.keys().copied();
         let (starting, waiting) = servers.partition(|it| system.class(*it).starts_after.is_empty());
         Run {
             seed,
-            value_bytes,
+            calls: Calls::new(&system.options, limits, seed),
             storages: BTreeMap::new(),
             dials: BTreeMap::new(),
             starting,
@@ -98,7 +101,7 @@ impl Run {
             setup_done: 0,
             is_setup_overdue: false,
             orders,
-            evidence: Evidence::default(),
+            evidence: Evidence::new(system.options.names_workload()),
             has_commanded: false,
             quitters: BTreeSet::new(),
             starts: BTreeMap::new(),
@@ -114,7 +117,7 @@ impl Run {
         }
     }
 
-    pub(super) fn payload(&self, bytes: Vec<u8>) -> Payload {
+    pub(crate) fn payload(&self, bytes: Vec<u8>) -> Payload {
         Payload {
             bytes,
             is_shown_whole: self.shows_payloads,
@@ -122,23 +125,23 @@ impl Run {
     }
 
     /// Whether clients may begin their operations.
-    pub(super) fn is_open(&self) -> bool {
+    pub(crate) fn is_open(&self) -> bool {
         self.has_been_ready && self.setup_done == self.system.options.setup.len()
     }
 
     /// Lets the servers start that wait for a command: those that its step names, or all if it names none of them.
-    pub(super) fn release(&mut self, command: &str, named: &[NodeId]) {
+    pub(crate) fn release(&mut self, command: &str, named: &[NodeId]) {
         let waits = |id: &NodeId| self.system.class(*id).starts_after == command;
         let is_for_all = !named.iter().any(waits);
         (self.waiting).retain(|id| !(waits(id) && (is_for_all || named.contains(id))));
     }
 
-    pub(super) fn fail(&mut self, invariant: &'static str, evidence: String) {
+    pub(crate) fn fail(&mut self, invariant: &'static str, evidence: String) {
         (self.failure).get_or_insert(InvariantViolation::new(invariant, evidence));
     }
 
     /// Ends the run for a reason that lies with this machine or with the scenario.
-    pub(super) fn give_up(&mut self, reason: String) {
+    pub(crate) fn give_up(&mut self, reason: String) {
         self.trouble.get_or_insert(reason.clone());
         self.fail(super::mode::KEEPS_RUNNING, reason);
     }

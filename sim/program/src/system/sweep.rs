@@ -11,11 +11,10 @@ use netsplit_testbed::scenario::ScenarioError;
 use netsplit_testbed::scenario::document::{Document, merge};
 use toml::{Table, Value};
 
-use super::description::invalid;
-use super::driver::Drivers;
 use super::options::Options;
 use super::scenario::SystemScenario;
-use crate::file::place;
+use crate::clients::Start;
+use crate::file::{invalid, place};
 use crate::maelstrom::sweep::{Choices, is_dense};
 use crate::text::joined;
 
@@ -139,7 +138,7 @@ pub(super) fn check_faults(names: &[&str]) -> Result<(), String> {
 /// The file that the option `file` names, with the other options set in it. One that is not on disk comes as `text`.
 pub(super) fn original(
     lines: &[String],
-    drivers: Option<Drivers>,
+    drivers: Option<Start>,
 ) -> Result<SystemScenario, ScenarioError> {
     let given = Source::new("--option", lines.join("\n"));
     let mut changes = Document::read(&given)?.0;

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::thread;
 
-use netsplit::Span;
+use netsplit::{OpKind, Span};
 use netsplit_testbed::Source;
 use netsplit_testbed::run::Run;
 use netsplit_testbed::scenario::Scenario;
@@ -15,9 +15,10 @@ use netsplit_testbed::scenario::document::{Document, merge};
 use netsplit_testbed::world::{RECOVERS, SHORT_OUTAGES, WORLD_GUARANTEES};
 use toml::{Table, Value};
 
+use super::description::Description;
 use super::evidence::Evidence;
 use super::mode::{KEEPS_RUNNING, System, VALID_RESPONSE};
-use super::scenario::{SystemScenario, writes};
+use super::scenario::SystemScenario;
 use super::shared;
 
 /// Bounds on the time in which a trial waits for its evidence.
@@ -39,6 +40,31 @@ struct Finding {
     was_answered: bool,
 }
 
+/// The operations of a scenario whose effect a read can show. `delete` is last, since it needs one of the others.
+pub(super) fn writes(system: &Description) -> Vec<&'static str> {
+    let used = system
+        .options
+        .operations()
+        .filter(|(name, _)| system.used.contains(name));
+    let mut writes = Vec::from_iter(used.filter(|it| it.1.kind != OpKind::Read).map(|it| it.0));
+    writes.sort_by_key(|name| *name == "delete");
+    match (writes.first(), reader(system)) {
+        (Some(&"delete"), _) | (_, None) => Vec::new(),
+        _ => writes,
+    }
+}
+
+/// The first operation of a scenario that returns a value, and whether it only reads.
+fn reader(system: &Description) -> Option<(&'static str, bool)> {
+    let used = system
+        .options
+        .operations()
+        .filter(|(name, _)| system.used.contains(name));
+    let readers = used.filter(|(_, operation)| operation.kind != OpKind::Write);
+    let readers = readers.map(|(name, operation)| (name, operation.kind == OpKind::Read));
+    readers.min_by_key(|(_, is_read)| !is_read)
+}
+
 /// Makes a run unknown if its description does not work.
 pub(super) fn judge(scenario: &Scenario<System>, run: &mut Run, shared: &shared::Run) {
     let is_without_clients = |name: &str| {
@@ -47,14 +73,17 @@ pub(super) fn judge(scenario: &Scenario<System>, run: &mut Run, shared: &shared:
     };
     let mut broken = run.violations.iter().map(|it| it.broken);
     let is_decided = shared.trouble.is_some() || broken.clone().any(is_without_clients);
-    let is_proved = writes(scenario).iter().all(|it| shared.evidence.proves(it))
-        && !broken.clone().any(|it| it == VALID_RESPONSE);
+    let (system, evidence) = (&*shared.system, &shared.evidence);
+    let is_proved = writes(system).iter().all(|it| evidence.proves(it))
+        && !(broken.clone()).any(|it| it == VALID_RESPONSE || Some(it) == doubted(system));
     // The clients of a Rust test have no description.
-    if is_decided || is_proved || !shared.is_open() || shared.system.drivers.is_some() {
+    let needs_none = system.is_driven || evidence.examples.is_some();
+    if is_decided || is_proved || !shared.is_open() || needs_none {
         return;
     }
     let violated = broken.next();
-    let Some(finding) = result(scenario).filter(|it| it.was_answered || violated.is_none()) else {
+    let Some(finding) = result(scenario, system).filter(|it| it.was_answered || violated.is_none())
+    else {
         return;
     };
     let acquitted = violated.map(|it| format!("`{it}` is not judged until the requests work"));
@@ -65,14 +94,21 @@ pub(super) fn judge(scenario: &Scenario<System>, run: &mut Run, shared: &shared:
     );
 }
 
-fn result(scenario: &Scenario<System>) -> Option<Finding> {
-    let source = source(scenario)?;
+/// The guarantee that a wrong request can violate, though all results differ. One client does not test the final reads at other servers.
+fn doubted(system: &Description) -> Option<&'static str> {
+    let workload = system.options.workload();
+    (system.options.names_workload() && !workload.has_final_reads()).then_some(workload.name)
+}
+
+fn result(scenario: &Scenario<System>, system: &Description) -> Option<Finding> {
+    let source = source(scenario, system)?;
     let mut results = RESULTS.lock().unwrap_or_else(PoisonError::into_inner);
     let result = results.entry(source.text.clone()).or_default().clone();
     drop(results);
     let find = || {
         let trial = SystemScenario::read(&source, None).map_err(|it| it.without_place())?;
-        trial.try_out(finding)
+        let read = reader(system).map_or("", |(name, _)| name);
+        trial.try_out(|evidence, run| finding(evidence, read).or_else(|| violation(system, run)))
     };
     // The trace of a run belongs to its thread, and the trial is no part of it.
     let apart = || {
@@ -94,7 +130,7 @@ fn result(scenario: &Scenario<System>) -> Option<Finding> {
 }
 
 /// The scenario of the trial. It keeps the steps with commands, since one may be what makes the system serve.
-fn source(scenario: &Scenario<System>) -> Option<Source> {
+fn source(scenario: &Scenario<System>, system: &Description) -> Option<Source> {
     let (source, options) = (&scenario.source, &scenario.config.options);
     let original = Document::read(source).ok()?;
     let steps = original.at(&["step"]).and_then(Value::as_array);
@@ -112,14 +148,20 @@ fn source(scenario: &Scenario<System>) -> Option<Source> {
     if !steps.is_empty() {
         duration = (duration * 2).max(scenario.length);
     }
-    let mix = String::from_iter(writes(scenario).iter().map(|it| format!(", {it} = 1")));
-    // The first reads find the key absent.
+    let mut mix = Vec::from_iter(writes(system).iter().map(|it| format!("{it} = 1")));
+    let mut load = String::new();
+    if let Some((read, true)) = reader(system) {
+        mix.push(format!("{read} = 2"));
+        // The first reads find the key absent.
+        load = format!("load = [{{ at = '0s', for = '200ms', mix = {{ {read} = 1 }} }}]");
+    }
     let changes = format!(
         "seeds = '0..1'
         duration = '{duration}'
-        workload = {{ clients = 1, rate = '20/s', keys = 1, mix = {{ get = 2{mix} }} }}
-        load = [{{ at = '0s', for = '200ms', mix = {{ get = 1 }} }}]
-        options.times_from = 'setup'"
+        workload = {{ clients = 1, rate = '20/s', keys = 1, mix = {{ {} }} }}
+        {load}
+        options.times_from = 'setup'",
+        mix.join(", ")
     );
     let mut table: Table = original.0.clone();
     table.retain(|key, _| ["mode", "nodes", "options"].contains(&key));
@@ -130,8 +172,21 @@ fn source(scenario: &Scenario<System>) -> Option<Source> {
     Some(Source::new(source.path.clone(), trial.write("")))
 }
 
-/// The first operation that a trial has not proved.
-fn finding(evidence: &Evidence) -> Option<Finding> {
+/// The violation of a workload by one client without faults.
+fn violation(system: &Description, trial: &Run) -> Option<Finding> {
+    let mut all = trial.violations.iter();
+    let violation = all.find(|it| Some(it.broken) == doubted(system))?;
+    let (name, evidence) = (violation.broken, violation.evidence.replace('\n', "\n  "));
+    Some(Finding {
+        text: format!(
+            "`{name}` is violated, also in a trial without faults. Check [options.client]\n  {evidence}"
+        ),
+        was_answered: true,
+    })
+}
+
+/// The first operation that a trial has not proved. `read` is the one that returns values.
+fn finding(evidence: &Evidence, read: &'static str) -> Option<Finding> {
     let examples = evidence.examples.as_ref()?;
     let has_failed = |operation: &&str| !evidence.succeeded.contains(operation);
     let unproved = examples
@@ -139,27 +194,28 @@ fn finding(evidence: &Evidence) -> Option<Finding> {
         .iter()
         .copied()
         .find(|it| !evidence.proves(it));
-    let (what, shown) = match (&examples.invalid, unproved) {
+    let (what, mut shown) = match (&examples.invalid, unproved) {
         (Some((operation, _)), _) => (
             format!("a response to `{operation}` is not understood"),
             vec![],
         ),
         (None, None) => return None,
-        _ if has_failed(&"get") => ("no `get` succeeds".to_owned(), vec!["get"]),
+        _ if has_failed(&read) => (format!("no `{read}` succeeds"), vec![read]),
         (_, Some("cas")) if has_failed(&"cas") => (
             "no `cas` with the right old value swaps".to_owned(),
             vec!["cas"],
         ),
         (_, Some(write)) if has_failed(&write) => (format!("no `{write}` succeeds"), vec![write]),
         (_, Some("delete")) => (
-            "no `get` finds a key absent after `delete`".to_owned(),
-            vec!["delete", "get"],
+            format!("no `{read}` finds a key absent after `delete`"),
+            vec!["delete", read],
         ),
         (_, Some(write)) => (
-            format!("no `get` returns what `{write}` has written"),
-            vec![write, "get"],
+            format!("no `{read}` returns what `{write}` has written"),
+            vec![write, read],
         ),
     };
+    shown.dedup();
     let answered = shown
         .into_iter()
         .filter_map(|it| Some((it, examples.of(it)?)));

@@ -67,8 +67,9 @@ pub(super) fn check(options: &Options) -> Result<(), (Vec<&str>, String)> {
             }
         }
     }
+    let samples = options.samples();
     for (place, name) in options.commands.keys().enumerate() {
-        let help = match options.client.exchanges().iter().any(|it| it.0 == name) {
+        let help = match samples.iter().any(|it| it.name == name) {
             true => "an operation of the workload has this name: choose another".to_owned(),
             false if !is_word(name) => "use small letters, digits and `_`".to_owned(),
             false if place >= MOST_COMMANDS => {

@@ -20,8 +20,8 @@ use netsplit_histories::json_lines;
 pub struct Exported {
     /// Name in place of that of the mode's operation.
     pub name: Option<&'static str>,
-    /// The object.
-    pub key: Key,
+    /// The object, unless the value names several.
+    pub key: Option<Key>,
     /// What is written or read.
     pub value: Value,
     /// Whether the response leaves open if the operation was done.
@@ -30,11 +30,11 @@ pub struct Exported {
 
 impl Exported {
     /// An operation on a key, under the name that a model of `netsplit check` has for it.
-    pub fn named(name: &'static str, key: Key, value: Value) -> Exported {
-        let name = Some(name);
+    pub fn named(name: &'static str, key: Option<Key>, value: Value) -> Exported {
         Exported {
-            name,
-            ..Exported::of(key, value)
+            name: Some(name),
+            key,
+            ..Exported::of(Key(0), value)
         }
     }
 
@@ -47,7 +47,7 @@ impl Exported {
     fn of(key: Key, value: Value) -> Exported {
         Exported {
             name: None,
-            key,
+            key: Some(key),
             value,
             is_unknown: false,
         }
@@ -177,8 +177,8 @@ impl Lines {
         for event in [invoked].into_iter().chain(ended) {
             let name = object.as_ref().and_then(|it| it.name).unwrap_or(name);
             let mut line = json!({ "process": process, "type": event.kind, "f": name });
-            if let Some(object) = &object {
-                line["key"] = object.key.0.into();
+            if let Some(key) = object.as_ref().and_then(|it| it.key) {
+                line["key"] = key.0.into();
             }
             line["value"] = event.exported.map(|it| it.value).unwrap_or_default();
             line["time"] = event.moment.at.as_nanos().into();

@@ -92,7 +92,7 @@ pub struct Setup {
     /// Names of the kinds of events.
     pub events: &'static [&'static str],
     /// Names of the operations.
-    pub(crate) operations: Vec<&'static str>,
+    pub operations: Vec<&'static str>,
     /// Terms of its membership protocol, if it has one.
     pub(crate) membership: Option<membership::Terms>,
     /// Parts that heal after the fault phase.
@@ -183,7 +183,7 @@ pub struct DisabledGuarantee {
     /// The whole message: what is not checked, the options that cause it, and the values that turn the check on.
     pub text: String,
     /// Names of the operations that lose the check; empty if they are not known.
-    pub(crate) operations: Vec<&'static str>,
+    pub operations: Vec<&'static str>,
 }
 
 impl DisabledGuarantee {

@@ -10,21 +10,21 @@ use crate::identity::Identity;
 use crate::known;
 
 /// The directory of a node as its programs see it. It is also where they start.
-pub(super) const DIRECTORY: &str = "/node";
+pub(crate) const DIRECTORY: &str = "/node";
 
 /// Where distributions put servers, though only root has it in `PATH`.
 const SERVER_FOLDERS: [&str; 2] = ["/usr/local/sbin", "/usr/sbin"];
 
 #[derive(Clone)]
-pub(super) struct Command {
-    pub(super) words: Vec<String>,
-    pub(super) program: Program,
-    pub(super) identity: Identity,
+pub(crate) struct Command {
+    pub(crate) words: Vec<String>,
+    pub(crate) program: Program,
+    pub(crate) identity: Identity,
 }
 
 impl Command {
     /// Finds the program, and the files among its arguments, from the folder of the scenario. `own_files` are those of the node.
-    pub(super) fn find(
+    pub(crate) fn find(
         mut words: Vec<String>,
         variables: &[(String, String)],
         (folder, own_files): (&Path, &BTreeMap<String, String>),

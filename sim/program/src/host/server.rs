@@ -11,14 +11,14 @@ use netsplit::{
 use netsplit_supervisor::Ending;
 use netsplit_testbed::random::{Key, Purpose, Stream};
 
-use super::description::{Description, Installation};
 use super::hosted::{Hosted, clock};
 use super::links::{Links, Owner};
-use super::mode::{EXITS, IS_READY, KEEPS_RUNNING, STARTS, System, Timer};
-use super::options::FileSystem;
-use super::shared::{Run, Shared};
 use super::storage::{Storage, Written};
 use crate::output::{Lines, each_line};
+use crate::system::description::{Description, Installation};
+use crate::system::mode::{EXITS, IS_READY, KEEPS_RUNNING, STARTS, System, Timer};
+use crate::system::options::FileSystem;
+use crate::system::shared::{Run, Shared};
 use crate::text::{joined, printable};
 
 /// A line of a log is cut here, so that output without line ends fills no memory.
@@ -56,11 +56,11 @@ pub(crate) struct Server {
 }
 
 impl Server {
-    pub(super) fn failure(&self) -> Option<InvariantViolation> {
+    pub(crate) fn failure(&self) -> Option<InvariantViolation> {
         self.shared.borrow().failure.clone()
     }
 
-    pub(super) fn is_starting(&self) -> bool {
+    pub(crate) fn is_starting(&self) -> bool {
         matches!(self.phase, Phase::Starting(_))
     }
 
@@ -198,8 +198,7 @@ impl Server {
         if !self.is_starting() || patterns.iter().any(|it| it.event == IS_READY) {
             return false;
         }
-        let port = Some(self.system.options.client.port());
-        let port = port.filter(|it| *it != 0 && self.system.asked.contains(&self.me));
+        let port = (self.system.client.port).filter(|_| self.system.asked.contains(&self.me));
         let mut ports = self.hosted.iter().flat_map(|it| it.guest.listening_ports());
         ports.any(|it| port.is_none_or(|port| port == it))
     }

@@ -16,7 +16,7 @@ use crate::text::joined;
 use crate::values::Words;
 
 /// The variables of a template.
-pub(super) type Variables = BTreeMap<&'static str, Value>;
+pub(crate) type Variables = BTreeMap<&'static str, Value>;
 
 /// A template with an endless loop ends after this many steps.
 const FUEL: u64 = 1_000_000;
@@ -60,16 +60,16 @@ fn text_of(value: &Value) -> String {
 
 /// A node in a template. By itself it is written as its name.
 #[derive(Clone, Debug)]
-pub(super) struct Node {
-    pub(super) id: NodeId,
-    pub(super) address: Ipv4Addr,
-    pub(super) class: &'static str,
+pub(crate) struct Node {
+    pub(crate) id: NodeId,
+    pub(crate) address: Ipv4Addr,
+    pub(crate) class: &'static str,
 }
 
 impl Node {
-    pub(super) const FIELDS: &[&str] = &["name", "number", "address", "class"];
+    pub(crate) const FIELDS: &[&str] = &["name", "number", "address", "class"];
 
-    pub(super) fn field(&self, name: &str) -> Option<Value> {
+    pub(crate) fn field(&self, name: &str) -> Option<Value> {
         Some(match name {
             "name" => self.id.to_string().into(),
             "number" => self.id.number().into(),
@@ -79,7 +79,7 @@ impl Node {
         })
     }
 
-    pub(super) fn value(&self) -> Value {
+    pub(crate) fn value(&self) -> Value {
         Value::from_object(self.clone())
     }
 }
@@ -176,7 +176,7 @@ fn check_variable(path: &str, variables: &Variables) -> Result<(), String> {
 }
 
 /// Checks the syntax and all names of a template, also in branches that these variables do not take.
-pub(super) fn check(template: &str, variables: &Variables) -> Result<(), String> {
+pub(crate) fn check(template: &str, variables: &Variables) -> Result<(), String> {
     let compiled = TEMPLATES.template_from_str(template);
     let compiled = compiled.map_err(|error| explain(&error, template))?;
     let all = &get_compiled_template(&compiled).instructions;
@@ -198,20 +198,20 @@ pub(super) fn check(template: &str, variables: &Variables) -> Result<(), String>
 }
 
 /// Whether a template has this variable.
-pub(super) fn uses(template: &str, variable: &str) -> bool {
+pub(crate) fn uses(template: &str, variable: &str) -> bool {
     template.contains(variable)
         && (TEMPLATES.template_from_str(template))
             .is_ok_and(|it| it.undeclared_variables(false).contains(variable))
 }
 
 /// [`check`]s a template, and fills it in.
-pub(super) fn render(template: &str, variables: &Variables) -> Result<String, String> {
+pub(crate) fn render(template: &str, variables: &Variables) -> Result<String, String> {
     check(template, variables)?;
     fill(template, variables)
 }
 
 /// Fills in a template that has been checked.
-pub(super) fn fill(template: &str, variables: &Variables) -> Result<String, String> {
+pub(crate) fn fill(template: &str, variables: &Variables) -> Result<String, String> {
     let text = TEMPLATES.render_str(template, context(variables));
     let mut text = text.map_err(|error| explain(&error, template))?;
     // Jinja drops the last line end, which some files of configuration need.
@@ -222,19 +222,19 @@ pub(super) fn fill(template: &str, variables: &Variables) -> Result<String, Stri
 }
 
 /// The words of a command line. A string is split as a shell would.
-pub(super) fn render_words(command: &Words, variables: &Variables) -> Result<Vec<String>, String> {
+pub(crate) fn render_words(command: &Words, variables: &Variables) -> Result<Vec<String>, String> {
     match command {
         Words::List(words) => words.iter().map(|it| render(it, variables)).collect(),
         Words::Text(text) => split(&render(text, variables)?),
     }
 }
 
-pub(super) fn split(line: &str) -> Result<Vec<String>, String> {
+pub(crate) fn split(line: &str) -> Result<Vec<String>, String> {
     shlex::split(line).ok_or_else(|| "a quote is not closed".to_owned())
 }
 
 /// Checks an expression. The variables stand for any response, so only errors count that no value can cause.
-pub(super) fn check_expression(text: &str, variables: &Variables) -> Result<(), String> {
+pub(crate) fn check_expression(text: &str, variables: &Variables) -> Result<(), String> {
     let compiled = EXPRESSIONS.compile_expression_owned(text.to_owned());
     let compiled = compiled.map_err(|error| explain(&error, text))?;
     check(&format!("{{{{ ({text}) }}}}"), variables)?;
@@ -249,7 +249,7 @@ pub(super) fn check_expression(text: &str, variables: &Variables) -> Result<(), 
     mistake.map_or(Ok(()), |error| Err(explain(&error, text)))
 }
 
-pub(super) fn evaluate(text: &str, variables: &Variables) -> Result<Value, String> {
+pub(crate) fn evaluate(text: &str, variables: &Variables) -> Result<Value, String> {
     let compiled = EXPRESSIONS.compile_expression_owned(text.to_owned());
     let value = compiled.and_then(|it| it.eval(context(variables)));
     value.map_err(|error| explain(&error, text))

@@ -6,10 +6,10 @@ use netsplit::{NodeId, Now, Outbox, Span, Time};
 use netsplit_supervisor::{Clock, Directory, Ending, Guest, Start};
 
 use super::links::{Links, Owner};
-use super::mode::{System, Timer};
 use super::programs::{Command, DIRECTORY};
-use super::shared::Run;
 use crate::output::Log;
+use crate::system::mode::{System, Timer};
+use crate::system::shared::Run;
 
 /// Shortest time between two steps without input, which bounds the cost of a program that sleeps for a microsecond at a time.
 const LEAST_SLEEP: Span = Span::micros(200);

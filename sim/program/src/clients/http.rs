@@ -1,25 +1,150 @@
-//! Requests and responses of HTTP/1.1.
+//! HTTP/1.1, with requests as templates.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;
 
 use httparse::Status;
+use minijinja::Value;
+use minijinja::value::{Serde, ValueKind};
+use netsplit_histories::Op;
+use netsplit_testbed::scenario::ScenarioError;
 
-use crate::system::options::Exchange;
-use crate::system::templates::{Variables, fill};
+use super::requests::{Ending, Filling, Reading, Requests};
+use super::table::{Key, Kind, Table};
+use super::tcp::locate;
+use super::{Answer, Call, Client, Input, Io, Protocol, Tcp};
+use crate::templates::Variables;
+use crate::text::{joined, printable};
 
 const MOST_HEADERS: usize = 128;
 
-pub(super) struct Response {
-    pub(super) status: u16,
+#[derive(Clone)]
+pub(super) struct Http {
+    tcp: Tcp,
+    requests: Requests,
+    /// The first line of the last request.
+    line: Line,
+}
+
+impl Protocol for Http {
+    const KEYS: &'static [Key] = &[Key::new(
+        "http",
+        Kind::Port,
+        "Port at which the servers speak HTTP.",
+    )];
+    const REQUEST_KEYS: Option<&'static [Key]> = Some(&[
+        Key::new("headers", Kind::Texts, "Headers for HTTP."),
+        Key::new("body", Kind::Text, "Body for HTTP."),
+    ]);
+
+    fn read(table: &Table<'_>) -> Result<Http, ScenarioError> {
+        Ok(Http {
+            tcp: Tcp::new(table.get("http")),
+            requests: Requests::read(table, &Response::default().variables())?,
+            line: Line::default(),
+        })
+    }
+}
+
+impl Client for Http {
+    fn invoke(&mut self, _: &Op, io: &mut Io<'_>) {
+        self.send(None, io);
+    }
+
+    fn on_input(&mut self, input: Input, io: &mut Io<'_>) {
+        let (Some(received), Some(call)) = (self.tcp.receive(input, io), io.call()) else {
+            return;
+        };
+        let response = match parse(received.bytes, &self.line.method, received.is_last) {
+            Ok(Some(response)) => response,
+            Ok(None) => return,
+            Err(why) => return io.end(Answer::Invalid, format!("{}, and {why}", received.text())),
+        };
+        let is_old = received.bytes.starts_with(b"HTTP/1.0");
+        let has = |token| response.has_token("connection", token);
+        if has("close") || is_old && !has("keep-alive") {
+            self.tcp.close(io);
+        }
+        let own = self.tcp.peer(io);
+        let place = |authority: Option<&str>| authority.map_or(Some(own), |it| locate(it, io));
+        if let Some((authority, line)) = self.line.redirected(&response, call.is_read())
+            && place(authority).is_some_and(|peer| self.tcp.redirect(peer))
+        {
+            return self.send(Some(line), io);
+        }
+        let mut reading = response.reading(call);
+        // A server that redirects to another may not take writes, so the client has to move on.
+        let location = response.headers.get("location");
+        let location = location.filter(|_| matches!(response.status, 301 | 302));
+        let named = location.and_then(|it| place(self.line.resolve(it)?.0));
+        reading.is_accepted &= named.is_none_or(|(server, _)| server == own.0);
+        self.requests.end(&reading, own.0, io);
+    }
+}
+
+impl Http {
+    /// Sends the request of the open operation. `redirected` replaces the first line of its template.
+    fn send(&mut self, redirected: Option<Line>, io: &mut Io<'_>) {
+        let (server, port) = self.tcp.peer(io);
+        let filling = self.requests.filling(server, io);
+        match filling.and_then(|it| request(&it, &format!("{server}:{port}"), redirected)) {
+            Ok((head, body, line)) => {
+                self.tcp.send(head + &body, io);
+                let words = [&*line.method, &line.path].into_iter();
+                let words = words.chain(body.split_whitespace().take(300));
+                io.effects.sent = Some(printable(joined(words, " "), 300));
+                self.line = line;
+            }
+            Err((answer, why)) => io.end(answer, why),
+        }
+    }
+}
+
+#[derive(Default)]
+struct Response {
+    status: u16,
     /// By their names in small letters.
-    pub(super) headers: BTreeMap<String, String>,
-    pub(super) body: Vec<u8>,
+    headers: BTreeMap<String, String>,
+    body: Vec<u8>,
 }
 
 impl Response {
+    fn variables(&self) -> Variables {
+        let json = serde_json::from_slice::<serde_json::Value>(&self.body);
+        Variables::from([
+            ("status", self.status.into()),
+            ("headers", Value::from_pairs(self.headers.clone())),
+            ("body", String::from_utf8_lossy(&self.body).into()),
+            ("json", json.map_or(Value::UNDEFINED, |it| Serde(it).into())),
+        ])
+    }
+
+    fn reading(&self, call: &Call) -> Reading {
+        let (variables, body) = (self.variables(), String::from_utf8_lossy(&self.body));
+        let (status, is_2xx) = (self.status, (200..300).contains(&self.status));
+        Reading {
+            text: format!("{status} {}", printable(body.trim(), 200)),
+            is_ok: match status {
+                // It promises nothing (RFC 9110, 15.3.3).
+                202 => false,
+                404 => call.is_read() || call.is_cas() || call.op.f == "delete",
+                409 | 412 => call.is_cas(),
+                _ => is_2xx,
+            },
+            is_accepted: matches!(status, 202 | 301..=303),
+            has_failed: false,
+            has_swapped: Some(is_2xx || status == 303),
+            value: match variables["json"].kind() {
+                _ if !is_2xx => ().into(),
+                ValueKind::Undefined => body.trim().into(),
+                _ => variables["json"].clone(),
+            },
+            variables,
+        }
+    }
+
     /// Whether a header is a list with this word.
-    pub(super) fn has_token(&self, header: &str, token: &str) -> bool {
+    fn has_token(&self, header: &str, token: &str) -> bool {
         let mut tokens = self
             .headers
             .get(header)
@@ -30,17 +155,17 @@ impl Response {
 }
 
 /// What a redirect changes in a request.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Line {
-    pub(super) method: String,
-    pub(super) path: String,
+#[derive(Clone, Default)]
+struct Line {
+    method: String,
+    path: String,
 }
 
 impl Line {
     /// The request that follows a redirect, and the host with its port if that is another (RFC 9110, 15.4).
     ///
     /// Only 307 and 308 say that a write was not done, and is to be sent again.
-    pub(super) fn redirected<'a>(
+    fn redirected<'a>(
         &self,
         response: &'a Response,
         is_read: bool,
@@ -59,7 +184,7 @@ impl Line {
     }
 
     /// The host and the path of a location that may be relative (RFC 3986, 5.2); none if it is not HTTP.
-    pub(super) fn resolve<'a>(&self, location: &'a str) -> Option<(Option<&'a str>, String)> {
+    fn resolve<'a>(&self, location: &'a str) -> Option<(Option<&'a str>, String)> {
         let location = location.split('#').next()?;
         let own = self.path.split('?').next()?;
         let (authority, path) = match location.split_once("//") {
@@ -82,30 +207,26 @@ impl Line {
     }
 }
 
-/// The bytes of a request, and its first line. `redirected` replaces that of the template. The error names the key.
-pub(super) fn request(
-    exchange: &Exchange,
-    variables: &Variables,
+/// The head of a request, its body and its first line.
+fn request(
+    filling: &Filling<'_>,
     host: &str,
     redirected: Option<Line>,
-) -> Result<(Vec<u8>, Line), (&'static str, String)> {
-    let filled = |key, template| fill(template, variables).map_err(|why| (key, why));
-    let own = match Vec::from_iter(filled("request", &exchange.request)?.split_whitespace())[..] {
+) -> Result<(String, String, Line), Ending> {
+    let own = match Vec::from_iter(filling.text("request")?.split_whitespace())[..] {
         [method, path] if path.starts_with('/') => Line {
             method: method.to_owned(),
             path: path.to_owned(),
         },
         _ => {
-            return Err((
-                "request",
-                "write a method and a path, as in \"GET /kv/{{ key }}\"".to_owned(),
-            ));
+            let help = "write a method and a path, as in \"GET /kv/{{ key }}\"";
+            return Err((Answer::Mistake(Some("request")), help.to_owned()));
         }
     };
     let line = redirected.unwrap_or_else(|| own.clone());
     let (method, path) = (&*line.method, &line.path);
     let body = match method == own.method {
-        true => filled("body", &exchange.body)?,
+        true => filling.text("body")?,
         false => String::new(),
     };
     let kind = match body.trim_start().starts_with(['{', '[']) {
@@ -116,22 +237,18 @@ pub(super) fn request(
     headers.extend((!body.is_empty()).then(|| ("content-type".to_owned(), kind.to_owned())));
     let has_length = !body.is_empty() || !matches!(method, "GET" | "HEAD" | "DELETE");
     headers.extend(has_length.then(|| ("content-length".to_owned(), body.len().to_string())));
-    for (name, value) in &exchange.headers {
-        headers.insert(name.to_ascii_lowercase(), filled("headers", value)?);
+    for (name, value) in filling.request.table("headers") {
+        headers.insert(name.to_ascii_lowercase(), filling.fill("headers", value)?);
     }
     let mut text = format!("{method} {path} HTTP/1.1\r\n");
     for (name, value) in headers {
         let _ = write!(text, "{name}: {value}\r\n");
     }
-    Ok(((text + "\r\n" + &body).into_bytes(), line))
+    Ok((text + "\r\n", body, line))
 }
 
 /// The final response that these bytes begin with, if it is complete (RFC 9112, 6.3). `has_ended` says that no more will come.
-pub(super) fn parse(
-    mut rest: &[u8],
-    method: &str,
-    has_ended: bool,
-) -> Result<Option<Response>, String> {
+fn parse(mut rest: &[u8], method: &str, has_ended: bool) -> Result<Option<Response>, String> {
     let mut response = loop {
         let Some((response, length)) = head(rest)? else {
             return Ok(None);
@@ -208,7 +325,10 @@ fn chunks(mut rest: &[u8]) -> Result<Option<Vec<u8>>, String> {
 
 #[cfg(test)]
 mod tests {
+    use netsplit_histories::Datum;
+
     use super::*;
+    use crate::clients::requests::Request;
 
     #[test]
     fn response_is_complete_only_with_its_last_byte() {
@@ -245,6 +365,25 @@ mod tests {
     fn some_responses_have_no_body_whatever_their_length() {
         for (method, status) in [("HEAD", 200), ("PUT", 204), ("GET", 304)] {
             assert_eq!(response(method, status, "content-length: 3").status, status);
+        }
+    }
+
+    #[test]
+    fn status_that_promises_nothing_acknowledges_nothing() {
+        for (operation, status, expected) in [
+            ("put", 204, Answer::Done(Datum::Nil)),
+            ("put", 202, Answer::Accepted),
+            ("cas", 202, Answer::Accepted),
+            ("put", 303, Answer::Accepted),
+            ("put", 304, Answer::Unknown),
+            ("put", 307, Answer::Unknown),
+            ("get", 202, Answer::Failed),
+            ("get", 304, Answer::Failed),
+        ] {
+            let call = Call::sample("kv", operation);
+            let reading = response("HEAD", status, "a: b").reading(&call);
+            let answer = Request::default().answer(&reading, &call);
+            assert_eq!(answer, Ok(expected), "{operation} {status}");
         }
     }
 

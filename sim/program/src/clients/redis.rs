@@ -1,20 +1,128 @@
-//! Commands and replies in the protocol of Redis, RESP 2.
+//! The protocol of Redis, RESP 2, with requests as templates.
 
 use std::fmt;
 
 use minijinja::Value;
+use netsplit_histories::Op;
+use netsplit_testbed::scenario::ScenarioError;
 
-use crate::system::options::Exchange;
-use crate::system::templates::{Variables, fill, split};
-use crate::text::joined;
+use super::requests::{Reading, Requests, steps};
+use super::table::{Key, Kind, Table};
+use super::tcp::locate;
+use super::{Answer, Call, Client, Input, Io, Protocol, Tcp};
+use crate::templates::{Variables, split};
+use crate::text::{joined, printable};
 
 const DEEPEST_LIST: usize = 16;
 
 /// The errors with which a server says that it has not run a command.
 const REFUSALS: &str = "READONLY LOADING MASTERDOWN NOREPLICAS MISCONF OOM BUSY NOAUTH MOVED ASK TRYAGAIN CLUSTERDOWN EXECABORT";
 
+#[derive(Clone)]
+pub(super) struct Redis {
+    tcp: Tcp,
+    requests: Requests,
+    /// Those of the last request.
+    commands: Vec<Command>,
+}
+
+impl Protocol for Redis {
+    const KEYS: &'static [Key] = &[Key::new(
+        "redis",
+        Kind::Port,
+        "Port at which the servers speak the protocol of Redis.",
+    )];
+    const REQUEST_KEYS: Option<&'static [Key]> = Some(&[]);
+
+    fn read(table: &Table<'_>) -> Result<Redis, ScenarioError> {
+        Ok(Redis {
+            tcp: Tcp::new(table.get("redis")),
+            requests: Requests::read(table, &variables(&[]))?,
+            commands: Vec::new(),
+        })
+    }
+}
+
+impl Client for Redis {
+    fn invoke(&mut self, _: &Op, io: &mut Io<'_>) {
+        let filling = self.requests.filling(self.tcp.peer(io).0, io);
+        let encoded = filling.and_then(|filling| {
+            let lines = filling.text("request")?;
+            let encoded = encode(&lines).map_err(|why| (Answer::Mistake(Some("request")), why))?;
+            Ok((encoded, lines))
+        });
+        match encoded {
+            Ok(((bytes, commands), lines)) => {
+                self.commands = commands;
+                self.tcp.send(bytes, io);
+                let words = lines.split_whitespace().take(300);
+                io.effects.sent = Some(printable(joined(words, " "), 300));
+            }
+            Err((answer, why)) => io.end(answer, why),
+        }
+    }
+
+    fn on_input(&mut self, input: Input, io: &mut Io<'_>) {
+        let (Some(received), Some(call)) = (self.tcp.receive(input, io), io.call()) else {
+            return;
+        };
+        let replies = match parse_all(received.bytes, self.commands.len()) {
+            Ok(Some(replies)) => replies,
+            Ok(None) => return,
+            Err(why) => return io.end(Answer::Invalid, format!("{}, and {why}", received.text())),
+        };
+        let (server, reading) = (received.from, reading(&self.commands, &replies, call));
+        let moved = replies
+            .iter()
+            .find_map(|it| it.error()?.strip_prefix("MOVED "));
+        let place = moved.and_then(|it| locate(it.split_once(' ')?.1, io));
+        match reading.has_failed && place.is_some_and(|peer| self.tcp.redirect(peer)) {
+            true => self.invoke(&call.op, io),
+            false => self.requests.end(&reading, server, io),
+        }
+    }
+}
+
+fn variables(replies: &[Reply]) -> Variables {
+    Variables::from([
+        ("reply", replies.last().unwrap_or(&Reply::Nil).value()),
+        ("replies", replies.iter().map(Reply::value).collect()),
+        ("error", replies.iter().find_map(Reply::error).into()),
+    ])
+}
+
+fn reading(commands: &[Command], replies: &[Reply], call: &Call) -> Reading {
+    let results = results(commands, replies);
+    let has_run = replies.iter().all(|it| it.error().is_none()) && !results.iter().any(is_refused);
+    let has_declined = !call.is_read()
+        && !call.is_cas()
+        && (results.iter()).any(|it| it.0 == Command::Conditional && it.1.truth() == Some(false));
+    // The last command may be a transaction, of which any part can be the one that compares.
+    let last = replies.last().unwrap_or(&Reply::Nil);
+    Reading {
+        text: printable(joined(replies, ", "), 200),
+        is_ok: has_run && !has_declined,
+        is_accepted: has_run && has_declined,
+        has_failed: has_failed(&results),
+        has_swapped: last.truth(),
+        value: match steps(&call.op.value) {
+            Some(_) => last.value(),
+            None => results.last().map_or(().into(), |it| it.1.value()),
+        },
+        variables: variables(replies),
+    }
+}
+
+/// The first command or reply in some bytes, for a trace.
+pub(crate) fn headline(bytes: &[u8]) -> Option<String> {
+    Some(match parse(bytes).ok()??.0 {
+        Reply::List(words) => joined(words, " "),
+        reply => reply.to_string(),
+    })
+}
+
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(in crate::system) enum Reply {
+enum Reply {
     Text(String),
     Error(String),
     Number(i64),
@@ -23,7 +131,7 @@ pub(in crate::system) enum Reply {
 }
 
 impl Reply {
-    pub(super) fn value(&self) -> Value {
+    fn value(&self) -> Value {
         match self {
             Reply::Text(text) => text.into(),
             Reply::Number(number) => (*number).into(),
@@ -33,7 +141,7 @@ impl Reply {
     }
 
     /// The first error in it. That of a command in a transaction is in the list with which `EXEC` answers.
-    pub(super) fn error(&self) -> Option<&str> {
+    fn error(&self) -> Option<&str> {
         match self {
             Reply::Error(text) => Some(text),
             Reply::List(items) => items.iter().find_map(Reply::error),
@@ -46,7 +154,7 @@ impl Reply {
     }
 
     /// Whether it says yes or no; none for a list that says both.
-    pub(super) fn truth(&self) -> Option<bool> {
+    fn truth(&self) -> Option<bool> {
         match self {
             Reply::List(items) => {
                 let first = items.first().map_or(Some(false), Reply::truth);
@@ -65,7 +173,7 @@ fn is_among(names: &str, word: Option<&str>) -> bool {
 
 /// What matters of a command for the meaning of its reply.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Command {
+enum Command {
     Multi,
     Exec,
     /// It changes no data.
@@ -95,7 +203,7 @@ impl Command {
 }
 
 /// Each command that has run or was refused, with its result. Those of a transaction have theirs from `EXEC`, unless it was aborted.
-pub(super) fn results<'a>(commands: &[Command], replies: &'a [Reply]) -> Vec<(Command, &'a Reply)> {
+fn results<'a>(commands: &[Command], replies: &'a [Reply]) -> Vec<(Command, &'a Reply)> {
     let (mut results, mut queued) = (Vec::new(), None::<Vec<(Command, &Reply)>>);
     for (command, reply) in commands.iter().copied().zip(replies) {
         match (command, reply, &mut queued) {
@@ -116,12 +224,12 @@ pub(super) fn results<'a>(commands: &[Command], replies: &'a [Reply]) -> Vec<(Co
 }
 
 /// Whether the server has not run a command. Nil is the reply to `EXEC` after a change of a watched key.
-pub(super) fn is_refused((command, reply): &(Command, &Reply)) -> bool {
+fn is_refused((command, reply): &(Command, &Reply)) -> bool {
     reply.is_refusal() || *command == Command::Exec && **reply == Reply::Nil
 }
 
 /// Whether the server has refused a request, and done nothing of it.
-pub(super) fn has_failed(results: &[(Command, &Reply)]) -> bool {
+fn has_failed(results: &[(Command, &Reply)]) -> bool {
     results.iter().any(is_refused)
         && results
             .iter()
@@ -141,12 +249,9 @@ impl fmt::Display for Reply {
 }
 
 /// The bytes of the commands of a request, and their kinds.
-pub(super) fn request(
-    exchange: &Exchange,
-    variables: &Variables,
-) -> Result<(Vec<u8>, Vec<Command>), String> {
+fn encode(lines: &str) -> Result<(Vec<u8>, Vec<Command>), String> {
     let (mut text, mut commands) = (String::new(), Vec::new());
-    for line in fill(&exchange.request, variables)?.lines() {
+    for line in lines.lines() {
         let words = split(line)?;
         if !words.is_empty() {
             commands.push(Command::of(&words));
@@ -161,7 +266,7 @@ pub(super) fn request(
 }
 
 /// The reply that these bytes begin with, if it is complete, and the bytes behind it.
-pub(in crate::system) fn parse(bytes: &[u8]) -> Result<Option<(Reply, &[u8])>, String> {
+fn parse(bytes: &[u8]) -> Result<Option<(Reply, &[u8])>, String> {
     parse_within(bytes, 0)
 }
 
@@ -203,7 +308,7 @@ fn parse_within(bytes: &[u8], depth: usize) -> Result<Option<(Reply, &[u8])>, St
 }
 
 /// So many replies, if all are complete.
-pub(super) fn parse_all(mut bytes: &[u8], count: usize) -> Result<Option<Vec<Reply>>, String> {
+fn parse_all(mut bytes: &[u8], count: usize) -> Result<Option<Vec<Reply>>, String> {
     let mut replies = Vec::new();
     while replies.len() < count {
         let Some((reply, rest)) = parse(bytes)? else {
@@ -217,7 +322,10 @@ pub(super) fn parse_all(mut bytes: &[u8], count: usize) -> Result<Option<Vec<Rep
 
 #[cfg(test)]
 mod tests {
+    use netsplit_histories::Datum::{self, Int, Nil};
+
     use super::*;
+    use crate::clients::requests::Request;
 
     #[test]
     fn replies_are_complete_only_with_their_last_byte() {
@@ -230,5 +338,57 @@ mod tests {
         );
         assert!(replies[2].is_refusal() && !replies[0].is_refusal());
         assert!(parse(b"HTTP/1.1").is_err() && parse(&b"*1\r\n".repeat(99)).is_err());
+    }
+
+    fn answer(call: &Call, request: &str, replies: &str) -> Answer {
+        let (_, commands) = encode(request).unwrap();
+        let bytes = replies.replace(' ', "\r\n") + "\r\n";
+        let replies = parse_all(bytes.as_bytes(), commands.len())
+            .unwrap()
+            .unwrap();
+        let reading = reading(&commands, &replies, call);
+        Request::default().answer(&reading, call).unwrap()
+    }
+
+    #[test]
+    fn replies_within_a_list_count() {
+        use Answer::{Accepted, Done, Failed, Mismatch, Unknown};
+        let transaction = "WATCH k\nmulti\nSET k 1 XX\nEXEC";
+        for (operation, request, replies, expected) in [
+            ("put", transaction, "+OK +OK +QUEUED *1 +OK", Done(Nil)),
+            ("put", transaction, "+OK +OK +QUEUED *1 -ERR", Unknown),
+            ("put", transaction, "+OK +OK +QUEUED *1 $-1", Accepted),
+            ("put", transaction, "+OK +OK +QUEUED *-1", Failed),
+            ("put", transaction, "+OK +OK -ERR -EXECABORT", Failed),
+            ("put", "SET k 1\nMULTI\nEXEC", "+OK +OK *-1", Unknown),
+            ("put", "SET k 1 GET", "$-1", Done(Nil)),
+            (
+                "get",
+                "MULTI\nGET k\nEXEC",
+                "+OK +QUEUED *1 :7",
+                Done(Int(7)),
+            ),
+            ("get", "MULTI\nGET k\nEXEC", "+OK +QUEUED *-1", Failed),
+            ("cas", "EVAL x 0", "*1 :0", Mismatch(None)),
+            ("cas", "EVAL x 0", "*1 :1", Done(Nil)),
+            ("cas", "EVAL x 0", "*2 :0 :7", Accepted),
+        ] {
+            let answer = answer(&Call::sample("kv", operation), request, replies);
+            assert_eq!(answer, expected, "{request}: {replies}");
+        }
+    }
+
+    #[test]
+    fn results_of_exec_fill_the_reads_of_a_transaction() {
+        let json = |text| Datum::from_json(text).unwrap();
+        let mut call = Call::sample("list-append", "txn");
+        call.op.value = json(r#"[["append", 1, 5], ["r", 2, null]]"#);
+        let request = "MULTI\nRPUSH 1 5\nLRANGE 2 0 -1\nEXEC";
+        assert_eq!(
+            answer(&call, request, "+OK +QUEUED +QUEUED *2 :1 *3 +6 +7 +8"),
+            Answer::Done(json(r#"[["append", 1, 5], ["r", 2, ["6", "7", "8"]]]"#))
+        );
+        let refused = answer(&call, request, "+OK -READONLY +QUEUED -EXECABORT");
+        assert_eq!(refused, Answer::Failed);
     }
 }

@@ -5,8 +5,8 @@ use netsplit_supervisor::Ending;
 use netsplit_testbed::world::director::Order;
 
 use super::{Client, POLL_INTERVAL};
-use crate::system::hosted::Hosted;
-use crate::system::links::Owner;
+use crate::host::hosted::Hosted;
+use crate::host::links::Owner;
 use crate::system::mode::{System, Timer};
 use crate::system::operation::{Request, Response};
 use crate::system::options::TimesFrom;

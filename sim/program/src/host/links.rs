@@ -12,8 +12,8 @@ use netsplit_supervisor::{Arrival, ConnectionId, Departure, Segment};
 use netsplit_testbed::random::Stream;
 
 use super::message::{Message, Payload};
-use super::mode::System;
-use super::shared::{Dial, Run};
+use crate::system::mode::System;
+use crate::system::shared::{Dial, Run};
 
 /// The bytes in a segment of TCP on Ethernet. A longer write is now and then cut at a multiple, so that it arrives in parts.
 const SEGMENT_BYTES: usize = 1448;
@@ -25,7 +25,7 @@ pub(crate) enum Owner {
     Main,
     /// A command that a client runs.
     Command,
-    /// A client that asks by templates.
+    /// A client itself.
     Caller,
 }
 

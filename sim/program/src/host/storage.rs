@@ -13,10 +13,10 @@ use netsplit::{DiskError, FlushId, Host, Outbox, Size};
 use netsplit_supervisor::{Directory, DiskAccess, DiskFault, SyncId};
 use netsplit_testbed::random::Stream;
 
-use super::description::Installation;
-use super::mode::System;
 use super::programs::DIRECTORY;
 use crate::output::trace_disk;
+use crate::system::description::Installation;
+use crate::system::mode::System;
 use crate::text::printable;
 
 /// What a step has written to one file.
@@ -25,7 +25,7 @@ pub(crate) struct Written {
     path: Arc<Path>,
     bytes: u64,
     /// Whether a fault has refused it. The world then refuses it too, and counts that as an effect of the fault.
-    pub(super) is_refused: bool,
+    pub(crate) is_refused: bool,
 }
 
 impl Written {
@@ -68,7 +68,7 @@ impl fmt::Display for Written {
     }
 }
 
-pub(super) struct Storage {
+pub(crate) struct Storage {
     pub(super) directory: Directory,
     /// The machine as it was at the last start.
     seen: Host,

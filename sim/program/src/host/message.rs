@@ -4,8 +4,8 @@ use std::fmt;
 
 use netsplit::Size;
 
-use super::client::redis;
-use crate::text::{joined, printable};
+use crate::clients::redis;
+use crate::text::printable;
 
 /// The characters of a first line that a trace shows, and the bytes of anything else.
 const LINE_WIDTH: usize = 100;
@@ -33,9 +33,9 @@ pub(crate) enum Message {
 
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct Payload {
-    pub(super) bytes: Vec<u8>,
+    pub(crate) bytes: Vec<u8>,
     /// Whether the trace shows all of it.
-    pub(super) is_shown_whole: bool,
+    pub(crate) is_shown_whole: bool,
 }
 
 netsplit::kinds! { Message {
@@ -79,11 +79,7 @@ fn headline(bytes: &[u8]) -> Option<String> {
     if is_http {
         return Some(printable(line, LINE_WIDTH));
     }
-    let text = match redis::parse(bytes).ok()??.0 {
-        redis::Reply::List(words) => joined(words, " "),
-        reply => reply.to_string(),
-    };
-    Some(printable(text, LINE_WIDTH))
+    Some(printable(redis::headline(bytes)?, LINE_WIDTH))
 }
 
 impl fmt::Display for Payload {
