@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use criterion::{BatchSize, Criterion, Throughput, criterion_group, criterion_main};
 use netsplit::Mode;
-use netsplit::raft::Raft;
+use netsplit_raft::Raft;
 use netsplit_testbed::run::{Runnable, Verdict};
 use netsplit_testbed::scenario::{Scenario, Source};
 use netsplit_testbed::world::World;

@@ -5,7 +5,8 @@
 use std::time::{Duration, Instant};
 
 use netsplit::OpKind;
-use netsplit_sim::modes::{AnyMode, SHIPPED};
+use netsplit_sim::AnyMode;
+use netsplit_sim::modes::SHIPPED;
 use netsplit_testbed::scenario::Source;
 use netsplit_testbed::world::runtime::Backend;
 

@@ -6,9 +6,9 @@
 use std::process::ExitCode;
 use std::time::Instant;
 
-use netsplit::raft::RaftModel;
-use netsplit::sibling_quorum::{Rules, SiblingQuorumModel};
 use netsplit::small_world::{Bounds, Often, SmallWorld};
+use netsplit_raft::RaftModel;
+use netsplit_sibling_quorum::{Rules, SiblingQuorumModel};
 use netsplit_testbed::model_check::{SearchLimits, SearchResult, explore};
 
 /// Limit of states. A state takes up to 300 bytes, and is reached three times or more in the largest models: this stays below

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use criterion::{BenchmarkId, Criterion, Throughput, criterion_group};
 use netsplit::kv::Request;
-use netsplit::raft::Raft;
+use netsplit_raft::Raft;
 
 use crate::core_only::{CoreCluster, key};
 use crate::interleaved::{is_test, median, time};

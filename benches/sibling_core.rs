@@ -8,8 +8,8 @@ use std::hint::black_box;
 use std::time::Duration;
 
 use criterion::{BenchmarkId, Criterion, Throughput, criterion_group};
-use netsplit::raft::Raft;
-use netsplit::sibling_quorum::SiblingQuorum;
+use netsplit_raft::Raft;
+use netsplit_sibling_quorum::SiblingQuorum;
 
 use crate::core_only::{Core, CoreCluster};
 use crate::interleaved::{is_test, median, time};

@@ -8,8 +8,8 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use criterion::{BenchmarkId, Criterion, Throughput, criterion_group};
 use netsplit::NodeId;
-use netsplit::sticky_session::routing::{by_address, least_loaded};
-use netsplit::sticky_session::snowflake::{Generator, WorkerIdLease};
+use netsplit_sticky_session::routing::{by_address, least_loaded};
+use netsplit_sticky_session::snowflake::{Generator, WorkerIdLease};
 
 use crate::interleaved::{is_test, median, time};
 

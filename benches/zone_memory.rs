@@ -3,7 +3,7 @@
 
 use netsplit::NodeId;
 use netsplit::kv::{Key, Value};
-use netsplit::zone_sync::{
+use netsplit_zone_sync::{
     Content, EncodedFrame, FrameKind, FrameWriter, Header, Record, Stamp, Zone, ZoneConfig, decode,
 };
 use peak_alloc::PeakAlloc;

@@ -11,7 +11,7 @@ use crdts::LWWReg;
 use criterion::{BatchSize, BenchmarkId, Criterion, Throughput, criterion_group, criterion_main};
 use netsplit::NodeId;
 use netsplit::kv::{Key, Value};
-use netsplit::zone_sync::{
+use netsplit_zone_sync::{
     Content, EncodeError, EncodedFrame, FrameKind, FrameWriter, Header, MergeResult, Record, Stamp,
     Zone, ZoneConfig, decode,
 };

@@ -1,6 +1,6 @@
 //! Replication protocols as pure state machines.
 //!
-//! This crate re-exports the protocols, each a package of its own, and the interface that they implement. No clock, randomness,
+//! This crate has the interface that a protocol implements, and the protocols that ship. No clock, randomness,
 //! task, socket or file is reachable from here: `netsplit-sim` runs the protocols against a simulated network, clock and disk.
 //!
 //! A first key-value protocol needs only [`kv_protocol`]. The rest, in reading order:
@@ -22,32 +22,61 @@
     doc = "   [`session_data`], [`sticky_session`], [`caspaxos`]."
 )]
 //!
-//! 1 to 6 are the package `netsplit-interface`.
+//! Of a mode this crate has the marker type, its options, requests and responses. Its design and its other types are in a package of
+//! its own, such as `netsplit-raft`, which can change with any release.
 
 #[doc(inline)]
 pub use netsplit_interface::*;
 
 #[cfg(feature = "modes")]
 #[doc(inline)]
-pub use netsplit_caspaxos as caspaxos;
+pub use netsplit_common::{membership, register};
+
+/// CASPaxos: a linearizable key-value store with one compare-and-set quorum register for each key, and no leader.
 #[cfg(feature = "modes")]
-#[doc(inline)]
-pub use netsplit_common::{entry_log, membership, register};
+pub mod caspaxos {
+    #[doc(inline)]
+    pub use netsplit_caspaxos::{CasPaxos, Options, Request, Response};
+}
+
+/// Raft: a replicated log with one leader per term, and a linearizable key-value store on top of it.
 #[cfg(feature = "modes")]
-#[doc(inline)]
-pub use netsplit_raft as raft;
+pub mod raft {
+    #[doc(inline)]
+    pub use netsplit_raft::{Options, Raft, Request, Response};
+}
+
+/// Ravel: sharded multi-Raft.
 #[cfg(feature = "modes")]
-#[doc(inline)]
-pub use netsplit_ravel as ravel;
+pub mod ravel {
+    #[doc(inline)]
+    pub use netsplit_ravel::{Options, Ravel, Request, Response};
+}
+
+/// SOFARegistry, a service registry, hardened: session servers and data servers stay consistent by anti-entropy.
 #[cfg(feature = "modes")]
-#[doc(inline)]
-pub use netsplit_session_data as session_data;
+pub mod session_data {
+    #[doc(inline)]
+    pub use netsplit_session_data::{Options, Request, Response, SessionData};
+}
+
+/// Sibling quorum: primary-backup replication with a quorum of backups, and failover by location controllers.
 #[cfg(feature = "modes")]
-#[doc(inline)]
-pub use netsplit_sibling_quorum as sibling_quorum;
+pub mod sibling_quorum {
+    #[doc(inline)]
+    pub use netsplit_sibling_quorum::{Options, Request, Response, SiblingQuorum};
+}
+
+/// Sticky load balancing in front of a master/replica database.
 #[cfg(feature = "modes")]
-#[doc(inline)]
-pub use netsplit_sticky_session as sticky_session;
+pub mod sticky_session {
+    #[doc(inline)]
+    pub use netsplit_sticky_session::{Options, Request, Response, StickySession};
+}
+
+/// Zone synchronisation of NGINX Plus: a mesh of nodes that gossip last-writer-wins records.
 #[cfg(feature = "modes")]
-#[doc(inline)]
-pub use netsplit_zone_sync as zone_sync;
+pub mod zone_sync {
+    #[doc(inline)]
+    pub use netsplit_zone_sync::{Options, Request, Response, ZoneSync};
+}

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use merkle_search_tree::MerkleSearchTree;
 use merkle_search_tree::diff::diff;
 use netsplit::kv::Value;
-use netsplit::session_data::ids::{RegisterId, Stamp};
+use netsplit_session_data::ids::{RegisterId, Stamp};
 
 const VALUE: Value = Value { name: 1, bytes: 64 };
 

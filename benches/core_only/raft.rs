@@ -1,9 +1,9 @@
 //! A Raft group whose first server wins the election.
 
 use netsplit::kv::Request;
-use netsplit::raft::log::Index;
-use netsplit::raft::{Message, Options, Raft, Role, Server, Timer};
 use netsplit::{Incarnation, Input, NodeId};
+use netsplit_raft::log::Index;
+use netsplit_raft::{Message, Options, Raft, Role, Server, Timer};
 
 use super::{Core, CoreCluster};
 

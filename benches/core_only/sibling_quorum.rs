@@ -1,14 +1,14 @@
 //! A primary with backups. The first managing node is promoted.
 
 use netsplit::kv;
-use netsplit::sibling_quorum::group_config::GroupConfig;
-use netsplit::sibling_quorum::log::Seq;
-use netsplit::sibling_quorum::replica::Replica;
-use netsplit::sibling_quorum::request::RequestId;
-use netsplit::sibling_quorum::{
+use netsplit::{Incarnation, Input, NodeId};
+use netsplit_sibling_quorum::group_config::GroupConfig;
+use netsplit_sibling_quorum::log::Seq;
+use netsplit_sibling_quorum::replica::Replica;
+use netsplit_sibling_quorum::request::RequestId;
+use netsplit_sibling_quorum::{
     GroupId, Message, Options, Payload, Request, Server, SiblingQuorum, Timer,
 };
-use netsplit::{Incarnation, Input, NodeId};
 
 use super::{Core, CoreCluster};
 

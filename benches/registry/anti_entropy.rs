@@ -4,15 +4,15 @@
 use std::hint::black_box;
 
 use netsplit::kv::{Key, Value};
-use netsplit::session_data::anti_entropy::respond::{
+use netsplit::{StreamId, Time};
+use netsplit_session_data::anti_entropy::respond::{
     DiffRequest, SessionSlot, SlotContents, diff, differing_services, summaries,
 };
-use netsplit::session_data::digest::{Digest, Sum};
-use netsplit::session_data::ids::{ProcessId, RegisterId, SlotId, Stamp};
-use netsplit::session_data::options::Options;
-use netsplit::session_data::publisher_store::{Entry, PublisherStore, SlotPublishers};
-use netsplit::session_data::store::{Registration, Store};
-use netsplit::{StreamId, Time};
+use netsplit_session_data::digest::{Digest, Sum};
+use netsplit_session_data::ids::{ProcessId, RegisterId, SlotId, Stamp};
+use netsplit_session_data::options::Options;
+use netsplit_session_data::publisher_store::{Entry, PublisherStore, SlotPublishers};
+use netsplit_session_data::store::{Registration, Store};
 use rand::SeedableRng;
 use rand::seq::SliceRandom;
 use rand_xoshiro::SplitMix64;

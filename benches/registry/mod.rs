@@ -4,8 +4,8 @@ pub(crate) mod anti_entropy;
 pub(crate) mod publish;
 
 use netsplit::kv::Key;
-use netsplit::session_data::ids::{DATA, ProcessId, RegisterId, SESSION, SlotId};
 use netsplit::{Incarnation, NodeId};
+use netsplit_session_data::ids::{DATA, ProcessId, RegisterId, SESSION, SlotId};
 
 /// Number of slots.
 pub(crate) const SLOTS: u32 = 256;

@@ -3,14 +3,14 @@
 use std::sync::Arc;
 
 use netsplit::kv::Value;
-use netsplit::session_data::SessionData;
-use netsplit::session_data::ids::{Epoch, META, ProcessId, SlotId, Stamp};
-use netsplit::session_data::message::{BatchItem, CallId, Message, SlotAddress, SlotStatus, Timer};
-use netsplit::session_data::options::Options;
-use netsplit::session_data::server::Server;
-use netsplit::session_data::slot_table::{ServerList, SlotAssignment, SlotTable};
-use netsplit::session_data::store::Registration;
 use netsplit::{Config, Effect, Incarnation, Input, NodeId, Now, Outbox, Process, StreamId};
+use netsplit_session_data::SessionData;
+use netsplit_session_data::ids::{Epoch, META, ProcessId, SlotId, Stamp};
+use netsplit_session_data::message::{BatchItem, CallId, Message, SlotAddress, SlotStatus, Timer};
+use netsplit_session_data::options::Options;
+use netsplit_session_data::server::Server;
+use netsplit_session_data::slot_table::{ServerList, SlotAssignment, SlotTable};
+use netsplit_session_data::store::Registration;
 use rand::SeedableRng;
 use rand::seq::SliceRandom;
 use rand_xoshiro::SplitMix64;

@@ -52,6 +52,7 @@
 //! opt-level = 0                  # halves the first build
 //! ```
 //!
+//! This crate re-exports the interface of `netsplit`, so one dependency is enough if your protocol may depend on its testbed.
 //! Without the default features the shipped protocols are not built. Once your tests take long, delete `opt-level = 0`: runs are
 //! then four times as fast. Sweeps are best run with `--release`.
 //!
@@ -253,16 +254,16 @@ pub mod sans_io;
 #[cfg(feature = "modes")]
 pub mod shipped;
 
-pub use netsplit_checkers as check;
-pub use netsplit_checkers as checkers;
-pub use netsplit_cli::{cli, main};
-pub use netsplit_report::testing::assert_scenario_strict;
-pub use netsplit_report::{self as report, testing, testing::assert_scenario};
-pub use netsplit_search::{self as explore, bench};
-pub use netsplit_testbed::{
-    AnyMode, Source, generate, model_check, performance, run, scenario, world,
-};
-pub use netsplit_workloads::typed as workloads;
+pub use netsplit_cli::main;
+pub use netsplit_interface::*;
+pub use netsplit_report::testing::{assert_scenario, assert_scenario_strict};
+pub use netsplit_testbed::scenario::ScenarioError;
+pub use netsplit_testbed::{AnyMode, Source};
+
+/// Sweeps as tests.
+pub mod testing {
+    pub use netsplit_report::testing::Sweep;
+}
 
 /// The modes that a command line knows.
 pub mod modes {
@@ -270,14 +271,69 @@ pub mod modes {
     pub use crate::shipped::SHIPPED;
     #[cfg(feature = "program")]
     pub use netsplit_program::{MODE as PROGRAM, SYSTEM};
-    pub use netsplit_testbed::modes::*;
+    pub use netsplit_testbed::modes::read;
 
     /// The modes of the program `netsplit`: those that ship, and with the feature `program` also `program` and `system`.
     #[cfg(feature = "modes")]
-    pub fn all() -> Vec<&'static dyn AnyMode> {
+    pub fn all() -> Vec<&'static dyn crate::AnyMode> {
         let modes = SHIPPED.into_iter();
         #[cfg(feature = "program")]
         let modes = modes.chain([PROGRAM, SYSTEM]);
         modes.collect()
     }
+}
+
+/// One run of a scenario. It can be stopped, and continued as it was or with other random values.
+///
+/// ```
+/// # #[cfg(feature = "modes")] {
+/// use netsplit_sim::run::{RunOptions, Stop, Verdict};
+/// use netsplit_sim::{Source, modes};
+///
+/// let text = "mode = 'raft'\nnodes = 3\nseeds = '0..1'\nduration = '2s'\nworkload = { clients = 2, rate = '10/s', mix = { put = 1, get = 1 } }";
+/// let scenario = modes::read(&modes::SHIPPED, &Source::new("raft.toml", text)).expect("it is valid");
+/// let mut simulation = scenario.start(7, RunOptions::default());
+/// assert_eq!(simulation.advance(Stop::Step(100)).steps, 100);
+/// assert_eq!(simulation.finish().verdict(), Verdict::Holds);
+/// # }
+/// ```
+pub mod run {
+    pub use netsplit_testbed::run::{
+        Measures, Observation, Observed, Progress, Run, RunOptions, Runnable, Simulation, Stop,
+        Summary, Verdict,
+    };
+    pub use netsplit_testbed::world::runtime::Backend;
+}
+
+/// Rates, latency, lag and load of one run, with [`Measures::Performance`](run::Measures::Performance).
+pub mod performance {
+    pub use netsplit_testbed::performance::{
+        AckedWrite, Performance, ResourceLoad, TimedOperation, per_mille, percentile,
+    };
+}
+
+/// The model checker: it visits every state of a [`SmallWorld`].
+pub mod small_world {
+    pub use netsplit_interface::small_world::{Bounds, Next, Often, Question, Record, SmallWorld};
+    pub use netsplit_testbed::model_check::{
+        Action, SearchLimits, SearchResult, Trace, explore, explore_with_bug,
+    };
+}
+
+/// Ready requests, operations and guarantees for a mode or a service.
+///
+/// [`from_checker`](workloads::from_checker) makes a guarantee of any of the [`checkers`]. `docs/how-to/sets-counters-transactions.md` has examples.
+pub mod workloads {
+    pub use netsplit_workloads::typed::{
+        RunNames, Translation, counter, from_checker, from_final_checker, set, transactions,
+    };
+}
+
+/// Checkers that take a list of operations, as those of Jepsen, Elle and Maelstrom do.
+pub mod checkers {
+    pub use netsplit_checkers::{
+        Anomaly, Edge, Figure, Findings, Names, Numbers, Operation, Outcome, bank, counter, echo,
+        eventual_counter, kafka, long_fork, multi_register, mutex, set_full, total_queue,
+        transactions, unique_ids,
+    };
 }

@@ -183,7 +183,7 @@ fn values_in_scenarios(folders: &[&str], mode: &str, key: &str) -> BTreeSet<Stri
 fn untested<M: Mode>(_: &M) -> Vec<String> {
     let injected = values_in_scenarios(&["must_fail", "incidents"], M::NAME, "bug");
     let violated = values_in_scenarios(&["must_fail", "weakness"], M::NAME, "violated");
-    let config = modes::usual::<M>();
+    let config = netsplit_testbed::modes::usual::<M>();
     let guarantees = M::promises(&config);
     let guarantees = guarantees.iter().map(Guarantee::name);
     let invariants = M::Invariants::NAMES.iter().copied();

@@ -4,8 +4,8 @@
 
 use std::fs;
 
-use netsplit::raft::Raft;
-use netsplit_sim::modes::{self, AnyMode};
+use netsplit_raft::Raft;
+use netsplit_sim::{AnyMode, modes};
 use netsplit_testbed::generate::{BlackBox, Overrides};
 use netsplit_testbed::run::Run;
 use netsplit_testbed::scenario::Source;

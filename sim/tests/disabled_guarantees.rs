@@ -1,9 +1,9 @@
 //! Options turn no check off in silence: a bound follows from them, or a message names the values that turn the check on.
 #![cfg(feature = "modes")]
 
-use netsplit::raft::Raft;
-use netsplit::sibling_quorum::SiblingQuorum;
 use netsplit::{Config, Mode, Span};
+use netsplit_raft::Raft;
+use netsplit_sibling_quorum::SiblingQuorum;
 use netsplit_testbed::run::Verdict;
 use netsplit_testbed::scenario::{Contract, Scenario, Source};
 use serde_json::{Value, json};
@@ -173,6 +173,6 @@ fn very_long_timeout_is_no_bound() {
         let contract = contract::<M>(&json!({ "client": { "give_up": "10h" } }));
         contract.expect("it is valid").fault_free_time
     }
-    assert!(needed::<netsplit::sticky_session::StickySession>() < Span::secs(600));
-    assert!(needed::<netsplit::session_data::SessionData>() < Span::secs(600));
+    assert!(needed::<netsplit_sticky_session::StickySession>() < Span::secs(600));
+    assert!(needed::<netsplit_session_data::SessionData>() < Span::secs(600));
 }

@@ -184,7 +184,7 @@ fn responses_to_operators_do_not_end_an_outage() {
 
 /// Operations on which [`OpKind::Admin`] and the guarantee `available` disagree.
 fn misdeclared_operations<M: Mode>(_: &M) -> Vec<&'static str> {
-    let config = modes::usual::<M>();
+    let config = netsplit_testbed::modes::usual::<M>();
     let args = OpArgs {
         key: Key(0),
         value: Value { name: 0, bytes: 0 },

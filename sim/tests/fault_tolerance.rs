@@ -3,22 +3,22 @@
 //! `sticky_session` is not: what its databases need depends on their state, and a test runs it without one of each.
 #![cfg(feature = "modes")]
 
-use netsplit::caspaxos::CasPaxos;
 use netsplit::invariant::DiskView;
 use netsplit::process::Damage;
-use netsplit::raft::Raft;
-use netsplit::ravel::Ravel;
-use netsplit::session_data::SessionData;
-use netsplit::sibling_quorum::SiblingQuorum;
-use netsplit::sticky_session::StickySession;
-use netsplit::zone_sync::ZoneSync;
 use netsplit::{
     Cluster, Config, Incarnation, Mode, NodeClass, NodeId, Outcome, Process, Span, Time,
 };
+use netsplit_caspaxos::CasPaxos;
+use netsplit_raft::Raft;
+use netsplit_ravel::Ravel;
+use netsplit_session_data::SessionData;
+use netsplit_sibling_quorum::SiblingQuorum;
+use netsplit_sticky_session::StickySession;
 use netsplit_testbed::run::Runnable;
 use netsplit_testbed::scenario::{Scenario, Source};
 use netsplit_testbed::world::World;
 use netsplit_testbed::world::runtime::{Backend, Runtime};
+use netsplit_zone_sync::ZoneSync;
 
 /// Servers before their first start, each with a formatted disk.
 struct Formatted<'a, M: Mode> {

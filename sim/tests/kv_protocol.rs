@@ -6,7 +6,7 @@ use netsplit::kv::{self, Key, Request, Response, Revision, Value};
 use netsplit::kv_protocol::{Caller, Context, Event, KvClient, KvMessage, KvServer};
 use netsplit::test_node::TestNode;
 use netsplit::{Guarantee, Incarnation, Input, KvMode, KvProtocol, NodeId, OpId};
-use netsplit_sim::modes::AnyMode;
+use netsplit_sim::AnyMode;
 use netsplit_testbed::world::runtime::Backend;
 
 #[expect(dead_code, reason = "its `main` is not called")]

@@ -13,8 +13,8 @@ use netsplit::{
     OpKind, Operation, Outbox, Outcome, Process, Protocol, Size, Span,
 };
 use netsplit_report::trace::{self, TraceFilter};
+use netsplit_sim::AnyMode;
 use netsplit_sim::Source;
-use netsplit_sim::modes::AnyMode;
 use serde::{Deserialize, Serialize};
 
 /// Nodes that send beats.

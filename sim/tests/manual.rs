@@ -7,8 +7,8 @@ use std::process::Command;
 
 use jsonschema::Validator;
 use netsplit_report::{editor_schema, schema};
-use netsplit_sim::modes::{self, AnyMode};
 use netsplit_sim::shipped;
+use netsplit_sim::{AnyMode, modes};
 use netsplit_testbed::run::Runnable;
 use netsplit_testbed::scenario::{ScenarioError, Source};
 use serde_json::{Map, Value, json};

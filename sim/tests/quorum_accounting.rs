@@ -1,9 +1,9 @@
 //! Quorum of the sibling quorum in a running system: with how many backups down updates continue, and failover succeeds.
 #![cfg(feature = "modes")]
 
-use netsplit::sibling_quorum::{Event, SiblingQuorum};
 use netsplit::{Kinds, Outcome, Span, Time};
 use netsplit_checkers::history::Operation;
+use netsplit_sibling_quorum::{Event, SiblingQuorum};
 use netsplit_testbed::run::{Runnable, Verdict};
 use netsplit_testbed::scenario::{Scenario, Source};
 use netsplit_testbed::world::runtime::Runtime;

@@ -4,15 +4,15 @@
 use std::collections::BTreeMap;
 
 use netsplit::kv::{self, Key};
-use netsplit::raft::{self, Raft};
-use netsplit::zone_sync::{self, Stamp, ZoneSync};
 use netsplit::{Effect, Input, NodeId, Size, Span, Time};
+use netsplit_raft::{self as raft, Raft};
 use netsplit_sim::modes::{self, SHIPPED};
 use netsplit_testbed::performance::{AckedWrite, Performance};
 use netsplit_testbed::run::{Run, Runnable, Summary, Verdict};
 use netsplit_testbed::scenario::{Scenario, Source};
 use netsplit_testbed::world::runtime::{Backend, Runtime};
 use netsplit_testbed::world::{Inspector, World};
+use netsplit_zone_sync::{self as zone_sync, Stamp, ZoneSync};
 
 /// A small system of each mode with all its kinds of writes, and one of its replicas.
 const SYSTEMS: [(&str, &str); 8] = [

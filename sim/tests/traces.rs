@@ -204,9 +204,9 @@ mod manual_group {
     use std::sync::Arc;
 
     use netsplit::kv::{Key, Request, Value};
-    use netsplit::raft::log::{Index, Position};
-    use netsplit::raft::{Message, Options, Raft, Record, Server, Timer};
     use netsplit::{Config, Damage, Effect, Incarnation, Input, NodeId, Now, Outbox, Process};
+    use netsplit_raft::log::{Index, Position};
+    use netsplit_raft::{Message, Options, Raft, Record, Server, Timer};
 
     pub(crate) struct ManualGroup {
         config: Arc<Config<Raft>>,

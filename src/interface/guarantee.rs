@@ -10,7 +10,7 @@ use crate::{NodeId, Span, kv};
 ///
 /// The view translates a request and its response, if there is one, into the checker's terms. The spans are bounds of the
 /// mode: how soon it does what it guarantees while no fault is active. Give them for exact clocks: a run lengthens them by its
-/// `drift`. The module of each checker, in `netsplit_sim::check`, has its
+/// `drift`. The file of each checker, in `sim/checkers/src/guarantees`, has its
 /// exact rules, and the faults that excuse a violation.
 #[derive(Clone, Copy)]
 pub enum Guarantee<P: Protocol> {

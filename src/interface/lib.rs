@@ -54,7 +54,7 @@ pub use process::{
 };
 pub use real_bug::RealBug;
 pub use retrying_client::{RetryingClient, RetryingProtocol};
-pub use sequential::{RecordedCall, SequentialChecker, SequentialModel, SequentialResult};
+pub use sequential::{SequentialChecker, SequentialModel};
 pub use site::Site;
 pub use small_world::SmallWorld;
 pub use sorted::{SortedMap, SortedSet};

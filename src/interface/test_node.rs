@@ -4,8 +4,8 @@
 //! and time passes when the test says so.
 //!
 //! ```
-//! use netsplit::raft::{Options, Server, Timer};
 //! use netsplit::{NodeId, test_node::TestNode};
+//! use netsplit_raft::{Options, Server, Timer};
 //!
 //! let (mut server, _) = TestNode::<Server>::boot(NodeId::server(1), 3, Options::default(), &[]);
 //! server.fire(Timer::Election).assert_effects(

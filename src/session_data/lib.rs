@@ -180,4 +180,6 @@ pub mod version_scan;
 mod wire_size;
 pub mod write_queue;
 
+pub use options::Options;
 pub use protocol::SessionData;
+pub use request::{Request, Response};

@@ -130,4 +130,6 @@ mod tests;
 mod transfers;
 pub mod worker_ids;
 
+pub use options::Options;
 pub use protocol::StickySession;
+pub use request::{Request, Response};

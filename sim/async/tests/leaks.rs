@@ -10,7 +10,7 @@ use netsplit::{Guarantee, OpKind, Operation};
 use netsplit_async::net::UdpSocket;
 use netsplit_async::time::{Duration, interval};
 use netsplit_async::{Async, Node, Operations, Service};
-use netsplit_sim::modes::AnyMode;
+use netsplit_sim::AnyMode;
 
 /// Servers that send each other a text. `LEAK` selects what it depends on.
 struct Leaky<const LEAK: usize>;

@@ -1,7 +1,7 @@
 //! Results of checkers.
 
-use netsplit::Judgement;
 use netsplit::custom_guarantee::Verdict;
+use netsplit::{Judgement, Time};
 
 /// What a checker has found. Any anomaly is a violation; without one, the history is valid unless it is `unknown`.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -27,6 +27,8 @@ pub struct Findings {
     pub notes: Vec<String>,
     /// Whether the history can have more violations than the anomalies count.
     pub(crate) is_abridged: bool,
+    /// Time of the earliest violation, if the checker knows it. Otherwise the prefixes of the history are searched for it.
+    pub(crate) violated_at: Option<Time>,
 }
 
 /// A kind of anomaly, with one example.

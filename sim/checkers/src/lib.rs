@@ -30,18 +30,15 @@ pub mod sort;
 mod test_util;
 mod util;
 
-pub use self::faults::{fault_free, fault_log, view_log};
+pub use self::faults::{fault_log, view_log};
 pub use self::findings::{Anomaly, Edge, Figure, Findings};
-pub use self::guarantees::{
-    Bounded, Checker, availability, bounded_loss, checker_of, custom, membership,
-    needless_refusals, service_registry,
-};
+pub use self::guarantees::{availability, bounded_loss, membership, service_registry};
 pub use self::history::append_log;
 pub use self::history::call::Call;
 pub use self::history::checker_histories::CheckerHistories;
-pub use self::judging::check::{BUDGET, check, run_checker};
-pub use self::judging::{final_reads, judged, profile, unchecked, usage, violation_time};
-pub use self::linearization::{linearizable, text_register};
+pub use self::judging::declared::{Checkers, Circumstances, Declared, Ruling};
+pub use self::judging::{final_reads, judged, profile, unchecked, usage};
+pub use self::linearization::{BUDGET, linearizable, text_register};
 pub use self::models::acknowledged::AcknowledgedWrites;
 pub use self::models::{
     bank, counter, echo, eventual_counter, kafka, long_fork, multi_register, mutex, set_full,

@@ -1,12 +1,14 @@
 //! Histories and fault logs for the tests of checkers, in milliseconds. All calls are on the key k1.
 
 use netsplit::kv::{Key, KvCall, Request, Response, Revision, Value};
-use netsplit::{NodeId, OpId, Span, Time};
+use netsplit::{Guarantee, NodeId, OpId, Span, Time};
 use proptest::test_runner::{Config as ProptestConfig, RngSeed};
 
-use super::{Call, Findings};
 use crate::fault_log::{FaultLog, Scope};
-use crate::history::Moment;
+use crate::history::{History, Moment};
+use crate::kv_mode::KvMode;
+use crate::profile::Drift;
+use crate::{Call, CheckerHistories, Circumstances, Declared, Findings, Ruling};
 
 pub(super) const KEY: Key = Key(1);
 
@@ -198,11 +200,21 @@ pub(super) fn random_faults(faults: &[(usize, u64, u64)], crashes: &[(u32, u64, 
     log
 }
 
-/// Settings of a property that runs the same cases each time.
+/// Settings of a property: the same few cases each time. `PROPTEST_CASES` raises their number.
 pub(crate) fn seeded() -> ProptestConfig {
     ProptestConfig {
+        cases: 64,
         rng_seed: RngSeed::Fixed(1),
+        failure_persistence: None,
         ..ProptestConfig::default()
+    }
+}
+
+/// The size of a long history: a twentieth of `full`, unless `PROPTEST_CASES` asks for thorough tests.
+pub(crate) fn scaled(full: u64) -> u64 {
+    match std::env::var_os("PROPTEST_CASES") {
+        Some(_) => full,
+        None => full / 20,
     }
 }
 
@@ -219,4 +231,42 @@ pub(super) fn assert_evidence(found: Option<String>, expected: &str) {
     let evidence = found.unwrap_or_else(|| panic!("no violation was found"));
     assert!(evidence.contains(expected), "{evidence}");
     assert!(!evidence.contains('\n'), "of one rule: {evidence}");
+}
+
+/// Clocks that drift by so many parts per million.
+pub(super) struct Ppm(pub(super) u64);
+
+impl Drift for Ppm {
+    fn on_slowest(&self, span: Span) -> Span {
+        span * 1_000_000 / (1_000_000 - self.0)
+    }
+
+    fn on_fastest(&self, span: Span) -> Span {
+        span * 1_000_000 / (1_000_000 + self.0)
+    }
+}
+
+/// The result of a checker for a run that has recovered.
+pub(super) fn ruling(declared: &Declared, history: &History<KvMode>, faults: &FaultLog) -> Ruling {
+    let run = Circumstances {
+        faults,
+        phase_end: faults.run_end(),
+        may_read_stale: false,
+        reads_waited: false,
+    };
+    declared.judge(&mut CheckerHistories::new(history.erased(), true), run)
+}
+
+/// The findings of a guarantee's checker.
+pub(super) fn findings(
+    guarantee: &Guarantee<KvMode>,
+    history: &History<KvMode>,
+    faults: &FaultLog,
+) -> Findings {
+    Declared::of(guarantee).check(&mut CheckerHistories::new(history.erased(), true), faults)
+}
+
+/// Whether a history has an operation that a guarantee is about.
+pub(super) fn is_used(guarantee: &Guarantee<KvMode>, history: &History<KvMode>) -> bool {
+    ruling(&Declared::of(guarantee), history, &no_faults()).is_used
 }

@@ -11,11 +11,12 @@ use std::time::Duration;
 use netsplit::generator::Theme;
 use netsplit::kv::{self, Request, Response, Revision};
 use netsplit::{Guarantee, Operation, Span};
+use netsplit_cli::cli;
 use netsplit_madsim::{Guest, KeyValue, Madsim, Node, Operations, Service};
-use netsplit_sim::report::trace::{self, TraceFilter};
+use netsplit_report::trace::{self, TraceFilter};
+use netsplit_sim::run::Backend;
 use netsplit_sim::run::{Run, Runnable, Verdict};
-use netsplit_sim::world::runtime::Backend;
-use netsplit_sim::{AnyMode, Source, assert_scenario, cli, modes};
+use netsplit_sim::{AnyMode, Source, assert_scenario, modes};
 
 use adapter::Store;
 

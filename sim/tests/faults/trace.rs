@@ -22,7 +22,7 @@ pub(crate) fn read(head: &str, faults: &[&str]) -> Result<Box<dyn Runnable>, Sce
 pub(crate) fn fault_log(head: &str, faults: &[&str]) -> FaultLog {
     let scenario = Scenario::<Probe>::read(&source("probe", 3, head, faults))
         .unwrap_or_else(|error| panic!("{error:?}"));
-    World::new(&scenario, 0, Runtime::plain()).run().log
+    World::new(&scenario, 0, Runtime::plain()).run().facts.log
 }
 
 /// Runs a scenario with these top-level lines and faults. No invariant may be violated.

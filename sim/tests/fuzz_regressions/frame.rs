@@ -1,7 +1,7 @@
 //! Frames of `zone_sync`: bytes that decode are encoded again as the same bytes.
 
-use netsplit::zone_sync::decode::decode;
-use netsplit::zone_sync::encode::FrameWriter;
+use netsplit_zone_sync::decode::decode;
+use netsplit_zone_sync::encode::FrameWriter;
 
 /// Decodes and encodes a frame.
 pub(crate) fn holds(bytes: &[u8]) {

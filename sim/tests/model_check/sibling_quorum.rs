@@ -3,14 +3,14 @@
 use std::sync::{Arc, Mutex};
 
 use hashbrown::HashSet;
-use netsplit::sibling_quorum::log::{Log, Seq};
-use netsplit::sibling_quorum::model_invariants::ModelInvariants;
-use netsplit::sibling_quorum::options::TruncateLog;
-use netsplit::sibling_quorum::{
-    Message, Record, Rules, Server, SiblingQuorum, SiblingQuorumModel, Timer,
-};
 use netsplit::small_world::{Bounds, Next, Often, Question, SmallWorld};
 use netsplit::{Cluster, Config, InvariantViolation, NodeId};
+use netsplit_sibling_quorum::log::{Log, Seq};
+use netsplit_sibling_quorum::model_invariants::ModelInvariants;
+use netsplit_sibling_quorum::options::TruncateLog;
+use netsplit_sibling_quorum::{
+    Message, Record, Rules, Server, SiblingQuorum, SiblingQuorumModel, Timer,
+};
 use netsplit_testbed::model_check::explore;
 use rustc_hash::FxBuildHasher;
 

@@ -1,8 +1,8 @@
 //! Time without commits after the loss of a leader.
 
-use netsplit::raft::log::Index;
-use netsplit::raft::{Event, Raft, Response, Server};
 use netsplit::{Effect, NodeId, Outcome, Span, Time, kv};
+use netsplit_raft::log::Index;
+use netsplit_raft::{Event, Raft, Response, Server};
 use netsplit_testbed::world::Inspector;
 
 use crate::run::{cells, millis, read, run};

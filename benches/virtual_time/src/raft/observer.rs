@@ -1,8 +1,8 @@
 //! Observer of the catch-up of a Raft follower.
 
-use netsplit::raft::log::Index;
-use netsplit::raft::{Message, Raft, Server};
 use netsplit::{Effect, NodeId, Time};
+use netsplit_raft::log::Index;
+use netsplit_raft::{Message, Raft, Server};
 use netsplit_testbed::world::{Inspector, Traffic};
 
 use crate::run::{count, read, run};

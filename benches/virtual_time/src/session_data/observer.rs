@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use netsplit::kv::Key;
-use netsplit::session_data::SessionData;
-use netsplit::session_data::message::{ClientRequest, Message};
-use netsplit::session_data::server::Server;
 use netsplit::{Effect, Input, Kinds, NodeId, Span, Time};
+use netsplit_session_data::SessionData;
+use netsplit_session_data::message::{ClientRequest, Message};
+use netsplit_session_data::server::Server;
 use netsplit_testbed::world::{Inspector, Traffic};
 
 use crate::run::{count, read, run};

@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use std::thread::available_parallelism;
 
 use netsplit::Span;
-use netsplit::session_data::SessionData;
 use netsplit_search::in_order;
+use netsplit_session_data::SessionData;
 use netsplit_testbed::run::{Run, Runnable, percentile};
 
 use crate::run::{read, seconds};

@@ -1,6 +1,6 @@
 //! A large registry: a third of its session servers is partitioned for longer than leases last.
 
-use netsplit::session_data::SessionData;
+use netsplit_session_data::SessionData;
 use netsplit_testbed::run::Runnable;
 
 use super::observer::sum_of_sessions;

@@ -1,7 +1,7 @@
 //! Adding a backup while clients send updates.
 
-use netsplit::sibling_quorum::{Event, Request};
 use netsplit::{Span, Time};
+use netsplit_sibling_quorum::{Event, Request};
 
 use super::observer::{is_update, observe};
 use crate::run::{cells, latencies, millis, successes};

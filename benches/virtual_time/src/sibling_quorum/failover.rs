@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use netsplit::sibling_quorum::SiblingQuorum;
 use netsplit::{Outcome, Span, Time};
+use netsplit_sibling_quorum::SiblingQuorum;
 use netsplit_testbed::world::RunResult;
 
 use super::observer::{ReplicaObserver, observe};

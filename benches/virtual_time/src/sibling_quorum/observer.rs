@@ -1,7 +1,7 @@
 //! Observer of the replicas: their events, and the replay of updates to a new backup.
 
-use netsplit::sibling_quorum::{Payload, Request, Server, SiblingQuorum};
 use netsplit::{Effect, Input, NodeId, Span, Time};
+use netsplit_sibling_quorum::{Payload, Request, Server, SiblingQuorum};
 use netsplit_testbed::world::{Inspector, RunResult};
 
 use crate::run::{EventRecorder, read, run};

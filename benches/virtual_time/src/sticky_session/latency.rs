@@ -1,7 +1,7 @@
 //! Time until a post is acknowledged.
 
-use netsplit::sticky_session::StickySession;
 use netsplit::{Span, Time};
+use netsplit_sticky_session::StickySession;
 
 use crate::run::{NoObserver, cells, latencies, read, run, successes};
 

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use netsplit::sticky_session::StickySession;
-use netsplit::sticky_session::request::Request;
 use netsplit::{Outcome, Span, Time};
+use netsplit_sticky_session::StickySession;
+use netsplit_sticky_session::request::Request;
 
 use crate::run::{NoObserver, read, run};
 

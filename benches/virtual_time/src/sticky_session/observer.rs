@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use netsplit::sticky_session::StickySession;
-use netsplit::sticky_session::message::{ClientMessage, Message};
-use netsplit::sticky_session::server::Server;
 use netsplit::{Input, NodeId, Time};
+use netsplit_sticky_session::StickySession;
+use netsplit_sticky_session::message::{ClientMessage, Message};
+use netsplit_sticky_session::server::Server;
 use netsplit_testbed::world::Inspector;
 
 /// Observer of the clients of server `s1`, which crashes.

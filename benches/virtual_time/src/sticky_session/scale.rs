@@ -1,7 +1,7 @@
 //! Recovery of many clients after the crash of a server or of the master.
 
-use netsplit::sticky_session::StickySession;
 use netsplit::{Outcome, Span, Time};
+use netsplit_sticky_session::StickySession;
 
 use crate::run::{NoObserver, read, run, seconds};
 

@@ -4,12 +4,12 @@ use std::cell::Cell;
 
 use netsplit::injected_bug::Found;
 use netsplit::kv::{Key, Value};
-use netsplit::zone_sync::storage::SavedChange;
-use netsplit::zone_sync::{
-    Content, FrameKind, Message, Module, Node, Record, Stamp, Timer, Zone, ZoneSync, decode,
-};
 use netsplit::{Bug, InjectedBug, Input, NodeId, Now, Outbox, Process, Span, Time};
 use netsplit_testbed::world::Inspector;
+use netsplit_zone_sync::storage::SavedChange;
+use netsplit_zone_sync::{
+    Content, FrameKind, Message, Module, Node, Record, Stamp, Timer, Zone, ZoneSync, decode,
+};
 
 use crate::run::{read, run};
 

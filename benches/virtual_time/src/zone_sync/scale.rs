@@ -1,7 +1,7 @@
 //! A mesh of a thousand nodes with a million streams.
 
-use netsplit::zone_sync::ZoneSync;
 use netsplit_testbed::run::Runnable;
+use netsplit_zone_sync::ZoneSync;
 
 use crate::run::{read, verdict};
 

@@ -1,10 +1,10 @@
 use std::collections::BTreeMap;
 
-use netsplit_sim::explore::shrink::Shrinker;
-use netsplit_sim::generate::Overrides;
+use netsplit_search::shrink::Shrinker;
+use netsplit_sim::run::Backend;
 use netsplit_sim::run::{Run, Verdict};
-use netsplit_sim::world::runtime::Backend;
 use netsplit_sim::{AnyMode, assert_scenario_strict};
+use netsplit_testbed::generate::Overrides;
 
 use super::*;
 

@@ -8,10 +8,10 @@ use netsplit::{
 use netsplit_async::net::{TcpListener, TcpStream, lookup_host};
 use netsplit_async::time::{Duration, Instant, sleep};
 use netsplit_async::{Async, Class, Members, Node, Service, expose, server_operations, spawn};
-use netsplit_sim::generate::Overrides;
+use netsplit_sim::run::Backend;
 use netsplit_sim::run::{Run, Summary, Verdict};
-use netsplit_sim::world::runtime::Backend;
-use netsplit_sim::{AnyMode, Source, report};
+use netsplit_sim::{AnyMode, Source};
+use netsplit_testbed::generate::Overrides;
 use serde::{Deserialize, Serialize};
 
 struct Shop;
@@ -128,7 +128,7 @@ fn run(options: &str, rest: &str) -> (Run, Summary, String) {
         .expect("it is valid");
     let run = scenario.run(0, Backend::Default);
     let summary = Summary::of(&*scenario, std::slice::from_ref(&run), true);
-    let notes = report::verdict::unchecked_guarantees(&[(&*scenario, summary.clone())]);
+    let notes = netsplit_report::verdict::unchecked_guarantees(&[(&*scenario, summary.clone())]);
     (run, summary, notes)
 }
 

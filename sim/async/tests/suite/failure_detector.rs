@@ -13,9 +13,9 @@ use netsplit_async::signal::ctrl_c;
 use netsplit_async::time::{Duration, Instant, sleep, timeout};
 use netsplit_async::{Async, Members, Node, Service, expose, select, spawn};
 use netsplit_sim::AnyMode;
-use netsplit_sim::generate::Overrides;
+use netsplit_sim::run::Backend;
 use netsplit_sim::run::Verdict;
-use netsplit_sim::world::runtime::Backend;
+use netsplit_testbed::generate::Overrides;
 
 const INTERVAL: Duration = Duration::from_millis(300);
 const TIMEOUT: Duration = Duration::from_millis(1000);

@@ -13,7 +13,7 @@ use netsplit::{
     Cluster, FaultModel, Guarantee, InvariantViolation, NodeId, OpKind, Operation, Role,
 };
 use netsplit_async::{Async, AsyncProcess, Memory, Node, Operations, Service, TaskOrder};
-use netsplit_sim::modes::AnyMode;
+use netsplit_sim::AnyMode;
 use serde::{Deserialize, Serialize};
 
 /// A number that servers of any run count up.

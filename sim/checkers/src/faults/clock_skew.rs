@@ -70,6 +70,8 @@ mod tests {
     }
 
     proptest! {
+        #![proptest_config(crate::test_util::seeded())]
+
         #[test]
         fn query_equals_a_scan_of_all_measurements(
             mut all in vec((0..60_u64, 0..8_u64), 0..12),

@@ -3,13 +3,12 @@
 //! A fault excuses a violation for as long as it lasts, and for `recovery` after that. Every query is about a span, and
 //! also counts the faults within `recovery` before it.
 
-use netsplit::{Guarantee, NodeId, Protocol, Span, Time};
+use netsplit::{NodeId, Span, Time};
 
 use crate::fault_log::{FaultLog, Scope};
-use crate::profile::CheckerProfile;
 
 /// Fault-free times of a run.
-pub struct FaultFree<'a> {
+pub(crate) struct FaultFree<'a> {
     faults: &'a FaultLog,
     recovery: Span,
     /// The spans in which no server had a fault, each from `recovery` after the last one.
@@ -27,14 +26,14 @@ impl<'a> FaultFree<'a> {
     }
 
     /// Returns true if no server had a fault, nor a link between two. The start-up of the cluster counts as a fault.
-    pub fn contains(&self, since: Time, until: Time) -> bool {
+    pub(crate) fn contains(&self, since: Time, until: Time) -> bool {
         let span = self.spans.partition_point(|(_, ends)| *ends < until);
         let span = self.spans.get(span);
         span.is_some_and(|(begins, _)| *begins <= since)
     }
 
     /// End of the first span of a length, from `since` on, in which no server had a fault.
-    pub fn end_of_first(&self, length: Span, since: Time) -> Option<Time> {
+    pub(crate) fn end_of_first(&self, length: Span, since: Time) -> Option<Time> {
         self.spans.iter().find_map(|(begins, ends)| {
             let end = since.max(*begins) + length;
             (end <= *ends).then_some(end)
@@ -42,35 +41,30 @@ impl<'a> FaultFree<'a> {
     }
 
     /// Returns true if a client or one of its links had a fault.
-    pub fn client_had_fault(&self, client: NodeId, since: Time, until: Time) -> bool {
+    pub(crate) fn client_had_fault(&self, client: NodeId, since: Time, until: Time) -> bool {
         let from = earlier(since, self.recovery);
         self.faults.has_fault(Scope::Node(client), from, until)
     }
 
     /// Returns true if a client restarted after a crash.
-    pub fn client_restarted(&self, client: NodeId, since: Time, until: Time) -> bool {
+    pub(crate) fn client_restarted(&self, client: NodeId, since: Time, until: Time) -> bool {
         let from = earlier(since, self.recovery);
         self.faults.has_restarted(client, from, until)
     }
 
     /// Returns true if a client had a fault or restarted after a crash.
-    pub fn client_disturbed(&self, client: NodeId, since: Time, until: Time) -> bool {
+    pub(crate) fn client_disturbed(&self, client: NodeId, since: Time, until: Time) -> bool {
         self.client_had_fault(client, since, until) || self.client_restarted(client, since, until)
     }
 
     /// Returns true if a fault disturbed neither the servers nor this client.
-    pub fn is_undisturbed(&self, client: NodeId, since: Time, until: Time) -> bool {
+    pub(crate) fn is_undisturbed(&self, client: NodeId, since: Time, until: Time) -> bool {
         self.contains(since, until) && !self.client_disturbed(client, since, until)
     }
 }
 
-/// Time without a fault of any server after which all rules of a guarantee are checked.
-pub fn time_needed<P: Protocol>(guarantee: &Guarantee<P>) -> Span {
-    CheckerProfile::of(guarantee).fault_free_time
-}
-
 /// Returns true if two servers were directly connected for a time without a break, or there is only one.
-pub fn has_connected_pair(faults: &FaultLog, length: Span) -> bool {
+pub(crate) fn has_connected_pair(faults: &FaultLog, length: Span) -> bool {
     let is_connected = |pair| {
         faults
             .first_connected(pair, length, Time::ZERO, faults.run_end())
@@ -88,7 +82,7 @@ pub fn has_connected_pair(faults: &FaultLog, length: Span) -> bool {
 }
 
 /// Returns true if some span after `startup` had no fault but crashes, nor had the `recovery` before it.
-pub fn has_undisturbed_span(
+pub(crate) fn has_undisturbed_span(
     faults: &FaultLog,
     startup: Span,
     recovery: Span,
@@ -106,6 +100,6 @@ pub fn has_undisturbed_span(
 }
 
 /// An instant minus a span, or the start of the run.
-pub fn earlier(at: Time, by: Span) -> Time {
+pub(crate) fn earlier(at: Time, by: Span) -> Time {
     Time::ZERO + (at.since(Time::ZERO) - by)
 }

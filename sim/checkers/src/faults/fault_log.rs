@@ -192,7 +192,8 @@ impl FaultLog {
     }
 
     /// Logs a fault that happened at one instant, and how long its effect lasts.
-    pub fn instant_fault(&mut self, scope: Scope, at: Time, lasts: Span) {
+    #[cfg(test)]
+    pub(crate) fn instant_fault(&mut self, scope: Scope, at: Time, lasts: Span) {
         self.change(scope, Cause::Other, |it| it.instant(at, lasts));
     }
 
@@ -319,18 +320,18 @@ impl FaultLog {
     }
 
     /// The crashes of a server or a client in a span, in order.
-    pub fn crashes_in(&self, node: NodeId, from: Time, until: Time) -> &[Time] {
+    pub(crate) fn crashes_in(&self, node: NodeId, from: Time, until: Time) -> &[Time] {
         let later = since(self.crashes(node), from);
         &later[..later.partition_point(|at| *at <= until)]
     }
 
     /// Returns true if any client was paused or down.
-    pub fn has_absent_clients(&self) -> bool {
+    pub(crate) fn has_absent_clients(&self) -> bool {
         !self.client_pauses.is_empty() || self.crashed_clients().next().is_some()
     }
 
     /// Clients that crashed.
-    pub fn crashed_clients(&self) -> impl Iterator<Item = NodeId> {
+    pub(crate) fn crashed_clients(&self) -> impl Iterator<Item = NodeId> {
         self.crashes.keys().copied().filter(|id| id.is_client())
     }
 
@@ -347,7 +348,7 @@ impl FaultLog {
     }
 
     /// Periods in which a client was paused or down, in the order of their start. They can overlap.
-    pub fn absences(&self, client: NodeId) -> Vec<(Time, Time)> {
+    pub(crate) fn absences(&self, client: NodeId) -> Vec<(Time, Time)> {
         let pauses = self
             .client_pauses
             .get(&client)
@@ -382,7 +383,7 @@ impl FaultLog {
     }
 
     /// Returns true if the network duplicated a message that a client sent in a span, without its end.
-    pub fn has_duplicated(&self, client: NodeId, from: Time, until: Time) -> bool {
+    pub(crate) fn has_duplicated(&self, client: NodeId, from: Time, until: Time) -> bool {
         let all = self.duplicates.get(&client).map_or(&[][..], Vec::as_slice);
         let first = since(all, from).first();
         first.is_some_and(|at| *at < until)
@@ -399,12 +400,12 @@ impl FaultLog {
     }
 
     /// Returns true if any server, or a link between servers, had a fault other than a crash at some instant of a span.
-    pub fn was_disturbed(&self, from: Time, until: Time) -> bool {
+    pub(crate) fn was_disturbed(&self, from: Time, until: Time) -> bool {
         self.disturbances.overlap(from, until)
     }
 
     /// Returns true if a server was broken for good in a span, by a crash, a pause or a partition.
-    pub fn has_broken(&self, server: NodeId, from: Time, until: Time) -> bool {
+    pub(crate) fn has_broken(&self, server: NodeId, from: Time, until: Time) -> bool {
         let at = self.broken.get(&server);
         at.is_some_and(|at| (from..=until).contains(at))
     }
@@ -415,12 +416,12 @@ impl FaultLog {
     }
 
     /// The ends of the periods in which [`FaultLog::was_disturbed`] returns true.
-    pub fn disturbance_ends(&self) -> impl Iterator<Item = Time> {
+    pub(crate) fn disturbance_ends(&self) -> impl Iterator<Item = Time> {
         self.disturbances.times.iter().map(|(_, until)| *until)
     }
 
     /// Returns true if a server or a client crashed in a span.
-    pub fn has_crashed(&self, node: NodeId, from: Time, until: Time) -> bool {
+    pub(crate) fn has_crashed(&self, node: NodeId, from: Time, until: Time) -> bool {
         is_within(self.crashes(node), from, until)
     }
 
@@ -448,7 +449,7 @@ impl FaultLog {
     }
 
     /// End of the last fault that a client had in a span.
-    pub fn client_fault_end(&self, client: NodeId, from: Time, until: Time) -> Option<Time> {
+    pub(crate) fn client_fault_end(&self, client: NodeId, from: Time, until: Time) -> Option<Time> {
         let windows = self.client_windows.get(&client)?.ending_since(from);
         let begun = windows.partition_point(|(begins, _)| *begins <= until);
         windows[..begun].last().map(|(_, ends)| *ends)
@@ -466,7 +467,7 @@ impl FaultLog {
     }
 
     /// Returns true if neither of two servers had a fault in a span, nor the link between them.
-    pub fn is_directly_connected(
+    pub(crate) fn is_directly_connected(
         &self,
         (one, other): (NodeId, NodeId),
         from: Time,
@@ -511,7 +512,7 @@ impl FaultLog {
     }
 
     /// The end of the first span of a length, between `from` and `until`, in which two servers were directly connected.
-    pub fn first_connected(
+    pub(crate) fn first_connected(
         &self,
         (one, other): (NodeId, NodeId),
         length: Span,
@@ -536,7 +537,7 @@ impl FaultLog {
 
     /// The longest spans, in order, in which no server had a fault and no link between servers. Each begins `recovery`
     /// after a fault, or when the cluster is up.
-    pub fn fault_free_spans(&self, recovery: Span) -> Vec<(Time, Time)> {
+    pub(crate) fn fault_free_spans(&self, recovery: Span) -> Vec<(Time, Time)> {
         let mut faults = self.suspensions();
         faults.iter_mut().for_each(|(_, until)| *until += recovery);
         faults.push((Time::ZERO, Time::ZERO + self.startup(recovery)));
@@ -544,7 +545,7 @@ impl FaultLog {
     }
 
     /// Periods that suspend a guarantee which depends on all servers, in any order.
-    pub fn suspensions(&self) -> Vec<(Time, Time)> {
+    pub(crate) fn suspensions(&self) -> Vec<(Time, Time)> {
         let all = || {
             self.windows
                 .values()
@@ -555,7 +556,7 @@ impl FaultLog {
     }
 
     /// The servers without a fault of their own at the end of the run.
-    pub fn healthy_at_end(&self) -> SortedSet<NodeId> {
+    pub(crate) fn healthy_at_end(&self) -> SortedSet<NodeId> {
         let is_healthy = |node: &NodeId| {
             let windows = self.windows.get(&Scope::Node(*node));
             windows.is_none_or(|windows| windows.active == 0)

@@ -14,17 +14,17 @@ use super::starvation;
 
 /// Operation of a client, with the time of its response.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct ServedRequest {
+pub(super) struct ServedRequest {
     /// The client.
-    pub client: NodeId,
+    pub(super) client: NodeId,
     /// The operation.
-    pub op: OpId,
+    pub(super) op: OpId,
     /// When it was invoked.
-    pub invoked_at: Time,
+    pub(super) invoked_at: Time,
     /// When it was answered; none if it failed, is open, or has an unknown outcome.
-    pub answered_at: Option<Time>,
+    pub(super) answered_at: Option<Time>,
     /// When its client stopped waiting, if it had no response.
-    pub given_up_at: Option<Time>,
+    pub(super) given_up_at: Option<Time>,
 }
 
 impl ServedRequest {
@@ -63,26 +63,46 @@ pub struct Bounds {
 }
 
 /// The requests whose response times are checked, and those of operators.
-pub struct Requests<P: Protocol> {
-    /// The view.
-    pub view: View<P>,
-    /// Whether a request is one of an operator.
-    pub is_operator_request: fn(&P::Request) -> bool,
+pub(super) struct Requests {
+    pub(super) checked: Selection,
+    by_operators: Selection,
 }
 
-impl<P: Protocol> Requests<P> {
-    pub(super) fn checked(&self, history: &History<P>) -> Vec<ServedRequest> {
-        history.served_requests(|request| (self.view)(request, None).is_some())
+impl Requests {
+    /// The requests that a view translates, and those of operators.
+    pub(super) fn new(view: AnyView<KvCall>, by_operators: Selection) -> Requests {
+        let checked = view.filter(|_| true);
+        Requests {
+            checked,
+            by_operators,
+        }
     }
 
-    pub(super) fn by_operators(&self, history: &History<P>) -> Vec<ServedRequest> {
-        history.served_requests(self.is_operator_request)
+    pub(super) fn checked(&self, history: AnyHistory<'_>) -> Vec<ServedRequest> {
+        served_requests(history, &self.checked)
+    }
+
+    pub(super) fn by_operators(&self, history: AnyHistory<'_>) -> Vec<ServedRequest> {
+        served_requests(history, &self.by_operators)
     }
 }
 
-impl<P: Protocol> Checker<P> for Bounded<Requests<P>, Bounds> {
-    fn profile(&self) -> CheckerProfile<P> {
-        let times = CheckedOperations::ResponseTimes(self.view.view);
+impl Declared {
+    /// The guarantee `available` for all operations of any mode. It needs no view, since it reads only their times and outcomes.
+    pub fn available(bounds: Bounds) -> Declared {
+        let (checked, by_operators) = (Selection::by(|_| true), Selection::by(|_| false));
+        let view = Requests {
+            checked,
+            by_operators,
+        };
+        let about = "while no fault is active, every operation is answered within a bound";
+        Declared::new("available", about, Box::new(Bounded { view, bounds }))
+    }
+}
+
+impl Checker for Bounded<Requests, Bounds> {
+    fn profile(&self) -> CheckerProfile {
+        let times = CheckedOperations::ResponseTimes(self.view.checked.clone());
         CheckerProfile::new(times, &[ShowsEarliest])
             .after(self.bounds.recovery + self.bounds.within)
     }
@@ -95,13 +115,13 @@ impl<P: Protocol> Checker<P> for Bounded<Requests<P>, Bounds> {
         drift.lengthen([&mut it.within, &mut it.per_operator_request]);
     }
 
-    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> Findings {
+    fn check(&self, histories: &mut CheckerHistories<'_>, faults: &FaultLog) -> Findings {
         let requests = self.view.checked(histories.history);
         let by_operators = self.view.by_operators(histories.history);
         check(&requests, &by_operators, faults, self.bounds)
     }
 
-    fn judged(&self, histories: &mut CheckerHistories<'_, P>, run: FinishedRun<'_>) -> Judged {
+    fn judged(&self, histories: &mut CheckerHistories<'_>, run: FinishedRun<'_>) -> Judged {
         let (
             faults,
             Bounds {
@@ -126,19 +146,12 @@ impl<P: Protocol> Checker<P> for Bounded<Requests<P>, Bounds> {
     }
 }
 
-impl<P: Protocol> History<P> {
-    /// The chosen operations, each with the time of its response.
-    pub fn served_requests(&self, is_chosen: impl Fn(&P::Request) -> bool) -> Vec<ServedRequest> {
-        let is_chosen = |op: OpId| is_chosen(&self.operations()[op.0 as usize].request);
-        served_requests(self.headers(), &is_chosen)
-    }
-}
-
-fn served_requests(
-    operations: Headers<'_>,
-    is_chosen: &dyn Fn(OpId) -> bool,
-) -> Vec<ServedRequest> {
-    let requests = operations.filter(|it| is_chosen(it.op)).map(|operation| {
+/// The chosen operations, each with the time of its response.
+fn served_requests(history: AnyHistory<'_>, chosen: &Selection) -> Vec<ServedRequest> {
+    let requests = history
+        .entries()
+        .filter(|(_, exchange)| chosen.selects(exchange.unanswered()));
+    let requests = requests.map(|(operation, _)| {
         let answered = operation.returned();
         let ended_at = operation.ended.map(|(moment, _)| moment.at);
         ServedRequest {
@@ -153,7 +166,7 @@ fn served_requests(
 }
 
 /// Checks the response times of `requests`. Concurrent requests in `by_operators` extend the bound. A request may be in both lists.
-pub fn check(
+pub(super) fn check(
     requests: &[ServedRequest],
     by_operators: &[ServedRequest],
     faults: &FaultLog,
@@ -222,6 +235,9 @@ pub fn check(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::history::History;
+    use crate::kv_mode::KvMode;
+    use crate::test_util::{KEY, Ppm, no_faults, ruling};
     use crate::test_util::{c, ms, n, with_client_crash};
 
     const BOUNDS: Bounds = Bounds {
@@ -398,5 +414,48 @@ mod tests {
             },
             None
         ));
+    }
+
+    #[test]
+    fn bound_without_a_view_applies_to_every_operation() {
+        let violated_at = |took: u64| {
+            let mut history = History::<KvMode>::default();
+            let op = history.invoke(ms(20_000), c(1), netsplit::kv::Request::Get(KEY));
+            history.end(
+                ms(20_000 + took),
+                op,
+                netsplit::Outcome::Ok(netsplit::kv::Response::Found(
+                    None,
+                    netsplit::kv::Revision(0),
+                )),
+            );
+            let bounds = Bounds {
+                within: Span::secs(1),
+                per_operator_request: Span::ZERO,
+                recovery: Span::secs(1),
+            };
+            let ruling = ruling(&Declared::available(bounds), &history, &no_faults());
+            assert_eq!(ruling.judged.judged, 1);
+            ruling.violation.map(|violation| violation.at)
+        };
+        assert_eq!([1_000, 1_001].map(violated_at), [None, Some(ms(21_001))]);
+    }
+
+    #[test]
+    fn client_with_a_fast_clock_outwaits_a_server_with_a_slow_one() {
+        let bounds = Bounds {
+            within: Span::secs(30),
+            per_operator_request: Span::ZERO,
+            recovery: Span::secs(90),
+        };
+        for (drift, expected) in [(0, [30, 90]), (250_000, [40, 136]), (500_000, [60, 220])] {
+            let view = Requests::new(AnyView::new(netsplit::kv::view), Selection::by(|_| false));
+            let mut checker = Bounded { view, bounds };
+            checker.allow_drift(&Ppm(drift));
+            assert_eq!(
+                [checker.bounds.within, checker.bounds.recovery],
+                expected.map(Span::secs)
+            );
+        }
     }
 }

@@ -29,7 +29,7 @@
 use std::fmt;
 
 use netsplit::kv::Value;
-use netsplit::{LogView, NodeId, ReadFrom, SortedMap, Span};
+use netsplit::{LogCall, NodeId, ReadFrom, SortedMap, Span};
 
 use super::prelude::*;
 use crate::append_log::branches::{Branches, read_without, timelines};
@@ -37,16 +37,16 @@ use crate::append_log::{LogAppend, LogHistory, LogRead, LogResponse};
 
 /// Bounds of the loss in a failover.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Bounds {
+pub(crate) struct Bounds {
     /// The largest age of a lost append.
     pub window: Span,
     /// The time after a fault in which replication may still be delayed.
     pub recovery: Span,
 }
 
-impl<P: Protocol> Checker<P> for Bounded<LogView<P>, Bounds> {
-    fn profile(&self) -> CheckerProfile<P> {
-        let source = CheckedOperations::Log(self.view, |from| from == ReadFrom::Source);
+impl Checker for Bounded<AnyView<LogCall>, Bounds> {
+    fn profile(&self) -> CheckerProfile {
+        let source = CheckedOperations::Log(self.view.clone(), |from| from == ReadFrom::Source);
         let time = self.bounds.recovery + self.bounds.window;
         CheckerProfile::new(source, &[NeedsFinalReads]).after(time)
     }
@@ -55,15 +55,19 @@ impl<P: Protocol> Checker<P> for Bounded<LogView<P>, Bounds> {
         drift.lengthen([&mut self.bounds.window, &mut self.bounds.recovery]);
     }
 
-    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> Findings {
-        let history = histories.history.log_history(self.view);
+    fn check(&self, histories: &mut CheckerHistories<'_>, faults: &FaultLog) -> Findings {
+        let history = histories.history.log_history(&self.view);
         check(&history, faults, self.bounds)
+    }
+
+    fn lost_appends(&self, history: AnyHistory<'_>, faults: &FaultLog) -> Option<LostAppends> {
+        lost(&history.log_history(&self.view), faults, self.bounds)
     }
 }
 
 /// Checks a history. In O(n log n) for n operations, as long as the reads of a timeline agree and share their values,
 /// and each timeline keeps most values of the one before.
-pub fn check(history: &LogHistory, faults: &FaultLog, bounds: Bounds) -> Findings {
+pub(crate) fn check(history: &LogHistory, faults: &FaultLog, bounds: Bounds) -> Findings {
     Findings::from_rules(LossChecker::new(history, faults, bounds).violations())
 }
 
@@ -77,7 +81,7 @@ pub struct LostAppends {
 }
 
 /// Counts the appends that were acknowledged and lost; none if none was.
-pub fn lost(history: &LogHistory, faults: &FaultLog, bounds: Bounds) -> Option<LostAppends> {
+fn lost(history: &LogHistory, faults: &FaultLog, bounds: Bounds) -> Option<LostAppends> {
     let checker = LossChecker::new(history, faults, bounds);
     let losses = history.appends.iter();
     let losses = losses.filter_map(|append| checker.find_loss(append));

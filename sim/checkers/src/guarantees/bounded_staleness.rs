@@ -20,7 +20,7 @@
 use std::cell::LazyCell;
 
 use netsplit::kv::Key;
-use netsplit::{LogView, ReadFrom, SortedMap, Span, Time};
+use netsplit::{LogCall, ReadFrom, SortedMap, Span, Time};
 
 use super::prelude::*;
 use crate::append_log::branches::{Branches, read_without, timelines};
@@ -28,18 +28,18 @@ use crate::append_log::{LogAppend, LogHistory, LogRead};
 
 /// Largest staleness of copies.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Bounds {
+pub(crate) struct Bounds {
     /// The time after which a cache returns an acknowledged append under any fault.
-    pub cached: Span,
+    pub(crate) cached: Span,
     /// The time after which caches and clients were notified of it.
-    pub told: Span,
+    pub(crate) told: Span,
     /// The time after a fault in which notifications may still be delayed.
-    pub recovery: Span,
+    pub(crate) recovery: Span,
 }
 
-impl<P: Protocol> Checker<P> for Bounded<LogView<P>, Bounds> {
-    fn profile(&self) -> CheckerProfile<P> {
-        let copies = CheckedOperations::Log(self.view, |from| from != ReadFrom::Source);
+impl Checker for Bounded<AnyView<LogCall>, Bounds> {
+    fn profile(&self) -> CheckerProfile {
+        let copies = CheckedOperations::Log(self.view.clone(), |from| from != ReadFrom::Source);
         let time = self.bounds.recovery + self.bounds.cached + self.bounds.told;
         CheckerProfile::new(copies, &[AllowsStaleReads]).after(time)
     }
@@ -49,13 +49,13 @@ impl<P: Protocol> Checker<P> for Bounded<LogView<P>, Bounds> {
         drift.lengthen([&mut it.cached, &mut it.told, &mut it.recovery]);
     }
 
-    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> Findings {
-        let history = histories.history.log_history(self.view);
+    fn check(&self, histories: &mut CheckerHistories<'_>, faults: &FaultLog) -> Findings {
+        let history = histories.history.log_history(&self.view);
         check(&history, faults, self.bounds)
     }
 
-    fn judged(&self, histories: &mut CheckerHistories<'_, P>, run: FinishedRun<'_>) -> Judged {
-        judged(&histories.history.log_history(self.view), run, self.bounds)
+    fn judged(&self, histories: &mut CheckerHistories<'_>, run: FinishedRun<'_>) -> Judged {
+        judged(&histories.history.log_history(&self.view), run, self.bounds)
     }
 }
 

@@ -3,79 +3,112 @@
 use std::fmt::Write;
 
 use netsplit::custom_guarantee::Position;
-use netsplit::{ClientHistory, ClientOperation, CustomGuarantee, OpId, Outcome, Violation};
+use netsplit::{
+    ClientHistory, ClientOperation, CustomGuarantee, Judgement, OpId, Outcome, Protocol,
+};
 
 use super::prelude::*;
 use crate::Anomaly;
-use crate::violation_time::search;
+use crate::history::Exchange;
 
 /// Most accused operations that get a line under the evidence.
 const LISTED: usize = 12;
 /// Most characters of a request or a response in such a line. A read of a set can have thousands of elements.
 const WIDTH: usize = 160;
 
-/// Runs the checker.
-pub fn check<P: Protocol>(
-    guarantee: &CustomGuarantee<P>,
-    history: &History<P>,
-    is_complete: bool,
-) -> Findings {
-    let seen = client_history(history, is_complete);
-    let mut findings = Findings::from(guarantee.check(&seen));
-    for anomaly in &mut findings.anomalies {
-        list_operations(anomaly, &|op| seen.operations.get(op).map(describe));
-    }
-    findings
+type Judge = dyn Fn(AnyHistory<'_>, bool) -> Judgement + Send + Sync;
+
+struct Custom {
+    /// The user's checker, for a history and whether that is complete.
+    judge: Box<Judge>,
+    is_eventual: bool,
+    is_essential: bool,
 }
 
-/// The violation, given the evidence from the whole history. It has the time and the evidence of the shortest prefix that shows one.
-pub fn locate<P: Protocol>(
-    guarantee: &CustomGuarantee<P>,
-    history: &History<P>,
-    faults: &FaultLog,
-    findings: Findings,
-) -> Violation {
-    let (at, earliest) = search(&history.moments(), faults, &|length, _| {
-        check(guarantee, &history.prefix(length), false)
-    });
-    Violation {
-        broken: guarantee.name(),
-        at,
-        evidence: earliest.unwrap_or(findings).evidence().unwrap_or_default(),
+impl Declared {
+    /// The checker of a custom guarantee.
+    pub(crate) fn custom<P: Protocol>(guarantee: CustomGuarantee<P>) -> Declared {
+        let (name, about) = (guarantee.name(), guarantee.about());
+        let checker = Custom {
+            is_eventual: guarantee.is_eventual(),
+            is_essential: guarantee.is_essential(),
+            judge: Box::new(move |history, is_complete| {
+                guarantee.check(&history.of_clients(is_complete))
+            }),
+        };
+        Declared::new(name, about, Box::new(checker))
     }
 }
 
-/// A history as the checker of a custom guarantee sees it.
-pub fn client_history<P: Protocol>(
-    history: &History<P>,
-    is_complete: bool,
-) -> ClientHistory<'_, P> {
-    let position = |moment: Moment| Position::new(moment.order, moment.at);
-    let operations = (0..).map(OpId).zip(history.operations()).map(|(id, it)| {
-        let mut operation = ClientOperation::new(id, it.client, &it.request, position(it.invoked));
-        operation.is_final_read = history.is_final_read(id);
-        if let Some((moment, outcome)) = &it.ended {
-            operation.ended = Some(position(*moment));
-            operation.outcome = match outcome {
-                Outcome::Ok(response) => Outcome::Ok(response),
-                Outcome::Failed => Outcome::Failed,
-                Outcome::Unknown => Outcome::Unknown,
-            };
+impl Checker for Custom {
+    fn profile(&self) -> CheckerProfile {
+        let properties: &[_] = match (self.is_eventual, self.is_essential) {
+            (false, false) => &[ShowsPrefixOnly],
+            (false, true) => &[ShowsPrefixOnly, IsEssential],
+            (true, false) => &[ShowsPrefixOnly, IsEventual],
+            (true, true) => &[ShowsPrefixOnly, IsEventual, IsEssential],
+        };
+        CheckerProfile::new(CheckedOperations::Custom, properties)
+    }
+
+    fn check(&self, histories: &mut CheckerHistories<'_>, _: &FaultLog) -> Findings {
+        let mut findings = Findings::from((self.judge)(histories.history, histories.is_complete));
+        for anomaly in &mut findings.anomalies {
+            list_operations(anomaly, histories.history);
         }
-        operation
-    });
-    ClientHistory::new(operations.collect(), is_complete)
+        findings
+    }
+
+    fn judged(&self, _: &mut CheckerHistories<'_>, run: FinishedRun<'_>) -> Judged {
+        Judged::all(run.counted as usize)
+    }
+
+    fn shows_loss(&self, histories: &mut CheckerHistories<'_>) -> bool {
+        self.is_eventual && Findings::from((self.judge)(histories.history, true)).is_violated()
+    }
+}
+
+impl<'a> AnyHistory<'a> {
+    /// The history as a custom guarantee of its protocol gets it.
+    pub fn of_clients<P: Protocol>(self, is_complete: bool) -> ClientHistory<'a, P> {
+        let mut operations = Vec::new();
+        for (header, exchange) in self.entries() {
+            let Some((request, response)) = exchange.typed() else {
+                continue;
+            };
+            let mut operation =
+                ClientOperation::new(header.op, header.client, request, position(header.invoked));
+            operation.is_final_read = self.is_final_read(header.op);
+            if let Some((moment, _)) = header.ended {
+                operation.ended = Some(position(moment));
+            }
+            operation.outcome = match response {
+                Some(response) => Outcome::Ok(response),
+                None if header.has_failed() => Outcome::Failed,
+                None => Outcome::Unknown,
+            };
+            operations.push(operation);
+        }
+        ClientHistory::new(operations, is_complete)
+    }
+}
+
+fn position(moment: Moment) -> Position {
+    Position::new(moment.order, moment.at)
 }
 
 /// Adds a line for each accused operation to the text of an anomaly.
-fn list_operations(anomaly: &mut Anomaly, describe: &dyn Fn(usize) -> Option<String>) {
+fn list_operations(anomaly: &mut Anomaly, history: AnyHistory<'_>) {
     let Anomaly {
         text, operations, ..
     } = anomaly;
     operations.sort_unstable();
     operations.dedup();
     for &op in operations.iter().take(LISTED) {
-        let line = describe(op).unwrap_or_else(|| format!("#{op} is no operation of this run"));
+        let line = history
+            .entry(OpId(op as u32))
+            .map(describe)
+            .unwrap_or_else(|| format!("#{op} is no operation of this run"));
         text.extend(["\n  ", &line]);
     }
     if operations.len() > LISTED {
@@ -83,16 +116,18 @@ fn list_operations(anomaly: &mut Anomaly, describe: &dyn Fn(usize) -> Option<Str
     }
 }
 
-fn describe<P: Protocol>(operation: &ClientOperation<'_, P>) -> String {
-    let outcome = match operation.outcome {
-        Outcome::Ok(response) => shortened(response.to_string()),
-        Outcome::Failed => "failed".to_owned(),
-        Outcome::Unknown => "unknown".to_owned(),
+fn describe((header, exchange): (Header, Exchange<'_>)) -> String {
+    let outcome = match exchange.response {
+        Some(response) => shortened(response.to_string()),
+        None if header.has_failed() => "failed".to_owned(),
+        None => "unknown".to_owned(),
     };
-    let (id, client, from) = (operation.id, operation.client, operation.invoked.at);
-    let until = operation.ended.map(|it| it.at.to_string());
-    let (request, until) = (operation.request.to_string(), until.unwrap_or_default());
-    let request = shortened(request);
+    let (id, client, from) = (header.op, header.client, header.invoked.at);
+    let until = header.ended.map(|(moment, _)| moment.at.to_string());
+    let (request, until) = (
+        shortened(exchange.request.to_string()),
+        until.unwrap_or_default(),
+    );
     format!("{id} {client} {from}..{until} {request} -> {outcome}")
 }
 

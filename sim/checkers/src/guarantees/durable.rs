@@ -27,21 +27,22 @@ use crate::history::kv_calls::by_key;
 /// Revision of a write that no response names.
 const UNKNOWN: Revision = Revision(u64::MAX);
 
-pub(super) struct Durable<P: Protocol>(pub(super) View<P>);
+pub(super) struct Durable(pub(super) AnyView<KvCall>);
 
-impl<P: Protocol> Checker<P> for Durable<P> {
-    fn profile(&self) -> CheckerProfile<P> {
+impl Checker for Durable {
+    fn profile(&self) -> CheckerProfile {
         let properties = &[
+            IsDurability,
             NeedsUnansweredWrites,
             NeedsFinalReads,
             JudgesFinalState,
             ComparesValues,
         ];
-        CheckerProfile::of_reads(self.0, properties)
+        CheckerProfile::of_reads(&self.0, properties)
     }
 
-    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> Findings {
-        let calls = histories.calls(self.0);
+    fn check(&self, histories: &mut CheckerHistories<'_>, faults: &FaultLog) -> Findings {
+        let calls = histories.calls(&self.0);
         match (check(calls), faults.servers()) {
             (findings, [server]) if findings.holds() && faults.is_audited => {
                 check_crashes(calls, *server, faults.crashes(*server))
@@ -50,16 +51,24 @@ impl<P: Protocol> Checker<P> for Durable<P> {
         }
     }
 
-    fn judged(&self, histories: &mut CheckerHistories<'_, P>, _: FinishedRun<'_>) -> Judged {
-        judged(histories.calls(self.0))
+    fn judged(&self, histories: &mut CheckerHistories<'_>, _: FinishedRun<'_>) -> Judged {
+        judged(histories.calls(&self.0))
     }
 
-    fn stale_read_hint(&self, history: &History<P>, reads_waited: bool) -> Option<&'static str> {
+    fn shows_loss(&self, histories: &mut CheckerHistories<'_>) -> bool {
+        check(histories.calls(&self.0)).is_violated()
+    }
+
+    fn stale_read_hint(
+        &self,
+        histories: &mut CheckerHistories<'_>,
+        reads_waited: bool,
+    ) -> Option<&'static str> {
         if !reads_waited {
             return Some(STALE_READ_HINT);
         }
         let has_revision = |call: &Call| call.written_revision().is_some_and(|it| it.0 > 0);
-        (!history.calls(self.0).iter().any(has_revision)).then_some(REVISION_HINT)
+        (!histories.calls(&self.0).iter().any(has_revision)).then_some(REVISION_HINT)
     }
 }
 

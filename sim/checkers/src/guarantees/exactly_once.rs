@@ -15,7 +15,7 @@
 //! An operation invoked at the instant of its client's crash belongs to no incarnation.
 
 use netsplit::kv::{Key, Value};
-use netsplit::{LogView, NodeId, SortedMap};
+use netsplit::{LogCall, NodeId, SortedMap};
 
 use super::prelude::*;
 use crate::append_log::branches::{Branch, Branches, timelines};
@@ -24,16 +24,16 @@ use crate::append_log::{AppendOutcome, LogAppend, LogHistory, LogRead};
 /// Number of branches of a timeline that are examined. Two already prove a fork, and each costs the length of the log.
 const MAX_BRANCHES: usize = 16;
 
-pub(super) struct ExactlyOnce<P: Protocol>(pub(super) LogView<P>);
+pub(super) struct ExactlyOnce(pub(super) AnyView<LogCall>);
 
-impl<P: Protocol> Checker<P> for ExactlyOnce<P> {
-    fn profile(&self) -> CheckerProfile<P> {
-        let reads = CheckedOperations::Log(self.0, |_| true);
+impl Checker for ExactlyOnce {
+    fn profile(&self) -> CheckerProfile {
+        let reads = CheckedOperations::Log(self.0.clone(), |_| true);
         CheckerProfile::new(reads, &[NeedsUnansweredWrites, ComparesValues])
     }
 
-    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> Findings {
-        check(&histories.history.log_history(self.0), faults)
+    fn check(&self, histories: &mut CheckerHistories<'_>, faults: &FaultLog) -> Findings {
+        check(&histories.history.log_history(&self.0), faults)
     }
 }
 

@@ -32,14 +32,15 @@ use netsplit::{NodeId, Span, Time};
 use super::prelude::*;
 use crate::history::kv_calls::{KeyCalls, by_key};
 
-pub(crate) struct LastWriteWins<P: Protocol> {
-    pub(crate) view: View<P>,
+pub(crate) struct LastWriteWins {
+    pub(crate) view: AnyView<KvCall>,
     pub(crate) settles: Span,
 }
 
-impl<P: Protocol> Checker<P> for LastWriteWins<P> {
-    fn profile(&self) -> CheckerProfile<P> {
-        let observations = CheckedOperations::Store(self.view, |call| call.observed().is_some());
+impl Checker for LastWriteWins {
+    fn profile(&self) -> CheckerProfile {
+        let observations =
+            CheckedOperations::Store(self.view.clone(), |call| call.observed().is_some());
         let properties = &[
             NeedsRevisions,
             NeedsServers,
@@ -55,8 +56,8 @@ impl<P: Protocol> Checker<P> for LastWriteWins<P> {
         drift.lengthen([&mut self.settles]);
     }
 
-    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> Findings {
-        let calls = histories.calls(self.view);
+    fn check(&self, histories: &mut CheckerHistories<'_>, faults: &FaultLog) -> Findings {
+        let calls = histories.calls(&self.view);
         match check(calls, faults, self.settles) {
             findings if findings.holds() => {
                 check(before_overwrite(calls, faults), faults, self.settles)
@@ -65,10 +66,10 @@ impl<P: Protocol> Checker<P> for LastWriteWins<P> {
         }
     }
 
-    fn judged(&self, histories: &mut CheckerHistories<'_, P>, run: FinishedRun<'_>) -> Judged {
+    fn judged(&self, histories: &mut CheckerHistories<'_>, run: FinishedRun<'_>) -> Judged {
         let (faults, settles) = (run.faults, self.settles);
         let are_judged = for_final_reads(
-            histories.calls(self.view),
+            histories.calls(&self.view),
             faults,
             settles,
             |read, calls| {

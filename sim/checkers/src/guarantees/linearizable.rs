@@ -3,15 +3,15 @@
 use super::prelude::*;
 use crate::linearizable::check;
 
-pub(super) struct Linearizable<P: Protocol>(pub(super) View<P>);
+pub(super) struct Linearizable(pub(super) AnyView<KvCall>);
 
-impl<P: Protocol> Checker<P> for Linearizable<P> {
-    fn profile(&self) -> CheckerProfile<P> {
+impl Checker for Linearizable {
+    fn profile(&self) -> CheckerProfile {
         let properties = &[IsLinearizability, NeedsUnansweredWrites, ComparesValues];
-        CheckerProfile::of_responses(self.0, properties)
+        CheckerProfile::of_responses(&self.0, properties)
     }
 
-    fn check(&self, histories: &mut CheckerHistories<'_, P>, _: &FaultLog) -> Findings {
-        check(histories.calls(self.0), BUDGET)
+    fn check(&self, histories: &mut CheckerHistories<'_>, _: &FaultLog) -> Findings {
+        check(histories.calls(&self.0), BUDGET)
     }
 }

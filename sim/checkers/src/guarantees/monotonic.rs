@@ -16,15 +16,15 @@ use netsplit::{NodeId, SortedMap};
 use super::prelude::*;
 use crate::history::kv_calls::by_key;
 
-pub(super) struct Monotonic<P: Protocol>(pub(super) View<P>);
+pub(super) struct Monotonic(pub(super) AnyView<KvCall>);
 
-impl<P: Protocol> Checker<P> for Monotonic<P> {
-    fn profile(&self) -> CheckerProfile<P> {
-        CheckerProfile::of_responses(self.0, &[NeedsRevisions, NeedsServers, ComparesValues])
+impl Checker for Monotonic {
+    fn profile(&self) -> CheckerProfile {
+        CheckerProfile::of_responses(&self.0, &[NeedsRevisions, NeedsServers, ComparesValues])
     }
 
-    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> Findings {
-        check(histories.calls(self.0), faults)
+    fn check(&self, histories: &mut CheckerHistories<'_>, faults: &FaultLog) -> Findings {
+        check(histories.calls(&self.0), faults)
     }
 }
 
@@ -129,7 +129,9 @@ fn violation(server: NodeId, before: &Call, call: &Call) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::test_util::{delete, evidence, get, no_faults, put, with_clock_skew, with_crash};
+    use crate::test_util::{
+        delete, evidence, get, no_faults, put, scaled, with_clock_skew, with_crash,
+    };
 
     #[track_caller]
     fn assert_violated(calls: &[Call], of: &str) {
@@ -267,7 +269,7 @@ mod tests {
 
     #[test]
     fn long_histories_are_checked_fast() {
-        let calls: Vec<Call> = (0..100_000)
+        let calls: Vec<Call> = (0..scaled(100_000))
             .map(|n| put(1, (10 * n, 10 * n + 25), n, n + 1))
             .collect();
         assert_holds(&calls);

@@ -22,47 +22,47 @@
 //! lost may be admitted later, and a fault of its client may duplicate or delay a request. Either counts as a fault for its key.
 
 use netsplit::kv::Key;
-use netsplit::{LimitCall, LimitView, NodeId, OpId, SortedMap, Span, Time};
+use netsplit::{LimitCall, NodeId, OpId, SortedMap, Span, Time};
 
 use super::prelude::*;
 use super::rate_limit::ONE;
 
 /// A request under a limit.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct LimitedRequest {
+pub(crate) struct LimitedRequest {
     /// The client.
-    pub client: NodeId,
+    pub(crate) client: NodeId,
     /// The operation of the history.
-    pub op: OpId,
+    pub(crate) op: OpId,
     /// The key whose rate is limited.
-    pub key: Key,
+    pub(crate) key: Key,
     /// When it was invoked, in world time.
-    pub invoked_at: Time,
+    pub(crate) invoked_at: Time,
     /// When it returned, in world time, and whether it was admitted; none if its response was lost.
-    pub returned: Option<(Time, bool)>,
+    pub(crate) returned: Option<(Time, bool)>,
 }
 
 /// A limit up to which servers admit every request.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Limit {
+pub(crate) struct Limit {
     /// Requests per second.
-    pub rate: u64,
+    pub(crate) rate: u64,
     /// Requests above the rate that a single server admits at once.
-    pub burst: u64,
+    pub(crate) burst: u64,
     /// The longest time for which an admission can count in full.
-    pub lag: Span,
+    pub(crate) lag: Span,
     /// The shortest time after which a client sends a request again; zero if it never does.
-    pub resend: Span,
+    pub(crate) resend: Span,
     /// The time after the start of the run in which nothing is checked, since servers are not connected.
-    pub startup: Span,
+    pub(crate) startup: Span,
     /// The time after a fault in which nothing is checked.
-    pub recovery: Span,
+    pub(crate) recovery: Span,
 }
 
-impl<P: Protocol> Checker<P> for Bounded<LimitView<P>, Limit> {
-    fn profile(&self) -> CheckerProfile<P> {
+impl Checker for Bounded<AnyView<LimitCall>, Limit> {
+    fn profile(&self) -> CheckerProfile {
         let time = self.bounds.startup.max(self.bounds.recovery) + self.bounds.lag;
-        CheckerProfile::of_answers(self.view, |call| call.admitted, &[]).after(time)
+        CheckerProfile::new(CheckedOperations::Admissions(self.view.clone()), &[]).after(time)
     }
 
     fn allow_drift(&mut self, drift: &dyn Drift) {
@@ -71,44 +71,39 @@ impl<P: Protocol> Checker<P> for Bounded<LimitView<P>, Limit> {
         it.resend = drift.on_fastest(it.resend);
     }
 
-    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> Findings {
-        let requests = histories.history.limited_requests(self.view);
+    fn check(&self, histories: &mut CheckerHistories<'_>, faults: &FaultLog) -> Findings {
+        let requests = limited_requests(histories.history, &self.view);
         check(&requests, faults, self.bounds)
     }
 
-    fn judged(&self, histories: &mut CheckerHistories<'_, P>, run: FinishedRun<'_>) -> Judged {
+    fn judged(&self, histories: &mut CheckerHistories<'_>, run: FinishedRun<'_>) -> Judged {
         judged(
-            &histories.history.limited_requests(self.view),
+            &limited_requests(histories.history, &self.view),
             run,
             self.bounds,
         )
     }
 }
 
-impl<P: Protocol> History<P> {
-    /// The requests under a limit, admitted or refused, and those whose response was lost.
-    pub fn limited_requests(&self, view: LimitView<P>) -> Vec<LimitedRequest> {
-        limited_requests(self.headers(), &|op| self.view(op, view))
-    }
-}
-
-fn limited_requests(operations: Headers<'_>, view: Viewed<'_, LimitCall>) -> Vec<LimitedRequest> {
-    let limited = |operation: Header| {
-        let (op, returned) = (operation.op, operation.returned());
-        let call = view(op)?;
-        Some(LimitedRequest {
-            client: operation.client,
-            op,
-            key: call.key,
-            invoked_at: operation.invoked.at,
-            returned: returned.map(|moment| (moment.at, call.admitted)),
-        })
+/// The requests under a limit, admitted or refused, and those whose response was lost.
+fn limited_requests(history: AnyHistory<'_>, view: &AnyView<LimitCall>) -> Vec<LimitedRequest> {
+    let limited = |(operation, call): (Header, LimitCall)| LimitedRequest {
+        client: operation.client,
+        op: operation.op,
+        key: call.key,
+        invoked_at: operation.invoked.at,
+        returned: operation
+            .returned()
+            .map(|moment| (moment.at, call.admitted)),
     };
-    without_failed(operations).filter_map(limited).collect()
+    history
+        .viewed(view, Header::may_have_effect)
+        .map(limited)
+        .collect()
 }
 
 /// Checks a history.
-pub fn check(requests: &[LimitedRequest], faults: &FaultLog, limit: Limit) -> Findings {
+pub(crate) fn check(requests: &[LimitedRequest], faults: &FaultLog, limit: Limit) -> Findings {
     let keys = by_key(requests);
     let violations = keys
         .values()
@@ -491,5 +486,23 @@ mod tests {
                 "{sent} {ends}"
             );
         }
+    }
+
+    #[test]
+    fn longest_times_grow_with_drift_and_the_shortest_shrinks() {
+        let span = Span::secs(3);
+        let view = AnyView::<LimitCall>::new(|(): &(), _: Option<&()>| None);
+        let bounds = Limit {
+            rate: 1,
+            burst: 1,
+            lag: span,
+            resend: span,
+            startup: span,
+            recovery: span,
+        };
+        let mut limiter = Bounded { view, bounds };
+        limiter.allow_drift(&crate::test_util::Ppm(500_000));
+        assert_eq!(limiter.profile().fault_free_time, Span::secs(12));
+        assert_eq!(limiter.bounds.resend, Span::secs(2));
     }
 }

@@ -9,20 +9,20 @@ use netsplit::kv::{Key, Request, Value};
 
 use super::prelude::*;
 
-pub(super) struct NoPhantomReads<P: Protocol>(pub(super) View<P>);
+pub(super) struct NoPhantomReads(pub(super) AnyView<KvCall>);
 
-impl<P: Protocol> Checker<P> for NoPhantomReads<P> {
-    fn profile(&self) -> CheckerProfile<P> {
-        CheckerProfile::of_reads(self.0, &[NeedsUnansweredWrites, ComparesValues])
+impl Checker for NoPhantomReads {
+    fn profile(&self) -> CheckerProfile {
+        CheckerProfile::of_reads(&self.0, &[NeedsUnansweredWrites, ComparesValues])
     }
 
-    fn check(&self, histories: &mut CheckerHistories<'_, P>, _: &FaultLog) -> Findings {
-        check(histories.calls(self.0))
+    fn check(&self, histories: &mut CheckerHistories<'_>, _: &FaultLog) -> Findings {
+        check(histories.calls(&self.0))
     }
 
     /// A read that finds nothing cannot be a phantom.
-    fn judged(&self, histories: &mut CheckerHistories<'_, P>, _: FinishedRun<'_>) -> Judged {
-        let calls = histories.calls(self.0).iter();
+    fn judged(&self, histories: &mut CheckerHistories<'_>, _: FinishedRun<'_>) -> Judged {
+        let calls = histories.calls(&self.0).iter();
         let reads = calls.filter(|call| call.read_revision().is_some());
         Judged::some(reads.map(|read| read.read_value().is_some()))
     }

@@ -23,7 +23,7 @@ use std::borrow::Cow;
 use std::fmt;
 use std::sync::Arc;
 
-use netsplit::{NodeId, OpId, PresenceCall, PresenceView, SortedMap, Span, Time};
+use netsplit::{NodeId, OpId, PresenceCall, SortedMap, Span, Time};
 
 use super::prelude::*;
 
@@ -32,19 +32,19 @@ type List = [(NodeId, NodeId)];
 
 /// Response of a server with the client's connection, and the list of all connections if the client asked for it.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct PresenceResponse {
+pub(crate) struct PresenceResponse {
     /// The client that received it.
-    pub client: NodeId,
+    pub(crate) client: NodeId,
     /// The operation of the history.
-    pub op: OpId,
+    pub(crate) op: OpId,
     /// The server to which the client is connected.
-    pub server: NodeId,
+    pub(crate) server: NodeId,
     /// The connected clients, each with its server.
-    pub listed: Option<Arc<[(NodeId, NodeId)]>>,
+    pub(crate) listed: Option<Arc<[(NodeId, NodeId)]>>,
     /// Time of invocation.
-    pub invoked: Moment,
+    pub(crate) invoked: Moment,
     /// Time of the response.
-    pub returned: Moment,
+    pub(crate) returned: Moment,
 }
 
 /// As in `the request of c2 at 3.000000s (#42)`.
@@ -57,19 +57,19 @@ impl fmt::Display for PresenceResponse {
 
 /// The time after which the list reflects a change.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Bounds {
+pub(crate) struct Bounds {
     /// The time after which a connected client is listed.
-    pub lag: Span,
+    pub(crate) lag: Span,
     /// The time after which a crashed client is removed.
-    pub gone: Span,
+    pub(crate) gone: Span,
     /// The time after a fault in which nothing is checked.
-    pub recovery: Span,
+    pub(crate) recovery: Span,
 }
 
-impl<P: Protocol> Checker<P> for Bounded<PresenceView<P>, Bounds> {
-    fn profile(&self) -> CheckerProfile<P> {
+impl Checker for Bounded<AnyView<PresenceCall>, Bounds> {
+    fn profile(&self) -> CheckerProfile {
         let time = self.bounds.recovery + self.bounds.lag.max(self.bounds.gone);
-        CheckerProfile::of_answers(self.view, is_list, &[NeedsDeadClient]).after(time)
+        CheckerProfile::of_answers(&self.view, is_list, &[NeedsDeadClient]).after(time)
     }
 
     fn allow_drift(&mut self, drift: &dyn Drift) {
@@ -77,41 +77,36 @@ impl<P: Protocol> Checker<P> for Bounded<PresenceView<P>, Bounds> {
         drift.lengthen([&mut it.lag, &mut it.gone, &mut it.recovery]);
     }
 
-    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> Findings {
-        let responses = histories.history.presence_responses(self.view);
+    fn check(&self, histories: &mut CheckerHistories<'_>, faults: &FaultLog) -> Findings {
+        let responses = presence_responses(histories.history, &self.view);
         check(&responses, faults, self.bounds)
     }
 
-    fn judged(&self, histories: &mut CheckerHistories<'_, P>, run: FinishedRun<'_>) -> Judged {
-        let responses = histories.history.presence_responses(self.view);
+    fn judged(&self, histories: &mut CheckerHistories<'_>, run: FinishedRun<'_>) -> Judged {
+        let responses = presence_responses(histories.history, &self.view);
         PresenceChecker::new(&responses, run.faults, self.bounds).judged(run)
     }
 }
 
-impl<P: Protocol> History<P> {
-    /// The responses that name the connection of a client.
-    pub fn presence_responses(&self, view: PresenceView<P>) -> Vec<PresenceResponse> {
-        presence_responses(self.headers(), &|op| self.view(op, view))
-    }
-}
-
+/// The responses that name the connection of a client.
 fn presence_responses(
-    operations: Headers<'_>,
-    view: Viewed<'_, PresenceCall>,
+    history: AnyHistory<'_>,
+    view: &AnyView<PresenceCall>,
 ) -> Vec<PresenceResponse> {
-    let response = |operation: Header| {
-        let (op, returned) = (operation.op, operation.returned()?);
-        let call = view(op)?;
+    let response = |(operation, call): (Header, PresenceCall)| {
         Some(PresenceResponse {
             client: operation.client,
-            op,
+            op: operation.op,
             server: call.at,
             listed: call.shown,
             invoked: operation.invoked,
-            returned,
+            returned: operation.returned()?,
         })
     };
-    operations.filter_map(response).collect()
+    history
+        .viewed(view, Header::is_answered)
+        .filter_map(response)
+        .collect()
 }
 
 fn is_list(call: PresenceCall) -> bool {

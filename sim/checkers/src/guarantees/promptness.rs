@@ -48,9 +48,9 @@ impl Bounds {
     }
 }
 
-impl<P: Protocol> Checker<P> for Bounded<Requests<P>, Bounds> {
-    fn profile(&self) -> CheckerProfile<P> {
-        let times = CheckedOperations::ResponseTimes(self.view.view);
+impl Checker for Bounded<Requests, Bounds> {
+    fn profile(&self) -> CheckerProfile {
+        let times = CheckedOperations::ResponseTimes(self.view.checked.clone());
         CheckerProfile::new(times, &[]).after(self.bounds.recovery)
     }
 
@@ -58,7 +58,7 @@ impl<P: Protocol> Checker<P> for Bounded<Requests<P>, Bounds> {
         drift.lengthen([&mut self.bounds.recovery]);
     }
 
-    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> Findings {
+    fn check(&self, histories: &mut CheckerHistories<'_>, faults: &FaultLog) -> Findings {
         let (Some(within), recovery) = (self.bounds.within(faults), self.bounds.recovery) else {
             return Findings::default();
         };
@@ -67,7 +67,7 @@ impl<P: Protocol> Checker<P> for Bounded<Requests<P>, Bounds> {
         check(&requests, &by_operators, faults, within, recovery)
     }
 
-    fn judged(&self, histories: &mut CheckerHistories<'_, P>, run: FinishedRun<'_>) -> Judged {
+    fn judged(&self, histories: &mut CheckerHistories<'_>, run: FinishedRun<'_>) -> Judged {
         let (requests, recovery) = (self.view.checked(histories.history), self.bounds.recovery);
         let Some(within) = self.bounds.within(run.faults) else {
             return Judged::count(requests.iter().map(|_| false), || Requirement::NoQueues);
@@ -83,7 +83,7 @@ impl<P: Protocol> Checker<P> for Bounded<Requests<P>, Bounds> {
 }
 
 /// Checks the operations that neither a fault nor an operator has disturbed.
-pub(crate) fn check(
+fn check(
     requests: &[ServedRequest],
     by_operators: &[ServedRequest],
     faults: &FaultLog,

@@ -22,57 +22,57 @@
 
 use netsplit::kv::Key;
 use netsplit::plural::counted;
-use netsplit::{LimitCall, LimitView, OpId, SortedMap, Span, Time};
+use netsplit::{LimitCall, OpId, SortedMap, Span, Time};
 
 use super::prelude::*;
 
 /// A request that the limiter admitted.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct AdmittedRequest {
+pub(crate) struct AdmittedRequest {
     /// The operation of the history.
-    pub op: OpId,
+    pub(crate) op: OpId,
     /// The key whose rate is limited.
-    pub key: Key,
+    pub(crate) key: Key,
     /// Time of invocation, in world time.
-    pub invoked_at: Time,
+    pub(crate) invoked_at: Time,
     /// Time of the response, in world time.
-    pub returned_at: Time,
+    pub(crate) returned_at: Time,
 }
 
 /// A limit that servers enforce together.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct RateLimit {
+pub(crate) struct RateLimit {
     /// Requests per second.
-    pub rate: u64,
+    pub(crate) rate: u64,
     /// Requests above the rate that a single server admits at once.
-    pub burst: u64,
+    pub(crate) burst: u64,
     /// The longest time after which a server has counted the admissions of another.
-    pub lag: Span,
+    pub(crate) lag: Span,
     /// The time after a fault in which nothing is checked.
-    pub recovery: Span,
+    pub(crate) recovery: Span,
 }
 
 /// One request in the unit of levels: what drains in a nanosecond at a rate of one per second.
 pub(super) const ONE: u128 = 1_000_000_000;
 
-impl<P: Protocol> Checker<P> for Bounded<LimitView<P>, RateLimit> {
-    fn profile(&self) -> CheckerProfile<P> {
+impl Checker for Bounded<AnyView<LimitCall>, RateLimit> {
+    fn profile(&self) -> CheckerProfile {
         let time = self.bounds.recovery + self.bounds.lag;
-        CheckerProfile::of_answers(self.view, |call| call.admitted, &[]).after(time)
+        CheckerProfile::new(CheckedOperations::Admissions(self.view.clone()), &[]).after(time)
     }
 
     fn allow_drift(&mut self, drift: &dyn Drift) {
         drift.lengthen([&mut self.bounds.lag, &mut self.bounds.recovery]);
     }
 
-    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> Findings {
-        let requests = histories.history.admitted_requests(self.view);
+    fn check(&self, histories: &mut CheckerHistories<'_>, faults: &FaultLog) -> Findings {
+        let requests = admitted_requests(histories.history, &self.view);
         check(&requests, faults, self.bounds)
     }
 
-    fn judged(&self, histories: &mut CheckerHistories<'_, P>, run: FinishedRun<'_>) -> Judged {
+    fn judged(&self, histories: &mut CheckerHistories<'_>, run: FinishedRun<'_>) -> Judged {
         let RateLimit { lag, recovery, .. } = self.bounds;
-        let mut requests = histories.history.admitted_requests(self.view);
+        let mut requests = admitted_requests(histories.history, &self.view);
         // The few requests of the recovery phase cannot exceed a limit.
         requests.retain(|it| it.invoked_at < run.phase_end);
         let fault_free = FaultFree::new(run.faults, recovery);
@@ -81,25 +81,20 @@ impl<P: Protocol> Checker<P> for Bounded<LimitView<P>, RateLimit> {
     }
 }
 
-impl<P: Protocol> History<P> {
-    /// The requests that a rate limiter admitted, without those whose response was lost.
-    pub fn admitted_requests(&self, view: LimitView<P>) -> Vec<AdmittedRequest> {
-        admitted_requests(self.headers(), &|op| self.view(op, view))
-    }
-}
-
-fn admitted_requests(operations: Headers<'_>, view: Viewed<'_, LimitCall>) -> Vec<AdmittedRequest> {
-    let admitted = |operation: Header| {
-        let (op, returned) = (operation.op, operation.returned());
-        let call = view(op).filter(|call| call.admitted)?;
+/// The requests that a rate limiter admitted, without those whose response was lost.
+fn admitted_requests(history: AnyHistory<'_>, view: &AnyView<LimitCall>) -> Vec<AdmittedRequest> {
+    let admitted = |(operation, call): (Header, LimitCall)| {
         Some(AdmittedRequest {
-            op,
+            op: operation.op,
             key: call.key,
             invoked_at: operation.invoked.at,
-            returned_at: returned?.at,
+            returned_at: operation.returned().filter(|_| call.admitted)?.at,
         })
     };
-    without_failed(operations).filter_map(admitted).collect()
+    history
+        .viewed(view, Header::is_answered)
+        .filter_map(admitted)
+        .collect()
 }
 
 /// Checks a history.

@@ -26,13 +26,13 @@ use crate::history::kv_calls::{KeyCalls, by_key};
 
 /// The time after which a read returns a write.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Bounds {
+pub(crate) struct Bounds {
     /// The replication delay between servers that are directly connected.
-    pub direct: Span,
+    pub(crate) direct: Span,
     /// The replication delay between servers that are connected through others only.
-    pub through: Span,
+    pub(crate) through: Span,
     /// The time before a write in which there must have been no fault.
-    pub recovery: Span,
+    pub(crate) recovery: Span,
 }
 
 /// The most overdue writes of one server that a read is checked against, the latest first. A delete or an expiry that excuses so
@@ -42,8 +42,8 @@ const MAX_EXCUSED: usize = 16;
 /// The most writes among which the count of judged reads looks for one that is due, the latest first.
 const MAX_TRIED: usize = 3;
 
-impl<P: Protocol> Checker<P> for Bounded<View<P>, Bounds> {
-    fn profile(&self) -> CheckerProfile<P> {
+impl Checker for Bounded<AnyView<KvCall>, Bounds> {
+    fn profile(&self) -> CheckerProfile {
         let properties = &[
             NeedsRevisions,
             NeedsServers,
@@ -51,7 +51,7 @@ impl<P: Protocol> Checker<P> for Bounded<View<P>, Bounds> {
             AllowsStaleReads,
         ];
         let time = self.bounds.recovery + self.bounds.direct;
-        CheckerProfile::of_responses(self.view, properties).after(time)
+        CheckerProfile::of_responses(&self.view, properties).after(time)
     }
 
     fn allow_drift(&mut self, drift: &dyn Drift) {
@@ -59,12 +59,12 @@ impl<P: Protocol> Checker<P> for Bounded<View<P>, Bounds> {
         drift.lengthen([&mut it.direct, &mut it.through, &mut it.recovery]);
     }
 
-    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> Findings {
-        check(histories.calls(self.view), faults, self.bounds)
+    fn check(&self, histories: &mut CheckerHistories<'_>, faults: &FaultLog) -> Findings {
+        check(histories.calls(&self.view), faults, self.bounds)
     }
 
-    fn judged(&self, histories: &mut CheckerHistories<'_, P>, run: FinishedRun<'_>) -> Judged {
-        judged(histories.calls(self.view), run, self.bounds)
+    fn judged(&self, histories: &mut CheckerHistories<'_>, run: FinishedRun<'_>) -> Judged {
+        judged(histories.calls(&self.view), run, self.bounds)
     }
 }
 

@@ -37,7 +37,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use netsplit::kv::{Key, Value};
-use netsplit::{NodeId, OpId, RegistryCall, RegistryView, SortedMap, SortedSet, Span, Time};
+use netsplit::{NodeId, OpId, RegistryCall, SortedMap, SortedSet, Span, Time};
 
 use self::index::{Index, Read, Update, incarnation};
 use super::prelude::*;
@@ -106,7 +106,7 @@ impl fmt::Display for RegistryRead {
 
 /// The time after which a read reflects a change.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Bounds {
+pub(super) struct Bounds {
     /// The time after which an acknowledged update is returned.
     pub lag: Span,
     /// The time after which the registrations of a crashed client are removed.
@@ -115,8 +115,8 @@ pub struct Bounds {
     pub recovery: Span,
 }
 
-impl<P: Protocol> Checker<P> for Bounded<RegistryView<P>, Bounds> {
-    fn profile(&self) -> CheckerProfile<P> {
+impl Checker for Bounded<AnyView<RegistryCall>, Bounds> {
+    fn profile(&self) -> CheckerProfile {
         let properties = &[
             NeedsUnansweredWrites,
             NeedsDeadClient,
@@ -124,7 +124,7 @@ impl<P: Protocol> Checker<P> for Bounded<RegistryView<P>, Bounds> {
             AllowsStaleReads,
         ];
         let time = self.bounds.recovery + self.bounds.lag.max(self.bounds.gone);
-        CheckerProfile::new(CheckedOperations::Registry(self.view), properties).after(time)
+        CheckerProfile::new(CheckedOperations::Registry(self.view.clone()), properties).after(time)
     }
 
     fn allow_drift(&mut self, drift: &dyn Drift) {
@@ -132,78 +132,73 @@ impl<P: Protocol> Checker<P> for Bounded<RegistryView<P>, Bounds> {
         drift.lengthen([&mut it.lag, &mut it.gone, &mut it.recovery]);
     }
 
-    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> Findings {
-        let history = histories.history.registry_history(self.view);
+    fn check(&self, histories: &mut CheckerHistories<'_>, faults: &FaultLog) -> Findings {
+        let history = histories.history.registry_history(&self.view);
         check(&history, faults, self.bounds)
     }
 
-    fn judged(&self, histories: &mut CheckerHistories<'_, P>, run: FinishedRun<'_>) -> Judged {
+    fn judged(&self, histories: &mut CheckerHistories<'_>, run: FinishedRun<'_>) -> Judged {
         judged::count(
-            &histories.history.registry_history(self.view),
+            &histories.history.registry_history(&self.view),
             run,
             self.bounds,
         )
     }
 }
 
-impl<P: Protocol> History<P> {
-    /// The operations on a service registry. Failed updates are part of it, since clients retry them.
-    pub fn registry_history(&self, view: RegistryView<P>) -> RegistryHistory {
-        registry_history(self.headers(), &|op| self.view(op, view))
-    }
-}
-
 /// Number of lists of a key among which a read looks for an equal one to share. Each server may be at another one.
 const RECENT_LISTS: usize = 4;
 
-fn registry_history(operations: Headers<'_>, view: Viewed<'_, RegistryCall>) -> RegistryHistory {
-    let mut history = RegistryHistory::default();
-    // Most reads of a key return a recent list again, even by other clients.
-    let mut recent: SortedMap<Key, [Arc<[_]>; RECENT_LISTS]> = SortedMap::new();
-    for operation in operations {
-        let (client, invoked) = (operation.client, operation.invoked);
-        let (op, returned) = (operation.op, operation.returned());
-        let update = |key, value| RegistryUpdate {
-            client,
-            op,
-            key,
-            value,
-            invoked,
-            acknowledged: returned,
-        };
-        match view(op) {
-            Some(RegistryCall::Publishes { key, value }) => {
-                history.updates.push(update(key, Some(value)));
-            }
-            Some(RegistryCall::Withdraws { key }) => history.updates.push(update(key, None)),
-            Some(RegistryCall::Sees { key, shown }) => {
-                let Some((found, returned)) = shown.zip(returned) else {
-                    continue;
-                };
-                let known = recent.entry(key).or_default();
-                let same = known.iter().position(|list| **list == *found);
-                known[..=same.unwrap_or(RECENT_LISTS - 1)].rotate_right(1);
-                if same.is_none() {
-                    known[0] = found.into();
+impl AnyHistory<'_> {
+    /// The operations on a service registry. Failed updates are part of it, since clients retry them.
+    pub fn registry_history(self, view: &AnyView<RegistryCall>) -> RegistryHistory {
+        let mut history = RegistryHistory::default();
+        // Most reads of a key return a recent list again, even by other clients.
+        let mut recent: SortedMap<Key, [Arc<[_]>; RECENT_LISTS]> = SortedMap::new();
+        for (operation, call) in self.viewed(view, |_| true) {
+            let (client, invoked) = (operation.client, operation.invoked);
+            let (op, returned) = (operation.op, operation.returned());
+            let update = |key, value| RegistryUpdate {
+                client,
+                op,
+                key,
+                value,
+                invoked,
+                acknowledged: returned,
+            };
+            match call {
+                RegistryCall::Publishes { key, value } => {
+                    history.updates.push(update(key, Some(value)));
                 }
-                history.reads.push(RegistryRead {
-                    client,
-                    op,
-                    key,
-                    found: Arc::clone(&known[0]),
-                    invoked,
-                    returned,
-                });
+                RegistryCall::Withdraws { key } => history.updates.push(update(key, None)),
+                RegistryCall::Sees { key, shown } => {
+                    let Some((found, returned)) = shown.zip(returned) else {
+                        continue;
+                    };
+                    let known = recent.entry(key).or_default();
+                    let same = known.iter().position(|list| **list == *found);
+                    known[..=same.unwrap_or(RECENT_LISTS - 1)].rotate_right(1);
+                    if same.is_none() {
+                        known[0] = found.into();
+                    }
+                    history.reads.push(RegistryRead {
+                        client,
+                        op,
+                        key,
+                        found: Arc::clone(&known[0]),
+                        invoked,
+                        returned,
+                    });
+                }
             }
-            None => {}
         }
+        history
     }
-    history
 }
 
 /// Checks a history. In O((c + s) log n) for n operations, where s is the number of values that all reads return, and c
 /// the number of clients with an update under the key, summed over the reads.
-pub fn check(history: &RegistryHistory, faults: &FaultLog, bounds: Bounds) -> Findings {
+fn check(history: &RegistryHistory, faults: &FaultLog, bounds: Bounds) -> Findings {
     let checker = RegistryChecker::new(history, faults, bounds);
     Findings::from_rules([
         checker.phantom_values(),

@@ -23,19 +23,19 @@ const MAX_USES: usize = 64;
 
 /// The times after which a session is known to all servers.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Bounds {
+pub(crate) struct Bounds {
     /// The replication delay between servers that are connected.
-    pub lag: Span,
+    pub(crate) lag: Span,
     /// The time from the start of the run until all servers are connected.
-    pub startup: Span,
+    pub(crate) startup: Span,
     /// The time after a fault until they are connected again.
-    pub recovery: Span,
+    pub(crate) recovery: Span,
 }
 
-impl<P: Protocol> Checker<P> for Bounded<View<P>, Bounds> {
-    fn profile(&self) -> CheckerProfile<P> {
+impl Checker for Bounded<AnyView<KvCall>, Bounds> {
+    fn profile(&self) -> CheckerProfile {
         let time = self.bounds.startup.max(self.bounds.recovery) + self.bounds.lag;
-        CheckerProfile::of_responses(self.view, &[NeedsServers]).after(time)
+        CheckerProfile::of_responses(&self.view, &[NeedsServers]).after(time)
     }
 
     fn allow_drift(&mut self, drift: &dyn Drift) {
@@ -43,12 +43,12 @@ impl<P: Protocol> Checker<P> for Bounded<View<P>, Bounds> {
         drift.lengthen([&mut it.lag, &mut it.startup, &mut it.recovery]);
     }
 
-    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> Findings {
-        check(histories.calls(self.view), faults, self.bounds)
+    fn check(&self, histories: &mut CheckerHistories<'_>, faults: &FaultLog) -> Findings {
+        check(histories.calls(&self.view), faults, self.bounds)
     }
 
-    fn judged(&self, histories: &mut CheckerHistories<'_, P>, run: FinishedRun<'_>) -> Judged {
-        judged(histories.calls(self.view), run, self.bounds)
+    fn judged(&self, histories: &mut CheckerHistories<'_>, run: FinishedRun<'_>) -> Judged {
+        judged(histories.calls(&self.view), run, self.bounds)
     }
 }
 

@@ -30,24 +30,24 @@ use rustc_hash::FxBuildHasher;
 use super::prelude::*;
 use crate::history::kv_calls::by_key;
 
-pub(crate) struct SessionOrder<P: Protocol> {
-    pub(crate) view: View<P>,
-    pub(crate) strong: View<P>,
+pub(crate) struct SessionOrder {
+    pub(crate) view: AnyView<KvCall>,
+    pub(crate) strong: AnyView<KvCall>,
 }
 
-impl<P: Protocol> Checker<P> for SessionOrder<P> {
-    fn profile(&self) -> CheckerProfile<P> {
+impl Checker for SessionOrder {
+    fn profile(&self) -> CheckerProfile {
         let properties = &[
             NeedsRevisions,
             NeedsUnansweredWrites,
             ComparesValues,
             AllowsStaleReads,
         ];
-        CheckerProfile::of_responses(self.view, properties)
+        CheckerProfile::of_responses(&self.view, properties)
     }
 
-    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> Findings {
-        let (calls, linearizable) = histories.both(self.view, self.strong);
+    fn check(&self, histories: &mut CheckerHistories<'_>, faults: &FaultLog) -> Findings {
+        let (calls, linearizable) = histories.both(&self.view, &self.strong);
         check(calls, linearizable, faults)
     }
 }

@@ -19,20 +19,23 @@ use super::prelude::*;
 /// The resolution of the stores' clocks.
 pub(super) const TICK: Span = Span::millis(1);
 
-pub(super) struct Expires<P: Protocol>(pub(super) View<P>);
+pub(super) struct Expires(pub(super) AnyView<KvCall>);
 
-impl<P: Protocol> Checker<P> for Expires<P> {
-    fn profile(&self) -> CheckerProfile<P> {
+impl Checker for Expires {
+    fn profile(&self) -> CheckerProfile {
         let expires = |call: &Call| call.life.is_some() && call.written_revision().is_some();
-        CheckerProfile::new(CheckedOperations::Store(self.0, expires), &[ComparesValues])
+        CheckerProfile::new(
+            CheckedOperations::Store(self.0.clone(), expires),
+            &[IsExpiry, ComparesValues],
+        )
     }
 
-    fn check(&self, histories: &mut CheckerHistories<'_, P>, faults: &FaultLog) -> Findings {
-        check(histories.calls(self.0), faults)
+    fn check(&self, histories: &mut CheckerHistories<'_>, faults: &FaultLog) -> Findings {
+        check(histories.calls(&self.0), faults)
     }
 
-    fn judged(&self, histories: &mut CheckerHistories<'_, P>, _: FinishedRun<'_>) -> Judged {
-        Judged::all(reads_after_expiry(histories.calls(self.0)))
+    fn judged(&self, histories: &mut CheckerHistories<'_>, _: FinishedRun<'_>) -> Judged {
+        Judged::all(reads_after_expiry(histories.calls(&self.0)))
     }
 }
 

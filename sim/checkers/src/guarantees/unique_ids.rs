@@ -6,7 +6,7 @@
 
 use std::fmt;
 
-use netsplit::{GeneratedId, IdView, NodeId, OpId, SortedMap};
+use netsplit::{GeneratedId, NodeId, OpId, SortedMap};
 
 use super::prelude::*;
 use crate::unique_ids::duplicates;
@@ -38,37 +38,33 @@ impl fmt::Display for IssuedId {
     }
 }
 
-pub(super) struct UniqueIds<P: Protocol>(pub(super) IdView<P>);
+pub(super) struct UniqueIds(pub(super) AnyView<GeneratedId>);
 
-impl<P: Protocol> Checker<P> for UniqueIds<P> {
-    fn profile(&self) -> CheckerProfile<P> {
-        CheckerProfile::of_answers(self.0, |_| true, &[])
+impl Checker for UniqueIds {
+    fn profile(&self) -> CheckerProfile {
+        CheckerProfile::of_answers(&self.0, |_| true, &[])
     }
 
-    fn check(&self, histories: &mut CheckerHistories<'_, P>, _: &FaultLog) -> Findings {
-        check(&histories.history.issued_ids(self.0))
-    }
-}
-
-impl<P: Protocol> History<P> {
-    /// The ids that clients received.
-    fn issued_ids(&self, view: IdView<P>) -> Vec<IssuedId> {
-        issued_ids(self.headers(), &|op| self.view(op, view))
+    fn check(&self, histories: &mut CheckerHistories<'_>, _: &FaultLog) -> Findings {
+        check(&issued_ids(histories.history, &self.0))
     }
 }
 
-fn issued_ids(operations: Headers<'_>, view: Viewed<'_, GeneratedId>) -> Vec<IssuedId> {
-    let issued = |operation: Header| {
-        let (op, returned) = (operation.op, operation.returned()?);
+/// The ids that clients received.
+fn issued_ids(history: AnyHistory<'_>, view: &AnyView<GeneratedId>) -> Vec<IssuedId> {
+    let issued = |(operation, generated): (Header, GeneratedId)| {
         Some(IssuedId {
             client: operation.client,
-            op,
-            generated: view(op)?,
+            op: operation.op,
+            generated,
             invoked: operation.invoked,
-            returned,
+            returned: operation.returned()?,
         })
     };
-    operations.filter_map(issued).collect()
+    history
+        .viewed(view, Header::is_answered)
+        .filter_map(issued)
+        .collect()
 }
 
 /// Checks a history. In O(n log n).

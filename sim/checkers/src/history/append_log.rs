@@ -137,10 +137,10 @@ pub struct LogResponse {
     pub returned: Moment,
 }
 
-pub mod branches;
+pub(crate) mod branches;
 #[cfg(test)]
-pub mod reference_model;
+pub(crate) mod reference_model;
 #[cfg(test)]
-pub mod test_history;
+pub(crate) mod test_history;
 #[cfg(test)]
 mod tests;

@@ -40,7 +40,7 @@ impl Call {
     }
 
     /// Returns true if it is a write whose request the network duplicated: it may have been done again, under a newer revision.
-    pub fn may_be_written_twice(&self, faults: &FaultLog) -> bool {
+    pub(crate) fn may_be_written_twice(&self, faults: &FaultLog) -> bool {
         let until = self.returned_at.unwrap_or(Time::NEVER);
         self.written_revision().is_some()
             && faults.has_duplicated(self.client, self.invoked_at, until)
@@ -60,7 +60,7 @@ impl Call {
     }
 
     /// The value that the response returned from the store.
-    pub fn read_value(&self) -> Option<Value> {
+    pub(crate) fn read_value(&self) -> Option<Value> {
         match self.response {
             Some(Response::Found(value, _)) => value,
             _ => None,

@@ -4,8 +4,11 @@ pub mod append_log;
 pub(crate) mod call;
 pub(crate) mod checker_histories;
 pub(crate) mod kv_calls;
+mod view;
 
 use netsplit::{NodeId, OpId, Outcome, Protocol, Span, Time};
+
+pub use self::view::{AnyView, Exchange, Payload, Selection};
 
 /// Instant of an invocation or return, with its position in the order of all of them.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -64,41 +67,122 @@ impl Header {
         }
     }
 
+    pub(crate) fn is_answered(&self) -> bool {
+        self.returned().is_some()
+    }
+
+    pub(crate) fn may_have_effect(&self) -> bool {
+        !self.has_failed()
+    }
+
     /// Whether the operation certainly had no effect.
     pub fn has_failed(&self) -> bool {
         matches!(self.ended, Some((_, Outcome::Failed)))
     }
 }
 
-/// A [`History`] of any protocol.
-trait AnyHistory {
-    fn header(&self, op: OpId) -> Option<Header>;
+/// The operations of a [`History`] of any protocol.
+trait Operations {
+    fn entry(&self, op: OpId) -> Option<(Header, Exchange<'_>)>;
 }
 
-impl<P: Protocol> AnyHistory for History<P> {
-    fn header(&self, op: OpId) -> Option<Header> {
+impl<P: Protocol> Operations for History<P> {
+    fn entry(&self, op: OpId) -> Option<(Header, Exchange<'_>)> {
         let operation = self.get(op)?;
-        Some(Header {
+        let mut exchange = Exchange::of(&operation.request);
+        let ended = match &operation.ended {
+            Some((moment, Outcome::Ok(response))) => {
+                exchange.response = Some(response);
+                Some((*moment, Outcome::Ok(())))
+            }
+            Some((moment, Outcome::Failed)) => Some((*moment, Outcome::Failed)),
+            Some((moment, Outcome::Unknown)) => Some((*moment, Outcome::Unknown)),
+            None => None,
+        };
+        let header = Header {
             op,
             client: operation.client,
             operation: operation.operation,
             invoked: operation.invoked,
-            ended: operation
-                .ended
-                .as_ref()
-                .map(|(moment, outcome)| match outcome {
-                    Outcome::Ok(_) => (*moment, Outcome::Ok(())),
-                    Outcome::Failed => (*moment, Outcome::Failed),
-                    Outcome::Unknown => (*moment, Outcome::Unknown),
-                }),
-        })
+            ended,
+        };
+        Some((header, exchange))
+    }
+}
+
+/// A [`History`] of any protocol, or a prefix of one. Code that reads only this is compiled once.
+#[derive(Clone, Copy)]
+pub struct AnyHistory<'a> {
+    operations: &'a dyn Operations,
+    /// Number of moments that it has.
+    length: u64,
+    first_final_read: Option<OpId>,
+}
+
+impl<'a> AnyHistory<'a> {
+    /// An operation, with its request and its response.
+    pub fn entry(self, op: OpId) -> Option<(Header, Exchange<'a>)> {
+        let (mut header, mut exchange) = self.operations.entry(op)?;
+        if matches!(header.ended, Some((moment, _)) if moment.order > self.length) {
+            (header.ended, exchange.response) = (None, None);
+        }
+        (header.invoked.order <= self.length).then_some((header, exchange))
+    }
+
+    /// All operations, in the order of their invocation.
+    pub fn entries(self) -> impl Iterator<Item = (Header, Exchange<'a>)> + Clone {
+        (0..).map_while(move |op| self.entry(OpId(op)))
+    }
+
+    /// The operations without their requests and responses.
+    pub fn headers(self) -> Headers<'a> {
+        Headers {
+            history: self,
+            next: OpId(0),
+        }
+    }
+
+    /// The translations of the operations that `keeps` accepts. The view sees no others.
+    pub(crate) fn viewed<T: 'static>(
+        self,
+        view: &AnyView<T>,
+        keeps: fn(&Header) -> bool,
+    ) -> impl Iterator<Item = (Header, T)> {
+        let kept = self.entries().filter(move |(header, _)| keeps(header));
+        kept.filter_map(|(header, exchange)| Some((header, view.apply(exchange)?)))
+    }
+
+    /// The history up to its first `length` moments: later operations are missing, and those that ended later are open.
+    pub(crate) fn prefix(self, length: usize) -> AnyHistory<'a> {
+        let length = length as u64;
+        AnyHistory { length, ..self }
+    }
+
+    pub(crate) fn is_final_read(self, op: OpId) -> bool {
+        self.first_final_read.is_some_and(|first| op.0 >= first.0)
+    }
+
+    /// The times of all moments, by their order.
+    pub(crate) fn moments(self) -> Vec<Time> {
+        let mut times = vec![Time::ZERO; self.length as usize];
+        for operation in self.headers() {
+            let ended = operation.ended.iter().map(|(moment, _)| *moment);
+            for moment in ended.chain([operation.invoked]) {
+                times[moment.order as usize - 1] = moment.at;
+            }
+        }
+        // A moment that ended nothing, since the operation had ended before.
+        for place in 1..times.len() {
+            times[place] = times[place].max(times[place - 1]);
+        }
+        times
     }
 }
 
 /// Iterator over the headers of a history, in the order of invocation.
 #[derive(Clone)]
 pub struct Headers<'a> {
-    history: &'a dyn AnyHistory,
+    history: AnyHistory<'a>,
     next: OpId,
 }
 
@@ -108,7 +192,7 @@ impl Iterator for Headers<'_> {
     fn next(&mut self) -> Option<Header> {
         let op = self.next;
         self.next.0 += 1;
-        self.history.header(op)
+        Some(self.history.entry(op)?.0)
     }
 }
 
@@ -186,38 +270,18 @@ impl<P: Protocol> History<P> {
         self.first_final_read = None;
     }
 
-    pub(crate) fn is_final_read(&self, op: OpId) -> bool {
-        self.first_final_read.is_some_and(|first| op.0 >= first.0)
-    }
-
-    /// The times of all moments, by their order.
-    pub fn moments(&self) -> Vec<Time> {
-        times_of(self.headers(), self.moments as usize)
+    /// The history without the types of its protocol.
+    pub fn erased(&self) -> AnyHistory<'_> {
+        AnyHistory {
+            operations: self,
+            length: self.moments,
+            first_final_read: self.first_final_read,
+        }
     }
 
     /// The operations without their requests and responses.
     pub fn headers(&self) -> Headers<'_> {
-        Headers {
-            history: self,
-            next: OpId(0),
-        }
-    }
-
-    /// The history up to its first `length` moments: later operations are missing, and those that ended later are open.
-    pub fn prefix(&self, length: usize) -> History<P> {
-        let length = length as u64;
-        let invoked = |operation: &&Operation<P>| operation.invoked.order <= length;
-        let operations = self.operations.iter().take_while(invoked).cloned();
-        let operations = operations.map(|mut operation| {
-            let ended = operation.ended.take();
-            operation.ended = ended.filter(|(moment, _)| moment.order <= length);
-            operation
-        });
-        History {
-            operations: operations.collect(),
-            moments: length,
-            first_final_read: self.first_final_read,
-        }
+        self.erased().headers()
     }
 
     /// The operations, in the order of their invocation.
@@ -229,22 +293,6 @@ impl<P: Protocol> History<P> {
     pub fn get(&self, op: OpId) -> Option<&Operation<P>> {
         self.operations.get(op.0 as usize)
     }
-}
-
-/// The times of this number of moments, by their order.
-fn times_of(operations: Headers<'_>, moments: usize) -> Vec<Time> {
-    let mut times = vec![Time::ZERO; moments];
-    for operation in operations {
-        let ended = operation.ended.iter().map(|(moment, _)| *moment);
-        for moment in ended.chain([operation.invoked]) {
-            times[moment.order as usize - 1] = moment.at;
-        }
-    }
-    // A moment that ended nothing, since the operation had ended before.
-    for place in 1..times.len() {
-        times[place] = times[place].max(times[place - 1]);
-    }
-    times
 }
 
 /// Latencies of the operations that succeeded, and the numbers of those that failed or have an unknown outcome.

@@ -3,9 +3,9 @@
 //! Each function returns the reason why a history cannot be checked, and stops at the first call that meets its assumption.
 
 use netsplit::kv::Revision;
-use netsplit::{LogOp, Protocol, RegistryCall, View};
+use netsplit::{LogOp, RegistryCall};
 
-use crate::history::History;
+use crate::history::{AnyHistory, Exchange, Selection};
 use crate::profile::{CheckedOperations, CheckerProfile, Property};
 use crate::{Call, CheckerHistories};
 
@@ -16,11 +16,11 @@ pub(crate) const MANY_RESPONSES: usize = 20;
 const SAMPLE: usize = 100;
 
 /// The reason why the checker of a guarantee cannot judge the calls of its view.
-pub(crate) fn unmet<P: Protocol>(
-    profile: &CheckerProfile<P>,
-    histories: &mut CheckerHistories<'_, P>,
+pub(crate) fn unmet(
+    profile: &CheckerProfile,
+    histories: &mut CheckerHistories<'_>,
 ) -> Option<&'static str> {
-    match profile.operations {
+    match &profile.operations {
         CheckedOperations::Store(view, _) => {
             let mut unmet = |property, missing: fn(&[Call]) -> _| {
                 profile
@@ -37,31 +37,26 @@ pub(crate) fn unmet<P: Protocol>(
 
 /// A sentence about a view that translates writes only with their response, if a write has none. The checker then takes its value
 /// for one that no operation wrote.
-pub(crate) fn ignored_writes<P: Protocol>(
-    profile: &CheckerProfile<P>,
-    history: &History<P>,
-) -> Option<String> {
+pub(crate) fn ignored_writes(profile: &CheckerProfile, history: AnyHistory<'_>) -> Option<String> {
     if !profile.has(Property::NeedsUnansweredWrites) {
         return None;
     }
-    let is_write = |request, response| match profile.operations {
-        CheckedOperations::Store(view, _) => {
-            view(request, response).is_some_and(|call| !call.request.is_read())
-        }
-        CheckedOperations::Registry(view) => {
-            view(request, response).is_some_and(|call| !matches!(call, RegistryCall::Sees { .. }))
-        }
-        CheckedOperations::Log(view, _) => {
-            view(request, response).is_some_and(|call| matches!(call.deed, LogOp::Appends(_)))
-        }
+    let is_write = |exchange: Exchange<'_>| match &profile.operations {
+        CheckedOperations::Store(view, _) => view
+            .apply(exchange)
+            .is_some_and(|call| !call.request.is_read()),
+        CheckedOperations::Registry(view) => view
+            .apply(exchange)
+            .is_some_and(|call| !matches!(call, RegistryCall::Sees { .. })),
+        CheckedOperations::Log(view, _) => view
+            .apply(exchange)
+            .is_some_and(|call| matches!(call.deed, LogOp::Appends(_))),
         _ => false,
     };
-    let operations = history.operations();
-    let needs_responses = operations
-        .iter()
-        .any(|it| is_write(&it.request, it.response()))
-        && !operations.iter().any(|it| is_write(&it.request, None));
-    (needs_responses && operations.iter().any(|it| it.response().is_none())).then(|| {
+    let exchanges = || history.entries().map(|(_, exchange)| exchange);
+    let needs_responses =
+        exchanges().any(is_write) && !exchanges().map(Exchange::unanswered).any(is_write);
+    (needs_responses && exchanges().any(|exchange| exchange.response.is_none())).then(|| {
         "the view may be the cause: it translates no write without a response, though such a write can take effect".into()
     })
 }
@@ -82,11 +77,12 @@ fn missing_revisions(calls: &[Call]) -> Option<&'static str> {
     )
 }
 
-fn missing_requests<P: Protocol>(history: &History<P>, view: View<P>) -> Option<&'static str> {
-    let mut operations = history.operations().iter();
-    let mut sample = operations.clone().take(SAMPLE);
-    let needs_responses = sample.any(|it| view(&it.request, it.response()).is_some())
-        && operations.all(|it| view(&it.request, None).is_none());
+fn missing_requests(history: AnyHistory<'_>, view: &Selection) -> Option<&'static str> {
+    let exchanges = || history.entries().map(|(_, exchange)| exchange);
+    let needs_responses = exchanges()
+        .take(SAMPLE)
+        .any(|exchange| view.selects(exchange))
+        && !exchanges().any(|exchange| view.selects(exchange.unanswered()));
     needs_responses.then_some(
         "the view selects no request, so nothing was checked: it must translate a request without a response too",
     )

@@ -3,12 +3,13 @@
 //! An operation is judged if a wrong result of it would have been a violation. Under a bound in time that excludes those which the
 //! start of the cluster or a fault excuses.
 
-use netsplit::{LogOp, Protocol, RegistryCall, Span, Time};
+use netsplit::{LogOp, RegistryCall, Span, Time};
 
+use crate::CheckerHistories;
 use crate::fault_log::FaultLog;
+use crate::history::Exchange;
 use crate::profile::CheckedOperations;
 use crate::unchecked::Requirement;
-use crate::{Checker, CheckerHistories};
 
 /// What the checker of a guarantee tested in a run.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -21,19 +22,9 @@ pub struct Judged {
     pub lacks: Option<Requirement>,
 }
 
-/// Counts the operations that a checker judges in a run whose fault phase ended at `phase_end`.
-pub fn judged<P: Protocol>(
-    checker: &dyn Checker<P>,
-    histories: &mut CheckerHistories<'_, P>,
-    faults: &FaultLog,
-    phase_end: Time,
-) -> Judged {
-    checker.judged(histories, FinishedRun { faults, phase_end })
-}
-
 impl Judged {
     /// Counts operations, given whether each is judged. `lacks` is asked if there are some, and none is.
-    pub fn count(
+    pub(crate) fn count(
         are_judged: impl IntoIterator<Item = bool>,
         lacks: impl FnOnce() -> Requirement,
     ) -> Judged {
@@ -47,7 +38,7 @@ impl Judged {
     }
 
     /// Counts operations under a rule without a bound in time, given whether each could have violated it.
-    pub fn some(are_judged: impl IntoIterator<Item = bool>) -> Judged {
+    pub(crate) fn some(are_judged: impl IntoIterator<Item = bool>) -> Judged {
         Judged {
             lacks: None,
             ..Judged::count(are_judged, || Requirement::Operation)
@@ -55,7 +46,7 @@ impl Judged {
     }
 
     /// Operations under a rule that nothing excuses.
-    pub fn all(operations: usize) -> Judged {
+    pub(crate) fn all(operations: usize) -> Judged {
         Judged {
             concerned: operations as u64,
             judged: operations as u64,
@@ -64,7 +55,7 @@ impl Judged {
     }
 
     /// The sum with other operations, which another rule judges.
-    pub fn and(self, other: Judged) -> Judged {
+    pub(crate) fn and(self, other: Judged) -> Judged {
         Judged {
             concerned: self.concerned + other.concerned,
             judged: self.judged + other.judged,
@@ -73,7 +64,7 @@ impl Judged {
     }
 
     /// Adds what a second rule about the same operations lacked.
-    pub fn or_lacks(mut self, lacks: impl FnOnce() -> Option<Requirement>) -> Judged {
+    pub(crate) fn or_lacks(mut self, lacks: impl FnOnce() -> Option<Requirement>) -> Judged {
         if self.concerned > 0 {
             self.lacks = self.lacks.or_else(lacks);
         }
@@ -83,17 +74,19 @@ impl Judged {
 
 /// A finished run, in which a checker counts what it judged.
 #[derive(Clone, Copy)]
-pub struct FinishedRun<'a> {
+pub(crate) struct FinishedRun<'a> {
     /// Fault log of the run.
     pub faults: &'a FaultLog,
     /// End of the fault phase.
-    pub phase_end: Time,
+    pub(crate) phase_end: Time,
+    /// The operations that the check itself has counted as judged.
+    pub(crate) counted: u64,
 }
 
 impl FinishedRun<'_> {
     /// [`Judged::count`] for operations with the times of their invocation. The recovery phase has operations that the workload
     /// may not ask for, so these count only if they are judged.
-    pub fn count(
+    pub(crate) fn count(
         self,
         operations: impl IntoIterator<Item = (Time, bool)>,
         lacks: impl FnOnce() -> Requirement,
@@ -104,14 +97,14 @@ impl FinishedRun<'_> {
     }
 
     /// The time that the run lacked, if the fault phase never went on for `bound` after the start or after the `recovery` from a fault.
-    pub fn missing_time(self, recovery: Span, bound: Span) -> Option<Requirement> {
+    pub(crate) fn missing_time(self, recovery: Span, bound: Span) -> Option<Requirement> {
         let spans = self.faults.fault_free_spans(recovery);
         let is_long = |(from, until): &(Time, Time)| *from + bound < self.phase_end.min(*until);
         (!spans.iter().any(is_long)).then(|| self.time_needed(recovery, bound))
     }
 
     /// The time without faults after which a bound is checked.
-    pub fn time_needed(self, recovery: Span, bound: Span) -> Requirement {
+    pub(crate) fn time_needed(self, recovery: Span, bound: Span) -> Requirement {
         let mut faults = self.faults.suspensions().into_iter();
         if faults.any(|(from, _)| from < self.phase_end) {
             return Requirement::FaultFree(recovery + bound);
@@ -121,41 +114,51 @@ impl FinishedRun<'_> {
     }
 
     /// What the run lacked if it judged no operation under a bound: time, or else an operation in that time.
-    pub fn lacks(self, recovery: Span, bound: Span) -> Requirement {
+    pub(crate) fn lacks(self, recovery: Span, bound: Span) -> Requirement {
         self.missing_time(recovery, bound)
             .unwrap_or(Requirement::Operation)
     }
 }
 
-/// Number of completed operations that a checker selects.
-pub fn selected<P: Protocol>(
-    operations: &CheckedOperations<P>,
-    histories: &mut CheckerHistories<'_, P>,
+/// Number of completed operations that a checker selects, up to a limit.
+pub(crate) fn selected(
+    operations: &CheckedOperations,
+    histories: &mut CheckerHistories<'_>,
+    limit: usize,
 ) -> usize {
-    let all = histories.history.operations().iter();
-    let answered = all.filter_map(|it| Some((&it.request, it.response()?)));
-    let count = |selects: &dyn Fn(&P::Request, &P::Response) -> bool| {
-        answered.filter(|it| selects(it.0, it.1)).count()
+    let exchanges = histories.history.entries().map(|(_, exchange)| exchange);
+    let answered = exchanges.filter(|exchange| exchange.response.is_some());
+    let count = |selects: &dyn Fn(Exchange<'_>) -> bool| {
+        answered
+            .filter(|exchange| selects(*exchange))
+            .take(limit)
+            .count()
     };
     match operations {
         CheckedOperations::Store(view, selects) => {
-            let calls = histories.calls(*view).iter();
-            calls.filter(|call| selects(call)).count()
+            let calls = histories.calls(view).iter();
+            calls.filter(|call| selects(call)).take(limit).count()
         }
-        CheckedOperations::Registry(view) => count(&|request, response| {
-            let call = view(request, Some(response));
-            matches!(call, Some(RegistryCall::Sees { shown: Some(_), .. }))
+        CheckedOperations::Registry(view) => count(&|exchange| {
+            matches!(
+                view.apply(exchange),
+                Some(RegistryCall::Sees { shown: Some(_), .. })
+            )
         }),
-        CheckedOperations::Log(view, selects) => count(&|request, response| {
-            view(request, Some(response)).is_some_and(|call| match call.deed {
+        CheckedOperations::Log(view, selects) => count(&|exchange| {
+            view.apply(exchange).is_some_and(|call| match call.deed {
                 LogOp::Reads { from, values } => selects(from) && values.is_some(),
                 LogOp::Looks { at, shown } => selects(at) && shown.is_some(),
                 LogOp::Appends(_) => false,
             })
         }),
-        CheckedOperations::Answers(selects) => count(selects),
-        CheckedOperations::ResponseTimes(view) => {
-            count(&|request, _| view(request, None).is_some())
+        CheckedOperations::Admissions(view) => {
+            count(&|exchange| view.apply(exchange).is_some_and(|call| call.admitted))
         }
+        CheckedOperations::Answers(view) => count(&|exchange| view.selects(exchange)),
+        CheckedOperations::ResponseTimes(view) => {
+            count(&|exchange| view.selects(exchange.unanswered()))
+        }
+        CheckedOperations::Custom | CheckedOperations::Members => 0,
     }
 }

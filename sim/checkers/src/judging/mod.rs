@@ -1,7 +1,7 @@
-//! The steps before and after the check of a guarantee.
+//! What all guarantees share. `declared` has their list and the steps of a check, and the other files have one step each.
 
-pub(crate) mod assumptions;
-pub(crate) mod check;
+mod assumptions;
+pub(crate) mod declared;
 pub mod final_reads;
 pub mod judged;
 pub mod profile;
@@ -9,5 +9,5 @@ pub mod profile;
 mod tests;
 pub mod unchecked;
 pub mod usage;
-pub(crate) mod value_sizes;
-pub mod violation_time;
+mod value_sizes;
+mod violation_time;

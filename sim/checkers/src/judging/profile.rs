@@ -1,27 +1,42 @@
 //! Properties of each checker that the rest of the testbed must know: the operations that it judges, and its requirements.
 
-use netsplit::{Guarantee, LogView, Protocol, ReadFrom, RegistryView, Span, View};
+use netsplit::kv::KvCall;
+use netsplit::{LimitCall, LogCall, ReadFrom, RegistryCall, Span};
 
-use crate::{Call, checker_of};
-
-/// A view that translates operations into calls of any type.
-pub type ViewOf<P, T> =
-    fn(&<P as Protocol>::Request, Option<&<P as Protocol>::Response>) -> Option<T>;
-
-type Selection<P> = dyn Fn(&<P as Protocol>::Request, &<P as Protocol>::Response) -> bool;
+use crate::Call;
+use crate::history::{AnyView, Exchange, Selection};
 
 /// Operations that a checker judges, with the view that translates them.
-pub enum CheckedOperations<P: Protocol> {
+pub enum CheckedOperations {
     /// Calls on a key-value store. A history without a call that the function selects checks nothing.
-    Store(View<P>, fn(&Call) -> bool),
+    Store(AnyView<KvCall>, fn(&Call) -> bool),
     /// Appends to logs, and reads of the copies that the function selects.
-    Log(LogView<P>, fn(ReadFrom) -> bool),
+    Log(AnyView<LogCall>, fn(ReadFrom) -> bool),
     /// Registrations and lookups.
-    Registry(RegistryView<P>),
-    /// Answered operations that the function selects. Properties about values, revisions, servers and stale reads do not apply to them.
-    Answers(Box<Selection<P>>),
-    /// Response times of the requests that the view translates without a response.
-    ResponseTimes(View<P>),
+    Registry(AnyView<RegistryCall>),
+    /// Requests that a rate limiter has admitted.
+    Admissions(AnyView<LimitCall>),
+    /// Answered operations. Properties about values, revisions, servers and stale reads do not apply to them.
+    Answers(Selection),
+    /// Response times of the requests that are selected without a response.
+    ResponseTimes(Selection),
+    /// Those that the checker of a [`CustomGuarantee`](netsplit::CustomGuarantee) chooses itself.
+    Custom,
+    /// None: the checker judges the views of a membership protocol.
+    Members,
+}
+
+impl CheckedOperations {
+    /// Whether the view is known to translate an operation.
+    pub fn translates(&self, exchange: Exchange<'_>) -> bool {
+        match self {
+            Self::Store(view, _) => view.selects(exchange),
+            Self::Log(view, _) => view.selects(exchange),
+            Self::Registry(view) => view.selects(exchange),
+            Self::ResponseTimes(view) => view.selects(exchange),
+            Self::Admissions(_) | Self::Answers(_) | Self::Custom | Self::Members => false,
+        }
+    }
 }
 
 /// Property that only some checkers have.
@@ -46,6 +61,14 @@ pub enum Property {
     AllowsStaleReads,
     /// The guarantee is linearizability of registers: no read is stale, and an external checker can judge the calls.
     IsLinearizability,
+    /// The guarantee is that acknowledged writes are there at the end.
+    IsDurability,
+    /// The guarantee is that values expire, so a read that finds none need not be stale.
+    IsExpiry,
+    /// The guarantee is [about the state on which the replicas end](netsplit::CustomGuarantee::eventual).
+    IsEventual,
+    /// Every scenario [is about the guarantee](netsplit::CustomGuarantee::essential).
+    IsEssential,
     /// The evidence begins with the earliest violation anyway, and that of a prefix would describe an open operation differently.
     ShowsEarliest,
     /// The evidence is that of the shortest violating prefix alone: later operations can make a search fail at other ones.
@@ -53,21 +76,21 @@ pub enum Property {
 }
 
 /// Description of the checker of a guarantee.
-pub struct CheckerProfile<P: Protocol> {
+pub struct CheckerProfile {
     /// The operations that it judges.
-    pub operations: CheckedOperations<P>,
+    pub operations: CheckedOperations,
     properties: &'static [Property],
     /// Time without a fault of any server after which all rules are checked; zero if they hold under faults.
     pub fault_free_time: Span,
 }
 
-impl<P: Protocol> CheckerProfile<P> {
+impl CheckerProfile {
     /// Whether it has the property.
     pub fn has(&self, property: Property) -> bool {
         self.properties.contains(&property)
     }
 
-    pub(crate) fn new(operations: CheckedOperations<P>, properties: &'static [Property]) -> Self {
+    pub(crate) fn new(operations: CheckedOperations, properties: &'static [Property]) -> Self {
         CheckerProfile {
             operations,
             properties,
@@ -80,41 +103,29 @@ impl<P: Protocol> CheckerProfile<P> {
         self
     }
 
-    /// The profile of the checker of a guarantee.
-    pub fn of(guarantee: &Guarantee<P>) -> Self {
-        checker_of(guarantee).profile()
-    }
-
     /// Profile of a checker that judges every call with a response.
-    pub fn of_responses(view: View<P>, properties: &'static [Property]) -> Self {
-        let responses = CheckedOperations::Store(view, |call| call.response.is_some());
+    pub(crate) fn of_responses(view: &AnyView<KvCall>, properties: &'static [Property]) -> Self {
+        let responses = CheckedOperations::Store(view.clone(), |call| call.response.is_some());
         Self::new(responses, properties)
     }
 
     /// Profile of a checker that judges reads.
-    pub fn of_reads(view: View<P>, properties: &'static [Property]) -> Self {
-        let reads = CheckedOperations::Store(view, |call| call.read_revision().is_some());
+    pub(crate) fn of_reads(view: &AnyView<KvCall>, properties: &'static [Property]) -> Self {
+        let reads = CheckedOperations::Store(view.clone(), |call| call.read_revision().is_some());
         Self::new(reads, properties)
     }
 
     /// Profile of a checker with a view of its own, which judges the answered calls that a function selects.
-    pub fn of_answers<T: 'static>(
-        view: ViewOf<P, T>,
+    pub(crate) fn of_answers<T: Clone + 'static>(
+        view: &AnyView<T>,
         is_judged: fn(T) -> bool,
         properties: &'static [Property],
     ) -> Self {
-        let selects = move |it: &_, response: &_| view(it, Some(response)).is_some_and(is_judged);
-        Self::new(CheckedOperations::Answers(Box::new(selects)), properties)
+        Self::new(
+            CheckedOperations::Answers(view.clone().filter(is_judged)),
+            properties,
+        )
     }
-}
-
-/// View of the first of these guarantees that is linearizability of registers.
-pub fn linearizable_view<P: Protocol>(guarantees: &[Guarantee<P>]) -> Option<View<P>> {
-    let mut profiles = guarantees.iter().map(CheckerProfile::of);
-    profiles.find_map(|it| match it.operations {
-        CheckedOperations::Store(view, _) if it.has(Property::IsLinearizability) => Some(view),
-        _ => None,
-    })
 }
 
 /// Drift of clocks. A mode derives its bounds from its timers, as an exact clock counts them. Checkers measure simulated time, in which a
@@ -128,7 +139,7 @@ pub trait Drift {
 
 impl dyn Drift + '_ {
     /// Lengthens bounds as a timer on the slowest clock is lengthened.
-    pub fn lengthen<const N: usize>(&self, bounds: [&mut Span; N]) {
+    pub(crate) fn lengthen<const N: usize>(&self, bounds: [&mut Span; N]) {
         for bound in bounds {
             *bound = self.on_slowest(*bound);
         }

@@ -1,16 +1,16 @@
-//! Guarantees whose checkers are in the crate `netsplit`, and assumptions and evidence that several checkers share.
+//! Assumptions and evidence that several checkers share.
 
 use netsplit::kv::{self, Request, Response, Revision, Value};
 use netsplit::{
     Guarantee, LogCall, LogOp, NodeId, Outcome, SequentialChecker, SequentialModel, Span, View,
 };
 
-use crate::history::History;
-use crate::judging::assumptions::MANY_RESPONSES;
+use super::assumptions::MANY_RESPONSES;
+use crate::Declared;
+use crate::history::{AnyView, History};
 use crate::kv_mode::KvMode;
-use crate::test_util::{KEY, evidence, ms, no_faults, value};
+use crate::test_util::{KEY, evidence, findings, is_used, ms, no_faults, value};
 use crate::usage::GuaranteeUsage;
-use crate::{CheckerHistories, check};
 
 /// A lock: a put takes it, and a delete gives it back.
 struct Lock;
@@ -34,8 +34,11 @@ fn guarantee_counts_as_used_only_with_an_operation_that_it_judges() {
     let op = history.invoke(ms(5), NodeId::client(1), Request::Put(KEY, value(1)));
     history.end(ms(6), op, Outcome::Ok(Response::Written(Revision(1))));
     let is_any_used = |guarantees: &[Guarantee<KvMode>]| {
-        GuaranteeUsage::of(guarantees, &mut CheckerHistories::new(&history))
-            .is_any_used(guarantees, &[])
+        let mut usage = GuaranteeUsage::default();
+        for guarantee in guarantees {
+            usage.add(guarantee.name(), is_used(guarantee, &history));
+        }
+        usage.is_any_used(&Vec::from_iter(guarantees.iter().map(Declared::of)))
     };
     let prompt = |view| Guarantee::prompt(view, 2, 0, Span::ZERO);
     assert!(is_any_used(&[prompt(kv::view)]));
@@ -58,15 +61,11 @@ fn lock_is_taken_once() {
     let is_violated = |second: Request| {
         let mut history = History::<KvMode>::default();
         for (request, client) in [(Request::Get(KEY), 3), (put, 1), (second, 2)] {
-            assert_eq!(
-                CheckerHistories::new(&history).has_operations_for(&guarantee),
-                client == 2
-            );
+            assert_eq!(is_used(&guarantee, &history), client == 2);
             let op = history.invoke(ms(5), NodeId::client(client), request);
             history.end(ms(6), op, Outcome::Ok(Response::Written(Revision(0))));
         }
-        let mut histories = CheckerHistories::new(&history);
-        evidence(check(&guarantee, &mut histories, &no_faults(), true)).is_some()
+        evidence(findings(&guarantee, &history, &no_faults())).is_some()
     };
     assert!(is_violated(put));
     assert!(!is_violated(delete));
@@ -87,8 +86,7 @@ fn values_that_differ_only_in_size_are_told_apart() {
         history.end(ms(5), op, Outcome::Ok(response));
     }
     for guarantee in [Guarantee::Linearizable, Guarantee::Genuine] {
-        let mut histories = CheckerHistories::new(&history);
-        let result = check(&guarantee(kv::view), &mut histories, &no_faults(), true);
+        let result = findings(&guarantee(kv::view), &history, &no_faults());
         let evidence = evidence(result).expect("it is violated");
         let sizes = "\nv1 was written with 16 bytes and read with 8";
         assert!(evidence.contains(sizes), "{evidence}");
@@ -132,9 +130,8 @@ fn undecided(history: &History<KvMode>, view: View<KvMode>, reason: &str) -> Str
         Guarantee::available(view, span, span),
         Guarantee::prompt(view, 2, 0, span),
     ];
-    let mut histories = CheckerHistories::new(history);
     let unknown = guarantees.iter().filter(|guarantee| {
-        let result = check(guarantee, &mut histories, &no_faults(), true);
+        let result = findings(guarantee, history, &no_faults());
         result.unknown.is_some_and(|why| why.contains(reason))
     });
     unknown.map(Guarantee::name).collect::<Vec<_>>().join(" ")
@@ -185,7 +182,7 @@ fn unanswered_operations_meet_all_assumptions() {
 
 #[test]
 fn response_without_an_era_is_of_era_0() {
-    let log = puts([1]).log_history(|_, _| {
+    let view = AnyView::new(|_: &Request, _: Option<&Response>| {
         Some(LogCall {
             key: KEY,
             deed: LogOp::Appends(value(1)),
@@ -193,5 +190,6 @@ fn response_without_an_era_is_of_era_0() {
             lost: [].into(),
         })
     });
+    let log = puts([1]).erased().log_history(&view);
     assert_eq!(log.responses[0].timeline, 0);
 }

@@ -1,8 +1,8 @@
 //! Values that a read returns with another size than they were written with. A value is printed by its name alone, so the evidence of
 //! a checker would show two different values alike.
 
+use netsplit::SortedMap;
 use netsplit::kv::{Request, Value};
-use netsplit::{Protocol, SortedMap};
 
 use crate::append_log::LogHistory;
 use crate::profile::{CheckedOperations, CheckerProfile, Property};
@@ -10,14 +10,14 @@ use crate::service_registry::RegistryHistory;
 use crate::{Call, CheckerHistories};
 
 /// A sentence about the first such value among the operations that a guarantee is about.
-pub(crate) fn first_changed<P: Protocol>(
-    profile: &CheckerProfile<P>,
-    histories: &mut CheckerHistories<'_, P>,
+pub(crate) fn first_changed(
+    profile: &CheckerProfile,
+    histories: &mut CheckerHistories<'_>,
 ) -> Option<String> {
     if !profile.has(Property::ComparesValues) {
         return None;
     }
-    match profile.operations {
+    match &profile.operations {
         CheckedOperations::Store(view, _) => in_calls(histories.calls(view)),
         CheckedOperations::Registry(view) => in_registry(&histories.history.registry_history(view)),
         CheckedOperations::Log(view, _) => in_logs(&histories.history.log_history(view)),

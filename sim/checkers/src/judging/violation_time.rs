@@ -1,34 +1,26 @@
 //! Time of a violation: the first instant at which a history shows it.
 
-use netsplit::{Guarantee, Protocol, Span, Time, Violation};
+use netsplit::{Span, Time, Violation};
 
 use crate::fault_log::FaultLog;
-use crate::history::History;
+use crate::history::AnyHistory;
 use crate::profile::Property;
-use crate::{Checker, CheckerHistories, Findings, checker_of, run_checker};
+use crate::{CheckerHistories, Declared, Findings};
 
-/// The violation of a guarantee, given the evidence from the whole history.
+/// The violation of a guarantee, given the findings in the whole history.
 ///
 /// Of many violations a checker shows only some. The result has the time of the earliest one, so its evidence begins with that one.
-pub fn locate<P: Protocol>(
-    guarantee: &Guarantee<P>,
-    history: &History<P>,
+pub(super) fn locate(
+    declared: &Declared,
+    history: AnyHistory<'_>,
     faults: &FaultLog,
     findings: &Findings,
 ) -> Violation {
-    let checker = checker_of(guarantee);
-    locate_with((guarantee.name(), &*checker), history, faults, findings)
-}
-
-/// The same for a checker, with the name of its guarantee.
-pub fn locate_with<P: Protocol>(
-    (broken, checker): (&'static str, &dyn Checker<P>),
-    history: &History<P>,
-    faults: &FaultLog,
-    findings: &Findings,
-) -> Violation {
-    let (at, earliest) = find(checker, history, faults);
-    let profile = checker.profile();
+    let (at, earliest) = match findings.violated_at {
+        Some(at) => (at, None),
+        None => find(declared, history, faults),
+    };
+    let profile = &declared.profile;
     let evidence = match earliest {
         Some(earliest) if profile.has(Property::ShowsPrefixOnly) => earliest.evidence(),
         Some(earliest) if !profile.has(Property::ShowsEarliest) => {
@@ -41,6 +33,7 @@ pub fn locate_with<P: Protocol>(
     if has_bound && let Some(hint) = faults.queue_drops.hint(at) {
         evidence.extend(["\n", &hint]);
     }
+    let broken = declared.name;
     Violation {
         broken,
         at,
@@ -48,31 +41,21 @@ pub fn locate_with<P: Protocol>(
     }
 }
 
-/// The time at which a history first violates a guarantee that it violates as a whole, and the evidence until then.
+/// The time at which a history first violates a guarantee that it violates as a whole, and the findings until then.
 ///
 /// Most guarantees are safety properties: a history that violates one still does when it goes on. So a binary search over its
 /// prefixes finds the shortest one. A guarantee about the state after the recovery is violated at the end of the run.
-fn find<P: Protocol>(
-    checker: &dyn Checker<P>,
-    history: &History<P>,
+fn find(
+    declared: &Declared,
+    history: AnyHistory<'_>,
     faults: &FaultLog,
 ) -> (Time, Option<Findings>) {
-    search(&history.moments(), faults, &|length, faults| {
-        let prefix = history.prefix(length);
-        run_checker(checker, &mut CheckerHistories::new(&prefix), faults, false)
-    })
-}
-
-/// Binary search over the moments of a history. `check` gets the length of a prefix, and the faults up to its end.
-pub fn search(
-    times: &[Time],
-    faults: &FaultLog,
-    check: &dyn Fn(usize, &FaultLog) -> Findings,
-) -> (Time, Option<Findings>) {
+    let times = history.moments();
     let check_prefix = |length: usize| {
         let mut faults = faults.clone();
         faults.run_ended(times[length - 1]);
-        check(length, &faults)
+        let mut prefix = CheckerHistories::new(history.prefix(length), false);
+        declared.check(&mut prefix, &faults.for_guarantee(declared.name))
     };
     // The prefix of length `passing` has no violation, that of length `violated` has one, or is the whole history.
     let (mut passing, mut violated) = (0, times.len() + 1);
@@ -92,8 +75,9 @@ pub fn search(
 
 #[cfg(test)]
 mod tests {
-    use netsplit::Outcome;
+    use crate::history::History;
     use netsplit::kv::{self, Key, Request, Response, Revision, Value};
+    use netsplit::{Guarantee, Outcome};
 
     use super::*;
     use crate::kv_mode::KvMode;
@@ -117,7 +101,7 @@ mod tests {
 
     #[test]
     fn violation_is_at_return_of_first_stale_read() {
-        let linearizable = checker_of(&Guarantee::Linearizable(kv::view));
+        let linearizable = Declared::of(&Guarantee::<KvMode>::Linearizable(kv::view));
         let mut faults = FaultLog::new(Vec::new());
         faults.run_ended(ms(10_000));
         for (reads, at) in [
@@ -126,7 +110,10 @@ mod tests {
             ([true, true, false], 4_100),
             ([true, true, true], 10_000),
         ] {
-            assert_eq!(find(&*linearizable, &history(reads), &faults).0, ms(at));
+            assert_eq!(
+                find(&linearizable, history(reads).erased(), &faults).0,
+                ms(at)
+            );
         }
     }
 }

@@ -11,4 +11,8 @@
 
 pub mod linearizable;
 pub(crate) mod multi_key;
+pub(crate) mod sequential;
 pub mod text_register;
+
+/// Default limit of the states that a search for a linearization visits before its result is unknown.
+pub const BUDGET: u64 = 2_000_000;

@@ -2,8 +2,8 @@
 
 use netsplit_async::Async;
 use netsplit_sim::modes;
+use netsplit_sim::run::Backend;
 use netsplit_sim::run::{Run, Runnable, Summary, Verdict};
-use netsplit_sim::world::runtime::Backend;
 
 use crate::mode::OpenRaft;
 

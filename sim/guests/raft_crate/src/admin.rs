@@ -1,13 +1,13 @@
 //! Administration: membership changes and leadership transfer.
 
 use ::raft::StateRole;
-use netsplit::raft::inspect::InspectReplica;
-use netsplit::raft::log::{Position, Term};
-use netsplit::raft::membership::{MAX_VOTERS, Members, ServerSet};
-use netsplit::raft::mode::least_voters;
-use netsplit::raft::request::{AdminError, AdminRequest};
-use netsplit::raft::{self, Event};
 use netsplit::{Incarnation, NodeId, Outbox, Time};
+use netsplit_raft::inspect::InspectReplica;
+use netsplit_raft::log::{Position, Term};
+use netsplit_raft::membership::{MAX_VOTERS, Members, ServerSet};
+use netsplit_raft::mode::least_voters;
+use netsplit_raft::request::{AdminError, AdminRequest};
+use netsplit_raft::{self as raft, Event};
 
 use crate::membership::{conf_change, raft_id};
 use crate::message::Message;

@@ -2,9 +2,9 @@
 
 use ::raft::StateRole;
 use netsplit::kv::Request;
-use netsplit::raft::log::Session;
-use netsplit::raft::state_machine::{Applied, ApplyResult};
 use netsplit::{Effect, InjectedBug, Input, Now, Outbox, Process};
+use netsplit_raft::log::Session;
+use netsplit_raft::state_machine::{Applied, ApplyResult};
 
 use crate::message::Message;
 use crate::protocol::{RaftCrate, Timer};
@@ -110,7 +110,7 @@ fn reads_without_an_index(
 ) {
     if let Input::Delivered(
         client,
-        Message::Client(netsplit::raft::Message::Request {
+        Message::Client(netsplit_raft::Message::Request {
             life,
             seq,
             request: Request::Get(key),

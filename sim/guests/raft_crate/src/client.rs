@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use netsplit::raft::{self, Raft, Record};
 use netsplit::{Config, Damage, Effect, Incarnation, Input, NodeId, Now, Outbox, Process};
+use netsplit_raft::{self as raft, Raft, Record};
 
 use crate::message::Message;
 use crate::protocol::{RaftCrate, Timer, raft_config};

@@ -7,7 +7,7 @@ use ::raft::eraftpb::{
     ConfChangeSingle, ConfChangeTransition, ConfChangeType, ConfChangeV2, ConfState,
 };
 use netsplit::NodeId;
-use netsplit::raft::membership::{ConfChange, Members, ServerSet};
+use netsplit_raft::membership::{ConfChange, Members, ServerSet};
 
 /// Converts an id of the crate, where 0 means none.
 pub(crate) fn node_id(id: u64) -> Option<NodeId> {

@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use ::raft::eraftpb::{self, MessageType};
 use netsplit::plural::counted;
-use netsplit::raft;
-use netsplit::raft::snapshot::Snapshot;
 use netsplit::{Kinds, Size};
+use netsplit_raft as raft;
+use netsplit_raft::snapshot::Snapshot;
 
 /// A message.
 #[derive(Clone, Debug)]

@@ -3,16 +3,16 @@
 use ::raft::eraftpb::EntryType;
 use netsplit::generator::Theme;
 use netsplit::kv::{self, Key, Value};
-use netsplit::raft::inspect::InspectReplica;
-use netsplit::raft::log::Index;
-use netsplit::raft::membership::{MAX_VOTERS, Members, ServerSet};
-use netsplit::raft::request::{self, some_leader, some_voters};
-use netsplit::raft::storage::{PersistentState, recover};
-use netsplit::raft::{Options, Raft, RaftInvariants, Request, Response, convergence};
 use netsplit::{
     Action, Cluster, Config, FaultModel, GeneratorConfig, Guarantee, InjectedBug, Mode, NodeClass,
     NodeId, OpKind, Operation, Span,
 };
+use netsplit_raft::inspect::InspectReplica;
+use netsplit_raft::log::Index;
+use netsplit_raft::membership::{MAX_VOTERS, Members, ServerSet};
+use netsplit_raft::request::{self, some_leader, some_voters};
+use netsplit_raft::storage::{PersistentState, recover};
+use netsplit_raft::{Options, Raft, RaftInvariants, Request, Response, convergence};
 
 use crate::bugs;
 use crate::client::Client;

@@ -1,7 +1,7 @@
 //! The types that the processes exchange and store.
 
-use netsplit::raft::{self, Event, Options, Raft, Record, Request, Response};
 use netsplit::{Config, Protocol};
+use netsplit_raft::{self as raft, Event, Options, Raft, Record, Request, Response};
 
 use crate::message::Message;
 

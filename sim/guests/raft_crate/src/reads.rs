@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use ::raft::eraftpb::{Message, MessageType};
 use ::raft::{RawNode, ReadState};
 use netsplit::kv::Key;
-use netsplit::raft::log::{Index, Session};
 use netsplit::{Incarnation, NodeId, Queue};
+use netsplit_raft::log::{Index, Session};
 
 use crate::store::Store;
 

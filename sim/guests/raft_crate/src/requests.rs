@@ -2,10 +2,10 @@
 
 use ::raft::StateRole;
 use netsplit::kv::Request;
-use netsplit::raft::log::{Index, Session};
-use netsplit::raft::state_machine::{Applied, ApplyResult, may_have_expired};
-use netsplit::raft::{self, Event};
 use netsplit::{Incarnation, NodeId, Outbox};
+use netsplit_raft::log::{Index, Session};
+use netsplit_raft::state_machine::{Applied, ApplyResult, may_have_expired};
+use netsplit_raft::{self as raft, Event};
 
 use crate::membership::node_id;
 use crate::message::Message;

@@ -11,19 +11,19 @@ use std::sync::Arc;
 
 use ::raft::eraftpb::{self, Entry, HardState, MessageType};
 use ::raft::{RawNode, Ready, SnapshotStatus, StateRole};
-use netsplit::raft::inspect::InspectReplica;
-use netsplit::raft::log::{Command, Index, Term};
-use netsplit::raft::membership::{Members, ServerSet};
-use netsplit::raft::request::AdminError;
-use netsplit::raft::snapshot::Snapshot;
-use netsplit::raft::state_machine::StateMachine;
-use netsplit::raft::storage::{PersistentState, recover};
-use netsplit::raft::{self, Event, Record};
 use netsplit::recovery::RecoveryError;
 use netsplit::{
     Config, Damage, FlushId, Incarnation, Input, LossyQueue, NodeId, Now, Outbox, Process, Role,
     Time,
 };
+use netsplit_raft::inspect::InspectReplica;
+use netsplit_raft::log::{Command, Index, Term};
+use netsplit_raft::membership::{Members, ServerSet};
+use netsplit_raft::request::AdminError;
+use netsplit_raft::snapshot::Snapshot;
+use netsplit_raft::state_machine::StateMachine;
+use netsplit_raft::storage::{PersistentState, recover};
+use netsplit_raft::{self as raft, Event, Record};
 use slog::{Discard, Logger, o};
 
 use crate::admin::{AdminRequestId, PendingConfChange};

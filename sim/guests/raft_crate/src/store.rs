@@ -6,10 +6,10 @@
 use std::sync::Arc;
 
 use netsplit::kv::Request;
-use netsplit::raft::log::{Command, Entries, Entry, Index, Log, Position, Session, Term};
-use netsplit::raft::membership::Members;
-use netsplit::raft::snapshot::Snapshot;
-use netsplit::raft::storage::PersistentState;
+use netsplit_raft::log::{Command, Entries, Entry, Index, Log, Position, Session, Term};
+use netsplit_raft::membership::Members;
+use netsplit_raft::snapshot::Snapshot;
+use netsplit_raft::storage::PersistentState;
 use protobuf::Message;
 use raft::eraftpb::{self, ConfChangeV2, EntryType};
 use raft::util::entry_approximate_size;

@@ -3,11 +3,11 @@
 use std::ops::ControlFlow;
 use std::thread::available_parallelism;
 
-use netsplit_sim::explore::in_order;
+use netsplit_report::verdict::command;
+use netsplit_search::in_order;
 use netsplit_sim::modes;
-use netsplit_sim::report::verdict::command;
+use netsplit_sim::run::Backend;
 use netsplit_sim::run::{Run, Runnable, Summary, Verdict};
-use netsplit_sim::world::runtime::Backend;
 
 use crate::protocol::RaftCrate;
 

@@ -1,9 +1,9 @@
 //! Logical clock and randomness of the crate, both driven by the simulator.
 
 use ::raft::{RawNode, ReadOnlyOption};
-use netsplit::raft::Options;
-use netsplit::raft::log::Index;
 use netsplit::{Now, Span, SpanRange};
+use netsplit_raft::Options;
+use netsplit_raft::log::Index;
 
 use crate::store::Store;
 

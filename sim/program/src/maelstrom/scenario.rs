@@ -7,7 +7,6 @@ use std::rc::Rc;
 
 use netsplit::{Span, SpanRange};
 use netsplit_checkers::Findings;
-use netsplit_checkers::custom::client_history;
 use netsplit_format::source::shell_word;
 use netsplit_supervisor::Program;
 use netsplit_testbed::Source;
@@ -167,7 +166,10 @@ impl run::Session<Maelstrom> for Session {
         let Some(recording) = &mut self.recording else {
             return;
         };
-        let history = client_history(&result.history, result.converged.is_some());
+        let history = result
+            .history
+            .erased()
+            .of_clients(result.converged.is_some());
         let (options, error) = (&scenario.config.options, |id| {
             recording.errors.get(&id).cloned()
         });

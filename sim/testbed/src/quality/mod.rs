@@ -6,13 +6,13 @@ use std::fmt;
 use std::ops::Range;
 
 use netsplit::plural::counted;
-use netsplit::{Guarantee, Mode, Span, Time};
+use netsplit::{Span, Time};
 
 pub use self::staleness::StaleAnswer;
-use crate::scenario::{ModeInfo, Scenario, Setup};
-use netsplit_checkers::bounded_loss::{self, LostAppends};
+use crate::scenario::{ModeInfo, Setup};
+use netsplit_checkers::bounded_loss::LostAppends;
 use netsplit_checkers::fault_log::FaultLog;
-use netsplit_checkers::history::{Header, Headers, History};
+use netsplit_checkers::history::{AnyHistory, Header, Headers};
 use netsplit_checkers::outage::{Conditions, Outage, Outages};
 
 /// Service of one run.
@@ -28,34 +28,23 @@ pub struct Service {
 
 impl Service {
     /// Measures a run. `whole` are the outages of all requests.
-    pub(crate) fn of<M: Mode>(
-        scenario: &Scenario<M>,
-        history: &History<M>,
+    pub(crate) fn of(
+        setup: &Setup,
+        mode: &ModeInfo,
+        history: AnyHistory<'_>,
         (faults, fault_times): (&FaultLog, &[Range<Time>]),
         whole: Outages,
     ) -> Service {
-        let guarantees = M::promises(&scenario.config);
-        let lost = guarantees.iter().find_map(|guarantee| match *guarantee {
-            Guarantee::BoundedLoss {
-                view,
-                window,
-                recovery,
-            } => {
-                let bounds = bounded_loss::Bounds { window, recovery };
-                bounded_loss::lost(&history.log_history(view), faults, bounds)
-            }
-            _ => None,
-        });
         Service {
             partial: partial_outages(
-                scenario,
-                &ModeInfo::of::<M>(),
+                setup,
+                mode,
                 &history.headers(),
                 (faults, fault_times),
                 whole,
             ),
-            lost,
-            stalest: staleness::oldest(&guarantees, history, faults),
+            lost: setup.checkers.lost_appends(history, faults),
+            stalest: staleness::oldest(&setup.checkers, history, faults),
         }
     }
 }

@@ -8,17 +8,16 @@ use std::ops::Range;
 
 use hashbrown::HashMap;
 use netsplit::kv::{Key, Request, Value, ValueList};
-use netsplit::{Guarantee, Mode, NodeId, SortedMap, Span, Time};
+use netsplit::{NodeId, SortedMap, Span, Time};
 use rustc_hash::FxBuildHasher;
 
-use crate::scenario::Scenario;
-use netsplit_checkers::Call;
 use netsplit_checkers::append_log::{AppendOutcome, LogHistory, LogRead};
 use netsplit_checkers::fault_log::FaultLog;
-use netsplit_checkers::history::History;
+use netsplit_checkers::history::AnyHistory;
 use netsplit_checkers::profile::{CheckedOperations, CheckerProfile, Property};
 use netsplit_checkers::service_registry::{RegistryHistory, RegistryRead};
 use netsplit_checkers::sort::SortByNumber;
+use netsplit_checkers::{Call, Checkers};
 
 /// Writes and reads of one key, each with its position in the order of the key.
 #[derive(Default)]
@@ -30,26 +29,23 @@ struct KeyHistory {
 }
 
 /// Staleness of the writes acknowledged in the first two thirds of a span. Later ones leave too little time for reads.
-pub(crate) fn lags<M: Mode>(
-    scenario: &Scenario<M>,
-    history: &History<M>,
+pub(crate) fn lags(
+    checkers: &Checkers,
+    history: AnyHistory<'_>,
     faults: &FaultLog,
     span: (Time, Time),
 ) -> Vec<Span> {
-    let mut linearizable = None;
-    for guarantee in &M::promises(&scenario.config) {
-        // Weaker guarantees of the same mode allow staler reads, so they are measured first.
-        if let Some(keys) = of_weak_reads(guarantee, history, faults, false) {
-            return lags_within(keys, span);
-        }
-        if let Guarantee::Linearizable(view) = guarantee {
-            linearizable.get_or_insert(*view);
-        }
-    }
-    match linearizable {
-        Some(view) => lags_within(of_calls(&history.calls(view), None), span),
-        None => Vec::new(),
-    }
+    // Weaker guarantees of the same mode allow staler reads, so they are measured first.
+    let weak = checkers
+        .iter()
+        .find_map(|it| of_weak_reads(&it.profile, history, faults, false));
+    let linearizable = || {
+        Some(of_calls(
+            &history.calls(checkers.linearizable_view()?),
+            None,
+        ))
+    };
+    lags_within(weak.or_else(linearizable).unwrap_or_default(), span)
 }
 
 fn lags_within(keys: Vec<KeyHistory>, (from, until): (Time, Time)) -> Vec<Span> {
@@ -62,17 +58,16 @@ fn lags_within(keys: Vec<KeyHistory>, (from, until): (Time, Time)) -> Vec<Span> 
 }
 
 /// The history of each key under a guarantee, if that allows stale reads.
-fn of_weak_reads<M: Mode>(
-    guarantee: &Guarantee<M>,
-    history: &History<M>,
+fn of_weak_reads(
+    profile: &CheckerProfile,
+    history: AnyHistory<'_>,
     faults: &FaultLog,
     values_expire: bool,
 ) -> Option<Vec<KeyHistory>> {
-    let profile = CheckerProfile::of(guarantee);
     if !profile.has(Property::AllowsStaleReads) {
         return None;
     }
-    match profile.operations {
+    match &profile.operations {
         CheckedOperations::Store(view, _) => {
             let calls = history.calls(view);
             let skew = || faults.clock_skew_in(Time::ZERO, Time::NEVER) * 2;
@@ -97,16 +92,15 @@ pub struct StaleAnswer {
 }
 
 /// The oldest stale answer of a run, for modes that allow stale reads.
-pub(super) fn oldest<M: Mode>(
-    guarantees: &[Guarantee<M>],
-    history: &History<M>,
+pub(super) fn oldest(
+    checkers: &Checkers,
+    history: AnyHistory<'_>,
     faults: &FaultLog,
 ) -> Option<StaleAnswer> {
-    let expires = |it: &Guarantee<M>| matches!(it, Guarantee::Expires(_));
-    let expires = guarantees.iter().any(expires);
+    let expires = checkers.any_has(Property::IsExpiry);
     let mut oldest = None;
-    for guarantee in guarantees {
-        for key in of_weak_reads(guarantee, history, faults, expires).unwrap_or_default() {
+    for guarantee in checkers.iter() {
+        for key in of_weak_reads(&guarantee.profile, history, faults, expires).unwrap_or_default() {
             oldest = oldest.max(key.oldest_answer());
         }
     }

@@ -5,12 +5,13 @@
 
 use netsplit::kv::{self, Key, KvCall};
 use netsplit::mode::{LogCall, LogOp, RegistryCall};
-use netsplit::{Guarantee, Mode, NodeId, Outcome, SortedMap};
+use netsplit::{Mode, NodeId, Outcome, SortedMap};
 use serde_json::{Value, json};
 
 use crate::scenario::Scenario;
-use netsplit_checkers::history::{History, Moment};
-use netsplit_checkers::profile::{CheckedOperations, CheckerProfile, linearizable_view};
+use netsplit_checkers::Checkers;
+use netsplit_checkers::history::{Exchange, History, Moment};
+use netsplit_checkers::profile::CheckedOperations;
 use netsplit_checkers::sort::SortByNumber;
 use netsplit_histories::json_lines;
 
@@ -71,9 +72,8 @@ struct Event {
 impl<M: Mode> Scenario<M> {
     /// The history of a run as JSON lines.
     pub fn export(&self, history: &History<M>, own: ExportView<M>) -> String {
-        let guarantees = M::promises(&self.config);
-        if let Some(view) = linearizable_view(&guarantees) {
-            return json_lines::write(&history.calls(view));
+        if let Some(view) = self.checkers.linearizable_view() {
+            return json_lines::write(&history.erased().calls(view));
         }
         let mut lines = Lines::of(self.workload.clients);
         for operation in history.operations() {
@@ -82,8 +82,15 @@ impl<M: Mode> Scenario<M> {
                 moment,
                 kind,
                 text,
-                exported: own(request, response)
-                    .or_else(|| guarantees.iter().find_map(|it| view(it, request, response))),
+                exported: own(request, response).or_else(|| {
+                    view(
+                        &self.checkers,
+                        Exchange {
+                            request,
+                            response: response.map(|it: &M::Response| it as _),
+                        },
+                    )
+                }),
             };
             let invoked = event(operation.invoked, "invoke", Some(request.to_string()), None);
             let ended = operation.ended.as_ref().map(|(moment, outcome)| {
@@ -103,20 +110,16 @@ impl<M: Mode> Scenario<M> {
 }
 
 /// An operation as a guarantee about its data sees it.
-fn view<M: Mode>(
-    guarantee: &Guarantee<M>,
-    request: &M::Request,
-    response: Option<&M::Response>,
-) -> Option<Exported> {
-    if let Guarantee::Limited { view, .. } = guarantee {
-        return view(request, response).map(|it| Exported::of(it.key, it.admitted.into()));
-    }
-    match CheckerProfile::of(guarantee).operations {
-        CheckedOperations::Store(view, _) => view(request, response).map(of_store),
-        CheckedOperations::Log(view, _) => view(request, response).map(of_log),
-        CheckedOperations::Registry(view) => view(request, response).map(of_registry),
-        CheckedOperations::Answers(_) | CheckedOperations::ResponseTimes(_) => None,
-    }
+fn view(checkers: &Checkers, exchange: Exchange<'_>) -> Option<Exported> {
+    checkers.iter().find_map(|it| match &it.profile.operations {
+        CheckedOperations::Store(view, _) => view.apply(exchange).map(of_store),
+        CheckedOperations::Log(view, _) => view.apply(exchange).map(of_log),
+        CheckedOperations::Registry(view) => view.apply(exchange).map(of_registry),
+        CheckedOperations::Admissions(view) => view
+            .apply(exchange)
+            .map(|it| Exported::of(it.key, it.admitted.into())),
+        _ => None,
+    })
 }
 
 fn of_store(call: KvCall) -> Exported {

@@ -1,24 +1,30 @@
 //! From the result of a world to a [`Run`]: the checks of its guarantees and of what its scenario expects, and its figures.
 
 use netsplit::plural::counted;
-use netsplit::{CustomGuarantee, Guarantee, Mode, NodeId, Span, Time, Violation};
+use netsplit::{Mode, NodeId, Span, Time, Violation};
 
-use super::tested::{self, GuaranteeCount, Tested};
+use super::tested::{self, GuaranteeCount, OperationCount, Tested};
 use super::waits::{Requests, fault_times};
 use super::{Run, hints};
 use crate::panics;
 use crate::quality::Service;
-use crate::scenario::{Scenario, Setup};
+use crate::scenario::{ModeInfo, Scenario, Setup};
 use crate::world::runtime::Backend;
-use crate::world::{FORBIDDEN_EVENT, RECOVERS, RunResult, StoppedProcess};
-use netsplit_checkers::fault_log::FaultLog;
-use netsplit_checkers::history::{Headers, History, outcomes_of};
-use netsplit_checkers::judged::{Judged, judged};
-use netsplit_checkers::profile::{CheckedOperations, linearizable_view};
+use crate::world::{FORBIDDEN_EVENT, RECOVERS, RunFacts, RunResult, StoppedProcess};
+use netsplit_checkers::history::{AnyHistory, Headers, outcomes_of};
+use netsplit_checkers::profile::CheckedOperations;
 use netsplit_checkers::unchecked::Requirement;
 use netsplit_checkers::usage::GuaranteeUsage;
-use netsplit_checkers::violation_time::locate_with;
-use netsplit_checkers::{CheckerHistories, checker_of, custom, membership, run_checker};
+use netsplit_checkers::{CheckerHistories, Circumstances, Declared, Ruling};
+
+/// What the checks need of a mode beyond its [`Setup`]. They are compiled once for all modes.
+struct ModeCode<'a> {
+    hosts_programs: bool,
+    /// Counts the operations, and the steps that were refused.
+    count: &'a dyn Fn(&mut RunFacts) -> Vec<OperationCount>,
+    /// Its description, if the service is measured.
+    measured: Option<ModeInfo>,
+}
 
 /// Violations by events that must not occur, and did.
 fn forbidden_events(
@@ -39,117 +45,85 @@ fn forbidden_events(
     found.collect()
 }
 
-/// Checks the guarantees of a mode against a history, its faults, and whether the run reached its end. Returns their usage, and the
-/// operations that each has judged.
-fn check_guarantees<M: Mode>(
-    scenario: &Scenario<M>,
-    (history, log, complete): (&History<M>, &FaultLog, bool),
-    violations: &mut Vec<Violation>,
-    unknown: &mut Vec<String>,
-) -> (GuaranteeUsage, Tested) {
-    if scenario.workload.clients == 0 {
-        return Default::default();
-    }
-    let mut histories = CheckerHistories::new(history);
-    let guarantees = M::promises(&scenario.config);
-    let with_drift = |guarantee: &Guarantee<M>| {
-        let mut checker = checker_of(guarantee);
-        checker.allow_drift(&scenario.clock);
-        (guarantee.name(), checker)
+/// Runs the checkers of a scenario. Adds the ruling of each as soon as it has one, since the next can panic.
+fn run_checkers<'a>(
+    setup: &'a Setup,
+    history: AnyHistory<'_>,
+    (result, mode): (&RunFacts, &ModeCode<'_>),
+    rulings: &mut Vec<(&'a Declared, Ruling)>,
+) {
+    let run = Circumstances {
+        faults: &result.log,
+        phase_end: Time::ZERO + setup.length,
+        // The hints are about the code of a mode, and that of real servers is not the user's.
+        may_read_stale: setup.checkers.linearizable_view().is_none() && !mode.hosts_programs,
+        reads_waited: setup.contract.final_reads_delay.is_some(),
     };
-    let checkers: Vec<_> = guarantees.iter().map(with_drift).collect();
-    let mut usage = GuaranteeUsage::of(&guarantees, &mut histories);
-    let (customs, mut custom_counts) = (M::custom_guarantees(&scenario.config), Vec::new());
-    for guarantee in &customs {
-        let count = check_custom(guarantee, (history, log, complete), violations, unknown);
-        usage.add(count.name, count.judged > 0);
-        custom_counts.push(count);
-    }
-    let has_guarantees = !guarantees.is_empty() || !customs.is_empty();
-    if has_guarantees && violations.is_empty() && !usage.is_any_used(&guarantees, &customs) {
-        unknown.push(
-            "no guarantee was checked: no operation that a checker can judge completed".into(),
-        );
-    }
-    // The hints are about the code of a mode, and that of real servers is not the user's.
-    let may_read_stale = linearizable_view(&guarantees).is_none() && !M::HOSTS_PROGRAMS;
-    let reads_waited = scenario.contract.final_reads_delay.is_some();
-    for (name, checker) in &checkers {
-        match run_checker(&**checker, &mut histories, log, complete) {
-            mut findings if findings.is_violated() => {
-                if may_read_stale && let Some(hint) = checker.stale_read_hint(history, reads_waited)
-                {
-                    findings.notes.push(hint.to_owned());
-                }
-                violations.push(locate_with((name, &**checker), history, log, &findings));
-            }
-            findings => unknown.extend(findings.unknown.map(|why| format!("{name}: {why}"))),
+    let mut histories = CheckerHistories::new(history, result.converged.is_some());
+    for declared in setup.checkers.iter() {
+        if setup.workload.clients > 0 || declared.is_about_members() {
+            rulings.push((declared, declared.judge(&mut histories, run)));
         }
     }
-    let (mut tested, phase_end) = (Tested::default(), Time::ZERO + scenario.length);
-    for (name, checker) in &checkers {
-        let Judged {
-            concerned,
-            judged,
-            lacks,
-        } = judged(&**checker, &mut histories, log, phase_end);
-        let operations = checker.profile().operations;
+}
+
+/// The usage of the guarantees, and the operations that each has judged.
+fn count(rulings: &[(&Declared, Ruling)]) -> (GuaranteeUsage, Tested) {
+    let (mut usage, mut tested) = (GuaranteeUsage::default(), Tested::default());
+    for (declared, ruling) in rulings {
+        let (operations, counts) = (&declared.profile.operations, ruling.judged);
+        if !declared.is_about_members() {
+            usage.add(declared.name, ruling.is_used);
+        }
         tested.add_checker(GuaranteeCount {
-            lacks,
+            lacks: counts.lacks,
             is_about_times: matches!(operations, CheckedOperations::ResponseTimes(_)),
-            ..GuaranteeCount::new(name, concerned, judged)
+            ..GuaranteeCount::new(declared.name, counts.concerned, counts.judged)
         });
-        tested.needs_no_writes |= judged > 0 && matches!(operations, CheckedOperations::Answers(_));
-    }
-    for count in custom_counts {
-        tested.add_checker(count);
+        let is_about_answers = matches!(
+            operations,
+            CheckedOperations::Admissions(_) | CheckedOperations::Answers(_)
+        );
+        tested.needs_no_writes |= counts.judged > 0 && is_about_answers;
     }
     (usage, tested)
 }
 
-/// Checks a guarantee that brings its own checker, and counts the operations that it has judged.
-fn check_custom<M: Mode>(
-    guarantee: &CustomGuarantee<M>,
-    (history, log, complete): (&History<M>, &FaultLog, bool),
-    violations: &mut Vec<Violation>,
-    unknown: &mut Vec<String>,
-) -> GuaranteeCount {
-    let name = guarantee.name();
-    let findings = custom::check(guarantee, history, complete);
-    let judged = findings.judged;
-    unknown.extend(findings.unknown.iter().map(|why| format!("{name}: {why}")));
-    if findings.is_violated() {
-        violations.push(custom::locate(guarantee, history, log, findings));
+/// Adds violations and reasons for an unknown verdict to a result. Those of custom guarantees lead, since a mode is about them.
+fn report(rulings: Vec<(&Declared, Ruling)>, has_checked_nothing: bool, result: &mut RunFacts) {
+    let add = |rulings: Vec<(&Declared, Ruling)>, result: &mut RunFacts| {
+        for (Declared { name, .. }, ruling) in rulings {
+            result.violations.extend(ruling.violation);
+            result
+                .unknown
+                .extend(ruling.unknown.map(|why| format!("{name}: {why}")));
+        }
+    };
+    let (custom, others) = rulings
+        .into_iter()
+        .partition(|(declared, _)| declared.is_custom());
+    add(custom, result);
+    if has_checked_nothing && result.violations.is_empty() {
+        let why = "no guarantee was checked: no operation that a checker can judge completed";
+        result.unknown.push(why.into());
     }
-    GuaranteeCount::new(name, judged, judged)
+    add(others, result);
 }
 
-/// Checks the views of a membership protocol. The recovery has lasted until they were right.
-fn check_membership(
-    setup: &Setup,
-    (log, converged): (&FaultLog, &mut Option<Span>),
-    violations: &mut Vec<Violation>,
-    tested: &mut Tested,
-) {
-    let Some(terms) = &setup.membership else {
-        return;
-    };
-    let (findings, agreed) = membership::check(terms, log);
+/// Counts the time until the views of a membership protocol were right as part of the recovery.
+fn await_views(setup: &Setup, result: &mut RunFacts) {
+    let agreed = setup
+        .membership
+        .as_ref()
+        .and_then(|terms| terms.agreed_since(&result.log));
     let phase_end = Time::ZERO + setup.length;
-    for finding in findings {
-        violations.extend(finding.violation);
-        let is_unjudged = finding.concerned > 0 && finding.judged == 0;
-        tested.add_checker(GuaranteeCount {
-            lacks: is_unjudged.then_some(Requirement::FaultFree(finding.bound)),
-            ..GuaranteeCount::new(finding.name, finding.concerned, finding.judged)
-        });
-    }
-    let (Some(converged), Some(took)) = (converged, agreed.map(|it| it.since(phase_end))) else {
+    let (Some(converged), Some(agreed)) = (&mut result.converged, agreed) else {
         return;
     };
+    let took = agreed.since(phase_end);
     *converged = took.max(*converged);
     if let Some(limit) = setup.expect.within.filter(|limit| took > *limit) {
-        violations.push(Violation {
+        result.violations.push(Violation {
             broken: RECOVERS,
             at: phase_end + limit,
             evidence: format!(
@@ -174,59 +148,59 @@ fn unchecked_bounds(setup: &Setup, tested: &Tested) -> Vec<(&'static str, Requir
 
 /// Checks a finished run against the guarantees of its mode and the events that its scenario forbids, and counts what it has tested.
 /// The usage of the guarantees is missing if their check panicked.
-fn judge<M: Mode>(
-    scenario: &Scenario<M>,
-    result: &mut RunResult<M>,
+fn judge(
+    setup: &Setup,
+    history: AnyHistory<'_>,
+    result: &mut RunFacts,
+    mode: &ModeCode<'_>,
 ) -> (Option<GuaranteeUsage>, Tested) {
-    let RunResult {
-        violations,
-        unknown,
-        history,
-        log,
-        converged,
-        ..
-    } = result;
-    let checked = (&*history, &*log, converged.is_some());
-    let (mut usage, mut tested) = (None, Tested::default());
+    let (mut rulings, mut usage, mut tested) = (Vec::new(), None, Tested::default());
     let panic = panics::of(&mut || {
-        let found = check_guarantees(scenario, checked, violations, unknown);
-        (usage, tested) = (Some(found.0), found.1);
-        tested.operations = tested::operations(scenario, history, result.phase_end);
-        tested::steps(scenario, history, &result.faults, &mut result.fault_counts);
+        run_checkers(setup, history, (result, mode), &mut rulings);
+        let counts = count(&rulings);
+        (usage, tested) = (Some(counts.0), counts.1);
+        tested.operations = (mode.count)(result);
     });
-    check_membership(scenario, (log, converged), violations, &mut tested);
-    hints::add(scenario, log, violations);
+    let has_guarantees = rulings
+        .iter()
+        .any(|(declared, _)| !declared.is_about_members());
+    let is_unused = usage
+        .as_ref()
+        .is_some_and(|usage| !usage.is_any_used(&setup.checkers));
+    report(rulings, has_guarantees && is_unused, result);
+    await_views(setup, result);
+    let violations = &mut result.violations;
+    hints::add(setup, &result.log, violations);
     let usage = usage.filter(|_| panic.is_none());
     violations.extend(panic.map(|panic| Violation {
         broken: "no_panic",
         at: result.ended,
         evidence: format!("the check of a guarantee panicked: {panic}"),
     }));
-    let (never, names, first) = (&scenario.expect.never, scenario.events, &result.first_notes);
+    let (never, names, first) = (&setup.expect.never, setup.events, &result.first_notes);
     violations.extend(forbidden_events(never, names, &result.notes, first));
-    tested.disabled.clone_from(&scenario.contract.disabled);
+    tested.disabled.clone_from(&setup.contract.disabled);
     let mut stopped = result.stopped_servers.iter();
     tested.left_out = stopped
         .find(|it| it.is_for_good && it.has_damaged_disk)
         .cloned();
     tested.has_complete_cluster = tested.left_out.is_none();
     for count in &mut tested.guarantees {
-        count.is_named = scenario.contract.named_guarantees.contains(&count.name);
+        count.is_named = setup.contract.named_guarantees.contains(&count.name);
     }
-    tested.accepted.clone_from(&scenario.expect.untested);
+    tested.accepted.clone_from(&setup.expect.untested);
     tested.faults = std::mem::take(&mut result.fault_counts);
     tested.also_violated = std::mem::take(&mut result.also_violated);
     (usage, tested)
 }
 
 /// Tells the fault log what the world is like without faults.
-fn complete_log<M: Mode>(scenario: &Scenario<M>, backend: Backend, result: &mut RunResult<M>) {
+fn complete_log(setup: &Setup, backend: Backend, result: &mut RunFacts) {
     let interval = Span::nanos(result.ended.as_nanos() / result.delivered.max(1));
-    let delays = scenario.usual_delays(interval, backend.least_latency());
-    result.log.has_early_timeouts = M::gives_up_early(&scenario.config);
-    result.log.is_audited = scenario.contract.is_audited;
-    let has_one_key = scenario.workload.keys == 1;
-    result.log.all_overwritten_after = has_one_key.then_some(Time::ZERO + scenario.length);
+    let delays = setup.usual_delays(interval, backend.least_latency());
+    result.log.is_audited = setup.contract.is_audited;
+    let has_one_key = setup.workload.keys == 1;
+    result.log.all_overwritten_after = has_one_key.then_some(Time::ZERO + setup.length);
     result.log.set_usual_delays(delays);
 }
 
@@ -235,20 +209,40 @@ pub(super) fn check_run<M: Mode>(
     scenario: &Scenario<M>,
     seed: u64,
     backend: Backend,
-    mut result: RunResult<M>,
+    result: RunResult<M>,
     measures_service: bool,
 ) -> Run {
-    complete_log(scenario, backend, &mut result);
+    let RunResult { history, mut facts } = result;
+    facts.log.has_early_timeouts = M::gives_up_early(&scenario.config);
+    let mode = ModeCode {
+        hosts_programs: M::HOSTS_PROGRAMS,
+        count: &|facts| {
+            tested::steps(scenario, &history, &facts.faults, &mut facts.fault_counts);
+            tested::operations(scenario, &history, facts.phase_end)
+        },
+        measured: measures_service.then(ModeInfo::of::<M>),
+    };
+    complete_log(scenario, backend, &mut facts);
+    check(scenario, seed, history.erased(), facts, &mode)
+}
+
+fn check(
+    setup: &Setup,
+    seed: u64,
+    history: AnyHistory<'_>,
+    mut result: RunFacts,
+    mode: &ModeCode<'_>,
+) -> Run {
     let missed = result.unknown.len();
-    let (usage, tested) = judge(scenario, &mut result);
+    let (usage, tested) = judge(setup, history, &mut result, mode);
     let (mut violations, mut unknown) = (result.violations, result.unknown);
-    let (history, log, converged) = (result.history, result.log, result.converged);
+    let (log, converged) = (result.log, result.converged);
     // Views and sequential models are code of the mode, and the service is measured through the same views.
-    let measures_service = measures_service && usage.is_some();
+    let measured = mode.measured.as_ref().filter(|_| usage.is_some());
     let (latencies, failed, open) = outcomes_of(&mut history.headers());
-    let (ok, fault_times) = (latencies.len(), &fault_times(scenario, &result.faults)[..]);
+    let (ok, fault_times) = (latencies.len(), &fault_times(setup, &result.faults)[..]);
     let requests = Requests {
-        setup: scenario,
+        setup,
         headers: history.headers(),
         log: &log,
         fault_times,
@@ -260,21 +254,20 @@ pub(super) fn check_run<M: Mode>(
     if violations.is_empty() {
         violations.clone_from(&tested.also_violated);
     }
-    unknown.extend(late_convergence(converged, scenario.expect.within));
-    unknown.extend(missing_server(scenario, &result.stopped_servers));
-    if ok == 0 && scenario.workload.clients > 0 && violations.is_empty() {
+    unknown.extend(late_convergence(converged, setup.expect.within));
+    unknown.extend(missing_server(setup, &result.stopped_servers));
+    if ok == 0 && setup.workload.clients > 0 && violations.is_empty() {
         unknown.push("no operation completed, so nothing was checked".into());
     }
-    let service = measures_service.then(|| {
+    let service = measured.map(|mode| {
         waits.of_some_clients = requests.of_some_clients(seed, outages);
-        Service::of(scenario, &history, (&log, fault_times), outages)
+        Service::of(setup, mode, history, (&log, fault_times), outages)
     });
-    let phase_end = Time::ZERO + scenario.length;
+    let phase_end = Time::ZERO + setup.length;
     result.stopped_servers.retain(|it| !it.has_damaged_disk);
     Run {
         seed,
         digest: result.digest,
-        executed: Default::default(),
         usage: usage.filter(|_| violations.is_empty()),
         violations,
         cause: result.cause,
@@ -285,7 +278,7 @@ pub(super) fn check_run<M: Mode>(
         stopped_servers: result.stopped_servers,
         unprovoked_stop: result.unprovoked_stop,
         graceful_stops: result.graceful_stops,
-        unchecked_bounds: unchecked_bounds(scenario, &tested),
+        unchecked_bounds: unchecked_bounds(setup, &tested),
         tested,
         waits,
         begun: begun_before(history.headers(), phase_end),

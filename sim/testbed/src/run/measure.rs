@@ -28,7 +28,7 @@ pub(super) fn of<M: Mode>(scenario: &Scenario<M>, run: &RunResult<M>, from: Span
     let (latencies, silent) = responses(run.history.headers(), window);
     Box::new(Measured {
         latencies,
-        seen: staleness::lags(scenario, &run.history, &run.log, window),
+        seen: staleness::lags(&scenario.checkers, run.history.erased(), &run.log, window),
         silent,
         flushes: run.flushes,
         sent: traffic(scenario, &run.messages),

@@ -3,7 +3,7 @@
 //! A mode says only which guarantees it gives. The cause and the remedy are found by asking it again with other options, so they
 //! cannot disagree with its code.
 
-use netsplit::{Config, CustomGuarantee, Guarantee, Mode};
+use netsplit::{Config, Mode};
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -11,7 +11,7 @@ use super::option_remedy::{self, Change, advice, causes, list};
 use crate::panics;
 use crate::setup::{Contract, DisabledGuarantee};
 use netsplit_checkers::final_reads::SAMPLE;
-use netsplit_checkers::profile::{CheckedOperations, CheckerProfile};
+use netsplit_checkers::{Checkers, history::Exchange};
 
 /// The checks that a mode has of one guarantee.
 struct Coverage {
@@ -24,17 +24,19 @@ impl Coverage {
     /// `None` if the mode panics: other options than those of the scenario need not suit its servers.
     fn of<M: Mode>(config: &Config<M>, name: &str, requests: &[M::Request]) -> Option<Coverage> {
         let mut coverage = None;
-        panics::of(&mut || {
-            let mut all = M::promises(config);
-            all.retain(|it| it.name() == name);
-            let is_judged = |request| all.iter().any(|it| translates(it, request));
-            let custom = M::custom_guarantees(config);
-            coverage = Some(Coverage {
-                checks: all.len() + custom.iter().filter(|it| it.name() == name).count(),
-                operations: requests.iter().map(is_judged).collect(),
-            });
-        });
+        let requests = Vec::from_iter(requests.iter().map(|it| Exchange::of(it)));
+        panics::of(&mut || coverage = Some(Coverage::by(&Checkers::of(config), name, &requests)));
         coverage
+    }
+
+    fn by(checkers: &Checkers, name: &str, requests: &[Exchange<'_>]) -> Coverage {
+        let all = || checkers.iter().filter(|it| it.name == name);
+        let is_judged =
+            |request: &Exchange<'_>| all().any(|it| it.profile.operations.translates(*request));
+        Coverage {
+            checks: all().count(),
+            operations: requests.iter().map(is_judged).collect(),
+        }
     }
 
     /// Indexes of the operations that only the other one judges.
@@ -44,18 +46,6 @@ impl Coverage {
 
     fn includes(&self, other: &Coverage) -> bool {
         self.checks >= other.checks && self.lacks(other).next().is_none()
-    }
-}
-
-/// Whether the view of a guarantee translates a request without its response.
-fn translates<M: Mode>(guarantee: &Guarantee<M>, request: &M::Request) -> bool {
-    match CheckerProfile::of(guarantee).operations {
-        CheckedOperations::Store(view, _) | CheckedOperations::ResponseTimes(view) => {
-            view(request, None).is_some()
-        }
-        CheckedOperations::Log(view, _) => view(request, None).is_some(),
-        CheckedOperations::Registry(view) => view(request, None).is_some(),
-        CheckedOperations::Answers(_) => false,
     }
 }
 
@@ -71,12 +61,7 @@ pub(super) fn of<M: Mode>(config: &Config<M>) -> Vec<DisabledGuarantee> {
     }
     let (mut names, mut requests) = (Vec::new(), Vec::new());
     panics::of(&mut || {
-        names = M::promises(&defaults).iter().map(Guarantee::name).collect();
-        names.extend(
-            M::custom_guarantees(&defaults)
-                .iter()
-                .map(CustomGuarantee::name),
-        );
+        names = Checkers::of(&defaults).iter().map(|it| it.name).collect();
         let operations = M::OPERATIONS.iter();
         requests = operations.map(|it| (it.request)(config, SAMPLE)).collect();
     });

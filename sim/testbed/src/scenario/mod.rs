@@ -85,6 +85,7 @@ impl<M: Mode> Scenario<M> {
         let (mut setup, bug) = checks.finish(file, contract(&config), &uses_key, &remedy)?;
         let terms = membership.map(|it| membership::terms(&it, &mode, &setup));
         setup.membership = terms.transpose()?;
+        setup.declare(netsplit_checkers::Checkers::of(&config));
         let conditions = effect::conditions(&setup, &mode);
         let disabled = &mut setup.contract.disabled;
         disabled.retain(|it| it.concerns_any(&conditions.operations));

@@ -4,8 +4,7 @@ use std::ops::Deref;
 
 use netsplit::generator::{BandwidthLimit, Theme};
 use netsplit::{
-    Action, BenchProfile, Config, CustomGuarantee, Guarantee, Invariants, Kinds, Mode, NodeClass,
-    NodeId, OpKind, RealBug, Span,
+    Action, BenchProfile, Config, Invariants, Kinds, Mode, NodeClass, NodeId, OpKind, RealBug,
 };
 use serde_json::{Map, Value};
 
@@ -15,9 +14,9 @@ use crate::panics;
 use crate::setup::bounds::PerformanceBounds;
 use crate::setup::resources::ClockSetup;
 use crate::world::guarantees::{REWRITE_KEEPS_STATE, WORLD_GUARANTEES};
-use netsplit_checkers::fault_free::time_needed;
-use netsplit_checkers::profile::{CheckerProfile, Property};
-use netsplit_checkers::{final_reads, membership};
+use netsplit_checkers::final_reads::SAMPLE;
+use netsplit_checkers::profile::Property;
+use netsplit_checkers::{Checkers, final_reads, membership};
 
 /// Number of servers of each class in descriptions of a mode, if it can have as many.
 pub(crate) const USUAL_SERVERS: u32 = 3;
@@ -139,61 +138,33 @@ impl Contract {
 
     /// The same without the guarantees that the options turn off. The search for their remedies can take as long as a short run.
     pub(super) fn of_enabled<M: Mode>(config: &Config<M>) -> Contract {
-        // A mode can give one guarantee to clients and another time to operators.
-        let mut guarantees = Vec::new();
-        let (promises, custom) = (M::promises(config), M::custom_guarantees(config));
-        let described = promises.iter().map(|one| (one.name(), one.about()));
-        for described in described.chain(custom.iter().map(|one| (one.name(), one.about()))) {
-            if !guarantees.contains(&described) {
-                guarantees.push(described);
-            }
-        }
+        let checkers = Checkers::of(config);
         let bounds = M::membership(config).map(|it| it.detection.max(it.convergence));
-        guarantees.extend(bounds.iter().flat_map(|_| membership::GUARANTEES));
-        let any_has = |property| {
-            promises
-                .iter()
-                .any(|it| CheckerProfile::of(it).has(property))
-        };
-        let is_linearizable = |it: &_| matches!(it, Guarantee::Linearizable(_));
+        let guarantees = described(&checkers, bounds.is_some());
+        let kinds = Vec::from_iter(M::OPERATIONS.iter().map(|it| it.does));
+        let sample = |index: usize| Box::new((M::OPERATIONS[index].request)(config, SAMPLE)) as _;
         // A run that comes to a request or a view that panics reports it.
-        let mut final_reads = final_reads::choose(config, &[]);
-        panics::of(&mut || final_reads = final_reads::choose(config, &promises));
-        // Nothing tells which reads a custom checker can judge.
-        if !custom.is_empty() {
-            let reads = M::OPERATIONS.iter().enumerate();
-            let reads = reads.filter(|(_, it)| it.does == OpKind::Read);
-            final_reads = reads.map(|(index, _)| index).collect();
-        }
-        let is_eventual = custom.iter().any(CustomGuarantee::is_eventual);
-        let is_durable = promises
-            .iter()
-            .any(|it| matches!(it, Guarantee::Durable(_)));
-        let options = serde_json::to_value(&config.options).unwrap_or_default();
-        let names = guarantees.iter().map(|(name, _)| *name);
-        let is_essential = |name: &str| {
-            custom
-                .iter()
-                .any(|it| it.is_essential() && it.name() == name)
+        let mut final_reads = final_reads::choose(&Checkers::default(), &kinds, &sample);
+        panics::of(&mut || final_reads = final_reads::choose(&checkers, &kinds, &sample));
+        let is_eventual = checkers.any_has(Property::IsEventual);
+        // Linearizability judges the reads before the writes too.
+        let needs_last_reads = |property| {
+            is_eventual || checkers.any_has(property) && checkers.linearizable_view().is_none()
         };
+        let options = serde_json::to_value(&config.options).unwrap_or_default();
         Contract {
-            named_guarantees: names
-                .filter(|name| mentions(&options, name) || is_essential(name))
-                .collect(),
-            // Linearizability judges the reads before the writes too.
-            is_audited: is_eventual || is_durable && !promises.iter().any(is_linearizable),
+            named_guarantees: named(&guarantees, &checkers, &options),
+            is_audited: needs_last_reads(Property::IsDurability),
             fault_model: M::fault_model(config),
             needed_disks: M::needed_disks(config),
             guarantees,
             disabled_guarantees: Vec::new(),
             disabled: Vec::new(),
-            fault_free_time: (promises.iter().map(time_needed))
-                .fold(bounds.unwrap_or_default(), Span::max),
+            fault_free_time: checkers.fault_free_time().max(bounds.unwrap_or_default()),
             recovery_timeout: M::calm_budget(config),
-            removes_dead_clients: any_has(Property::NeedsDeadClient),
+            removes_dead_clients: checkers.any_has(Property::NeedsDeadClient),
             final_reads,
-            spares_keys: is_eventual
-                || any_has(Property::JudgesFinalState) && !promises.iter().any(is_linearizable),
+            spares_keys: needs_last_reads(Property::JudgesFinalState),
             final_reads_delay: M::final_reads_delay(config)
                 .or_else(|| is_eventual.then(|| M::calm_budget(config))),
             uses_dns: M::uses_dns(config),
@@ -207,6 +178,35 @@ impl Contract {
         self.final_reads_delay = self.final_reads_delay.map(|it| clock.on_slowest(it));
         self.fault_model.queue_missed = clock.on_slowest(self.fault_model.queue_missed);
     }
+}
+
+/// Names and descriptions of the guarantees. A mode can give one guarantee to clients and another time to operators.
+fn described(checkers: &Checkers, has_members: bool) -> Vec<(&'static str, &'static str)> {
+    let mut guarantees = Vec::new();
+    for described in checkers.iter().map(|one| (one.name, one.about)) {
+        if !guarantees.contains(&described) {
+            guarantees.push(described);
+        }
+    }
+    guarantees.extend(membership::GUARANTEES.iter().filter(|_| has_members));
+    guarantees
+}
+
+/// The guarantees that are essential, or that the options name.
+fn named(
+    guarantees: &[(&'static str, &str)],
+    checkers: &Checkers,
+    options: &Value,
+) -> Vec<&'static str> {
+    let is_essential = |name| {
+        checkers
+            .iter()
+            .any(|one| one.name == name && one.profile.has(Property::IsEssential))
+    };
+    let names = guarantees.iter().map(|(name, _)| *name);
+    names
+        .filter(|name| mentions(options, name) || is_essential(*name))
+        .collect()
 }
 
 /// Whether options name a guarantee: as a value, or as a switch that is on.
@@ -282,10 +282,7 @@ impl ModeInfo {
             optional_guarantees: || {
                 disabled_guarantees::optional(&default_config::<M>(USUAL_SERVERS))
             },
-            judges_operations: || {
-                let config = default_config::<M>(USUAL_SERVERS);
-                !M::promises(&config).is_empty() || !M::custom_guarantees(&config).is_empty()
-            },
+            judges_operations: || !Checkers::of(&default_config::<M>(USUAL_SERVERS)).is_empty(),
             has_client_streams: M::CLIENT_STREAMS,
             cluster: |lines| {
                 let options = netsplit_format::options::parse::<M>(lines)?;
@@ -341,6 +338,7 @@ mod tests {
     use super::*;
     use crate::kv_mode::KvMode;
     use crate::modes::usual;
+    use netsplit::Span;
 
     impl ModeInfo {
         /// [`KvMode`] with a kind of message, and without these faults.

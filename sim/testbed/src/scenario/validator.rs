@@ -169,6 +169,7 @@ impl<'a> Validator<'a> {
             fault_identities: self.identities(&identity_keys, &faults)?,
             faults,
             fault_keys,
+            checkers: Default::default(),
             membership: None,
             events: self.mode.events,
             operations: self.mode.operations.iter().map(|it| it.name).collect(),

@@ -93,6 +93,8 @@ pub struct Setup {
     pub events: &'static [&'static str],
     /// Names of the operations.
     pub operations: Vec<&'static str>,
+    /// The checkers of its guarantees, whose bounds allow for the drift of its clocks.
+    pub(crate) checkers: Arc<netsplit_checkers::Checkers>,
     /// Terms of its membership protocol, if it has one.
     pub(crate) membership: Option<membership::Terms>,
     /// Parts that heal after the fault phase.

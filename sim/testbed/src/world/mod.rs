@@ -67,7 +67,7 @@ use self::nodes::probed::Probed;
 use self::nodes::rewrites::Rewrites;
 pub use self::observer::{Observation, Observed, Observer};
 use self::probe::Probe;
-pub use self::result::RunResult;
+pub use self::result::{RunFacts, RunResult};
 use self::runtime::Runtime;
 use self::scheduler::{Event, Scheduler};
 use crate::setup::Scenario;
@@ -335,12 +335,10 @@ impl<'a, M: Mode> World<'a, M> {
             }
         }
         let goals = M::GENERATOR.goals.len();
-        let result = env.result(
-            nodes.history,
-            (digest.finish(), gauges),
-            guest_messages,
-            goals,
-        );
+        let result = RunResult {
+            history: nodes.history,
+            facts: env.result((digest.finish(), gauges), guest_messages, goals),
+        };
         (result, nodes.meter.map(|meter| meter.readings))
     }
 }

@@ -9,6 +9,22 @@ use super::{FaultCount, FaultRecord, Gauges, GracefulStops, StoppedProcess, Traf
 
 /// Result of a run.
 pub struct RunResult<M: Mode> {
+    /// Operations of clients, and their outcomes.
+    pub history: History<M>,
+    /// All else.
+    pub facts: RunFacts,
+}
+
+impl<M: Mode> std::ops::Deref for RunResult<M> {
+    type Target = RunFacts;
+
+    fn deref(&self) -> &RunFacts {
+        &self.facts
+    }
+}
+
+/// The part of a [`RunResult`] that has no type of the mode.
+pub struct RunFacts {
     /// Hash of all events and of the final state of processes and clients. Equal runs have equal digests.
     pub digest: u64,
     /// Violated guarantees and invariants.
@@ -34,8 +50,6 @@ pub struct RunResult<M: Mode> {
     pub unprovoked_stop: Option<StoppedProcess>,
     /// Outcomes of the graceful stops of servers.
     pub graceful_stops: GracefulStops,
-    /// Operations of clients, and their outcomes.
-    pub history: History<M>,
     /// Fault log for the checkers.
     pub log: FaultLog,
     /// Time from the end of the fault phase to complete recovery; none if the system did not recover.
@@ -84,18 +98,17 @@ impl Environment<'_> {
     }
 
     /// The result of a run that is over, with what only its processes know. Its mode has so many `goals`.
-    pub(super) fn result<M: Mode>(
+    pub(super) fn result(
         self,
-        history: History<M>,
         (digest, gauges): (u64, Vec<(NodeId, Gauges)>),
         guest_messages: u64,
         goals: usize,
-    ) -> RunResult<M> {
+    ) -> RunFacts {
         // A run that ended early may have had no time for all faults.
         let needs_all_faults = self.violations.is_empty() && !self.setup.expect.has_optional_faults;
         let (stopped_servers, notes_under_faults) =
             (self.stopped_servers(), self.notes_under_faults());
-        RunResult {
+        RunFacts {
             digest,
             violations: self.violations,
             cause: self.cause,
@@ -112,7 +125,6 @@ impl Environment<'_> {
             stopped_servers,
             unprovoked_stop: self.stats.unprovoked_stop,
             graceful_stops: self.stats.graceful_stops,
-            history,
             log: self.log,
             converged: self.clients.converged,
             messages: self.stats.messages,

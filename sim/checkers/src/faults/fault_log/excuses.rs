@@ -115,7 +115,7 @@ impl FaultLog {
     }
 
     /// Every period in which a server or a link between servers had a fault of one kind.
-    pub fn periods_by_cause(&self) -> impl Iterator<Item = (Scope, Cause, Period)> {
+    pub(crate) fn periods_by_cause(&self) -> impl Iterator<Item = (Scope, Cause, Period)> {
         let all = self.excuses.by_cause.iter();
         all.flat_map(|(&(scope, cause), it)| it.times.iter().map(move |it| (scope, cause, *it)))
     }
@@ -126,7 +126,7 @@ impl FaultLog {
     }
 
     /// Periods in which a request of an operator may have been in progress.
-    pub fn operator_requests(&self) -> &[Period] {
+    pub(crate) fn operator_requests(&self) -> &[Period] {
         &self.excuses.operators
     }
 
@@ -136,7 +136,7 @@ impl FaultLog {
     }
 
     /// The time from which a bound counts for an update. One that the start may have lost has the whole `recovery` to be repaired.
-    pub fn due_from(&self, acknowledged: Time, recovery: Span) -> Time {
+    pub(crate) fn due_from(&self, acknowledged: Time, recovery: Span) -> Time {
         let is_early = acknowledged <= Time::ZERO + self.startup(recovery);
         if is_early && !self.excuses.tolerates_start {
             Time::ZERO + recovery
@@ -146,7 +146,7 @@ impl FaultLog {
     }
 
     /// The log for the checker of a guarantee.
-    pub fn for_guarantee(&self, guarantee: &str) -> Cow<'_, FaultLog> {
+    pub(crate) fn for_guarantee(&self, guarantee: &str) -> Cow<'_, FaultLog> {
         let Some((_, terms)) = self.excuses.terms.iter().find(|(it, _)| **it == guarantee) else {
             return Cow::Borrowed(self);
         };

@@ -8,11 +8,12 @@
 
 mod calm;
 
-use netsplit::{Membership, NodeId, SortedSet, Span, Time, Violation};
+use netsplit::{Membership, NodeId, SortedSet, Span, Time};
 
 use self::calm::{Calm, Timeline};
-use crate::fault_log::FaultLog;
+use super::prelude::*;
 use crate::view_log::{Shown, ViewLog};
+use crate::{Anomaly, Checkers};
 
 /// Names and descriptions of the guarantees.
 pub const GUARANTEES: [(&str, &str); 3] = [
@@ -50,73 +51,119 @@ impl Terms {
     pub fn final_calm(&self) -> Span {
         self.detection.max(self.convergence) * 2
     }
+
+    /// The instant from which all views were right until the end of a run, if it has ended calm.
+    pub fn agreed_since(&self, log: &FaultLog) -> Option<Time> {
+        let last = self.calm_periods(log).pop();
+        agreed_since(
+            &last.filter(|calm| calm.until == log.run_end())?,
+            &log.views,
+        )
+    }
+
+    fn calm_periods(&self, log: &FaultLog) -> Vec<Calm> {
+        Timeline::of(self, log).calm_periods(&self.members, log.run_end())
+    }
 }
 
-/// Result for one guarantee.
-#[derive(Debug)]
-pub struct Finding {
-    /// Name of the guarantee.
-    pub name: &'static str,
-    /// Views that it is about, one for each live member and calm period; for `dead_detected`, deaths.
-    pub concerned: u64,
-    /// How much it has judged.
-    pub judged: u64,
-    /// Calm time that it needs to judge one.
-    pub bound: Span,
-    /// The earliest violation.
-    pub violation: Option<Violation>,
+/// The guarantees, in the order of [`GUARANTEES`].
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Rule {
+    Convergence,
+    Detection,
+    Accuracy,
 }
 
-impl Finding {
-    fn new(name: &'static str, bound: Span, concerned: usize) -> Finding {
-        Finding {
-            name,
+/// The checker of one guarantee.
+struct Members {
+    rule: Rule,
+    terms: Terms,
+}
+
+impl Checkers {
+    /// Adds the checkers of a membership protocol.
+    pub fn add_membership(&mut self, terms: &Terms) {
+        let rules = [Rule::Convergence, Rule::Detection, Rule::Accuracy];
+        for (rule, (name, about)) in rules.into_iter().zip(GUARANTEES) {
+            let terms = terms.clone();
+            self.push(Declared::new(
+                name,
+                about,
+                Box::new(Members { rule, terms }),
+            ));
+        }
+    }
+}
+
+impl Members {
+    /// Calm time that the rule needs to judge a view.
+    fn bound(&self) -> Span {
+        match self.rule {
+            Rule::Convergence | Rule::Accuracy => self.terms.convergence,
+            Rule::Detection => self.terms.detection,
+        }
+    }
+}
+
+impl Checker for Members {
+    fn profile(&self) -> CheckerProfile {
+        CheckerProfile::new(CheckedOperations::Members, &[])
+    }
+
+    fn check(&self, _: &mut CheckerHistories<'_>, log: &FaultLog) -> Findings {
+        let (mut findings, mut judged_deaths) = (Findings::default(), SortedSet::new());
+        let (views, bound) = (&log.views, self.bound());
+        for calm in &self.terms.calm_periods(log) {
+            match (self.rule, calm.after(bound)) {
+                (Rule::Convergence, Some(due)) => {
+                    check_convergence((calm, due), views, bound, &mut findings)
+                }
+                (Rule::Detection, Some(due)) if !calm.live.is_empty() => {
+                    judged_deaths.extend(calm.dead.iter().copied());
+                    findings.judged = judged_deaths.len() as u64;
+                    check_detection((calm, due), views, bound, &mut findings);
+                }
+                (Rule::Accuracy, _) if calm.is_first => {
+                    check_accuracy((calm, calm.from), views, &mut findings)
+                }
+                (Rule::Accuracy, Some(due)) => check_accuracy((calm, due), views, &mut findings),
+                _ => {}
+            }
+        }
+        findings
+    }
+
+    /// A rule is about the view of each live member in each calm period; `dead_detected` is about deaths.
+    fn judged(&self, _: &mut CheckerHistories<'_>, run: FinishedRun<'_>) -> Judged {
+        let members = &self.terms.members;
+        let concerned = if self.rule == Rule::Detection {
+            let deaths = Timeline::of(&self.terms, run.faults).deaths;
+            deaths
+                .iter()
+                .filter(|(server, _)| members.contains(server))
+                .count()
+        } else {
+            // Even a run without any calm period has set out to test the view of each member.
+            let periods = self.terms.calm_periods(run.faults);
+            members
+                .len()
+                .max(periods.iter().map(|calm| calm.live.len()).sum())
+        };
+        Judged {
             concerned: concerned as u64,
-            judged: 0,
-            bound,
-            violation: None,
-        }
-    }
-
-    fn violate(&mut self, at: Time, evidence: impl FnOnce() -> String) {
-        if self.violation.as_ref().is_none_or(|first| at < first.at) {
-            self.violation = Some(Violation {
-                broken: self.name,
-                at,
-                evidence: evidence(),
-            });
+            judged: run.counted,
+            lacks: (concerned > 0 && run.counted == 0)
+                .then(|| Requirement::FaultFree(self.bound())),
         }
     }
 }
 
-/// Checks the views of a run. Also returns the instant from which all were right until its end, if it has ended calm.
-pub fn check(terms: &Terms, log: &FaultLog) -> ([Finding; 3], Option<Time>) {
-    let timeline = Timeline::of(terms, log);
-    let periods = timeline.calm_periods(&terms.members, log.run_end());
-    // Even a run without any calm period has set out to test the view of each member.
-    let views = periods.iter().map(|it| it.live.len()).sum::<usize>();
-    let views = views.max(terms.members.len());
-    let deaths = timeline.deaths.iter();
-    let deaths = deaths.filter(|(it, _)| terms.members.contains(it)).count();
-    let mut converge = Finding::new(Membership::VIEWS_CONVERGE, terms.convergence, views);
-    let mut detected = Finding::new(Membership::DEAD_DETECTED, terms.detection, deaths);
-    let mut accurate = Finding::new(Membership::NO_FALSE_DEATHS, terms.convergence, views);
-    let mut judged_deaths = SortedSet::new();
-    for calm in &periods {
-        check_convergence(calm, &log.views, &mut converge);
-        check_accuracy(calm, &log.views, &mut accurate);
-        if let Some(due) = calm
-            .after(terms.detection)
-            .filter(|_| !calm.live.is_empty())
-        {
-            judged_deaths.extend(calm.dead.iter().copied());
-            check_detection((calm, due), &log.views, &mut detected);
-        }
+/// Keeps the earliest violation.
+fn violate(findings: &mut Findings, at: Time, evidence: impl FnOnce() -> String) {
+    if findings.violated_at.is_none_or(|first| at < first) {
+        findings.violated_at = Some(at);
+        findings.anomalies = vec![Anomaly::new("", evidence(), Vec::new())];
     }
-    detected.judged = judged_deaths.len() as u64;
-    let last = periods.last().filter(|it| it.until == log.run_end());
-    let agreed = last.and_then(|calm| agreed_since(calm, &log.views));
-    ([converge, detected, accurate], agreed)
 }
 
 /// The view that a server has at `from`, and those that follow before `until`.
@@ -161,21 +208,23 @@ fn last_change(calm: &Calm) -> String {
     }
 }
 
-fn check_convergence(calm: &Calm, views: &ViewLog, finding: &mut Finding) {
-    let (bound, Some(due)) = (finding.bound, calm.after(finding.bound)) else {
-        return;
-    };
+fn check_convergence(
+    (calm, due): (&Calm, Time),
+    views: &ViewLog,
+    bound: Span,
+    findings: &mut Findings,
+) {
     for &observer in &calm.live {
         let Some(shown) = shown_in(views, observer, due, calm.until).first() else {
             continue;
         };
-        finding.judged += 1;
+        findings.judged += 1;
         let missing = Vec::from_iter(others(calm, observer).filter(|it| !holds(shown, *it)));
         // A view that has lost them since the start is a matter of `no_false_deaths`.
         let before = shown_in(views, observer, calm.from, due);
         let was_lost = |it: &NodeId| calm.is_first && before.iter().any(|view| holds(view, *it));
         if shown.alive.is_none() || !missing.iter().all(was_lost) {
-            finding.violate(due, || {
+            violate(findings, due, || {
                 format!(
                     "{}, and {} (expected: all of [{}], within {bound})",
                     describe(observer, shown),
@@ -187,18 +236,13 @@ fn check_convergence(calm: &Calm, views: &ViewLog, finding: &mut Finding) {
     }
 }
 
-fn check_accuracy(calm: &Calm, views: &ViewLog, finding: &mut Finding) {
-    let from = match calm.after(finding.bound) {
-        _ if calm.is_first => calm.from,
-        Some(due) => due,
-        None => return,
-    };
+fn check_accuracy((calm, from): (&Calm, Time), views: &ViewLog, findings: &mut Findings) {
     for &observer in &calm.live {
-        finding.judged += 1;
+        findings.judged += 1;
         for pair in shown_in(views, observer, from, calm.until).windows(2) {
             let is_lost = |it: &NodeId| holds(&pair[0], *it) && !holds(&pair[1], *it);
             if let Some(lost) = others(calm, observer).find(is_lost) {
-                finding.violate(pair[1].at, || {
+                violate(findings, pair[1].at, || {
                     format!(
                         "{observer} declares {lost} dead, but {lost} runs, and {}; {}",
                         last_change(calm),
@@ -210,12 +254,16 @@ fn check_accuracy(calm: &Calm, views: &ViewLog, finding: &mut Finding) {
     }
 }
 
-fn check_detection((calm, due): (&Calm, Time), views: &ViewLog, finding: &mut Finding) {
-    let bound = finding.bound;
+fn check_detection(
+    (calm, due): (&Calm, Time),
+    views: &ViewLog,
+    bound: Span,
+    findings: &mut Findings,
+) {
     for &observer in &calm.live {
         for shown in shown_in(views, observer, due, calm.until) {
             if let Some((dead, since)) = calm.dead.iter().find(|(it, _)| holds(shown, *it)) {
-                finding.violate(shown.at.max(due), || {
+                violate(findings, shown.at.max(due), || {
                     format!(
                         "{observer} holds {dead} alive, which is down or paused since {since}, and {} \
                          (expected: detected within {bound}); {}",

@@ -41,12 +41,20 @@ fn log_with(changes: &[(u64, bool)]) -> FaultLog {
     log
 }
 
+fn rulings(terms: &Terms, log: &FaultLog) -> Vec<crate::Ruling> {
+    let mut checkers = Checkers::default();
+    checkers.add_membership(terms);
+    let ruling = |declared| crate::test_util::ruling(declared, &Default::default(), log);
+    checkers.iter().map(ruling).collect()
+}
+
 fn violations(terms: &Terms, log: &FaultLog) -> Vec<(&'static str, Time)> {
-    let found = check(terms, log)
-        .0
+    let found = rulings(terms, log)
         .into_iter()
-        .filter_map(|it| it.violation);
-    found.map(|it| (it.broken, it.at)).collect()
+        .filter_map(|ruling| ruling.violation);
+    found
+        .map(|violation| (violation.broken, violation.at))
+        .collect()
 }
 
 #[test]
@@ -135,7 +143,10 @@ fn short_death_is_counted_and_not_judged() {
     log.crashed(N2, at(2000));
     log.restarted(N2, at(2100));
     log.crashed(N2, at(5000));
-    let ([_, detected, _], agreed) = check(&terms(), &log);
+    let (detected, agreed) = (
+        rulings(&terms(), &log)[1].judged,
+        terms().agreed_since(&log),
+    );
     assert_eq!((detected.judged, detected.concerned), (1, 2));
     assert_eq!(agreed, Some(at(5600)));
 }

@@ -238,6 +238,8 @@ fn recent_writes_do_not_hide_an_overdue_one() {
 }
 
 proptest! {
+    #![proptest_config(crate::test_util::seeded())]
+
     #[test]
     fn search_equals_a_comparison_with_every_write(
         writes in vec((1..=3u32, 1_800..2_100u64, 0..30u64, 0..40u64), 0..150),
@@ -310,7 +312,15 @@ fn read_is_judged_only_if_a_write_at_another_server_is_due() {
             get(2, (at, at + 10), Some(1), 1),
         ];
         let phase_end = ms(10_000);
-        let it = judged(&calls, FinishedRun { faults, phase_end }, bounds);
+        let it = judged(
+            &calls,
+            FinishedRun {
+                counted: 0,
+                faults,
+                phase_end,
+            },
+            bounds,
+        );
         (it.concerned, it.judged, it.lacks)
     };
     let missed = (2, 0, Some(Requirement::Operation));

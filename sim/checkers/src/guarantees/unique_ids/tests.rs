@@ -5,9 +5,9 @@ use netsplit::{Guarantee, Outcome, Span, Time};
 use proptest::prelude::*;
 
 use super::*;
-use crate::CheckerHistories;
+use crate::history::History;
 use crate::kv_mode::KvMode;
-use crate::test_util::{KEY, evidence, ms, no_faults};
+use crate::test_util::{KEY, evidence, findings, is_used, ms, no_faults};
 
 /// An id that a client received.
 fn issued(client: u32, (from, until): (Time, Time), maker: u32, id: u64) -> IssuedId {
@@ -93,14 +93,13 @@ fn guarantee_passes_its_view_to_the_checker() {
     let written = |id| Outcome::Ok(Response::Written(Revision(id)));
     let is_violated = |request: Request, outcome| {
         let mut history = History::<KvMode>::default();
-        assert!(!CheckerHistories::new(&history).has_operations_for(&guarantee));
+        assert!(!is_used(&guarantee, &history));
         for (request, outcome) in [(Request::Delete(KEY), written(7)), (request, outcome)] {
             let op = history.invoke(ms(5), NodeId::client(1), request);
             history.end(ms(6), op, outcome);
         }
-        let mut views = CheckerHistories::new(&history);
-        assert!(views.has_operations_for(&guarantee));
-        evidence(crate::check(&guarantee, &mut views, &no_faults(), false)).is_some()
+        assert!(is_used(&guarantee, &history));
+        evidence(findings(&guarantee, &history, &no_faults())).is_some()
     };
     assert!(is_violated(Request::Delete(KEY), written(7)));
     assert!(!is_violated(Request::Delete(KEY), written(8)));
@@ -109,6 +108,8 @@ fn guarantee_passes_its_view_to_the_checker() {
 }
 
 proptest! {
+    #![proptest_config(crate::test_util::seeded())]
+
     #[test]
     fn checker_agrees_with_the_pairwise_rules(
         drafts in prop::collection::vec((1..3u32, 0..12u64, 0..20u64, 0..4u64), 0..8),

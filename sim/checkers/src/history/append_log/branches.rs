@@ -15,14 +15,14 @@ use crate::history::Moment;
 use crate::sort::SortByNumber;
 
 /// The branches of each log, by timeline and then the longest first. Without a violation a timeline has one.
-pub struct Branches<'a>(SortedMap<Key, Vec<Branch<'a>>>);
+pub(crate) struct Branches<'a>(SortedMap<Key, Vec<Branch<'a>>>);
 
 /// Reads of one log in one timeline that agree: each returned a prefix of the same list.
-pub struct Branch<'a> {
+pub(crate) struct Branch<'a> {
     /// The read that returned the most values.
-    pub longest: &'a LogRead,
+    pub(crate) longest: &'a LogRead,
     /// Number of leading values that a read of the previous branch had returned before any read of this one did.
-    pub inherited: usize,
+    pub(crate) inherited: usize,
     /// Number of leading values that every read returned, in this branch and all later ones.
     stable: usize,
     /// Order of the last invocation, in this branch and all earlier ones.
@@ -51,12 +51,15 @@ const MAX_SOURCES: usize = 16;
 
 impl<'a> Branches<'a> {
     /// Groups reads into branches.
-    pub fn of(reads: impl IntoIterator<Item = &'a LogRead>) -> Branches<'a> {
+    pub(crate) fn of(reads: impl IntoIterator<Item = &'a LogRead>) -> Branches<'a> {
         Branches::at_most(usize::MAX, reads)
     }
 
     /// Groups reads into at most `limit` branches for each log and timeline, and leaves out the reads that fit none of them.
-    pub fn at_most(limit: usize, reads: impl IntoIterator<Item = &'a LogRead>) -> Branches<'a> {
+    pub(crate) fn at_most(
+        limit: usize,
+        reads: impl IntoIterator<Item = &'a LogRead>,
+    ) -> Branches<'a> {
         let mut timelines: SortedMap<(Key, u32), Vec<&LogRead>> = SortedMap::new();
         for read in reads {
             let of_timeline = timelines.entry((read.key, read.timeline)).or_default();
@@ -73,30 +76,30 @@ impl<'a> Branches<'a> {
     }
 
     /// The branches of each log.
-    pub fn logs(&self) -> impl Iterator<Item = &[Branch<'a>]> {
+    pub(crate) fn logs(&self) -> impl Iterator<Item = &[Branch<'a>]> {
         self.0.values().map(Vec::as_slice)
     }
 
     /// The branches of a log up to a timeline, and the later ones.
-    pub fn split(&self, key: Key, timeline: u32) -> (&[Branch<'a>], &[Branch<'a>]) {
+    pub(crate) fn split(&self, key: Key, timeline: u32) -> (&[Branch<'a>], &[Branch<'a>]) {
         let log = self.0.get(&key).map_or(&[][..], Vec::as_slice);
         log.split_at(log.partition_point(|branch| branch.timeline() <= timeline))
     }
 
     /// The branches of a log in a timeline.
-    pub fn in_timeline(&self, key: Key, timeline: u32) -> &[Branch<'a>] {
+    pub(crate) fn in_timeline(&self, key: Key, timeline: u32) -> &[Branch<'a>] {
         let (up_to, _) = self.split(key, timeline);
         &up_to[up_to.partition_point(|branch| branch.timeline() < timeline)..]
     }
 
     /// The branches of a log up to a timeline, from the first one with a read that was invoked after a moment.
-    pub fn read_after(&self, key: Key, timeline: u32, after: Moment) -> &[Branch<'a>] {
+    pub(crate) fn read_after(&self, key: Key, timeline: u32, after: Moment) -> &[Branch<'a>] {
         let (up_to, _) = self.split(key, timeline);
         &up_to[up_to.partition_point(|branch| branch.last_invoked < after.order)..]
     }
 
     /// Return of the first read that finds an acknowledged append in a timeline.
-    pub fn survival(&self, append: &LogAppend, timeline: u32) -> Option<Moment> {
+    pub(crate) fn survival(&self, append: &LogAppend, timeline: u32) -> Option<Moment> {
         let (acknowledged, _) = append.acknowledged()?;
         let branches = self.in_timeline(append.key, timeline).iter();
         let reads = branches.filter_map(|it| it.read_with(append.value, acknowledged));
@@ -104,7 +107,7 @@ impl<'a> Branches<'a> {
     }
 
     /// The branches of a log in which a read returned a value.
-    pub fn containing(&self, key: Key, value: Value) -> impl Iterator<Item = &Branch<'a>> {
+    pub(crate) fn containing(&self, key: Key, value: Value) -> impl Iterator<Item = &Branch<'a>> {
         self.0.get(&key).into_iter().flat_map(move |log| {
             let occurrences = log[0].occurrences_of(value);
             occurrences.flat_map(|it| &log[it.from..it.until])
@@ -144,12 +147,12 @@ fn link(log: &mut [Branch]) {
 }
 
 /// Splits the branches of a log into those of each timeline.
-pub fn timelines<'b, 'a>(log: &'b [Branch<'a>]) -> impl Iterator<Item = &'b [Branch<'a>]> {
+pub(crate) fn timelines<'b, 'a>(log: &'b [Branch<'a>]) -> impl Iterator<Item = &'b [Branch<'a>]> {
     log.chunk_by(|one, next| one.timeline() == next.timeline())
 }
 
 /// A read of any of these branches that lacks an append, among those invoked after a moment and at least `delay` later.
-pub fn read_without<'a>(
+pub(crate) fn read_without<'a>(
     branches: &[Branch<'a>],
     append: &LogAppend,
     after: Moment,
@@ -228,7 +231,7 @@ impl<'a> Branch<'a> {
     }
 
     /// The values that are not inherited, each with its position and the first read that returned it.
-    pub fn new_entries(&self) -> impl Iterator<Item = ((usize, Value), &'a LogRead)> {
+    pub(crate) fn new_entries(&self) -> impl Iterator<Item = ((usize, Value), &'a LogRead)> {
         let mut reads = self.reads.clone();
         reads.sort_by_number(|read| read.returned.order);
         let mut firsts: Vec<&LogRead> = Vec::new();
@@ -240,7 +243,12 @@ impl<'a> Branch<'a> {
     }
 
     /// A read without a value, among those invoked after a moment and at least `delay` later.
-    pub fn read_without(&self, value: Value, after: Moment, delay: Span) -> Option<&'a LogRead> {
+    pub(crate) fn read_without(
+        &self,
+        value: Value,
+        after: Moment,
+        delay: Span,
+    ) -> Option<&'a LogRead> {
         let is_early = |read: &&LogRead| {
             read.invoked.order < after.order || read.invoked.at < after.at + delay
         };
@@ -252,7 +260,7 @@ impl<'a> Branch<'a> {
     }
 
     /// The first read with a value, among those invoked after a moment.
-    pub fn read_with(&self, value: Value, after: Moment) -> Option<&'a LogRead> {
+    pub(crate) fn read_with(&self, value: Value, after: Moment) -> Option<&'a LogRead> {
         let is_early = |read: &&LogRead| read.invoked.order < after.order;
         let later = &self.reads[self.reads.partition_point(is_early)..];
         let position = self.position(value)?;
@@ -263,7 +271,7 @@ impl<'a> Branch<'a> {
     }
 
     /// The read with a value that was invoked last.
-    pub fn last_read_with(&self, value: Value) -> Option<&'a LogRead> {
+    pub(crate) fn last_read_with(&self, value: Value) -> Option<&'a LogRead> {
         let position = self.position(value)?;
         self.reads
             .iter()
@@ -272,17 +280,17 @@ impl<'a> Branch<'a> {
     }
 
     /// Returns true if any read returned a value.
-    pub fn contains(&self, value: Value) -> bool {
+    pub(crate) fn contains(&self, value: Value) -> bool {
         self.position(value).is_some()
     }
 
     /// Returns true only if every read returned a value, in this branch and all later ones.
-    pub fn is_stable(&self, value: Value) -> bool {
+    pub(crate) fn is_stable(&self, value: Value) -> bool {
         self.position(value).is_some_and(|it| it < self.stable)
     }
 
     /// The first position of a value.
-    pub fn position(&self, value: Value) -> Option<usize> {
+    pub(crate) fn position(&self, value: Value) -> Option<usize> {
         let is_before = |it: &Occurrence| (it.value, it.until) <= (value, self.index);
         let next = self
             .occurrences

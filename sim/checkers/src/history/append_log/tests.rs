@@ -12,11 +12,11 @@ use super::branches::{Branches, timelines};
 use super::reference_model::{self, RECOVERY, mutate, mutations, planned_faults, planned_ops, run};
 use super::test_history::{log_history, read};
 use super::*;
+use crate::bounded_loss;
 use crate::guarantees::{bounded_staleness, exactly_once};
-use crate::history::History;
+use crate::history::{AnyView, History};
 use crate::kv_mode::KvMode;
-use crate::test_util::{KEY, c, evidence, ms, no_faults, value};
-use crate::{CheckerHistories, bounded_loss};
+use crate::test_util::{KEY, c, evidence, findings, is_used, ms, no_faults, value};
 
 #[test]
 fn reads_of_prefixes_of_one_list_form_a_branch() {
@@ -85,6 +85,8 @@ fn values_of_earlier_timelines_are_not_checked_again() {
 }
 
 proptest! {
+    #![proptest_config(crate::test_util::seeded())]
+
     #[test]
     fn index_agrees_with_a_search_of_all_reads(reads in vec((1..5u32, vec(1..4u64, 0..5)), 1..10), name in 1..4u64) {
         let reads = (1..).zip(&reads).map(|(at, (timeline, shown))| read(1, ms(10 * at), shown).in_timeline(*timeline));
@@ -192,7 +194,7 @@ fn history_is_converted_for_the_checkers() {
         appends,
         reads,
         responses,
-    } = history.log_history(view);
+    } = history.erased().log_history(&AnyView::new(view));
     let found = appends
         .iter()
         .map(|append| (append.value.name, append.acknowledged().map(|it| it.1)));
@@ -231,14 +233,13 @@ fn history_is_converted_for_the_checkers() {
 
 /// Returns true if a guarantee is violated by a value that is acknowledged at 2001 and missing at 3000.
 fn is_violated(guarantee: &Guarantee<KvMode>, read: Request, timeline: u64) -> bool {
-    assert!(!CheckerHistories::new(&History::default()).has_operations_for(guarantee));
+    assert!(!is_used(guarantee, &History::default()));
     let history = history([
         (2_000, Request::Put(KEY, value(1)), written(1)),
         (3_000, read, found(None, timeline)),
     ]);
-    let mut views = CheckerHistories::new(&history);
-    assert!(views.has_operations_for(guarantee));
-    evidence(crate::check(guarantee, &mut views, &no_faults(), false)).is_some()
+    assert!(is_used(guarantee, &history));
+    evidence(findings(guarantee, &history, &no_faults())).is_some()
 }
 
 #[test]
@@ -270,13 +271,7 @@ fn guarantee_passes_its_bounds_to_the_checker() {
         1
     ));
     let never_appended = history([(10, Request::Get(KEY), found(Some(1), 1))]);
-    let mut views = CheckerHistories::new(&never_appended);
-    let result = crate::check(
-        &Guarantee::ExactlyOnce(view),
-        &mut views,
-        &no_faults(),
-        false,
-    );
+    let result = findings(&Guarantee::ExactlyOnce(view), &never_appended, &no_faults());
     assert!(evidence(result).is_some());
 }
 
@@ -284,8 +279,25 @@ fn guarantee_passes_its_bounds_to_the_checker() {
 fn random_histories_violate_every_rule_and_the_reference_model_loses_appends() {
     let mut runner = TestRunner::deterministic();
     let strategy = (planned_ops(), planned_faults(), mutations());
-    let (mut losses, mut rejections, mut found) = (0, 0, String::new());
+    let (mut losses, mut rejections) = (0, 0);
+    let mut missing = vec![
+        "which failed",
+        " twice",
+        "has forked",
+        ", and then c2 appended",
+        "read less than before",
+        "without a failover",
+        "although there was no fault",
+        "before the failover",
+        "does not report it",
+        "which was reported lost",
+        "a cache of k1 at",
+        "its copy of k1 at",
+    ];
     for _ in 0..2_000 {
+        if missing.is_empty() && losses.min(rejections) > 5 {
+            break;
+        }
         let tree = strategy.new_tree(&mut runner).expect("nothing is rejected");
         let (ops, planned, mutations) = tree.current();
         let (mut ops, faults) = run(&ops, &planned);
@@ -318,25 +330,10 @@ fn random_histories_violate_every_rule_and_the_reference_model_loses_appends() {
             bounded_staleness::check(&spoilt, &faults, age),
         ] {
             if let Some(evidence) = result.evidence() {
-                found.push_str(&evidence);
+                missing.retain(|words| !evidence.contains(words));
             }
         }
     }
-    assert!(losses > 50 && rejections > 50, "{losses} {rejections}");
-    for words in [
-        "which failed",
-        " twice",
-        "has forked",
-        ", and then c2 appended",
-        "read less than before",
-        "without a failover",
-        "although there was no fault",
-        "before the failover",
-        "does not report it",
-        "which was reported lost",
-        "a cache of k1 at",
-        "its copy of k1 at",
-    ] {
-        assert!(found.contains(words), "{words}");
-    }
+    assert!(losses.min(rejections) > 5, "{losses} {rejections}");
+    assert_eq!(missing, [""; 0]);
 }

@@ -4,6 +4,7 @@ use super::{assert_shows, histories, holding, names, seeded, sequence, subsets};
 use crate::Outcome::{Failed, Ok, Unknown};
 use crate::eventual_counter::Input::{Add, FinalRead, Read};
 use crate::models::subset_sums::SubsetSums;
+use crate::test_util::scaled;
 use crate::{Numbers, counter, eventual_counter};
 
 fn amount() -> impl Strategy<Value = i64> + Clone {
@@ -139,7 +140,7 @@ fn subset_sums_decide_thousands_of_amounts() {
     assert_eq!(sums.contains(10_001), Some(true));
     assert_eq!(sums.contains(10_002), Some(false));
 
-    let large: Vec<i64> = (1..5_000)
+    let large: Vec<i64> = (1..scaled(4_000) as i64 + 1_000)
         .map(|it| 1_000 + it * it * 7_919 % 1_000_003)
         .collect();
     let every_third: Vec<i64> = large.iter().copied().step_by(3).collect();

@@ -6,6 +6,7 @@ use crate::Outcome::{Failed, Ok, Unknown};
 use crate::linearization::multi_key::{self, Call, Effect, Verdict};
 use crate::multi_register::Step;
 use crate::mutex::Input::{Acquire, Release};
+use crate::test_util::scaled;
 use crate::{Findings, Numbers, Operation, multi_register, mutex};
 
 type Transaction = Operation<Vec<Step>, Vec<Step>>;
@@ -153,23 +154,23 @@ fn register_run(length: u64, values: u64) -> Vec<Transaction> {
 }
 
 #[test]
-fn mutex_with_a_thousand_unknown_outcomes_is_decided() {
+fn mutex_with_many_unknown_outcomes_is_decided() {
     let mut held = false;
     let invent = |random: &mut TestRng| [Acquire, Release][random.next_u64() as usize % 2];
-    let mut history = run(10_000, invent, |&input| {
+    let mut history = run(scaled(10_000), invent, |&input| {
         (held == (input == Release)).then(|| held = !held)
     });
     let check = |history: &[_]| mutex::check(history, &Default::default(), &Numbers).is_valid();
     assert_eq!(check(&history), Some(true));
     let acquire = |at: u64| Operation::new(0, Acquire, Ok(()), 2 * at, 2 * at + 1);
-    history.extend((20_000..21_000).map(acquire));
+    history.extend((20_000..20_000 + scaled(1_000)).map(acquire));
     assert_eq!(check(&history), Some(false));
 }
 
 #[test]
-fn multi_register_with_a_hundred_unknown_outcomes_is_decided() {
+fn multi_register_with_many_unknown_outcomes_is_decided() {
     for values in [5, u64::MAX] {
-        let mut history = register_run(1_000, values);
+        let mut history = register_run(scaled(800) + 200, values);
         assert_eq!(check_registers(&history).is_valid(), Some(true), "{values}");
         let steps = vec![read(0, values)];
         history.push(Operation::new(0, steps.clone(), Ok(steps), 9_000, 9_001));

@@ -10,17 +10,9 @@ use std::collections::BTreeSet;
 use std::fmt::Debug;
 
 use proptest::prelude::*;
-use proptest::test_runner::RngSeed;
 
+use crate::test_util::seeded;
 use crate::{Figure, Findings, Operation, Outcome};
-
-fn seeded() -> ProptestConfig {
-    ProptestConfig {
-        rng_seed: RngSeed::Fixed(1),
-        failure_persistence: None,
-        ..ProptestConfig::default()
-    }
-}
 
 fn outcome<O>(kind: u8, output: O) -> Outcome<O> {
     match kind {

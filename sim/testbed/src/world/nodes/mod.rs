@@ -398,8 +398,10 @@ impl<M: Mode> Processes for Nodes<'_, M> {
     }
 
     fn audit_shows_loss(&mut self, is_last: bool) -> bool {
-        let shows_loss =
-            netsplit_checkers::final_reads::show_loss(&self.scenario.config, &self.history);
+        let shows_loss = netsplit_checkers::final_reads::show_loss(
+            &self.scenario.checkers,
+            self.history.erased(),
+        );
         if !(shows_loss && is_last) {
             self.history.unmark_final_reads();
         }

@@ -7,7 +7,7 @@ use netsplit::{ReadFrom, Span, Time};
 use super::*;
 use crate::append_log::test_history::{Outcome, TestOp, append, log_history, read};
 use crate::test_util::{
-    assert_evidence, evidence, ms, n, no_faults, with_client_crash, with_fault,
+    assert_evidence, evidence, ms, n, no_faults, scaled, with_client_crash, with_fault,
 };
 
 #[track_caller]
@@ -244,15 +244,16 @@ fn restarted_client_may_read_fewer_values() {
 
 #[test]
 fn long_histories_are_checked_fast() {
-    // Ten logs of five hundred values, each read two thousand times. Half of the reads do not share their list.
+    // Ten logs, each read four times after every append. Half of the reads do not share their list.
+    let length = scaled(500);
     let mut ops = Vec::new();
     for key in 1..=10 {
         let name = |number: u64| 1_000 * u64::from(key) + number;
         let appends =
-            (0..500).map(|number| append(key, (20 * number, 20 * number + 5), name(number)));
+            (0..length).map(|number| append(key, (20 * number, 20 * number + 5), name(number)));
         ops.extend(appends.map(|op| op.on_key(Key(key))));
-        let names: Vec<u64> = (0..500).map(name).collect();
-        for number in 0..500 {
+        let names: Vec<u64> = (0..length).map(name).collect();
+        for number in 0..length {
             let shown = read(100 + key, ms(20 * number + 10), &names[..=number as usize]);
             let again = |client: u32| shown.clone().by_client(client);
             let other = read(400 + key, ms(20 * number + 12), &names[..=number as usize]);

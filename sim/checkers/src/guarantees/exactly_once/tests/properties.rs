@@ -79,6 +79,8 @@ fn swaps_values(old: &LogRead, new: &LogRead) -> bool {
 }
 
 proptest! {
+    #![proptest_config(crate::test_util::seeded())]
+
     #[test]
     fn reference_model_satisfies_the_guarantee(ops in planned_ops(), planned in planned_faults()) {
         let (ops, faults) = run(&ops, &planned);

@@ -6,11 +6,11 @@ use netsplit::kv::{Request, Response, Revision};
 use netsplit::{Guarantee, Outcome, PresenceCall};
 
 use super::*;
-use crate::CheckerHistories;
+use crate::history::History;
 use crate::kv_mode::KvMode;
 use crate::test_util::{
-    KEY, SCOPES, assert_evidence, boundary, c, evidence, moment, ms, n, no_faults,
-    with_client_crash, with_fault,
+    KEY, SCOPES, assert_evidence, boundary, c, evidence, findings, is_used, moment, ms, n,
+    no_faults, scaled, with_client_crash, with_fault,
 };
 
 const BOUNDS: Bounds = Bounds {
@@ -277,13 +277,12 @@ fn guarantee_passes_its_bounds_to_the_checker() {
         let mut history = History::<KvMode>::default();
         let delete = history.invoke(ms(3_000), c(2), Request::Delete(KEY));
         history.end(ms(3_001), delete, outcome);
-        assert!(!CheckerHistories::new(&history).has_operations_for(&guarantee));
+        assert!(!is_used(&guarantee, &history));
         let get = history.invoke(ms(4_000), c(1), Request::Get(KEY));
         let nothing = Response::Found(None, Revision(0));
         history.end(ms(4_001), get, Outcome::Ok(nothing));
-        let mut views = CheckerHistories::new(&history);
-        assert!(views.has_operations_for(&guarantee));
-        evidence(crate::check(&guarantee, &mut views, &no_faults(), false)).is_some()
+        assert!(is_used(&guarantee, &history));
+        evidence(findings(&guarantee, &history, &no_faults())).is_some()
     };
     let done = || Outcome::Ok(Response::Written(Revision(1)));
     assert!(is_violated(999, 2_999, done()));
@@ -293,12 +292,12 @@ fn guarantee_passes_its_bounds_to_the_checker() {
 
 #[test]
 fn long_histories_are_checked_fast() {
-    // A hundred clients that read the list of all of them two hundred times each.
+    // A hundred clients that read the list of all of them again and again.
     let all: Vec<(u32, u32)> = (1..=100).map(|client| (client, 1)).collect();
     let ask = |turn: u64| {
         let all = &all;
         (1..=100).map(move |client| read(client, ms(2_000 + 100 * turn + u64::from(client)), all))
     };
-    let responses: Vec<PresenceResponse> = (0..200).flat_map(ask).collect();
+    let responses: Vec<PresenceResponse> = (0..scaled(200)).flat_map(ask).collect();
     assert_holds(&responses, &no_faults());
 }

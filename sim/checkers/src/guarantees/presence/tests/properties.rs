@@ -123,6 +123,8 @@ fn misses_client(
 }
 
 proptest! {
+    #![proptest_config(crate::test_util::seeded())]
+
     #[test]
     fn checker_agrees_with_the_pairwise_rules(
         ops in planned_ops(),

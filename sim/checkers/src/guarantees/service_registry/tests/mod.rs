@@ -11,11 +11,11 @@ use netsplit::kv::{Request, Response, Revision};
 use netsplit::{Guarantee, Outcome, RegistryCall, Time};
 
 use super::*;
-use crate::CheckerHistories;
+use crate::history::History;
 use crate::kv_mode::KvMode;
 use crate::test_util::{
-    KEY, SCOPES, assert_evidence, boundary, c, evidence, moment, ms, n, no_faults, value,
-    with_client_crash, with_crash, with_fault,
+    KEY, SCOPES, assert_evidence, boundary, c, evidence, findings, is_used, moment, ms, n,
+    no_faults, scaled, value, with_client_crash, with_crash, with_fault,
 };
 
 const BOUNDS: Bounds = Bounds {
@@ -162,7 +162,7 @@ fn history_is_converted_for_the_checker() {
             history.end(ms(6), op, outcome);
         }
     }
-    let RegistryHistory { updates, reads } = history.registry_history(view);
+    let RegistryHistory { updates, reads } = history.erased().registry_history(&AnyView::new(view));
     let texts: Vec<String> = updates.iter().map(RegistryUpdate::to_string).collect();
     assert_eq!(
         texts,
@@ -192,7 +192,7 @@ fn guarantee_passes_its_bounds_to_the_checker() {
         };
         assert_eq!(guarantee.name(), "service_registry");
         let mut history = History::<KvMode>::default();
-        assert!(!CheckerHistories::new(&history).has_operations_for(&guarantee));
+        assert!(!is_used(&guarantee, &history));
         let written = Outcome::Ok(Response::Written(Revision(1)));
         let put = history.invoke(ms(2_000), c(1), Request::Put(KEY, value(7)));
         history.end(ms(2_010), put, written);
@@ -200,13 +200,12 @@ fn guarantee_passes_its_bounds_to_the_checker() {
         let found = crashes.then(|| value(7));
         let found = Outcome::Ok(Response::Found(found, Revision(1)));
         history.end(ms(3_001), get, found);
-        let mut views = CheckerHistories::new(&history);
-        assert!(views.has_operations_for(&guarantee));
+        assert!(is_used(&guarantee, &history));
         let mut faults = no_faults();
         if crashes {
             faults.client_crashed(c(1), ms(2_010));
         }
-        evidence(crate::check(&guarantee, &mut views, &faults, false)).is_some()
+        evidence(findings(&guarantee, &history, &faults)).is_some()
     };
     assert!(violated(990, 9_000, 2_009, false) && !violated(991, 0, 2_009, false));
     assert!(!violated(990, 0, 2_010, false));
@@ -216,9 +215,9 @@ fn guarantee_passes_its_bounds_to_the_checker() {
 
 #[test]
 fn long_histories_are_checked_fast() {
-    // Three hundred publishers that publish a hundred times each, and reads of all of them.
+    // Three hundred publishers that publish again and again, and reads of all of them.
     let mut all = Vec::new();
-    for turn in 0..100 {
+    for turn in 0..scaled(100) {
         let begins = 2_000 + 500 * turn;
         let name = |client: u32| 1_000 * turn + u64::from(client);
         all.extend((1..=300).map(|client| publish(client, (begins, begins + 10), name(client))));

@@ -244,6 +244,8 @@ fn is_resurrected(history: &RegistryHistory, faults: &FaultLog, read: &RegistryR
 }
 
 proptest! {
+    #![proptest_config(crate::test_util::seeded())]
+
     #[test]
     fn checker_agrees_with_the_pairwise_rules(
         ops in planned_ops(),

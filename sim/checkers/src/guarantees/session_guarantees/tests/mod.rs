@@ -6,11 +6,11 @@ use netsplit::kv::{self, KvCall, Request};
 use netsplit::{Guarantee, NodeId, Outcome};
 
 use super::*;
-use crate::CheckerHistories;
+use crate::history::History;
 use crate::kv_mode::KvMode;
 use crate::test_util::{
-    KEY, create, delete, evidence, get, ms, n, no_faults, put, renew, value, with_client_crash,
-    with_crash,
+    KEY, create, delete, evidence, findings, get, is_used, ms, n, no_faults, put, renew, scaled,
+    value, with_client_crash, with_crash,
 };
 
 fn violation(calls: &[Call], faults: &FaultLog) -> Option<String> {
@@ -291,9 +291,8 @@ fn guarantee_has_separate_views_for_all_and_for_linearizable_operations() {
             let found = Response::Found(Some(value(revision)), Revision(revision));
             history.end(ms(at + 1), op, Outcome::Ok(found));
         }
-        let mut views = CheckerHistories::new(&history);
-        assert!(views.has_operations_for(&guarantee));
-        crate::check(&guarantee, &mut views, &no_faults(), false).holds()
+        assert!(is_used(&guarantee, &history));
+        findings(&guarantee, &history, &no_faults()).holds()
     };
     assert!(holds(1, Request::Get(KEY)));
     assert!(!holds(2, Request::Get(KEY)));
@@ -302,7 +301,7 @@ fn guarantee_has_separate_views_for_all_and_for_linearizable_operations() {
 
 #[test]
 fn long_histories_are_checked_fast() {
-    let calls: Vec<Call> = (0..100_000)
+    let calls: Vec<Call> = (0..scaled(100_000))
         .map(|n| put(1, (10 * n, 10 * n + 25), n, n + 1).by_client(1 + n as u32 % 3))
         .collect();
     assert_holds(&calls);

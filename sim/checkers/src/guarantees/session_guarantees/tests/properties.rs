@@ -242,6 +242,8 @@ fn written(revision: Revision) -> Option<Response> {
 }
 
 proptest! {
+    #![proptest_config(crate::test_util::seeded())]
+
     #[test]
     fn checker_agrees_with_the_pairwise_rules_and_accepts_a_correct_store(
         ops in planned_ops(), wrong in mutations()

@@ -178,6 +178,8 @@ fn random_history(ops: &[PlannedOp], style: Style, wrong: &[Mutation]) -> Vec<Ca
 }
 
 proptest! {
+    #![proptest_config(crate::test_util::seeded())]
+
     #[test]
     fn algorithms_agree_with_the_definition_on_small_histories(
         ops in ops(7), style in styles(), wrong in mutations()
@@ -196,6 +198,8 @@ proptest! {
 }
 
 proptest! {
+    #![proptest_config(crate::test_util::seeded())]
+
     #[test]
     fn algorithms_agree_with_each_other_on_larger_histories(
         ops in ops(200), style in styles(), wrong in mutations()

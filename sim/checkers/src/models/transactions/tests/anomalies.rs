@@ -130,11 +130,14 @@ fn real_time_edge_skips_the_transactions_between() {
 
 #[test]
 fn cycle_through_many_transactions_needs_no_stack() {
-    let count = 50_000;
+    let count = 2_000;
     let ring: Vec<_> = (0..count)
         .map(|key| format!("w{key}=1 r{}=1", (key + 1) % count))
         .collect();
-    let findings = check(Lists, &parse(&ring.join("|")), &Options::default());
+    // A recursion of that depth would not fit this stack.
+    let thread = std::thread::Builder::new().stack_size(64 << 10);
+    let checker = thread.spawn(move || check(Lists, &parse(&ring.join("|")), &Options::default()));
+    let findings = checker.unwrap().join().unwrap();
     assert_eq!(names(&findings), ["G1c"]);
     assert_eq!(findings.anomalies[0].cycle.len(), count);
 }

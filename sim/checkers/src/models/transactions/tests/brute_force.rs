@@ -1,7 +1,6 @@
 //! The checkers against a search through all executions, which knows no graph.
 
 use proptest::prelude::*;
-use proptest::test_runner::RngSeed;
 
 use super::{Action, Data, History, Transaction, check, options};
 use crate::Outcome;
@@ -339,7 +338,7 @@ fn histories() -> impl Strategy<Value = History> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::default() })]
+    #![proptest_config(crate::test_util::seeded())]
 
     #[test]
     fn full_verdict_equals_brute_force_on_small_histories(history in histories()) {

@@ -3,26 +3,14 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::Never;
-use crate::kv::{Key, Request, Response, Revision, Value};
-
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-struct Queues;
-
-impl Protocol for Queues {
-    type Message = Never;
-    type Timer = ();
-    type Record = Never;
-    type Request = Request;
-    type Response = Response;
-    type Note = Never;
-    type Options = ();
-}
+use crate::kv_mode::KvMode;
+use netsplit::kv::{Key, Request, Response, Revision, Value};
+use netsplit::{SequentialChecker, SequentialModel};
 
 /// A queue: a put appends its value, and a get takes the first one out.
 struct Fifo;
 
-impl SequentialModel<Queues> for Fifo {
+impl SequentialModel<KvMode> for Fifo {
     type State = Vec<u64>;
 
     fn object(request: &Request) -> Option<u64> {
@@ -75,20 +63,26 @@ fn get(found: Option<u64>, invoked: u64, returned: u64) -> Op {
     }
 }
 
-fn recorded(ops: &[Op]) -> Vec<RecordedCall<'_, Queues>> {
+fn recorded(ops: &[Op]) -> Vec<RecordedCall<'_>> {
     let calls = ops.iter().zip(0..).map(|(op, id)| RecordedCall {
         client: NodeId::client(id + 1),
         op: OpId(id),
-        request: &op.request,
-        response: op.response.as_ref(),
+        exchange: Exchange {
+            request: &op.request,
+            response: op.response.as_ref().map(|response| response as _),
+        },
         invoked: op.invoked,
         returned: op.returned,
     });
     calls.collect()
 }
 
-fn check(ops: &[Op]) -> SequentialResult {
-    SequentialChecker::of::<Fifo>().check(&recorded(ops), 100_000)
+fn check_within(ops: &[Op], budget: u64) -> Findings {
+    super::check(&SequentialChecker::of::<Fifo>(), &recorded(ops), budget)
+}
+
+fn check(ops: &[Op]) -> Findings {
+    check_within(ops, 2_000)
 }
 
 #[test]
@@ -100,9 +94,9 @@ fn elements_leave_in_their_order() {
         get(Some(1), 5, 6),
         get(Some(2), 7, 8),
     ];
-    assert_eq!(check(&in_order), SequentialResult::Holds);
+    assert_eq!(check(&in_order), Findings::default());
     let violated = check(&[first, second, get(Some(2), 5, 6)]);
-    let SequentialResult::Violated(evidence) = violated else {
+    let Some(evidence) = violated.evidence() else {
         panic!("{violated:?}");
     };
     assert_eq!(
@@ -118,7 +112,7 @@ fn operation_of_unknown_outcome_takes_effect_or_not() {
     for found in [Some(1), None] {
         assert_eq!(
             check(&[lost.clone(), get(found, 2, 3)]),
-            SequentialResult::Holds
+            Findings::default()
         );
     }
 }
@@ -132,12 +126,12 @@ fn equal_operations_of_unknown_outcome_do_not_exhaust_the_budget() {
         ..get(None, 10 + at, u64::MAX)
     }));
     ops.push(get(Some(2), 50, 51));
-    assert_eq!(check(&ops), SequentialResult::Holds);
+    assert_eq!(check(&ops), Findings::default());
     ops.push(get(Some(1), 52, 53));
     let violated = check(&ops);
     let first = "none of these can come next: c47 get k1 -> found v1 @0 (#46), with or without c";
     assert!(
-        matches!(&violated, SequentialResult::Violated(why) if why.contains(first)),
+        violated.evidence().is_some_and(|why| why.contains(first)),
         "{violated:?}"
     );
 }
@@ -148,7 +142,9 @@ fn evidence_names_the_last_response_instead_of_a_later_operation_without_one() {
     lost.response = None;
     let violated = check(&[put(1, 1, 2), lost, get(None, 4, 5)]);
     assert!(
-        matches!(&violated, SequentialResult::Violated(why) if why.contains("after c1 put k1=v1 -> written")),
+        violated
+            .evidence()
+            .is_some_and(|why| why.contains("after c1 put k1=v1 -> written")),
         "{violated:?}"
     );
 }
@@ -161,7 +157,7 @@ fn evidence_is_of_the_object_that_is_violated_first() {
             ..get(Some(7), at, at + 1)
         };
         let earliest = [phantom(first, 1)];
-        assert!(matches!(check(&earliest), SequentialResult::Violated(_)));
+        assert!(check(&earliest).is_violated());
         assert_eq!(
             check(&[phantom(first, 1), phantom(second, 3)]),
             check(&earliest)
@@ -172,8 +168,7 @@ fn evidence_is_of_the_object_that_is_violated_first() {
 #[test]
 fn search_ends_with_its_budget() {
     let ops = [put(1, 1, 2), get(Some(1), 3, 4)];
-    let checker = SequentialChecker::of::<Fifo>();
-    assert_eq!(checker.check(&recorded(&ops), 1), SequentialResult::Unknown);
+    assert_eq!(check_within(&ops, 1), Findings::undecided(OUT_OF_BUDGET));
 }
 
 #[test]
@@ -183,19 +178,15 @@ fn undecided_object_leaves_a_budget_for_the_next() {
         request: Request::Get(Key(2)),
         ..get(found, at, at + 1)
     }));
-    assert!(matches!(check(&ops), SequentialResult::Violated(_)));
+    assert!(check(&ops).is_violated());
 }
 
 #[test]
 fn large_states_use_up_the_budget_sooner() {
     let ops: Vec<Op> = (0..100).map(|at| put(at, at * 2, at * 2 + 1)).collect();
-    let checker = SequentialChecker::of::<Fifo>();
     // 100 states of up to 808 bytes.
-    assert_eq!(
-        checker.check(&recorded(&ops), 300),
-        SequentialResult::Unknown
-    );
-    assert_eq!(checker.check(&recorded(&ops), 400), SequentialResult::Holds);
+    assert_eq!(check_within(&ops, 300), Findings::undecided(OUT_OF_BUDGET));
+    assert_eq!(check_within(&ops, 400), Findings::default());
 }
 
 /// 30 pairs of concurrent puts, of which the later invocation takes effect first, and then the gets of all values.
@@ -214,13 +205,20 @@ fn long_queue(position: impl Fn(u64) -> u64) -> Vec<Op> {
 
 #[test]
 fn positions_decide_a_queue_with_too_many_orders() {
-    assert_eq!(check(&long_queue(|_| 0)), SequentialResult::Unknown);
+    assert_eq!(
+        check(&long_queue(|_| 0)),
+        Findings::undecided(OUT_OF_BUDGET)
+    );
     assert_eq!(
         check(&long_queue(|name| 1 + (name ^ 1))),
-        SequentialResult::Holds
+        Findings::default()
     );
     let wrong = check(&long_queue(|name| 1 + name));
-    assert!(matches!(wrong, SequentialResult::Violated(why) if why.contains("and positions")));
+    assert!(
+        wrong
+            .evidence()
+            .is_some_and(|why| why.contains("and positions"))
+    );
 }
 
 #[test]
@@ -230,7 +228,7 @@ fn positions_must_respect_real_time() {
         ..op
     };
     let ops = [at(2, put(1, 1, 2)), at(1, put(2, 3, 4))];
-    let SequentialResult::Violated(why) = check(&ops) else {
+    let Some(why) = check(&ops).evidence() else {
         panic!("the second put precedes the first");
     };
     assert!(
@@ -239,7 +237,7 @@ fn positions_must_respect_real_time() {
     );
     assert!(why.ends_with("(#0) returned with position 2"), "{why}");
     let concurrent = [at(2, put(1, 1, 3)), at(1, put(2, 2, 4))];
-    assert_eq!(check(&concurrent), SequentialResult::Holds);
+    assert_eq!(check(&concurrent), Findings::default());
 }
 
 #[test]
@@ -264,26 +262,30 @@ fn evidence_begins_with_the_rejected_operation_among_many_open_ones() {
     for ops in [by_position, by_response] {
         let violated = check(&ops);
         assert!(
-            matches!(&violated, SequentialResult::Violated(why) if why.contains("can come next: c6 get")),
+            violated
+                .evidence()
+                .is_some_and(|why| why.contains("can come next: c6 get")),
             "{violated:?}"
         );
     }
 }
 
 /// Tries all orders.
-fn has_order(queue: &Vec<u64>, left: &[&RecordedCall<'_, Queues>]) -> bool {
+fn has_order(queue: &Vec<u64>, left: &[&Op]) -> bool {
     let first_response = left.iter().map(|call| call.returned).min();
     left.iter().all(|call| call.response.is_none())
         || left.iter().enumerate().any(|(place, call)| {
             let mut rest = left.to_vec();
             rest.remove(place);
             Some(call.invoked) < first_response
-                && Fifo::apply(queue, call.request, call.response)
+                && Fifo::apply(queue, &call.request, call.response.as_ref())
                     .is_some_and(|after| has_order(&after, &rest))
         })
 }
 
 proptest! {
+    #![proptest_config(crate::test_util::seeded())]
+
     #[test]
     fn search_finds_an_order_if_there_is_one(
         ops in prop::collection::vec((0_u64..7, 0_u64..8, 1_u64..5, 0..5), 0..7),
@@ -300,8 +302,7 @@ proptest! {
             }
             op
         }).collect();
-        let calls = recorded(&ops);
-        let expected = has_order(&Vec::new(), &calls.iter().collect::<Vec<_>>());
-        prop_assert_eq!(check(&ops) == SequentialResult::Holds, expected);
+        let expected = has_order(&Vec::new(), &ops.iter().collect::<Vec<_>>());
+        prop_assert_eq!(check(&ops).holds(), expected);
     }
 }
