@@ -1,98 +1,56 @@
 //! Descriptions of a mode's messages, events and invariants, from the doc comments in their sources.
 
-use netsplit::SortedMap;
-
-use super::option_docs::{snake_case, without_visibility};
+use super::doc_comments::{Member, ends_word, members, snake_case, word};
 use super::schema_docs::first_sentence;
 
 /// Each name with its meaning, as `name: meaning`. Without any description, the names alone.
+///
+/// The meaning is the doc comment of a variant, or a row of a table in the docs of a module.
 pub fn describe(names: &[&str], sources: &[&str]) -> Vec<String> {
-    let all = variants(sources);
-    let about = |name: &str| {
-        let about = match variant_of(name, sources) {
-            Some(variant) => all.get(&variant),
-            // Kinds that are written by hand. A part of a message can have a variant of the same name.
-            None => all
-                .iter()
-                .filter(|((_, variant), _)| snake_case(variant) == name.replace(' ', "_"))
-                .min_by_key(|((of, _), _)| !of.ends_with("Message"))
-                .map(|(_, about)| about),
-        };
-        about.map(String::as_str)
+    let source = sources.join("\n");
+    let members = members(&source);
+    let about = |name: &&str| match variant_of(name, &source, &members) {
+        Some(variant) => Some(first_sentence(&without_links(&variant.about)).to_owned()),
+        None => {
+            let (_, row) = source.split_once(&format!("//! | `{name}` | "))?;
+            Some(row.lines().next()?.strip_suffix(" |")?.to_owned())
+        }
     };
-    with_meanings(names, |name| {
-        Some(first_sentence(&without_links(about(name)?)).to_owned())
-    })
-}
-
-/// The same from a table in the docs of a module.
-pub fn describe_by_table(names: &[&str], sources: &[&str]) -> Vec<String> {
-    with_meanings(names, |name| {
-        let row = format!("//! | `{name}` | ");
-        let mut lines = sources.iter().flat_map(|source| source.lines());
-        let about = lines.find_map(|line| line.strip_prefix(&row)?.strip_suffix(" |"));
-        about.map(str::to_owned)
-    })
-}
-
-fn with_meanings(names: &[&str], about: impl Fn(&str) -> Option<String>) -> Vec<String> {
-    let described: Vec<_> = names.iter().map(|name| (name, about(name))).collect();
-    let has_any = described.iter().any(|(_, about)| about.is_some());
-    let lines = described.into_iter().map(|(name, about)| match about {
-        Some(about) => format!("{name}: {about}"),
-        None if has_any => format!("{name}: "),
-        None => (*name).to_owned(),
-    });
+    let meanings = Vec::from_iter(names.iter().map(about));
+    let has_any = meanings.iter().any(Option::is_some);
+    let lines = names
+        .iter()
+        .zip(meanings)
+        .map(|(name, about)| match has_any {
+            true => format!("{name}: {}", about.unwrap_or_default()),
+            false => (*name).to_owned(),
+        });
     lines.collect()
 }
 
-/// Type and name of a variant.
-type Variant = (String, String);
-
-/// The variant that has this name in a `kinds!`. Of a message within another one, the inner variant.
-fn variant_of(name: &str, sources: &[&str]) -> Option<Variant> {
-    let arm = format!("\"{name}\" => ");
-    let mut kinds_of = "";
-    for line in sources.iter().flat_map(|source| source.lines()) {
-        if let Some((_, kinds)) = line.split_once("kinds! { ") {
-            kinds_of = kinds.split_whitespace().next().unwrap_or_default();
-        }
-        let Some(pattern) = line.trim_start().strip_prefix(&arm) else {
-            continue;
-        };
-        let pattern = pattern.split(" | ").next()?;
-        let (before, variant) = pattern.rsplit_once("::")?;
-        let named = word_at_end(before);
-        let of = if named == "Self" { kinds_of } else { named };
-        return Some((of.to_owned(), word(variant).to_owned()));
+/// The variant of a kind, if it has a doc comment.
+fn variant_of<'a>(kind: &str, source: &str, all: &'a [Member<'a>]) -> Option<&'a Member<'a>> {
+    let is_described = |member: &&Member| member.field_type.is_none() && !member.about.is_empty();
+    let mut variants = all.iter().filter(is_described);
+    match in_macro(kind, source) {
+        Some(named) => variants.rfind(|variant| (variant.owner, variant.name) == named),
+        // Kinds that are written by hand. A part of a message can have a variant of the same name.
+        None => variants
+            .filter(|variant| snake_case(variant.name) == kind.replace(' ', "_"))
+            .min_by_key(|variant| (!variant.owner.ends_with("Message"), variant.owner)),
     }
-    None
 }
 
-/// Descriptions of the variants of all types.
-fn variants(sources: &[&str]) -> SortedMap<Variant, String> {
-    let mut all = SortedMap::new();
-    let (mut current, mut about) = ("", Vec::new());
-    for line in sources.iter().flat_map(|source| source.lines()) {
-        let line = line.trim();
-        if let Some(text) = line.strip_prefix("///") {
-            about.push(text.trim());
-            continue;
-        }
-        if let Some(name) = without_visibility(line).strip_prefix("enum ") {
-            current = word(name);
-        }
-        let name = word(line);
-        if !about.is_empty() && name.starts_with(char::is_uppercase) {
-            let paragraph = about.split(|line| line.is_empty()).next();
-            let about = paragraph.unwrap_or_default().join(" ");
-            all.insert((current.to_owned(), name.to_owned()), about);
-        }
-        if !line.starts_with('#') {
-            about.clear();
-        }
-    }
-    all
+/// Type and name of the variant that a `kinds!` has for a kind. Of a message within another one, the inner variant.
+fn in_macro<'a>(kind: &str, source: &'a str) -> Option<(&'a str, &'a str)> {
+    let (before, arm) = source.split_once(&format!("  \"{kind}\" => "))?;
+    let pattern = arm.lines().next()?.split(" | ").next()?;
+    let (path, variant) = pattern.rsplit_once("::")?;
+    let owner = match path.rsplit(ends_word).next()? {
+        "Self" => word(before.rsplit_once("kinds! { ")?.1),
+        owner => owner,
+    };
+    Some((owner, word(variant)))
 }
 
 /// Text with the names of kinds in place of links to their variants: `request_vote` for [`Message::RequestVote`].
@@ -105,18 +63,6 @@ fn without_links(about: &str) -> String {
         text += &format!("`{}`{rest}", snake_case(variant));
     }
     text
-}
-
-/// The word at the start of a text.
-fn word(text: &str) -> &str {
-    let end = text.find(|letter: char| !letter.is_alphanumeric() && letter != '_');
-    &text[..end.unwrap_or(text.len())]
-}
-
-/// The word at the end of a text.
-fn word_at_end(text: &str) -> &str {
-    let start = text.rfind(|letter: char| !letter.is_alphanumeric() && letter != '_');
-    &text[start.map_or(0, |start| start + 1)..]
 }
 
 #[cfg(test)]
@@ -161,7 +107,7 @@ netsplit::kinds! { Message {
     #[test]
     fn table_describes_its_names() {
         let source = "//! | invariant | expected |\n//! | `kept` | nothing is lost |\n";
-        let described = describe_by_table(&["kept", "sent"], &[source]);
+        let described = describe(&["kept", "sent"], &[source]);
         assert_eq!(described, ["kept: nothing is lost", "sent: "]);
     }
 

@@ -6,6 +6,7 @@ pub mod alternatives;
 pub mod ci_log;
 mod deserializer;
 pub mod diagnostic;
+mod doc_comments;
 pub mod document;
 pub mod fault_file;
 pub mod file;

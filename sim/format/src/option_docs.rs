@@ -1,83 +1,9 @@
 //! Descriptions of a mode's options, from the doc comments of their types ([`netsplit::Mode::OPTION_DOCS`]).
-//!
-//! A line each is enough to know the form: rustfmt puts every field, variant and attribute on a line of its own.
 
-use netsplit::SortedMap;
 use serde_json::{Value, json};
 
+use super::doc_comments::{Member, members};
 use super::schema_docs::{first_sentence, toml};
-
-/// A field of a struct, or a variant of an enum.
-struct Member {
-    name: String,
-    /// Type of a field.
-    of: String,
-    about: String,
-}
-
-/// Members of each type in a source file.
-fn members(source: &str) -> SortedMap<String, Vec<Member>> {
-    let mut types: SortedMap<String, Vec<Member>> = SortedMap::new();
-    let (mut current, mut about, mut rename) = (None, Vec::new(), None);
-    // Whether the present type, or the next one, has `rename_all = "snake_case"`.
-    let mut is_snake_case = false;
-    for line in source.lines().map(str::trim) {
-        if let Some(text) = line.strip_prefix("///") {
-            about.push(text.trim());
-            continue;
-        }
-        if line.starts_with('#') {
-            let name = line.split("rename = \"").nth(1);
-            rename = name.and_then(|name| name.split('"').next()).or(rename);
-            is_snake_case |= line.contains("rename_all = \"snake_case\"");
-            continue;
-        }
-        let line = without_visibility(line);
-        let begins = line.strip_prefix("struct ").or(line.strip_prefix("enum "));
-        let field = line.split_once(": ");
-        match (&current, begins, field) {
-            (_, Some(name), _) => current = name.split_whitespace().next().map(str::to_owned),
-            (Some(of), None, _) if line.ends_with(',') => {
-                let (name, field_type) = field.unwrap_or((line, ""));
-                let name = match (rename, name.trim_end_matches(',')) {
-                    (Some(name), _) => name.to_owned(),
-                    (None, name) if is_snake_case => snake_case(name),
-                    (None, name) => name.to_owned(),
-                };
-                let paragraph = about.split(|line| line.is_empty()).next();
-                types.entry(of.clone()).or_default().push(Member {
-                    name,
-                    of: field_type.trim_end_matches(',').to_owned(),
-                    about: paragraph.unwrap_or_default().join(" "),
-                });
-            }
-            _ if line == "}" => (current, is_snake_case) = (None, false),
-            _ => {}
-        }
-        about.clear();
-        rename = None;
-    }
-    types
-}
-
-/// A line without its leading `pub`, `pub(crate)` or the like.
-pub(super) fn without_visibility(line: &str) -> &str {
-    let restricted = || Some(line.strip_prefix("pub(")?.split_once(") ")?.1);
-    let rest = line.strip_prefix("pub ").or_else(restricted);
-    rest.unwrap_or(line)
-}
-
-/// `AtConflict` as `at_conflict`.
-pub(super) fn snake_case(name: &str) -> String {
-    let mut snake = String::new();
-    for letter in name.chars() {
-        if letter.is_uppercase() && !snake.is_empty() {
-            snake.push('_');
-        }
-        snake.extend(letter.to_lowercase());
-    }
-    snake
-}
 
 /// Adds the descriptions in a source file to the schema of its options, and the words that an enum allows.
 pub fn describe(schema: &mut Value, source: &str) {
@@ -86,18 +12,20 @@ pub fn describe(schema: &mut Value, source: &str) {
 
 /// As [`describe`], for the schema of any type in the source file.
 pub fn describe_type(schema: &mut Value, name: &str, source: &str) {
-    fn add(schema: &mut Value, of: &str, types: &SortedMap<String, Vec<Member>>) {
-        for Member { name, of, about } in types.get(of).into_iter().flatten() {
-            let Some(option) = schema["properties"].get_mut(name) else {
+    fn add(schema: &mut Value, owner: &str, all: &[Member]) {
+        for field in all.iter().filter(|field| field.owner == owner) {
+            let option = schema["properties"].get_mut(&field.key);
+            let Some((option, field_type)) = option.zip(field.field_type) else {
                 continue;
             };
-            if !about.is_empty() {
-                option["description"] = json!(about);
+            if !field.about.is_empty() {
+                option["description"] = json!(field.about);
             }
+            let is_word = |word: &&Member| word.owner == field_type && word.field_type.is_none();
+            let words = Vec::from_iter(all.iter().filter(is_word).map(|word| &word.key));
             if option.get("properties").is_some() {
-                add(option, of, types);
-            } else if let Some(words) = types.get(of) {
-                let words: Vec<&str> = words.iter().map(|word| word.name.as_str()).collect();
+                add(option, field_type, all);
+            } else if !words.is_empty() {
                 option["enum"] = json!(words);
             }
         }

@@ -237,7 +237,7 @@ fn describe(mode: &ModeInfo) -> Sections {
         ),
         (
             "invariants",
-            kind_docs::describe_by_table(mode.invariants, mode.invariant_docs),
+            kind_docs::describe(mode.invariants, mode.invariant_docs),
         ),
         (
             "options",
