@@ -118,7 +118,9 @@ fn equal_values_are_refused_where_the_checkers_need_unique_ones() {
 fn black_box_has_no_theme_and_no_invariant_and_most_other_scenarios_have_a_theme() {
     let mut themed = 0;
     for seed in 0..40 {
-        let source = Raft.draw_black_box(seed, Overrides::default(), BlackBox::Guarantees);
+        let generator = Raft.generator(seed, Overrides::default());
+        let generator = generator.expect("it has no options");
+        let source = generator.black_box(BlackBox::Guarantees).draw();
         let text = source.expect("it is valid").text;
         assert!(
             text.contains("invariants = false") && !text.contains("theme"),

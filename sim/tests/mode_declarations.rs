@@ -12,7 +12,6 @@ use netsplit::{
 };
 use netsplit_search::bench::matrix;
 use netsplit_sim::{AnyMode, Source};
-use netsplit_testbed::generate::generate;
 use netsplit_testbed::world::runtime::Backend;
 
 /// Declares the mode `Idle` with these constants. Its processes do nothing.
@@ -61,7 +60,7 @@ macro_rules! idle {
 macro_rules! generated {
     ($($declaration:tt)+) => {{
         idle!($($declaration)+);
-        let texts = (0..64).map(|seed| generate::<Idle>(seed, None).map(|source| source.text));
+        let texts = (0..64).map(|seed| Idle.draw(seed, None).map(|source| source.text));
         texts.collect::<Result<Vec<_>, _>>().map_err(|error| error.in_one_line())
     }};
 }

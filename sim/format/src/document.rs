@@ -57,24 +57,23 @@ impl Document {
     #[must_use]
     pub fn with(&self, path: &[&str], value: Option<Value>) -> Document {
         let mut document = self.clone();
-        let Some((last, tables)) = path.split_last() else {
-            return document;
-        };
-        let mut table = &mut document.0;
-        for name in tables {
-            let entry = table
-                .entry(*name)
-                .or_insert_with(|| Value::Table(Table::new()));
-            let Value::Table(below) = entry else {
-                return self.clone();
-            };
-            table = below;
-        }
-        match value {
-            Some(value) => table.insert((*last).to_owned(), value),
-            None => table.remove(*last),
-        };
+        document.set(path, value);
         document
+    }
+
+    /// Sets the value at a path of keys, or removes the key. A path that leads through another value than a table changes nothing.
+    pub fn set(&mut self, path: &[&str], value: Option<Value>) {
+        let Some((last, tables)) = path.split_last() else {
+            return;
+        };
+        let table = tables.iter().try_fold(&mut self.0, |table, name| {
+            let below = table.entry(*name).or_insert_with(|| Table::new().into());
+            below.as_table_mut()
+        });
+        match (table, value) {
+            (Some(table), Some(value)) => table.insert((*last).to_owned(), value),
+            (table, _) => table.and_then(|table| table.remove(*last)),
+        };
     }
 
     /// The scenario without `expect.violated` and `expect.sometimes`. The other keys of `expect` stay, since they define which

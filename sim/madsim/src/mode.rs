@@ -3,7 +3,7 @@
 use std::fmt;
 use std::marker::PhantomData;
 
-use netsplit_testbed::generate::{BlackBox, Overrides};
+use netsplit_testbed::generate::{Overrides, ScenarioGenerator};
 use netsplit_testbed::run::Runnable;
 use netsplit_testbed::scenario::{ModeInfo, Scenario, ScenarioError};
 use netsplit_testbed::world::runtime::Backend;
@@ -22,10 +22,6 @@ impl<S: Service> Madsim<S> {
     #[must_use]
     pub fn new(_: S) -> Madsim<S> {
         Madsim(PhantomData)
-    }
-
-    fn mode() -> Guest<S> {
-        Guest::new()
     }
 }
 
@@ -57,20 +53,11 @@ impl<S: Service> AnyMode for Madsim<S> {
         Ok(Box::new(scenario))
     }
 
-    fn draw(&self, seed: u64, bug: Option<&str>) -> Result<Source, ScenarioError> {
-        self.draw_with(seed, Overrides::with_bug(bug))
-    }
-
-    fn draw_with(&self, seed: u64, overrides: Overrides) -> Result<Source, ScenarioError> {
-        unsupported::leave_out(&Self::mode().draw_with(seed, overrides)?)
-    }
-
-    fn draw_black_box(
+    fn generator(
         &self,
         seed: u64,
         overrides: Overrides,
-        checks: BlackBox,
-    ) -> Result<Source, ScenarioError> {
-        unsupported::leave_out(&Self::mode().draw_black_box(seed, overrides, checks)?)
+    ) -> Result<ScenarioGenerator, ScenarioError> {
+        Ok(ScenarioGenerator::new(self.info(), seed, overrides).edited(unsupported::leave_out))
     }
 }

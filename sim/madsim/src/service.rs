@@ -154,12 +154,6 @@ impl<K: KeyValue> Service for K {
 /// Protocol of a service, for the types of its operations and guarantees.
 pub struct Guest<S>(PhantomData<fn() -> S>);
 
-impl<S> Guest<S> {
-    pub(crate) fn new() -> Guest<S> {
-        Guest(PhantomData)
-    }
-}
-
 impl<S> Copy for Guest<S> {}
 
 impl<S> Clone for Guest<S> {

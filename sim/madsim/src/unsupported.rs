@@ -185,24 +185,17 @@ fn find(table: &DeTable<'_>, within: &str) -> Option<(Range<usize>, String, &'st
     found.min_by_key(|(place, ..)| place.start)
 }
 
-/// A generated scenario without the parts that madsim cannot simulate.
-///
-/// # Errors
-/// If the scenario is not TOML.
-pub(crate) fn leave_out(source: &Source) -> Result<Source, ScenarioError> {
-    let document = Document::read(source)?;
+/// Removes the parts of a generated scenario that madsim cannot simulate.
+pub(crate) fn leave_out(document: &mut Document) {
     let mut faults = document.faults();
     faults.retain_mut(generalize);
-    let mut document = document.with_faults(faults);
+    *document = document.with_faults(faults);
     for (path, _) in KEYS.iter().filter(|(path, _)| !path.starts_with("fault.")) {
         let path: Vec<&str> = path.split('.').collect();
         if document.at(&path).is_some() {
-            document = document.with(&path, None);
+            document.set(&path, None);
         }
     }
-    let story = source.text.lines().next().unwrap_or_default();
-    let text = document.write(story.trim_start_matches(['#', ' ']));
-    Ok(Source::new(source.path.clone(), text))
 }
 
 /// Removes the unsupported keys within a fault, so that it affects all links or messages. Returns whether a fault is left.

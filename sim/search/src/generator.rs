@@ -1,6 +1,6 @@
 //! The scenarios of one sweep.
 
-use netsplit_testbed::generate::{BlackBox, Overrides};
+use netsplit_testbed::generate::{BlackBox, Overrides, ScenarioGenerator};
 use netsplit_testbed::modes::AnyMode;
 use netsplit_testbed::run::Runnable;
 use netsplit_testbed::scenario::{ScenarioError, Source};
@@ -32,20 +32,22 @@ impl<'a> Generator<'a> {
         self
     }
 
+    fn of_seed(self, seed: u64) -> Result<ScenarioGenerator, ScenarioError> {
+        let generator = self.mode.generator(seed, self.overrides)?;
+        Ok(self
+            .black_box
+            .into_iter()
+            .fold(generator, ScenarioGenerator::black_box))
+    }
+
     /// The scenario of a seed.
     pub fn draw(self, seed: u64) -> Result<Source, ScenarioError> {
-        match self.black_box {
-            None => self.mode.draw_with(seed, self.overrides),
-            Some(checks) => self.mode.draw_black_box(seed, self.overrides, checks),
-        }
+        self.of_seed(seed)?.draw()
     }
 
     /// The scenario of a seed, ready to run.
     pub fn read(self, seed: u64) -> Result<Box<dyn Runnable>, ScenarioError> {
-        match self.black_box {
-            None => self.mode.read_generated(seed, self.overrides),
-            Some(_) => self.mode.read(&self.draw(seed)?),
-        }
+        self.of_seed(seed)?.read(&|source| self.mode.read(&source))
     }
 }
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use netsplit_async::Async;
-use netsplit_testbed::generate::{Fitted, Overrides};
+use netsplit_testbed::generate::{Overrides, ScenarioGenerator};
 use netsplit_testbed::run::Runnable;
 use netsplit_testbed::scenario::document::{Document, merge};
 use netsplit_testbed::scenario::{ModeInfo, Scenario, ScenarioError};
@@ -171,8 +171,8 @@ impl TestMode {
         None
     }
 
-    /// The mode `system` varies a file.
-    fn draw_for_binaries(&self, system: &dyn AnyMode, seed: u64) -> Result<Source, ScenarioError> {
+    /// The options that give the mode `system` a file to vary.
+    fn file_of_binaries(&self) -> Vec<String> {
         let mut file = self
             .script()
             .with(&["duration"], Some(BINARIES_DURATION.into()));
@@ -183,17 +183,8 @@ impl TestMode {
             .with(&["load"], None)
             .with(&["options"], Some(self.options().into()))
             .write("");
-        let options = [
-            "file = 'the test'".to_owned(),
-            format!("text = {}", Value::from(text)),
-        ];
-        system.draw_with(
-            seed,
-            Overrides {
-                options: &options,
-                bug: None,
-            },
-        )
+        let text = format!("text = {}", Value::from(text));
+        vec!["file = 'the test'".to_owned(), text]
     }
 }
 
@@ -229,23 +220,34 @@ impl AnyMode for TestMode {
         }))
     }
 
-    fn draw(&self, seed: u64, bug: Option<&str>) -> Result<Source, ScenarioError> {
-        let plan = &*self.plan;
-        let operations = plan
-            .clients
-            .as_ref()
-            .map_or(&["get"][..], KvClients::operations);
-        let lines = (self.options().into_iter()).map(|(key, value)| format!("{key} = {value}"));
-        let options = &Vec::from_iter(lines);
-        let source = match self.system() {
-            Some(system) => self.draw_for_binaries(&*system, seed)?,
-            None => Fitted::of::<Async<Planned>>(&plan.nodes().to_string())
-                .with_operations(operations)
-                .without_faults(&plan.excluded_faults)
-                .draw(seed, Overrides { bug, options })?,
+    fn generator(
+        &self,
+        seed: u64,
+        overrides: Overrides,
+    ) -> Result<ScenarioGenerator, ScenarioError> {
+        let (plan, system) = (self.plan.clone(), self.system());
+        let line = |(key, value)| format!("{key} = {value}");
+        let options = &match system {
+            Some(_) => self.file_of_binaries(),
+            None => self.options().into_iter().map(line).collect(),
         };
-        let mut document = Document::read(&source)?.with(&["options"], None);
-        apply(&mut document, plan.settings.0.clone());
-        Ok(Source::new(source.path, document.write("")))
+        let overrides = Overrides {
+            options,
+            ..overrides
+        };
+        let generator = match system {
+            Some(system) => system.generator(seed, overrides)?,
+            None => {
+                let clients = plan.clients.as_ref();
+                let operations = clients.map_or(&["get"][..], KvClients::operations);
+                ScenarioGenerator::new(self.info(), seed, overrides)
+                    .with_system(plan.nodes().to_string(), operations)
+            }
+        };
+        let generator = generator.without_faults(&plan.excluded_faults);
+        Ok(generator.edited(move |document| {
+            document.set(&["options"], None);
+            apply(document, plan.settings.0.clone());
+        }))
     }
 }

@@ -6,7 +6,7 @@ use netsplit::{BenchProfile, Config, Mode, NodeClass, OpKind, RealBug};
 use netsplit_format::{kind_docs, option_docs};
 use serde_json::{Map, Value};
 
-use crate::generate::{self, BlackBox, Overrides};
+use crate::generate::{self, Overrides, ScenarioGenerator};
 use crate::run::Runnable;
 use crate::scenario::schema::of_mode;
 use crate::scenario::{
@@ -27,37 +27,30 @@ pub trait AnyMode: Sync {
     /// # Errors
     /// If the scenario is invalid.
     fn read(&self, source: &Source) -> Result<Box<dyn Runnable>, ScenarioError>;
+    /// The generator of the scenario of a seed.
+    ///
+    /// # Errors
+    /// If the overrides describe no system of this mode.
+    fn generator(
+        &self,
+        seed: u64,
+        overrides: Overrides,
+    ) -> Result<ScenarioGenerator, ScenarioError> {
+        Ok(ScenarioGenerator::new(self.info(), seed, overrides))
+    }
     /// Generates the scenario of a seed, with an injected bug if one is named.
     ///
     /// # Errors
     /// If the mode refuses every generated scenario.
-    fn draw(&self, seed: u64, bug: Option<&str>) -> Result<Source, ScenarioError>;
+    fn draw(&self, seed: u64, bug: Option<&str>) -> Result<Source, ScenarioError> {
+        self.draw_with(seed, Overrides::with_bug(bug))
+    }
     /// Generates the scenario of a seed, with an injected bug and fixed options.
     ///
     /// # Errors
-    /// If the mode refuses every generated scenario. The default implementation refuses all options.
-    fn draw_with(&self, seed: u64, overrides: Overrides) -> Result<Source, ScenarioError> {
-        let source = self.draw(seed, overrides.bug)?;
-        match overrides.options {
-            [] => Ok(source),
-            _ => Err(ScenarioError::new(
-                &source,
-                None,
-                "--option needs an implementation of `AnyMode::draw_with`",
-            )),
-        }
-    }
-    /// Generates the scenario of a seed without the themes and invariants of the mode.
-    ///
-    /// # Errors
     /// If the mode refuses every generated scenario.
-    fn draw_black_box(
-        &self,
-        seed: u64,
-        overrides: Overrides,
-        checks: BlackBox,
-    ) -> Result<Source, ScenarioError> {
-        checks.apply(self.draw_with(seed, overrides)?)
+    fn draw_with(&self, seed: u64, overrides: Overrides) -> Result<Source, ScenarioError> {
+        self.generator(seed, overrides)?.draw()
     }
     /// Generates the scenario of a seed, and reads it.
     ///
@@ -68,7 +61,8 @@ pub trait AnyMode: Sync {
         seed: u64,
         overrides: Overrides,
     ) -> Result<Box<dyn Runnable>, ScenarioError> {
-        self.read(&self.draw_with(seed, overrides)?)
+        self.generator(seed, overrides)?
+            .read(&|source| self.read(&source))
     }
     /// Whether its generated scenarios are variants of a file, whose path is the option `file`. `sweep` then takes the file in place
     /// of the mode.
@@ -76,8 +70,9 @@ pub trait AnyMode: Sync {
         false
     }
     /// A sentence for each setting of the swept file that the generated scenarios lack.
-    fn left_out(&self, _overrides: Overrides) -> Vec<String> {
-        Vec::new()
+    fn left_out(&self, overrides: Overrides) -> Vec<String> {
+        let generator = self.generator(0, overrides);
+        generator.map_or(Vec::new(), |generator| generator.left_out())
     }
 }
 
@@ -92,33 +87,6 @@ impl<M: Mode> AnyMode for M {
 
     fn read(&self, source: &Source) -> Result<Box<dyn Runnable>, ScenarioError> {
         Ok(Box::new(Scenario::<M>::read(source)?))
-    }
-
-    fn draw(&self, seed: u64, bug: Option<&str>) -> Result<Source, ScenarioError> {
-        generate::generate::<M>(seed, bug)
-    }
-
-    fn draw_with(&self, seed: u64, overrides: Overrides) -> Result<Source, ScenarioError> {
-        generate::accepted_text(&ModeInfo::of::<M>(), seed, overrides)
-    }
-
-    fn read_generated(
-        &self,
-        seed: u64,
-        overrides: Overrides,
-    ) -> Result<Box<dyn Runnable>, ScenarioError> {
-        generate::first_accepted(&ModeInfo::of::<M>(), seed, overrides, &|source| {
-            self.read(&source)
-        })
-    }
-
-    fn draw_black_box(
-        &self,
-        seed: u64,
-        overrides: Overrides,
-        checks: BlackBox,
-    ) -> Result<Source, ScenarioError> {
-        checks.draw(ModeInfo::of::<M>(), seed, overrides)
     }
 }
 

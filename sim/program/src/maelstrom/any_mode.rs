@@ -1,6 +1,6 @@
 //! The mode as the command line sees it.
 
-use netsplit_testbed::generate::{BlackBox, Overrides};
+use netsplit_testbed::generate::{Overrides, ScenarioGenerator, survivable};
 use netsplit_testbed::run::Runnable;
 use netsplit_testbed::scenario::{ModeInfo, ScenarioError, Sections};
 use netsplit_testbed::{AnyMode, Source};
@@ -26,31 +26,12 @@ impl AnyMode for Programs {
         Ok(ProgramScenario::read(source)?.runnable())
     }
 
-    fn draw(&self, seed: u64, bug: Option<&str>) -> Result<Source, ScenarioError> {
-        self.draw_with(seed, Overrides::with_bug(bug))
-    }
-
-    fn draw_with(&self, seed: u64, overrides: Overrides) -> Result<Source, ScenarioError> {
-        Ok(self.read_generated(seed, overrides)?.source().clone())
-    }
-
-    fn read_generated(
+    fn generator(
         &self,
         seed: u64,
         overrides: Overrides,
-    ) -> Result<Box<dyn Runnable>, ScenarioError> {
-        let scenario = self.read(&sweep::scenario(seed, overrides));
-        scenario.map_err(|error| error.within("scenario generated with --option"))
-    }
-
-    /// A program is a black box in any case: the invariants only say that it keeps running.
-    fn draw_black_box(
-        &self,
-        seed: u64,
-        overrides: Overrides,
-        _: BlackBox,
-    ) -> Result<Source, ScenarioError> {
-        self.draw_with(seed, overrides)
+    ) -> Result<ScenarioGenerator, ScenarioError> {
+        sweep::generator(seed, overrides)
     }
 }
 
@@ -80,7 +61,8 @@ fn amend_schema(schema: &mut Map<String, Value>) {
 
 fn amend_description(sections: &mut Sections) {
     let words = |words: &[&str]| words.iter().map(|word| (*word).to_owned()).collect();
-    let (usual, others) = sweep::fault_names();
+    let (usual, mut others) = (sweep::USUAL_FAULTS, survivable(&Programs.info()));
+    others.retain(|name| !usual.contains(name));
     for (heading, lines) in &mut *sections {
         match *heading {
             "survives" => {

@@ -25,5 +25,5 @@ pub(crate) mod scenario;
 mod server;
 mod services;
 mod session;
-pub(crate) mod sweep;
+mod sweep;
 mod topology;

@@ -6,7 +6,10 @@ use netsplit::{
     Cluster, Config, CustomGuarantee, FaultModel, Guarantee, Mode, Never, NodeClass, NodeId,
     OpKind, Operation, Protocol, Size, Span,
 };
+use netsplit_testbed::generate::check_survives;
+use netsplit_testbed::scenario::ModeInfo;
 
+use super::checks;
 use super::client::Client;
 use super::consumer;
 use super::exchange::{Request, Response};
@@ -14,7 +17,6 @@ use super::invariants::Failures;
 use super::message::Message;
 use super::options::Options;
 use super::server::Server;
-use super::{checks, sweep};
 use crate::text::printable;
 
 /// The name of the only operation that the world knows.
@@ -76,6 +78,7 @@ impl Mode for Maelstrom {
         // The clients choose their own.
         |_, _| Request::new(0, consumer::poll()),
     )];
+    const EXCLUDED_FAULTS: &'static [&'static str] = super::scenario::REFUSED_FAULTS;
     const NUMBERS_FROM_ZERO: bool = true;
     const CLIENTS_CHOOSE: bool = true;
     const HOLDS_EFFECTS: bool = false;
@@ -118,7 +121,8 @@ impl Mode for Maelstrom {
 
     fn validate(options: &Options) -> Result<(), (&'static str, String)> {
         options.validate()?;
-        sweep::check_faults(&options.survives.names()).map_err(|help| ("survives", help))
+        check_survives(&ModeInfo::of::<Self>(), &options.survives.names())
+            .map_err(|help| ("survives", help))
     }
 
     /// What a program survives is for its scenario to say.

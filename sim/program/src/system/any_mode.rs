@@ -1,7 +1,7 @@
 //! The mode as the command line sees it.
 
 use netsplit::{Config, NodeId, OpKind};
-use netsplit_testbed::generate::{BlackBox, Overrides};
+use netsplit_testbed::generate::{Overrides, ScenarioGenerator};
 use netsplit_testbed::run::Runnable;
 use netsplit_testbed::scenario::{Contract, ModeInfo, ScenarioError, Sections};
 use netsplit_testbed::{AnyMode, Source};
@@ -33,31 +33,12 @@ impl AnyMode for Systems {
         true
     }
 
-    fn draw(&self, seed: u64, bug: Option<&str>) -> Result<Source, ScenarioError> {
-        self.draw_with(seed, Overrides::with_bug(bug))
-    }
-
-    fn draw_with(&self, seed: u64, overrides: Overrides) -> Result<Source, ScenarioError> {
-        let original = sweep::original(overrides.options, self.0.clone())?;
-        match &original.setup().missing {
-            Some(why) => Err(ScenarioError::new(&original.setup().source, None, why)),
-            None => sweep::scenario(&original, seed),
-        }
-    }
-
-    fn left_out(&self, overrides: Overrides) -> Vec<String> {
-        let original = sweep::original(overrides.options, self.0.clone());
-        original.map_or_else(|_| Vec::new(), |it| sweep::left_out(&it))
-    }
-
-    /// A program is a black box in any case: the invariants only say that it keeps running.
-    fn draw_black_box(
+    fn generator(
         &self,
         seed: u64,
         overrides: Overrides,
-        _: BlackBox,
-    ) -> Result<Source, ScenarioError> {
-        self.draw_with(seed, overrides)
+    ) -> Result<ScenarioGenerator, ScenarioError> {
+        sweep::generator(seed, overrides.options, self.0.clone())
     }
 }
 

@@ -6,12 +6,13 @@ use netsplit::{
     Action, Cluster, Config, CustomGuarantee, FaultModel, Guarantee, InvariantViolation,
     Invariants, Kinds, Mode, NodeClass, NodeId, OpArgs, OpKind, Operation, Protocol, Span, kv,
 };
-
+use netsplit_testbed::generate::check_survives;
+use netsplit_testbed::scenario::ModeInfo;
 use netsplit_workloads::{Keys, Limits};
 
+use super::guarantees;
 use super::operation::{Calls, Request, Response};
 use super::options::Options;
-use super::{guarantees, sweep};
 use crate::clients::sized;
 use crate::host::client::Client;
 use crate::host::links::Owner;
@@ -174,7 +175,8 @@ impl Mode for System {
 
     fn validate(options: &Options) -> Result<(), (&'static str, String)> {
         guarantees::check(options)?;
-        sweep::check_faults(&options.survives.names()).map_err(|help| ("survives", help))?;
+        check_survives(&ModeInfo::of::<Self>(), &options.survives.names())
+            .map_err(|help| ("survives", help))?;
         let spans = [
             ("recovery", options.recovery),
             ("client.timeout", options.client.timeout),

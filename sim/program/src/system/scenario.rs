@@ -6,7 +6,7 @@ use std::hash::{BuildHasher, Hasher};
 use std::rc::Rc;
 use std::sync::Arc;
 
-use netsplit::{NodeId, OpKind, Span};
+use netsplit::{OpKind, Span};
 use netsplit_testbed::Source;
 use netsplit_testbed::run::{Measures, Run, RunOptions, Runnable, Session};
 use netsplit_testbed::scenario::{Scenario, ScenarioError, Setup};
@@ -120,17 +120,8 @@ impl SystemScenario {
         })
     }
 
-    /// Its file, its options and its servers.
-    pub(super) fn parts(&self) -> (&Source, &Options, &[NodeId]) {
-        (
-            &self.scenario.source,
-            &self.system.options,
-            &self.scenario.servers,
-        )
-    }
-
-    pub(super) fn duration(&self) -> Span {
-        self.scenario.length
+    pub(super) fn options(&self) -> &Options {
+        &self.system.options
     }
 
     pub(super) fn setup(&self) -> &Setup {

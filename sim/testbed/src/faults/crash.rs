@@ -4,14 +4,14 @@ use super::prelude::*;
 
 kinds! {
     crash: Processes => |reader, on| read(reader, on, CrashKind::Crash), generate = |sampler| sampler.target_or_client();
-    power_loss: Processes => |reader, on| read(reader, on, CrashKind::PowerLoss), generate = target_of_power_loss;
+    power_loss: Processes => |reader, on| read(reader, on, CrashKind::PowerLoss), comes_with = &[], generate = target_of_power_loss;
     // A second row for the generator: a whole zone, or all nodes, lose power. That finds bugs which single crashes do not.
-    power_loss: Processes, generate = |sampler| quoted(if sampler.system.has_zones { "any_zone" } else { "all" });
+    power_loss: Processes, comes_with = &[], generate = |sampler| quoted(if sampler.system.has_zones { "any_zone" } else { "all" });
     wipe: Processes => |reader, on| read(reader, on, CrashKind::Wipe),
-        is_possible = |system| system.fault_model.lost_servers > 0, generate = target_of_disk_loss;
+        is_possible = |system| system.fault_model.lost_servers > 0, comes_with = &[], loses_data = true, generate = target_of_disk_loss;
     corrupt_disk: Disk => |reader, on| read(reader, on, CrashKind::Corrupt),
-        is_possible = |system| system.fault_model.lost_servers > 0, generate = target_of_disk_loss;
-    stop: Processes => |reader, on| read(reader, on, CrashKind::Stop);
+        is_possible = |system| system.fault_model.lost_servers > 0, loses_data = true, generate = target_of_disk_loss;
+    stop: Processes => |reader, on| read(reader, on, CrashKind::Stop), comes_with = &[], generate = |sampler| sampler.target_or_most();
 }
 
 /// Way in which a node goes down.
@@ -46,7 +46,7 @@ fn target_of_power_loss(sampler: &mut Sampler) -> String {
     let mode = sampler.system.mode;
     match mode.client_streams && sampler.rng.often(mode.generator.clients) {
         true => quoted(sampler.rng.one(&["c1", "clients"])),
-        false => sampler.target(),
+        false => sampler.target_or_most(),
     }
 }
 

@@ -6,7 +6,7 @@ use super::prelude::*;
 
 kinds! {
     crash_at: Disk => |reader, it| Ok(Fault::CrashAt { on: reader.group(&it.on)?, point: point(reader, it)? }),
-        is_conditional = true, generate = generate;
+        is_conditional = true, comes_with = &["crash"], generate = generate;
 }
 
 /// Point in the execution of a process at which a fault crashes it.
@@ -62,11 +62,12 @@ fn point(reader: &Reader, file: &CrashAtFile) -> Read<CrashPoint> {
 
 fn generate(sampler: &mut Sampler) -> String {
     let on = sampler.target();
-    let point = match sampler.rng.below(4) {
+    let messages = sampler.system.mode.messages;
+    let point = match sampler.rng.below(if messages.is_empty() { 2 } else { 4 }) {
         0 => "after = \"write\"".to_owned(),
         1 => "after = \"flush\"".to_owned(),
         _ => {
-            let message = quoted(sampler.rng.one(sampler.system.mode.messages));
+            let message = quoted(sampler.rng.one(messages));
             format!("before = {message}, nth = {}", sampler.rng.between(1, 3))
         }
     };

@@ -8,9 +8,10 @@ kinds! {
     stall_disk: Disk => |reader, on| read(reader, on, DiskFault::Stalled), timing = Timing::Flapping;
     fail_writes: Disk => |reader, on| read(reader, on, DiskFault::FailingWrites);
     disk_full: Disk => |reader, on| read(reader, on, DiskFault::Full);
-    failed_fsync: Disk => |reader, on| read(reader, on, DiskFault::FailedFsync);
+    // A program may give up a disk whose sync has failed, so repetitions would take one server after another.
+    failed_fsync: Disk => |reader, on| read(reader, on, DiskFault::FailedFsync), may_repeat = |system| !system.mode.runs_programs;
     lying_fsync: Disk => |reader, on| read(reader, on, DiskFault::LyingFsync),
-        is_possible = |system| system.fault_model.lying_flushes;
+        is_possible = |system| system.fault_model.lying_flushes, loses_data = true;
     reorder_flushes: Disk => |reader, on| read(reader, on, DiskFault::ReorderedFlushes),
         is_possible = |system| system.mode.compares_flushes;
 }

@@ -6,7 +6,8 @@ use super::prelude::*;
 use crate::random::Chance;
 
 kinds! {
-    drop_queue: Processes => read, is_possible = |system| !system.mode.queues.is_empty(), generate = generate, timing = Timing::Instant;
+    drop_queue: Processes => read, is_possible = |system| !system.mode.queues.is_empty(),
+        comes_with = &[], generate = generate, timing = Timing::Instant;
 }
 
 fn read(reader: &Reader, file: &DropQueueFile) -> Read {

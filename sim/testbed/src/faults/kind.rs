@@ -33,6 +33,10 @@ pub struct FaultKind {
     pub(crate) warn_among: fn(&Reader, &FaultFile, &FaultSpec, &[FaultSpec]),
     /// Whether the system has the part that the fault affects, and its fault model allows the fault.
     pub(crate) is_possible: fn(&System) -> bool,
+    /// Keys of the faults of which it is a variant. A system that lists what it survives gets it with one of them, or with its own key.
+    pub(crate) comes_with: &'static [&'static str],
+    /// Whether it can take data that was on the disk, which no system survives on all servers.
+    pub(crate) loses_data: bool,
     /// Generates the value, as TOML.
     pub(crate) generate: fn(&mut Sampler) -> String,
     pub(crate) timing: Timing,
@@ -77,39 +81,49 @@ pub(crate) enum Timing {
 
 impl FaultKind {
     /// A lasting fault that every system can have, and whose value is a target.
-    pub(super) const DEFAULT: FaultKind = FaultKind {
-        key: "",
-        needs: Facility::Processes,
-        is_conditional: false,
-        read: |_, _| None,
-        warn: |_, _, _| {},
-        warn_among: |_, _, _, _| {},
-        is_possible: |_| true,
-        generate: |sampler| sampler.target(),
-        timing: Timing::Lasting,
-        duration: |sampler, least, most| sampler.rng.range(least, most),
-        may_repeat: |_| true,
-        pin: pin_targets,
-    };
+    ///
+    /// A system that survives partitions is expected to survive other faults of links, and one that survives crashes other faults
+    /// of processes. The row of a fault that asks for more has `comes_with = &[]`.
+    pub(crate) const fn on(needs: Facility) -> FaultKind {
+        FaultKind {
+            key: "",
+            needs,
+            is_conditional: false,
+            read: |_, _| None,
+            warn: |_, _, _| {},
+            warn_among: |_, _, _, _| {},
+            is_possible: |_| true,
+            comes_with: match needs {
+                Facility::Links => &["partition"],
+                Facility::Processes => &["crash"],
+                _ => &[],
+            },
+            loses_data: false,
+            generate: |sampler| sampler.target(),
+            timing: Timing::Lasting,
+            duration: |sampler, least, most| sampler.rng.range(least, most),
+            may_repeat: |_| true,
+            pin: pin_targets,
+        }
+    }
 }
 
 /// Declares the `KINDS` of a file. A row has the field of `FaultFile`, the [`Facility`], the function that reads the value, and
-/// what differs from [`FaultKind::DEFAULT`].
+/// what differs from [`FaultKind::on`].
 macro_rules! kinds {
     ($($key:ident: $needs:ident $(=> $read:expr)? $(, $field:ident = $value:expr)*;)+) => {
         pub(super) const KINDS: &[FaultKind] = &[$(FaultKind {
             key: stringify!($key),
-            needs: super::Facility::$needs,
             $(read: |reader, file| Some(reader.value(file.$key.as_ref()?, $read)),)?
             $($field: $value,)*
-            ..FaultKind::DEFAULT
+            ..FaultKind::on(super::Facility::$needs)
         }),+];
     };
 }
 pub(super) use kinds;
 
 /// Writes the names in the place of the value, or in a table in the place of `from`, `to` and `on`.
-fn pin_targets(key: &str, value: &Value, groups: &[Vec<NodeId>]) -> Pinned {
+pub(super) fn pin_targets(key: &str, value: &Value, groups: &[Vec<NodeId>]) -> Pinned {
     let Value::Table(mut table) = value.clone() else {
         return vec![(key.into(), names(&groups.concat()))];
     };

@@ -6,12 +6,15 @@ use super::link_rule::{LinkFault, LinkRule, PacketFaults};
 use super::prelude::*;
 
 kinds! {
-    drop: Links => |reader, it| read_plain(reader, it, LinkFault::Drop), generate = generate, timing = Timing::Flapping;
-    clog: Links => |reader, it| read_plain(reader, it, LinkFault::Clog), generate = generate, timing = Timing::Flapping;
+    drop: Links => |reader, it| read_plain(reader, it, LinkFault::Drop),
+        is_possible = has_links, comes_with = &[], generate = generate, timing = Timing::Flapping;
+    clog: Links => |reader, it| read_plain(reader, it, LinkFault::Clog),
+        is_possible = has_links, comes_with = &[], generate = generate, timing = Timing::Flapping;
     slow_link: Links => |reader, it| read(reader, [&it.from, &it.to], &it.message, LinkFault::Slow(reader.factor(&it.factor)?)),
-        generate = |sampler| format!("{{ {1}, factor = {0} }}", sampler.rng.one(&[3, 10, 30]), links(sampler));
+        comes_with = &[], generate = slow_link;
     flaky_link: Links => read_flaky,
-        is_possible = |system| !PACKET_FAULTS.iter().all(|key| system.mode.excludes(key)), generate = flaky_link;
+        is_possible = |system| has_links(system) && !PACKET_FAULTS.iter().all(|key| system.mode.excludes(key)),
+        comes_with = &PACKET_FAULTS, generate = flaky_link;
 }
 
 /// Packet faults of a flaky link.
@@ -59,8 +62,26 @@ fn read(
     })
 }
 
+/// Whether the system has links whose messages may be lost.
+fn has_links(system: &System) -> bool {
+    !system.mode.runs_programs || system.servers.len() > 1
+}
+
 fn generate(sampler: &mut Sampler) -> String {
-    format!("{{ {} }}", links(sampler))
+    match sampler.system.mode.runs_programs {
+        true => format!("{{ {} }}", sampler.two_sides(false)),
+        false => format!("{{ {} }}", links(sampler)),
+    }
+}
+
+fn slow_link(sampler: &mut Sampler) -> String {
+    let factor = sampler.rng.one(&[3, 10, 30]);
+    let (links, factor) = match sampler.system.mode.runs_programs {
+        // The timeouts of programs are made for production, and far longer than the latency.
+        true => (format!("from = {}", sampler.target_or_most()), 3 * factor),
+        false => (links(sampler), factor),
+    };
+    format!("{{ {links}, factor = {factor} }}")
 }
 
 /// Sender, receiver or kind of message; at least one of them.
@@ -92,7 +113,11 @@ fn flaky_link(sampler: &mut Sampler) -> String {
     let keys = sampler.rng.some(keys, count);
     let mut one = |key| format!("{key} = 0.{:02}", sampler.rng.between(1, 30));
     let noise: Vec<String> = keys.into_iter().map(&mut one).collect();
-    format!("{{ {} }}", noise.join(", "))
+    let ends = match sampler.system.mode.runs_programs {
+        true => r#"from = "all", to = "all", "#,
+        false => "",
+    };
+    format!("{{ {ends}{} }}", noise.join(", "))
 }
 
 /// Link rule whose nodes are not bound yet.

@@ -83,8 +83,10 @@ pub fn kinds() -> impl Iterator<Item = &'static FaultKind> {
 
 /// Keys and values of the faults that repeat one part of a fault, given the nodes that it hit in each group.
 pub fn pin(key: &str, value: &Value, groups: &[Vec<NodeId>]) -> Vec<(String, Value)> {
-    let kind = kinds().find(|kind| kind.key == key);
-    (kind.unwrap_or(&FaultKind::DEFAULT).pin)(key, value, groups)
+    match kinds().find(|kind| kind.key == key) {
+        Some(kind) => (kind.pin)(key, value, groups),
+        None => kind::pin_targets(key, value, groups),
+    }
 }
 
 /// Kind of a fault, with its targets.

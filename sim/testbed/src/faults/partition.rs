@@ -9,7 +9,7 @@ kinds! {
     partition: Links => read,
         is_possible = |system| system.servers.len() > 1, generate = generate, timing = Timing::Flapping, pin = pin;
     partition_one_way: Links => |reader, it| reader.ends(&it.from, &it.to).map(|(from, to)| Fault::OneWayPartition { from, to }),
-        is_possible = |system| system.servers.len() > 1,
+        is_possible = |system| system.servers.len() > 1, comes_with = &[],
         generate = |sampler| format!("{{ {} }}", sampler.two_sides(false)), timing = Timing::Flapping;
 }
 

@@ -30,6 +30,9 @@ pub struct ModeFacts {
     /// Keys of faults that it does not survive.
     pub(crate) excluded_faults: Vec<&'static str>,
     pub(crate) generator: &'static GeneratorConfig,
+    /// Whether its servers are the programs of a swept file. Generated faults then lose no message of a client, and know no kinds
+    /// of messages.
+    pub(crate) runs_programs: bool,
 }
 
 /// Limits of faults in this scenario.

@@ -6,7 +6,7 @@ use super::prelude::*;
 
 kinds! {
     rolling: Processes => read, warn = warn, generate = generate, pin = pin,
-        is_possible = |system| !system.mode.excludes("crash") || !system.mode.excludes("stop");
+        is_possible = |system| system.mode.runs_programs || !system.mode.excludes("crash") || !system.mode.excludes("stop");
 }
 
 fn read(reader: &Reader, file: &RollingFile) -> Read {
@@ -52,7 +52,12 @@ fn generate(sampler: &mut Sampler) -> String {
     let gap = sampler.rng.span(Span::millis(10), Span::secs(2));
     let mut ways = vec![("crash", ""), ("stop", ", stop = true")];
     ways.retain(|(key, _)| !sampler.system.mode.excludes(key));
-    let (_, graceful) = sampler.rng.one(&ways);
+    // A program may name this fault alone.
+    let graceful = if ways.is_empty() {
+        ""
+    } else {
+        sampler.rng.one(&ways).1
+    };
     format!("{{ on = \"all\", pause_between = \"{gap}\"{graceful} }}")
 }
 

@@ -9,6 +9,9 @@ use crate::random::rng::Rng;
 /// Percentage of the faults that wait for an event which target its node.
 const AT_EVENT: usize = 50;
 
+/// Percentage of the crashes, pauses and delays of programs that hit a majority or all of them.
+const MOST_SERVERS: usize = 40;
+
 /// System for which faults are generated.
 pub(crate) struct System<'a> {
     pub(crate) mode: &'a ModeFacts,
@@ -51,6 +54,11 @@ impl Sampler<'_> {
         {
             return quoted(role);
         }
+        // A program does not say which of its roles matters most.
+        let mode = self.system.mode;
+        if mode.runs_programs && !mode.roles.is_empty() && self.rng.often(50) {
+            return quoted(self.rng.one(mode.roles));
+        }
         let mut all = vec!["any"; 4];
         all.extend(self.system.mode.roles);
         if let [_, _, ..] = self.system.mode.servers {
@@ -72,12 +80,20 @@ impl Sampler<'_> {
         }
     }
 
-    /// A target, or as often as the mode asks for it a client.
+    /// A target, or for programs often most servers. The list of the faults that they survive has no limit on the number.
+    pub(super) fn target_or_most(&mut self) -> String {
+        match self.system.mode.runs_programs && self.rng.often(MOST_SERVERS) {
+            true => quoted(self.rng.one(&["majority", "all"])),
+            false => self.target(),
+        }
+    }
+
+    /// The same, or as often as the mode asks for it a client.
     pub(super) fn target_or_client(&mut self) -> String {
         let mode = self.system.mode;
         match self.rng.often(mode.generator.clients) && mode.has_clients {
             true => quoted("c1"),
-            false => self.target(),
+            false => self.target_or_most(),
         }
     }
 

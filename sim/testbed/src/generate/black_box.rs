@@ -2,11 +2,9 @@
 //!
 //! They show what a sweep finds in code that brings only its operations and guarantees.
 
-use netsplit_format::document::Document;
 use serde::{Deserialize, Serialize};
 
-use super::{Overrides, accepted_text};
-use crate::scenario::{ModeInfo, ScenarioError, Source};
+use super::ScenarioGenerator;
 
 /// What a black-box sweep checks.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
@@ -28,40 +26,22 @@ impl BlackBox {
             BlackBox::ReadyMade => "--black-box --ready-made",
         }
     }
+}
 
-    /// Turns the invariants of a scenario off.
-    ///
-    /// # Errors
-    /// If it is no TOML.
-    pub fn apply(self, mut source: Source) -> Result<Source, ScenarioError> {
-        let mut document = Document::read(&source)?;
-        document = document.with(&["expect", "invariants"], Some(false.into()));
-        if self == BlackBox::ReadyMade {
-            document = document.with(&["expect", "ready_made_invariants"], Some(true.into()));
+impl ScenarioGenerator {
+    /// Leaves out the themes and invariants of the mode. A program is a black box in any case: its invariants only say that it keeps
+    /// running.
+    #[must_use]
+    pub fn black_box(mut self, checks: BlackBox) -> ScenarioGenerator {
+        if self.file.is_some() {
+            return self;
         }
-        let story = source
-            .text
-            .lines()
-            .next()
-            .and_then(|it| it.strip_prefix("# "));
-        source.text = document.write(story.unwrap_or_default());
-        Ok(source)
-    }
-
-    /// The scenario of a seed.
-    pub(crate) fn draw(
-        self,
-        mode: ModeInfo,
-        seed: u64,
-        overrides: Overrides,
-    ) -> Result<Source, ScenarioError> {
-        self.apply(accepted_text(
-            &ModeInfo {
-                themes: &[],
-                ..mode
-            },
-            seed,
-            overrides,
-        )?)
+        self.mode.themes = &[];
+        self.edited(move |document| {
+            document.set(&["expect", "invariants"], Some(false.into()));
+            if checks == BlackBox::ReadyMade {
+                document.set(&["expect", "ready_made_invariants"], Some(true.into()));
+            }
+        })
     }
 }

@@ -71,7 +71,7 @@ pub(super) fn table(ClockSetup { offset, drift_ppm }: ClockSetup) -> String {
 mod tests {
     use super::*;
     use crate::faults::{ClockFault, Fault};
-    use crate::generate::{Overrides, candidate};
+    use crate::generate::tests::candidate;
     use crate::kv_mode::KvMode;
     use crate::scenario::ModeInfo;
 
@@ -85,8 +85,7 @@ mod tests {
             },
             ..ModeInfo::of_test(&[])
         };
-        let sources =
-            (0..500).filter_map(|seed| candidate(&mode, seed, Overrides::default(), 0).ok());
+        let sources = (0..500).filter_map(|seed| candidate(&mode, seed).ok());
         let apart = sources
             .filter_map(|source| (mode.read)(&source).ok())
             .map(|setup| {

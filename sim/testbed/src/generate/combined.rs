@@ -51,7 +51,7 @@ pub(super) fn every_second_client(scenario: &Setup) -> String {
 /// All flushes take longer than round trips.
 fn slow_disks(rng: &mut Rng, scenario: &Setup) -> String {
     let flush = rng.span(Span::millis(40), Span::millis(150));
-    let factor = flush.as_nanos() / scenario.disk.flush.max.as_nanos();
+    let factor = (flush.as_nanos() / scenario.disk.flush.max.as_nanos().max(1)).clamp(2, 10_000);
     lasting(
         scenario,
         &format!("slow_disk = {{ on = \"all\", factor = {factor} }}"),
@@ -145,7 +145,7 @@ fn crashes_during_flushes(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> S
 /// Copies of one kind of message arrive up to seconds later: in another term, epoch or incarnation, or when the response to a
 /// later request is due.
 fn late_copies(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> String {
-    if !allows_flaky_link(mode, "late_duplicate") {
+    if !allows_flaky_link(mode, "late_duplicate") || mode.messages.is_empty() {
         return String::new();
     }
     let (message, share) = (quoted(rng.one(mode.messages)), rng.between(10, 60));
@@ -221,6 +221,8 @@ fn messages_of_earlier_incarnation(rng: &mut Rng, mode: &ModeInfo, scenario: &Se
     let late = if rng.often(50) && allows_flaky_link(mode, "reorder") {
         let share = rng.between(10, 60);
         format!("flaky_link = {{ from = \"{server}\", reorder = 0.{share} }}")
+    } else if mode.messages.is_empty() {
+        format!("slow_link = {{ from = \"{server}\", factor = 50 }}")
     } else {
         let message = quoted(rng.one(mode.messages));
         let factor = rng.one(&[50, 200, 500]);

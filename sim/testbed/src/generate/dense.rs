@@ -6,11 +6,14 @@
 //!
 //! A scenario has few kinds of them, each of which repeats. With more kinds at once a cluster seldom has a leader, and fewer bugs show.
 
-use netsplit::{NodeId, Span, SpanRange};
+use netsplit::{Span, SpanRange};
 use netsplit_format::source::quoted;
 
+use super::combined::lasting;
+use super::fault_kinds;
 use crate::faults::world_event::WorldEvent;
 use crate::random::rng::Rng;
+use crate::scenario::{ModeInfo, Setup};
 
 /// Length of a fault.
 #[derive(Clone, Copy, PartialEq)]
@@ -74,58 +77,34 @@ const OWN_EVENTS: usize = 40;
 const AT_EVENT: usize = 80;
 
 /// Generator of dense faults for one scenario.
-#[derive(Clone)]
-#[non_exhaustive]
-pub struct DenseFaults<'a> {
-    /// The servers.
-    pub servers: &'a [NodeId],
-    /// The times between which faults begin.
-    pub within: SpanRange,
+pub(super) struct DenseFaults<'a> {
+    mode: &'a ModeInfo,
+    setup: &'a Setup,
+    /// Keys of the faults that the scenario can have.
+    possible: Vec<&'static str>,
     /// Time that the system needs to replace a leader, roughly. A fault comes again after one to three of these.
-    pub beat: Span,
-    /// Whether the system survives the fault with this key, such as `power_loss` or the `reorder` of a flaky link.
-    pub survives: &'a dyn Fn(&str) -> bool,
-    /// Whether there are clients.
-    pub has_clients: bool,
-    /// Whether faults may hit their links. That takes two of them.
-    pub cuts_clients: bool,
-    /// Whether the servers write to their disks.
-    pub has_disks: bool,
+    beat: Span,
     /// Roles that faults target, if the servers report any.
-    pub roles: Vec<&'a str>,
+    roles: Vec<&'a str>,
     /// Events that the servers report.
-    pub events: Vec<&'a str>,
-    /// Kinds of messages.
-    pub messages: Vec<&'a str>,
+    events: &'a [&'a str],
 }
 
 impl<'a> DenseFaults<'a> {
-    /// Faults for servers with disks and with clients that always reach them, of which nothing else is known.
-    #[must_use]
-    pub fn new(
-        servers: &'a [NodeId],
-        within: SpanRange,
-        beat: Span,
-        survives: &'a dyn Fn(&str) -> bool,
-    ) -> DenseFaults<'a> {
+    /// Faults of which some wait for these events.
+    pub(super) fn new(mode: &'a ModeInfo, setup: &'a Setup, events: &'a [&'a str]) -> Self {
+        let target = mode.generator.target;
         DenseFaults {
-            servers,
-            within,
-            beat,
-            survives,
-            has_clients: true,
-            cuts_clients: false,
-            has_disks: true,
-            roles: Vec::new(),
-            events: Vec::new(),
-            messages: Vec::new(),
+            mode,
+            setup,
+            possible: fault_kinds::possible_keys(mode, setup),
+            beat: match mode.runs_programs {
+                true => setup.length / 8,
+                false => mode.generator.storm.min / 10,
+            },
+            roles: target.map_or(mode.roles.to_vec(), |role| vec![role]),
+            events,
         }
-    }
-
-    /// The `[[fault]]`s of a seed.
-    #[must_use]
-    pub fn generate(&self, seed: u64) -> String {
-        self.draw(&mut Rng::of_dense(seed, 0))
     }
 
     pub(super) fn draw(&self, rng: &mut Rng) -> String {
@@ -140,10 +119,9 @@ impl<'a> DenseFaults<'a> {
         if rng.often(LOST_CACHES) {
             text.extend(self.lost_caches(rng));
         }
-        let (at, lasts) = (self.within.min, self.within.max - self.within.min);
         for (key, share, fault) in BACKGROUND {
-            if rng.often(share) && (self.survives)(key) && self.can_have(fault) {
-                text += &format!("\n[[fault]]\nat = \"{at}\"\nfor = \"{lasts}\"\n{fault}\n");
+            if rng.often(share) && !self.mode.excludes(key) && self.can_have(fault) {
+                text += &lasting(self.setup, fault);
             }
         }
         text
@@ -152,8 +130,8 @@ impl<'a> DenseFaults<'a> {
     /// A crash right behind responses, again and again. The disks of a majority are slow or stalled, and then these servers lose
     /// power. The others are away for a while after that, so whatever was promised without the flush of one of them is lost.
     fn lost_caches(&self, rng: &mut Rng) -> Option<String> {
-        let count = self.servers.len();
-        let majority = rng.some(self.servers.to_vec(), count / 2 + 1);
+        let count = self.setup.servers.len();
+        let majority = rng.some(self.setup.servers.to_vec(), count / 2 + 1);
         let majority = Vec::from_iter(majority.iter().map(|it| format!("\"{it}\""))).join(", ");
         let delay = match rng.one(&[None, Some(20), Some(100)]) {
             None => format!("stall_disk = [{majority}]"),
@@ -162,9 +140,10 @@ impl<'a> DenseFaults<'a> {
         let power_loss = format!("power_loss = [{majority}]");
         let cut = format!("partition = [[{majority}], \"others\"]");
         let period = rng.span(self.beat * 2, self.beat * 4);
-        let (slow_for, cut_for, crash_at) = (period / 4, period / 2, self.within.min + period);
-        let is_possible = self.has_disks && self.can_have(&delay) && self.can_have(&power_loss);
-        if !is_possible || crash_at + cut_for >= self.within.max {
+        let (slow_for, cut_for, crash_at) = (period / 4, period / 2, period);
+        let is_possible =
+            self.mode.has_disks && self.can_have(&delay) && self.can_have(&power_loss);
+        if !is_possible || crash_at + cut_for >= self.setup.length {
             return None;
         }
         let fault = |at: Span, lasts: Span, fault: &str| {
@@ -185,22 +164,25 @@ impl<'a> DenseFaults<'a> {
     fn can_have(&self, fault: &str) -> bool {
         let key = fault.split(' ').next().unwrap_or_default();
         let groups = ["ONE", "\"any\"", "\"others\""];
-        (self.survives)(key)
-            && groups.iter().filter(|it| fault.contains(**it)).count() <= self.servers.len()
-            && (self.servers.len() > 1 || !fault.contains("others"))
-            && (self.has_clients && self.cuts_clients || !fault.contains("\"c"))
-            && (!self.messages.is_empty() || !fault.contains("KIND"))
+        self.possible.contains(&key)
+            && groups.iter().filter(|it| fault.contains(**it)).count() <= self.setup.servers.len()
+            && (self.setup.servers.len() > 1 || !fault.contains("others"))
+            && (self.setup.workload.clients > 1 || !fault.contains("\"c"))
+            && (!self.mode.messages.is_empty() || !fault.contains("KIND"))
     }
 
     fn event(&self, rng: &mut Rng) -> &'a str {
         if !self.events.is_empty() && rng.often(OWN_EVENTS) {
-            return rng.one(&self.events);
+            return rng.one(self.events);
         }
         let weights = [
-            (WorldEvent::Write, usize::from(self.has_disks)),
-            (WorldEvent::Flush, usize::from(self.has_disks)),
-            (WorldEvent::Rewrite, usize::from(self.has_disks)),
-            (WorldEvent::Response, 2 * usize::from(self.has_clients)),
+            (WorldEvent::Write, usize::from(self.mode.has_disks)),
+            (WorldEvent::Flush, usize::from(self.mode.has_disks)),
+            (WorldEvent::Rewrite, usize::from(self.mode.has_disks)),
+            (
+                WorldEvent::Response,
+                2 * usize::from(self.setup.workload.clients > 0),
+            ),
             (WorldEvent::RareMessage, 2),
             (WorldEvent::RareArrival, 2),
             (
@@ -226,12 +208,12 @@ impl<'a> DenseFaults<'a> {
         };
         let mut fault = pattern.replace("ONE", &quoted(target));
         if pattern.contains("KIND") {
-            fault = pattern.replace("KIND", &quoted(rng.one(&self.messages)));
+            fault = pattern.replace("KIND", &quoted(rng.one(self.mode.messages)));
         }
         let period = rng.span(self.beat * 3 / 4, self.beat * 7 / 2);
         let every = SpanRange::new(period / 2, period + period / 2);
-        let half = (self.within.max - self.within.min) / 2;
-        let at = SpanRange::new(self.within.min, self.within.min + period.min(half));
+        let half = self.setup.length / 2;
+        let at = SpanRange::new(Span::ZERO, period.min(half));
         let mut text = format!("\n[[fault]]\nat = \"{at}\"\nevery = \"{every}\"\n");
         if let Some(after) = after {
             text += &format!("after = {}\n", quoted(after));

@@ -40,13 +40,12 @@ pub(super) fn possible(mode: &ModeInfo, scenario: &Setup) -> Vec<&'static FaultK
     kinds().filter(is_possible).collect()
 }
 
-/// Keys of the faults that a scenario can have, and that can affect the mode.
+/// Keys of the faults that a scenario can have again and again, and that can affect the mode.
 pub(super) fn possible_keys(mode: &ModeInfo, scenario: &Setup) -> Vec<&'static str> {
-    let kinds = possible(mode, scenario).into_iter();
-    kinds
-        .filter(|it| can_affect(mode, it))
-        .map(|it| it.key)
-        .collect()
+    let (system, kinds) = (system(mode, scenario), possible(mode, scenario));
+    let kinds = kinds.into_iter().filter(|kind| (kind.may_repeat)(&system));
+    let kinds = kinds.filter(|kind| can_affect(mode, kind));
+    kinds.map(|kind| kind.key).collect()
 }
 
 pub(super) fn is_possible(mode: &ModeInfo, scenario: &Setup, key: &str) -> bool {
@@ -81,7 +80,7 @@ mod tests {
 
     use super::{PACKET_FAULTS, check_names, kinds};
     use crate::faults::Timing;
-    use crate::generate::{Overrides, candidate};
+    use crate::generate::tests::candidate;
     use crate::kv_mode::KvMode;
     use crate::scenario::ModeInfo;
     use crate::scenario::schema_docs::SchemaDocs;
@@ -105,8 +104,7 @@ mod tests {
             },
             ..ModeInfo::of_test(excluded)
         };
-        let sources =
-            (0..300).filter_map(|seed| candidate(&mode, seed, Overrides::default(), 0).ok());
+        let sources = (0..300).filter_map(|seed| candidate(&mode, seed).ok());
         sources.map(|source| source.text).collect()
     }
 

@@ -1,10 +1,14 @@
 //! Faults of generated scenarios.
 
+use netsplit::generator::Theme;
 use netsplit::{Span, SpanRange};
 use netsplit_format::source::quoted;
 
+use super::dense::DenseFaults;
+use super::outline::Shape;
+use super::scale::Scale;
 use super::theme::Themed;
-use super::{combined, fault_kinds};
+use super::{combined, fault_kinds, hot_key, quiet_end};
 use crate::faults::{FaultKind, Sampler, Timing};
 use crate::random::rng::Rng;
 use crate::scenario::{ModeInfo, Setup, cut_to_phase};
@@ -24,8 +28,51 @@ struct FaultGenerator<'a> {
 /// Percentage of a theme's faults that wait for an event.
 const TRIGGERED: usize = 70;
 
-/// Faults for a scenario that has none yet.
-pub(super) fn generate(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> String {
+/// Percentage of dense scenarios that have the faults of their theme too.
+const THEME_AMONG_DENSE: usize = 15;
+
+/// Percentage of scenarios whose fault phase ends with a power loss of all servers.
+const LAST_POWER_LOSS: usize = 25;
+
+/// The `[[fault]]`s of a scenario whose other parts are in `setup`. Every kind of system gets its faults here.
+pub(super) fn of_scenario(
+    mode: &ModeInfo,
+    setup: &Setup,
+    shape: Shape,
+    themed: Option<Themed>,
+    [mut rng, mut dense]: [Rng; 2],
+) -> String {
+    let theme = themed.as_ref().map_or(Theme::DEFAULT, |it| it.theme);
+    let events = match theme.after {
+        [] => mode.events,
+        events => events,
+    };
+    let mut text = match (themed, shape.quiet_end) {
+        (_, Some(quiet_end)) => {
+            generate_once(&mut rng, mode, setup, theme.faults)
+                + &quiet_end::dead_client(mode, setup, quiet_end)
+                + &quiet_end::dead_member(&mut rng, mode, setup, quiet_end)
+        }
+        (themed, None) if shape.scale == Scale::Dense => {
+            let mut text = DenseFaults::new(mode, setup, events).draw(&mut dense);
+            let themed = themed.filter(|_| rng.often(THEME_AMONG_DENSE));
+            text.extend(themed.map(|themed| generate_themed(themed, mode, setup, events)));
+            text
+        }
+        (Some(themed), None) => generate_themed(themed, mode, setup, events),
+        (None, None) => generate(&mut rng, mode, setup),
+    };
+    if shape.quiet_end.is_none() && rng.often(LAST_POWER_LOSS) {
+        text += &combined::last_power_loss(mode, setup);
+    }
+    if shape.has_hot_key {
+        text += &hot_key::lossy_clients(mode, setup);
+    }
+    text
+}
+
+/// Faults for a scenario without a theme.
+fn generate(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> String {
     let possible = fault_kinds::possible(mode, scenario);
     // Checkers excuse servers that have a fault, so a second kind of fault can hide a violation that the first one causes.
     let is_alone = rng.often(50);
@@ -43,26 +90,21 @@ pub(super) fn generate(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> Stri
     faults.concat()
 }
 
-/// Faults of a theme, for a scenario that has none yet.
-pub(super) fn generate_themed(themed: &mut Themed, mode: &ModeInfo, scenario: &Setup) -> String {
-    let Themed { theme, rng } = themed;
-    let kinds = some_kinds(rng, mode, scenario, theme.faults);
-    let mut generator = FaultGenerator::new(rng, mode, scenario);
-    let events = match theme.after {
-        [] => mode.events,
-        events => events,
-    };
-    let faults = generator.faults(kinds, events).concat();
-    faults + &combined::generate(rng, mode, scenario, events)
+/// Faults of a theme, most of which wait for one of these events.
+fn generate_themed(
+    themed: Themed,
+    mode: &ModeInfo,
+    scenario: &Setup,
+    events: &[&'static str],
+) -> String {
+    let Themed { theme, mut rng } = themed;
+    let kinds = some_kinds(&mut rng, mode, scenario, theme.faults);
+    let faults = FaultGenerator::new(&mut rng, mode, scenario).faults(kinds, events);
+    faults.concat() + &combined::generate(&mut rng, mode, scenario, events)
 }
 
 /// Faults that neither repeat nor wait for an event, so that all end soon after the duration of `scenario`.
-pub(super) fn generate_once(
-    rng: &mut Rng,
-    mode: &ModeInfo,
-    scenario: &Setup,
-    keys: &[&str],
-) -> String {
+fn generate_once(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup, keys: &[&str]) -> String {
     let kinds = some_kinds(rng, mode, scenario, keys);
     let mut generator = FaultGenerator::new(rng, mode, scenario);
     generator.repeats = false;
@@ -98,11 +140,16 @@ impl<'a> FaultGenerator<'a> {
         }
     }
 
-    /// One or two `[[fault]]`s of each kind. If there are events, most faults wait for one.
+    /// A few `[[fault]]`s of each kind. If there are events, most faults wait for one.
     fn faults(&mut self, kinds: Vec<&FaultKind>, events: &[&'static str]) -> Vec<String> {
         let mut faults = Vec::new();
-        for kind in kinds {
-            for _ in 0..self.sampler.rng.between(1, 2) {
+        for kind in &kinds {
+            let count = match self.sampler.system.mode.runs_programs {
+                // A run is costly, so it has several faults also if the system survives one kind only.
+                true => self.sampler.rng.between(2, 4).div_ceil(kinds.len() as u32),
+                false => self.sampler.rng.between(1, 2),
+            };
+            for _ in 0..count {
                 // Earlier faults can have used up what the fault model allows.
                 if !(kind.is_possible)(&self.sampler.system) {
                     break;
@@ -144,7 +191,12 @@ impl<'a> FaultGenerator<'a> {
             when += &format!("every = \"{every}\"\n");
         }
         if kind.timing != Timing::Instant {
-            let lasts = (kind.duration)(sampler, Span::millis(10), duration / LONGEST);
+            // The timeouts of programs are made for production, and a fault has to outlast them.
+            let (least, most) = match mode.runs_programs {
+                true => (Span::millis(100), duration / 2),
+                false => (Span::millis(10), duration / LONGEST),
+            };
+            let lasts = (kind.duration)(sampler, least, most);
             when += &format!("for = \"{}\"\n", cut_to_phase(lasts, at, duration));
         }
         if kind.timing == Timing::Flapping && sampler.rng.often(10) {

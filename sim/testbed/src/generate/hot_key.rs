@@ -44,13 +44,13 @@ pub(super) fn lossy_clients(mode: &ModeInfo, setup: &Setup) -> String {
 #[cfg(test)]
 mod tests {
     use super::PERIOD;
-    use crate::generate::{Overrides, candidate};
+    use crate::generate::tests::candidate;
     use crate::scenario::ModeInfo;
 
     /// Value of the lasting fault of clients in the first scenario with a hot key.
     fn fault_of_clients(excluded: &[&'static str]) -> Option<String> {
         let mode = ModeInfo::of_test(excluded);
-        let source = candidate(&mode, PERIOD - 1, Overrides::default(), 0).expect("it is valid");
+        let source = candidate(&mode, PERIOD - 1).expect("it is valid");
         let (_, fault) = source.text.split_once(r#""c7"], to = "all", "#)?;
         Some(fault.split_once(" }")?.0.to_owned())
     }

@@ -13,7 +13,10 @@
 //! Packet faults under `[network]` never end, and suspend the checks of a membership protocol that does not tolerate them. Such a
 //! mode gets them only in one scenario of four, and only if it has clients, whose guarantees they test.
 //!
-//! The result is the text of a scenario file. It can be printed, kept, shrunk and run again with the same digest.
+//! Programs bring their system in a `swept_file`, and name the faults that they survive (`survives`). They get their faults from the same
+//! function as every mode, `faults::of_scenario`.
+//!
+//! The result is the text of a scenario file, since errors and reports name its lines. It can be printed, kept, shrunk and run again with the same digest.
 
 mod bandwidth;
 mod black_box;
@@ -23,7 +26,6 @@ mod dense;
 mod edges;
 mod fault_kinds;
 mod faults;
-mod fitted;
 mod hot_key;
 mod option_lines;
 mod outline;
@@ -31,19 +33,23 @@ mod overrides;
 mod quiet_end;
 mod refused;
 mod scale;
+mod survives;
+mod swept_file;
 mod theme;
 
-use netsplit::{Mode, Span};
+use netsplit::Span;
+use netsplit_format::document::Document;
+use netsplit_format::migrate;
 
 use self::bandwidth::Limited;
 pub(crate) use self::bandwidth::describe_limits;
 pub use self::black_box::BlackBox;
-pub use self::dense::DenseFaults;
-pub use self::fitted::Fitted;
 use self::outline::{Outline, Shape};
 pub use self::overrides::{Overrides, parse_options};
 pub(crate) use self::refused::refused_choices;
 use self::scale::Scale;
+pub use self::survives::{check_survives, survivable};
+use self::swept_file::SweptFile;
 use crate::faults::link_rule::PacketFaults;
 use crate::random::rng::Rng;
 use crate::scenario::{ModeInfo, ScenarioError, Source};
@@ -54,48 +60,126 @@ const ATTEMPTS: u32 = 50;
 /// Every so many seeds one has a scenario without faults.
 const FAULT_FREE: u64 = 16;
 
-/// Generates the scenario of a seed, with `bug` injected into every server.
-///
-/// # Errors
-/// If the mode refuses every scenario, since a line of its [`netsplit::GeneratorConfig`] is wrong, or if another of its constants
-/// is.
-pub fn generate<M: Mode>(seed: u64, bug: Option<&str>) -> Result<Source, ScenarioError> {
-    accepted_text(&ModeInfo::of::<M>(), seed, Overrides::with_bug(bug))
+/// Change of a generated scenario.
+type Edit = Box<dyn Fn(&mut Document)>;
+
+/// The generator of the scenario of one seed, for any kind of system.
+pub struct ScenarioGenerator {
+    mode: ModeInfo,
+    seed: u64,
+    bug: Option<String>,
+    options: Vec<String>,
+    /// Value of `nodes`, if it is fixed.
+    nodes: Option<String>,
+    /// File that gives all but the faults. Without one, that is drawn from the constants of the mode.
+    file: Option<SweptFile>,
+    edits: Vec<Edit>,
 }
 
-/// Text of the first scenario for a seed that the mode accepts.
-pub(crate) fn accepted_text(
-    mode: &ModeInfo,
-    seed: u64,
-    overrides: Overrides,
-) -> Result<Source, ScenarioError> {
-    first_accepted(mode, seed, overrides, &|source| {
-        (mode.read)(&source).map(|_| source)
-    })
+impl ScenarioGenerator {
+    /// Draws the whole scenario from the constants of a mode.
+    #[must_use]
+    pub fn new(mode: ModeInfo, seed: u64, overrides: Overrides) -> ScenarioGenerator {
+        ScenarioGenerator {
+            seed,
+            bug: overrides.bug.map(str::to_owned),
+            options: migrate::option_lines(mode.name, overrides.options, &mode.options),
+            mode,
+            nodes: None,
+            file: None,
+            edits: Vec::new(),
+        }
+    }
+
+    /// Fixes the value of `nodes`, and leaves out all other operations than these.
+    #[must_use]
+    pub fn with_system(mut self, nodes: String, operations: &[&str]) -> ScenarioGenerator {
+        self.nodes = Some(nodes);
+        let all = &mut self.mode.operations;
+        all.retain(|operation| operations.contains(&operation.name));
+        self
+    }
+
+    /// Leaves out these faults too.
+    #[must_use]
+    pub fn without_faults(mut self, names: &[&'static str]) -> ScenarioGenerator {
+        self.mode.facts.excluded_faults.extend(names);
+        self
+    }
+
+    /// Changes the scenario when it is complete.
+    #[must_use]
+    pub fn edited(mut self, edit: impl Fn(&mut Document) + 'static) -> ScenarioGenerator {
+        self.edits.push(Box::new(edit));
+        self
+    }
+
+    /// The scenario.
+    ///
+    /// # Errors
+    /// If the mode refuses every scenario, since an option or a line of its [`netsplit::GeneratorConfig`] is wrong, or if another of
+    /// its constants is.
+    pub fn draw(&self) -> Result<Source, ScenarioError> {
+        let (mut document, story) = match &self.file {
+            Some(file) => file.scenario(&self.mode, self.seed)?,
+            None => {
+                let source = self.first_accepted(&|it| (self.mode.read)(&it).map(|_| it))?;
+                if self.edits.is_empty() {
+                    return Ok(source);
+                }
+                let story = source.text.lines().next().unwrap_or_default();
+                (Document::read(&source)?, story.replacen("# ", "", 1))
+            }
+        };
+        self.edits.iter().for_each(|edit| edit(&mut document));
+        let path = path_of(&self.mode, self.seed);
+        Ok(Source::new(path, document.write(&story)))
+    }
+
+    /// The scenario, as `read` returns it. If nothing edits it, that reading also decides whether the mode accepts it.
+    ///
+    /// # Errors
+    /// As for [`ScenarioGenerator::draw`].
+    pub fn read<T>(
+        &self,
+        read: &dyn Fn(Source) -> Result<T, ScenarioError>,
+    ) -> Result<T, ScenarioError> {
+        match self.file.is_none() && self.edits.is_empty() {
+            true => self.first_accepted(read),
+            false => read(self.draw()?),
+        }
+    }
+
+    fn overrides(&self) -> Overrides<'_> {
+        Overrides {
+            bug: self.bug.as_deref(),
+            options: &self.options,
+        }
+    }
+
+    /// Draws scenarios until `read` accepts one.
+    fn first_accepted<T>(
+        &self,
+        read: &dyn Fn(Source) -> Result<T, ScenarioError>,
+    ) -> Result<T, ScenarioError> {
+        check_constants(&self.mode)?;
+        let attempt = |attempt| read(candidate(self, attempt)?);
+        let accepted = (0..ATTEMPTS - 1).find_map(|number| attempt(number).ok());
+        let last = accepted.map_or_else(|| attempt(ATTEMPTS - 1), Ok);
+        let origin = match self.options[..] {
+            [] => "scenario generated from the constants of the mode",
+            _ => "scenario generated with --option",
+        };
+        last.map_err(|error| error.within(origin))
+    }
 }
 
-/// Generates scenarios for a seed until `read` accepts one.
-pub(crate) fn first_accepted<T>(
-    mode: &ModeInfo,
-    seed: u64,
-    overrides: Overrides,
-    read: &dyn Fn(Source) -> Result<T, ScenarioError>,
-) -> Result<T, ScenarioError> {
-    check_constants(mode)?;
-    let options =
-        &netsplit_format::migrate::option_lines(mode.name, overrides.options, &mode.options);
-    let overrides = Overrides {
-        options,
-        ..overrides
-    };
-    let attempt = |attempt| read(candidate(mode, seed, overrides, attempt)?);
-    let accepted = (0..ATTEMPTS - 1).find_map(|number| attempt(number).ok());
-    let last = accepted.map_or_else(|| attempt(ATTEMPTS - 1), Ok);
-    let origin = match overrides.options {
-        [] => "scenario generated from the constants of the mode",
-        _ => "scenario generated with --option",
-    };
-    last.map_err(|error| error.within(origin))
+fn path_of(mode: &ModeInfo, seed: u64) -> String {
+    format!("{}-{seed}.toml", mode.name)
+}
+
+fn is_fault_free(seed: u64) -> bool {
+    seed % FAULT_FREE == FAULT_FREE - 1
 }
 
 fn check_constants(mode: &ModeInfo) -> Result<(), ScenarioError> {
@@ -105,18 +189,13 @@ fn check_constants(mode: &ModeInfo) -> Result<(), ScenarioError> {
 }
 
 /// Scenario of one attempt. The mode may still refuse its faults.
-fn candidate(
-    mode: &ModeInfo,
-    seed: u64,
-    overrides: Overrides,
-    attempt: u32,
-) -> Result<Source, ScenarioError> {
-    let outline_of = |shape| Outline::new(mode, seed, overrides, attempt, shape);
-    let is_fault_free = seed % FAULT_FREE == FAULT_FREE - 1;
+fn candidate(generator: &ScenarioGenerator, attempt: u32) -> Result<Source, ScenarioError> {
+    let (mode, seed) = (&generator.mode, generator.seed);
+    let outline_of = |shape| Outline::new(generator, attempt, shape);
     let mut shape = Shape {
         has_hot_key: hot_key::is_chosen(mode, seed),
         has_edges: edges::is_chosen(seed) && Limited::choose(mode, seed).is_none(),
-        scale: Scale::of(mode, seed, is_fault_free),
+        scale: Scale::of(mode, seed, is_fault_free(seed)),
         ..Shape::default()
     };
     let mut outline = outline_of(shape);
@@ -148,7 +227,7 @@ fn candidate(
         .themed
         .as_ref()
         .is_none_or(|it| it.theme.keeps_bounds);
-    let quiet_end = quiet_end::choose(mode, seed, &setup, !overrides.options.is_empty())
+    let quiet_end = quiet_end::choose(mode, seed, &setup, !generator.options.is_empty())
         .filter(|_| keeps_bounds);
     if quiet_end.is_some() {
         outline = outline_of(Shape { quiet_end, ..shape });
@@ -156,7 +235,7 @@ fn candidate(
     setup.clock = clocks::fit(outline.clock, seed, &setup, quiet_end.unwrap_or(Span::ZERO));
     let mut source = outline.without_faults.clone();
     source.text += &clocks::table(setup.clock);
-    if is_fault_free {
+    if is_fault_free(seed) {
         return Ok(source);
     }
     let dense = Rng::of_dense(seed, attempt);
@@ -167,4 +246,15 @@ fn candidate(
         source.text += "rewrites = true\n";
     }
     Ok(source)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The first attempt for a seed.
+    pub(super) fn candidate(mode: &ModeInfo, seed: u64) -> Result<Source, ScenarioError> {
+        let generator = ScenarioGenerator::new(mode.clone(), seed, Overrides::default());
+        super::candidate(&generator, 0)
+    }
 }

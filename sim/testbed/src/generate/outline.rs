@@ -2,26 +2,17 @@
 
 use std::fmt::Write as _;
 
-use netsplit::{NodeClass, OpKind, Span, SpanRange};
+use netsplit::{NodeClass, OpKind, Span};
 use netsplit_format::source::{key, quoted};
 
 use super::bandwidth::Limited;
 use super::option_lines::{lines_of, set_option};
 use super::scale::Scale;
 use super::theme::Themed;
-use super::{
-    ATTEMPTS, DenseFaults, Overrides, clocks, combined, edges, fault_kinds, faults, hot_key,
-    quiet_end,
-};
+use super::{ATTEMPTS, Overrides, ScenarioGenerator, clocks, edges, faults, hot_key};
 use crate::random::rng::Rng;
 use crate::scenario::{ModeInfo, Setup, Source};
 use crate::setup::resources::ClockSetup;
-
-/// Percentage of dense scenarios that have the faults of their theme too.
-const THEME_AMONG_DENSE: usize = 15;
-
-/// Percentage of scenarios whose fault phase ends with a power loss of all servers.
-const LAST_POWER_LOSS: usize = 25;
 
 /// Head of the options.
 const OPTIONS: &str = "\n[options]\n";
@@ -69,13 +60,12 @@ pub(super) struct Outline {
 }
 
 impl Outline {
-    pub(super) fn new(
-        mode: &ModeInfo,
-        seed: u64,
-        overrides: Overrides,
-        attempt: u32,
-        shape: Shape,
-    ) -> Outline {
+    pub(super) fn new(generator: &ScenarioGenerator, attempt: u32, shape: Shape) -> Outline {
+        let (mode, seed, overrides) = (&generator.mode, generator.seed, generator.overrides());
+        let nodes = |mode: &ModeInfo, rng: &mut Rng| match &generator.nodes {
+            Some(fixed) => shape.scale.nodes(rng, &[fixed]).to_owned(),
+            None => nodes(mode, rng, shape.scale),
+        };
         let mut rng = Rng::new(seed, attempt);
         let duration = rng.span(mode.generator.storm.min, mode.generator.storm.max);
         let duration = shape.scale.duration(duration) + shape.quiet_end.unwrap_or(Span::ZERO);
@@ -86,8 +76,7 @@ impl Outline {
         let mut narrowed = themed.as_ref().and_then(|themed| themed.narrow(mode));
         let usual = narrowed.as_ref().unwrap_or(mode);
         let of_theme = themed.as_mut().and_then(Themed::nodes);
-        let mut numbers =
-            of_theme.map_or_else(|| nodes(usual, &mut rng, shape.scale), str::to_owned);
+        let mut numbers = of_theme.map_or_else(|| nodes(usual, &mut rng), str::to_owned);
         let environment = environment(usual, &mut rng, limited.as_ref(), shape);
         let clock = clocks::draw(&mut rng);
         let options = options(
@@ -103,8 +92,7 @@ impl Outline {
         {
             let configured = narrowed.get_or_insert_with(|| mode.clone());
             configured.set_cluster(classes, has_clients);
-            numbers =
-                of_theme.map_or_else(|| nodes(configured, &mut rng, shape.scale), str::to_owned);
+            numbers = of_theme.map_or_else(|| nodes(configured, &mut rng), str::to_owned);
         }
         let mode = narrowed.as_ref().unwrap_or(mode);
         let title = themed.as_ref().map_or(String::new(), Themed::title);
@@ -132,7 +120,7 @@ impl Outline {
             text.extend(edges.map(|it| it.lines));
         }
         Outline {
-            without_faults: Source::new(format!("{}-{seed}.toml", mode.name), text),
+            without_faults: Source::new(super::path_of(mode, seed), text),
             clock,
             rng,
             themed,
@@ -141,72 +129,10 @@ impl Outline {
     }
 
     /// The `[[fault]]`s of the scenario, whose other parts are in `setup`.
-    pub(super) fn faults(
-        &mut self,
-        mode: &ModeInfo,
-        setup: &Setup,
-        shape: Shape,
-        mut dense: Rng,
-    ) -> String {
+    pub(super) fn faults(self, mode: &ModeInfo, setup: &Setup, shape: Shape, dense: Rng) -> String {
         let mode = self.narrowed.as_ref().unwrap_or(mode);
-        let mut text = match (&mut self.themed, shape.quiet_end) {
-            (themed, Some(quiet_end)) => {
-                let keys = themed.as_ref().map(|themed| themed.theme.faults);
-                faults::generate_once(&mut self.rng, mode, setup, keys.unwrap_or_default())
-                    + &quiet_end::dead_client(mode, setup, quiet_end)
-                    + &quiet_end::dead_member(&mut self.rng, mode, setup, quiet_end)
-            }
-            (themed, None) if shape.scale == Scale::Dense => {
-                let events = themed.as_ref().map_or(&[][..], |it| it.theme.after);
-                let mut text = dense_faults(mode, setup, events, &mut dense);
-                if let Some(themed) = themed
-                    .as_mut()
-                    .filter(|_| self.rng.often(THEME_AMONG_DENSE))
-                {
-                    text += &faults::generate_themed(themed, mode, setup);
-                }
-                text
-            }
-            (Some(themed), None) => faults::generate_themed(themed, mode, setup),
-            (None, None) => faults::generate(&mut self.rng, mode, setup),
-        };
-        if shape.quiet_end.is_none() && self.rng.often(LAST_POWER_LOSS) {
-            text += &combined::last_power_loss(mode, setup);
-        }
-        if shape.has_hot_key {
-            text += &hot_key::lossy_clients(mode, setup);
-        }
-        text
+        faults::of_scenario(mode, setup, shape, self.themed, [self.rng, dense])
     }
-}
-
-/// Dense faults, some of them behind these events, or else behind any of the mode.
-fn dense_faults(mode: &ModeInfo, setup: &Setup, events: &[&str], rng: &mut Rng) -> String {
-    let possible = fault_kinds::possible_keys(mode, setup);
-    let survives = |key: &str| match key {
-        "reorder" | "late_duplicate" => !mode.excludes(key),
-        _ => possible.contains(&key),
-    };
-    let within = SpanRange::new(Span::ZERO, setup.length);
-    let beat = mode.generator.storm.min / 10;
-    let faults = DenseFaults {
-        has_clients: setup.workload.clients > 0,
-        cuts_clients: setup.workload.clients > 1,
-        has_disks: mode.has_disks,
-        roles: mode
-            .generator
-            .target
-            .map_or(mode.roles.to_vec(), |it| vec![it]),
-        events: if events.is_empty() {
-            mode.events
-        } else {
-            events
-        }
-        .to_vec(),
-        messages: mode.messages.to_vec(),
-        ..DenseFaults::new(&setup.servers, within, beat, &survives)
-    };
-    faults.draw(rng)
 }
 
 /// Scope of the recovery, machines, network and disks.

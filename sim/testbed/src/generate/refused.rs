@@ -5,7 +5,7 @@
 
 use netsplit_format::source::quoted;
 
-use super::{Outline, Overrides, Shape};
+use super::{Outline, Overrides, ScenarioGenerator, Shape};
 use crate::scenario::{ModeInfo, ScenarioError};
 
 /// Number of scenarios in which a choice has to be accepted once. One of a bandwidth limit is in about one of fifty.
@@ -27,9 +27,10 @@ pub(crate) fn refused_choices(mode: &ModeInfo) -> Vec<String> {
         return Vec::new();
     }
     let mut unaccepted = declared(mode);
+    let mut generator = ScenarioGenerator::new(mode.clone(), 0, Overrides::default());
     for seed in 0..TRIALS {
-        let mut source =
-            Outline::new(mode, seed, Overrides::default(), 0, Shape::default()).without_faults;
+        generator.seed = seed;
+        let mut source = Outline::new(&generator, 0, Shape::default()).without_faults;
         // In every second trial only, so that a wrong target hides no other choice.
         if let Some(line) = fault_at_target(mode).filter(|_| seed % 2 == 1) {
             source.text += &format!("\n[[fault]]\nat = \"0s\"\nfor = \"1ms\"\n{line}\n");

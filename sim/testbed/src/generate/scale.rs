@@ -71,7 +71,7 @@ impl Scale {
     }
 
     /// One of these cluster sizes: for dense faults the smaller of two, in which each fault is more likely to hit a server that matters.
-    pub(super) fn nodes(self, rng: &mut Rng, choices: &[&'static str]) -> &'static str {
+    pub(super) fn nodes<'a>(self, rng: &mut Rng, choices: &[&'a str]) -> &'a str {
         let size = |nodes: &&str| {
             let numbers = nodes.split(|it: char| !it.is_ascii_digit());
             numbers.flat_map(str::parse::<u32>).sum::<u32>()

@@ -249,6 +249,7 @@ impl ModeInfo {
                 messages: <M::Message as Kinds>::KINDS,
                 excluded_faults: M::EXCLUDED_FAULTS.to_vec(),
                 generator: &M::GENERATOR,
+                runs_programs: false,
             },
             about: M::ABOUT,
             numbers_from_zero: M::NUMBERS_FROM_ZERO,

@@ -20,7 +20,9 @@ pub struct Vocabulary {
 }
 
 impl Vocabulary {
-    pub(super) fn rename(&self, mut mode: ModeInfo) -> ModeInfo {
+    /// The mode with these names.
+    #[must_use]
+    pub fn rename(&self, mut mode: ModeInfo) -> ModeInfo {
         (mode.facts.servers, mode.facts.roles) = (self.servers, self.roles);
         mode.events = self.events;
         let first = mode.operations.len().saturating_sub(mode.actions.len());
