@@ -6,6 +6,7 @@ use std::path::Path;
 
 use netsplit_report::throughput;
 use netsplit_search::bench::matrix::{self, CLIENT, FLUSH, LINKS, LoadLevel, Parameter};
+use netsplit_search::bench::selection::Selection;
 use netsplit_search::bench::{Figures, Results};
 use netsplit_sim::modes::SHIPPED;
 
@@ -14,6 +15,8 @@ use crate::trace_util::shipped_mode;
 
 const FIGURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../reports/throughput.json");
 
+const SYNC: &str = "caspaxos sync: base";
+
 fn committed() -> Results {
     let text = fs::read_to_string(FIGURES).expect("the figures are committed");
     serde_json::from_str(&text).expect("they are JSON")
@@ -21,25 +24,29 @@ fn committed() -> Results {
 
 /// `.ci/run` checks that the committed baseline passes.
 #[test]
-fn bench_check_names_a_changed_figure() {
+fn bench_check_names_each_changed_figure() {
     let folder = tempfile::tempdir().expect("a folder");
-    let folder = folder.path();
-    let name = matrix::lost(shipped_mode("caspaxos"));
-    let mut cases = matrix::of(shipped_mode("caspaxos"));
-    cases.retain(|case| case.name == name);
-    let mut results = netsplit_search::bench::measure(&cases, 1, || {}).expect("it is valid");
-    let figures: &mut Figures = results.get_mut(&name).expect("it is measured");
-    let figure = figures
-        .get_mut("max latency median us")
-        .expect("it is measured");
-    *figure *= 2;
+    let (mut results, lost) = (committed(), matrix::lost(shipped_mode("caspaxos")));
+    let changed = [
+        (&*lost, "max latency median us"),
+        (SYNC, "replicated per s"),
+    ];
+    for (case, figure) in changed {
+        let figures = results.get_mut(case).expect("it is measured");
+        *figures.get_mut(figure).expect("it is measured") *= 2;
+    }
     let text = serde_json::to_string(&results).expect("it is JSON");
-    fs::write(folder.join("other.json"), text).expect("it is written");
-    let other = netsplit(folder, &["bench", "caspaxos", "--check", "other.json"]);
-    let text = String::from_utf8_lossy(&other.stdout);
-    assert_eq!(other.status.code(), Some(1), "{text}");
-    assert!(text.contains(&name) && text.contains("(-50.0 %)"), "{text}");
-    let wrong = netsplit(folder, &["bench", "--check", "nowhere.json"]);
+    fs::write(folder.path().join("other.json"), text).expect("it is written");
+    let (code, text, _) = run_line(folder.path(), "bench caspaxos --check other.json");
+    assert_eq!(code, Some(1), "{text}");
+    assert!(
+        changed.iter().all(|(case, _)| text.contains(case)),
+        "{text}"
+    );
+    assert_eq!(text.matches("(-50.0 %)").count(), 2, "{text}");
+    assert!(text.contains("\n2 of "), "{text}");
+
+    let wrong = netsplit(folder.path(), &["bench", "--check", "nowhere.json"]);
     assert_eq!(wrong.status.code(), Some(3), "{wrong:?}");
 }
 
@@ -88,21 +95,12 @@ fn values_that_are_never_replicated_get_no_throughput() {
 
 #[test]
 fn sync_figures_are_compared_only_if_the_baseline_has_them() {
-    let folder = tempfile::tempdir().expect("a folder");
-    let check = |results: &Results| {
-        let text = serde_json::to_string(results).expect("it is JSON");
-        fs::write(folder.path().join("other.json"), text).expect("it is written");
-        run_line(folder.path(), "bench caspaxos --check other.json")
-    };
-    let (mut results, name) = (committed(), "caspaxos sync: base");
-    let figures = results.get_mut(name).expect("it is measured");
-    *figures.get_mut("replicated per s").expect("it is measured") *= 2;
-    let (code, text, _) = check(&results);
-    assert_eq!(code, Some(1), "{text}");
-    assert!(text.contains(name) && text.contains("(-50.0 %)"), "{text}");
-    results.remove(name);
-    let (code, text, _) = check(&results);
-    assert_eq!(code, Some(0), "{text}");
+    let cases =
+        |baseline: &Results| Selection::for_check(&[shipped_mode("caspaxos")], baseline).cases();
+    let mut results = committed();
+    let with_sync = cases(&results);
+    results.remove(SYNC).expect("it is measured");
+    assert_eq!(cases(&results), with_sync - 1);
 }
 
 #[test]

@@ -375,8 +375,7 @@ fn replay_filters_trace_by_time_and_node() {
     let args = [
         "replay",
         "scenarios/raft/quiet.toml",
-        "--seed",
-        "0",
+        "--option=duration=3s",
         "--trace",
         "--from",
         "100ms",
@@ -405,8 +404,7 @@ fn replay_filters_trace_by_key() {
     let args = [
         "replay",
         "scenarios/raft/quiet.toml",
-        "--seed",
-        "0",
+        "--option=duration=3s",
         "--trace",
         "--key",
         "k0",
@@ -482,7 +480,11 @@ fn invalid_file_is_rejected_by_name() {
 fn log_level_selects_events() {
     let mut command = Command::new(env!("CARGO_BIN_EXE_netsplit"));
     command
-        .args(["replay", "scenarios/raft/quiet.toml", "--until", "2s"])
+        .args([
+            "replay",
+            "scenarios/raft/quiet.toml",
+            "--option=duration=1s",
+        ])
         .env("NETSPLIT_LOG", "raft=debug");
     let text = String::from_utf8(command.output().expect("the binary runs").stdout).unwrap();
     assert!(text.contains("campaigns, term 1"), "{text}");

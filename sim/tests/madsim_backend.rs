@@ -6,6 +6,8 @@ use netsplit_testbed::run::{Runnable, Verdict};
 use netsplit_testbed::scenario::Source;
 use netsplit_testbed::world::runtime::Backend;
 
+use crate::full_size::quick_or_full;
+
 /// Scenarios with partitions and with crashes. `scenarios.rs` runs the same seed on the default runtime.
 const PASSING: [&str; 14] = [
     "raft/leader_cut_off",
@@ -41,7 +43,8 @@ fn read(title: &str) -> Box<dyn Runnable> {
 
 #[test]
 fn passing_scenarios_pass_on_madsim() {
-    for title in PASSING {
+    // In the quick form, one of each mode.
+    for title in PASSING.into_iter().step_by(quick_or_full(2, 1)) {
         let run = read(title).run(0, Backend::Madsim);
         let found = (&run.violations, &run.unknown);
         assert_eq!(run.verdict(), Verdict::Holds, "{title}: {found:?}");

@@ -36,6 +36,8 @@ mod limits;
 mod machine_presets;
 mod madsim_backend;
 mod manual;
+#[cfg(feature = "modes")]
+mod manual_examples;
 mod mode_declarations;
 #[path = "../src/mode_list.rs"]
 mod mode_list;

@@ -17,7 +17,7 @@ pub(crate) const FAILS: &str = r#"# <script>alert(1)</script> & more
 mode = "caspaxos"
 nodes = 3
 seeds = "0..4"
-duration = "5s"
+duration = "2s"
 bug = "reads_locally"
 
 [workload]

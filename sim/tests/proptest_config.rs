@@ -2,8 +2,8 @@
 
 use proptest::test_runner::{Config, RngSeed};
 
-/// The same hundred cases each time. If PROPTEST_CASES is set, that many random ones.
-pub(crate) fn config() -> Config {
+/// So many cases, the same each time. If PROPTEST_CASES is set, that many random ones.
+pub(crate) fn config(cases: u32) -> Config {
     #[expect(
         clippy::disallowed_methods,
         reason = "the user sets the number of cases"
@@ -12,7 +12,7 @@ pub(crate) fn config() -> Config {
     let (cases, rng_seed) = if asked {
         (Config::default().cases, RngSeed::Random)
     } else {
-        (100, RngSeed::Fixed(1))
+        (cases, RngSeed::Fixed(1))
     };
     Config {
         cases,

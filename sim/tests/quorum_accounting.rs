@@ -9,6 +9,8 @@ use netsplit_testbed::scenario::{Scenario, Source};
 use netsplit_testbed::world::runtime::Runtime;
 use netsplit_testbed::world::{RunResult, World};
 
+use crate::full_size::quick_or_full;
+
 /// Number of backups; how many of them can be down so that updates continue; and how many so that failover succeeds after
 /// the primary crashed. `None` if failover never succeeds.
 const TABLE: [(u32, u32, Option<u32>); 8] = [
@@ -96,7 +98,7 @@ fn first_and_last(backups: u32, down: u32) -> [Vec<u32>; 2] {
 
 #[test]
 fn updates_continue_with_exactly_as_many_backups_down_as_table_says() {
-    for (backups, survived, _) in TABLE {
+    for (backups, survived, _) in TABLE.into_iter().take(quick_or_full(5, TABLE.len())) {
         for down in 0..=backups {
             for crashed in first_and_last(backups, down) {
                 let outcomes = fault_phase(backups, &crashed);
@@ -110,7 +112,7 @@ fn updates_continue_with_exactly_as_many_backups_down_as_table_says() {
 
 #[test]
 fn failover_succeeds_with_exactly_as_many_backups_down_as_table_says() {
-    for (backups, survived, found) in TABLE {
+    for (backups, survived, found) in TABLE.into_iter().take(quick_or_full(5, TABLE.len())) {
         for down in 0..=backups {
             for mut crashed in first_and_last(backups, down) {
                 crashed.push(1);

@@ -11,12 +11,19 @@ use minijinja::machinery::{Instruction, get_compiled_template};
 use minijinja::value::{Enumerator, Object, ValueKind};
 use minijinja::{Environment, Error, ErrorKind, UndefinedBehavior, Value};
 use netsplit::NodeId;
+use netsplit_testbed::scenario::Name;
 
 use crate::text::joined;
 use crate::values::Words;
 
 /// The variables of a template.
-pub(crate) type Variables = BTreeMap<&'static str, Value>;
+pub(crate) type Variables = BTreeMap<Name, Value>;
+
+/// Variables whose names no scenario has chosen.
+pub(crate) fn fixed(all: impl IntoIterator<Item = (&'static str, Value)>) -> Variables {
+    let named = |(name, value)| (Name::Borrowed(name), value);
+    all.into_iter().map(named).collect()
+}
 
 /// A template with an endless loop ends after this many steps.
 const FUEL: u64 = 1_000_000;
@@ -63,7 +70,7 @@ fn text_of(value: &Value) -> String {
 pub(crate) struct Node {
     pub(crate) id: NodeId,
     pub(crate) address: Ipv4Addr,
-    pub(crate) class: &'static str,
+    pub(crate) class: Name,
 }
 
 impl Node {
@@ -74,7 +81,7 @@ impl Node {
             "name" => self.id.to_string().into(),
             "number" => self.id.number().into(),
             "address" => self.address.to_string().into(),
-            "class" => self.class.into(),
+            "class" => (*self.class).into(),
             _ => return None,
         })
     }
@@ -263,9 +270,9 @@ mod tests {
         let node = Node {
             id: NodeId::server(1),
             address: Ipv4Addr::LOCALHOST,
-            class: "store",
+            class: "store".into(),
         };
-        Variables::from([("old", ().into()), ("node", node.value())])
+        fixed([("old", ().into()), ("node", node.value())])
     }
 
     #[test]

@@ -48,7 +48,7 @@ pub fn notes(rows: &[(&dyn Runnable, Summary)]) -> String {
                 title(scenario.source())
             );
             text.extend(summary.why.iter().map(|why| list_item(why) + "\n"));
-            let names = BTreeSet::from_iter(summary.gaps.iter().map(|it| it.name));
+            let names = BTreeSet::from_iter(summary.gaps.iter().map(|it| &*it.name));
             if !names.is_empty() {
                 let _ = writeln!(
                     text,
@@ -192,7 +192,7 @@ pub fn members(summary: &Summary) -> Vec<(&'static str, Value)> {
     let fault = |it: &FaultCount| json!({ "key": it.key, "line": it.line, "step": it.is_step, "due": it.due, "struck": it.struck, "refused": it.refused });
     let operation = |it: &OperationCount| {
         (
-            it.name,
+            it.name.to_string(),
             json!({ "invoked": it.invoked, "succeeded": it.succeeded, "refused": it.refused }),
         )
     };

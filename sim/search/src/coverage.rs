@@ -30,7 +30,7 @@ impl SeedCoverage {
     pub fn of(tested: &Tested) -> SeedCoverage {
         let mut struck = BTreeMap::new();
         for fault in &tested.faults {
-            *struck.entry(fault.key.to_owned()).or_default() +=
+            *struck.entry(fault.key.to_string()).or_default() +=
                 if fault.is_idle { 0 } else { fault.struck };
         }
         let (guarantees, disabled) = (tested.guarantees.iter(), tested.disabled.iter());
@@ -40,7 +40,7 @@ impl SeedCoverage {
                 .collect(),
             struck,
             missing: (tested.missing_evidence().into_iter())
-                .map(|gap| (gap.name.to_owned(), gap.text))
+                .map(|gap| (gap.name.to_string(), gap.text))
                 .collect(),
             off: disabled
                 .map(|it| (it.guarantee.to_owned(), it.text.clone()))

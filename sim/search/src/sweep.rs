@@ -149,7 +149,7 @@ impl SeedResult {
         let tested = run.violations.is_empty().then(|| {
             let mut tested = SeedCoverage::of(&run.tested);
             for kind in scenario.sometimes().iter().filter(|it| run.notes[**it] == 0) {
-                let event = scenario.notes()[*kind];
+                let event = &scenario.notes()[*kind];
                 let why = format!(
                     "event `{event}` under `sometimes` occurs in no scenario after its first fault: run more seeds, or add its cause to `survives`"
                 );

@@ -17,6 +17,7 @@ mod kv_mode;
 pub mod load;
 pub mod model_check;
 pub mod modes;
+mod name;
 pub mod panics;
 pub mod performance;
 pub mod quality;

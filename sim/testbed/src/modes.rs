@@ -2,11 +2,12 @@
 
 pub mod schema;
 
-use netsplit::{BenchProfile, Config, Mode, NodeClass, OpKind, RealBug};
+use netsplit::{BenchProfile, Config, Mode, OpKind, RealBug};
 use netsplit_format::{kind_docs, option_docs};
 use serde_json::{Map, Value};
 
 use crate::generate::{self, Overrides, ScenarioGenerator};
+use crate::name::{Class, Name, texts};
 use crate::run::Runnable;
 use crate::scenario::schema::of_mode;
 use crate::scenario::{
@@ -110,7 +111,7 @@ impl dyn AnyMode + '_ {
     }
 
     /// Kinds of events.
-    pub fn events(&self) -> &'static [&'static str] {
+    pub fn events(&self) -> Vec<Name> {
         self.info().events
     }
 
@@ -136,7 +137,7 @@ impl dyn AnyMode + '_ {
     }
 
     /// Operations, and whether they read or write.
-    pub fn operations(&self) -> Vec<(&'static str, OpKind)> {
+    pub fn operations(&self) -> Vec<(Name, OpKind)> {
         let all = self.info().operations.into_iter();
         all.map(|operation| (operation.name, operation.does))
             .collect()
@@ -169,15 +170,15 @@ impl dyn AnyMode + '_ {
 /// Lines of `netsplit list` for a mode, by heading.
 fn describe(mode: &ModeInfo) -> Sections {
     let words = |words: &[&str]| words.iter().map(|word| (*word).to_owned()).collect();
-    let number = |class: &NodeClass| {
+    let number = |class: &Class| {
         let (least, most) = (class.number.start(), class.number.end());
-        match mode.servers {
+        match mode.servers[..] {
             [_] => format!("{least} to {most}"),
             _ => format!("{} ({}1 ..): {least} to {most}", class.name, class.letter),
         }
     };
     let operations = mode.operations.iter();
-    let operations = operations.map(|operation| (operation.name, operation.about));
+    let operations = operations.map(|operation| (&*operation.name, operation.about));
     let explained = |(name, about): (&str, &str)| format!("{name}: {about}");
     let guarantees = (mode.contract)(USUAL_SERVERS).guarantees.into_iter();
     let optional = (mode.optional_guarantees)().into_iter();
@@ -191,14 +192,17 @@ fn describe(mode: &ModeInfo) -> Sections {
         ("about", vec![mode.about.to_owned()]),
         ("nodes", mode.servers.iter().map(number).collect()),
         ("survives", survives(mode)),
-        ("roles", words(mode.roles)),
+        ("roles", words(&texts(&mode.roles))),
         ("operations", operations.map(explained).collect()),
         (
             "messages",
             kind_docs::describe(mode.messages, mode.message_docs),
         ),
         ("queues", words(mode.queues)),
-        ("events", kind_docs::describe(mode.events, mode.event_docs)),
+        (
+            "events",
+            kind_docs::describe(&texts(&mode.events), mode.event_docs),
+        ),
         (
             "guarantees",
             guarantees.map(explained).chain(optional).collect(),

@@ -189,7 +189,7 @@ fn own_checker_that_decides_nothing_is_no_pass() {
 fn guarantee_that_options_turn_off_is_a_gap_unless_untested() {
     let gaps = |rest| runs("data = 'counter'", rest).1.gaps;
     assert_eq!(
-        Vec::from_iter(gaps("").iter().map(|it| it.name)),
+        Vec::from_iter(gaps("").iter().map(|it| it.name.clone())),
         ["eventual_set"]
     );
     assert_eq!(gaps("expect = { untested = 'eventual_set' }"), []);

@@ -126,7 +126,7 @@ fn head() -> impl Strategy<Value = (u64, String)> {
 }
 
 proptest! {
-    #![proptest_config(proptest_config::config())]
+    #![proptest_config(proptest_config::config(100))]
 
     #[test]
     fn streams_keep_guarantees_under_any_fault_schedule(

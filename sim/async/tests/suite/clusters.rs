@@ -168,8 +168,9 @@ fn view_that_never_changes_misses_a_crash_and_a_pause() {
 
 #[test]
 fn death_that_is_too_short_and_loss_that_is_not_tolerated_are_gaps() {
-    let gaps =
-        |options: &str, rest| Vec::from_iter(run(options, rest).1.gaps.iter().map(|it| it.name));
+    let gaps = |options: &str, rest| {
+        Vec::from_iter(run(options, rest).1.gaps.iter().map(|it| it.name.clone()))
+    };
     let short = "fault = [{ at = '1s', for = '500ms', crash = 'd2' }]";
     assert_eq!(gaps(MEMBERS, short), ["dead_detected"]);
     let lossy = "network.loss = 0.02";

@@ -3,7 +3,7 @@
 use netsplit_testbed::world::event_pairs::{EventPairs, MEETING};
 
 /// Lists the pairs of events that never happened close together, for those that happened at all.
-pub(super) fn report(events: &[&str], pairs: &EventPairs) -> String {
+pub(super) fn report(events: &[netsplit_testbed::scenario::Name], pairs: &EventPairs) -> String {
     if events.is_empty() {
         return "no pairs of events: the mode reports none (`Outbox::note`)\n".into();
     }
@@ -14,7 +14,7 @@ pub(super) fn report(events: &[&str], pairs: &EventPairs) -> String {
     };
     let (seen, alone): (Vec<usize>, Vec<usize>) = all.clone().partition(happened);
     let names = |kinds: &[usize]| {
-        let names: Vec<&str> = kinds.iter().map(|kind| events[*kind]).collect();
+        let names: Vec<&str> = kinds.iter().map(|kind| &*events[*kind]).collect();
         names.join(", ")
     };
     let mut met = 0;

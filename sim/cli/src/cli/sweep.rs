@@ -164,7 +164,7 @@ fn print_event_pairs(mode: &dyn AnyMode, sum: &SweepSummary, resumed: usize) {
             "only new seeds count for pairs of events, not the {resumed} in the resumed file\n"
         ));
     }
-    print(&event_pairs::report(mode.events(), &sum.event_pairs));
+    print(&event_pairs::report(&mode.events(), &sum.event_pairs));
 }
 
 impl Testbed<'_> {

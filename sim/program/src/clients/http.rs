@@ -13,7 +13,7 @@ use super::requests::{Ending, Filling, Reading, Requests};
 use super::table::{Key, Kind, Table};
 use super::tcp::locate;
 use super::{Answer, Call, Client, Input, Io, Protocol, Tcp};
-use crate::templates::Variables;
+use crate::templates::{Variables, fixed};
 use crate::text::{joined, printable};
 
 const MOST_HEADERS: usize = 128;
@@ -111,7 +111,7 @@ struct Response {
 impl Response {
     fn variables(&self) -> Variables {
         let json = serde_json::from_slice::<serde_json::Value>(&self.body);
-        Variables::from([
+        fixed([
             ("status", self.status.into()),
             ("headers", Value::from_pairs(self.headers.clone())),
             ("body", String::from_utf8_lossy(&self.body).into()),

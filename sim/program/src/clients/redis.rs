@@ -10,7 +10,7 @@ use super::requests::{Reading, Requests, steps};
 use super::table::{Key, Kind, Table};
 use super::tcp::locate;
 use super::{Answer, Call, Client, Input, Io, Protocol, Tcp};
-use crate::templates::{Variables, split};
+use crate::templates::{Variables, fixed, split};
 use crate::text::{joined, printable};
 
 const DEEPEST_LIST: usize = 16;
@@ -84,7 +84,7 @@ impl Client for Redis {
 }
 
 fn variables(replies: &[Reply]) -> Variables {
-    Variables::from([
+    fixed([
         ("reply", replies.last().unwrap_or(&Reply::Nil).value()),
         ("replies", replies.iter().map(Reply::value).collect()),
         ("error", replies.iter().find_map(Reply::error).into()),

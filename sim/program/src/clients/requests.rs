@@ -13,7 +13,7 @@ use serde_json::Map;
 use super::table::{Key, Kind, Table};
 use super::{Answer, Call, Io, PADDING};
 use crate::file::place;
-use crate::templates::{self, Variables};
+use crate::templates::{self, Variables, fixed};
 
 /// The keys that the requests of all protocols have: one template, and the expressions.
 pub(super) const KEYS: &[Key] = &[
@@ -186,13 +186,18 @@ impl Request {
 
     fn variables(&self, call: &Call, io: &Io<'_>, server: NodeId) -> Variables {
         let (old, value) = call.values();
-        let mut variables = Variables::from([("node", io.nodes[&server].value())]);
-        variables.extend(call.op.key.map(|key| ("key", format!("k{key}").into())));
-        variables.extend(old.map(|old| ("old", Serde(old).into())));
+        let mut variables = fixed([("node", io.nodes[&server].value())]);
+        variables.extend(fixed(
+            call.op.key.map(|key| ("key", format!("k{key}").into())),
+        ));
+        variables.extend(fixed(old.map(|old| ("old", Serde(old).into()))));
         if !value.is_nil() {
             let bytes = if self.is_padded { call.bytes } else { 0 };
             let padding = PADDING.to_string().repeat(bytes as usize);
-            variables.extend([("value", Serde(value).into()), ("padding", padding.into())]);
+            variables.extend(fixed([
+                ("value", Serde(value).into()),
+                ("padding", padding.into()),
+            ]));
         }
         variables
     }

@@ -15,6 +15,7 @@ use netsplit::{
 use netsplit_histories::Op;
 use netsplit_supervisor::Arrival;
 use netsplit_testbed::random::{Key, Purpose, Stream};
+use netsplit_testbed::scenario::Invocation;
 use netsplit_testbed::world::director::Order;
 
 use self::commands::Running;
@@ -83,6 +84,20 @@ pub(crate) struct Client {
 }
 
 impl Client {
+    /// The request for an operation of the workload, or else for a command.
+    pub(crate) fn request(&mut self, asked: Invocation<'_>) -> Option<Request> {
+        let (name, client) = (asked.name, self.me.number() as usize - 1);
+        if self.system.options.commands.contains_key(name) {
+            return Some(Request::Command(name.to_owned(), asked.servers.to_vec()));
+        }
+        let call = self
+            .shared
+            .borrow_mut()
+            .calls
+            .next(name, asked.args, client)?;
+        Some(Request::Call(call, None))
+    }
+
     /// Goes on with what waits for the servers: the setup, and then its operation.
     fn poll(&mut self, run: &mut Run, now: Now, out: &mut Outbox<System>) {
         // A program that cannot start would be started for each further operation.

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use netsplit::{
     Config, Damage, DiskError, Incarnation, Input, InvariantViolation, NodeId, Now, Outbox,
-    Process, Role, Span,
+    Process, Span,
 };
 use netsplit_supervisor::Ending;
 use netsplit_testbed::random::{Key, Purpose, Stream};
@@ -48,7 +48,8 @@ pub(crate) struct Server {
     links: Links,
     /// Its stdout and its stderr.
     lines: [Lines; 2],
-    role: Option<Role>,
+    /// Its role as an index into those of the scenario, and its rank.
+    pub(crate) role: Option<(usize, u64)>,
     is_asked_to_stop: bool,
     /// Whether its disk has refused a write or a sync in this life.
     has_disk_error: bool,
@@ -232,19 +233,16 @@ impl Server {
                 if is_needless || !pattern.regex.is_match(&line) {
                     continue;
                 }
-                if let Some(name) = pattern.role {
+                if let Some(role) = pattern.role {
                     let term = pattern
                         .regex
                         .captures(&line)
                         .and_then(|it| it.get(1)?.as_str().parse().ok());
-                    self.role = Some(Role {
-                        name,
-                        rank: term.unwrap_or(0),
-                    });
+                    self.role = Some((role, term.unwrap_or(0)));
                 }
-                match pattern.event {
-                    IS_READY => self.become_ready(run, out),
-                    event => out.note(event),
+                match pattern.event == IS_READY {
+                    true => self.become_ready(run, out),
+                    false => out.note(pattern.event.clone()),
                 }
             }
         }
@@ -349,10 +347,6 @@ impl Process for Server {
         if self.take(run, now, input, out) {
             self.run_guest(run, now, out);
         }
-    }
-
-    fn role(&self) -> Option<Role> {
-        self.role
     }
 }
 

@@ -10,6 +10,7 @@ use netsplit_workloads::{Operation, Seen};
 
 use super::consumer::Offsets;
 use super::message::Body;
+use crate::clients::maelstrom::is_definite;
 use crate::text::{joined, printable};
 
 const KEY_DOES_NOT_EXIST: i64 = 20;
@@ -78,11 +79,6 @@ pub(super) fn body(kind: &str, fields: &[(&str, Datum)], msg_id: u64) -> String 
         r#"{{"type":"{kind}"{},"msg_id":{msg_id}}}"#,
         joined(fields, "")
     )
-}
-
-/// Whether an error with this code says that the operation did not happen and never will.
-pub(crate) fn is_definite(code: i64) -> bool {
-    matches!(code, 1 | 10 | 11 | 12 | 14 | 20 | 21 | 22 | 30)
 }
 
 /// The outcome of an operation that got an error as its reply.

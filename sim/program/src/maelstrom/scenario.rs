@@ -57,12 +57,12 @@ impl ProgramScenario {
     pub(crate) fn read(source: &Source) -> Result<ProgramScenario, ScenarioError> {
         let mut scenario = Scenario::<Maelstrom>::read(&file::with_mix(source))?;
         for (key, fault) in scenario.fault_keys.iter().zip(&scenario.faults) {
-            let (message, help) = match *key {
+            let (message, help) = match &**key {
                 OPERATION => (
                     "a program has no [[step]]".to_owned(),
                     "its clients choose their operations; remove the step",
                 ),
-                _ if REFUSED_FAULTS.contains(key) => (
+                _ if REFUSED_FAULTS.contains(&&**key) => (
                     format!("`{key}` cannot hit the files of a program"),
                     "`crash` keeps its files and `wipe` removes them",
                 ),

@@ -1,6 +1,6 @@
 //! The mode as the command line sees it.
 
-use netsplit::{Config, NodeId, OpKind};
+use netsplit::{Config, NodeId};
 use netsplit_testbed::generate::{Overrides, ScenarioGenerator};
 use netsplit_testbed::run::Runnable;
 use netsplit_testbed::scenario::{Contract, ModeInfo, ScenarioError, Sections};
@@ -19,7 +19,6 @@ pub(crate) struct Systems(pub(crate) Option<Start>);
 impl AnyMode for Systems {
     fn info(&self) -> ModeInfo {
         let mut info = ModeInfo::of::<System>();
-        info.operations.retain(|it| it.does != OpKind::Admin);
         info.refuses_bench = Some("the steps of a real server take no simulated time");
         (info.amend_schema, info.amend_description) = (schema::amend, amend_description);
         info

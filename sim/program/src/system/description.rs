@@ -19,7 +19,7 @@ use crate::clients::Start;
 use crate::clients::table::{Chosen, Table};
 use crate::file::{error_at, folder_of, invalid};
 use crate::host::programs::{Command, DIRECTORY};
-use crate::templates::{self, Node, Variables};
+use crate::templates::{self, Node, Variables, fixed};
 use crate::values::Words;
 
 /// The second byte of the addresses of clients. That of servers is the number of their class.
@@ -58,7 +58,7 @@ pub(crate) struct Installation {
 pub(crate) struct Pattern {
     pub(crate) regex: Regex,
     pub(crate) event: Event,
-    pub(crate) role: Option<&'static str>,
+    pub(crate) role: Option<usize>,
 }
 
 fn asked_servers(
@@ -86,9 +86,11 @@ impl Description {
         drivers: Option<Start>,
     ) -> Result<Description, ScenarioError> {
         let node = |id: &NodeId| {
-            let mut classes = (1..).zip(vocabulary.servers);
+            let mut classes = (1..).zip(&vocabulary.servers);
             let class = classes.find(|it| it.1.letter == id.letter());
-            let (network, class) = class.map_or((CLIENT_NETWORK, "client"), |it| (it.0, it.1.name));
+            let (network, class) = class.map_or((CLIENT_NETWORK, "client".into()), |it| {
+                (it.0, it.1.name.clone())
+            });
             let [_, more, high, low] = id.number().to_be_bytes();
             let address = Ipv4Addr::new(127, network.saturating_add(more), high, low);
             (
@@ -127,7 +129,7 @@ impl Description {
             vocabulary,
         };
         for id in setup.nodes().iter().filter(|it| !it.is_client()) {
-            let class = &options.nodes[system.nodes[id].class];
+            let class = &options.nodes[&*system.nodes[id].class];
             let installation = system.install(source, *id, class)?;
             system.servers.insert(*id, installation);
         }
@@ -140,7 +142,7 @@ impl Description {
         let host = |node: &Node| {
             (
                 node.address,
-                vec![node.id.to_string(), node.class.to_owned()],
+                vec![node.id.to_string(), node.class.to_string()],
             )
         };
         Network::new(
@@ -151,7 +153,7 @@ impl Description {
 
     /// The class of a server.
     pub(crate) fn class(&self, server: NodeId) -> &Class {
-        &self.options.nodes[self.nodes[&server].class]
+        &self.options.nodes[&*self.nodes[&server].class]
     }
 
     pub(crate) fn node_at(&self, address: Ipv4Addr) -> Option<NodeId> {
@@ -173,15 +175,15 @@ impl Description {
         };
         let classes = self.vocabulary.servers.iter();
         let mut variables =
-            Variables::from_iter(classes.map(|it| (it.name, self.list(of(it.letter)))));
+            Variables::from_iter(classes.map(|it| (it.name.clone(), self.list(of(it.letter)))));
         let field = |name: &&'static str| Some((*name, self.nodes[&me].field(name)?));
-        variables.extend(Node::FIELDS.iter().filter_map(field));
-        variables.extend([
+        variables.extend(fixed(Node::FIELDS.iter().filter_map(field)));
+        variables.extend(fixed([
             ("nodes", self.list(servers.iter().copied())),
             ("peers", self.list(of(me.letter()).filter(|it| *it != me))),
             ("dir", DIRECTORY.into()),
             ("folder", self.folder.to_string_lossy().into()),
-        ]);
+        ]));
         variables
     }
 
@@ -190,8 +192,8 @@ impl Description {
         let mut variables = self.variables(me);
         variables.remove("peers");
         let first = named.first().or(self.asked.first());
-        variables.extend(first.map(|id| ("node", self.nodes[id].value())));
-        variables.insert("named", self.list(named.iter().copied()));
+        variables.extend(fixed(first.map(|id| ("node", self.nodes[id].value()))));
+        variables.insert("named".into(), self.list(named.iter().copied()));
         variables
     }
 
@@ -292,7 +294,7 @@ impl Description {
         id: NodeId,
         class: &Class,
     ) -> Result<Installation, ScenarioError> {
-        let (name, variables) = (self.nodes[&id].class, self.variables(id));
+        let (name, variables) = (&*self.nodes[&id].class.clone(), self.variables(id));
         if class.command.is_empty() {
             let error = error_at(
                 source,
@@ -354,9 +356,9 @@ impl Description {
         name: &str,
         class: &Class,
     ) -> Result<Vec<Pattern>, ScenarioError> {
-        let Vocabulary { events, roles, .. } = self.vocabulary;
+        let Vocabulary { events, roles, .. } = &self.vocabulary;
         let ready = Some(&class.ready).filter(|it| !it.is_empty());
-        let ready = ready.map(|it| (vec!["ready"], it, IS_READY.name.to_owned()));
+        let ready = ready.map(|it| (vec!["ready"], it, IS_READY.to_string()));
         let of_roles =
             (class.roles.iter()).map(|(role, it)| (vec!["roles", role], it, event_of(role)));
         let others =
@@ -374,9 +376,9 @@ impl Description {
                 regex,
                 event: Event {
                     kind,
-                    name: events[kind],
+                    name: events[kind].clone(),
                 },
-                role: roles.iter().copied().find(|role| path == ["roles", role]),
+                role: roles.iter().position(|role| path == ["roles", role]),
             })
         };
         ready

@@ -5,14 +5,13 @@ use std::collections::BTreeMap;
 use netsplit::kv::{self, KvCall, Revision};
 use netsplit::{ClientHistory, Config, CustomGuarantee, Guarantee, Judgement, NodeId, OpArgs};
 use netsplit_histories::{Datum, Op};
-use netsplit_workloads::{CheckOptions, Keys, Limits, Operation, Workload};
+use netsplit_workloads::{CheckOptions, Keys, Limits, Operation, Workload, find_generated};
 
 use super::mode::System;
 use super::operation::{Calls, Request, Response, seen};
 use super::options::Options;
 use super::vocabulary;
 use crate::clients::{Call, sized};
-use crate::text::joined;
 use crate::values::Words;
 
 const REPLICAS_AGREE: &str = "replicas_agree";
@@ -42,7 +41,7 @@ impl Options {
     pub(super) fn workload(&self) -> &'static Workload {
         let implied = self.guarantees.names().into_iter().find_map(workload_of);
         let names = [self.workload.as_str(), implied.unwrap_or(STORE)];
-        let found = names.into_iter().find_map(find);
+        let found = names.into_iter().find_map(|name| find_generated(name).ok());
         found.expect("the list has the workload of each guarantee")
     }
 
@@ -87,24 +86,16 @@ impl Options {
     }
 }
 
-/// The workload of this name, if it has a generator.
-fn find(name: &str) -> Option<&'static Workload> {
-    netsplit_workloads::generated().find(|workload| workload.names().any(|own| own == name))
-}
-
 /// Checks `workload` and `guarantees`. The error has the key, and what would be right.
 pub(super) fn check(options: &Options) -> Result<(), (&'static str, String)> {
     let names = options.guarantees.names();
     if options.names_workload() {
-        let all = joined(netsplit_workloads::generated(), ", ");
-        return match (find(&options.workload), names.is_empty()) {
-            (None, _) => Err(("workload", format!("name one of {all}"))),
-            (_, false) => Err((
-                "guarantees",
-                "leave it out: a `workload` has its own".into(),
-            )),
-            _ => Ok(()),
-        };
+        find_generated(&options.workload).map_err(|help| ("workload", help))?;
+        let help = "leave it out: a `workload` has its own";
+        return names
+            .is_empty()
+            .then_some(())
+            .ok_or(("guarantees", help.to_owned()));
     }
     let other = names
         .iter()
@@ -159,10 +150,16 @@ pub(super) fn custom(config: &Config<System>) -> Vec<CustomGuarantee<System>> {
             Some(CustomGuarantee::new(name, about, replicas_agree).eventual())
         }
         _ if workload == STORE => None,
-        _ => Some(find(workload)?.guarantee(name, check.clone(), seen)),
+        _ => Some(
+            find_generated(workload)
+                .ok()?
+                .guarantee(name, check.clone(), seen),
+        ),
     };
     let chosen = ALL.iter().filter(|it| names.contains(&it.0));
-    let named = find(&options.workload).map(|it| it.guarantee(it.name, check.clone(), seen));
+    let named = find_generated(&options.workload)
+        .ok()
+        .map(|it| it.guarantee(it.name, check.clone(), seen));
     let all = chosen
         .filter_map(of_guarantee)
         .chain(named.map(CustomGuarantee::essential));

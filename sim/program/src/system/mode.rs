@@ -2,12 +2,13 @@
 
 use std::fmt;
 
+use netsplit::OpKind::{Read, Write};
 use netsplit::{
-    Action, Cluster, Config, CustomGuarantee, FaultModel, Guarantee, InvariantViolation,
-    Invariants, Kinds, Mode, NodeClass, NodeId, OpArgs, OpKind, Operation, Protocol, Span, kv,
+    Cluster, Config, CustomGuarantee, FaultModel, Guarantee, InvariantViolation, Invariants, Kinds,
+    Mode, NodeClass, NodeId, OpArgs, Operation, Protocol, Span, kv,
 };
 use netsplit_testbed::generate::check_survives;
-use netsplit_testbed::scenario::ModeInfo;
+use netsplit_testbed::scenario::{ModeInfo, Name};
 use netsplit_workloads::{Keys, Limits};
 
 use super::guarantees;
@@ -38,10 +39,10 @@ pub(crate) enum Timer {
 }
 
 /// An event of a server, with its index among those of the scenario.
-#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct Event {
     pub(crate) kind: usize,
-    pub(crate) name: &'static str,
+    pub(crate) name: Name,
 }
 
 /// The events that every system has.
@@ -52,7 +53,7 @@ pub(crate) const EXITS: Event = Event::own(2);
 
 impl Event {
     const fn own(kind: usize) -> Event {
-        let name = OWN_EVENTS[kind];
+        let name = Name::Borrowed(OWN_EVENTS[kind]);
         Event { kind, name }
     }
 }
@@ -67,7 +68,7 @@ impl Kinds for Event {
 
 impl fmt::Display for Event {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(self.name)
+        f.write_str(&self.name)
     }
 }
 
@@ -94,39 +95,30 @@ fn sample(config: &Config<System>, name: &str, args: OpArgs) -> Request {
     )
 }
 
-fn command<const INDEX: usize>(config: &Config<System>, servers: &[NodeId]) -> Request {
-    let name = config.options.commands.keys().nth(INDEX);
-    Request::Command(name.cloned().unwrap_or_default(), servers.to_vec())
-}
-
-/// Declares the operations: those of the workload, and a place for each command that a scenario may define.
-macro_rules! operations {
-    ($($index:literal)+) => {
-        pub(super) const MOST_COMMANDS: usize = ACTIONS.len();
-        const ACTIONS: &[Action<System>] = &[$(Action {
-            operation: concat!("command_", $index),
-            class: 'n',
-            takes_several: true,
-            request: command::<$index>,
-        }),+];
-        const OPERATIONS: &[Operation<System>] = &{
-            use OpKind::{Read, Write};
-            let get = Operation::new("get", "read a key", Read, |it, args| sample(it, "get", args));
-            let put = Operation::new("put", "write a key", Write, |it, args| sample(it, "put", args));
-            let delete = Operation::new("delete", "delete a key", Write, |it, args| sample(it, "delete", args));
-            let cas = Operation::new("cas", "compare and set: write a key if it still holds what was seen last", Write, |it, args| sample(it, "cas", args));
-            let add = Operation::new("add", "add an element to a set, or an amount to a counter", Write, |it, args| sample(it, "add", args));
-            [get, put, delete, cas, add, $(Operation::new(
-                concat!("command_", $index),
-                "a command under [options.commands]",
-                OpKind::Admin,
-                |config, _| command::<$index>(config, &[]),
-            )),+]
-        };
-    };
-}
-
-operations!(0 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15);
+/// Those of a scenario with `guarantees`.
+const OPERATIONS: &[Operation<System>] = &[
+    Operation::new("get", "read a key", Read, |it, args| {
+        sample(it, "get", args)
+    }),
+    Operation::new("put", "write a key", Write, |it, args| {
+        sample(it, "put", args)
+    }),
+    Operation::new("delete", "delete a key", Write, |it, args| {
+        sample(it, "delete", args)
+    }),
+    Operation::new(
+        "cas",
+        "compare and set: write a key if it still holds what was seen last",
+        Write,
+        |it, args| sample(it, "cas", args),
+    ),
+    Operation::new(
+        "add",
+        "add an element to a set, or an amount to a counter",
+        Write,
+        |it, args| sample(it, "add", args),
+    ),
+];
 
 impl Mode for System {
     const NAME: &'static str = "system";
@@ -134,7 +126,6 @@ impl Mode for System {
         "unchanged servers, such as etcd, Redis or your own, with their sockets and files";
     const SERVERS: &'static [NodeClass] = &[NodeClass::alike(1..=250)];
     const OPERATIONS: &'static [Operation<Self>] = OPERATIONS;
-    const ACTIONS: &'static [Action<Self>] = ACTIONS;
     const STREAMS: bool = true;
     const COMPARES_FLUSHES: bool = true;
     const HOLDS_EFFECTS: bool = false;

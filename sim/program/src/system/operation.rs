@@ -40,7 +40,7 @@ pub(crate) enum Response {
 }
 
 /// The source of the operations of a workload.
-pub(super) struct Calls {
+pub(crate) struct Calls {
     workload: &'static Workload,
     /// The name of each operation in the scenario, and in the workload.
     names: Vec<(&'static str, &'static str)>,
@@ -61,7 +61,7 @@ impl Calls {
     }
 
     /// The next operation of this name; none if the workload has no such operation.
-    pub(super) fn next(&mut self, name: &str, args: OpArgs, client: usize) -> Option<Call> {
+    pub(crate) fn next(&mut self, name: &str, args: OpArgs, client: usize) -> Option<Call> {
         let &(name, f) = self.names.iter().find(|(own, _)| *own == name)?;
         let draws = &mut || self.draws.next_draw().bits();
         let op = self.generator.named(f, args, client, draws)?;

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use netsplit::{OpKind, Span};
 use netsplit_testbed::Source;
 use netsplit_testbed::run::{Measures, Run, RunOptions, Runnable, Session};
-use netsplit_testbed::scenario::{Scenario, ScenarioError, Setup};
+use netsplit_testbed::scenario::{Name, Scenario, ScenarioError, Setup};
 use netsplit_testbed::world::{RECOVERS, RunResult};
 use rustc_hash::FxBuildHasher;
 
@@ -20,6 +20,7 @@ use super::options::{Options, TimesFrom};
 use super::{operation, setup, shared, trial, vocabulary};
 use crate::clients::Start;
 use crate::file::{self, invalid};
+use crate::host::client::Client;
 use crate::identity::Identity;
 use crate::supervised::{self, STOPS};
 use crate::text::{joined, printable};
@@ -56,7 +57,7 @@ fn used(setup: &Setup, options: &Options) -> Result<Vec<&'static str>, ScenarioE
         OpKind::Admin => false,
         _ => setup.fault_keys.contains(name) || mixes.clone().any(|mix| mix[index] > 0),
     };
-    let own = |(_, name): (_, &&str)| {
+    let own = |(_, name): (_, &Name)| {
         let own = options.operations().find(|(own, _)| own == name);
         own.map(|(name, _)| name).ok_or_else(|| {
             let at = file::place(source, &["workload", "mix", name]);
@@ -85,6 +86,8 @@ impl SystemScenario {
         vocabulary::check(&options).map_err(|(path, help)| invalid(source, &path, help))?;
         let names = vocabulary::of(&options);
         let mut scenario = Scenario::<System>::read_with(source, &names)?;
+        scenario.request = Some(Client::request);
+        scenario.role = Some(|server| server.role);
         let used = used(&scenario, &options)?;
         let system = Description::new(source, options, names, (&scenario, used), drivers)?;
         (file.step.iter()).try_for_each(|it| system.check_step(source, &it.get_ref().action))?;
@@ -208,7 +211,7 @@ fn complete(scenario: &Scenario<System>, run: &mut Run, shared: &shared::Run) {
             None => violation.evidence += &complaints,
         }
     }
-    if run.violations.is_empty() && !run.tested.accepted.contains(&RECOVERS) {
+    if run.violations.is_empty() && !run.tested.accepts(RECOVERS) {
         run.unknown.extend(shared.quitters.first().map(|server| format!(
             "{RECOVERS}: {server} exited with 0, though no step told it to, and never came back. \
              If that is intended, write under [expect]: untested = \"{RECOVERS}\""

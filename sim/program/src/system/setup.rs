@@ -38,7 +38,7 @@ pub(super) fn judge(scenario: &Setup, run: &mut Run, shared: &shared::Run, compl
 
 /// What was over when the setup ended, unless the file accepts that.
 fn spent(scenario: &Setup, run: &Run, end: Time) -> Option<String> {
-    let is_accepted = |name| scenario.expect.untested.contains(&name);
+    let is_accepted = |name| scenario.expect.is_untested(name);
     if end >= Time::ZERO + scenario.length {
         return (!is_accepted("workload")).then(|| "the fault phase".to_owned());
     }
@@ -53,14 +53,14 @@ fn spent(scenario: &Setup, run: &Run, end: Time) -> Option<String> {
             .flat_map(|it| &it.parts)
             .filter_map(last_effect)
             .max();
-        last.is_some_and(|it| it <= end) && !is_accepted(scenario.fault_keys[*index])
+        last.is_some_and(|it| it <= end) && !is_accepted(&scenario.fault_keys[*index])
     };
     let mut faults = (0..scenario.faults.len()).filter(|it| !scenario.faults[*it].is_step());
     match scenario.expect.has_optional_faults {
         true => (faults.clone().count() > 0 && faults.all(|it| is_spent(&it)))
             .then(|| "all faults".to_owned()),
         false => faults.find(is_spent).map(|index| {
-            let (key, line) = (scenario.fault_keys[index], scenario.faults[index].line);
+            let (key, line) = (&scenario.fault_keys[index], scenario.faults[index].line);
             format!("the [[fault]] `{key}` in line {line}")
         }),
     }

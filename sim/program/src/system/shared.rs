@@ -42,7 +42,7 @@ impl Dial {
 pub(crate) struct Run {
     pub(crate) seed: u64,
     pub(crate) system: Arc<Description>,
-    pub(super) calls: Calls,
+    pub(crate) calls: Calls,
     pub(crate) storages: BTreeMap<NodeId, Storage>,
     pub(crate) dials: BTreeMap<StreamId, Dial>,
     /// The servers whose first life is not ready, and not over.

@@ -28,7 +28,7 @@ pub(super) fn generator(
     if let Some(why) = &setup.missing {
         return Err(ScenarioError::new(&setup.source, None, why));
     }
-    let mode = vocabulary::of(options).rename(ModeInfo::of::<System>());
+    let mode = vocabulary::of(options).apply(ModeInfo::of::<System>());
     ScenarioGenerator::of_file(mode, setup, &options.survives.names(), seed)
 }
 

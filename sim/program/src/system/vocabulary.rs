@@ -1,23 +1,21 @@
 //! The names that a scenario defines: its classes, roles, events and commands.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Mutex, PoisonError};
+use std::collections::BTreeSet;
 
-use netsplit::NodeClass;
-use netsplit_testbed::scenario::Vocabulary;
+use netsplit_testbed::scenario::{Class, Name, OperationInfo, Vocabulary};
+use netsplit_workloads::Operation;
 
-use super::mode::{MOST_COMMANDS, OWN_EVENTS};
+use super::mode::OWN_EVENTS;
 use super::options::Options;
 
 /// The most servers of a class: the last byte of an address is the number.
 const MOST_SERVERS: u32 = 250;
 const MOST_CLASSES: usize = 16;
+/// A history has a byte for the kind of an operation.
+const MOST_COMMANDS: usize = 200;
 
 /// What a fault can name besides a class or a role.
 const TARGETS: &str = "any minority majority others all clients that_node any_zone";
-
-/// The testbed wants names that live for ever, and a sweep reads one file thousands of times.
-static KNOWN: Mutex<BTreeMap<[Vec<String>; 4], Vocabulary>> = Mutex::new(BTreeMap::new());
 
 /// The event with which a role begins.
 pub(super) fn event_of(role: &str) -> String {
@@ -91,28 +89,24 @@ pub(super) fn of(options: &Options) -> Vocabulary {
     for event in roles.iter().map(|it| event_of(it)).chain(logged) {
         events.extend((!events.contains(&event)).then_some(event));
     }
-    let names = [
-        options.nodes.keys().cloned().collect(),
-        roles.into_iter().collect(),
-        events,
-        options.commands.keys().cloned().collect(),
-    ];
-    let mut known = KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
-    let vocabulary = known.entry(names).or_insert_with_key(|names| {
-        let [classes, roles, events, commands] = names
-            .each_ref()
-            .map(|names| &*Vec::from_iter(names.iter().map(|it| &*it.clone().leak())).leak());
-        let mut vocabulary = Vocabulary::default();
-        vocabulary.servers = lettered(classes).leak();
-        (vocabulary.roles, vocabulary.events, vocabulary.commands) = (roles, events, commands);
-        vocabulary
-    });
-    vocabulary.clone()
+    let mut vocabulary = Vocabulary::default();
+    vocabulary.servers = lettered(&Vec::from_iter(options.nodes.keys().map(String::as_str)));
+    vocabulary.roles = roles.into_iter().map(Name::from).collect();
+    vocabulary.events = events.into_iter().map(Name::from).collect();
+    let named = options.operations().filter(|_| options.names_workload());
+    let info = |(name, operation): (&'static str, &Operation)| OperationInfo {
+        name: name.into(),
+        about: operation.about,
+        does: operation.kind,
+    };
+    vocabulary.operations = named.map(info).collect();
+    vocabulary.commands = options.commands.keys().cloned().map(Name::from).collect();
+    vocabulary
 }
 
 /// Gives a single class the letter `n`, and each of several the first letter of its name that is free.
-fn lettered(names: &[&'static str]) -> Vec<NodeClass> {
-    let mut classes: Vec<NodeClass> = Vec::new();
+fn lettered(names: &[&str]) -> Vec<Class> {
+    let mut classes: Vec<Class> = Vec::new();
     for name in names {
         let is_free =
             |letter: &char| *letter != 'c' && classes.iter().all(|it| it.letter != *letter);
@@ -120,8 +114,8 @@ fn lettered(names: &[&'static str]) -> Vec<NodeClass> {
             .chars()
             .filter(char::is_ascii_lowercase)
             .chain('a'..='z');
-        classes.push(NodeClass {
-            name,
+        classes.push(Class {
+            name: (*name).to_owned().into(),
             letter: letters
                 .find(is_free)
                 .filter(|_| names.len() > 1)

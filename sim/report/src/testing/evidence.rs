@@ -23,19 +23,22 @@ pub(super) struct Evidence {
     /// The views of a membership protocol that were old enough to be judged.
     views: Option<u64>,
     /// How often each fault of the scenario has struck, by its place there and its key.
-    faults: BTreeMap<(usize, &'static str), u64>,
+    faults: BTreeMap<(usize, String), u64>,
 }
 
 impl Evidence {
     /// Adds a run. Its first `fixed_faults` faults are those that all runs have.
     pub(super) fn add(&mut self, run: &Run, fixed_faults: usize) {
         let tested = &run.tested;
-        let counts = |name| !tested.accepted.contains(&name);
+        let counts = |name: &str| !tested.accepts(name);
         self.runs += 1;
         self.coverage.add(&SeedCoverage::of(tested));
         let faults = tested.faults.iter().take(fixed_faults).enumerate();
-        for (index, fault) in faults.filter(|(_, fault)| counts(fault.key)) {
-            *self.faults.entry((index, fault.key)).or_default() += fault.struck;
+        for (index, fault) in faults.filter(|(_, fault)| counts(&fault.key)) {
+            *self
+                .faults
+                .entry((index, fault.key.to_string()))
+                .or_default() += fault.struck;
         }
         for guarantee in &tested.guarantees {
             if guarantee.name == Membership::VIEWS_CONVERGE && counts(guarantee.name) {

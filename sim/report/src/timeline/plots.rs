@@ -110,7 +110,7 @@ fn latencies(operations: &[TimedOperation]) -> Scatter {
             None => "open",
         };
         let until = operation.ended.as_ref().map(|it| it.0);
-        (operation.name, outcome, point(operation.invoked, until))
+        (&*operation.name, outcome, point(operation.invoked, until))
     }))
 }
 

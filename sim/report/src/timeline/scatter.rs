@@ -35,7 +35,7 @@ impl Point {
 /// Points of one kind and outcome, in the order of time.
 #[derive(Serialize)]
 struct Series {
-    kind: &'static str,
+    kind: String,
     outcome: &'static str,
     points: Vec<Point>,
 }
@@ -49,7 +49,7 @@ pub(super) struct Scatter {
 
 impl Scatter {
     /// Plot of points in the order of time, each with its kind and outcome.
-    pub(super) fn of(points: impl Iterator<Item = (&'static str, &'static str, Point)>) -> Scatter {
+    pub(super) fn of<'a>(points: impl Iterator<Item = (&'a str, &'static str, Point)>) -> Scatter {
         let (mut all, mut last) = (BTreeMap::<_, Vec<Point>>::new(), 0);
         for (kind, outcome, point) in points {
             all.entry((kind, outcome)).or_default().push(point);
@@ -57,7 +57,7 @@ impl Scatter {
         }
         let scatter = |cell, points_of: &dyn Fn(&[Point]) -> Vec<Point>| {
             let series = all.iter().map(|(&(kind, outcome), points)| Series {
-                kind,
+                kind: kind.to_owned(),
                 outcome,
                 points: points_of(points),
             });

@@ -45,7 +45,7 @@ pub struct Failure {
     /// Violations that the original file expects, if its run has another one. Shrinking follows that other one.
     expected: Vec<&'static str>,
     /// Rarest protocol events of the run.
-    rare_events: Vec<&'static str>,
+    rare_events: Vec<String>,
     /// Number in the name of the first server: 1, or 0 in some modes.
     first_server: u32,
     /// Whether the options describe the system, and so stay.
@@ -102,7 +102,7 @@ impl Failure {
                 let events = self
                     .rare_events
                     .iter()
-                    .map(|name| Value::String((*name).into()));
+                    .map(|name| Value::String(name.clone()));
                 let events = (!self.rare_events.is_empty()).then(|| Value::Array(events.collect()));
                 self.document.with(&["expect", "sometimes"], events)
             }

@@ -235,13 +235,16 @@ fn has_same_load(one: &Document, other: &Document) -> bool {
 }
 
 /// Kinds of events that occurred least often, at most [`REQUIRED_EVENTS`].
-fn rarest_events(scenario: &dyn Runnable, run: &Run) -> Vec<&'static str> {
+fn rarest_events(scenario: &dyn Runnable, run: &Run) -> Vec<String> {
     let allowed = (0..run.notes.len()).filter(|kind| !scenario.never().contains(kind));
     let counts = allowed.map(|kind| (&run.notes[kind], &scenario.notes()[kind]));
     let mut events: Vec<_> = counts.filter(|(count, _)| **count > 0).collect();
     events.sort_by_key(|(count, _)| **count);
     events.truncate(REQUIRED_EVENTS);
-    events.into_iter().map(|(_, name)| *name).collect()
+    events
+        .into_iter()
+        .map(|(_, name)| name.to_string())
+        .collect()
 }
 
 /// Makes the first violation that is not expected the first one of the run. Returns false if there is none.

@@ -54,7 +54,7 @@ fn target_of_power_loss(sampler: &mut Sampler) -> String {
 fn target_of_disk_loss(sampler: &mut Sampler) -> String {
     let (target, servers) = (sampler.target(), sampler.system.servers);
     let mut classes = sampler.system.mode.servers.iter();
-    let size = match classes.find(|class| quoted(class.name) == target) {
+    let size = match classes.find(|class| quoted(&class.name) == target) {
         Some(class) => servers
             .iter()
             .filter(|id| id.letter() == class.letter)

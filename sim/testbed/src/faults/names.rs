@@ -2,12 +2,13 @@
 
 use std::ops::Range;
 
-use netsplit::{NodeClass, NodeId};
+use netsplit::NodeId;
 use netsplit_format::{alternatives::Names, source::ScenarioError};
 use toml::Spanned;
 
 use super::Reader;
 use super::target::{Group, Target, has_only_clients};
+use crate::name::{Class, texts};
 
 /// Targets that every scenario has.
 pub(crate) const WORDS: [(&str, Target); 7] = [
@@ -22,14 +23,14 @@ pub(crate) const WORDS: [(&str, Target); 7] = [
 
 impl Reader<'_> {
     /// Classes of servers, where there are several.
-    fn classes(&self) -> impl Iterator<Item = &'static NodeClass> + use<> {
+    fn classes(&self) -> impl Iterator<Item = &Class> {
         let several = self.mode.servers.len() > 1;
         self.mode.servers.iter().filter(move |_| several)
     }
 
     /// A target of this mode, for examples.
-    pub(crate) fn some_role(&self) -> &'static str {
-        self.mode.roles.first().copied().unwrap_or("any")
+    pub(crate) fn some_role(&self) -> &str {
+        self.mode.roles.first().map_or("any", |role| role)
     }
 
     /// Warns of links between clients, which send each other nothing.
@@ -80,11 +81,12 @@ impl Reader<'_> {
     }
 
     pub(crate) fn target(&self, name: &str, place: Range<usize>) -> Result<Target, ScenarioError> {
-        if let Some(role) = self.position(name, self.mode.roles) {
-            return Ok(Target::Role(self.mode.roles[role]));
+        let roles = texts(&self.mode.roles);
+        if let Some(role) = self.position(name, &roles) {
+            return Ok(Target::Role(self.mode.roles[role].clone()));
         }
         if let Some(class) = self.classes().find(|class| class.name == name) {
-            return Ok(Target::Class(class.letter, class.name));
+            return Ok(Target::Class(class.letter, class.name.clone()));
         }
         if let Some((_, target)) = WORDS.iter().find(|(word, _)| *word == name) {
             if matches!(target, Target::Minority) && self.servers.len() < 3 {
@@ -112,14 +114,12 @@ impl Reader<'_> {
         let words = WORDS.iter().map(|(word, _)| *word);
         let zones = self.zones.names.iter().map(String::as_str);
         let any_zone = (!self.zones.names.is_empty()).then_some("any_zone");
-        let classes = self.classes().map(|class| class.name);
+        let classes = self.classes().map(|class| &*class.name);
         let nodes = self.first_nodes();
-        let known = self
-            .mode
-            .roles
+        let known = roles
             .iter()
             .copied()
-            .chain(classes.filter(|name| !self.mode.roles.contains(name)))
+            .chain(classes.filter(|name| !roles.contains(name)))
             .chain(words)
             .chain(zones)
             .chain(any_zone)

@@ -209,14 +209,12 @@ impl Behavior for OneWay {
 
 #[cfg(test)]
 mod tests {
-    use netsplit::Role;
-
     use super::*;
     use crate::random::{Key, Purpose};
 
     /// For each server, the slots of the servers that it can exchange messages with, under a partition of this shape.
     fn hears(shape: PartitionShape, servers: usize, ordinal: u32) -> Vec<Vec<usize>> {
-        let all: Vec<(NodeId, Option<Role>)> = (1..=servers as u32)
+        let all: Vec<_> = (1..=servers as u32)
             .map(|number| (NodeId::server(number), None))
             .collect();
         let candidates = Candidates {

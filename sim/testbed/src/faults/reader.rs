@@ -3,20 +3,21 @@
 use std::cell::RefCell;
 use std::ops::Range;
 
-use netsplit::{FaultModel, GeneratorConfig, NodeClass, NodeId, Span};
+use netsplit::{FaultModel, GeneratorConfig, NodeId, Span};
 use netsplit_format::migrate;
 use netsplit_format::source::{ScenarioError, Source};
 use toml::Spanned;
 
 use super::{Read, link_rule::PacketFaults, target::Zones};
+use crate::name::{Class, Name};
 use crate::random::Chance;
 
 /// Constants of a mode on which faults depend.
 #[derive(Clone)]
 pub struct ModeFacts {
     pub(crate) name: &'static str,
-    pub(crate) servers: &'static [NodeClass],
-    pub(crate) roles: &'static [&'static str],
+    pub(crate) servers: Vec<Class>,
+    pub(crate) roles: Vec<Name>,
     pub(crate) queues: &'static [&'static str],
     pub(crate) has_clients: bool,
     /// Whether its processes open streams.

@@ -38,7 +38,7 @@ pub(crate) struct Sampler<'a> {
     pub(crate) rng: &'a mut Rng,
     pub(crate) system: System<'a>,
     /// Event that the present fault waits for.
-    pub(crate) after: Option<&'static str>,
+    pub(crate) after: Option<&'a str>,
     /// Key and value of a fault without which the present one has no effect. The two get the same exact times.
     pub(crate) companion: Option<(&'static str, &'static str)>,
 }
@@ -57,12 +57,12 @@ impl Sampler<'_> {
         // A program does not say which of its roles matters most.
         let mode = self.system.mode;
         if mode.runs_programs && !mode.roles.is_empty() && self.rng.often(50) {
-            return quoted(self.rng.one(mode.roles));
+            return quoted(self.rng.one(&crate::name::texts(&mode.roles)));
         }
         let mut all = vec!["any"; 4];
-        all.extend(self.system.mode.roles);
-        if let [_, _, ..] = self.system.mode.servers {
-            all.extend(self.system.mode.servers.iter().map(|class| class.name));
+        all.extend(self.system.mode.roles.iter().map(|role| &**role));
+        if let [_, _, ..] = self.system.mode.servers[..] {
+            all.extend(self.system.mode.servers.iter().map(|class| &*class.name));
         }
         if self.system.servers.len() > 2 {
             all.push("minority");

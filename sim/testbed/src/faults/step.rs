@@ -20,7 +20,7 @@ impl Behavior for &StepAction {
     fn describe(&self, on: Labels) -> String {
         let key = self.key.iter().map(ToString::to_string);
         let servers = self.servers.iter().map(ToString::to_string);
-        let words = [self.operation.1.to_owned()].into_iter();
+        let words = [self.operation.1.to_string()].into_iter();
         let words: Vec<String> = words.chain(key).chain(servers).collect();
         format!("{} invokes {}", &on[0], words.join(" "))
     }

@@ -6,6 +6,7 @@ use netsplit::{NodeId, SortedMap};
 use smallvec::{SmallVec, smallvec};
 
 pub use super::partition::PartitionShape;
+use crate::name::Name;
 use crate::random::Stream;
 
 /// Target of a fault, as named in a scenario.
@@ -14,9 +15,9 @@ pub enum Target {
     /// Node with this name.
     Node(NodeId),
     /// Node with this role: a random one of those with the highest rank.
-    Role(&'static str),
+    Role(Name),
     /// All servers of a class, by letter and name.
-    Class(char, &'static str),
+    Class(char, Name),
     /// A random server that is up.
     Any,
     /// The largest number of servers that is less than half.
@@ -64,10 +65,19 @@ impl Zones {
 /// List that needs no allocation in a small cluster. A fault that waits for its target is bound hundreds of times a second.
 pub(crate) type Few<T> = SmallVec<[T; 16]>;
 
+/// A [`Role`](netsplit::Role) whose name may be that of a scenario.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct HeldRole<'a> {
+    /// Name.
+    pub name: &'a str,
+    /// Term, epoch or the like; higher is newer.
+    pub rank: u64,
+}
+
 /// Nodes that a fault can choose from.
 pub struct Candidates<'a> {
     /// Servers by slot, with the role and rank that they claim while they are up.
-    pub servers: &'a [(NodeId, Option<netsplit::Role>)],
+    pub servers: &'a [(NodeId, Option<HeldRole<'a>>)],
     /// Clients; their slots follow those of the servers.
     pub clients: &'a [NodeId],
     /// Whether each server is up.

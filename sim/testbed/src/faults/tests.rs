@@ -1,4 +1,4 @@
-use netsplit::{NodeId, Role};
+use netsplit::NodeId;
 use netsplit_format::words;
 
 use super::*;
@@ -6,7 +6,7 @@ use crate::faults::target::Target;
 use crate::random::{Key, Purpose};
 
 fn bind(fault: &Fault, ordinal: u32) -> Option<Vec<Vec<usize>>> {
-    let role = |name, rank| Some(Role { name, rank });
+    let role = |name, rank| Some(target::HeldRole { name, rank });
     let servers = [
         (NodeId::server(1), role("leader", 3)),
         (NodeId::server(2), role("leader", 5)),
@@ -29,7 +29,10 @@ fn bind(fault: &Fault, ordinal: u32) -> Option<Vec<Vec<usize>>> {
 
 #[test]
 fn role_target_binds_claimant_of_highest_rank() {
-    let fault = Fault::Partition(vec![vec![Target::Role("leader")], vec![Target::Others]]);
+    let fault = Fault::Partition(vec![
+        vec![Target::Role("leader".into())],
+        vec![Target::Others],
+    ]);
     assert_eq!(bind(&fault, 0), Some(vec![vec![1], vec![0, 2, 3, 4]]));
 }
 
@@ -49,8 +52,8 @@ fn others_target_is_bound_last_in_any_position() {
 #[test]
 fn class_leaves_its_servers_to_a_role_except_in_a_partition() {
     let (from, to) = (
-        vec![Target::Class('n', "node")],
-        vec![Target::Role("leader")],
+        vec![Target::Class('n', "node".into())],
+        vec![Target::Role("leader".into())],
     );
     assert_eq!(
         bind(&Fault::Partition(vec![from.clone(), to.clone()]), 0),
@@ -65,7 +68,7 @@ fn class_leaves_its_servers_to_a_role_except_in_a_partition() {
 #[test]
 fn unclaimed_role_binds_no_node() {
     assert_eq!(
-        bind(&Fault::Pause(vec![Target::Role("candidate")]), 0),
+        bind(&Fault::Pause(vec![Target::Role("candidate".into())]), 0),
         None
     );
 }
@@ -129,7 +132,7 @@ fn link_rule_takes_bound_groups_in_order() {
 #[test]
 fn one_way_partition_needs_two_nodes() {
     let to = |number| Fault::OneWayPartition {
-        from: vec![Target::Role("leader")],
+        from: vec![Target::Role("leader".into())],
         to: vec![Target::Node(NodeId::server(number))],
     };
     assert_eq!(bind(&to(2), 0), None);

@@ -1,5 +1,7 @@
 //! Events that the world sees in any server, so that a fault can wait for them although the code reports nothing.
 
+use crate::name::{Name, texts};
+
 /// Event of a server that needs no report from its code.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum WorldEvent {
@@ -36,12 +38,12 @@ impl WorldEvent {
     }
 
     /// Its [`EventTrigger::kind`](super::EventTrigger::kind) in a mode with these events of its own, which come first.
-    pub(crate) fn kind(self, own: &[&str]) -> usize {
+    pub(crate) fn kind(self, own: &[Name]) -> usize {
         own.len() + self as usize
     }
 
     /// Names of all events that a fault can wait for, by kind.
-    pub(crate) fn after(own: &[&'static str]) -> Vec<&'static str> {
-        [own, &Self::NAMES].concat()
+    pub(crate) fn after(own: &[Name]) -> Vec<&str> {
+        [&texts(own)[..], &Self::NAMES].concat()
     }
 }

@@ -12,6 +12,7 @@ use netsplit_format::source::quoted;
 use super::combined::lasting;
 use super::fault_kinds;
 use crate::faults::world_event::WorldEvent;
+use crate::name::texts;
 use crate::random::rng::Rng;
 use crate::scenario::{ModeInfo, Setup};
 
@@ -102,7 +103,7 @@ impl<'a> DenseFaults<'a> {
                 true => setup.length / 8,
                 false => mode.generator.storm.min / 10,
             },
-            roles: target.map_or(mode.roles.to_vec(), |role| vec![role]),
+            roles: target.map_or(texts(&mode.roles), |role| vec![role]),
             events,
         }
     }

@@ -43,8 +43,9 @@ pub(super) fn of_scenario(
     [mut rng, mut dense]: [Rng; 2],
 ) -> String {
     let theme = themed.as_ref().map_or(Theme::DEFAULT, |it| it.theme);
+    let all = crate::name::texts(&mode.events);
     let events = match theme.after {
-        [] => mode.events,
+        [] => &all,
         events => events,
     };
     let mut text = match (themed, shape.quiet_end) {
@@ -91,12 +92,7 @@ fn generate(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> String {
 }
 
 /// Faults of a theme, most of which wait for one of these events.
-fn generate_themed(
-    themed: Themed,
-    mode: &ModeInfo,
-    scenario: &Setup,
-    events: &[&'static str],
-) -> String {
+fn generate_themed(themed: Themed, mode: &ModeInfo, scenario: &Setup, events: &[&str]) -> String {
     let Themed { theme, mut rng } = themed;
     let kinds = some_kinds(&mut rng, mode, scenario, theme.faults);
     let faults = FaultGenerator::new(&mut rng, mode, scenario).faults(kinds, events);
@@ -141,7 +137,7 @@ impl<'a> FaultGenerator<'a> {
     }
 
     /// A few `[[fault]]`s of each kind. If there are events, most faults wait for one.
-    fn faults(&mut self, kinds: Vec<&FaultKind>, events: &[&'static str]) -> Vec<String> {
+    fn faults(&mut self, kinds: Vec<&FaultKind>, events: &[&'a str]) -> Vec<String> {
         let mut faults = Vec::new();
         for kind in &kinds {
             let count = match self.sampler.system.mode.runs_programs {

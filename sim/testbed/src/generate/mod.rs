@@ -96,7 +96,7 @@ impl ScenarioGenerator {
     pub fn with_system(mut self, nodes: String, operations: &[&str]) -> ScenarioGenerator {
         self.nodes = Some(nodes);
         let all = &mut self.mode.operations;
-        all.retain(|operation| operations.contains(&operation.name));
+        all.retain(|operation| operations.contains(&&*operation.name));
         self
     }
 

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use netsplit::{NodeClass, OpKind, Span};
+use netsplit::{OpKind, Span};
 use netsplit_format::source::{key, quoted};
 
 use super::bandwidth::Limited;
@@ -10,6 +10,7 @@ use super::option_lines::{lines_of, set_option};
 use super::scale::Scale;
 use super::theme::Themed;
 use super::{ATTEMPTS, Overrides, ScenarioGenerator, clocks, edges, faults, hot_key};
+use crate::name::Class;
 use crate::random::rng::Rng;
 use crate::scenario::{ModeInfo, Setup, Source};
 use crate::setup::resources::ClockSetup;
@@ -88,7 +89,7 @@ impl Outline {
         );
         let cluster = options.strip_prefix(OPTIONS).and_then(mode.cluster);
         if let Some((classes, has_clients)) =
-            cluster.filter(|it| *it != (mode.servers, mode.has_clients))
+            cluster.filter(|it| Class::all(it.0) != mode.servers || it.1 != mode.has_clients)
         {
             let configured = narrowed.get_or_insert_with(|| mode.clone());
             configured.set_cluster(classes, has_clients);
@@ -205,15 +206,15 @@ fn nodes(mode: &ModeInfo, rng: &mut Rng, scale: Scale) -> String {
     if !mode.generator.nodes.is_empty() {
         return scale.nodes(rng, mode.generator.nodes).to_owned();
     }
-    let mut number = |class: &NodeClass| {
+    let mut number = |class: &Class| {
         let (least, most) = (*class.number.start(), *class.number.end());
         scale.servers(rng).clamp(least, most)
     };
-    match mode.servers {
+    match &mode.servers[..] {
         [class] => number(class).to_string(),
         classes => {
             let each = classes.iter();
-            let each = each.map(|class| format!("{} = {}", key(class.name), number(class)));
+            let each = each.map(|class| format!("{} = {}", key(&class.name), number(class)));
             format!("{{ {} }}", each.collect::<Vec<_>>().join(", "))
         }
     }
@@ -247,7 +248,7 @@ fn workload(
                 OpKind::Admin => shape.scale.admin_weight(rng),
                 _ => rng.one(&[3, 20, 50, 80]),
             };
-            mix.push((operation.name, weight));
+            mix.push((&operation.name, weight));
         }
         if has_needed {
             break;
@@ -259,7 +260,7 @@ fn workload(
         for operation in &mode.operations {
             if let Some(weight) = hot_key::weight(operation.does) {
                 mix.retain(|(name, _)| *name != operation.name);
-                mix.push((operation.name, weight));
+                mix.push((&operation.name, weight));
             }
         }
     }

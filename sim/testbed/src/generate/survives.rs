@@ -11,7 +11,7 @@ use crate::scenario::{ModeInfo, USUAL_SERVERS, default_servers};
 pub fn survivable(mode: &ModeInfo) -> Vec<&'static str> {
     let system = System {
         mode,
-        servers: &default_servers(mode.servers, USUAL_SERVERS),
+        servers: &default_servers(&mode.servers, USUAL_SERVERS),
         has_zones: false,
         fault_model: FaultModel {
             lost_servers: 1,

@@ -61,7 +61,7 @@ impl ScenarioGenerator {
         seed: u64,
     ) -> Result<ScenarioGenerator, ScenarioError> {
         mode.has_disks = survives::has_disks(&mode);
-        mode.events = &[];
+        mode.events.clear();
         let facts = &mut mode.facts;
         facts.excluded_faults.extend(survives::excluded(survives));
         (facts.runs_programs, facts.generator, facts.messages) = (true, &GENERATOR, &[]);

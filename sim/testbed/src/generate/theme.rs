@@ -78,7 +78,7 @@ impl Themed {
     }
 
     /// Sets the weights of operations.
-    pub(super) fn set_operations(&self, mix: &mut Vec<(&'static str, u32)>) {
+    pub(super) fn set_operations(&self, mix: &mut Vec<(&str, u32)>) {
         for (name, weight) in self.theme.operations {
             mix.retain(|(other, _)| other != name);
             mix.push((name, *weight));

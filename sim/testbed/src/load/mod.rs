@@ -11,6 +11,7 @@ use netsplit::{NodeId, OpArgs, OpKind, Span, Time};
 use self::edges::ValueEdges;
 use self::recovery::RecoveryOps;
 use self::spared::SparedKeys;
+use crate::name::Name;
 use crate::random::{self, Purpose, Stream};
 
 /// Keeps the draws for the edges of values apart from those of the first client.
@@ -128,7 +129,7 @@ pub struct Workload {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct StepAction {
     /// Index of the operation in the mode's list, and its name.
-    pub operation: (usize, &'static str),
+    pub operation: (usize, Name),
     /// Key; none for a random one.
     pub key: Option<Key>,
     /// Servers that it is for; none for random ones.
@@ -402,7 +403,7 @@ mod tests {
         let kinds = vec![OpKind::Read, OpKind::Admin];
         let config = WorkloadConfig { kinds, ..config() };
         let lead = StepAction {
-            operation: (1, "lead"),
+            operation: (1, "lead".into()),
             key: None,
             servers: Vec::new(),
         };

@@ -8,6 +8,7 @@ use std::ops::Range;
 
 use netsplit::{Outcome, Span, Time};
 
+use crate::name::Name;
 use crate::setup::Setup;
 pub use crate::setup::bounds::PerformanceBounds;
 pub use crate::world::nodes::meter::AckedWrite;
@@ -38,7 +39,7 @@ pub struct Performance {
 #[non_exhaustive]
 pub struct TimedOperation {
     /// Name of its kind.
-    pub name: &'static str,
+    pub name: Name,
     /// Time of its invocation.
     pub invoked: Time,
     /// Time and outcome of its end; none if it stayed open.
@@ -75,7 +76,7 @@ impl Performance {
         (origin, ended): (Time, Time),
     ) -> Performance {
         let operations = headers.map(|it| TimedOperation {
-            name: setup.operations[usize::from(it.operation)],
+            name: setup.operations[usize::from(it.operation)].clone(),
             invoked: it.invoked.at,
             ended: it.ended.map(|(moment, outcome)| (moment.at, outcome)),
         });

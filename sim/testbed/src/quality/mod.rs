@@ -9,7 +9,7 @@ use netsplit::plural::counted;
 use netsplit::{Span, Time};
 
 pub use self::staleness::StaleAnswer;
-use crate::scenario::{ModeInfo, Setup};
+use crate::scenario::Setup;
 use netsplit_checkers::bounded_loss::LostAppends;
 use netsplit_checkers::fault_log::FaultLog;
 use netsplit_checkers::history::{AnyHistory, Header, Headers};
@@ -30,19 +30,12 @@ impl Service {
     /// Measures a run. `whole` are the outages of all requests.
     pub(crate) fn of(
         setup: &Setup,
-        mode: &ModeInfo,
         history: AnyHistory<'_>,
         (faults, fault_times): (&FaultLog, &[Range<Time>]),
         whole: Outages,
     ) -> Service {
         Service {
-            partial: partial_outages(
-                setup,
-                mode,
-                &history.headers(),
-                (faults, fault_times),
-                whole,
-            ),
+            partial: partial_outages(setup, &history.headers(), (faults, fault_times), whole),
             lost: setup.checkers.lost_appends(history, faults),
             stalest: staleness::oldest(&setup.checkers, history, faults),
         }
@@ -52,7 +45,6 @@ impl Service {
 /// Outages of single operations and zones that were longer than those of all requests.
 fn partial_outages(
     setup: &Setup,
-    mode: &ModeInfo,
     operations: &Headers<'_>,
     (faults, fault_times): (&FaultLog, &[Range<Time>]),
     whole: Outages,
@@ -81,12 +73,12 @@ fn partial_outages(
             found.extend(longer.map(|outage| (name, outage)));
         };
     // One pass for all kinds: a long history does not fit into the processor's cache.
-    let mut kinds: Vec<Vec<Header>> = mode.operations.iter().map(|_| Vec::new()).collect();
+    let mut kinds: Vec<Vec<Header>> = setup.operations.iter().map(|_| Vec::new()).collect();
     for header in operations.clone() {
         kinds[usize::from(header.operation)].push(header);
     }
-    for (index, (operation, group)) in mode.operations.iter().zip(kinds).enumerate() {
-        let name = format!("`{}`", operation.name);
+    for (index, (operation, group)) in setup.operations.iter().zip(kinds).enumerate() {
+        let name = format!("`{operation}`");
         measure(name, true, &|it| usize::from(it) == index, group);
     }
     for (zone, index) in setup.zones.names.iter().zip(0..) {

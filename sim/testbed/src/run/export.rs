@@ -102,7 +102,7 @@ impl<M: Mode> Scenario<M> {
                 };
                 event(*moment, kind, response.map(ToString::to_string), response)
             });
-            let name = self.operations[usize::from(operation.operation)];
+            let name = &self.operations[usize::from(operation.operation)];
             lines.add(operation.client, name, invoked, ended);
         }
         lines.finish()

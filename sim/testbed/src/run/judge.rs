@@ -8,7 +8,7 @@ use super::waits::{Requests, fault_times};
 use super::{Run, hints};
 use crate::panics;
 use crate::quality::Service;
-use crate::scenario::{ModeInfo, Scenario, Setup};
+use crate::scenario::{Scenario, Setup};
 use crate::world::runtime::Backend;
 use crate::world::{FORBIDDEN_EVENT, RECOVERS, RunFacts, RunResult, StoppedProcess};
 use netsplit_checkers::history::{AnyHistory, Headers, outcomes_of};
@@ -22,20 +22,20 @@ struct ModeCode<'a> {
     hosts_programs: bool,
     /// Counts the operations, and the steps that were refused.
     count: &'a dyn Fn(&mut RunFacts) -> Vec<OperationCount>,
-    /// Its description, if the service is measured.
-    measured: Option<ModeInfo>,
+    /// Whether its service is to be measured.
+    is_measured: bool,
 }
 
 /// Violations by events that must not occur, and did.
 fn forbidden_events(
     never: &[usize],
-    names: &[&str],
+    names: &[crate::scenario::Name],
     counts: &[u64],
     first: &[(usize, Time, NodeId)],
 ) -> Vec<Violation> {
     let forbidden = first.iter().filter(|(kind, ..)| never.contains(kind));
     let found = forbidden.map(|&(kind, at, node)| {
-        let (name, times) = (names[kind], counted(counts[kind], "time"));
+        let (name, times) = (&names[kind], counted(counts[kind], "time"));
         Violation {
             broken: FORBIDDEN_EVENT,
             at,
@@ -177,7 +177,7 @@ fn judge(
         at: result.ended,
         evidence: format!("the check of a guarantee panicked: {panic}"),
     }));
-    let (never, names, first) = (&setup.expect.never, setup.events, &result.first_notes);
+    let (never, names, first) = (&setup.expect.never, &setup.events, &result.first_notes);
     violations.extend(forbidden_events(never, names, &result.notes, first));
     tested.disabled.clone_from(&setup.contract.disabled);
     let mut stopped = result.stopped_servers.iter();
@@ -220,7 +220,7 @@ pub(super) fn check_run<M: Mode>(
             tested::steps(scenario, &history, &facts.faults, &mut facts.fault_counts);
             tested::operations(scenario, &history, facts.phase_end)
         },
-        measured: measures_service.then(ModeInfo::of::<M>),
+        is_measured: measures_service,
     };
     complete_log(scenario, backend, &mut facts);
     check(scenario, seed, history.erased(), facts, &mode)
@@ -238,7 +238,7 @@ fn check(
     let (mut violations, mut unknown) = (result.violations, result.unknown);
     let (log, converged) = (result.log, result.converged);
     // Views and sequential models are code of the mode, and the service is measured through the same views.
-    let measured = mode.measured.as_ref().filter(|_| usage.is_some());
+    let is_measured = mode.is_measured && usage.is_some();
     let (latencies, failed, open) = outcomes_of(&mut history.headers());
     let (ok, fault_times) = (latencies.len(), &fault_times(setup, &result.faults)[..]);
     let requests = Requests {
@@ -259,9 +259,9 @@ fn check(
     if ok == 0 && setup.workload.clients > 0 && violations.is_empty() {
         unknown.push("no operation completed, so nothing was checked".into());
     }
-    let service = measured.map(|mode| {
+    let service = is_measured.then(|| {
         waits.of_some_clients = requests.of_some_clients(seed, outages);
-        Service::of(setup, mode, history, (&log, fault_times), outages)
+        Service::of(setup, history, (&log, fault_times), outages)
     });
     let phase_end = Time::ZERO + setup.length;
     result.stopped_servers.retain(|it| !it.has_damaged_disk);
@@ -311,7 +311,7 @@ fn missing_server(setup: &Setup, stopped: &[StoppedProcess]) -> Option<String> {
     let mut missing = stopped
         .iter()
         .filter(|it| it.is_for_good && !it.has_damaged_disk);
-    let is_accepted = setup.expect.untested.contains(&RECOVERS);
+    let is_accepted = setup.expect.is_untested(RECOVERS);
     let StoppedProcess { node, reason, .. } = missing.next().filter(|_| !is_accepted)?;
     Some(format!(
         "{RECOVERS}: {node} never came back, though no fault wiped or corrupted its disk: {reason}. \

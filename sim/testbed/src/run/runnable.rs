@@ -8,7 +8,7 @@ use super::simulation::{self, Running};
 use super::{Measured, Measures, Run, RunOptions, Simulation};
 use crate::faults::FaultSpec;
 use crate::performance::Performance;
-use crate::scenario::{Scenario, ScenarioError, Setup, Source};
+use crate::scenario::{Name, Scenario, ScenarioError, Setup, Source};
 use crate::world::probe::Probe;
 use crate::world::runtime::Backend;
 
@@ -184,8 +184,8 @@ impl dyn Runnable + '_ {
     }
 
     /// Names of the kinds of events.
-    pub fn notes(&self) -> &'static [&'static str] {
-        self.setup().events
+    pub fn notes(&self) -> &[Name] {
+        &self.setup().events
     }
 
     /// Duration of the fault phase.

@@ -10,6 +10,7 @@ use netsplit::{Membership, OpKind, Violation};
 pub(super) use self::count::{operations, steps};
 pub(super) use self::gaps::gaps;
 pub use self::gaps::{Gap, Subject};
+use crate::name::Name;
 use crate::setup::DisabledGuarantee;
 use crate::world::StoppedProcess;
 pub use crate::world::{FaultCount, StruckRepetition};
@@ -34,7 +35,7 @@ pub struct Tested {
     /// Whether some run has left out no server.
     pub has_complete_cluster: bool,
     /// Names under `untested` in the file: gaps that its author knows of.
-    pub accepted: Vec<&'static str>,
+    pub accepted: Vec<Name>,
     /// First violation of each invariant that ended no run, since the scenario expects another violation.
     pub also_violated: Vec<Violation>,
 }
@@ -62,7 +63,7 @@ pub struct GuaranteeCount {
 #[non_exhaustive]
 pub struct OperationCount {
     /// Name.
-    pub name: &'static str,
+    pub name: Name,
     /// Whether it reads or writes.
     pub kind: OpKind,
     /// Whether a `mix` of the scenario has it.
@@ -125,6 +126,11 @@ impl OperationCount {
 }
 
 impl Tested {
+    /// Whether the file names this gap under `untested`.
+    pub fn accepts(&self, name: &str) -> bool {
+        self.accepted.iter().any(|accepted| accepted == name)
+    }
+
     /// Adds the count of a checker. Those of one name are one guarantee, and often judge the same operations.
     pub(super) fn add_checker(&mut self, count: GuaranteeCount) {
         match self.guarantees.iter_mut().find(|it| it.name == count.name) {

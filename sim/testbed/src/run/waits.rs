@@ -138,7 +138,7 @@ impl Requests<'_> {
     /// replica may go on while no write succeeds.
     pub(super) fn long_outage(&self, whole: &Outages) -> Option<Violation> {
         let limit = self.setup.expect.unavailable?;
-        let of_kind = |(kind, name): (u8, &&str)| {
+        let of_kind = |(kind, name): (u8, &crate::name::Name)| {
             let mut operations = self.headers.clone().filter(|it| it.operation == kind);
             let (outages, _) =
                 self.outages_among(&mut operations, &|it| it == kind, (Some(limit), true));

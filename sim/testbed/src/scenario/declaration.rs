@@ -12,7 +12,7 @@ impl ModeInfo {
             return Err(self.wrong("SERVERS", "has no class").help(help));
         }
         for (place, class) in self.servers.iter().enumerate() {
-            let (name, letter) = (class.name, class.letter);
+            let (name, letter) = (&class.name, class.letter);
             let mut earlier = self.servers[..place].iter();
             let is_taken = letter == 'c' || earlier.any(|other| other.letter == letter);
             if is_taken || !letter.is_ascii_lowercase() {
@@ -59,10 +59,10 @@ impl ModeInfo {
             );
         }
         // Otherwise the mode would refuse each scenario of the theme, and sweeps would go without it.
-        let operations: Vec<&str> = self.operations.iter().map(|it| it.name).collect();
+        let (operations, events) = (self.operation_names(), crate::name::texts(&self.events));
         for theme in self.themes {
             let after = theme.after.iter().copied();
-            self.check_names("THEMES", "event", after, self.events)?;
+            self.check_names("THEMES", "event", after, &events)?;
             let weighted = theme.operations.iter().map(|(name, _)| *name);
             self.check_names("THEMES", "operation", weighted, &operations)?;
         }

@@ -33,8 +33,13 @@ pub(super) fn conditions(setup: &Setup, mode: &ModeInfo) -> Conditions {
             || setup.faults.iter().any(is_step)
     };
     let used = (0..mode.operations.len()).filter(|index| is_used(*index));
+    // A mode knows only its own operations.
+    let constant = |index: usize| match mode.operations[index].name {
+        super::Name::Borrowed(name) => Some(name),
+        super::Name::Owned(_) => None,
+    };
     let mut conditions = Conditions::default();
-    conditions.operations = used.map(|index| mode.operations[index].name).collect();
+    conditions.operations = used.filter_map(constant).collect();
     let sizes = setup.value_edges.sizes.iter().copied();
     conditions.value_bytes = sizes.fold(workload.value_bytes, u32::max);
     // Clients can be in zones too.

@@ -24,7 +24,7 @@ impl Validator<'_> {
     pub(super) fn fault(
         &self,
         fault: &Spanned<FaultFile>,
-    ) -> Result<(&'static str, FaultSpec), ScenarioError> {
+    ) -> Result<(super::Name, FaultSpec), ScenarioError> {
         let place = fault.span();
         let file = fault.get_ref();
         let (at, after) = self.start(place.clone(), &file.at, &file.after, &file.delay)?;
@@ -79,7 +79,7 @@ impl Validator<'_> {
             kind: what,
         };
         (kind.warn)(self, file, &spec);
-        Ok((kind.key, spec))
+        Ok((kind.key.into(), spec))
     }
 
     /// Earliest start of a fault or step, and the event behind which it starts.
@@ -99,7 +99,7 @@ impl Validator<'_> {
                 .help("add one: at = \"2s\"")),
             (Some(at), None, None) => Ok((at.clone(), None)),
             (at, Some(after), delay) => {
-                let events = WorldEvent::after(self.mode.events);
+                let events = WorldEvent::after(&self.mode.events);
                 let kind = self.find(after.get_ref(), after.span(), "event", &events)?;
                 let delay = delay.as_ref();
                 let delay = delay.map_or(Span::ZERO.into(), |delay| *delay.get_ref());

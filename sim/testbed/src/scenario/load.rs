@@ -93,8 +93,7 @@ impl Validator<'_> {
 
     /// Weights of the operations, in the mode's order.
     fn mix(&self, file: &MixFile) -> Result<Vec<u32>, ScenarioError> {
-        let operations = self.mode.operations.iter();
-        let known: Vec<&str> = operations.map(|operation| operation.name).collect();
+        let known = self.mode.operation_names();
         let mut mix = vec![0; known.len()];
         for (name, weight) in file.get_ref() {
             mix[self.find(name.get_ref(), name.span(), "kind of operation", &known)?] = *weight;

@@ -19,7 +19,7 @@ pub(super) fn terms(
         let help = "give `Membership::within` the timeout of the protocol, plus the time that news needs to spread";
         return Err(ScenarioError::new(&setup.source, None, message).help(help));
     }
-    let classes = Vec::from_iter(mode.servers.iter().map(|it| it.name));
+    let classes = Vec::from_iter(mode.servers.iter().map(|it| &*it.name));
     let named = membership.classes.iter().map(String::as_str);
     mode.check_names("membership", "class", named, &classes)?;
     let is_member = |server: &NodeId| {
@@ -28,7 +28,7 @@ pub(super) fn terms(
             .iter()
             .filter(|it| it.letter == server.letter());
         membership.classes.is_empty()
-            || own.any(|class| membership.classes.iter().any(|it| it == class.name))
+            || own.any(|class| membership.classes.iter().any(|it| *it == class.name))
     };
     let faults = setup.network.packet_faults;
     let lost = u64::from(faults.loss.0) + u64::from(faults.corrupt.0);

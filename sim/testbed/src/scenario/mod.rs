@@ -20,7 +20,7 @@ mod vocabulary;
 
 use std::sync::Arc;
 
-use netsplit::{Config, FaultModel, Mode};
+use netsplit::{Config, FaultModel, Mode, OpKind};
 pub use netsplit_format::source::{ScenarioError, Source};
 pub use netsplit_format::{document, schema_docs};
 use netsplit_format::{file, options};
@@ -32,8 +32,11 @@ pub use self::resources::Machine;
 use self::validator::Validator;
 pub use self::validator::{scenario_seeds, seed_range};
 pub use self::vocabulary::Vocabulary;
+pub use crate::name::{Class, Name};
 pub use crate::setup::resources::CpuSetup;
-pub use crate::setup::{Contract, DisabledGuarantee, Expect, RecoveryScope, Scenario, Setup};
+pub use crate::setup::{
+    Contract, DisabledGuarantee, Expect, Invocation, RecoveryScope, Scenario, Setup,
+};
 
 impl<M: Mode> Scenario<M> {
     /// Reads a scenario of this mode.
@@ -66,7 +69,7 @@ impl<M: Mode> Scenario<M> {
             M::has_clients(&values),
         );
         if let Some(names) = names {
-            mode = names.rename(mode);
+            mode = names.apply(mode);
         }
         let checks = Validator::begin(source, &mode, &file)?;
         for server in steps::named_servers(&file, &checks.servers) {
@@ -80,9 +83,17 @@ impl<M: Mode> Scenario<M> {
         if mode.has_clients && membership.is_none() && !file.workload.is_written() {
             return Err(file::missing_workload(source));
         }
-        let uses_key = |operation, keys| steps::uses_key(&config, operation, keys);
+        let is_renamed = names.is_some_and(|names| !names.operations.is_empty());
+        let uses_key = |operation: usize, keys| match is_renamed || operation >= M::OPERATIONS.len()
+        {
+            true => mode.operations[operation].does != OpKind::Admin,
+            false => steps::uses_key(&config, operation, keys),
+        };
         let remedy = |permits: &dyn Fn(&FaultModel) -> bool| fault_model::remedy(&config, permits);
         let (mut setup, bug) = checks.finish(file, contract(&config), &uses_key, &remedy)?;
+        if is_renamed {
+            setup.contract.final_reads = mode.reads();
+        }
         let terms = membership.map(|it| membership::terms(&it, &mode, &setup));
         setup.membership = terms.transpose()?;
         setup.declare(netsplit_checkers::Checkers::of(&config));
@@ -91,12 +102,14 @@ impl<M: Mode> Scenario<M> {
         disabled.retain(|it| it.concerns_any(&conditions.operations));
         let warnings = M::option_warnings(&config, &conditions);
         effect::warn_of_options(&mut setup, options.as_ref(), warnings);
-        if setup.expect.untested.contains(&crate::setup::SETTINGS) {
+        if setup.expect.is_untested(crate::setup::SETTINGS) {
             setup.warnings.clear();
         }
         Ok(Scenario {
             setup,
             config: Arc::new(config),
+            request: None,
+            role: None,
             mistake: bug.map(|number| &M::BUGS[number]),
         })
     }

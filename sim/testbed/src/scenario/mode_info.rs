@@ -10,6 +10,7 @@ use serde_json::{Map, Value};
 
 use super::{Contract, Scenario, ScenarioError, Setup, Source, disabled_guarantees};
 use crate::faults::ModeFacts;
+use crate::name::{Class, Name, names};
 use crate::panics;
 use crate::setup::bounds::PerformanceBounds;
 use crate::setup::resources::ClockSetup;
@@ -45,7 +46,7 @@ pub struct ModeInfo {
     /// Operations whose servers a scenario can name.
     pub(crate) actions: Vec<ActionInfo>,
     /// Kinds of events.
-    pub(crate) events: &'static [&'static str],
+    pub(crate) events: Vec<Name>,
     pub(crate) invariants: &'static [&'static str],
     /// Names and descriptions of the injected bugs.
     pub(crate) bugs: Vec<(&'static str, &'static str)>,
@@ -94,10 +95,10 @@ impl Deref for ModeInfo {
 }
 
 /// An [`Operation`](netsplit::Operation) without the request that it makes.
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 pub struct OperationInfo {
     /// Name in scenario files.
-    pub name: &'static str,
+    pub name: Name,
     /// Description.
     pub about: &'static str,
     /// Whether it reads or writes.
@@ -105,9 +106,9 @@ pub struct OperationInfo {
 }
 
 /// An [`Action`] without its request.
-#[derive(Clone, Copy)]
+#[derive(Clone)]
 pub(crate) struct ActionInfo {
-    pub(crate) name: &'static str,
+    pub(crate) name: Name,
     /// With `None`, it takes servers of any class.
     pub(crate) class: Option<char>,
     pub(crate) takes_several: bool,
@@ -117,7 +118,7 @@ pub(crate) struct ActionInfo {
 impl ActionInfo {
     fn of<M: Mode>(action: &Action<M>) -> ActionInfo {
         ActionInfo {
-            name: action.operation,
+            name: action.operation.into(),
             class: Some(action.class),
             takes_several: action.takes_several,
             takes_key: M::KEY_OF_ACTION.is_some(),
@@ -226,7 +227,7 @@ impl ModeInfo {
     /// The constants of a mode.
     pub fn of<M: Mode>() -> ModeInfo {
         let operations = M::OPERATIONS.iter().map(|operation| OperationInfo {
-            name: operation.name,
+            name: operation.name.into(),
             about: operation.about,
             does: operation.does,
         });
@@ -239,9 +240,9 @@ impl ModeInfo {
             bench: &M::BENCH,
             facts: ModeFacts {
                 name: M::NAME,
-                servers: default_classes::<M>(),
+                servers: Class::all(default_classes::<M>()),
                 has_clients,
-                roles: M::ROLES,
+                roles: names(M::ROLES),
                 queues: M::QUEUES,
                 streams: M::STREAMS,
                 client_streams: M::CLIENT_STREAMS && has_clients,
@@ -255,7 +256,7 @@ impl ModeInfo {
             numbers_from_zero: M::NUMBERS_FROM_ZERO,
             operations: operations.collect(),
             actions: M::ACTIONS.iter().map(ActionInfo::of).collect(),
-            events: <M::Note as Kinds>::KINDS,
+            events: names(<M::Note as Kinds>::KINDS),
             invariants: <M::Invariants as Invariants<M>>::NAMES,
             invariant_docs: <M::Invariants as Invariants<M>>::DOCS,
             bugs: bugs
@@ -294,9 +295,25 @@ impl ModeInfo {
     }
 
     /// Takes the classes, and whether there are clients, from other options than the default ones.
-    pub(crate) fn set_cluster(&mut self, classes: &'static [NodeClass], has_clients: bool) {
-        (self.facts.servers, self.facts.has_clients) = (classes, has_clients);
+    pub(crate) fn set_cluster(&mut self, classes: &[NodeClass], has_clients: bool) {
+        (self.facts.servers, self.facts.has_clients) = (Class::all(classes), has_clients);
         self.facts.client_streams = self.has_client_streams && has_clients;
+    }
+
+    /// Indexes of the operations that only read.
+    pub(crate) fn reads(&self) -> Vec<usize> {
+        let indexes = 0..self.operations.len();
+        indexes
+            .filter(|index| self.operations[*index].does == OpKind::Read)
+            .collect()
+    }
+
+    /// Names of the operations.
+    pub(crate) fn operation_names(&self) -> Vec<&str> {
+        self.operations
+            .iter()
+            .map(|operation| &*operation.name)
+            .collect()
     }
 
     /// Names of everything that can be violated: guarantees, invariants, and the world's own guarantees.
@@ -321,16 +338,15 @@ fn default_classes<M: Mode>() -> &'static [NodeClass] {
 /// Configuration with default options.
 pub(crate) fn default_config<M: Mode>(number: u32) -> Config<M> {
     Config {
-        servers: default_servers(default_classes::<M>(), number),
+        servers: default_servers(&Class::all(default_classes::<M>()), number),
         options: M::Options::default(),
     }
 }
 
 /// This number of servers of each class, or the nearest that the class allows.
-pub(crate) fn default_servers(classes: &'static [NodeClass], number: u32) -> Vec<NodeId> {
-    let names = |class: &'static NodeClass| {
-        class.names(number.clamp(*class.number.start(), *class.number.end()))
-    };
+pub(crate) fn default_servers(classes: &[Class], number: u32) -> Vec<NodeId> {
+    let names =
+        |class: &Class| class.names(number.clamp(*class.number.start(), *class.number.end()));
     classes.iter().flat_map(names).collect()
 }
 

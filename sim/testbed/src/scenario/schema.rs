@@ -1,6 +1,6 @@
 //! Definitions of the JSON Schema in which modes differ.
 
-use netsplit::{NodeClass, SpanRange};
+use netsplit::SpanRange;
 use netsplit_format::option_docs;
 use netsplit_format::schema::{LENGTH, RANGE};
 use netsplit_format::source::key;
@@ -8,6 +8,7 @@ use serde_json::{Map, Value, json};
 
 use super::mode_info::{ModeInfo, USUAL_SERVERS};
 use crate::faults::world_event::WorldEvent;
+use crate::name::{Class, texts};
 
 /// Definitions in which a mode differs.
 pub(crate) fn of_mode(mode: &ModeInfo) -> Map<String, Value> {
@@ -15,7 +16,7 @@ pub(crate) fn of_mode(mode: &ModeInfo) -> Map<String, Value> {
     let operations = mode.operations.iter();
     let mix = operations.map(|operation| {
         let weight = json!({ "type": "integer", "minimum": 0, "description": operation.about });
-        (operation.name.to_owned(), weight)
+        (operation.name.to_string(), weight)
     });
     let mix: Map<String, Value> = mix.collect();
     let mut violable = mode.violable(&(mode.contract)(USUAL_SERVERS));
@@ -23,18 +24,18 @@ pub(crate) fn of_mode(mode: &ModeInfo) -> Map<String, Value> {
     let mut options = option(mode, &[], &(mode.options)());
     option_docs::describe(&mut options, mode.option_docs);
     let words = [
-        ("Nodes", numbers(mode.servers)),
+        ("Nodes", numbers(&mode.servers)),
         ("Options", options),
         (
             "Mix",
             json!({ "properties": mix, "additionalProperties": false }),
         ),
         ("Message", one_of(mode.messages)),
-        ("Event", one_of(&WorldEvent::after(mode.events))),
+        ("Event", one_of(&WorldEvent::after(&mode.events))),
         ("Queue", one_of(mode.queues)),
         ("BugName", one_of(&bugs)),
         ("Promises", one_or_more_of(&violable)),
-        ("Notes", one_or_more_of(mode.events)),
+        ("Notes", one_or_more_of(&texts(&mode.events))),
     ];
     let words = words.map(|(name, schema)| (name.to_owned(), schema));
     let mut definitions = words.into_iter().collect();
@@ -43,16 +44,16 @@ pub(crate) fn of_mode(mode: &ModeInfo) -> Map<String, Value> {
 }
 
 /// Number of servers, or of each class.
-fn numbers(classes: &[NodeClass]) -> Value {
-    let number = |class: &NodeClass| {
+fn numbers(classes: &[Class]) -> Value {
+    let number = |class: &Class| {
         let (least, most) = (class.number.start(), class.number.end());
         json!({ "type": "integer", "minimum": least, "maximum": most })
     };
     let keys: Map<String, Value> = classes
         .iter()
-        .map(|class| (class.name.to_owned(), number(class)))
+        .map(|class| (class.name.to_string(), number(class)))
         .collect();
-    let names: Vec<&str> = classes.iter().map(|class| class.name).collect();
+    let names: Vec<&str> = classes.iter().map(|class| &*class.name).collect();
     let table = json!({
         "type": "object", "properties": keys, "required": names, "additionalProperties": false,
     });

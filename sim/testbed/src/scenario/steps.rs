@@ -5,8 +5,8 @@ use netsplit::{Config, Mode, NodeId, OpArgs, Span};
 use netsplit_format::file::{File, StepFile};
 use toml::Spanned;
 
-use super::ScenarioError;
 use super::validator::{UsesKey, Validator};
+use super::{Name, ScenarioError};
 use crate::faults::target::{Target, has_only_clients};
 use crate::faults::{Fault, FaultSpec};
 use crate::load::StepAction;
@@ -43,7 +43,7 @@ impl Validator<'_> {
         &self,
         step: Spanned<StepFile>,
         uses_key: UsesKey,
-    ) -> Result<(&'static str, FaultSpec), ScenarioError> {
+    ) -> Result<(Name, FaultSpec), ScenarioError> {
         let place = step.span();
         if self.clients == 0 {
             return Err(self.no_clients(place));
@@ -53,7 +53,7 @@ impl Validator<'_> {
         let (at, after) = self.start(place, &file.at, &file.after, &file.delay)?;
         self.check_start(&at, file.every.as_ref())?;
         let action = self.action(&file.action)?;
-        let (operation, name) = action.operation;
+        let (operation, name) = action.operation.clone();
         let has_effect = || match self.mode.actions.iter().find(|it| it.name == name) {
             Some(named) if !action.servers.is_empty() => named.takes_key,
             _ => uses_key(operation, self.keys),
@@ -93,12 +93,12 @@ impl Validator<'_> {
     fn action(&self, text: &Spanned<String>) -> Result<StepAction, ScenarioError> {
         let place = || text.span();
         let mut words = words(text.get_ref());
-        let known: Vec<&'static str> = self.mode.operations.iter().map(|one| one.name).collect();
+        let known = self.mode.operation_names();
         let name = words.next().unwrap_or_default();
         let operation = self.find(name, place(), "kind of operation", &known)?;
         let name = known[operation];
         let mut action = StepAction {
-            operation: (operation, name),
+            operation: (operation, self.mode.operations[operation].name.clone()),
             key: None,
             servers: Vec::new(),
         };

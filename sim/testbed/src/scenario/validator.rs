@@ -4,7 +4,7 @@ use std::cell::RefCell;
 use std::ops::{Deref, Range};
 
 use netsplit::plural::counted;
-use netsplit::{FaultModel, NodeClass, NodeId, SortedSet, Span};
+use netsplit::{FaultModel, NodeId, SortedSet, Span};
 use netsplit_format::alternatives::{Names, NodesFile};
 use netsplit_format::file::{self, ExpectFile, File};
 use toml::Spanned;
@@ -14,6 +14,7 @@ use super::mode_info::ModeInfo;
 use super::{Contract, Expect, RecoveryScope, ScenarioError, Setup, Source};
 use crate::faults::target::Zones;
 use crate::faults::{FaultLimits, FaultSpec, FindsRemedy, Reader, kinds};
+use crate::name::{Class, Name, texts};
 use crate::setup::OptionalChecks;
 use crate::world::REWRITE_KEEPS_STATE;
 
@@ -164,15 +165,20 @@ impl<'a> Validator<'a> {
             missing: None,
             is_described_by_options: false,
             messages: self.mode.messages,
-            roles: self.mode.roles,
+            roles: self.mode.roles.clone(),
             story: story(&self.source.text),
             fault_identities: self.identities(&identity_keys, &faults)?,
             faults,
             fault_keys,
             checkers: Default::default(),
             membership: None,
-            events: self.mode.events,
-            operations: self.mode.operations.iter().map(|it| it.name).collect(),
+            events: self.mode.events.clone(),
+            operations: self
+                .mode
+                .operations
+                .iter()
+                .map(|it| it.name.clone())
+                .collect(),
             seeds: self.seeds(&file.seeds)?,
             length,
             waits_for_setup: false,
@@ -225,13 +231,13 @@ impl<'a> Validator<'a> {
 
     /// Names of the servers.
     fn servers(&self, nodes: &Spanned<NodesFile>) -> Result<Vec<NodeId>, ScenarioError> {
-        let of = |class: &'static NodeClass, number: u32, place: Range<usize>| {
+        let of = |class: &Class, number: u32, place: Range<usize>| {
             if class.number.contains(&number) {
                 return Ok(class.names(number));
             }
             let (least, most) = (class.number.start(), class.number.end());
-            let (mode, name) = (self.mode.name, class.name);
-            let message = match self.mode.servers {
+            let (mode, name) = (self.mode.name, &class.name);
+            let message = match self.mode.servers[..] {
                 [_] => format!("{} cannot run {mode}", counted(number, "node")),
                 _ => format!("{mode} cannot run with `{name} = {number}`"),
             };
@@ -241,7 +247,7 @@ impl<'a> Validator<'a> {
             };
             Err(self.at(place, message).help(help))
         };
-        let numbers = match (nodes.get_ref(), self.mode.servers) {
+        let numbers = match (nodes.get_ref(), &self.mode.servers[..]) {
             (NodesFile::Number(number), [class]) => {
                 return Ok(of(class, *number, nodes.span())?.collect());
             }
@@ -268,15 +274,15 @@ impl<'a> Validator<'a> {
                 return Err(self.at(nodes.span(), message).help(help));
             }
         };
-        let known: Vec<&str> = self.mode.servers.iter().map(|class| class.name).collect();
+        let known: Vec<&str> = self.mode.servers.iter().map(|class| &*class.name).collect();
         for name in numbers.keys() {
             self.find(name.get_ref(), name.span(), "kind of node", &known)?;
         }
         let mut servers = Vec::new();
-        for class in self.mode.servers {
+        for class in &self.mode.servers {
             let Some((_, number)) = numbers
                 .iter()
-                .find(|(name, _)| name.get_ref() == class.name)
+                .find(|(name, _)| *name.get_ref() == class.name)
             else {
                 let message = format!("`{}` is missing", class.name);
                 let help = format!("write {} = {}", class.name, class.number.start());
@@ -334,7 +340,7 @@ impl<'a> Validator<'a> {
                 .at(ignored.span(), message)
                 .help("leave this out, or name a guarantee under `violated`"));
         }
-        let notes = self.mode.events;
+        let notes = &texts(&self.mode.events);
         let sometimes = self.among(file.sometimes, notes, "known event")?;
         let place = file.never.as_ref().map(Spanned::span).unwrap_or_default();
         let never = self.among(file.never, notes, "known event")?;
@@ -368,7 +374,7 @@ impl<'a> Validator<'a> {
         &self,
         names: Option<Spanned<Names>>,
         violable: &[&'static str],
-    ) -> Result<Vec<&'static str>, ScenarioError> {
+    ) -> Result<Vec<Name>, ScenarioError> {
         if names.is_none() {
             return Ok(Vec::new());
         }
@@ -380,19 +386,22 @@ impl<'a> Validator<'a> {
         let guarantees = guarantees.chain(usual.into_iter().map(|(name, _)| name));
         // Modes that share scenarios need not all promise these bounds.
         let guarantees = guarantees.chain(["available", "prompt"]);
-        let operations = self.mode.operations.iter().map(|it| it.name);
+        let operations = self.mode.operation_names();
         let known = guarantees.chain(kinds().map(|it| it.key)).chain(operations);
         let known =
             SortedSet::from_iter(known.chain([crate::setup::WORKLOAD, crate::setup::SETTINGS]));
         let known = Vec::from_iter(known);
         let places = self.among(names, &known, "guarantee, fault or operation")?;
-        Ok(places.into_iter().map(|place| known[place]).collect())
+        Ok(places
+            .into_iter()
+            .map(|place| known[place].to_owned().into())
+            .collect())
     }
 
     fn among(
         &self,
         names: Option<Spanned<Names>>,
-        known: &[&'static str],
+        known: &[&str],
         what: &str,
     ) -> Result<Vec<usize>, ScenarioError> {
         let Some(names) = names else {

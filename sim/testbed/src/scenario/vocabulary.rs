@@ -1,36 +1,48 @@
 //! Names that a scenario defines itself, where a mode has constants.
 
-use netsplit::NodeClass;
+use netsplit::OpKind;
 
-use super::ModeInfo;
+use super::mode_info::ActionInfo;
+use super::{Class, ModeInfo, Name, OperationInfo};
 
-/// The classes, roles, events and commands of a system that a scenario describes.
+/// The classes, roles, events and operations of a system that a scenario describes. It has at most 256 operations and commands.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Vocabulary {
     /// In place of [`Mode::SERVERS`](netsplit::Mode::SERVERS).
-    pub servers: &'static [NodeClass],
-    /// In place of [`Mode::ROLES`](netsplit::Mode::ROLES).
-    pub roles: &'static [&'static str],
+    pub servers: Vec<Class>,
+    /// In place of [`Mode::ROLES`](netsplit::Mode::ROLES). [`Scenario::role`](super::Scenario::role) says which one a server has.
+    pub roles: Vec<Name>,
     /// In place of the kinds of its events.
-    pub events: &'static [&'static str],
-    /// In place of the names of its [`Mode::ACTIONS`](netsplit::Mode::ACTIONS), which are its last operations. They take servers of
-    /// any class. Those that get no name are left out.
-    pub commands: &'static [&'static str],
+    pub events: Vec<Name>,
+    /// In place of [`Mode::OPERATIONS`](netsplit::Mode::OPERATIONS), unless it is empty. Those that only read are the final reads.
+    /// [`Scenario::request`](super::Scenario::request) makes their requests.
+    pub operations: Vec<OperationInfo>,
+    /// Operations of an operator, for servers of any class. They follow the others, and get their requests in the same way.
+    pub commands: Vec<Name>,
 }
 
 impl Vocabulary {
-    /// The mode with these names.
-    #[must_use]
-    pub fn rename(&self, mut mode: ModeInfo) -> ModeInfo {
-        (mode.facts.servers, mode.facts.roles) = (self.servers, self.roles);
-        mode.events = self.events;
-        let first = mode.operations.len().saturating_sub(mode.actions.len());
-        mode.operations.truncate(first + self.commands.len());
-        mode.actions.truncate(self.commands.len());
-        let places = mode.operations[first..].iter_mut().zip(&mut mode.actions);
-        for ((operation, action), name) in places.zip(self.commands) {
-            (operation.name, action.name, action.class) = (name, name, None);
+    /// A mode with these names.
+    pub fn apply(&self, mut mode: ModeInfo) -> ModeInfo {
+        mode.facts.servers.clone_from(&self.servers);
+        mode.facts.roles.clone_from(&self.roles);
+        mode.events.clone_from(&self.events);
+        if !self.operations.is_empty() {
+            mode.operations.clone_from(&self.operations);
+        }
+        for name in &self.commands {
+            mode.operations.push(OperationInfo {
+                name: name.clone(),
+                about: "a command of the scenario",
+                does: OpKind::Admin,
+            });
+            mode.actions.push(ActionInfo {
+                name: name.clone(),
+                class: None,
+                takes_several: true,
+                takes_key: false,
+            });
         }
         mode
     }

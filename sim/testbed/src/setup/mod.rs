@@ -8,14 +8,19 @@ use std::ops::{Deref, DerefMut, Range};
 use std::sync::Arc;
 
 use netsplit::{
-    AnswerTimeout, Config, FaultModel, InjectedBug, Mode, NodeId, SortedSet, Span, Time,
+    AnswerTimeout, Config, FaultModel, InjectedBug, Mode, NodeId, OpArgs, Protocol, SortedSet,
+    Span, Time,
 };
 use netsplit_format::source::{ScenarioError, Source};
 
 use self::resources::{ClockSetup, CpuSetup, DiskSetup, NetworkSetup};
-use crate::faults::{FaultSpec, target::Zones};
+use crate::faults::{
+    FaultSpec,
+    target::{HeldRole, Zones},
+};
 use crate::load::WorkloadConfig;
 use crate::load::edges::ValueEdges;
+use crate::name::Name;
 use netsplit_checkers::fault_log::UsualDelays;
 use netsplit_checkers::membership;
 
@@ -34,6 +39,32 @@ pub struct Scenario<M: Mode> {
     /// Bug injected into every server.
     #[doc(alias = "bug")]
     pub mistake: Option<&'static InjectedBug<M::Server>>,
+    /// Makes the requests of operations that the scenario has named. Where it returns none, the mode's own operation does.
+    pub request: Option<RequestOf<M>>,
+    /// In place of [`Process::role`](netsplit::Process::role), for roles that the scenario has named.
+    pub role: Option<RoleOf<M>>,
+}
+
+type RequestOf<M> =
+    fn(&mut <M as Mode>::Client, Invocation<'_>) -> Option<<M as Protocol>::Request>;
+
+/// The role of a server as an index into [`Setup::roles`], and its rank.
+type RoleOf<M> = fn(&<M as Mode>::Server) -> Option<(usize, u64)>;
+
+/// An operation that a client is about to invoke.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct Invocation<'a> {
+    /// Index into [`Setup::operations`].
+    pub operation: usize,
+    /// Its name.
+    pub name: &'a str,
+    /// Key and value that the load has drawn.
+    pub args: OpArgs,
+    /// Servers that its step names.
+    pub servers: &'a [NodeId],
+    /// Whether it is one of the reads of every key.
+    pub is_final_read: bool,
 }
 
 /// A scenario without the types of its mode.
@@ -82,17 +113,17 @@ pub struct Setup {
     /// Faults.
     pub faults: Vec<FaultSpec>,
     /// For each of the faults its key, such as `crash`, or the operation if it is a step.
-    pub fault_keys: Vec<&'static str>,
+    pub fault_keys: Vec<Name>,
     /// For each of the faults, what its random draws are keyed by.
     pub(crate) fault_identities: Vec<FaultIdentity>,
     /// Names of the kinds of messages.
     pub messages: &'static [&'static str],
     /// Names of the roles.
-    pub roles: &'static [&'static str],
+    pub roles: Vec<Name>,
     /// Names of the kinds of events.
-    pub events: &'static [&'static str],
+    pub events: Vec<Name>,
     /// Names of the operations.
-    pub operations: Vec<&'static str>,
+    pub operations: Vec<Name>,
     /// The checkers of its guarantees, whose bounds allow for the drift of its clocks.
     pub(crate) checkers: Arc<netsplit_checkers::Checkers>,
     /// Terms of its membership protocol, if it has one.
@@ -227,9 +258,16 @@ pub struct Expect {
     /// Bounds on rates, latency and lag.
     pub performance: bounds::PerformanceBounds,
     /// Guarantees, faults and operations that the scenario is known not to test.
-    pub untested: Vec<&'static str>,
+    pub untested: Vec<Name>,
     /// Whether a run passes although one of its faults never took effect.
     pub has_optional_faults: bool,
+}
+
+impl Expect {
+    /// Whether `untested` has this name.
+    pub fn is_untested(&self, name: &str) -> bool {
+        self.untested.iter().any(|untested| untested == name)
+    }
 }
 
 impl<M: Mode> Deref for Scenario<M> {
@@ -255,7 +293,7 @@ impl<M: Mode> Scenario<M> {
         Scenario {
             setup,
             config: self.config.clone(),
-            mistake: self.mistake,
+            ..*self
         }
     }
 }
@@ -265,6 +303,12 @@ impl Setup {
     pub fn largest_value(&self) -> u32 {
         let others = self.value_edges.sizes.iter().copied();
         others.fold(self.workload.value_bytes, u32::max)
+    }
+
+    /// The role with this index and rank.
+    pub(crate) fn held(&self, (index, rank): (usize, u64)) -> HeldRole<'_> {
+        let name = &self.roles[index];
+        HeldRole { name, rank }
     }
 
     /// Servers, then clients.

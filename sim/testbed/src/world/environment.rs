@@ -6,7 +6,7 @@
 
 use std::hash::Hasher;
 
-use netsplit::{NodeId, Role, StreamId, Time, Violation};
+use netsplit::{NodeId, StreamId, Time, Violation};
 use rustc_hash::FxHasher;
 use tracing::level_filters::LevelFilter;
 use tracing::{debug, info};
@@ -18,7 +18,7 @@ use super::node_index::NodeIndex;
 use super::scheduler::ExternalSimulator;
 use crate::load::{GeneratedOp, Replica};
 use crate::random::{Chance, Draw};
-use crate::setup::Setup;
+use crate::setup::{Invocation, Setup};
 use crate::world::host::lifecycle::{GracefulStops, StoppedProcess};
 use crate::world::host::machine::Machine;
 use crate::world::nemesis::FaultSchedule;
@@ -125,8 +125,8 @@ pub(crate) trait Processes {
     /// Corrupts a durable record; returns whether there was one.
     fn corrupt_record(&mut self, slot: usize, draw: Draw) -> bool;
 
-    /// Role of a process that is up.
-    fn role(&self, slot: usize) -> Option<Role>;
+    /// Role of a process that is up, as an index into those of the setup, and its rank.
+    fn role(&self, slot: usize) -> Option<(usize, u64)>;
     /// Metrics of a process that is up.
     fn gauges(&self, slot: usize) -> Gauges;
     /// Whether a queue of a process has items.
@@ -328,6 +328,21 @@ impl<'a> Environment<'a> {
         self.schedule.vary(salt);
         for machine in &mut self.machines {
             machine.disk_draws = machine.disk_draws.varied(salt);
+        }
+    }
+
+    /// An operation, for a scenario that makes its request.
+    pub(crate) fn invocation<'s>(
+        &'s self,
+        generated: &GeneratedOp,
+        servers: &'s [NodeId],
+    ) -> Invocation<'s> {
+        Invocation {
+            operation: generated.operation,
+            name: &self.setup.operations[generated.operation],
+            args: generated.args,
+            servers,
+            is_final_read: self.clients.reads_every_key(),
         }
     }
 

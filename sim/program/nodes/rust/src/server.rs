@@ -2,6 +2,7 @@
 //!
 //! - `serve [no-sync] [no-name-sync] [strict]`: `strict` exits if its log is damaged. A request to `/accept/..` gets 202 and is
 //!   done later, and `/moved/..` redirects with 307
+//! - `serve redis [no-sync]`: the same store at port 6379, with `RPUSH` and `LRANGE` between `MULTI` and `EXEC`
 //! - `ask SERVER METHOD PATH BODY`: one request; fails unless the status is 200
 //! - `client [no-delete]`: takes operations as JSON lines
 //! - `write FILE TEXT`, `exit CODE`
@@ -31,7 +32,7 @@ impl Store {
         for line in String::from_utf8_lossy(&fs::read("log")?).split('\n') {
             let is_whole = |it: &(&str, &str)| it.1 == checksum(it.0);
             match line.rsplit_once(' ').filter(is_whole) {
-                Some((entry, _)) => store.apply(entry),
+                Some((entries, _)) => entries.split(';').for_each(|it| store.apply(it)),
                 None if flags.contains(&"strict") && !line.is_empty() => {
                     return Err(io::Error::other("the log is damaged"));
                 }
@@ -53,13 +54,34 @@ impl Store {
         }
     }
 
+    fn persist(&mut self, entry: &str) -> io::Result<()> {
+        (self.log).write_all(format!("\n{entry} {}\n", checksum(entry)).as_bytes())?;
+        match self.syncs {
+            true => self.log.sync_data(),
+            false => Ok(()),
+        }
+    }
+
+    /// Runs the commands of a transaction, and returns the reply to its `EXEC`.
+    fn execute(&mut self, commands: &[Vec<String>]) -> io::Result<String> {
+        let (mut reply, mut entries) = (format!("*{}\r\n", commands.len()), Vec::new());
+        for words in commands {
+            if words[0] == "RPUSH" {
+                entries.push(format!("POST {} {}", words[1], words[2]));
+                self.apply(&entries[entries.len() - 1]);
+            }
+            let values = self.values.entry(words[1].clone()).or_default();
+            reply += &format!("*{}\r\n", values.len());
+            reply.extend(values.iter().map(|value| format!("+{value}\r\n")));
+        }
+        self.persist(&entries.join(";"))?;
+        Ok(reply)
+    }
+
     fn answer(&mut self, method: &str, key: &str, body: &str) -> io::Result<Value> {
         if method != "GET" {
             let entry = format!("{method} {key} {body}");
-            (self.log).write_all(format!("\n{entry} {}\n", checksum(&entry)).as_bytes())?;
-            if self.syncs {
-                self.log.sync_data()?;
-            }
+            self.persist(&entry)?;
             self.apply(&entry);
         }
         Ok(json!({ "values": self.values.get(key).cloned().unwrap_or_default() }))
@@ -120,9 +142,32 @@ fn converse(stream: &TcpStream, store: &Mutex<Store>) -> io::Result<()> {
     }
 }
 
+fn converse_as_redis(mut stream: &TcpStream, store: &Mutex<Store>) -> io::Result<()> {
+    let mut lines = BufReader::new(stream).lines().map_while(Result::ok);
+    let mut queued = Vec::new();
+    while let Some(count) = lines.next().and_then(|it| it[1..].parse::<usize>().ok()) {
+        // Each word follows a line with its length.
+        let words = Vec::from_iter(lines.by_ref().take(2 * count).skip(1).step_by(2));
+        let reply = match words.first().map(String::as_str) {
+            Some("EXEC") => {
+                let mut store = store.lock().expect("no thread panics");
+                store.execute(&std::mem::take(&mut queued))?
+            }
+            Some("MULTI") => "+OK\r\n".to_owned(),
+            _ => {
+                queued.push(words);
+                "+QUEUED\r\n".to_owned()
+            }
+        };
+        stream.write_all(reply.as_bytes())?;
+    }
+    Ok(())
+}
+
 fn serve(flags: &[&str]) -> io::Result<()> {
     let store = Arc::new(Mutex::new(Store::open(flags)?));
-    let listener = TcpListener::bind("0.0.0.0:80")?;
+    let is_redis = flags.contains(&"redis");
+    let listener = TcpListener::bind(("0.0.0.0", if is_redis { 6379 } else { 80 }))?;
     let greeting = fs::read_to_string("greeting").unwrap_or_default();
     eprintln!(
         "{greeting}{}",
@@ -130,7 +175,10 @@ fn serve(flags: &[&str]) -> io::Result<()> {
     );
     for stream in listener.incoming() {
         let (stream, store) = (stream?, store.clone());
-        thread::spawn(move || converse(&stream, &store));
+        thread::spawn(move || match is_redis {
+            true => converse_as_redis(&stream, &store),
+            false => converse(&stream, &store),
+        });
     }
     Ok(())
 }

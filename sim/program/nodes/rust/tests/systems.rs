@@ -28,10 +28,16 @@ put = { request = "PUT /{{ key }}", body = "{{ value }}" }
 
 /// A folder with `store.toml`, which is [`STORE`] with some texts replaced.
 pub(crate) fn store(changes: &[(&str, &str)]) -> Folder {
-    let changed = changes.iter().fold(STORE.to_owned(), |text, (old, new)| {
-        assert!(text.contains(old), "{old}");
-        text.replacen(old, new, 1)
-    });
+    changed(STORE, changes)
+}
+
+fn changed(scenario: &str, changes: &[(&str, &str)]) -> Folder {
+    let changed = changes
+        .iter()
+        .fold(scenario.to_owned(), |text, (old, new)| {
+            assert!(text.contains(old), "{old}");
+            text.replacen(old, new, 1)
+        });
     Folder::with_file("store.toml", &changed)
 }
 
@@ -223,6 +229,39 @@ fn sets_and_counters_are_checked() {
         store(&changes).expect(RUN, 0, &["1 passed"]);
         store(&[&changes[..], &[NO_SYNC]].concat()).expect(RUN, 1, &[&format!("{name} at")]);
     }
+}
+
+fn shipped_list_append_passes_and_convicts_only_the_server() {
+    let shipped = include_str!("../../../../../scenarios/systems/redis_list_append.toml");
+    let own_server = [
+        ("redis-server --protected-mode no", "server serve redis"),
+        ("ready =", "# ready ="),
+        ("0..4", "0..1"),
+        ("8s", "4s"),
+    ];
+    let with = |change| changed(shipped, &[&own_server[..], &[change]].concat());
+    changed(shipped, &own_server).expect(RUN, 0, &["1 passed"]);
+    with(("always", "no-sync")).expect(RUN, 1, &["list-append at"]);
+    let reversed = "EXEC\"\"\"\ntxn.value = 'reply | map(\"reverse\") | list'";
+    let wrong = [("txn = \"", "txn.request = \""), ("EXEC\"\"\"", reversed)];
+    let folder = changed(shipped, &[&own_server[..], &wrong].concat());
+    folder.expect(RUN, 2, &["`list-append` is violated, also in a trial"]);
+    with(("LRANGE k", "LRANGE other")).expect(RUN, 2, &["no `txn` returns what `txn` has written"]);
+    with(("txn = \"", "# \nget = \"")).expect(RUN, 3, &["store.toml:21:", "txn"]);
+    with(("\"list-append\"", "'lists'")).expect(RUN, 3, &["store.toml:10:", "list-append"]);
+}
+
+fn workload_of_the_list_reads_every_server_in_the_end() {
+    let changes = [
+        ("guarantees = \"linearizable\"", "workload = 'g-set'"),
+        ("get = 1, put = 1", "read = 1, add = 1"),
+        ("get = {", "read = {"),
+        (VALUE, "json['values']"),
+        ("put = { request = \"PUT", "add = { request = \"POST"),
+    ];
+    store(&changes).expect(RUN, 0, &["1 passed"]);
+    let apart = [&changes[..], &[("nodes = 1", "nodes = 2")]].concat();
+    store(&apart).expect(RUN, 1, &["g-set at"]);
 }
 
 fn client_program_stands_in_for_requests() {
@@ -452,6 +491,10 @@ fn mistakes_are_named_with_their_line() {
             12,
             "undefined",
         ),
+        ("http = 80", "htp = 80", 16, "did you mean `http`"),
+        ("http = 80", "http = 'x'", 16, "write a port"),
+        ("http = 80", "redis = 80", 18, "no such key"),
+        ("body =", "bdy =", 18, "did you mean `body`"),
         ("put = 1", "cas = 1", 15, "write cas ="),
         ("put = 1", "add = 1", 5, "`eventual_set`"),
     ] {
@@ -478,6 +521,8 @@ pub(crate) fn all() -> Vec<Trial> {
         named_guarantee_that_judges_nothing_is_unknown_unless_accepted,
         server_that_leaves_unasked_makes_the_run_unknown,
         sets_and_counters_are_checked,
+        shipped_list_append_passes_and_convicts_only_the_server,
+        workload_of_the_list_reads_every_server_in_the_end,
         client_program_stands_in_for_requests,
         write_that_times_out_has_an_unknown_outcome,
         setup_comes_before_the_operations_and_a_step_starts_a_new_server,

@@ -21,31 +21,28 @@ pub(in crate::run) fn operations<M: Mode>(
     history: &History<M>,
     phase_end: Time,
 ) -> Vec<OperationCount> {
-    let kinds = M::OPERATIONS.iter().map(|it| it.does);
-    let kinds = Vec::from_iter(setup.operations.iter().copied().zip(kinds));
     let refusal = |op| refusal(history, op);
-    count_operations(setup, &kinds, (history.headers(), phase_end), &refusal)
+    count_operations(setup, (history.headers(), phase_end), &refusal)
 }
 
 fn count_operations(
     setup: &Setup,
-    kinds: &[(&'static str, OpKind)],
     (headers, end): (Headers<'_>, Time),
     refusal: Refusal,
 ) -> Vec<OperationCount> {
     let workload = &setup.workload;
     let of_phases = workload.phases.iter().filter_map(|it| it.mix.as_ref());
     let mixes = of_phases.chain([&workload.mix]);
-    let empty = |(index, (name, kind)): (usize, &(&'static str, OpKind))| OperationCount {
-        name,
-        kind: *kind,
+    let empty = |index: usize| OperationCount {
+        name: setup.operations[index].clone(),
+        kind: workload.kinds[index],
         is_in_mix: mixes.clone().any(|mix| mix.get(index) > Some(&0)),
         invoked: 0,
         succeeded: 0,
         refused: 0,
         refusal: None,
     };
-    let mut counts: Vec<OperationCount> = kinds.iter().enumerate().map(empty).collect();
+    let mut counts: Vec<OperationCount> = (0..setup.operations.len()).map(empty).collect();
     for header in headers.take_while(|it| it.invoked.at < end) {
         let count = &mut counts[usize::from(header.operation)];
         count.invoked += 1;

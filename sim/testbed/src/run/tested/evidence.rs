@@ -19,8 +19,7 @@ impl Tested {
             .into_iter()
             .chain(idle)
             .chain(self.lost_replica().filter(|it| it.is_essential));
-        all.filter(|gap| !self.accepted.contains(&gap.name))
-            .collect()
+        all.filter(|gap| !self.accepts(&gap.name)).collect()
     }
 
     /// Why the workload achieved nothing in the fault phase, if it did not.
@@ -44,12 +43,12 @@ impl Tested {
         let asked =
             Vec::from_iter((all.iter().filter(writes)).filter(|it| it.is_in_mix || it.invoked > 0));
         if asked.is_empty() {
-            let name = first.name;
+            let name = &first.name;
             return Some(format!(
                 "there is no write in the whole run, so no read can be wrong. Add `{name}` to `mix`"
             ));
         }
-        let is_accepted = asked.iter().all(|it| self.accepted.contains(&it.name));
+        let is_accepted = asked.iter().all(|it| self.accepts(&it.name));
         (asked.iter().all(|it| it.succeeded == 0) && !is_accepted).then(|| {
             let invoked: u64 = asked.iter().map(|it| it.invoked).sum();
             format!(
@@ -66,7 +65,7 @@ impl Tested {
             it.judged > 0 || !it.is_about_members() && it.lacks.is_some_and(Requirement::is_time)
         };
         // A guarantee that is named or accepted speaks for itself.
-        let is_told = |it: &GuaranteeCount| it.is_named || self.accepted.contains(&it.name);
+        let is_told = |it: &GuaranteeCount| it.is_named || self.accepts(it.name);
         // A run without any operation for a checker is unknown by itself.
         let is_idle = counts.clone().any(|it| it.concerned > 0) && !counts.clone().any(has_judged);
         let names = Vec::from_iter(

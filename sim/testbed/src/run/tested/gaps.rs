@@ -6,6 +6,7 @@ use netsplit::Membership;
 use netsplit::plural::counted;
 
 use super::{FaultCount, GuaranteeCount, OperationCount, Tested, unit_of};
+use crate::name::Name;
 use crate::setup::WORKLOAD;
 use netsplit_checkers::unchecked::Requirement;
 
@@ -30,7 +31,7 @@ pub struct Gap {
     /// Its kind.
     pub subject: Subject,
     /// Name with which `untested` under `[expect]` accepts it.
-    pub name: &'static str,
+    pub name: Name,
     /// What is missing, why, and the remedy.
     pub text: String,
     /// Whether there is no pass with it, since the runs prove nothing.
@@ -41,7 +42,7 @@ impl Gap {
     pub(super) fn essential(subject: Subject, name: &'static str, text: String) -> Gap {
         Gap {
             subject,
-            name,
+            name: name.into(),
             text,
             is_essential: true,
         }
@@ -67,18 +68,18 @@ pub(in crate::run) fn gaps(tested: &Tested, is_starved: bool) -> Vec<Gap> {
     let mut gaps =
         Vec::from_iter(of_workload.map(|(name, text)| gap(Subject::Workload, name, text)));
     gaps.extend(tested.faults.iter().filter_map(|it| match it.is_step {
-        true => Some(gap(Subject::Step, it.key, step(it)?)),
-        false => Some(gap(Subject::Fault, it.key, fault(it)?)),
+        true => Some(gap(Subject::Step, it.key.clone(), step(it)?)),
+        false => Some(gap(Subject::Fault, it.key.clone(), fault(it)?)),
     }));
     let disabled = tested.disabled.iter();
-    gaps.extend(disabled.map(|it| gap(Subject::Guarantee, it.guarantee, it.text.clone())));
+    gaps.extend(disabled.map(|it| gap(Subject::Guarantee, it.guarantee.into(), it.text.clone())));
     gaps.extend(tested.guarantees.iter().filter_map(|it| {
         let text = if it.is_about_members() {
             membership(it)
         } else {
             guarantee(it)
         };
-        Some(gap(Subject::Guarantee, it.name, text?))
+        Some(gap(Subject::Guarantee, it.name.into(), text?))
     }));
     gaps.extend(tested.lost_replica());
     let mut essential = tested.missing_evidence();
@@ -87,7 +88,7 @@ pub(in crate::run) fn gaps(tested: &Tested, is_starved: bool) -> Vec<Gap> {
         let mut all = essential.iter();
         all.any(|it| it.subject == gap.subject && (it.name == gap.name || it.name == WORKLOAD))
     };
-    gaps.retain(|gap| !tested.accepted.contains(&gap.name) && !is_told(gap));
+    gaps.retain(|gap| !tested.accepts(&gap.name) && !is_told(gap));
     essential.append(&mut gaps);
     essential
 }
@@ -194,7 +195,7 @@ fn step(count: &FaultCount) -> Option<String> {
 }
 
 /// Operations that tested nothing, each with its name under `untested`.
-fn workload(tested: &Tested, is_starved: bool) -> Vec<(&'static str, String)> {
+fn workload(tested: &Tested, is_starved: bool) -> Vec<(Name, String)> {
     let all = &tested.operations;
     // That nothing succeeded is an essential gap.
     if all.iter().all(|it| !it.is_in_mix) || all.iter().all(|it| it.succeeded == 0) {
@@ -202,14 +203,14 @@ fn workload(tested: &Tested, is_starved: bool) -> Vec<(&'static str, String)> {
     }
     if is_starved {
         let text = "the start or an outage fills the fault phase of every seed. End the faults earlier, or raise `duration`";
-        return vec![(WORKLOAD, text.into())];
+        return vec![(WORKLOAD.into(), text.into())];
     }
     let in_mix = all.iter().filter(|it| it.is_in_mix);
-    Vec::from_iter(in_mix.filter_map(|it| Some((it.name, operation(it)?))))
+    Vec::from_iter(in_mix.filter_map(|it| Some((it.name.clone(), operation(it)?))))
 }
 
 fn operation(count: &OperationCount) -> Option<String> {
-    let (name, invoked) = (count.name, counted(count.invoked, "time"));
+    let (name, invoked) = (&count.name, counted(count.invoked, "time"));
     match &count.refusal {
         _ if count.invoked == 0 => Some(format!(
             "no `{name}` was invoked in the fault phase. Raise `rate`, `duration`, or its weight in `mix`"

@@ -236,7 +236,7 @@ impl Environment<'_> {
     #[cold]
     fn emit_status(&mut self, nodes: &dyn Processes, slot: usize) {
         let machine = &self.machines[slot];
-        let role = || nodes.role(slot);
+        let role = || nodes.role(slot).map(|role| self.setup.held(role));
         trace!(
             target: "node_state",
             at = %self.now,
@@ -246,8 +246,6 @@ impl Environment<'_> {
             role = role().map(|role| role.name),
             rank = role().map(|role| role.rank),
         );
-        let roles = self.setup.roles;
-        let index = |role: netsplit::Role| roles.iter().position(|name| *name == role.name);
-        self.observe_role(slot, &|| role().and_then(index));
+        self.observe_role(slot, &|| nodes.role(slot).map(|(index, _)| index));
     }
 }

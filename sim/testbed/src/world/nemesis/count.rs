@@ -4,6 +4,7 @@ use netsplit::Time;
 
 use super::actions::BEYOND_FAULT_MODEL;
 use super::{FaultSchedule, Obstacle, ScheduledFault};
+use crate::name::Name;
 use crate::setup::Setup;
 
 /// Repetitions of one `[[fault]]` or `[[step]]`, in one run or in all runs of a scenario.
@@ -11,7 +12,7 @@ use crate::setup::Setup;
 #[non_exhaustive]
 pub struct FaultCount {
     /// Key of the fault, such as `wipe`, or operation of the step.
-    pub key: &'static str,
+    pub key: Name,
     /// Line in the file.
     pub line: usize,
     /// Whether it is a step.
@@ -92,7 +93,11 @@ fn count(of_spec: &[ScheduledFault], setup: &Setup) -> FaultCount {
     };
     let missed = || of_spec.iter().filter(|it| !it.took_effect);
     FaultCount {
-        key: setup.fault_keys.get(first.spec).copied().unwrap_or("fault"),
+        key: setup
+            .fault_keys
+            .get(first.spec)
+            .cloned()
+            .unwrap_or("fault".into()),
         line: first.line,
         is_step: first.is_step(),
         runs: 1,

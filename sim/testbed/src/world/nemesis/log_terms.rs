@@ -15,7 +15,7 @@ pub(crate) fn log_terms<M: Mode>(scenario: &Scenario<M>, history: &History<M>, l
     let mut first_response = Time::NEVER;
     for operation in history.headers() {
         let returned = operation.returned().map(|moment| moment.at);
-        if M::OPERATIONS[usize::from(operation.operation)].does != OpKind::Admin {
+        if scenario.workload.kinds[usize::from(operation.operation)] != OpKind::Admin {
             first_response = returned.map_or(first_response, |at| at.min(first_response));
             continue;
         }

@@ -357,7 +357,11 @@ impl Environment<'_> {
     /// model of the protocol.
     fn bind(&mut self, nodes: &mut dyn Processes, fault: usize) -> Option<Vec<Vec<usize>>> {
         let has_roles = self.schedule.faults[fault].has_roles;
-        let role = |slot| has_roles.then(|| nodes.role(slot)).flatten();
+        let role = |slot| {
+            has_roles
+                .then(|| nodes.role(slot).map(|role| self.setup.held(role)))
+                .flatten()
+        };
         let roles: Few<_> = (0..self.servers)
             .map(|slot| (self.ids[slot], role(slot)))
             .collect();

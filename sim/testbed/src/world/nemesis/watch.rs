@@ -57,7 +57,7 @@ pub(crate) struct Watch {
     sent: Rarity,
     arrived: Rarity,
     /// The last role of each server.
-    roles: Vec<Option<&'static str>>,
+    roles: Vec<Option<usize>>,
 }
 
 impl Watch {
@@ -91,7 +91,7 @@ impl Environment<'_> {
     #[inline]
     pub(crate) fn saw(&mut self, nodes: &mut dyn Processes, slot: usize, event: WorldEvent) {
         if self.watches(slot, event) && self.schedule.has_triggers() {
-            self.event_happened(nodes, slot, event.kind(self.setup.events));
+            self.event_happened(nodes, slot, event.kind(&self.setup.events));
         }
     }
 
@@ -102,7 +102,7 @@ impl Environment<'_> {
         slot: usize,
         (event, kind): (WorldEvent, &str),
     ) {
-        let is_awaited = self.schedule.awaits(event.kind(self.setup.events));
+        let is_awaited = self.schedule.awaits(event.kind(&self.setup.events));
         let Some(watch) = &mut self.watch else { return };
         let rarity = match event {
             WorldEvent::RareArrival => &mut watch.arrived,
@@ -115,7 +115,7 @@ impl Environment<'_> {
 
     /// Compares the role of a server with its last one. The role with which it starts is no change.
     pub(crate) fn saw_step(&mut self, nodes: &mut dyn Processes, slot: usize, is_boot: bool) {
-        let role = nodes.role(slot).map(|it| it.name);
+        let role = nodes.role(slot).map(|(index, _)| index);
         let Some(watch) = &mut self.watch else { return };
         let before = std::mem::replace(&mut watch.roles[slot], role);
         if before != role && !is_boot && self.machines[slot].up {

@@ -2,7 +2,7 @@
 //!
 //! Disk effects enter the cache at once. Outward effects wait for every flush that the node requested before them.
 
-use std::fmt::Display;
+use std::fmt::{Debug, Display};
 use std::hash::{Hash, Hasher};
 
 use netsplit::plural::counted;
@@ -463,13 +463,13 @@ impl Environment<'_> {
         (kind, note): (usize, &dyn Display),
         goals: &[(&str, &[&str])],
     ) {
-        let (kinds, node) = (self.setup.events, self.ids[slot]);
+        let (kinds, node) = (&self.setup.events, self.ids[slot]);
         let count = counter(&mut self.stats.notes, kind, kinds);
         if *count == 0 {
             self.stats.first_notes.push((kind, self.now, node));
         }
         *count += 1;
-        self.stats.goals.add(kinds[kind], goals);
+        self.stats.goals.add(&kinds[kind], goals);
         self.stats.event_pairs.add(self.now, kind);
         if self.traced {
             debug!(target: "note", at = %self.now, %node, "{note}");
@@ -487,13 +487,13 @@ impl Environment<'_> {
 /// # Panics
 /// If the kind is out of range.
 #[inline]
-fn counter<'a, C>(counts: &'a mut [C], kind: usize, known: &[&str]) -> &'a mut C {
+fn counter<'a, C>(counts: &'a mut [C], kind: usize, known: &[impl Debug]) -> &'a mut C {
     let counter = counts.get_mut(kind);
-    counter.unwrap_or_else(|| unknown_kind(kind, known))
+    counter.unwrap_or_else(|| unknown_kind(kind, &known))
 }
 
 #[cold]
-fn unknown_kind(kind: usize, known: &[&str]) -> ! {
+fn unknown_kind(kind: usize, known: &dyn Debug) -> ! {
     panic!("`Kinds::kind` is {kind}, and `KINDS` are {known:?}")
 }
 

@@ -17,7 +17,7 @@ mod views;
 mod watched;
 
 use netsplit::{
-    Effect, Input, InvariantViolation, Invariants, Mode, NodeId, Outbox, Outcome, Role, Time,
+    Effect, Input, InvariantViolation, Invariants, Mode, NodeId, Outbox, Outcome, Time,
 };
 use tracing::debug;
 
@@ -108,6 +108,46 @@ impl<M: Mode> Nodes<'_, M> {
         }
         process.step(&mut node.bug, now, input, &mut self.out);
         self.execute_effects(env, slot);
+    }
+
+    /// The request with which a client invokes an operation, unless it has none to ask.
+    fn request(
+        &mut self,
+        env: &Environment,
+        slot: usize,
+        generated: &GeneratedOp,
+        servers: &[NodeId],
+    ) -> Option<M::Request> {
+        let (config, args) = (&self.scenario.config, generated.args);
+        let at_replica = generated.replica;
+        if let Some(request) =
+            at_replica.and_then(|it| replica_reads::request(config, args.key, it))
+        {
+            return Some(request);
+        }
+        let mut client = match &mut self.all[slot].process {
+            Some(Participant::Client(client)) => Some(client),
+            _ => None,
+        };
+        if M::CLIENTS_CHOOSE {
+            return M::choose_request(client?, env.clients.workload.is_recovering());
+        }
+        if let (Some(request), Some(client)) = (self.scenario.request, &mut client)
+            && let Some(request) = request(client, env.invocation(generated, servers))
+        {
+            return Some(request);
+        }
+        let operation = M::OPERATIONS.get(generated.operation)?;
+        let mut actions = M::ACTIONS.iter().filter(|_| !servers.is_empty());
+        Some(
+            match actions.find(|action| action.operation == operation.name) {
+                Some(action) => {
+                    let with_key = M::KEY_OF_ACTION.unwrap_or(|request, _| request);
+                    with_key((action.request)(config, servers), args.key)
+                }
+                None => (operation.request)(config, args),
+            },
+        )
     }
 
     /// Reports violated invariants.
@@ -307,25 +347,8 @@ impl<M: Mode> Processes for Nodes<'_, M> {
         servers: &[NodeId],
     ) {
         let slot = env.servers + client;
-        let (operation, config) = (&M::OPERATIONS[generated.operation], &self.scenario.config);
-        let mut actions = M::ACTIONS.iter().filter(|_| !servers.is_empty());
-        let request = match actions.find(|action| action.operation == operation.name) {
-            _ if M::CLIENTS_CHOOSE => {
-                let Some(Participant::Client(client)) = &mut self.all[slot].process else {
-                    return;
-                };
-                match M::choose_request(client, env.clients.workload.is_recovering()) {
-                    Some(request) => request,
-                    None => return,
-                }
-            }
-            Some(action) => {
-                let with_key = M::KEY_OF_ACTION.unwrap_or(|request, _| request);
-                with_key((action.request)(config, servers), generated.args.key)
-            }
-            None => (generated.replica)
-                .and_then(|it| replica_reads::request(config, generated.args.key, it))
-                .unwrap_or_else(|| (operation.request)(config, generated.args)),
+        let Some(request) = self.request(env, slot, &generated, servers) else {
+            return;
         };
         let id = env.ids[slot];
         let history = &mut self.history;
@@ -360,8 +383,12 @@ impl<M: Mode> Processes for Nodes<'_, M> {
         self.all[slot].disk.corrupt_record(draw)
     }
 
-    fn role(&self, slot: usize) -> Option<Role> {
-        self.all[slot].process.as_ref()?.role()
+    fn role(&self, slot: usize) -> Option<(usize, u64)> {
+        let process = self.all[slot].process.as_ref()?;
+        match self.scenario.role {
+            Some(role) => role(process.server()?),
+            None => process.role(),
+        }
     }
 
     fn gauges(&self, slot: usize) -> Gauges {

@@ -57,17 +57,13 @@ impl<M: Mode> Participant<M> {
         }
     }
 
-    pub(crate) fn role(&self) -> Option<Role> {
+    /// Its role as an index into [`Mode::ROLES`], and its rank.
+    pub(crate) fn role(&self) -> Option<(usize, u64)> {
         let role = match self {
             Participant::Server(server) => server.role(),
             Participant::Client(client) => client.role(),
-        }?;
-        let (name, known) = (role.name, M::ROLES);
-        assert!(
-            M::HOSTS_PROGRAMS || known.contains(&name),
-            "the role `{name}` is not among `Mode::ROLES`, {known:?}"
-        );
-        Some(role)
+        };
+        role.map(|role| (index_of(role, M::ROLES), role.rank))
     }
 
     pub(crate) fn gauges(&self) -> Gauges {
@@ -97,4 +93,11 @@ impl<M: Mode> Participant<M> {
             Participant::Client(client) => Some(client),
         }
     }
+}
+
+/// # Panics
+/// If the role is not known.
+fn index_of(Role { name, .. }: Role, known: &[&str]) -> usize {
+    let index = known.iter().position(|known| *known == name);
+    index.unwrap_or_else(|| panic!("the role `{name}` is not among `Mode::ROLES`, {known:?}"))
 }
