@@ -39,6 +39,9 @@ pub(super) const CLOG: &str = "clog";
 /// Target without events. The messages of real servers show all their bytes if it is enabled.
 pub(super) const PAYLOAD: &str = "payload";
 
+/// Target of the system calls of supervised programs. They cost time to decode, so only directives select them.
+const SYSCALL: &str = "syscall";
+
 /// Selection of events.
 #[derive(Clone, Debug)]
 pub struct TraceFilter {
@@ -268,13 +271,18 @@ fn each<R>(
         pending: Mutex::default(),
     };
     // `enabled!` does not ask the filter of a single layer.
-    let has_payloads = targets.would_enable(PAYLOAD, &Level::TRACE);
-    let gate = filter_fn(move |it| has_payloads || it.target() != PAYLOAD);
-    with_layer(layer.with_filter(targets).and_then(gate), work)
+    let is_off = |target: &&str| !targets.would_enable(target, &Level::TRACE);
+    let off = Vec::from_iter([PAYLOAD, SYSCALL].into_iter().filter(is_off));
+    let gate = filter_fn(move |it| !off.contains(&it.target()));
+    subscribe(layer.with_filter(targets).and_then(gate), work)
 }
 
-/// Sends the events of `work` on this thread to a layer.
+/// Sends the events of `work` on this thread to a layer, but for system calls.
 pub fn with_layer<R>(layer: impl Layer<Registry> + Send + Sync, work: impl FnOnce() -> R) -> R {
+    subscribe(layer.and_then(filter_fn(|it| it.target() != SYSCALL)), work)
+}
+
+fn subscribe<R>(layer: impl Layer<Registry> + Send + Sync, work: impl FnOnce() -> R) -> R {
     let _alone = SUBSCRIBER_LOCK
         .lock()
         .unwrap_or_else(PoisonError::into_inner);
@@ -401,6 +409,9 @@ fn log_entry(event: &Event<'_>) -> Entry {
             name => write!(message, " {name}={value:?}"),
         };
     });
+    if event.metadata().target() == SYSCALL {
+        message.drain(.."TRACE ".len());
+    }
     let step = current_step::get().map(|(at, node)| (at.to_string(), node.to_string()));
     let (at, node) = step.unwrap_or_default();
     Entry {

@@ -17,7 +17,9 @@
 //! ```
 //!
 //! It needs Linux on x86-64, and is no security boundary. `docs/reference/supervisor.md` lists what is
-//! simulated, and the limits.
+//! simulated, and the limits. A guest's calls are `tracing` events of the target `syscall`.
+//!
+//! This package promises nothing beyond the paths that the manual shows. Depend on `netsplit-sim`.
 //!
 //! # Design
 //!
@@ -49,7 +51,7 @@
 //! | `machine`, `process`, `objects`, `clocks` | the state of a guest |
 //! | `schedule`, `tracee`, `stdio` | choosing a thread, and running it to its next stop |
 //! | `refusals`, `shortage`, `endless_loop` | whether a failure is the guest's, the supervisor's or the machine's |
-//! | `calls/` | the system calls, a module for each family |
+//! | `calls/` | the table of system calls, their handlers and their trace |
 //! | `lookup`, `overlay`, `ledger`, `mappings` | paths and files |
 //! | `disk/` | what a power loss leaves of them |
 //! | `net/` | sockets, and the names of hosts |
@@ -86,6 +88,11 @@ pub use start::{Clock, Limits, Start};
 
 /// Whether this build can run programs. If not, [`Program::new`] fails with [`StartError::OtherSystem`].
 pub const SUPPORTED: bool = cfg!(supervised);
+
+/// What happens to each system call, as the table in Markdown of `docs/reference/system-calls.md`. It is empty unless [`SUPPORTED`].
+pub fn table_of_calls() -> String {
+    system::table_of_calls()
+}
 
 /// Makes guests up to a third faster in a virtual machine, and changes none of their results.
 ///

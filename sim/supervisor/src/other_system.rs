@@ -11,6 +11,15 @@ use crate::{
     Report, Start, StartError, SyncId,
 };
 
+/// Methods of a type that has no values.
+macro_rules! never_called {
+    ($($name:ident($receiver:ty $(, $argument:ty)*) $(-> $result:ty)?;)*) => {$(
+        pub(crate) fn $name(self: $receiver $(, _: $argument)*) $(-> $result)? {
+            match *self {}
+        }
+    )*};
+}
+
 #[derive(Debug, Default)]
 pub(crate) struct Ledger {}
 
@@ -33,6 +42,10 @@ impl Ledger {
     }
 
     pub(crate) fn persist(&mut self, _last: SyncId, _failure: Option<u64>) {}
+}
+
+pub(crate) fn table_of_calls() -> String {
+    String::new()
 }
 
 pub(crate) fn forgo_clock_during_steps() {}
@@ -77,16 +90,13 @@ impl Executable {
         Err(StartError::OtherSystem)
     }
 
-    pub(crate) fn with_command_line(&self, _: &[String], _: &[(String, String)], _: &Path) -> Self {
-        match *self {}
-    }
-
-    pub(crate) fn path(&self) -> &Path {
-        match *self {}
-    }
-
     pub(crate) fn identity(self: &Arc<Self>) -> &Identity {
         match **self {}
+    }
+
+    never_called! {
+        with_command_line(&Self, &[String], &[(String, String)], &Path) -> Self;
+        path(&Self) -> &Path;
     }
 }
 
@@ -97,63 +107,21 @@ impl Machine {
         Err(StartError::OtherSystem)
     }
 
-    pub(crate) fn feed(&mut self, _bytes: &[u8]) {
-        match *self {}
-    }
-
-    pub(crate) fn step(&mut self, _clock: Clock) -> Option<u64> {
-        match *self {}
-    }
-
-    pub(crate) fn take_stdout(&mut self) -> Vec<u8> {
-        match *self {}
-    }
-
-    pub(crate) fn take_stderr(&mut self) -> Vec<u8> {
-        match *self {}
-    }
-
-    pub(crate) fn take_departures(&mut self) -> Vec<Departure> {
-        match *self {}
-    }
-
-    pub(crate) fn deliver(&mut self, _arrival: Arrival, _clock: Clock) {
-        match *self {}
-    }
-
-    pub(crate) fn admit(&mut self, _: SocketAddrV4, _port: u16, _: Clock) -> Option<ConnectionId> {
-        match *self {}
-    }
-
-    pub(crate) fn listening_ports(&self) -> Vec<u16> {
-        match *self {}
-    }
-
-    pub(crate) fn end_syncs(&mut self, _last: SyncId, _succeeded: bool) {
-        match *self {}
-    }
-
-    pub(crate) fn ended(&self) -> Option<&Ending> {
-        match *self {}
-    }
-
-    pub(crate) fn signal(&mut self, _number: i32) {
-        match *self {}
-    }
-
-    pub(crate) fn path_digest(&self) -> u64 {
-        match *self {}
-    }
-
-    pub(crate) fn stops(&self) -> u64 {
-        match *self {}
-    }
-
-    pub(crate) fn report(&self) -> Report {
-        match *self {}
-    }
-
-    pub(crate) fn is_repeatable(&self) -> bool {
-        match *self {}
+    never_called! {
+        feed(&mut Self, &[u8]);
+        step(&mut Self, Clock) -> Option<u64>;
+        take_stdout(&mut Self) -> Vec<u8>;
+        take_stderr(&mut Self) -> Vec<u8>;
+        take_departures(&mut Self) -> Vec<Departure>;
+        deliver(&mut Self, Arrival, Clock);
+        admit(&mut Self, SocketAddrV4, u16, Clock) -> Option<ConnectionId>;
+        listening_ports(&Self) -> Vec<u16>;
+        end_syncs(&mut Self, SyncId, bool);
+        ended(&Self) -> Option<&Ending>;
+        signal(&mut Self, i32);
+        path_digest(&Self) -> u64;
+        stops(&Self) -> u64;
+        report(&Self) -> Report;
+        is_repeatable(&Self) -> bool;
     }
 }

@@ -37,7 +37,8 @@ pub(super) struct ReplayArgs {
     #[arg(long, value_parser = |text: &str| text.parse::<u64>().or(Err("write one number, as in 17")))]
     seed: Option<u64>,
     /// Show every event. Default: the events that NETSPLIT_LOG selects, as in `raft=debug,world=trace`. With the name of
-    /// your crate, it also selects your own `tracing` events. Without --trace, the next four flags narrow that selection, if it is set.
+    /// your crate, it also selects your own `tracing` events, and with `syscall` the system calls of programs.
+    /// Without --trace, the next four flags narrow that selection, if it is set.
     #[arg(long)]
     trace: bool,
     /// Show every event, with all bytes that real servers send.

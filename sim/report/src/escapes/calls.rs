@@ -56,97 +56,36 @@ enum Shape {
     },
 }
 
-#[rustfmt::skip]
-const CALLS: &[(i64, &str, Shape)] = &[
-    (libc::SYS_clock_gettime, "clock_gettime", Shape::Clock),
-    (libc::SYS_gettimeofday, "gettimeofday", Shape::Always(Kind::Date)),
-    (libc::SYS_time, "time", Shape::Always(Kind::Date)),
-    (libc::SYS_timerfd_create, "timerfd_create", Shape::Always(Kind::Clock)),
-    (libc::SYS_timer_create, "timer_create", Shape::Always(Kind::Clock)),
-    (libc::SYS_nanosleep, "nanosleep", Shape::Always(Kind::Sleep)),
-    (libc::SYS_clock_nanosleep, "clock_nanosleep", Shape::Always(Kind::Sleep)),
-    (libc::SYS_poll, "poll", Shape::Always(Kind::Sleep)),
-    (libc::SYS_ppoll, "ppoll", Shape::Always(Kind::Sleep)),
-    (libc::SYS_select, "select", Shape::Always(Kind::Sleep)),
-    (libc::SYS_pselect6, "pselect6", Shape::Always(Kind::Sleep)),
-    (libc::SYS_epoll_wait, "epoll_wait", Shape::Always(Kind::Sleep)),
-    (libc::SYS_epoll_pwait, "epoll_pwait", Shape::Always(Kind::Sleep)),
-    (libc::SYS_futex, "futex", Shape::Futex),
-    (libc::SYS_getrandom, "getrandom", Shape::Random),
-    (libc::SYS_clone, "clone", Shape::Clone { is_indirect: false }),
-    (libc::SYS_clone3, "clone3", Shape::Clone { is_indirect: true }),
-    (libc::SYS_fork, "fork", Shape::Always(Kind::Process)),
-    (libc::SYS_vfork, "vfork", Shape::Always(Kind::Process)),
-    (libc::SYS_execve, "execve", Shape::Always(Kind::Process)),
-    (libc::SYS_socket, "socket", Shape::Always(Kind::Network)),
-    (libc::SYS_accept, "accept", Shape::Always(Kind::Network)),
-    (libc::SYS_accept4, "accept4", Shape::Always(Kind::Network)),
-    (libc::SYS_bind, "bind", Shape::Address(1)),
-    (libc::SYS_connect, "connect", Shape::Address(1)),
-    (libc::SYS_sendto, "sendto", Shape::Address(4)),
-    (libc::SYS_sendmsg, "sendmsg", Shape::Always(Kind::Network)),
-    (libc::SYS_recvfrom, "recvfrom", Shape::Always(Kind::Network)),
-    (libc::SYS_recvmsg, "recvmsg", Shape::Always(Kind::Network)),
-    (libc::SYS_sendmmsg, "sendmmsg", Shape::Always(Kind::Network)),
-    (libc::SYS_recvmmsg, "recvmmsg", Shape::Always(Kind::Network)),
-    (libc::SYS_io_uring_setup, "io_uring_setup", Shape::Always(Kind::File)),
-    (libc::SYS_open, "open", Shape::Path(0)),
-    (libc::SYS_creat, "creat", Shape::Path(0)),
-    (libc::SYS_stat, "stat", Shape::Path(0)),
-    (libc::SYS_lstat, "lstat", Shape::Path(0)),
-    (libc::SYS_access, "access", Shape::Path(0)),
-    (libc::SYS_mkdir, "mkdir", Shape::Path(0)),
-    (libc::SYS_rmdir, "rmdir", Shape::Path(0)),
-    (libc::SYS_rename, "rename", Shape::Path(0)),
-    (libc::SYS_unlink, "unlink", Shape::Path(0)),
-    (libc::SYS_link, "link", Shape::Path(1)),
-    (libc::SYS_symlink, "symlink", Shape::Path(1)),
-    (libc::SYS_readlink, "readlink", Shape::Path(0)),
-    (libc::SYS_truncate, "truncate", Shape::Path(0)),
-    (libc::SYS_chmod, "chmod", Shape::Path(0)),
-    (libc::SYS_chdir, "chdir", Shape::Path(0)),
-    (libc::SYS_chown, "chown", Shape::Path(0)),
-    (libc::SYS_lchown, "lchown", Shape::Path(0)),
-    (libc::SYS_mknod, "mknod", Shape::Path(0)),
-    (libc::SYS_setxattr, "setxattr", Shape::Path(0)),
-    (libc::SYS_openat, "openat", Shape::Path(1)),
-    (libc::SYS_openat2, "openat2", Shape::Path(1)),
-    (libc::SYS_statx, "statx", Shape::Path(1)),
-    (libc::SYS_newfstatat, "newfstatat", Shape::Path(1)),
-    (libc::SYS_faccessat, "faccessat", Shape::Path(1)),
-    (libc::SYS_faccessat2, "faccessat2", Shape::Path(1)),
-    (libc::SYS_mkdirat, "mkdirat", Shape::Path(1)),
-    (libc::SYS_renameat, "renameat", Shape::Path(1)),
-    (libc::SYS_renameat2, "renameat2", Shape::Path(1)),
-    (libc::SYS_unlinkat, "unlinkat", Shape::Path(1)),
-    (libc::SYS_linkat, "linkat", Shape::Path(3)),
-    (libc::SYS_symlinkat, "symlinkat", Shape::Path(2)),
-    (libc::SYS_readlinkat, "readlinkat", Shape::Path(1)),
-    (libc::SYS_fchmodat, "fchmodat", Shape::Path(1)),
-    (libc::SYS_fchownat, "fchownat", Shape::Path(1)),
-    (libc::SYS_mknodat, "mknodat", Shape::Path(1)),
-    (libc::SYS_utimensat, "utimensat", Shape::Path(1)),
-    (libc::SYS_read, "read", Shape::Descriptor(0)),
-    (libc::SYS_readv, "readv", Shape::Descriptor(0)),
-    (libc::SYS_pread64, "pread64", Shape::Descriptor(0)),
-    (libc::SYS_write, "write", Shape::Descriptor(0)),
-    (libc::SYS_writev, "writev", Shape::Descriptor(0)),
-    (libc::SYS_pwrite64, "pwrite64", Shape::Descriptor(0)),
-    (libc::SYS_fsync, "fsync", Shape::Descriptor(0)),
-    (libc::SYS_fdatasync, "fdatasync", Shape::Descriptor(0)),
-    (libc::SYS_ftruncate, "ftruncate", Shape::Descriptor(0)),
-    (libc::SYS_preadv, "preadv", Shape::Descriptor(0)),
-    (libc::SYS_pwritev, "pwritev", Shape::Descriptor(0)),
-    (libc::SYS_pwritev2, "pwritev2", Shape::Descriptor(0)),
-    (libc::SYS_fallocate, "fallocate", Shape::Descriptor(0)),
-    (libc::SYS_fchmod, "fchmod", Shape::Descriptor(0)),
-    (libc::SYS_fchown, "fchown", Shape::Descriptor(0)),
-    (libc::SYS_flock, "flock", Shape::Descriptor(0)),
-    (libc::SYS_getdents64, "getdents64", Shape::Descriptor(0)),
-    (libc::SYS_sendfile, "sendfile", Shape::Descriptor(0)),
-    (libc::SYS_copy_file_range, "copy_file_range", Shape::Descriptor(2)),
-    (libc::SYS_splice, "splice", Shape::Descriptor(2)),
-];
+macro_rules! calls {
+    ($($shape:expr => $($constant:ident)*,)*) => { &[$($((libc::$constant, stringify!($constant), $shape),)*)*] };
+}
+
+/// The number of each call, the name of its constant, and its shape.
+const CALLS: &[(i64, &str, Shape)] = calls! {
+    Shape::Clock => SYS_clock_gettime,
+    Shape::Always(Kind::Date) => SYS_gettimeofday SYS_time,
+    Shape::Always(Kind::Clock) => SYS_timerfd_create SYS_timer_create,
+    Shape::Always(Kind::Sleep) => SYS_nanosleep SYS_clock_nanosleep SYS_poll SYS_ppoll SYS_select SYS_pselect6 SYS_epoll_wait
+        SYS_epoll_pwait,
+    Shape::Futex => SYS_futex,
+    Shape::Random => SYS_getrandom,
+    Shape::Clone { is_indirect: false } => SYS_clone,
+    Shape::Clone { is_indirect: true } => SYS_clone3,
+    Shape::Always(Kind::Process) => SYS_fork SYS_vfork SYS_execve,
+    Shape::Always(Kind::Network) => SYS_socket SYS_accept SYS_accept4 SYS_sendmsg SYS_recvfrom SYS_recvmsg SYS_sendmmsg SYS_recvmmsg,
+    Shape::Address(1) => SYS_bind SYS_connect,
+    Shape::Address(4) => SYS_sendto,
+    Shape::Always(Kind::File) => SYS_io_uring_setup,
+    Shape::Path(0) => SYS_open SYS_creat SYS_stat SYS_lstat SYS_access SYS_mkdir SYS_rmdir SYS_rename SYS_unlink SYS_readlink SYS_truncate
+        SYS_chmod SYS_chdir SYS_chown SYS_lchown SYS_mknod SYS_setxattr,
+    Shape::Path(1) => SYS_link SYS_symlink SYS_openat SYS_openat2 SYS_statx SYS_newfstatat SYS_faccessat SYS_faccessat2 SYS_mkdirat
+        SYS_renameat SYS_renameat2 SYS_unlinkat SYS_readlinkat SYS_fchmodat SYS_fchownat SYS_mknodat SYS_utimensat,
+    Shape::Path(3) => SYS_linkat,
+    Shape::Path(2) => SYS_symlinkat,
+    Shape::Descriptor(0) => SYS_read SYS_readv SYS_pread64 SYS_write SYS_writev SYS_pwrite64 SYS_fsync SYS_fdatasync SYS_ftruncate
+        SYS_preadv SYS_pwritev SYS_pwritev2 SYS_fallocate SYS_fchmod SYS_fchown SYS_flock SYS_getdents64 SYS_sendfile,
+    Shape::Descriptor(2) => SYS_copy_file_range SYS_splice,
+};
 
 /// A system call that a stopped thread is about to make.
 pub(super) struct Call<'a> {
@@ -210,7 +149,8 @@ impl<'a> Call<'a> {
 
     /// Its kind and its text, if it is an escape.
     pub(super) fn escape(&self) -> Option<(Kind, String)> {
-        let &(_, name, shape) = self.row()?;
+        let &(_, constant, shape) = self.row()?;
+        let name = constant.trim_start_matches("SYS_");
         let [first, second, third, fourth, ..] = self.arguments;
         let (kind, argument) = match shape {
             Shape::Always(kind) => (kind, None),

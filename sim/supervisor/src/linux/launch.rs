@@ -18,7 +18,7 @@ use nix::unistd::Pid;
 use super::failure::{Failure, Result};
 use super::shortage::IS_ADDRESS_SPACE_LIMITED;
 use super::tracee::{Stop, Tracee, bytes_of, lost};
-use super::x86_64::filter::Filter;
+use super::x86_64::filter::{ALWAYS, Filter};
 use super::x86_64::{Registers, SCRATCH};
 use crate::StartError;
 
@@ -125,7 +125,7 @@ pub(crate) fn confine(tracee: &Tracee, direct_stdin: bool) -> Result<u64> {
         .install(tracee)
         .map_err(|failure| refused("a seccomp filter", failure))?;
     if *IS_ADDRESS_SPACE_LIMITED {
-        Filter::trap(&[libc::SYS_mmap, libc::SYS_mremap]).install(tracee)?;
+        Filter::trap(&[libc::SYS_mmap, libc::SYS_mremap], ALWAYS).install(tracee)?;
     }
     Ok(writer.into())
 }

@@ -20,7 +20,7 @@ use super::ledger::DISK_BYTES;
 use super::net::{SERVER_USER, system_files};
 use super::objects::{Kind, Objects, STDIN};
 use super::overlay::Overlay;
-use super::process::{FIRST_PROCESS, INIT, Id, Pending, Process, Thread, Zombie};
+use super::process::{FIRST_PROCESS, INIT, Id, Pending, Process, Thread, Zombie, all_threads};
 use super::random::{Digest, Random};
 use super::refusals::Refusals;
 use super::schedule::Scheduler;
@@ -73,6 +73,8 @@ pub(crate) struct Machine {
     pub(super) code_files: RefCell<BTreeSet<PathBuf>>,
     pub(super) is_repeatable: bool,
     pub(super) pin: Option<Rc<Pin>>,
+    /// The lines of the present step with their threads, if its calls are traced.
+    pub(super) trace: Option<Vec<(Id, String)>>,
 }
 
 /// The seed of one life of one node.
@@ -170,6 +172,7 @@ impl Machine {
             code_files: RefCell::default(),
             is_repeatable: true,
             pin: None,
+            trace: None,
         };
         machine.open_stdio()?;
         machine.note_execution(&invocation.file);
@@ -203,11 +206,7 @@ impl Machine {
         let wall_lead = self.clocks.wall_lead;
         self.clocks.follow(clock);
         if self.clocks.wall_lead != wall_lead {
-            let threads = self
-                .processes
-                .iter_mut()
-                .flat_map(|process| &mut process.threads);
-            threads
+            all_threads(&mut self.processes)
                 .filter_map(|thread| thread.wait.as_mut())
                 .for_each(|wait| wait.deadline.adjust(&self.clocks));
         }
@@ -215,7 +214,7 @@ impl Machine {
 
     pub(crate) fn step(&mut self, clock: Clock) -> Option<u64> {
         self.set_clock(clock);
-        let next = self.advance();
+        let next = self.traced(Self::advance);
         // A wait of a century is how runtimes say "for ever".
         (next < i64::MAX as u64 / 2).then(|| self.clocks.for_caller(next))
     }

@@ -30,6 +30,7 @@ mod templates;
 mod tracee;
 mod x86_64;
 
+pub(crate) use calls::table_of_calls;
 pub(crate) use executable::Executable;
 pub(crate) use executable::search_path;
 pub(crate) use ledger::Ledger;

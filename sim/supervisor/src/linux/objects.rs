@@ -129,6 +129,10 @@ pub(crate) struct Objects {
     next_id: u64,
 }
 
+fn when(condition: bool, events: u32) -> u32 {
+    if condition { events } else { 0 }
+}
+
 impl Objects {
     fn fresh_id(&mut self) -> u64 {
         self.next_id += 1;
@@ -252,7 +256,6 @@ impl Objects {
                 version: 0,
             };
         };
-        let when = |condition: bool, events: u32| if condition { events } else { 0 };
         match &object.kind {
             Kind::Stream { incoming, outgoing } => self.stream_readiness(*incoming, *outgoing),
             Kind::Socket(socket) => (self.sockets.get(*socket))
@@ -309,19 +312,11 @@ impl Objects {
         let mut readiness = Readiness::default();
         if let Some(pipe) = incoming.and_then(|id| self.pipes.get(&id)) {
             readiness.version += pipe.arrivals;
-            readiness.events |= if pipe.bytes.is_empty() && !pipe.has_direct_bytes {
-                0
-            } else {
-                READABLE
-            };
+            readiness.events |= when(!pipe.bytes.is_empty() || pipe.has_direct_bytes, READABLE);
         }
         if let Some(pipe) = outgoing.and_then(|id| self.pipes.get(&id)) {
             readiness.version += pipe.departures;
-            readiness.events |= if pipe.bytes.len() < PIPE_CAPACITY {
-                WRITABLE
-            } else {
-                0
-            };
+            readiness.events |= when(pipe.bytes.len() < PIPE_CAPACITY, WRITABLE);
         }
         readiness.events |= match (incoming.is_some_and(is_over), outgoing.is_some_and(is_over)) {
             (true, _) => HUNG_UP,

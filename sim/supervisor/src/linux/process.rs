@@ -98,6 +98,8 @@ pub(crate) struct Thread {
     pub(crate) registers: Registers,
     pub(crate) vectors: Option<Vectors>,
     pub(crate) wait: Option<Wait>,
+    /// Whether it has waited in its call, and the trace has yet to show the result.
+    pub(crate) has_blocked: bool,
     /// The word that is cleared and woken when the thread exits.
     pub(crate) exit_word: u64,
     /// How often it has asked in vain since it last waited.
@@ -152,6 +154,10 @@ pub(crate) const fn signal_bit(signal: i32) -> u64 {
     1 << (signal - 1)
 }
 
+pub(crate) fn all_threads(processes: &mut [Process]) -> impl Iterator<Item = &mut Thread> {
+    (processes.iter_mut()).flat_map(|process| &mut process.threads)
+}
+
 impl Thread {
     pub(crate) fn new(id: Id, registers: Registers, mask: u64) -> Self {
         Self {
@@ -159,6 +165,7 @@ impl Thread {
             registers,
             vectors: None,
             wait: None,
+            has_blocked: false,
             exit_word: 0,
             polls: 0,
             mask,

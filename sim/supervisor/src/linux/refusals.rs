@@ -11,23 +11,8 @@
 
 use std::collections::BTreeSet;
 
-use nix::libc;
-
 use super::process::Id;
 use crate::Report;
-
-/// Calls of a thread that builds a server up. One that reports a fatal error makes none of them.
-const PREPARATIONS: [i64; 9] = [
-    libc::SYS_execve,
-    libc::SYS_bind,
-    libc::SYS_listen,
-    libc::SYS_accept,
-    libc::SYS_accept4,
-    libc::SYS_epoll_create,
-    libc::SYS_epoll_create1,
-    libc::SYS_eventfd,
-    libc::SYS_eventfd2,
-];
 
 /// Who has made a call.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -57,10 +42,8 @@ impl Refusals {
         self.limits.insert(limit);
     }
 
-    pub(crate) fn on_call(&mut self, number: i64, caller: Caller) {
-        if !self.open.is_empty() && PREPARATIONS.contains(&number) {
-            self.survive(|it| it == caller);
-        }
+    pub(crate) fn on_preparation(&mut self, caller: Caller) {
+        self.survive(|it| it == caller);
     }
 
     pub(crate) fn on_clean_exit(&mut self, process: Id) {

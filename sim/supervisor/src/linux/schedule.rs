@@ -186,6 +186,13 @@ impl Machine {
     /// Runs the current thread until it waits, ends, or has to make way.
     fn take_turn(&mut self, last_stop: u64) -> Result<()> {
         let mut outcome = self.end_wait()?;
+        match outcome {
+            Outcome::Return(value) => self.trace_end_of_wait(Some(value)),
+            Outcome::Continue if self.thread().wait.is_none() => {
+                self.trace_end_of_wait(Some(self.thread().registers.result()));
+            }
+            _ => {}
+        }
         while self.ending.is_none() {
             match outcome {
                 Outcome::Gone => break,
@@ -196,7 +203,10 @@ impl Machine {
                         break;
                     }
                 }
-                Outcome::Block(reason, deadline) => self.block(reason, deadline),
+                Outcome::Block(reason, deadline) => {
+                    self.thread_mut().has_blocked = true;
+                    self.block(reason, deadline);
+                }
             }
             if !self.deliver_signals()? || self.thread().wait.is_some() {
                 break;
@@ -313,7 +323,7 @@ impl Machine {
         loop {
             match self.tracee().resume(None)? {
                 Stop::Call if self.tracee().answer_memory_call()? => {}
-                Stop::Call => return self.count_stop().and_then(|()| self.answer(None)),
+                Stop::Call => return self.count_stop().and_then(|()| self.answer_new()),
                 Stop::Signal(Signal::SIGSEGV) if self.tracee().answer_cpuid()? => {}
                 Stop::Signal(Signal::SIGXFSZ) => {
                     let limit = "the machine limits the size of its output (see `ulimit -f`)";
@@ -325,7 +335,7 @@ impl Machine {
                         libc::SYS_write | libc::SYS_writev
                     ) =>
                 {
-                    return self.count_stop().and_then(|()| self.answer(None));
+                    return self.count_stop().and_then(|()| self.answer_new());
                 }
                 Stop::Signal(
                     signal @ (Signal::SIGSEGV

@@ -18,7 +18,7 @@ use nix::sys::memfd::{MFdFlags, memfd_create};
 use super::Machine;
 use super::failure::Result;
 use super::objects::{Kind, STDIN};
-use super::x86_64::filter::Filter;
+use super::x86_64::filter::{Filter, is};
 use crate::Ending;
 
 /// A file in memory is emptied when it has grown to this size.
@@ -188,6 +188,6 @@ impl Machine {
         let pipe = self.objects.pipe(STDIN);
         unread.extend(&pipe.bytes);
         (pipe.bytes, pipe.has_direct_bytes) = (unread.into(), false);
-        Filter::trap_stdin().install(self.tracee())
+        Filter::trap(&[libc::SYS_read], is(0, 0)).install(self.tracee())
     }
 }

@@ -13,7 +13,7 @@ use super::failure::Result;
 use super::launch::Invocation;
 use super::machine::life_seed;
 use super::overlay::{Image, Overlay};
-use super::process::{Process, Reason};
+use super::process::{Process, Reason, all_threads};
 use super::stdio::Output;
 use super::{Executable, Machine, environment};
 use crate::{Clock, Directory, Limits, Start, StartError};
@@ -171,11 +171,7 @@ fn boot(
             .clone()
     });
     // The wall clock is about to jump to the true start, which must not end any wait.
-    let threads = machine
-        .processes
-        .iter_mut()
-        .flat_map(|process| &mut process.threads);
-    threads
+    all_threads(&mut machine.processes)
         .filter_map(|thread| thread.wait.as_mut())
         .for_each(|wait| wait.deadline.wall_ns = None);
     Ok(machine)

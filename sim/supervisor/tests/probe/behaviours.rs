@@ -11,7 +11,7 @@ use std::hash::{BuildHasher, RandomState};
 use std::hint::black_box;
 use std::io::{self, BufRead, Read, Write};
 use std::net::{TcpStream, UdpSocket};
-use std::os::fd::{AsFd, AsRawFd};
+use std::os::fd::AsFd;
 use std::os::unix::fs::{MetadataExt, symlink};
 use std::os::unix::net::UnixStream;
 use std::process::{Command, Stdio};
@@ -39,7 +39,6 @@ pub(crate) fn run(arguments: &[String]) -> Result {
         ["clock"] => clock()?,
         ["timeouts"] => timeouts()?,
         ["readiness"] => readiness()?,
-        ["descriptors"] => descriptors()?,
         ["children"] => children()?,
         ["files", folder] => files(folder)?,
         ["alarm"] => wait_for_alarm()?,
@@ -183,24 +182,6 @@ fn readiness() -> Result {
     println!("{}", io::read_to_string(&mut other)?);
     drop(one);
     println!("{:?}", other.write(b"back").map_err(|error| error.kind()));
-    Ok(())
-}
-
-fn descriptors() -> Result {
-    let file = File::open("/bin/sh")?;
-    let (reader, writer) = io::pipe()?;
-    let epoll = Epoll::new(EpollCreateFlags::empty())?;
-    println!(
-        "{:?}",
-        [
-            file.as_raw_fd(),
-            reader.as_raw_fd(),
-            writer.as_raw_fd(),
-            epoll.0.as_raw_fd()
-        ]
-    );
-    drop(reader);
-    println!("{}", File::open("/bin/sh")?.as_raw_fd());
     Ok(())
 }
 

@@ -9,7 +9,7 @@ use std::process::{Command, Stdio};
 use netsplit_supervisor::{Directory, Ending};
 
 use crate::mapping::{self, Act};
-use crate::support::{Folder, PROBE, Run, probe, shell, start};
+use crate::support::{Folder, PROBE, Run, launch, probe, shell, start};
 
 #[test]
 fn writes_go_to_the_directory_and_read_back() {
@@ -59,7 +59,7 @@ fn signal_reaches_no_other_process() {
         .stdin(Stdio::piped())
         .spawn()
         .unwrap();
-    let run = Run::new(&probe(&["kill", &bystander.id().to_string()]), &start(0));
+    let run = launch(probe(&["kill", &bystander.id().to_string()]));
     assert_eq!(run.stdout, "Err(ESRCH)\n");
     assert!(bystander.wait().unwrap().success());
 }
@@ -72,14 +72,11 @@ fn sockets_reach_no_listener_and_are_reported() {
         TcpListener::bind("127.0.0.1:0").unwrap(),
         UnixListener::bind(&path).unwrap(),
     );
-    let run = Run::new(
-        &probe(&[
-            "connect",
-            &tcp.local_addr().unwrap().to_string(),
-            path.to_str().unwrap(),
-        ]),
-        &start(0),
-    );
+    let run = launch(probe(&[
+        "connect",
+        &tcp.local_addr().unwrap().to_string(),
+        path.to_str().unwrap(),
+    ]));
     assert_eq!(run.stdout, "false false false\n");
     assert_eq!(
         Vec::from_iter(run.guest.report().unsupported_calls),
@@ -95,7 +92,7 @@ fn sockets_reach_no_listener_and_are_reported() {
 fn environment_is_fixed_but_for_the_paths_of_runtimes() {
     let script = r#"echo "$CARGO_MANIFEST_DIR|$LANG|$TZ|$(uname -n)|$HOME|$(command -v uname)""#;
     assert_eq!(
-        Run::new(&shell(script), &start(0)).stdout,
+        launch(shell(script)).stdout,
         "|C.UTF-8|UTC|n0|/netsplit-home|/netsplit-path/uname\n"
     );
 }
@@ -106,7 +103,7 @@ fn limit_at_which_a_call_fails_is_reported() {
         ("while :; do sleep 9 & done", "64 processes"),
         ("truncate -s 2G /big", "1 GiB of files"),
     ] {
-        let report = Run::new(&shell(script), &start(0)).guest.report();
+        let report = launch(shell(script)).guest.report();
         assert_eq!(Vec::from_iter(report.exceeded_limits), [limit]);
     }
 }
@@ -191,7 +188,7 @@ fn limits_end_a_guest_with_their_cause() {
         "wrote more than the supervisor's limit of 1 MiB of output without waiting"
     );
     assert_eq!(flood.stdout.len(), 1 << 20);
-    start.limits.busy_ms = 200;
+    start.limits.busy_ms = 100;
     for (behaviour, ending) in [
         ("loop", Ending::EndlessLoop),
         ("count", Ending::BusyLimit),
@@ -205,7 +202,7 @@ fn limits_end_a_guest_with_their_cause() {
 #[test]
 fn spinning_thread_makes_way_and_marks_the_run() {
     let mut start = start(0);
-    start.limits.busy_ms = 1000;
+    start.limits.busy_ms = 400;
     let run = Run::new(&probe(&["spin"]), &start);
     assert_eq!(
         (run.stdout.as_str(), run.guest.is_repeatable()),

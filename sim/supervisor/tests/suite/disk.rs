@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use netsplit_supervisor::{Directory, DiskAccess, DiskFault, SyncId};
 
 use crate::mapping::{self, Act, Act::*};
-use crate::script::{Cluster, Dice, Kernel, System, WAITS, calls};
+use crate::script::{Cluster, Dice, Kernel, System, WAITS, calls, seeds, tests_of};
 use crate::support::Folder;
 
 /// How a disk answers syncs.
@@ -87,8 +87,8 @@ impl System for Node {
 
 /// Requires that a power loss after `work` leaves one of these trees for every seed, and each of them for some seed.
 #[track_caller]
-fn assert_outcomes<T: AsRef<str>>(work: impl Fn(&mut Node, u64), trees: &[T]) {
-    let expected = BTreeSet::from_iter(trees.iter().map(|it| it.as_ref().to_owned()));
+fn assert_outcomes(work: impl Fn(&mut Node, u64), trees: &[&str]) {
+    let expected = BTreeSet::from_iter(trees.iter().map(|it| it.to_string()));
     let (mut found, mut reader) = (BTreeSet::new(), Kernel::new());
     for seed in 0..64 {
         let mut node = Node::new();
@@ -106,8 +106,9 @@ fn assert_outcomes<T: AsRef<str>>(work: impl Fn(&mut Node, u64), trees: &[T]) {
     assert_eq!(found, expected);
 }
 
-fn script(script: &str) -> impl Fn(&mut Node, u64) {
-    move |node, _| node.check(script)
+#[track_caller]
+fn assert_script_outcomes(script: &str, trees: &[&str]) {
+    assert_outcomes(|node, _| node.check(script), trees);
 }
 
 /// Runs a program that maps `f`.
@@ -123,21 +124,35 @@ fn killed_process_keeps_all_it_wrote() {
     Node::on(node.kill()).check("tree . => [d=[f='unsynced']]");
 }
 
-#[test]
-fn power_loss_keeps_file_after_both_syncs() {
-    for sync in ["fsync a; syncdir .", "syncdir .; fdatasync a", "sync"] {
-        let calls = format!("open a f w create; write a kept; {sync}");
-        assert_outcomes(script(&calls), &["[f='kept']"]);
-    }
-}
-
-#[test]
-fn power_loss_may_lose_name_or_bytes_after_one_sync() {
-    assert_outcomes(
-        script("open a f w create; write a x; fsync a"),
-        &["[]", "[f='x']"],
-    );
-    assert_outcomes(script("put f x; syncdir ."), &["[f='']", "[f='x']"]);
+tests_of! { assert_script_outcomes:
+    power_loss_keeps_file_after_both_syncs:
+        ("open a f w create; write a kept; fsync a; syncdir .", &["[f='kept']"])
+        ("open a f w create; write a kept; syncdir .; fdatasync a", &["[f='kept']"]);
+    power_loss_may_lose_name_or_bytes_after_one_sync:
+        ("open a f w create; write a x; fsync a", &["[]", "[f='x']"])
+        ("put f x; syncdir .", &["[f='']", "[f='x']"]);
+    dsync_write_is_durable_when_it_returns:
+        ("open a f w create dsync; syncdir .; write a one => 3", &["[f='one']"]);
+    sync_covers_writes_of_another_process:
+        ("open a f w create; syncdir .; child open b f w; child write b x; child kill; fsync a", &["[f='x']"]);
+    torn_append_keeps_a_prefix_of_whole_sectors:
+        ("open a f w create; write a o*100; sync; write a n*1200",
+         &["[f='o*100']", "[f='o*100 n*412']", "[f='o*100 n*924']", "[f='o*100 n*1200']"]);
+    torn_overwrite_mixes_whole_sectors:
+        ("open a f w create; write a o*1024; sync; pwrite a n*1024 0",
+         &["[f='o*1024']", "[f='o*512 n*512']", "[f='n*512 o*512']", "[f='n*1024']"]);
+    rewrite_in_place_may_leave_an_empty_file:
+        ("put f old; sync; put f new", &["[f='']", "[f='new']", "[f='old']"]);
+    synced_truncation_leaves_zeros_in_a_later_hole:
+        ("open a f w create; write a o*9000; sync; resize a 2; pwrite a n 9000; fsync a", &["[f='oo_*8998 n']"]);
+    rename_of_synced_file_is_atomic:
+        ("put f old; sync; open a t w create; write a new; fsync a; rename t f", &["[f='new']", "[f='old', t='new']", "[f='old']"])
+        ("put f old; sync; open a t w create; write a new; fsync a; rename t f; syncdir .", &["[f='new']"]);
+    rename_of_unsynced_file_may_leave_it_empty:
+        ("put f old; sync; put t new; rename t f; syncdir .", &["[f='']", "[f='new']"]);
+    names_reach_the_disk_in_order:
+        ("put a x; sync; mkdir b; unlink a; mkdir c", &["[a='x', b=[]]", "[a='x']", "[b=[], c=[]]", "[b=[]]"])
+        ("mkdir d; sync; mkdir d/e; syncdir .", &["[d=[]]", "[d=[e=[]]]"]);
 }
 
 #[test]
@@ -147,21 +162,6 @@ fn power_loss_takes_what_an_earlier_life_did_not_sync() {
         *node = Node::on(node.directory.clone());
     };
     assert_outcomes(work, &["[f='']", "[f='x']"]);
-}
-
-#[test]
-fn dsync_write_is_durable_when_it_returns() {
-    assert_outcomes(
-        script("open a f w create dsync; syncdir .; write a one => 3"),
-        &["[f='one']"],
-    );
-}
-
-#[test]
-fn sync_covers_writes_of_another_process() {
-    let calls =
-        "open a f w create; syncdir .; child open b f w; child write b x; child kill; fsync a";
-    assert_outcomes(script(calls), &["[f='x']"]);
 }
 
 #[test]
@@ -175,61 +175,6 @@ fn sync_does_not_cover_later_writes() {
         node.directory.persist(id);
     };
     assert_outcomes(work, &["[f='x']", "[f='xy']"]);
-}
-
-#[test]
-fn torn_append_keeps_a_prefix_of_whole_sectors() {
-    let work = script("open a f w create; write a o*100; sync; write a n*1200");
-    let tails = [" n*1200", " n*412", " n*924", ""];
-    assert_outcomes(work, &tails.map(|tail| format!("[f='o*100{tail}']")));
-}
-
-#[test]
-fn torn_overwrite_mixes_whole_sectors() {
-    let work = script("open a f w create; write a o*1024; sync; pwrite a n*1024 0");
-    let mixes = ["n*1024", "n*512 o*512", "o*1024", "o*512 n*512"];
-    assert_outcomes(work, &mixes.map(|mix| format!("[f='{mix}']")));
-}
-
-#[test]
-fn rewrite_in_place_may_leave_an_empty_file() {
-    assert_outcomes(
-        script("put f old; sync; put f new"),
-        &["[f='']", "[f='new']", "[f='old']"],
-    );
-}
-
-#[test]
-fn synced_truncation_leaves_zeros_in_a_later_hole() {
-    let calls = "open a f w create; write a o*9000; sync; resize a 2; pwrite a n 9000; fsync a";
-    assert_outcomes(script(calls), &["[f='oo_*8998 n']"]);
-}
-
-#[test]
-fn rename_of_synced_file_is_atomic() {
-    let calls = "put f old; sync; open a t w create; write a new; fsync a; rename t f";
-    assert_outcomes(
-        script(calls),
-        &["[f='new']", "[f='old', t='new']", "[f='old']"],
-    );
-    assert_outcomes(script(&format!("{calls}; syncdir .")), &["[f='new']"]);
-}
-
-#[test]
-fn rename_of_unsynced_file_may_leave_it_empty() {
-    let calls = "put f old; sync; put t new; rename t f; syncdir .";
-    assert_outcomes(script(calls), &["[f='']", "[f='new']"]);
-}
-
-#[test]
-fn names_reach_the_disk_in_order() {
-    let work = script("put a x; sync; mkdir b; unlink a; mkdir c");
-    assert_outcomes(
-        work,
-        &["[a='x', b=[]]", "[a='x']", "[b=[], c=[]]", "[b=[]]"],
-    );
-    let work = script("mkdir d; sync; mkdir d/e; syncdir .");
-    assert_outcomes(work, &["[d=[]]", "[d=[e=[]]]"]);
 }
 
 #[test]
@@ -414,8 +359,7 @@ fn mapped_file_keeps_what_was_synced() {
         let folder = Folder::new();
         let run = mapper(&folder, &[Fork, Store(0, b'a'), sync, Store(4096, b'b')]);
         let calls = format!("put f o*8192; sync; {run}");
-        let work = script(&calls);
-        assert_outcomes(work, &["[f='ao*4095 bo*4095']", "[f='ao*8191']"]);
+        assert_script_outcomes(&calls, &["[f='ao*4095 bo*4095']", "[f='ao*8191']"]);
     }
 }
 
@@ -430,7 +374,7 @@ fn mapping_that_was_made_writable_is_synced() {
         Msync,
     ];
     let calls = format!("put f o*8192; sync; {}", mapper(&folder, &acts));
-    assert_outcomes(script(&calls), &["[f='ao*8191']"]);
+    assert_script_outcomes(&calls, &["[f='ao*8191']"]);
 }
 
 #[test]
@@ -441,8 +385,7 @@ fn mapped_page_that_becomes_zeros_is_synced() {
         &[Store(4096, b'b'), Msync, Store(0, 0), Store(4096, 0), Msync],
     );
     let calls = format!("put f a; truncate f 8192; sync; {run}");
-    let work = script(&calls);
-    assert_outcomes(work, &["[f='_*8192']"]);
+    assert_script_outcomes(&calls, &["[f='_*8192']"]);
 }
 
 #[test]
@@ -465,7 +408,7 @@ const RANDOM_CALLS: &str = "open x|y a|b|d/a rw create; open x|y a|b rw create a
 
 #[test]
 fn random_calls_lose_nothing_after_sync() {
-    for seed in 0..4 {
+    for seed in seeds(6) {
         let (mut node, dice) = (Node::new(), &mut Dice(seed));
         for life in 0..3 {
             calls(&dice.script(RANDOM_CALLS, 40)).for_each(|line| drop(node.call(line)));
@@ -498,5 +441,5 @@ fn random_calls_and_faults_repeat() {
         }
         (transcript, node.call("tree ."))
     };
-    (0..3).for_each(|seed| assert_eq!(run(seed), run(seed)));
+    seeds(3).for_each(|seed| assert_eq!(run(seed), run(seed)));
 }

@@ -2,7 +2,7 @@
 
 use netsplit_supervisor::Program;
 
-use crate::support::{Folder, PROBE, Run, probe, shell, start};
+use crate::support::{Folder, PROBE, launch, probe, shell};
 
 fn refusal(folder: &Folder, name: &str) -> String {
     Program::new(name, [""; 0], &folder.0)
@@ -86,7 +86,7 @@ fn binary_for_another_system_is_named() {
 #[test]
 fn forbidden_ptrace_is_explained() {
     // A guest may not trace, so a supervisor that is itself a guest meets what it would in a strict container.
-    let run = Run::new(&probe(&["supervise", PROBE]), &start(0));
+    let run = launch(probe(&["supervise", PROBE]));
     assert!(
         run.stdout
             .starts_with("ptrace is forbidden here (Operation not permitted)"),
@@ -98,20 +98,20 @@ fn forbidden_ptrace_is_explained() {
 
 #[test]
 fn exit_and_signal_are_told_with_the_last_output() {
-    let run = Run::new(&shell("echo last >&2; exit 3"), &start(0));
+    let run = launch(shell("echo last >&2; exit 3"));
     assert_eq!(
         (run.ending().as_str(), run.stderr.as_str()),
         ("exited with code 3", "last\n")
     );
     assert_eq!(
-        Run::new(&shell("kill -SEGV $$"), &start(0)).ending(),
+        launch(shell("kill -SEGV $$")).ending(),
         "was killed by signal 11 (SIGSEGV, a bad memory access)"
     );
 }
 
 #[test]
 fn fault_reaches_the_handler_on_the_signal_stack_of_its_thread() {
-    let run = Run::new(&probe(&["overflow"]), &start(0));
+    let run = launch(probe(&["overflow"]));
     assert!(
         run.stderr.contains("has overflowed its stack"),
         "{}",

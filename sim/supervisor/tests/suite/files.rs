@@ -1,7 +1,7 @@
 //! Files, names and locks behave as those of the kernel do.
 
 use crate::mapping::{self, Act::*};
-use crate::script::{Dice, compare};
+use crate::script::{Dice, compare, seeds, tests_of};
 use crate::support::Folder;
 
 #[track_caller]
@@ -9,66 +9,46 @@ fn compare_files(script: &str) {
     compare(1, &[], &format!("{script}; tree ."));
 }
 
-#[test]
-fn open_with_usual_mistakes_fails_alike() {
-    compare_files(
-        "open a f r; open a f w create excl; open b f w create excl; fstat a; open b f/x r;
-        open b none/x w create; open b f r directory; mkdir d; open b d w; open b d r create;
-        open b new/ w create; open b f/ r; symlink f s; open b s r nofollow; stat s; symlink loop loop;
-        open b loop r; symlink target dangling; open b dangling w create excl; open b dangling w create;
-        unlink loop",
-    );
-}
-
-#[test]
-fn descriptor_with_wrong_access_fails_alike() {
-    compare_files(
-        "put f abc; open r f r; open w f w; open d . r; write r x; read w 1; resize r 0; resize w -1;
-        read d 1; write d x; resize d 0; allocate r 0 9; allocate w 0 0; allocate w -1 5; seek r set -1;
-        seek r end -9; truncate . 0; truncate none 0; truncate f -1",
-    );
-}
-
-#[test]
-fn rename_replaces_files_and_empty_directories() {
-    compare_files(
-        "put a one; put b two; open old b r; rename a b; read old 9; fstat old; rename a b; rename b b;
-        mkdir d; mkdir e; rename b d; rename d b; put e/f x; rename d e; rename e d; rename d d/sub;
-        mkdir d/sub; rename d/sub d; rename d/f d; rename b none/b; rename b new/; open f d/f w; rename d g;
-        write f moved",
-    );
-}
-
-#[test]
-fn links_share_one_file() {
-    compare_files(
-        "put a one; link a b; stat a; put b two; rename a b; stat a; link a b; link none c; mkdir d;
-        link d e; link d a; unlink a; stat b; unlink d; rmdir b; mkdir b; put d/f x; rmdir d; rmdir d/.;
-        mkdir e; rmdir e/.; link b new/; symlink b new/",
-    );
-}
-
-#[test]
-fn unlinked_file_stays_usable() {
-    compare_files(
-        "open a f rw create; write a old; unlink f; put f new; write a er; read a 9 0; fstat a; fsync a",
-    );
-}
-
-#[test]
-fn holes_and_truncation_read_as_zeros() {
-    compare_files(
-        "open a f rw create; pwrite a x 9000; read a 9999; resize a 5; write a y; read a 9999 0;
-        truncate f 2; allocate a 1 20; allocate a 0 3; seek a end 5; write a x*0; fstat a; read a 1",
-    );
-}
-
-#[test]
-fn append_writes_at_the_end() {
-    compare_files(
-        "open a f rw create append; open b f w; write b 12345; write a x; seek a set 0; write a y;
-        seek a cur 0; pwrite a z 0; seek a cur 0; dup a d; seek d set 1; read a 2; open b f w trunc; write a w",
-    );
+tests_of! { compare_files:
+    open_with_usual_mistakes_fails_alike:
+        ("open a f r; open a f w create excl; open b f w create excl; fstat a; open b f/x r;
+         open b none/x w create; open b f r directory; mkdir d; open b d w; open b d r create;
+         open b new/ w create; open b f/ r; symlink f s; open b s r nofollow; stat s; symlink loop loop;
+         open b loop r; symlink target dangling; open b dangling w create excl; open b dangling w create;
+         unlink loop");
+    descriptor_with_wrong_access_fails_alike:
+        ("put f abc; open r f r; open w f w; open d . r; write r x; read w 1; resize r 0; resize w -1;
+         read d 1; write d x; resize d 0; allocate r 0 9; allocate w 0 0; allocate w -1 5; seek r set -1;
+         seek r end -9; truncate . 0; truncate none 0; truncate f -1");
+    rename_replaces_files_and_empty_directories:
+        ("put a one; put b two; open old b r; rename a b; read old 9; fstat old; rename a b; rename b b;
+         mkdir d; mkdir e; rename b d; rename d b; put e/f x; rename d e; rename e d; rename d d/sub;
+         mkdir d/sub; rename d/sub d; rename d/f d; rename b none/b; rename b new/; open f d/f w; rename d g;
+         write f moved");
+    links_share_one_file:
+        ("put a one; link a b; stat a; put b two; rename a b; stat a; link a b; link none c; mkdir d;
+         link d e; link d a; unlink a; stat b; unlink d; rmdir b; mkdir b; put d/f x; rmdir d; rmdir d/.;
+         mkdir e; rmdir e/.; link b new/; symlink b new/");
+    unlinked_file_stays_usable:
+        ("open a f rw create; write a old; unlink f; put f new; write a er; read a 9 0; fstat a; fsync a");
+    holes_and_truncation_read_as_zeros:
+        ("open a f rw create; pwrite a x 9000; read a 9999; resize a 5; write a y; read a 9999 0;
+         truncate f 2; allocate a 1 20; allocate a 0 3; seek a end 5; write a x*0; fstat a; read a 1");
+    append_writes_at_the_end:
+        ("open a f rw create append; open b f w; write b 12345; write a x; seek a set 0; write a y;
+         seek a cur 0; pwrite a z 0; seek a cur 0; dup a d; seek d set 1; read a 2; open b f w trunc; write a w");
+    flock_belongs_to_the_open_file:
+        ("open a f rw create; child open b f r; flock a w; child flock b r; dup a d; close a; child flock b r;
+         child lock b set r 0 0; flock d r; child flock b r; flock d w; child flock b w; flock d r; child kill;
+         flock d w");
+    flock_upgrades_of_two_readers_do_not_deadlock:
+        ("open a f rw create; child open b f r; flock a r; child flock b r; child begin flock b wait;
+         flock a none; child end; child flock b none; flock a wait");
+    record_lock_ends_with_any_close_or_the_process:
+        ("open a f rw create; child open b f rw; lock a set w 0 0; child lock b set r 5 1; open e f r;
+         lock e set w 0 1; lock a set invalid 0 1; lock a set w -1 1; lock a get none 0 1;
+         child begin lock b wait w 0 0; close e; child end; lock a get r 0 0; child kill; lock a ofd w 0 0;
+         lock a set w 0 0; lock a get w 0 0");
 }
 
 #[test]
@@ -81,36 +61,9 @@ fn files_random_calls_match() {
         unlink {paths}; rename {paths} {paths}; rename {paths} {paths}; link {paths} {paths};
         symlink a|d|e {paths}; stat {paths}; truncate {paths} 0|100; tree ."
     );
-    for seed in 0..12 {
+    for seed in seeds(12) {
         compare_files(&Dice(seed).script(&patterns, 150));
     }
-}
-
-#[test]
-fn flock_belongs_to_the_open_file() {
-    compare_files(
-        "open a f rw create; child open b f r; flock a w; child flock b r; dup a d; close a; child flock b r;
-        child lock b set r 0 0; flock d r; child flock b r; flock d w; child flock b w; flock d r; child kill;
-        flock d w",
-    );
-}
-
-#[test]
-fn flock_upgrades_of_two_readers_do_not_deadlock() {
-    compare_files(
-        "open a f rw create; child open b f r; flock a r; child flock b r; child begin flock b wait;
-        flock a none; child end; child flock b none; flock a wait",
-    );
-}
-
-#[test]
-fn record_lock_ends_with_any_close_or_the_process() {
-    compare_files(
-        "open a f rw create; child open b f rw; lock a set w 0 0; child lock b set r 5 1; open e f r;
-        lock e set w 0 1; lock a set invalid 0 1; lock a set w -1 1; lock a get none 0 1;
-        child begin lock b wait w 0 0; close e; child end; lock a get r 0 0; child kill; lock a ofd w 0 0;
-        lock a set w 0 0; lock a get w 0 0",
-    );
 }
 
 #[test]
@@ -120,7 +73,7 @@ fn record_locks_random_calls_match() {
         "lock a set r|w|none {range}; child lock b set|ofd r|w|none {range};
         child lock b set|ofd none 0 0; lock a get r|w {range}"
     );
-    for seed in 0..6 {
+    for seed in seeds(6) {
         // Linux varies in which owner it reports, so the child has one kind of lock for each seed.
         let patterns = patterns.replace("set|ofd", ["set", "ofd"][seed as usize % 2]);
         let script = Dice(seed).script(&patterns, 100);

@@ -1,6 +1,8 @@
 //! The supervisor as its callers use it. The guests are the probe and scripts for `/bin/sh`.
 
 #[cfg(supervised)]
+mod calls;
+#[cfg(supervised)]
 mod confinement;
 #[cfg(supervised)]
 mod disk;

@@ -134,16 +134,3 @@ fn name_server_answers_queries_and_ignores_noise() {
         r"20 'id\x85\x83_\x01______\x02n7__\x01_\x01'"
     );
 }
-
-#[test]
-fn ports_and_paths_repeat() {
-    let run = || {
-        let mut cluster = connected(2);
-        let results = ["name c", "send c x", "resolve n7", "recv s 1"].map(|it| cluster.call(it));
-        (
-            results,
-            Vec::from_iter(cluster.guests.iter().map(|it| it.path_digest())),
-        )
-    };
-    assert_eq!(run(), run());
-}

@@ -259,6 +259,22 @@ pub(crate) fn compare(nodes: usize, watched: &[&str], script: &str) {
     }
 }
 
+/// Defines tests, each of which calls one function with each of its lists of arguments.
+macro_rules! tests_of {
+    ($function:ident: $($name:ident: $(($($argument:expr),+))+;)*) => {$(
+        #[test]
+        fn $name() {
+            $($function($($argument),+);)+
+        }
+    )*};
+}
+pub(crate) use tests_of;
+
+/// The seeds of random scripts: a third of them, unless `SEEDS` is set, as by `.ci/run`.
+pub(crate) fn seeds(all: u64) -> std::ops::Range<u64> {
+    0..std::env::var_os("SEEDS").map_or(all / 3, |_| all)
+}
+
 /// Makes random scripts, by SplitMix64.
 pub(crate) struct Dice(pub(crate) u64);
 

@@ -5,11 +5,11 @@ use std::process::Command;
 
 use netsplit_supervisor::{Clock, Directory, Ending, Guest, Program, Start};
 
-use crate::support::{Folder, PROBE, Run, SECOND, clock, probe, shell, start};
+use crate::support::{Folder, PROBE, Run, SECOND, clock, launch, probe, shell, start};
 
 #[test]
 fn guest_echoes_more_than_a_pipe_holds() {
-    let mut run = Run::new(&probe(&["echo"]), &start(0));
+    let mut run = launch(probe(&["echo"]));
     let line = "x".repeat(1 << 20) + "\n";
     run.feed(&line);
     run.feed("again\n");
@@ -19,10 +19,7 @@ fn guest_echoes_more_than_a_pipe_holds() {
 
 #[test]
 fn message_costs_one_stop() {
-    let mut run = Run::new(
-        &shell(r#"echo hidden >/dev/null; exec "$0" clock"#),
-        &start(0),
-    );
+    let mut run = launch(shell(r#"echo hidden >/dev/null; exec "$0" clock"#));
     let before = run.guest.stops();
     (0..100).for_each(|_| run.feed("\n"));
     assert_eq!(
@@ -104,7 +101,7 @@ fn entropy_differs_by_seed_node_and_life_only() {
 
 #[test]
 fn wall_clock_jumps_and_freezes_while_monotonic_clock_runs() {
-    let mut run = Run::new(&probe(&["clock"]), &start(0));
+    let mut run = launch(probe(&["clock"]));
     for (monotonic, wall) in [(1, 500), (2, 100), (3, 100), (1, 900)] {
         run.guest.feed(b"\n");
         let mut now = run.now + monotonic * SECOND;
@@ -132,16 +129,13 @@ fn wall_clock_jumps_and_freezes_while_monotonic_clock_runs() {
 
 #[test]
 fn sleeps_timeouts_and_busy_waits_take_simulated_time() {
-    let run = Run::new(&probe(&["timeouts"]), &start(0));
+    let run = launch(probe(&["timeouts"]));
     assert_eq!(run.stdout, "3600\n3660 true\n3660\n");
     assert_eq!(
         (run.now / (SECOND / 10), run.guest.is_repeatable()),
         (36_605, true)
     );
-    assert_eq!(
-        Run::new(&probe(&["alarm"]), &start(0)).stdout,
-        "SIGALRM 5\n"
-    );
+    assert_eq!(launch(probe(&["alarm"])).stdout, "SIGALRM 5\n");
 }
 
 #[test]
@@ -164,10 +158,9 @@ fn epoll_pipes_and_children_answer_as_on_linux() {
 
 #[test]
 fn descriptors_take_the_lowest_free_number() {
-    assert_eq!(
-        Run::new(&probe(&["descriptors"]), &start(0)).stdout,
-        "[3, 4, 5, 6]\n4\n"
-    );
+    // The descriptor with which `ls` reads the folder fills the gap.
+    let run = launch(shell("exec 3</ 4</ 5</ 4<&-; ls -m /proc/self/fd"));
+    assert_eq!(run.stdout, "0, 1, 2, 3, 4, 5\n");
 }
 
 #[test]
@@ -270,7 +263,7 @@ fn terminate_runs_the_handler_or_kills() {
         ("trap 'exit 7' TERM; read line", Ending::Exit(7)),
         ("read line", Ending::Signal(15)),
     ] {
-        let mut run = Run::new(&shell(script), &start(0));
+        let mut run = launch(shell(script));
         run.guest.terminate();
         run.settle();
         assert_eq!(run.guest.ended(), Some(&ending));

@@ -2,8 +2,9 @@
 //!
 //! An address that must refuse belongs to a socket of the script, so that no other process can have it.
 
-use crate::script::{Dice, compare};
+use crate::script::{Dice, compare, seeds, tests_of};
 
+const BOUND: &str = "socket l tcp; bind l HOST:0; socket c tcp;";
 const LISTENER: &str = "socket l tcp; bind l HOST:0; listen l; socket c tcp;";
 const CONNECTED: &str =
     "socket l tcp; bind l HOST:0; listen l; socket c tcp; connect c &l; accept l s;
@@ -16,131 +17,65 @@ fn compare_tcp(setup: &str, script: &str) {
     }
 }
 
-#[test]
-fn tcp_without_connection_refuses_calls() {
-    compare_tcp(
-        "socket c tcp;",
-        "name c; peer c; recv c 1; send c x; accept c s; error c; read c 0; seek c set 0; fsync c;
-        listen c; recv c 1; send c x; peer c; listen c; bind c HOST:0",
-    );
+tests_of! { compare_tcp:
+    tcp_without_connection_refuses_calls:
+        ("socket c tcp;", "name c; peer c; recv c 1; send c x; accept c s; error c; read c 0; seek c set 0; fsync c;
+         listen c; recv c 1; send c x; peer c; listen c; bind c HOST:0");
+    tcp_connect_without_listener_is_refused:
+        (BOUND, "connect c &l; error c; connect c &l; listen l; connect c &l; peer c")
+        (BOUND, "set c nonblocking; connect c &l; peer c; error c; error c; recv c 1; send c x")
+        (BOUND, "set c nonblocking; connect c &l; connect c &l; connect c &l; recv c 1")
+        (BOUND, "set c nonblocking; connect c &l; send c x; send c x; connect c &l");
+    tcp_nonblocking_connect_reports_once:
+        (LISTENER, "set l nonblocking; accept l s; set c nonblocking; connect c &l; error c; connect c &l;
+         connect c &l; accept l s; accept l t; name c; peer s; name s; peer c; name l; listen c;
+         connect l &l; recv c 1");
+    tcp_listener_that_stops_resets_its_backlog:
+        (LISTENER, "connect c &l; send c early; close l; recv c 9; recv c 9; send c x")
+        (LISTENER, "connect c &l; shutdown l w; shutdown l r; accept l s; error c");
+    tcp_accepts_connection_that_has_ended:
+        (LISTENER, "connect c &l; send c early; close c; accept l s; recv s 9; recv s 9")
+        (LISTENER, "connect c &l; set c linger; close c; accept l s; peer s; recv s 9");
+    tcp_half_close_leaves_other_direction_open:
+        (CONNECTED, "send c ask; shutdown c w; send c x; recv s 9; recv s 9; send s answer; shutdown s w; peer s;
+         peer c; shutdown s w; shutdown c r; recv c 9; recv c 9");
+    tcp_shutdown_for_reading_still_receives:
+        (CONNECTED, "shutdown s r; recv s 9; send c late; recv s 9; set c linger; close c; error s")
+        (CONNECTED, "shutdown s rw; send c late; error s; error c; recv s 9");
+    tcp_close_with_unread_bytes_resets:
+        (CONNECTED, "send c unread; send s last; close s; recv c 9; recv c 9; recv c 9; send c x");
+    tcp_write_after_close_of_peer_fails_the_second_time:
+        (CONNECTED, "close s; send c x*0; send c one; recv c 9; send c two; send c three; peer c");
+    tcp_close_without_linger_resets:
+        (CONNECTED, "set s linger; close s; send c x; send c x; recv c 9; shutdown c w");
+    tcp_stays_open_until_last_descriptor_closes:
+        (CONNECTED, "dup s t; close s; send t still; recv c 9; close t; recv c 9");
+    tcp_receive_obeys_flags:
+        (CONNECTED, "recv s 9 dontwait; read s 0; recv s 0 dontwait; send c abc; send c defgh; recv s 4 peek;
+         recv s 2 trunc; recv s 4 waitall; recv s 9 waitall dontwait; send c end; close c;
+         recv s 9 waitall");
+    tcp_timeouts_end_waits:
+        (CONNECTED, "set l timeout 5; accept l t; set c timeout 5; recv c 9; send s ab; recv c 9 waitall");
+    tcp_edges_come_once_for_each_event:
+        (LISTENER, "edges l; set c nonblocking; connect c &l; edges l; edges l; edges c; edges c; accept l s;
+         set c nodelay; edges s; send c a; edges s; edges s; send c b; edges s; recv s 1; edges s;
+         edges c; shutdown c w; edges s; edges s; edges c; close s; edges c; edges c");
+    tcp_sendfile_moves_position_or_offset:
+        (CONNECTED, "cd FOLDER; put f abcdefgh; open f f r; sendfile s f 3; sendfile s f 9 6; sendfile s f 9;
+         sendfile s f 9; recv c 20; open g f w; sendfile s g 1");
 }
 
-#[test]
-fn tcp_connect_without_listener_is_refused() {
-    let setup = "socket l tcp; bind l HOST:0; socket c tcp;";
-    compare_tcp(
-        setup,
-        "connect c &l; error c; connect c &l; listen l; connect c &l; peer c",
-    );
-    compare_tcp(
-        setup,
-        "set c nonblocking; connect c &l; peer c; error c; error c; recv c 1; send c x",
-    );
-    compare_tcp(
-        setup,
-        "set c nonblocking; connect c &l; connect c &l; connect c &l; recv c 1",
-    );
-    compare_tcp(
-        setup,
-        "set c nonblocking; connect c &l; send c x; send c x; connect c &l",
-    );
-}
-
-#[test]
-fn tcp_keeps_its_bound_address_after_refusal() {
-    compare(
-        1,
-        &["c"],
-        "socket l tcp; bind l HOST:0; socket c tcp; set c reuseaddr; socket d tcp;
-        bind d HOST:0; set d reuseaddr; bind c &d; connect c &l; name c; name d",
-    );
-}
-
-#[test]
-fn tcp_nonblocking_connect_reports_once() {
-    compare_tcp(
-        LISTENER,
-        "set l nonblocking; accept l s; set c nonblocking; connect c &l; error c; connect c &l;
-        connect c &l; accept l s; accept l t; name c; peer s; name s; peer c; name l; listen c;
-        connect l &l; recv c 1",
-    );
-}
-
-#[test]
-fn tcp_listener_that_stops_resets_its_backlog() {
-    compare_tcp(
-        LISTENER,
-        "connect c &l; send c early; close l; recv c 9; recv c 9; send c x",
-    );
-    compare_tcp(
-        LISTENER,
-        "connect c &l; shutdown l w; shutdown l r; accept l s; error c",
-    );
-}
-
-#[test]
-fn tcp_accepts_connection_that_has_ended() {
-    compare_tcp(
-        LISTENER,
-        "connect c &l; send c early; close c; accept l s; recv s 9; recv s 9",
-    );
-    compare_tcp(
-        LISTENER,
-        "connect c &l; set c linger; close c; accept l s; peer s; recv s 9",
-    );
-}
-
-#[test]
-fn tcp_half_close_leaves_other_direction_open() {
-    compare_tcp(
-        CONNECTED,
-        "send c ask; shutdown c w; send c x; recv s 9; recv s 9; send s answer; shutdown s w; peer s;
-        peer c; shutdown s w; shutdown c r; recv c 9; recv c 9",
-    );
-}
-
-#[test]
-fn tcp_shutdown_for_reading_still_receives() {
-    compare_tcp(
-        CONNECTED,
-        "shutdown s r; recv s 9; send c late; recv s 9; set c linger; close c; error s",
-    );
-    compare_tcp(
-        CONNECTED,
-        "shutdown s rw; send c late; error s; error c; recv s 9",
-    );
-}
-
-#[test]
-fn tcp_close_with_unread_bytes_resets() {
-    compare_tcp(
-        CONNECTED,
-        "send c unread; send s last; close s; recv c 9; recv c 9; recv c 9; send c x",
-    );
-}
-
-#[test]
-fn tcp_write_after_close_of_peer_fails_the_second_time() {
-    compare_tcp(
-        CONNECTED,
-        "close s; send c x*0; send c one; recv c 9; send c two; send c three; peer c",
-    );
-}
-
-#[test]
-fn tcp_close_without_linger_resets() {
-    compare_tcp(
-        CONNECTED,
-        "set s linger; close s; send c x; send c x; recv c 9; shutdown c w",
-    );
-}
-
-#[test]
-fn tcp_stays_open_until_last_descriptor_closes() {
-    compare_tcp(
-        CONNECTED,
-        "dup s t; close s; send t still; recv c 9; close t; recv c 9",
-    );
+tests_of! { compare:
+    tcp_keeps_its_bound_address_after_refusal:
+        (1, &["c"], "socket l tcp; bind l HOST:0; socket c tcp; set c reuseaddr; socket d tcp;
+         bind d HOST:0; set d reuseaddr; bind c &d; connect c &l; name c; name d");
+    udp_connected_hears_only_its_peer_and_refusals:
+        (1, &["a", "b", "d"], "socket a udp; bind a HOST:0; socket b udp; bind b HOST:0; socket d udp; connect d &a;
+         sendto a early &d; connect a &b; sendto b peer &a; recv a 9; send d x; recv d 9; recv d 9;
+         send d x; send d x; send d x; error d; socket e udp; bind e HOST:0; sendto e x &a; error e");
+    unix_path_is_a_file:
+        (1, &["l", "c"], "socket l stream; bind l ./a; listen l; stat a; bind l ./second; stat second; open f a rw; put f x;
+         socket c stream; connect c ./f; rename a b; connect c ./a; connect c ./b; bind c ./none/x");
 }
 
 #[test]
@@ -157,48 +92,11 @@ fn tcp_full_window_stops_writer_and_delivers_all() {
 }
 
 #[test]
-fn tcp_receive_obeys_flags() {
-    compare_tcp(
-        CONNECTED,
-        "recv s 9 dontwait; read s 0; recv s 0 dontwait; send c abc; send c defgh; recv s 4 peek;
-        recv s 2 trunc; recv s 4 waitall; recv s 9 waitall dontwait; send c end; close c;
-        recv s 9 waitall",
-    );
-}
-
-#[test]
-fn tcp_timeouts_end_waits() {
-    compare_tcp(
-        CONNECTED,
-        "set l timeout 5; accept l t; set c timeout 5; recv c 9; send s ab; recv c 9 waitall",
-    );
-}
-
-#[test]
-fn tcp_edges_come_once_for_each_event() {
-    compare_tcp(
-        LISTENER,
-        "edges l; set c nonblocking; connect c &l; edges l; edges l; edges c; edges c; accept l s;
-        set c nodelay; edges s; send c a; edges s; edges s; send c b; edges s; recv s 1; edges s;
-        edges c; shutdown c w; edges s; edges s; edges c; close s; edges c; edges c",
-    );
-}
-
-#[test]
-fn tcp_sendfile_moves_position_or_offset() {
-    compare_tcp(
-        CONNECTED,
-        "cd FOLDER; put f abcdefgh; open f f r; sendfile s f 3; sendfile s f 9 6; sendfile s f 9;
-        sendfile s f 9; recv c 20; open g f w; sendfile s g 1",
-    );
-}
-
-#[test]
 fn tcp_random_calls_match() {
     let patterns =
         "send c|s a|bcd|x*0; send c|s efg; recv c|s 1|2|9 dontwait; recv c|s 9 dontwait peek;
         recv c|s 9 dontwait; shutdown c|s r|w|w|rw; error c|s; peer c|s";
-    for seed in 0..SEEDS {
+    for seed in seeds(48) {
         let dice = &mut Dice(seed);
         let script = [
             dice.script(patterns, 8),
@@ -213,8 +111,6 @@ fn tcp_random_calls_match() {
         );
     }
 }
-
-const SEEDS: u64 = 48;
 
 #[test]
 fn bind_conflicts_unless_both_agree() {
@@ -251,17 +147,6 @@ fn udp_keeps_bounds_and_senders() {
 }
 
 #[test]
-fn udp_connected_hears_only_its_peer_and_refusals() {
-    compare(
-        1,
-        &["a", "b", "d"],
-        "socket a udp; bind a HOST:0; socket b udp; bind b HOST:0; socket d udp; connect d &a;
-        sendto a early &d; connect a &b; sendto b peer &a; recv a 9; send d x; recv d 9; recv d 9;
-        send d x; send d x; send d x; error d; socket e udp; bind e HOST:0; sendto e x &a; error e",
-    );
-}
-
-#[test]
 fn unix_connections_work_by_path_and_abstract_name() {
     for kind in ["stream", "seqpacket"] {
         for name in ["./socket", "@FOLDER"] {
@@ -289,16 +174,6 @@ fn unix_socket_of_another_kind_is_refused() {
 }
 
 #[test]
-fn unix_path_is_a_file() {
-    compare(
-        1,
-        &["l", "c"],
-        "socket l stream; bind l ./a; listen l; stat a; bind l ./second; stat second; open f a rw; put f x;
-        socket c stream; connect c ./f; rename a b; connect c ./a; connect c ./b; bind c ./none/x",
-    );
-}
-
-#[test]
 fn unix_datagrams_keep_bounds_and_senders() {
     for name in ["./socket", "@FOLDER"] {
         let script = format!(
@@ -315,7 +190,7 @@ fn unix_random_calls_match() {
     let patterns =
         "send c|s a|bcd|x*0; send c|s efg; recv c|s 1|2|9 dontwait; recv c|s 9 dontwait peek;
         recv c|s 9 dontwait; shutdown c|s r|w|rw; error c|s; peer c|s";
-    for seed in 0..SEEDS {
+    for seed in seeds(48) {
         let (dice, kind) = (
             &mut Dice(seed),
             ["stream", "seqpacket", "dgram"][seed as usize % 3],

@@ -4,6 +4,7 @@
 
 use std::path::PathBuf;
 use std::process::Command;
+use std::sync::LazyLock;
 
 use netsplit_supervisor::{Clock, Guest, Program, Start};
 use tempfile::TempDir;
@@ -22,13 +23,18 @@ pub(crate) fn start(seed: u64) -> Start {
     Start::new(seed, "n0", clock(0))
 }
 
+/// The probe and the shell. They are checked and hashed once, which takes longer than most tests.
+static PROGRAMS: LazyLock<[Program; 2]> =
+    LazyLock::new(|| [PROBE, "/bin/sh"].map(|file| Program::new(file, [""; 0], "/").unwrap()));
+
 pub(crate) fn probe(arguments: &[&str]) -> Program {
-    Program::new(PROBE, arguments, "/").unwrap()
+    let arguments = Vec::from_iter(arguments.iter().map(|word| word.to_string()));
+    PROGRAMS[0].with_command_line(&arguments, &[], "/".as_ref())
 }
 
 /// A shell script, in which `$0` is the probe.
 pub(crate) fn shell(script: &str) -> Program {
-    Program::new("/bin/sh", ["-c", script, PROBE], "/").unwrap()
+    PROGRAMS[1].with_command_line(&["-c", script, PROBE].map(str::to_owned), &[], "/".as_ref())
 }
 
 pub(crate) struct Run {
@@ -36,6 +42,11 @@ pub(crate) struct Run {
     pub(crate) now: u64,
     pub(crate) stdout: String,
     pub(crate) stderr: String,
+}
+
+/// The first start of a program with the seed 0.
+pub(crate) fn launch(program: Program) -> Run {
+    Run::new(&program, &start(0))
 }
 
 impl Run {

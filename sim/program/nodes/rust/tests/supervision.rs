@@ -139,6 +139,22 @@ fn path_and_home_change_no_digest() {
     );
 }
 
+fn trace_shows_system_calls_on_request_and_keeps_the_digest() {
+    let folder = store(SERVE);
+    let traced = |commands, text| {
+        expect(
+            after(&folder, commands, "replay store.toml --trace"),
+            0,
+            text,
+        )
+    };
+    let plain = traced("unset NETSPLIT_LOG", "digest ");
+    let calls = traced("export NETSPLIT_LOG=syscall", " n1 [1000] listen(");
+    assert!(!plain.contains("listen("), "{plain}");
+    let digest = |text: &str| Some(text.rsplit_once("digest ")?.1[..16].to_owned());
+    assert_eq!(digest(&plain), digest(&calls));
+}
+
 fn results_of_another_version_of_a_script_are_noticed() {
     let folder = store("cd {{ folder }}; . ./start.sh");
     let sweep = |seeds, file| format!("sweep store.toml --seeds {seeds} --json {file} --resume");
@@ -208,6 +224,7 @@ pub(crate) fn all() -> Vec<Trial> {
         shortage_of_the_machine_is_unknown,
         failure_that_does_not_repeat_is_unknown,
         path_and_home_change_no_digest,
+        trace_shows_system_calls_on_request_and_keeps_the_digest,
         results_of_another_version_of_a_script_are_noticed,
         server_that_exits_after_a_wipe_is_started_again,
         signal_leaves_no_directory,

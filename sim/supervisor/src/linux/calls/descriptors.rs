@@ -1,9 +1,11 @@
 //! The table of descriptors, and the calls that make pipes and events.
 
+use std::ops::RangeInclusive;
+
 use nix::errno::Errno;
 use nix::libc;
 
-use super::{Answer, DONE, Request, UNSUPPORTED, has, value};
+use super::{Answer, DONE, has, value};
 use crate::linux::Machine;
 use crate::linux::failure::{Result, fail};
 use crate::linux::objects::{Kind, Object, ObjectId, PIPE_CAPACITY};
@@ -15,43 +17,16 @@ const TRANSIENT: i32 =
     libc::O_CLOEXEC | libc::O_CREAT | libc::O_EXCL | libc::O_TRUNC | libc::O_NOCTTY;
 
 impl Machine {
-    pub(super) fn descriptor_call(&mut self, request: &Request) -> Answer {
-        let [first, second, third, ..] = request.arguments;
-        match request.number {
-            libc::SYS_close => self.close(first).and(DONE),
-            libc::SYS_close_range => {
-                let numbers = self
-                    .process()
-                    .descriptors
-                    .keys()
-                    .map(|number| *number as u32);
-                for number in numbers
-                    .filter(|number| (first as u32..=second as u32).contains(number))
-                    .collect::<Vec<_>>()
-                {
-                    if has(third, libc::CLOSE_RANGE_CLOEXEC as i32) {
-                        self.descriptor(number.into())?.close_on_exec = true;
-                    } else {
-                        self.close(number.into())?;
-                    }
-                }
-                DONE
+    pub(super) fn close_range(&mut self, range: RangeInclusive<u32>, flags: u64) -> Answer {
+        let numbers = self.process().descriptors.keys().map(|it| *it as u32);
+        for number in Vec::from_iter(numbers.filter(|number| range.contains(number))) {
+            if has(flags, libc::CLOSE_RANGE_CLOEXEC as i32) {
+                self.descriptor(number.into())?.close_on_exec = true;
+            } else {
+                self.close(number.into())?;
             }
-            libc::SYS_dup => value(self.install(self.object_id(first)?, 0, false)?),
-            libc::SYS_dup2 if first as i32 == second as i32 => {
-                self.object_id(first).and(value(first as i32))
-            }
-            libc::SYS_dup2 => self.duplicate_to(first, second, false),
-            libc::SYS_dup3 => self.duplicate_to(first, second, has(third, libc::O_CLOEXEC)),
-            libc::SYS_pipe => self.pipe(first, 0),
-            libc::SYS_pipe2 => self.pipe(first, second as i32),
-            libc::SYS_eventfd => self.event(first, 0),
-            libc::SYS_eventfd2 => self.event(first, second as i32),
-            libc::SYS_fcntl => self.control(first, second as i32, third),
-            libc::SYS_ioctl => self.device_control(first, u64::from(second as u32), third),
-            libc::SYS_flock => self.flock(first, second),
-            _ => UNSUPPORTED,
         }
+        DONE
     }
 
     fn descriptor(&mut self, number: u64) -> Result<&mut Descriptor> {
@@ -138,10 +113,11 @@ impl Machine {
         Ok(())
     }
 
-    fn duplicate_to(&mut self, from: u64, to: u64, close_on_exec: bool) -> Answer {
+    /// Only `dup3` has flags.
+    pub(super) fn duplicate_to(&mut self, from: u64, to: u64, flags: Option<u64>) -> Answer {
         let id = self.object_id(from)?;
         if from as i32 == to as i32 {
-            return fail(Errno::EINVAL);
+            return flags.map_or(value(to as i32), |_| fail(Errno::EINVAL));
         }
         if u64::from(to as u32) >= self.limit(libc::RLIMIT_NOFILE)[0] {
             return fail(Errno::EBADF);
@@ -149,31 +125,18 @@ impl Machine {
         if self.object_id(to).is_ok() {
             self.close(to)?;
         }
-        value(self.install(id, to as i32, close_on_exec)?)
+        value(self.install(id, to as i32, has(flags.unwrap_or(0), libc::O_CLOEXEC))?)
     }
 
-    fn pipe(&mut self, address: u64, flags: i32) -> Answer {
+    pub(super) fn pipe(&mut self, address: u64, flags: i32) -> Answer {
         let pipe = Some(self.objects.add_pipe());
-        let reader = self.open(
-            Kind::Stream {
-                incoming: pipe,
-                outgoing: None,
-            },
-            libc::O_RDONLY | flags,
-        )?;
-        let writer = self.open(
-            Kind::Stream {
-                incoming: None,
-                outgoing: pipe,
-            },
-            libc::O_WRONLY | flags,
-        )?;
-        self.tracee()
-            .write_words(address, &[reader | writer << 32])
-            .and(DONE)
+        let end = |incoming, outgoing| Kind::Stream { incoming, outgoing };
+        let reader = self.open(end(pipe, None), libc::O_RDONLY | flags)?;
+        let writer = self.open(end(None, pipe), libc::O_WRONLY | flags)?;
+        self.tell(address, &[reader | writer << 32])
     }
 
-    fn event(&mut self, count: u64, flags: i32) -> Answer {
+    pub(super) fn event(&mut self, count: u64, flags: i32) -> Answer {
         let kind = Kind::Event {
             count: u64::from(count as u32),
             is_semaphore: flags & libc::EFD_SEMAPHORE != 0,
@@ -191,7 +154,7 @@ impl Machine {
         DONE
     }
 
-    fn control(&mut self, number: u64, command: i32, argument: u64) -> Answer {
+    pub(super) fn control(&mut self, number: u64, command: i32, argument: u64) -> Answer {
         let id = self.object_id(number)?;
         match command {
             libc::F_DUPFD | libc::F_DUPFD_CLOEXEC if (argument as i32) < 0 => fail(Errno::EINVAL),
@@ -215,14 +178,10 @@ impl Machine {
         }
     }
 
-    fn device_control(&mut self, number: u64, command: u64, address: u64) -> Answer {
+    pub(super) fn device_control(&mut self, number: u64, command: u64, address: u64) -> Answer {
         match (command, &self.object(number)?.kind) {
             (libc::FIONBIO, _) => {
-                let flags = if self.tracee().read_u32(address)? == 0 {
-                    0
-                } else {
-                    libc::O_NONBLOCK
-                };
+                let flags = libc::O_NONBLOCK * i32::from(self.tracee().read_u32(address)? != 0);
                 self.set_flags(number, libc::O_NONBLOCK, flags)
             }
             (libc::FIOCLEX | libc::FIONCLEX, _) => {
@@ -238,15 +197,11 @@ impl Machine {
             ) => {
                 self.stop_direct_stdin()?;
                 let length = self.objects.pipe(pipe).bytes.len() as u32;
-                self.tracee()
-                    .write(address, &length.to_le_bytes())
-                    .and(DONE)
+                self.tell_int(address, length)
             }
             (libc::FIONREAD, Kind::File(open)) => {
                 let length = open.file.metadata()?.len().saturating_sub(open.position) as u32;
-                self.tracee()
-                    .write(address, &length.to_le_bytes())
-                    .and(DONE)
+                self.tell_int(address, length)
             }
             (libc::FIONREAD, Kind::Socket(_)) => {
                 let socket = self.socket(number)?;
@@ -254,10 +209,10 @@ impl Machine {
                     Some(first) if socket.is_datagram() => first.bytes.len(),
                     _ => socket.unread,
                 };
-                (self.tracee().write(address, &(length as u32).to_le_bytes())).and(DONE)
+                self.tell_int(address, length as u32)
             }
             // A socket has no send queue: the caller takes all at once.
-            (libc::TIOCOUTQ, Kind::Socket(_)) => self.tracee().write(address, &[0; 4]).and(DONE),
+            (libc::TIOCOUTQ, Kind::Socket(_)) => self.tell_int(address, 0),
             (libc::FIOASYNC, Kind::Socket(_)) => DONE,
             (libc::SIOCGIFNAME..=libc::SIOCGIFINDEX, Kind::Socket(_)) => {
                 self.interface_control(command, address)

@@ -109,7 +109,7 @@ impl Machine {
         Ok(addresses)
     }
 
-    fn read_strings(&self, list: u64) -> Result<Vec<OsString>> {
+    pub(super) fn read_strings(&self, list: u64) -> Result<Vec<OsString>> {
         let read = |address| self.tracee().read_string(address, LONGEST_ARGUMENT);
         self.read_list(list)?.into_iter().map(read).collect()
     }

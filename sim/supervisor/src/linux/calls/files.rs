@@ -9,7 +9,8 @@ use nix::errno::Errno;
 use nix::libc;
 
 use super::status::HERE;
-use super::{Answer, DONE, Request, UNSUPPORTED, has, value};
+use super::watches::Change;
+use super::{Answer, DONE, Request, value};
 use crate::linux::Machine;
 use crate::linux::failure::{Result, fail};
 use crate::linux::ledger::Note;
@@ -17,61 +18,19 @@ use crate::linux::lookup::{Entry, Found, Special};
 use crate::linux::objects::Kind;
 use crate::linux::overlay::{Content, OpenFile, Real};
 
+/// The change of a note by `chmod`.
+pub(super) fn permit(mode: u64) -> impl Fn(&mut Note) {
+    move |note| note.mode = note.mode & libc::S_IFMT | mode as u32 & 0o7777
+}
+
 impl Machine {
-    pub(super) fn file_call(&mut self, request: &Request) -> Answer {
-        let [first, second, third, fourth, fifth, _] = request.arguments;
-        self.free_orphans();
-        match request.number {
-            libc::SYS_open => self.open_path(HERE, first, second as i32, third),
-            libc::SYS_openat => self.open_path(first, second, third as i32, fourth),
-            libc::SYS_creat => self.open_path(
-                HERE,
-                first,
-                libc::O_WRONLY | libc::O_CREAT | libc::O_TRUNC,
-                second,
-            ),
-            libc::SYS_mkdir => self.make(HERE, first, &Content::Folder, second),
-            libc::SYS_mkdirat => self.make(first, second, &Content::Folder, third),
-            libc::SYS_symlink => self.make(
-                HERE,
-                second,
-                &Content::Link(self.tracee().read_path(first)?),
-                0o777,
-            ),
-            libc::SYS_symlinkat => self.make(
-                second,
-                third,
-                &Content::Link(self.tracee().read_path(first)?),
-                0o777,
-            ),
-            libc::SYS_unlink => self.remove(HERE, first, false),
-            libc::SYS_rmdir => self.remove(HERE, first, true),
-            libc::SYS_unlinkat => self.remove(first, second, has(third, libc::AT_REMOVEDIR)),
-            libc::SYS_rename => self.rename([HERE, first, HERE, second], 0),
-            libc::SYS_renameat => self.rename([first, second, third, fourth], 0),
-            libc::SYS_renameat2 => self.rename([first, second, third, fourth], fifth as u32),
-            libc::SYS_link => self.link([HERE, first, HERE, second], false),
-            libc::SYS_linkat => self.link(
-                [first, second, third, fourth],
-                has(fifth, libc::AT_SYMLINK_FOLLOW),
-            ),
-            libc::SYS_chdir => self.change_directory(self.look_up(HERE, first, true)?),
-            libc::SYS_fchdir => self.change_directory(self.resolve(first, Path::new("."), true)?),
-            libc::SYS_getcwd => {
-                let path = &self.process().working_directory;
-                let length = path.as_os_str().len() + 1;
-                if length as u64 > second {
-                    fail(Errno::ERANGE)
-                } else {
-                    self.tracee().write_path(first, path).and(value(length))
-                }
-            }
-            libc::SYS_umask => value(std::mem::replace(
-                &mut self.process_mut().umask,
-                first as u32 & 0o777,
-            )),
-            _ => self.attribute_call(request),
+    pub(super) fn tell_directory(&self, address: u64, size: u64) -> Answer {
+        let path = &self.process().working_directory;
+        let length = path.as_os_str().len() + 1;
+        if length as u64 > size {
+            return fail(Errno::ERANGE);
         }
+        self.tracee().write_path(address, path).and(value(length))
     }
 
     /// Gives back the space of closed files without a name. It is called before anything that needs space.
@@ -80,60 +39,45 @@ impl Machine {
         self.overlay.0.ledger().free_orphans(open);
     }
 
-    fn attribute_call(&mut self, request: &Request) -> Answer {
-        let [first, second, third, fourth, ..] = request.arguments;
-        let permit = |mode: u64| {
-            move |note: &mut Note| note.mode = note.mode & libc::S_IFMT | mode as u32 & 0o7777
-        };
-        match request.number {
-            libc::SYS_truncate => self.resize(
-                &self.open_file(&self.look_up(HERE, first, true)?, true, true)?,
-                |_| second,
-            ),
-            libc::SYS_ftruncate => self.resize(self.writable(first)?, |_| second),
-            libc::SYS_fallocate if (third as i64) < 0 || fourth as i64 <= 0 => fail(Errno::EINVAL),
-            libc::SYS_fallocate
-                if self.object(first)?.flags & libc::O_ACCMODE == libc::O_RDONLY =>
-            {
+    pub(super) fn truncate(&mut self, path: u64, size: u64) -> Answer {
+        self.expect(Change::Named(HERE, path, libc::IN_MODIFY));
+        let file = self.open_file(&self.look_up(HERE, path, true)?, true, true)?;
+        self.resize(&file, |_| size)
+    }
+
+    pub(super) fn resize_open(&self, number: u64, size: impl Fn(u64) -> u64) -> Answer {
+        self.resize(self.writable(number)?, size)
+    }
+
+    pub(super) fn allocate(&mut self, request: &Request) -> Answer {
+        let [number, mode, offset, length, ..] = request.arguments;
+        match mode as i32 {
+            _ if (offset as i64) < 0 || length as i64 <= 0 => fail(Errno::EINVAL),
+            _ if self.object(number)?.flags & libc::O_ACCMODE == libc::O_RDONLY => {
                 fail(Errno::EBADF)
             }
-            libc::SYS_fallocate if second as i32 == 0 => self
-                .resize(self.writable(first)?, |size| {
-                    size.max(third.saturating_add(fourth))
-                }),
-            libc::SYS_fallocate if second as i32 == libc::FALLOC_FL_KEEP_SIZE => {
-                self.writable(first).and(DONE)
-            }
-            libc::SYS_fallocate => self.refuse(request, Errno::EOPNOTSUPP),
-            libc::SYS_chmod => self.annotate(HERE, first, permit(second)),
-            libc::SYS_fchmod => self.annotate(first, 0, permit(second)),
-            libc::SYS_fchmodat => self.annotate(first, second, permit(third)),
-            libc::SYS_utimensat => {
-                let nanoseconds = if third == 0 {
-                    libc::UTIME_NOW
-                } else {
-                    self.tracee().read_words::<4>(third)?[3] as i64
-                };
-                let modified_ns = match nanoseconds {
-                    libc::UTIME_OMIT => None,
-                    libc::UTIME_NOW => Some(self.clocks.wall()),
-                    _ => Some(self.read_time(third + 16, 1)?),
-                };
-                self.annotate(first, second, |note| {
-                    note.modified_ns = modified_ns.unwrap_or(note.modified_ns)
-                })
-            }
-            // All files belong to the one user.
-            libc::SYS_chown | libc::SYS_lchown => {
-                self.look_up(HERE, first, false)?.real().and(DONE)
-            }
-            libc::SYS_fchownat => self.look_up(first, second, false)?.real().and(DONE),
-            libc::SYS_fchown => self.object_id(first).and(DONE),
-            _ => UNSUPPORTED,
+            0 => self.resize_open(number, |size| size.max(offset.saturating_add(length))),
+            libc::FALLOC_FL_KEEP_SIZE => self.writable(number).and(DONE),
+            _ => self.refuse(request, Errno::EOPNOTSUPP),
         }
     }
 
-    fn open_path(&mut self, base: u64, address: u64, flags: i32, mode: u64) -> Answer {
+    /// Sets the time of modification from the second `timespec` at `times`.
+    pub(super) fn touch(&self, base: u64, path: u64, times: u64) -> Answer {
+        let nanoseconds = match times {
+            0 => libc::UTIME_NOW,
+            _ => self.tracee().read_words::<4>(times)?[3] as i64,
+        };
+        let modified_ns = match nanoseconds {
+            libc::UTIME_OMIT => return self.annotate(base, path, |_| ()),
+            libc::UTIME_NOW => self.clocks.wall(),
+            _ => self.read_time(times + 16, 1)?,
+        };
+        self.annotate(base, path, |note| note.modified_ns = modified_ns)
+    }
+
+    pub(super) fn open_path(&mut self, base: u64, address: u64, flags: i32, mode: u64) -> Answer {
+        self.expect(Change::Opened(base, address, flags));
         let is_set = |flag: i32| flags & flag == flag;
         if is_set(libc::O_TMPFILE) {
             return self.refuse_as("open with O_TMPFILE", Errno::EOPNOTSUPP);
@@ -235,7 +179,7 @@ impl Machine {
         Ok(clean.into())
     }
 
-    fn writable(&self, number: u64) -> Result<&OpenFile> {
+    pub(super) fn writable(&self, number: u64) -> Result<&OpenFile> {
         let object = self.object(number)?;
         match &object.kind {
             Kind::File(open) if object.flags & libc::O_ACCMODE != libc::O_RDONLY => Ok(open),
@@ -255,7 +199,7 @@ impl Machine {
     }
 
     /// Changes the note on the file at a path, or with a null `address` on that of the descriptor `base`.
-    fn annotate(&self, base: u64, address: u64, change: impl Fn(&mut Note)) -> Answer {
+    pub(super) fn annotate(&self, base: u64, address: u64, change: impl Fn(&mut Note)) -> Answer {
         let real_inode = if address == 0 {
             if let Kind::File(open) = &self.object(base)?.kind {
                 open.own
@@ -278,7 +222,9 @@ impl Machine {
         DONE
     }
 
-    fn make(&self, base: u64, address: u64, content: &Content, mode: u64) -> Answer {
+    pub(super) fn make(&mut self, base: u64, address: u64, content: &Content, mode: u64) -> Answer {
+        let kind = libc::IN_ISDIR * u32::from(matches!(content, Content::Folder));
+        self.expect(Change::Named(base, address, libc::IN_CREATE | kind));
         let found = self.look_up(base, address, false)?;
         let (path, mode) = match content {
             Content::Link(_) => (self.free_for_file(&found, address)?, mode as u32),
@@ -302,7 +248,8 @@ impl Machine {
         }
     }
 
-    fn remove(&self, base: u64, address: u64, as_folder: bool) -> Answer {
+    pub(super) fn remove(&mut self, base: u64, address: u64, as_folder: bool) -> Answer {
+        self.expect(Change::Named(base, address, libc::IN_DELETE));
         let found = &self.look_up(base, address, false)?;
         if as_folder && found.entry.is_folder() && self.path_ends_with(address, b"/.")? {
             return fail(Errno::EINVAL);
@@ -320,7 +267,12 @@ impl Machine {
         }
     }
 
-    fn rename(&mut self, [from_base, from, to_base, to]: [u64; 4], flags: u32) -> Answer {
+    pub(super) fn rename(
+        &mut self,
+        [from_base, from, to_base, to]: [u64; 4],
+        flags: u32,
+    ) -> Answer {
+        self.expect(Change::Moved([from_base, from, to_base, to]));
         let wants_folder = self.path_ends_with(to, b"/")?;
         let (from, to) = (
             self.look_up(from_base, from, false)?,
@@ -359,7 +311,12 @@ impl Machine {
         DONE
     }
 
-    fn link(&self, [from_base, from, to_base, to]: [u64; 4], follow: bool) -> Answer {
+    pub(super) fn link(
+        &mut self,
+        [from_base, from, to_base, to]: [u64; 4],
+        follow: bool,
+    ) -> Answer {
+        self.expect(Change::Named(to_base, to, libc::IN_CREATE));
         let from = self.look_up(from_base, from, follow)?;
         let source = from.real()?;
         let found = self.look_up(to_base, to, false)?;
@@ -371,7 +328,7 @@ impl Machine {
         self.overlay.link(&from.path, path).and(DONE)
     }
 
-    fn change_directory(&mut self, found: Found) -> Answer {
+    pub(super) fn change_directory(&mut self, found: Found) -> Answer {
         if !found.entry.is_folder() {
             return fail(if found.free().is_ok() {
                 Errno::ENOENT

@@ -12,10 +12,7 @@ use crate::linux::x86_64::PAGE_SIZE;
 const ANY: u32 = u32::MAX;
 
 impl Machine {
-    pub(super) fn futex_call(&mut self, request: &Request) -> Answer {
-        if request.number != libc::SYS_futex {
-            return UNSUPPORTED;
-        }
+    pub(super) fn futex(&mut self, request: &Request) -> Answer {
         let [address, operation, count, _, _, third] = request.arguments;
         let command = operation as i32 & libc::FUTEX_CMD_MASK;
         if matches!(command, libc::FUTEX_WAKE | libc::FUTEX_WAKE_BITSET)
@@ -61,7 +58,7 @@ impl Machine {
         if !threads.any(|it| it.id as u32 == owner) {
             let death = libc::FUTEX_OWNER_DIED * u32::from(owner != 0);
             let word = word & !libc::FUTEX_TID_MASK | death | own;
-            return self.tracee().write(address, &word.to_le_bytes()).and(DONE);
+            return self.tell_int(address, word);
         }
         if owner == own {
             return fail(Errno::EDEADLK);

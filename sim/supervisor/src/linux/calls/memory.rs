@@ -5,26 +5,17 @@ use std::path::Path;
 use nix::errno::Errno;
 use nix::libc;
 
-use super::{Answer, Outcome, Request, UNSUPPORTED, has, value};
+use super::{Answer, Outcome, Request, has, value};
 use crate::linux::Machine;
 use crate::linux::failure::{Result, fail};
 use crate::linux::objects::{Device, Kind};
 use crate::linux::overlay::{Content, OpenFile};
 use crate::linux::x86_64::Call;
-use crate::linux::x86_64::filter::Filter;
+use crate::linux::x86_64::filter::{ALWAYS, Filter};
 
 impl Machine {
-    pub(super) fn memory_call(&mut self, request: &Request) -> Answer {
-        match request.number {
-            libc::SYS_mmap => self.map(request),
-            libc::SYS_mprotect => self.protect(request),
-            libc::SYS_memfd_create => self.memory_file(request.arguments[1]),
-            _ => UNSUPPORTED,
-        }
-    }
-
     /// A file of the node's own that has lost its name, as the C library made one before this call existed.
-    fn memory_file(&mut self, flags: u64) -> Answer {
+    pub(super) fn memory_file(&mut self, flags: u64) -> Answer {
         let (path, empty) = (Path::new("/dev/shm/memfd:"), Content::File(Vec::new()));
         self.overlay
             .create(path, &empty, 0o777, self.clocks.wall())?;
@@ -34,7 +25,7 @@ impl Machine {
         value(self.open(Kind::File(file), libc::O_RDWR | on_exec)?)
     }
 
-    fn map(&mut self, request: &Request) -> Answer {
+    pub(super) fn map(&mut self, request: &Request) -> Answer {
         let [address, length, protection, flags, number, offset] = request.arguments;
         // Whether huge pages are free depends on the machine. Programs fall back to plain ones.
         if has(flags, libc::MAP_HUGETLB) {
@@ -81,7 +72,7 @@ impl Machine {
             // Many stores map a file only to read it, and a sync of a writable mapping reads all of the file.
             Some(_) if may_write && !self.process().traps_protection => {
                 self.process_mut().traps_protection = true;
-                Filter::trap(&[libc::SYS_mprotect]).install(self.tracee())?;
+                Filter::trap(&[libc::SYS_mprotect], ALWAYS).install(self.tracee())?;
             }
             _ => {}
         }
@@ -89,7 +80,7 @@ impl Machine {
     }
 
     /// Only a process with a mapping that it could make writable stops here.
-    fn protect(&mut self, request: &Request) -> Answer {
+    pub(super) fn protect(&mut self, request: &Request) -> Answer {
         let [address, length, protection, ..] = request.arguments;
         if has(protection, libc::PROT_WRITE) {
             for mapping in (self.own_mappings(address, length)?.iter()).filter(|it| it.is_shared) {

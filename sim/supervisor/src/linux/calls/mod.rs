@@ -1,5 +1,6 @@
-//! Answers system calls. Each module has one family, and refuses the calls of others with `ENOSYS`.
+//! Answers system calls. The [`table`] says what happens to each, and the other modules have its handlers, by subject.
 
+mod arguments;
 mod descriptors;
 mod exec;
 mod files;
@@ -9,27 +10,35 @@ mod locks;
 mod memory;
 mod poll;
 mod processes;
+mod row;
 mod segments;
 mod signals;
 mod sockets;
 mod status;
 mod syncs;
 mod system;
+mod table;
 mod time;
+mod trace;
 mod transfer;
 mod watches;
 
 use nix::errno::Errno;
+use nix::libc;
 
 use super::Machine;
 use super::clocks::Deadline;
 use super::failure::{Failure, Result, fail};
 use super::process::Reason;
 use super::refusals::Caller;
-use super::x86_64::{Call, call_name};
+use super::x86_64::{Call, SYS_CLOCK_POLLED};
+use row::{Mark, Row, Subject, call_name};
 
 pub(super) use locks::{Lock, Owner};
+pub(super) use row::Treatment;
+pub(crate) use row::table_of_calls;
 pub(super) use segments::Segments;
+pub(super) use table::ROWS;
 pub(super) use watches::Watches;
 
 /// How the current thread goes on after a stop.
@@ -46,6 +55,7 @@ pub(crate) enum Outcome {
 type Answer = Result<Outcome>;
 
 const DONE: Answer = Ok(Outcome::Return(0));
+const FOR_EVER: Answer = Ok(Outcome::Block(Reason::Sleep, Deadline::NEVER));
 const UNSUPPORTED: Answer = Err(Failure::Errno(Errno::ENOSYS));
 
 /// The most bytes that one call moves. A call that asks for more gets a short count.
@@ -53,30 +63,11 @@ const LONGEST_TRANSFER: u64 = 1 << 26;
 
 /// A call, and if it is being made again after a wait, the deadline of that wait.
 #[derive(Clone, Copy)]
-struct Request {
+pub(crate) struct Request {
     number: i64,
     arguments: [u64; 6],
     again: Option<Deadline>,
 }
-
-/// The most frequent come first. Watches go before transfers, since they take some reads.
-const FAMILIES: [fn(&mut Machine, &Request) -> Answer; 15] = [
-    Machine::futex_call,
-    Machine::poll_call,
-    Machine::watch_call,
-    Machine::transfer_call,
-    Machine::socket_call,
-    Machine::sync_call,
-    Machine::time_call,
-    Machine::signal_call,
-    Machine::descriptor_call,
-    Machine::status_call,
-    Machine::file_call,
-    Machine::memory_call,
-    Machine::process_call,
-    Machine::system_call,
-    Machine::segment_call,
-];
 
 fn value(value: impl TryInto<i64>) -> Answer {
     value.try_into().map_or(fail(Errno::EOVERFLOW), |value| {
@@ -90,35 +81,68 @@ fn has(argument: u64, flag: i32) -> bool {
 }
 
 impl Machine {
-    /// Answers the call at which the current thread has stopped.
-    pub(super) fn answer(&mut self, again: Option<Deadline>) -> Result<Outcome> {
+    /// The call at which the current thread has stopped.
+    fn request(&self, again: Option<Deadline>) -> Request {
         let Call { number, arguments } = self.thread().registers.call();
-        let request = Request {
-            number,
+        Request {
+            number: if number == SYS_CLOCK_POLLED {
+                libc::SYS_sched_yield
+            } else {
+                number
+            },
             arguments,
             again,
-        };
-        (self.objects.pending_signals).set(self.process().pending_set());
-        let caller = self.caller();
-        self.refusals.on_call(number, caller);
-        let changes = self.watched_changes(&request);
-        for family in FAMILIES {
-            match family(self, &request) {
-                Err(Failure::Errno(Errno::ENOSYS)) => {}
-                Err(Failure::Errno(errno)) => {
-                    if let Some(path) = self.missing_file.take() {
-                        self.refusals.refuse(path.display().to_string(), caller);
-                    }
-                    if errno == Errno::EFAULT {
-                        self.check_bad_address()?;
-                    }
-                    return Ok(Outcome::Return(-(errno as i64) as u64));
-                }
-                answer => return answer.inspect(|_| self.announce(changes)),
-            }
         }
-        self.refusals.refuse(call_name(number), caller);
-        Ok(Outcome::Return(-(Errno::ENOSYS as i64) as u64))
+    }
+
+    /// Answers that call by its row.
+    pub(super) fn answer(&mut self, again: Option<Deadline>) -> Answer {
+        let (request, caller) = (self.request(again), self.caller());
+        let row = Row::of(request.number);
+        (self.objects.pending_signals).set(self.process().pending_set());
+        if row.marks.contains(&Mark::Prepares) {
+            self.refusals.on_preparation(caller);
+        }
+        // Files need the space. The other subjects free it too, and those of the frequent calls are spared the search.
+        if let Subject::Files | Subject::Memory | Subject::Processes | Subject::Machine =
+            row.subject
+        {
+            self.free_orphans();
+        }
+        let answer = match row.treatment {
+            Treatment::Handle(handler) => handler(self, &request),
+            Treatment::Fail(errno) => fail(errno),
+            Treatment::Refuse(errno) => self.refuse(&request, errno),
+            // The filter answers the others.
+            _ => UNSUPPORTED,
+        };
+        self.announce(answer.is_ok());
+        let Err(Failure::Errno(errno)) = answer else {
+            return answer;
+        };
+        if errno == Errno::ENOSYS {
+            self.refusals.refuse(call_name(request.number), caller);
+        } else if let Some(path) = self.missing_file.take() {
+            self.refusals.refuse(path.display().to_string(), caller);
+        }
+        if errno == Errno::EFAULT {
+            self.check_bad_address()?;
+        }
+        Ok(Outcome::Return(-(errno as i64) as u64))
+    }
+
+    /// Writes a C structure of 64-bit fields, as the answer of a call.
+    fn tell(&self, address: u64, words: &[u64]) -> Answer {
+        self.tracee().write_words(address, words).and(DONE)
+    }
+
+    fn tell_int(&self, address: u64, value: u32) -> Answer {
+        self.tracee().write(address, &value.to_le_bytes()).and(DONE)
+    }
+
+    /// Writes an answer that the guest may decline with a null pointer.
+    fn tell_optional(&self, address: u64, bytes: &[u8]) -> Answer {
+        self.tracee().write_optional(address, bytes).and(DONE)
     }
 
     /// Fails a call that is not simulated with an error that programs expect of it, and reports it.

@@ -3,8 +3,8 @@
 use nix::errno::Errno;
 use nix::libc;
 
-use super::time::{MICROSECOND, time_bytes};
-use super::{Answer, DONE, Outcome, Request, UNSUPPORTED, value};
+use super::time::time_bytes;
+use super::{Answer, DONE, Outcome, Request, value};
 use crate::linux::Machine;
 use crate::linux::clocks::Deadline;
 use crate::linux::failure::{Result, fail};
@@ -16,34 +16,8 @@ use crate::linux::process::Reason;
 const MOST_POLLED: u64 = 1 << 16;
 
 impl Machine {
-    pub(super) fn poll_call(&mut self, request: &Request) -> Answer {
-        let [first, second, third, fourth, fifth, sixth] = request.arguments;
-        match request.number {
-            libc::SYS_epoll_wait => {
-                self.epoll_wait(request, 0, |machine| machine.deadline_in_ms(fourth))
-            }
-            libc::SYS_epoll_pwait => {
-                self.epoll_wait(request, fifth, |machine| machine.deadline_in_ms(fourth))
-            }
-            libc::SYS_epoll_pwait2 => self.epoll_wait(request, fifth, |machine| {
-                machine.relative_deadline(fourth, 1)
-            }),
-            libc::SYS_epoll_create => {
-                value(self.open(Kind::Epoll(Interests::new()), libc::O_RDWR)?)
-            }
-            libc::SYS_epoll_create1 => {
-                value(self.open(Kind::Epoll(Interests::new()), libc::O_RDWR | first as i32)?)
-            }
-            libc::SYS_epoll_ctl => self.epoll_control(first, second as i32, third, fourth),
-            libc::SYS_poll => self.poll(request, 0, |machine| machine.deadline_in_ms(third)),
-            libc::SYS_ppoll => self.poll(request, fourth, |machine| {
-                machine.relative_deadline(third, 1)
-            }),
-            libc::SYS_select => self.select(request, 0, MICROSECOND),
-            libc::SYS_pselect6 if sixth == 0 => self.select(request, 0, 1),
-            libc::SYS_pselect6 => self.select(request, self.tracee().read_words::<1>(sixth)?[0], 1),
-            _ => UNSUPPORTED,
-        }
+    pub(super) fn new_epoll(&mut self, flags: i32) -> Answer {
+        value(self.open(Kind::Epoll(Interests::new()), libc::O_RDWR | flags)?)
     }
 
     /// Nothing is ready: waits under the signal mask at `mask`, or returns 0 if the time is up.
@@ -72,7 +46,7 @@ impl Machine {
         }
     }
 
-    fn epoll_control(
+    pub(super) fn epoll_control(
         &mut self,
         number: u64,
         operation: i32,
@@ -102,10 +76,10 @@ impl Machine {
             (libc::EPOLL_CTL_ADD | libc::EPOLL_CTL_MOD, _) => {}
             _ => return fail(Errno::EINVAL),
         }
-        let (events, [data]) = (
-            self.tracee().read_u32(event)?,
-            self.tracee().read_words(event.wrapping_add(4))?,
-        );
+        let mut bytes = [[0; 4]; 3];
+        self.tracee().read_into(event, bytes.as_flattened_mut())?;
+        let [events, low, high] = bytes.map(u32::from_le_bytes);
+        let data = u64::from(low) | u64::from(high) << 32;
         if is_stdin && events & libc::EPOLLET as u32 == 0 {
             self.stop_direct_stdin()?;
         }
@@ -121,7 +95,7 @@ impl Machine {
         DONE
     }
 
-    fn epoll_wait(
+    pub(super) fn epoll_wait(
         &mut self,
         request: &Request,
         mask: u64,
@@ -177,7 +151,7 @@ impl Machine {
         Ok((id, self.objects.readiness(id, self.clocks.now).events))
     }
 
-    fn poll(
+    pub(super) fn poll(
         &mut self,
         request: &Request,
         mask: u64,
@@ -211,7 +185,7 @@ impl Machine {
         }
     }
 
-    fn select(&mut self, request: &Request, mask: u64, unit: u64) -> Answer {
+    pub(super) fn select(&mut self, request: &Request, mask: u64, unit: u64) -> Answer {
         let [count, reads, writes, exceptions, timeout, _] = request.arguments;
         let count = u64::try_from(count as i32)
             .map_err(|_| Errno::EINVAL)?

@@ -12,7 +12,9 @@ use crate::Ending;
 use crate::linux::Machine;
 use crate::linux::clocks::Deadline;
 use crate::linux::failure::{Result, fail};
-use crate::linux::process::{Exit, FIRST_PROCESS, Id, Pending, Process, Reason, Thread, Zombie};
+use crate::linux::process::{
+    Exit, FIRST_PROCESS, Id, Pending, Process, Reason, Thread, Zombie, all_threads,
+};
 use crate::linux::tracee::bytes_of;
 
 /// Beyond these, `clone` fails with `EAGAIN`.
@@ -38,69 +40,38 @@ impl Zombie {
 }
 
 impl Machine {
-    pub(super) fn process_call(&mut self, request: &Request) -> Answer {
-        let [first, second, third, fourth, fifth, _] = request.arguments;
-        match request.number {
-            libc::SYS_gettid => value(self.thread().id),
-            libc::SYS_getpid => value(self.process().id),
-            libc::SYS_getppid => value(self.process().parent),
-            libc::SYS_getpgrp => value(self.process().group),
-            libc::SYS_getpgid | libc::SYS_getsid => value(self.process_named(first as Id)?.group),
-            libc::SYS_setpgid | libc::SYS_setsid => {
-                let (id, group) = if request.number == libc::SYS_setsid {
-                    (0, 0)
-                } else {
-                    (first as Id, second as Id)
-                };
-                let process = self.process_named(id)?;
-                process.group = if group == 0 { process.id } else { group };
-                if request.number == libc::SYS_setsid {
-                    value(process.id)
-                } else {
-                    DONE
-                }
-            }
-            libc::SYS_set_tid_address => {
-                self.thread_mut().exit_word = first;
-                value(self.thread().id)
-            }
-            libc::SYS_clone => self.spawn([first, second, third, fourth, fifth]),
-            libc::SYS_fork => self.spawn([0; 5]),
-            libc::SYS_vfork => {
-                self.spawn([(libc::CLONE_VM | libc::CLONE_VFORK) as u64, 0, 0, 0, 0])
-            }
-            libc::SYS_execve => self.execute(first, second, third),
-            libc::SYS_exit if self.process().threads.len() > 1 => self.end_thread(),
-            libc::SYS_exit | libc::SYS_exit_group => {
-                self.end_process(Exit::Code(first as i32 & 0xff))
-            }
-            libc::SYS_wait4 => self.wait_for_child(first as Id, third, |machine, zombie| {
-                machine.tracee().write_optional(fourth, &[0; USAGE_SIZE])?;
-                machine
-                    .tracee()
-                    .write_optional(second, &zombie.wait_status().to_le_bytes())
-                    .and(value(zombie.id))
-            }),
-            libc::SYS_waitid => {
-                let target = match first as u32 {
-                    libc::P_ALL => -1,
-                    libc::P_PID => second as Id,
-                    libc::P_PGID => (second as Id).wrapping_neg(),
-                    _ => return fail(Errno::EINVAL),
-                };
-                self.tracee().write_optional(third, &[0; 32])?;
-                self.wait_for_child(target, fourth, |machine, zombie| {
-                    machine
-                        .tracee()
-                        .write_optional(third, &bytes_of(&zombie.notice().info))
-                        .and(DONE)
-                })
-            }
-            _ => UNSUPPORTED,
-        }
+    /// Moves a process to a group, which it returns. A 0 stands for the caller, and for the process itself.
+    pub(super) fn join_group(&mut self, id: Id, group: Id) -> Result<Id> {
+        let process = self.process_named(id)?;
+        process.group = if group == 0 { process.id } else { group };
+        Ok(process.group)
     }
 
-    fn process_named(&mut self, id: Id) -> Result<&mut Process> {
+    pub(super) fn wait_for_status(&mut self, request: &Request) -> Answer {
+        let [target, status, options, usage, ..] = request.arguments;
+        self.wait_for_child(target as Id, options, |machine, zombie| {
+            let (tracee, bytes) = (machine.tracee(), zombie.wait_status().to_le_bytes());
+            tracee.write_optional(usage, &[0; USAGE_SIZE])?;
+            tracee.write_optional(status, &bytes).and(value(zombie.id))
+        })
+    }
+
+    pub(super) fn wait_for_info(&mut self, request: &Request) -> Answer {
+        let [kind, id, info, options, ..] = request.arguments;
+        let target = match kind as u32 {
+            libc::P_ALL => -1,
+            libc::P_PID => id as Id,
+            libc::P_PGID => (id as Id).wrapping_neg(),
+            _ => return fail(Errno::EINVAL),
+        };
+        self.tracee().write_optional(info, &[0; 32])?;
+        self.wait_for_child(target, options, |machine, zombie| {
+            let bytes = bytes_of(&zombie.notice().info);
+            machine.tell_optional(info, &bytes)
+        })
+    }
+
+    pub(super) fn process_named(&mut self, id: Id) -> Result<&mut Process> {
         let id = if id == 0 { self.process().id } else { id };
         self.processes
             .iter_mut()
@@ -109,7 +80,8 @@ impl Machine {
     }
 
     /// Starts a thread or a process. A thread is only another set of registers.
-    fn spawn(&mut self, [flags, stack, parent_word, child_word, storage]: [u64; 5]) -> Answer {
+    pub(super) fn spawn(&mut self, arguments: [u64; 6]) -> Answer {
+        let [flags, stack, parent_word, child_word, storage, _] = arguments;
         let (is_thread, is_vfork) = (
             has(flags, libc::CLONE_THREAD),
             has(flags, libc::CLONE_VFORK),
@@ -152,22 +124,12 @@ impl Machine {
                 .clone()
         };
         // As on Linux, a bad address does not undo the call.
-        let _ = tracee.write_optional(
-            if has(flags, libc::CLONE_CHILD_SETTID) {
-                child_word
-            } else {
-                0
-            },
-            &id.to_le_bytes(),
-        );
-        let _ = self.tracee().write_optional(
-            if has(flags, libc::CLONE_PARENT_SETTID) {
-                parent_word
-            } else {
-                0
-            },
-            &id.to_le_bytes(),
-        );
+        if has(flags, libc::CLONE_CHILD_SETTID) {
+            let _ = tracee.write(child_word, &id.to_le_bytes());
+        }
+        if has(flags, libc::CLONE_PARENT_SETTID) {
+            let _ = self.tracee().write(parent_word, &id.to_le_bytes());
+        }
         if is_vfork {
             Ok(Outcome::Block(Reason::Vfork(id), Deadline::NEVER))
         } else {
@@ -198,16 +160,12 @@ impl Machine {
 
     /// Lets the parent of a `vfork` go on.
     pub(super) fn release_parent(&mut self, child: Id) {
-        let threads = self
-            .processes
-            .iter_mut()
-            .flat_map(|process| &mut process.threads);
-        threads
+        all_threads(&mut self.processes)
             .filter(|thread| thread.reason() == Some(&Reason::Vfork(child)))
             .for_each(|thread| thread.complete(child as u64));
     }
 
-    fn end_thread(&mut self) -> Answer {
+    pub(super) fn end_thread(&mut self) -> Answer {
         let (id, exit_word) = (self.thread().id, self.thread().exit_word);
         if exit_word != 0 && self.tracee().write(exit_word, &[0; 4]).is_ok() {
             self.wake(exit_word, u32::MAX, 1);

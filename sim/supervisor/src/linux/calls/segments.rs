@@ -8,7 +8,7 @@ use nix::errno::Errno;
 use nix::libc;
 use nix::sys::memfd::{MFdFlags, memfd_create};
 
-use super::{Answer, DONE, Outcome, Request, UNSUPPORTED, has, value};
+use super::{Answer, DONE, Outcome, has, value};
 use crate::linux::Machine;
 use crate::linux::failure::{Result, fail};
 use crate::linux::process::Id;
@@ -34,19 +34,10 @@ struct Segment {
 }
 
 impl Machine {
-    pub(super) fn segment_call(&mut self, request: &Request) -> Answer {
-        let [first, second, third, ..] = request.arguments;
-        match request.number {
-            libc::SYS_shmget => self.find_segment(first as i32, second, third),
-            libc::SYS_shmat => self.attach(first as i32, second, third),
-            libc::SYS_shmdt => {
-                let id = self.process_mut().attachments.remove(&first);
-                let size = self.segments.all[&id.ok_or(Errno::EINVAL)?].size;
-                (self.tracee().inject(libc::SYS_munmap, &[first, size])).and(DONE)
-            }
-            libc::SYS_shmctl => self.control_segment(first as i32, second as i32, third),
-            _ => UNSUPPORTED,
-        }
+    pub(super) fn detach(&mut self, address: u64) -> Answer {
+        let id = self.process_mut().attachments.remove(&address);
+        let size = self.segments.all[&id.ok_or(Errno::EINVAL)?].size;
+        (self.tracee().inject(libc::SYS_munmap, &[address, size])).and(DONE)
     }
 
     fn attachments_of(&self, id: i32) -> u64 {
@@ -65,7 +56,7 @@ impl Machine {
         self.segments.all.get_mut(&id).ok_or(Errno::EINVAL.into())
     }
 
-    fn find_segment(&mut self, key: i32, size: u64, flags: u64) -> Answer {
+    pub(super) fn find_segment(&mut self, key: i32, size: u64, flags: u64) -> Answer {
         self.forget_removed_segments();
         let (is_private, creates) = (key == libc::IPC_PRIVATE, has(flags, libc::IPC_CREAT));
         let mut all = self.segments.all.iter();
@@ -103,7 +94,7 @@ impl Machine {
         value(self.segments.next_id)
     }
 
-    fn attach(&mut self, id: i32, address: u64, flags: u64) -> Answer {
+    pub(super) fn attach(&mut self, id: i32, address: u64, flags: u64) -> Answer {
         let Segment { size, memory, .. } = self.segment(id)?.clone();
         let protection = match has(flags, libc::SHM_RDONLY) {
             true => libc::PROT_READ,
@@ -124,7 +115,7 @@ impl Machine {
         Ok(Outcome::Return(address))
     }
 
-    fn control_segment(&mut self, id: i32, command: i32, address: u64) -> Answer {
+    pub(super) fn control_segment(&mut self, id: i32, command: i32, address: u64) -> Answer {
         let ([user, group], attachments) = (self.owner.map(u64::from), self.attachments_of(id));
         let segment = self.segment(id)?;
         match command {

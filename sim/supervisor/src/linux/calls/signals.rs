@@ -4,8 +4,9 @@ use nix::errno::Errno;
 use nix::libc;
 use nix::sys::signal::Signal;
 
+use super::row::{Mark, Row};
 use super::time::time_bytes;
-use super::{Answer, DONE, Outcome, Request, UNSUPPORTED, has, value};
+use super::{Answer, DONE, Outcome, Request, has, value};
 use crate::linux::Machine;
 use crate::linux::clocks::Deadline;
 use crate::linux::failure::{Failure, Result, fail};
@@ -47,40 +48,15 @@ fn is_harmless(signal: i32) -> bool {
 }
 
 impl Machine {
-    pub(super) fn signal_call(&mut self, request: &Request) -> Answer {
-        let [first, second, third, ..] = request.arguments;
-        match request.number {
-            libc::SYS_rt_sigprocmask => self.change_mask(first as i32, second, third),
-            libc::SYS_sigaltstack => self.change_signal_stack(first, second),
-            libc::SYS_rt_sigreturn => match self.tracee().pop_frame(self.thread().registers) {
-                Ok((registers, mask)) => {
-                    (self.thread_mut().registers, self.thread_mut().mask) =
-                        (registers, mask & !UNBLOCKABLE);
-                    self.continue_anywhere()
-                }
-                Err(_) => self.end_process(Exit::Signal(libc::SIGSEGV)),
-            },
-            libc::SYS_rt_sigpending => {
-                let set = self.process().pending_set();
-                self.tracee()
-                    .write_words(first, &[set & self.thread().mask])
-                    .and(DONE)
-            }
-            libc::SYS_rt_sigsuspend => self
-                .wait_under_mask(first)
-                .and(Ok(Outcome::Block(Reason::Sleep, Deadline::NEVER))),
-            libc::SYS_pause => Ok(Outcome::Block(Reason::Sleep, Deadline::NEVER)),
-            libc::SYS_rt_sigtimedwait => self.wait_for_signal(request),
-            libc::SYS_signalfd => self.signal_descriptor(first, second, 0),
-            libc::SYS_signalfd4 => self.signal_descriptor(first, second, request.arguments[3]),
-            libc::SYS_kill => self.kill(first as Id, second as i32),
-            libc::SYS_tkill => self.kill_thread(first as Id, second as i32),
-            libc::SYS_tgkill => self.kill_thread(second as Id, third as i32),
-            _ => UNSUPPORTED,
-        }
+    pub(super) fn leave_handler(&mut self) -> Answer {
+        let Ok((registers, mask)) = self.tracee().pop_frame(self.thread().registers) else {
+            return self.end_process(Exit::Signal(libc::SIGSEGV));
+        };
+        (self.thread_mut().registers, self.thread_mut().mask) = (registers, mask & !UNBLOCKABLE);
+        self.continue_anywhere()
     }
 
-    fn change_mask(&mut self, how: i32, new: u64, old: u64) -> Answer {
+    pub(super) fn change_mask(&mut self, how: i32, new: u64, old: u64) -> Answer {
         let before = self.thread().mask;
         if new != 0 {
             let [set] = self.tracee().read_words(new)?;
@@ -92,9 +68,7 @@ impl Machine {
             };
             self.thread_mut().mask = mask & !UNBLOCKABLE;
         }
-        self.tracee()
-            .write_optional(old, &before.to_le_bytes())
-            .and(DONE)
+        self.tell_optional(old, &before.to_le_bytes())
     }
 
     /// Gives the current thread the mask at `address` until its call returns.
@@ -110,18 +84,11 @@ impl Machine {
     fn signal_stack(&self) -> [u64; 3] {
         let [base, flags, size] = self.thread().signal_stack;
         let is_on_it = self.thread().registers.stack_pointer().wrapping_sub(base) < size;
-        [
-            base,
-            if is_on_it {
-                libc::SS_ONSTACK as u64
-            } else {
-                flags
-            },
-            size,
-        ]
+        let on_it = libc::SS_ONSTACK as u64;
+        [base, if is_on_it { on_it } else { flags }, size]
     }
 
-    fn change_signal_stack(&mut self, new: u64, old: u64) -> Answer {
+    pub(super) fn change_signal_stack(&mut self, new: u64, old: u64) -> Answer {
         let before = self.signal_stack();
         if new != 0 {
             let [base, flags, size] = self.tracee().read_words(new)?;
@@ -131,12 +98,10 @@ impl Machine {
                 [base, 0, size]
             };
         }
-        self.tracee()
-            .write_optional(old, &bytes_of(&before))
-            .and(DONE)
+        self.tell_optional(old, &bytes_of(&before))
     }
 
-    fn wait_for_signal(&mut self, request: &Request) -> Answer {
+    pub(super) fn wait_for_signal(&mut self, request: &Request) -> Answer {
         let [set, info, timeout, ..] = request.arguments;
         let set = self.tracee().read_words::<1>(set)?[0] & !UNBLOCKABLE;
         if let Some(index) = self.process().pending_for(self.thread(), set) {
@@ -156,7 +121,7 @@ impl Machine {
         fail(Errno::EAGAIN)
     }
 
-    fn signal_descriptor(&mut self, number: u64, set: u64, flags: u64) -> Answer {
+    pub(super) fn signal_descriptor(&mut self, number: u64, set: u64, flags: u64) -> Answer {
         let kind = Kind::Signals(self.tracee().read_words::<1>(set)?[0] & !UNBLOCKABLE);
         if number as i32 == -1 {
             return value(self.open(kind, libc::O_RDWR | flags as i32)?);
@@ -178,7 +143,7 @@ impl Machine {
         Some(bytes)
     }
 
-    fn kill(&mut self, target: Id, signal: i32) -> Answer {
+    pub(super) fn kill(&mut self, target: Id, signal: i32) -> Answer {
         let (sender, own_group) = (self.process().id, self.process().group);
         let is_meant = |id: Id, group: Id| match target {
             0 => group == own_group,
@@ -199,7 +164,7 @@ impl Machine {
         }
     }
 
-    fn kill_thread(&mut self, target: Id, signal: i32) -> Answer {
+    pub(super) fn kill_thread(&mut self, target: Id, signal: i32) -> Answer {
         let pending = Pending::new(signal, libc::SI_TKILL, self.process().id, 0).for_thread(target);
         self.send_to(
             |process| process.threads.iter().any(|thread| thread.id == target),
@@ -229,6 +194,7 @@ impl Machine {
     pub(in crate::linux) fn deliver_signals(&mut self) -> Result<bool> {
         while let Some(index) = self.process().deliverable(self.thread()) {
             let Pending { signal, info, .. } = self.process_mut().pending.remove(index);
+            self.trace_signal(signal);
             let action = action(self.tracee(), signal)?;
             match action.handler {
                 IGNORE => {}
@@ -254,6 +220,7 @@ impl Machine {
             let [_, _, address, ..] = info;
             self.check_bus_error(address)?;
         }
+        self.trace_signal(signal as i32);
         let (signal, action) = (signal as i32, action(self.tracee(), signal as i32)?);
         if matches!(action.handler, DEFAULT | IGNORE)
             || self.thread().mask & signal_bit(signal) != 0
@@ -283,15 +250,7 @@ impl Machine {
             }
             _ => Ok(()),
         };
-        let is_transfer = matches!(
-            call.number,
-            libc::SYS_read
-                | libc::SYS_write
-                | libc::SYS_readv
-                | libc::SYS_writev
-                | libc::SYS_accept4
-                | libc::SYS_connect..=libc::SYS_recvmsg
-        );
+        let is_transfer = Row::of(call.number).marks.contains(&Mark::Restarts);
         let is_open_wait = matches!(
             wait.reason,
             Reason::Child | Reason::Futex { .. } | Reason::Lock(_)
@@ -299,11 +258,12 @@ impl Machine {
         let may_restart = (is_transfer || is_open_wait) && wait.deadline == Deadline::NEVER;
         // The C library would take `EINTR` for the lock.
         let must_restart = call.number == libc::SYS_futex && matches!(wait.reason, Reason::Lock(_));
-        let registers = &mut self.thread_mut().registers;
-        if must_restart || may_restart && has(action.flags, libc::SA_RESTART) {
-            registers.repeat_call();
-        } else {
-            registers.set_result(-libc::EINTR as u64);
+        let restarts = must_restart || may_restart && has(action.flags, libc::SA_RESTART);
+        let result = (!restarts).then_some(-libc::EINTR as u64);
+        self.trace_end_of_wait(result);
+        match result {
+            Some(error) => self.thread_mut().registers.set_result(error),
+            None => self.thread_mut().registers.repeat_call(),
         }
     }
 
@@ -319,13 +279,8 @@ impl Machine {
             (has(action.flags, libc::SA_ONSTACK) && flags == 0).then_some(base.wrapping_add(size));
         let thread = self.thread_mut();
         let mask = thread.saved_mask.take().unwrap_or(thread.mask);
-        thread.mask |= (action.mask
-            | if has(action.flags, libc::SA_NODEFER) {
-                0
-            } else {
-                signal_bit(signal)
-            })
-            & !UNBLOCKABLE;
+        let own = signal_bit(signal) * u64::from(!has(action.flags, libc::SA_NODEFER));
+        thread.mask |= (action.mask | own) & !UNBLOCKABLE;
         let frame = Frame {
             handler: action.handler,
             restorer: action.restorer,

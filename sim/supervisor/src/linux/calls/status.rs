@@ -10,7 +10,7 @@ use std::rc::Rc;
 use nix::errno::Errno;
 use nix::libc;
 
-use super::{Answer, DONE, Request, UNSUPPORTED, has, value};
+use super::{Answer, DONE, has, value};
 use crate::linux::Machine;
 use crate::linux::clocks::SECOND;
 use crate::linux::failure::{Result, fail};
@@ -67,77 +67,38 @@ impl Status {
         }
     }
 
-    fn file_system(&self) -> u64 {
+    fn device_number(&self) -> u64 {
         1 + u64::from(self.is_in_memory)
     }
 
     #[rustfmt::skip]
-    fn as_stat(&self, owner: [u32; 2]) -> Vec<u64> {
-        let [user, group] = owner.map(u64::from);
+    pub(super) fn tell_stat(&self, machine: &Machine, address: u64) -> Answer {
+        let [user, group] = machine.owner.map(u64::from);
         let (seconds, fraction) = (self.modified_ns / SECOND, self.modified_ns % SECOND);
-        vec![
-            self.file_system(), self.inode, self.links, u64::from(self.mode) | user << 32, group,
+        machine.tell(address, &[
+            self.device_number(), self.inode, self.links, u64::from(self.mode) | user << 32, group,
             self.device[0] << 8 | self.device[1], self.size, BLOCK, self.size.div_ceil(512),
             seconds, fraction, seconds, fraction, seconds, fraction, 0, 0, 0,
-        ]
+        ])
     }
 
     #[rustfmt::skip]
-    fn as_statx(&self, owner: [u32; 2]) -> Vec<u64> {
-        let [user, group] = owner.map(u64::from);
+    pub(super) fn tell_statx(&self, machine: &Machine, address: u64) -> Answer {
+        let [user, group] = machine.owner.map(u64::from);
         let (seconds, fraction) = (self.modified_ns / SECOND, self.modified_ns % SECOND);
         let mut words = vec![
             u64::from(libc::STATX_BASIC_STATS) | BLOCK << 32, 0, self.links | user << 32,
             group | u64::from(self.mode) << 32, self.inode, self.size, self.size.div_ceil(512), 0,
             seconds, fraction, seconds, fraction, seconds, fraction, seconds, fraction,
-            self.device[0] | self.device[1] << 32, self.file_system() << 32,
+            self.device[0] | self.device[1] << 32, self.device_number() << 32,
         ];
         words.resize(32, 0);
-        words
+        machine.tell(address, &words)
     }
 }
 
 impl Machine {
-    pub(super) fn status_call(&mut self, request: &Request) -> Answer {
-        let [first, second, third, fourth, fifth, _] = request.arguments;
-        let (address, words) = match request.number {
-            libc::SYS_stat => (second, self.status_at(HERE, first, 0)?.as_stat(self.owner)),
-            libc::SYS_lstat => (
-                second,
-                self.status_at(HERE, first, libc::AT_SYMLINK_NOFOLLOW as u64)?
-                    .as_stat(self.owner),
-            ),
-            libc::SYS_fstat => (
-                second,
-                self.object_status(self.object_id(first)?)?
-                    .as_stat(self.owner),
-            ),
-            libc::SYS_newfstatat => (
-                third,
-                self.status_at(first, second, fourth)?.as_stat(self.owner),
-            ),
-            libc::SYS_statx => (
-                fifth,
-                self.status_at(first, second, third)?.as_statx(self.owner),
-            ),
-            libc::SYS_statfs => (
-                second,
-                self.status_at(HERE, first, 0).map(|_| self.file_system())?,
-            ),
-            libc::SYS_fstatfs => (second, self.object_id(first).map(|_| self.file_system())?),
-            libc::SYS_access => return self.access(HERE, first, second, 0),
-            libc::SYS_faccessat => return self.access(first, second, third, 0),
-            libc::SYS_faccessat2 => return self.access(first, second, third, fourth),
-            libc::SYS_readlink => return self.read_link(HERE, first, second, third),
-            libc::SYS_readlinkat => return self.read_link(first, second, third, fourth),
-            libc::SYS_getdents64 => return self.read_folder(first, second, third as u32 as usize),
-            libc::SYS_getxattr..=libc::SYS_flistxattr => return fail(Errno::EOPNOTSUPP),
-            _ => return UNSUPPORTED,
-        };
-        self.tracee().write_words(address, &words).and(DONE)
-    }
-
-    fn status_at(&mut self, base: u64, address: u64, flags: u64) -> Result<Status> {
+    pub(super) fn status_at(&mut self, base: u64, address: u64, flags: u64) -> Result<Status> {
         let may_be_empty = has(flags, libc::AT_EMPTY_PATH);
         let path = if may_be_empty && address == 0 {
             "".into()
@@ -252,33 +213,15 @@ impl Machine {
         Ok(Status::plain(FIRST_OBJECT_INODE + id, mode))
     }
 
-    fn file_system(&self) -> Vec<u64> {
-        let (all, free, longest_name) = (
-            DISK_BYTES / BLOCK,
-            self.overlay.0.ledger().free_bytes() / BLOCK,
-            255,
-        );
-        vec![
-            libc::EXT4_SUPER_MAGIC as u64,
-            BLOCK,
-            all,
-            free,
-            free,
-            all,
-            free,
-            0,
-            longest_name,
-            BLOCK,
-            0,
-            0,
-            0,
-            0,
-            0,
-        ]
+    /// A `statfs`.
+    #[rustfmt::skip]
+    pub(super) fn file_system(&self) -> [u64; 15] {
+        let (all, free, longest_name) = (DISK_BYTES / BLOCK, self.overlay.0.ledger().free_bytes() / BLOCK, 255);
+        [libc::EXT4_SUPER_MAGIC as u64, BLOCK, all, free, free, all, free, 0, longest_name, BLOCK, 0, 0, 0, 0, 0]
     }
 
     /// Everything may be read and written, since writes go to the node's directory.
-    fn access(&mut self, base: u64, address: u64, wanted: u64, flags: u64) -> Answer {
+    pub(super) fn access(&mut self, base: u64, address: u64, wanted: u64, flags: u64) -> Answer {
         let mode = self.status_at(base, address, flags)?.mode;
         if has(wanted, libc::X_OK) && mode & 0o111 == 0 {
             fail(Errno::EACCES)
@@ -287,7 +230,7 @@ impl Machine {
         }
     }
 
-    fn read_link(&self, base: u64, path: u64, address: u64, size: u64) -> Answer {
+    pub(super) fn read_link(&self, base: u64, path: u64, address: u64, size: u64) -> Answer {
         let found = self.look_up(base, path, false)?;
         let target = self
             .link_target(&found)?
@@ -334,7 +277,7 @@ impl Machine {
         Ok(entries.into())
     }
 
-    fn read_folder(&mut self, number: u64, address: u64, size: usize) -> Answer {
+    pub(super) fn read_folder(&mut self, number: u64, address: u64, size: usize) -> Answer {
         let Kind::Folder {
             path,
             entries,

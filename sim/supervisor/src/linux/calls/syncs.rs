@@ -5,32 +5,24 @@ use std::path::Path;
 use nix::errno::Errno;
 use nix::libc;
 
-use super::{Answer, DONE, Outcome, Request, UNSUPPORTED, has, value};
+use super::{Answer, DONE, Outcome, value};
 use crate::SyncId;
 use crate::linux::Machine;
 use crate::linux::clocks::Deadline;
 use crate::linux::disk::Scope;
 use crate::linux::failure::fail;
 use crate::linux::objects::Kind;
-use crate::linux::process::Reason;
+use crate::linux::process::{Reason, all_threads};
 
 impl Machine {
-    pub(super) fn sync_call(&mut self, request: &Request) -> Answer {
-        let [first, _, third, ..] = request.arguments;
-        match request.number {
-            libc::SYS_fsync | libc::SYS_fdatasync => self.sync_descriptor(first, 0),
-            libc::SYS_syncfs if self.object_id(first).is_err() => fail(Errno::EBADF),
-            libc::SYS_sync | libc::SYS_syncfs => self.sync(Path::new("/"), Scope::All, 0),
-            // It begins to write, and promises nothing.
-            libc::SYS_sync_file_range => self.object_id(first).and(DONE),
-            libc::SYS_msync if has(third, libc::MS_SYNC) => {
-                match self.own_mappings(first, 1)?.first() {
-                    Some(file) => self.sync_file(&file.path, file.real_inode, 0),
-                    None => DONE,
-                }
-            }
-            libc::SYS_msync => DONE,
-            _ => UNSUPPORTED,
+    pub(super) fn sync_all(&self) -> Answer {
+        self.sync(Path::new("/"), Scope::All, 0)
+    }
+
+    pub(super) fn sync_mapping(&self, address: u64) -> Answer {
+        match self.own_mappings(address, 1)?.first() {
+            Some(file) => self.sync_file(&file.path, file.real_inode, 0),
+            None => DONE,
         }
     }
 
@@ -61,7 +53,7 @@ impl Machine {
 
     /// Lets the threads go on that wait for this sync or an earlier one.
     pub(crate) fn end_syncs(&mut self, last: SyncId, succeeded: bool) {
-        for thread in self.processes.iter_mut().flat_map(|it| &mut it.threads) {
+        for thread in all_threads(&mut self.processes) {
             if let Some(&Reason::Sync { id, result }) = thread.reason()
                 && id <= last
             {

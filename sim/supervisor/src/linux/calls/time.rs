@@ -3,14 +3,14 @@
 use nix::errno::Errno;
 use nix::libc;
 
-use super::{Answer, DONE, Outcome, Request, UNSUPPORTED, has, value};
+use super::{Answer, DONE, Outcome, UNSUPPORTED, has, value};
 use crate::linux::Machine;
 use crate::linux::clocks::{Deadline, MILLISECOND, NEVER, SECOND, Timer};
 use crate::linux::failure::{Result, fail};
 use crate::linux::objects::Kind;
 use crate::linux::process::{Pending, Reason, SignalTimer, Thread};
 use crate::linux::tracee::bytes_of;
-use crate::linux::x86_64::{CLOCK_STEP_NS, LAST_ANSWER_CELL, SYS_CLOCK_POLLED, WALL_CLOCKS};
+use crate::linux::x86_64::{CLOCK_STEP_NS, LAST_ANSWER_CELL, WALL_CLOCKS};
 
 /// The nanoseconds in the second field of a `timeval`. In a `timespec` it is 1.
 pub(super) const MICROSECOND: u64 = 1000;
@@ -21,7 +21,7 @@ const GO_MONITOR_SLEEP: u64 = 20 * MICROSECOND;
 /// The key of the timer of `alarm` and `setitimer`, among those of `timer_create`.
 pub(super) const ALARM: i32 = -1;
 
-fn is_wall(clock: u64) -> bool {
+pub(super) fn is_wall(clock: u64) -> bool {
     (clock as u32) < 32 && WALL_CLOCKS >> (clock as u32) & 1 == 1
 }
 
@@ -50,115 +50,35 @@ fn needs_go_monitor(thread: &Thread) -> bool {
 }
 
 impl Machine {
-    pub(super) fn time_call(&mut self, request: &Request) -> Answer {
-        let [first, second, third, ..] = request.arguments;
-        match request.number {
-            libc::SYS_nanosleep => self.nanosleep(first),
-            libc::SYS_clock_nanosleep if has(second, libc::TIMER_ABSTIME) => self
-                .absolute_deadline(third, is_wall(first))
-                .and_then(|deadline| self.sleep(deadline)),
-            libc::SYS_clock_nanosleep => self.nanosleep(third),
-            libc::SYS_sched_yield | SYS_CLOCK_POLLED => self.yield_turn(),
-            libc::SYS_clock_gettime => self.tell_time(is_wall(first), second, 1),
-            libc::SYS_gettimeofday => self.tell_time(true, first, MICROSECOND),
-            libc::SYS_time => {
-                let seconds = self.read_clock()?.wrapping_add(self.clocks.wall_lead) / SECOND;
-                self.tracee()
-                    .write_optional(first, &seconds.to_le_bytes())
-                    .and(value(seconds))
-            }
-            libc::SYS_clock_getres => self
-                .tracee()
-                .write_optional(second, &time_bytes(1, 1))
-                .and(DONE),
-            _ => self.timer_call(request),
-        }
+    pub(super) fn tell_seconds(&self, address: u64) -> Answer {
+        let seconds = self.read_clock()?.wrapping_add(self.clocks.wall_lead) / SECOND;
+        let written = self
+            .tracee()
+            .write_optional(address, &seconds.to_le_bytes());
+        written.and(value(seconds))
     }
 
-    fn timer_call(&mut self, request: &Request) -> Answer {
-        let [first, second, third, fourth, ..] = request.arguments;
-        let is_absolute = has(second, libc::TIMER_ABSTIME);
-        let now = self.clocks.now;
-        match request.number {
-            libc::SYS_alarm => {
-                let next = if first as u32 == 0 {
-                    NEVER
-                } else {
-                    now + u64::from(first as u32) * SECOND
-                };
-                let old = std::mem::replace(
-                    self.signal_timer(ALARM)?,
-                    Timer {
-                        next,
-                        interval: 0,
-                        is_wall: false,
-                    },
-                );
-                value(old.remaining(now).div_ceil(SECOND))
-            }
-            libc::SYS_setitimer | libc::SYS_getitimer if first as i32 != libc::ITIMER_REAL => {
-                UNSUPPORTED
-            }
-            libc::SYS_setitimer => self.set_timer(
-                |machine| machine.signal_timer(ALARM),
-                [second, third],
-                MICROSECOND,
-                false,
-            ),
-            libc::SYS_getitimer => self.set_timer(
-                |machine| machine.signal_timer(ALARM),
-                [0, second],
-                MICROSECOND,
-                false,
-            ),
-            libc::SYS_timer_create => self.create_timer(first, second, third),
-            libc::SYS_timer_settime => self.set_timer(
-                |machine| machine.signal_timer(first as i32),
-                [third, fourth],
-                1,
-                is_absolute,
-            ),
-            libc::SYS_timer_gettime => self.set_timer(
-                |machine| machine.signal_timer(first as i32),
-                [0, second],
-                1,
-                false,
-            ),
-            libc::SYS_timer_getoverrun => self.signal_timer(first as i32).and(DONE),
-            libc::SYS_timer_delete => self
-                .process_mut()
-                .timers
-                .remove(&(first as i32))
-                .map_or(fail(Errno::EINVAL), |_| DONE),
-            _ => self.timer_descriptor_call(request),
+    pub(super) fn alarm(&mut self, seconds: u32) -> Answer {
+        let (now, mut timer) = (self.clocks.now, Timer::disarmed(false));
+        if seconds != 0 {
+            timer.next = now + u64::from(seconds) * SECOND;
         }
+        let old = std::mem::replace(self.signal_timer(ALARM)?, timer);
+        value(old.remaining(now).div_ceil(SECOND))
     }
 
-    fn timer_descriptor_call(&mut self, request: &Request) -> Answer {
-        let [first, second, third, fourth, ..] = request.arguments;
-        let is_absolute = has(second, libc::TFD_TIMER_ABSTIME);
-        match request.number {
-            libc::SYS_timerfd_create => {
-                let number = self.open(Kind::Timer, libc::O_RDWR | second as i32)?;
-                self.objects
-                    .timers
-                    .insert(self.object_id(number)?, Timer::disarmed(is_wall(first)));
-                value(number)
-            }
-            libc::SYS_timerfd_settime => self.set_timer(
-                |machine| machine.descriptor_timer(first),
-                [third, fourth],
-                1,
-                is_absolute,
-            ),
-            libc::SYS_timerfd_gettime => self.set_timer(
-                |machine| machine.descriptor_timer(first),
-                [0, second],
-                1,
-                false,
-            ),
-            _ => UNSUPPORTED,
+    pub(super) fn set_interval_timer(&mut self, which: i32, new_and_old: [u64; 2]) -> Answer {
+        if which != libc::ITIMER_REAL {
+            return UNSUPPORTED;
         }
+        self.set_timer(|m| m.signal_timer(ALARM), new_and_old, MICROSECOND, 0)
+    }
+
+    pub(super) fn create_descriptor_timer(&mut self, clock: u64, flags: i32) -> Answer {
+        let number = self.open(Kind::Timer, libc::O_RDWR | flags)?;
+        let timer = Timer::disarmed(is_wall(clock));
+        self.objects.timers.insert(self.object_id(number)?, timer);
+        value(number)
     }
 
     /// The latest monotonic time that the current process has seen. Within a step it creeps ahead of the step's time.
@@ -173,13 +93,11 @@ impl Machine {
         Ok(time)
     }
 
-    fn tell_time(&self, is_wall: bool, address: u64, unit: u64) -> Answer {
+    pub(super) fn tell_time(&self, is_wall: bool, address: u64, unit: u64) -> Answer {
         let time = self
             .read_clock()?
             .wrapping_add(if is_wall { self.clocks.wall_lead } else { 0 });
-        self.tracee()
-            .write_optional(address, &time_bytes(time, unit))
-            .and(DONE)
+        self.tell_optional(address, &time_bytes(time, unit))
     }
 
     pub(super) fn read_time(&self, address: u64, unit: u64) -> Result<u64> {
@@ -234,7 +152,7 @@ impl Machine {
         })
     }
 
-    fn sleep(&mut self, deadline: Deadline) -> Answer {
+    pub(super) fn sleep(&mut self, deadline: Deadline) -> Answer {
         if deadline.at <= self.clocks.now {
             self.yield_turn()
         } else {
@@ -242,7 +160,7 @@ impl Machine {
         }
     }
 
-    fn yield_turn(&mut self) -> Answer {
+    pub(super) fn yield_turn(&mut self) -> Answer {
         self.thread_mut().polls += 1;
         if self.is_polling() {
             DONE
@@ -251,7 +169,7 @@ impl Machine {
         }
     }
 
-    fn nanosleep(&mut self, address: u64) -> Answer {
+    pub(super) fn nanosleep(&mut self, address: u64) -> Answer {
         let span = self.read_time(address, 1)?;
         if self.process().is_go
             && span == GO_MONITOR_SLEEP
@@ -288,7 +206,7 @@ impl Machine {
         }
     }
 
-    fn signal_timer(&mut self, id: i32) -> Result<&mut Timer> {
+    pub(super) fn signal_timer(&mut self, id: i32) -> Result<&mut Timer> {
         let timers = &mut self.process_mut().timers;
         if id == ALARM {
             let sends = Some(Pending::new(libc::SIGALRM, libc::SI_KERNEL, 0, 0));
@@ -303,12 +221,12 @@ impl Machine {
             .ok_or(Errno::EINVAL.into())
     }
 
-    fn descriptor_timer(&mut self, number: u64) -> Result<&mut Timer> {
+    pub(super) fn descriptor_timer(&mut self, number: u64) -> Result<&mut Timer> {
         let id = self.object_id(number)?;
         self.objects.timers.get_mut(&id).ok_or(Errno::EINVAL.into())
     }
 
-    fn create_timer(&mut self, clock: u64, event: u64, id_address: u64) -> Answer {
+    pub(super) fn create_timer(&mut self, clock: u64, event: u64, id_address: u64) -> Answer {
         let id = self
             .process()
             .timers
@@ -340,13 +258,14 @@ impl Machine {
     }
 
     /// Writes a timer's setting to `old` and takes the one at `new`. Each address may be null.
-    fn set_timer(
+    pub(super) fn set_timer(
         &mut self,
         find: impl Fn(&mut Self) -> Result<&mut Timer>,
         [new, old]: [u64; 2],
         unit: u64,
-        is_absolute: bool,
+        flags: u64,
     ) -> Answer {
+        let is_absolute = has(flags, libc::TIMER_ABSTIME);
         let before = *find(self)?;
         if new != 0 {
             let (interval, first) = (self.read_time(new, unit)?, self.read_time(new + 16, unit)?);
@@ -369,9 +288,7 @@ impl Machine {
             time_bytes(before.interval, unit),
             time_bytes(before.remaining(self.clocks.now), unit),
         ];
-        self.tracee()
-            .write_optional(old, &setting.concat())
-            .and(DONE)
+        self.tell_optional(old, &setting.concat())
     }
 
     /// Sends the signals of the timers that have expired.

@@ -6,7 +6,8 @@ use nix::errno::Errno;
 use nix::libc;
 
 use super::sockets::SocketCall;
-use super::{Answer, LONGEST_TRANSFER, Outcome, Request, UNSUPPORTED, value};
+use super::watches::Change;
+use super::{Answer, LONGEST_TRANSFER, Outcome, Request, value};
 use crate::WINDOW_BYTES;
 use crate::linux::Machine;
 use crate::linux::clocks::Deadline;
@@ -15,7 +16,7 @@ use crate::linux::objects::{Device, Kind, ObjectId, PIPE_CAPACITY, PipeId, READA
 use crate::linux::process::{Pending, Reason};
 
 /// The places in the guest's memory that a call reads or fills, as addresses and lengths.
-pub(super) type Buffers = Vec<[u64; 2]>;
+pub(super) type Buffers = [[u64; 2]];
 
 /// What a call asks for beyond the flags of its descriptor.
 #[derive(Clone, Copy)]
@@ -27,6 +28,11 @@ struct Manner {
 }
 
 impl Manner {
+    fn new(request: &Request, offset: Option<u64>) -> Self {
+        let again = request.again;
+        Self { offset, again }
+    }
+
     fn on_socket(self, number: u64) -> SocketCall {
         SocketCall {
             number,
@@ -44,41 +50,15 @@ pub(super) fn total(buffers: &Buffers) -> usize {
 }
 
 impl Machine {
-    pub(super) fn transfer_call(&mut self, request: &Request) -> Answer {
-        let [number, address, length, offset, ..] = request.arguments;
-        let plain = Manner {
-            offset: None,
-            again: request.again,
-        };
-        let positioned = Manner {
-            offset: Some(offset),
-            ..plain
-        };
-        match request.number {
-            libc::SYS_read => self.read(number, &vec![[address, length]], plain),
-            libc::SYS_write => self.write(number, &vec![[address, length]], plain),
-            libc::SYS_readv => self.read(number, &self.buffers(address, length)?, plain),
-            libc::SYS_writev => self.write(number, &self.buffers(address, length)?, plain),
-            libc::SYS_pread64 => self.read(number, &vec![[address, length]], positioned),
-            libc::SYS_pwrite64 => self.write(number, &vec![[address, length]], positioned),
-            libc::SYS_preadv => self.read(number, &self.buffers(address, length)?, positioned),
-            libc::SYS_pwritev => self.write(number, &self.buffers(address, length)?, positioned),
-            libc::SYS_lseek => self.seek(number, address as i64, length as i32),
-            libc::SYS_sendfile => self.send_file(request),
-            // Programs take this for "not between these two", and copy the bytes themselves.
-            libc::SYS_splice => fail(Errno::EINVAL),
-            _ => UNSUPPORTED,
-        }
-    }
-
     /// Reads an array of `iovec`.
-    pub(super) fn buffers(&self, address: u64, count: u64) -> Result<Buffers> {
+    pub(super) fn buffers(&self, address: u64, count: u64) -> Result<Vec<[u64; 2]>> {
         if count > libc::UIO_MAXIOV as u64 {
             return fail(Errno::EINVAL);
         }
-        (0..count)
-            .map(|index| self.tracee().read_words(address.wrapping_add(16 * index)))
-            .collect()
+        let mut list = vec![[[0; 8]; 2]; count as usize];
+        let bytes = list.as_flattened_mut().as_flattened_mut();
+        self.tracee().read_into(address, bytes)?;
+        Ok(list.iter().map(|it| it.map(u64::from_le_bytes)).collect())
     }
 
     /// The object of a descriptor, unless it was opened only with the `forbidden` access.
@@ -112,7 +92,13 @@ impl Machine {
         ))
     }
 
-    fn read(&mut self, number: u64, buffers: &Buffers, manner: Manner) -> Answer {
+    pub(super) fn read(
+        &mut self,
+        request: &Request,
+        buffers: &Buffers,
+        offset: Option<u64>,
+    ) -> Answer {
+        let (number, manner) = (request.arguments[0], Manner::new(request, offset));
         let id = self.accessible(number, libc::O_WRONLY, manner)?;
         if self.direct_stdin.is_some() && self.objects.get(id)?.kind.is_stdin() {
             self.stop_direct_stdin()?;
@@ -188,11 +174,9 @@ impl Machine {
                     .file
                     .read_at(&mut bytes, manner.offset.unwrap_or(open.position))?;
                 bytes.truncate(length);
-                open.position += if manner.offset.is_none() {
-                    length as u64
-                } else {
-                    0
-                };
+                if manner.offset.is_none() {
+                    open.position += length as u64;
+                }
                 Some(bytes)
             }
             Kind::Text { bytes, position } => {
@@ -200,11 +184,9 @@ impl Machine {
                     .get(manner.offset.map_or(*position, |offset| offset as usize)..)
                     .unwrap_or_default();
                 let part = rest[..rest.len().min(most)].to_vec();
-                *position += if manner.offset.is_none() {
-                    part.len()
-                } else {
-                    0
-                };
+                if manner.offset.is_none() {
+                    *position += part.len();
+                }
                 Some(part)
             }
             Kind::Folder { .. } => return fail(Errno::EISDIR),
@@ -238,16 +220,20 @@ impl Machine {
         Ok(bytes)
     }
 
-    fn write(&mut self, number: u64, buffers: &Buffers, manner: Manner) -> Answer {
+    pub(super) fn write(
+        &mut self,
+        request: &Request,
+        buffers: &Buffers,
+        offset: Option<u64>,
+    ) -> Answer {
+        let (number, manner) = (request.arguments[0], Manner::new(request, offset));
+        self.expect(Change::Written(number, libc::IN_MODIFY));
         self.write_bytes(number, self.gather(buffers)?, manner)
     }
 
-    fn send_file(&mut self, request: &Request) -> Answer {
+    pub(super) fn send_file(&mut self, request: &Request) -> Answer {
         let [to, from, offset_address, count, ..] = request.arguments;
-        let manner = Manner {
-            offset: None,
-            again: request.again,
-        };
+        let manner = Manner::new(request, None);
         self.accessible(from, libc::O_WRONLY, manner)?;
         let (Kind::File(open), Kind::Socket(_)) =
             (&self.object(from)?.kind, &self.object(to)?.kind)
@@ -304,11 +290,9 @@ impl Machine {
                 let file = (open.path.as_path(), open.own.ok_or(Errno::EBADF)?);
                 (self.overlay.0.ledger()).change(file, offset..end, self.clocks.wall())?;
                 open.file.write_all_at(&bytes, offset)?;
-                open.position = if manner.offset.is_none() {
-                    end
-                } else {
-                    open.position
-                };
+                if manner.offset.is_none() {
+                    open.position = end;
+                }
                 if flags & libc::O_DSYNC != 0 {
                     return self.sync_descriptor(number, bytes.len() as u64);
                 }
@@ -348,7 +332,7 @@ impl Machine {
         value(length)
     }
 
-    fn seek(&mut self, number: u64, offset: i64, whence: i32) -> Answer {
+    pub(super) fn seek(&mut self, number: u64, offset: i64, whence: i32) -> Answer {
         let place = |position: u64, size: u64| -> Result<u64> {
             let target = match whence {
                 libc::SEEK_SET => Some(offset),

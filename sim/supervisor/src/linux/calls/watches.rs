@@ -10,7 +10,7 @@ use nix::errno::Errno;
 use nix::libc;
 
 use super::status::HERE;
-use super::{Answer, DONE, Request, UNSUPPORTED, has, value};
+use super::{Answer, DONE, value};
 use crate::linux::Machine;
 use crate::linux::failure::{Result, fail};
 use crate::linux::lookup::Entry;
@@ -26,31 +26,31 @@ pub(crate) struct Watches {
     /// The paths that each instance watches, with the events wanted, by the number of the watch.
     instances: BTreeMap<PipeId, BTreeMap<i32, (PathBuf, u32)>>,
     last_number: i32,
+    /// The paths that the present call changes if it succeeds, each with the event for the directory above it.
+    expected: Vec<(PathBuf, u32)>,
 }
 
-/// What a call does to a path, as the event for the directory above it.
-pub(super) type Change = (PathBuf, u32);
+/// What a call does to files. A path is given as the descriptor of its base and its address.
+pub(super) enum Change {
+    /// It causes this event at a path.
+    Named(u64, u64, u32),
+    /// It opens a path with these flags.
+    Opened(u64, u64, i32),
+    /// It causes this event, if the descriptor is a file that is open for writing.
+    Written(u64, u32),
+    Moved([u64; 4]),
+}
 
 impl Machine {
-    pub(super) fn watch_call(&mut self, request: &Request) -> Answer {
-        let [first, second, third, ..] = request.arguments;
-        match request.number {
-            libc::SYS_inotify_init => self.new_instance(0),
-            libc::SYS_inotify_init1 => self.new_instance(first as i32),
-            libc::SYS_inotify_add_watch => self.add_watch(first, second, third as u32),
-            libc::SYS_inotify_rm_watch => {
-                let pipe = self.instance(first)?;
-                let watches = self.watches.instances.entry(pipe).or_default();
-                watches.remove(&(second as i32)).ok_or(Errno::EINVAL)?;
-                self.queue_event(pipe, [second as u32, libc::IN_IGNORED, 0], b"");
-                DONE
-            }
-            libc::SYS_read if !self.watches.instances.is_empty() => self.read_events(request),
-            _ => UNSUPPORTED,
-        }
+    pub(super) fn remove_watch(&mut self, number: u64, watch: i32) -> Answer {
+        let pipe = self.instance(number)?;
+        let watches = self.watches.instances.entry(pipe).or_default();
+        watches.remove(&watch).ok_or(Errno::EINVAL)?;
+        self.queue_event(pipe, [watch as u32, libc::IN_IGNORED, 0], b"");
+        DONE
     }
 
-    fn new_instance(&mut self, flags: i32) -> Answer {
+    pub(super) fn new_instance(&mut self, flags: i32) -> Answer {
         let pipe = self.objects.add_pipe();
         let kind = Kind::Stream {
             incoming: Some(pipe),
@@ -71,7 +71,7 @@ impl Machine {
         }
     }
 
-    fn add_watch(&mut self, number: u64, path: u64, mask: u32) -> Answer {
+    pub(super) fn add_watch(&mut self, number: u64, path: u64, mask: u32) -> Answer {
         let pipe = self.instance(number)?;
         let found = self.look_up(HERE, path, mask & libc::IN_DONT_FOLLOW == 0)?;
         if matches!(found.entry, Entry::Free) {
@@ -90,89 +90,65 @@ impl Machine {
         value(self.watches.last_number)
     }
 
-    /// Reads whole events only, which a pipe would not.
-    fn read_events(&mut self, request: &Request) -> Answer {
-        let Ok(pipe) = self.instance(request.arguments[0]) else {
-            return UNSUPPORTED;
+    /// How many bytes a read of `size` may take. An instance gives whole events only, which a pipe would not.
+    pub(super) fn whole_events(&mut self, number: u64, size: u64) -> Result<u64> {
+        let is_watching = !self.watches.instances.is_empty();
+        let Some(Ok(pipe)) = is_watching.then(|| self.instance(number)) else {
+            return Ok(size);
         };
         let queue = self.objects.pipe(pipe).bytes.make_contiguous();
         let mut length = 0;
         while let Some(&[.., low, high, _, _]) = queue[length..].first_chunk::<HEADER>() {
             match length + HEADER + usize::from(u16::from_le_bytes([low, high])) {
-                end if end as u64 <= request.arguments[2] => length = end,
+                end if end as u64 <= size => length = end,
                 _ if length == 0 => return fail(Errno::EINVAL),
                 _ => break,
             }
         }
-        let mut request = *request;
-        if length > 0 {
-            request.arguments[2] = length as u64;
-        }
-        self.transfer_call(&request)
+        Ok(if length > 0 { length as u64 } else { size })
     }
 
-    /// What a call will change if it succeeds. Nothing is looked up unless the guest watches something.
-    pub(super) fn watched_changes(&self, request: &Request) -> Vec<Change> {
-        if self.watches.instances.values().all(BTreeMap::is_empty) {
-            return Vec::new();
+    /// Notes what the present call is about to change. Nothing is looked up unless the guest watches something.
+    pub(super) fn expect(&mut self, change: Change) -> &mut Self {
+        if !self.watches.instances.values().all(BTreeMap::is_empty) {
+            self.watches.expected = self.events_of(change).unwrap_or_default();
         }
-        let [first, second, third, fourth, ..] = request.arguments;
+        self
+    }
+
+    fn events_of(&self, change: Change) -> Option<Vec<(PathBuf, u32)>> {
         let at = |base, path, event| {
             let found = self.look_up(base, path, false).ok()?;
             let kind = libc::IN_ISDIR * u32::from(found.entry.is_folder());
             Some((found.path, event | kind))
         };
-        let opened = |base, path, flags| {
-            let found = self.look_up(base, path, true).ok()?;
-            match found.entry {
-                Entry::Free => Some((found.path, libc::IN_CREATE)),
-                _ => has(flags, libc::O_TRUNC).then_some((found.path, libc::IN_MODIFY)),
+        match change {
+            Change::Named(base, path, event) => Some(vec![at(base, path, event)?]),
+            Change::Opened(base, path, flags) => {
+                let found = self.look_up(base, path, true).ok()?;
+                match found.entry {
+                    Entry::Free => Some(vec![(found.path, libc::IN_CREATE)]),
+                    _ => (flags & libc::O_TRUNC != 0).then(|| vec![(found.path, libc::IN_MODIFY)]),
+                }
             }
-        };
-        let written = |event| {
-            let object = self.object(first).ok()?;
-            let is_writable = object.flags & libc::O_ACCMODE != libc::O_RDONLY;
-            match &object.kind {
-                Kind::File(open) if is_writable => Some((open.path.clone(), event)),
-                _ => None,
+            Change::Written(number, event) => {
+                let file = self.writable(number).ok()?;
+                Some(vec![(file.path.clone(), event)])
             }
-        };
-        let moved = |[from_base, from, to_base, to]: [u64; 4]| {
-            let from = at(from_base, from, libc::IN_MOVED_FROM)?;
-            let to = at(to_base, to, libc::IN_MOVED_TO | from.1 & libc::IN_ISDIR)?;
-            Some(vec![from, to])
-        };
-        Vec::from_iter(match request.number {
-            libc::SYS_rename => return moved([HERE, first, HERE, second]).unwrap_or_default(),
-            libc::SYS_renameat | libc::SYS_renameat2 => {
-                return moved([first, second, third, fourth]).unwrap_or_default();
+            Change::Moved([from_base, from, to_base, to]) => {
+                let from = at(from_base, from, libc::IN_MOVED_FROM)?;
+                let to = at(to_base, to, libc::IN_MOVED_TO | from.1 & libc::IN_ISDIR)?;
+                Some(vec![from, to])
             }
-            libc::SYS_open => opened(HERE, first, second),
-            libc::SYS_openat => opened(first, second, third),
-            libc::SYS_creat => opened(HERE, first, libc::O_TRUNC as u64),
-            libc::SYS_mkdir => at(HERE, first, libc::IN_CREATE | libc::IN_ISDIR),
-            libc::SYS_mkdirat => at(first, second, libc::IN_CREATE | libc::IN_ISDIR),
-            libc::SYS_link | libc::SYS_symlink => at(HERE, second, libc::IN_CREATE),
-            libc::SYS_symlinkat => at(second, third, libc::IN_CREATE),
-            libc::SYS_linkat => at(third, fourth, libc::IN_CREATE),
-            libc::SYS_unlink | libc::SYS_rmdir => at(HERE, first, libc::IN_DELETE),
-            libc::SYS_unlinkat => at(first, second, libc::IN_DELETE),
-            libc::SYS_truncate => at(HERE, first, libc::IN_MODIFY),
-            libc::SYS_write
-            | libc::SYS_writev
-            | libc::SYS_pwrite64
-            | libc::SYS_pwritev
-            | libc::SYS_ftruncate => written(libc::IN_MODIFY),
-            libc::SYS_close => written(libc::IN_CLOSE_WRITE),
-            _ => None,
-        })
+        }
     }
 
-    /// Tells the watchers of each path, and of the directory above it.
-    pub(super) fn announce(&mut self, changes: Vec<Change>) {
+    /// Ends a call. If it has succeeded, tells the watchers of each expected path, and of the directory above it.
+    pub(super) fn announce(&mut self, has_succeeded: bool) {
+        let changes = std::mem::take(&mut self.watches.expected);
         // The two halves of a rename share a number.
         let cookie = (self.stops as u32 | 1 << 31) * u32::from(changes.len() == 2);
-        for (path, event) in changes {
+        for (path, event) in changes.into_iter().filter(|_| has_succeeded) {
             let name = path.file_name().unwrap_or_default().as_bytes();
             let own_event = match event & libc::IN_ALL_EVENTS {
                 libc::IN_DELETE | libc::IN_MOVED_TO => libc::IN_DELETE_SELF,

@@ -1,53 +1,14 @@
-//! The seccomp filter, which decides what stops a guest. All that it does not name goes to the supervisor.
+//! The seccomp filter, which decides what stops a guest. It follows from the [table](ROWS), and all else goes to the supervisor.
 
 use nix::libc;
 
 use super::{CALL_GADGET, SCRATCH};
+use crate::linux::calls::{ROWS, Treatment};
 use crate::linux::failure::Result;
 use crate::linux::tracee::{Tracee, bytes_of};
 
-/// Calls that touch only the process itself, and answer alike in every run. The kernel only stores signal actions for us.
-const HARMLESS: &[i64] = &[
-    libc::SYS_munmap,
-    libc::SYS_mprotect,
-    libc::SYS_mremap,
-    libc::SYS_brk,
-    libc::SYS_rt_sigaction,
-    libc::SYS_arch_prctl,
-];
-
-/// Calls that succeed without any effect, since they only tune what is not simulated.
-const IGNORED: &[i64] = &[
-    libc::SYS_set_robust_list,
-    libc::SYS_membarrier,
-    libc::SYS_sched_setaffinity,
-    libc::SYS_sched_setscheduler,
-    libc::SYS_sched_setparam,
-    libc::SYS_setpriority,
-    libc::SYS_fadvise64,
-    libc::SYS_readahead,
-    libc::SYS_getgroups,
-    libc::SYS_ioprio_set,
-    libc::SYS_ioprio_get,
-    libc::SYS_mlock,
-    libc::SYS_mlock2,
-    libc::SYS_munlock,
-    libc::SYS_mlockall,
-    libc::SYS_munlockall,
-];
-
-/// Calls that some kernels lack. Runtimes try them at each start and always fall back, so they are not worth a report.
-const ABSENT: &[i64] = &[
-    libc::SYS_clone3,
-    libc::SYS_rseq,
-    libc::SYS_pkey_alloc,
-    libc::SYS_get_mempolicy,
-    libc::SYS_set_mempolicy,
-    libc::SYS_mbind,
-];
-
 /// The flags of `mmap` that decide whether it needs the supervisor.
-const MAPPING_KIND: i32 = libc::MAP_ANONYMOUS
+pub(crate) const MAPPING_KIND: i32 = libc::MAP_ANONYMOUS
     | libc::MAP_SHARED
     | libc::MAP_POPULATE
     | libc::MAP_LOCKED
@@ -62,31 +23,40 @@ pub(crate) fn is_plain_memory(flags: u64) -> bool {
 const NUMBER: u32 = 0;
 const ARCHITECTURE: u32 = 4;
 const INSTRUCTION_POINTER: u32 = 8;
-const fn argument(index: u32) -> u32 {
-    16 + 8 * index
-}
+const ARGUMENTS: u32 = 16;
 
 const AUDIT_ARCH_X86_64: u32 = 0xc000_003e;
 const ALLOW: u32 = libc::SECCOMP_RET_ALLOW;
 const TRACE: u32 = libc::SECCOMP_RET_TRACE;
-const SUCCEED: u32 = libc::SECCOMP_RET_ERRNO;
-const fn refuse(errno: i32) -> u32 {
-    libc::SECCOMP_RET_ERRNO | errno as u32
-}
+const RETURN_ERRNO: u32 = libc::SECCOMP_RET_ERRNO;
 
-/// The condition that a word of `seccomp_data`, under a mask, has a value.
+/// That a word of `seccomp_data`, under a mask, has a value.
 #[derive(Clone, Copy)]
-struct Test {
+pub(crate) struct Condition {
     offset: u32,
     mask: u32,
     value: u32,
 }
 
-fn is(offset: u32, value: i64) -> Test {
-    Test {
-        offset,
-        mask: u32::MAX,
+pub(crate) const ALWAYS: Condition = bits(0, 0, 0);
+
+/// That the argument with this index, under a mask, has a value. Only its lower 32 bits count.
+pub(crate) const fn bits(index: u32, mask: i32, value: i32) -> Condition {
+    Condition {
+        offset: ARGUMENTS + 8 * index,
+        mask: mask as u32,
         value: value as u32,
+    }
+}
+
+pub(crate) const fn is(index: u32, value: i32) -> Condition {
+    bits(index, !0, value)
+}
+
+fn word(offset: u32, value: i64) -> Condition {
+    Condition {
+        offset,
+        ..is(0, value as i32)
     }
 }
 
@@ -100,75 +70,43 @@ impl Filter {
         let mut filter = Self::default();
         filter.emit(libc::BPF_LD | libc::BPF_ABS, 0, 0, ARCHITECTURE);
         filter.emit(libc::BPF_JMP | libc::BPF_JEQ, 1, 0, AUDIT_ARCH_X86_64);
-        filter.emit(libc::BPF_RET, 0, 0, refuse(libc::ENOSYS));
-        filter.each(HARMLESS, ALLOW);
-        filter.rule(
-            &[
-                is(INSTRUCTION_POINTER, CALL_GADGET as i64 + 2),
-                is(INSTRUCTION_POINTER + 4, CALL_GADGET as i64 >> 32),
-            ],
-            ALLOW,
-        );
-        for number in [libc::SYS_write, libc::SYS_writev] {
-            filter.rule(&[is(NUMBER, number), is(argument(0), 1)], ALLOW);
-            filter.rule(&[is(NUMBER, number), is(argument(0), 2)], ALLOW);
-        }
-        if direct_stdin {
-            filter.rule(&[is(NUMBER, libc::SYS_read), is(argument(0), 0)], ALLOW);
-        }
-        let plain_memory = Test {
-            offset: argument(3),
-            mask: MAPPING_KIND as u32,
-            value: libc::MAP_ANONYMOUS as u32,
+        filter.rule(&[], RETURN_ERRNO | libc::ENOSYS as u32);
+        let from_gadget = [
+            word(INSTRUCTION_POINTER, CALL_GADGET as i64 + 2),
+            word(INSTRUCTION_POINTER + 4, CALL_GADGET as i64 >> 32),
+        ];
+        filter.rule(&from_gadget, ALLOW);
+        let action = |treatment| match treatment {
+            Treatment::Pass => ALLOW,
+            Treatment::PassIfDirectStdin if direct_stdin => ALLOW,
+            Treatment::Ignore => RETURN_ERRNO,
+            Treatment::Absent(errno) => RETURN_ERRNO | errno as u32,
+            _ => TRACE,
         };
-        filter.rule(&[is(NUMBER, libc::SYS_mmap), plain_memory], ALLOW);
-        let advice = |advice: i32| {
-            [
-                is(NUMBER, libc::SYS_madvise),
-                is(argument(2), advice.into()),
-            ]
-        };
-        filter.rule(&advice(libc::MADV_DONTNEED), ALLOW);
-        filter.rule(&advice(libc::MADV_FREE), ALLOW);
-        // This one would empty pages in the copy of a template. Other advice, MADV_DONTFORK too, can be left unheeded.
-        filter.rule(&advice(libc::MADV_WIPEONFORK), refuse(libc::EINVAL));
-        filter.rule(
-            &[
-                is(NUMBER, libc::SYS_madvise),
-                Test {
-                    offset: argument(2),
-                    mask: !31,
-                    value: 0,
-                },
-            ],
-            SUCCEED,
-        );
-        filter.rule(&[is(NUMBER, libc::SYS_madvise)], refuse(libc::EINVAL));
-        filter.rule(
-            &[
-                is(NUMBER, libc::SYS_prctl),
-                is(argument(0), libc::PR_SET_NAME.into()),
-            ],
-            SUCCEED,
-        );
-        filter.each(IGNORED, SUCCEED);
-        filter.each(ABSENT, refuse(libc::ENOSYS));
+        // The rules of a call always return, so the number stays loaded for the next call's jump.
+        filter.emit(libc::BPF_LD | libc::BPF_ABS, 0, 0, NUMBER);
+        for row in ROWS {
+            let mut rules = Self::default();
+            for (condition, exception) in row.exceptions {
+                rules.rule(&[*condition], action(*exception));
+            }
+            if !rules.0.is_empty() || action(row.treatment) != TRACE {
+                rules.rule(&[], action(row.treatment));
+                let (jump, length) = (libc::BPF_JMP | libc::BPF_JEQ, rules.0.len());
+                filter.emit(jump, 0, length, row.number as u32);
+                filter.0.extend(rules.0);
+            }
+        }
         filter.rule(&[], TRACE);
         filter
     }
 
-    /// Takes back `direct_stdin`. Filters stack, and the strictest answer counts.
-    pub(crate) fn trap_stdin() -> Self {
+    /// Stops at these calls too, if the condition holds. Filters stack, and the strictest answer counts.
+    pub(crate) fn trap(numbers: &[i64], condition: Condition) -> Self {
         let mut filter = Self::default();
-        filter.rule(&[is(NUMBER, libc::SYS_read), is(argument(0), 0)], TRACE);
-        filter.rule(&[], ALLOW);
-        filter
-    }
-
-    /// Stops at these calls too.
-    pub(crate) fn trap(numbers: &[i64]) -> Self {
-        let mut filter = Self::default();
-        filter.each(numbers, TRACE);
+        for number in numbers {
+            filter.rule(&[word(NUMBER, *number), condition], TRACE);
+        }
         filter.rule(&[], ALLOW);
         filter
     }
@@ -186,26 +124,12 @@ impl Filter {
             .map(drop)
     }
 
-    fn rule(&mut self, tests: &[Test], action: u32) {
+    fn rule(&mut self, tests: &[Condition], action: u32) {
         for (index, test) in tests.iter().enumerate() {
             let rest_of_rule = 3 * (tests.len() - 1 - index) + 1;
             self.emit(libc::BPF_LD | libc::BPF_ABS, 0, 0, test.offset);
             self.emit(libc::BPF_ALU | libc::BPF_AND, 0, 0, test.mask);
             self.emit(libc::BPF_JMP | libc::BPF_JEQ, 0, rest_of_rule, test.value);
-        }
-        self.emit(libc::BPF_RET, 0, 0, action);
-    }
-
-    fn each(&mut self, numbers: &[i64], action: u32) {
-        self.emit(libc::BPF_LD | libc::BPF_ABS, 0, 0, NUMBER);
-        for (index, number) in numbers.iter().enumerate() {
-            let later = numbers.len() - 1 - index;
-            self.emit(
-                libc::BPF_JMP | libc::BPF_JEQ,
-                later,
-                usize::from(later == 0),
-                *number as u32,
-            );
         }
         self.emit(libc::BPF_RET, 0, 0, action);
     }

@@ -41,9 +41,9 @@ impl SocketCall {
 
 impl Machine {
     /// `sendto` and `recvfrom`.
-    pub(super) fn socket_transfer(&mut self, request: &Request) -> Answer {
+    pub(in crate::linux::calls) fn socket_transfer(&mut self, request: &Request) -> Answer {
         let [number, buffer, length, flags, address, address_length] = request.arguments;
-        let (buffers, again) = (vec![[buffer, length]], request.again);
+        let (buffers, again) = ([[buffer, length]], request.again);
         let call = SocketCall {
             number,
             flags,
@@ -80,7 +80,12 @@ impl Machine {
     }
 
     /// `sendmsg` and `recvmsg`, or one message of a batch.
-    pub(super) fn message(&mut self, request: &Request, header: u64, flags: u64) -> Answer {
+    pub(in crate::linux::calls) fn message(
+        &mut self,
+        request: &Request,
+        header: u64,
+        flags: u64,
+    ) -> Answer {
         let (number, again) = (request.arguments[0], request.again);
         let [name, name_length, list, count, control, control_length] =
             self.tracee().read_words(header)?;
@@ -111,17 +116,12 @@ impl Machine {
     }
 
     /// `sendmmsg` and `recvmmsg`. Only the first message waits.
-    pub(super) fn messages(&mut self, request: &Request) -> Answer {
+    pub(in crate::linux::calls) fn messages(&mut self, request: &Request) -> Answer {
         let [_, list, count, flags, ..] = request.arguments;
         let count = u64::from(count as u32).min(libc::UIO_MAXIOV as u64);
         for index in 0..count {
             let header = list.wrapping_add(BATCH_ENTRY * index);
-            let flags = flags
-                | if index > 0 {
-                    libc::MSG_DONTWAIT as u64
-                } else {
-                    0
-                };
+            let flags = flags | (libc::MSG_DONTWAIT as u64 * u64::from(index > 0));
             match self.message(request, header, flags) {
                 Ok(Outcome::Return(length)) => {
                     (self.tracee()).write(header + 56, &(length as u32).to_le_bytes())?;

@@ -12,7 +12,7 @@ use nix::errno::Errno;
 use nix::libc;
 
 use super::status::HERE;
-use super::{Answer, DONE, Outcome, Request, UNSUPPORTED, value};
+use super::{Answer, DONE, Outcome, Request, value};
 use crate::linux::Machine;
 use crate::linux::clocks::Deadline;
 use crate::linux::failure::{Result, fail};
@@ -27,54 +27,36 @@ pub(super) use messages::SocketCall;
 const CREATION_FLAGS: i32 = libc::SOCK_NONBLOCK | libc::SOCK_CLOEXEC;
 
 impl Machine {
-    pub(super) fn socket_call(&mut self, request: &Request) -> Answer {
-        let [first, second, third, fourth, ..] = request.arguments;
-        match request.number {
-            libc::SYS_sendto | libc::SYS_recvfrom => self.socket_transfer(request),
-            libc::SYS_sendmsg | libc::SYS_recvmsg => self.message(request, second, third),
-            libc::SYS_sendmmsg | libc::SYS_recvmmsg => self.messages(request),
-            libc::SYS_socket => self.new_socket(request),
-            libc::SYS_socketpair if first as i32 == libc::AF_UNIX => {
-                let ids = self.objects.sockets.pair(second as i32 & !CREATION_FLAGS)?;
-                let one = self.open_socket(ids[0], second)?;
-                let other = self.open_socket(ids[1], second)?;
-                self.tracee()
-                    .write_words(fourth, &[one | other << 32])
-                    .and(DONE)
-            }
-            libc::SYS_socketpair => fail(Errno::EOPNOTSUPP),
-            libc::SYS_bind => self.bind(first, second, third),
-            libc::SYS_listen => {
-                let id = self.socket_id(first)?;
-                self.objects.sockets.listen(id).and(DONE)
-            }
-            libc::SYS_accept => self.accept(request, 0),
-            libc::SYS_accept4 => self.accept(request, fourth),
-            libc::SYS_connect => self.connect(request),
-            libc::SYS_getsockname | libc::SYS_getpeername => {
-                let socket = self.socket(first)?;
-                let address = match request.number {
-                    libc::SYS_getsockname => &socket.local,
-                    _ if socket.is_connected() => &socket.remote,
-                    _ => return fail(Errno::ENOTCONN),
-                };
-                self.write_sized(second, third, &address.bytes(socket.family))
-            }
-            libc::SYS_getsockopt => self.get_option(request),
-            libc::SYS_setsockopt => self.set_option(request),
-            libc::SYS_shutdown => {
-                let (id, how) = (self.socket_id(first)?, second as i32);
-                if !(libc::SHUT_RD..=libc::SHUT_RDWR).contains(&how) {
-                    return fail(Errno::EINVAL);
-                }
-                let (reading, writing) = (how != libc::SHUT_WR, how != libc::SHUT_RD);
-                (self.objects.sockets.shut_down(id, reading, writing)).and(DONE)
-            }
-            _ => UNSUPPORTED,
+    pub(super) fn socket_pair(&mut self, family: i32, flags: u64, address: u64) -> Answer {
+        if family != libc::AF_UNIX {
+            return fail(Errno::EOPNOTSUPP);
         }
+        let ids = self.objects.sockets.pair(flags as i32 & !CREATION_FLAGS)?;
+        let one = self.open_socket(ids[0], flags)?;
+        let other = self.open_socket(ids[1], flags)?;
+        self.tell(address, &[one | other << 32])
     }
 
-    fn socket_id(&self, number: u64) -> Result<SocketId> {
+    pub(super) fn tell_address(&self, number: u64, of_peer: bool, to: u64, length: u64) -> Answer {
+        let socket = self.socket(number)?;
+        let address = match of_peer {
+            false => &socket.local,
+            true if socket.is_connected() => &socket.remote,
+            true => return fail(Errno::ENOTCONN),
+        };
+        self.write_sized(to, length, &address.bytes(socket.family))
+    }
+
+    pub(super) fn shut_down(&mut self, number: u64, how: i32) -> Answer {
+        let id = self.socket_id(number)?;
+        if !(libc::SHUT_RD..=libc::SHUT_RDWR).contains(&how) {
+            return fail(Errno::EINVAL);
+        }
+        let (reading, writing) = (how != libc::SHUT_WR, how != libc::SHUT_RD);
+        (self.objects.sockets.shut_down(id, reading, writing)).and(DONE)
+    }
+
+    pub(super) fn socket_id(&self, number: u64) -> Result<SocketId> {
         match self.object(number)?.kind {
             Kind::Socket(id) => Ok(id),
             _ => fail(Errno::ENOTSOCK),
@@ -108,7 +90,7 @@ impl Machine {
             .and(DONE)
     }
 
-    fn new_socket(&mut self, request: &Request) -> Answer {
+    pub(super) fn new_socket(&mut self, request: &Request) -> Answer {
         let [family, flags, protocol, ..] = request.arguments;
         let (family, protocol) = (family as i32, protocol as i32);
         let kind = match (family, flags as i32 & !CREATION_FLAGS, protocol) {
@@ -164,7 +146,7 @@ impl Machine {
         }
     }
 
-    fn bind(&mut self, number: u64, address: u64, length: u64) -> Answer {
+    pub(super) fn bind(&mut self, number: u64, address: u64, length: u64) -> Answer {
         let id = self.socket_id(number)?;
         let address = match self.read_address(number, address, length)? {
             Address::None => return DONE,
@@ -211,7 +193,7 @@ impl Machine {
         outcome.ok_or(Errno::EAGAIN.into())
     }
 
-    fn accept(&mut self, request: &Request, flags: u64) -> Answer {
+    pub(super) fn accept(&mut self, request: &Request, flags: u64) -> Answer {
         let [number, address, length, ..] = request.arguments;
         self.free_number(0)?;
         let listener = self.socket_mut(number)?;
@@ -235,7 +217,7 @@ impl Machine {
         Ok(())
     }
 
-    fn connect(&mut self, request: &Request) -> Answer {
+    pub(super) fn connect(&mut self, request: &Request) -> Answer {
         let [number, address, length, ..] = request.arguments;
         let (id, socket) = (self.socket_id(number)?, self.socket(number)?);
         let is_new = !socket.owes_result;

@@ -27,7 +27,7 @@ fn tcp_state(socket: &Socket) -> u8 {
 }
 
 impl Machine {
-    pub(super) fn set_option(&mut self, request: &Request) -> Answer {
+    pub(in crate::linux::calls) fn set_option(&mut self, request: &Request) -> Answer {
         let [number, level, name, address, length, _] = request.arguments;
         let (key, length) = ((level as i32, name as i32), u64::from(length as u32));
         if self.socket(number)?.is_unix() && key.0 != libc::SOL_SOCKET {
@@ -46,7 +46,7 @@ impl Machine {
         DONE
     }
 
-    pub(super) fn get_option(&mut self, request: &Request) -> Answer {
+    pub(in crate::linux::calls) fn get_option(&mut self, request: &Request) -> Answer {
         let [number, level, name, address, length, _] = request.arguments;
         let (key, [user, group]) = ((level as i32, name as i32), self.owner);
         let socket = self.socket_mut(number)?;
