@@ -18,7 +18,7 @@ const ENGINE: [&str; 5] = [
 const PACKAGES: &str = "format supervisor checkers histories workloads testbed program search report async test madsim cli .";
 
 /// Modules of the testbed, from the bottom up.
-const LAYERS: &str = "debug_text random panics load faults setup world performance scenario quality generate model_check run modes";
+const LAYERS: &str = "debug_text name random panics load faults setup world performance scenario quality generate model_check run modes";
 
 /// Lines of code below some paths, each with its file, without comments and tests.
 fn code(paths: &[&str]) -> Vec<(String, String)> {

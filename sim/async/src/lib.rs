@@ -130,13 +130,15 @@ mod waiter;
 
 pub use self::class::{Class, Hosts};
 pub use self::executor::TaskOrder;
-pub use self::inspect::{Memory, ServiceInvariants, expose};
+pub use self::inspect::{Memory, expose};
 pub use self::members::Members;
-pub use self::message::Message;
-pub use self::process::{AsyncProcess, Wakeup};
+pub use self::process::AsyncProcess;
 pub use self::service::{Async, KeyValue, Node, Operation, Operations, Service};
 pub use self::service::{hosts, server_operations};
 pub use self::task::spawn;
 
+/// For another host than the world.
+#[doc(hidden)]
+pub use self::{message::Message, process::Wakeup};
 #[doc(hidden)]
 pub use tokio as __tokio;

@@ -40,5 +40,4 @@ mod unsupported;
 pub use netsplit_async::{KeyValue, Node, value};
 
 pub use self::mode::Madsim;
-pub use self::process::{GuestProcess, Report};
 pub use self::service::{GENERATOR, Guest, Operation, Operations, Service};

@@ -158,7 +158,8 @@ impl Generator {
 /// What a workload draws one operation from.
 pub(crate) struct Turn<'t> {
     generator: &'t mut Generator,
-    client: usize,
+    /// The place of the client, from 0.
+    pub(crate) client: usize,
     /// The choices of the world, in a mode whose scenarios set keys and values. Values are then unique, where Maelstrom's are few.
     pub(crate) given: Option<OpArgs>,
     has_used_value: bool,

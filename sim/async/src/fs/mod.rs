@@ -60,7 +60,7 @@ pub use self::directory::{
     DirEntry, ReadDir, create_dir, create_dir_all, read_dir, remove_dir, remove_dir_all,
 };
 pub use self::file::{File, OpenOptions};
-pub use self::record::{DirtyId, FileId, Record};
+pub(crate) use self::record::Record;
 pub use self::stat::{FileType, Metadata, metadata, try_exists};
 
 use self::stat::{no_file, resolved};

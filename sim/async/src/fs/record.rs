@@ -12,10 +12,10 @@ use crate::message::Preview;
 pub(crate) type Batch = u64;
 
 /// Number of a file, which it keeps when it is renamed.
-pub type FileId = u64;
+pub(crate) type FileId = u64;
 
 /// Number of the changes that a file has in the page cache, from one sync to the next.
-pub type DirtyId = u64;
+pub(crate) type DirtyId = u64;
 
 /// A change of the file system. A crash keeps any prefix of those that no sync has covered.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]

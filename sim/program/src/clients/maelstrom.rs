@@ -14,8 +14,8 @@ const DRIVER: &str = "c0";
 const INIT_ID: u64 = 1;
 
 /// Maelstrom's codes for a key that does not exist, and for a `cas` that does not match.
-const KEY_DOES_NOT_EXIST: i64 = 20;
-const PRECONDITION_FAILED: i64 = 22;
+pub(crate) const KEY_DOES_NOT_EXIST: i64 = 20;
+pub(crate) const PRECONDITION_FAILED: i64 = 22;
 
 /// Whether an error with this code says that the operation did not happen and never will.
 pub(crate) fn is_definite(code: i64) -> bool {

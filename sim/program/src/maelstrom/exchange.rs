@@ -10,11 +10,8 @@ use netsplit_workloads::{Operation, Seen};
 
 use super::consumer::Offsets;
 use super::message::Body;
-use crate::clients::maelstrom::is_definite;
+use crate::clients::maelstrom::{KEY_DOES_NOT_EXIST, PRECONDITION_FAILED, is_definite};
 use crate::text::{joined, printable};
-
-const KEY_DOES_NOT_EXIST: i64 = 20;
-const PRECONDITION_FAILED: i64 = 22;
 
 /// The most characters of a result that a trace shows.
 const MAX_TEXT: usize = 100_000;

@@ -209,3 +209,46 @@ impl fmt::Display for Response {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn result_gets_the_form_of_its_workload() {
+        for (workload, found, expected) in [
+            ("register", r#""7xx""#, Some("7")),
+            ("register", r#""""#, Some("null")),
+            ("register", "-1", None),
+            ("g-set", r#""1, 2""#, Some("[1,2]")),
+            ("g-set", r#"{"3": true}"#, Some("[3]")),
+            ("g-set", "4", Some("[4]")),
+            ("g-counter", "null", Some("0")),
+            ("g-counter", r#""many""#, None),
+        ] {
+            let call = Call::sample(workload, "read");
+            let result = understood(&call, Datum::from_json(found).unwrap());
+            assert_eq!(
+                result.ok().map(|it| it.json()).as_deref(),
+                expected,
+                "{found}"
+            );
+        }
+    }
+
+    #[test]
+    fn checker_sees_the_events_that_came_before_a_response() {
+        let request = Request::Call(Call::sample("register", "read"), None);
+        let (f, key, value) = ("change", Some(3), Datum::Int(7));
+        let response = Response::Found {
+            value: Datum::Nil,
+            bytes: 0,
+            events: vec![Op { f, key, value }],
+        };
+        let parts = seen(&request, Some(&response)).unwrap().parts;
+        assert_eq!(
+            (parts[0].0, &*parts[0].1.json()),
+            ("events", r#"[["change",3,7]]"#)
+        );
+    }
+}

@@ -110,7 +110,7 @@ impl<'a> Validator<'a> {
     /// if the file names one.
     pub(super) fn finish(
         mut self,
-        file: File,
+        mut file: File,
         mut contract: Contract,
         uses_key: UsesKey,
         remedy: FindsRemedy<'a>,
@@ -120,27 +120,11 @@ impl<'a> Validator<'a> {
         let identity_keys = IdentityKeys::of(&file);
         let length = self.duration(&file.duration)?;
         let workload = self.workload(&file.workload, &file.load, length)?;
-        self.reader.zones = self.zones(file.zones)?;
+        self.reader.zones = self.zones(file.zones.take())?;
         let machine = self.machine(file.machine.as_ref())?;
         let cpu = machine.cpu(&file.cpu);
-        let offset = file.clock.offset.as_ref();
-        self.reader.within = FaultLimits {
-            costs: cpu.counts(),
-            fault_model: match file.expect.violated {
-                None if !checks.beyond_fault_model => contract.fault_model,
-                _ => ANY_FAULT,
-            },
-            length,
-            uses_dns: contract.uses_dns,
-            apart: offset.map_or(Span::ZERO, |offset| *offset.get_ref() * 2),
-        };
-        let faults = file.fault.iter().map(|fault| self.fault(fault));
-        let steps = file.step.into_iter().map(|step| self.step(step, uses_key));
-        let (fault_keys, faults): (Vec<_>, Vec<FaultSpec>) =
-            faults.chain(steps).collect::<Result<_, _>>()?;
-        for (file, spec) in file.fault.iter().zip(&faults) {
-            kinds().for_each(|kind| (kind.warn_among)(&self, file.get_ref(), spec, &faults));
-        }
+        self.reader.within = fault_limits(&file, &contract, cpu.counts(), length);
+        let (fault_keys, faults) = self.faults_and_steps(&mut file, uses_key)?;
         let network = self.network(&file.network, &machine)?;
         self.check_volume(
             (&file.workload, &file.load),
@@ -157,6 +141,7 @@ impl<'a> Validator<'a> {
             file.expect.recovers_within.as_ref(),
             contract.recovery_timeout,
         );
+        let operations = self.mode.operations.iter();
         let mut setup = Setup {
             mode: self.mode.name,
             bug: None,
@@ -173,12 +158,7 @@ impl<'a> Validator<'a> {
             checkers: Default::default(),
             membership: None,
             events: self.mode.events.clone(),
-            operations: self
-                .mode
-                .operations
-                .iter()
-                .map(|it| it.name.clone())
-                .collect(),
+            operations: operations.map(|it| it.name.clone()).collect(),
             seeds: self.seeds(&file.seeds)?,
             length,
             waits_for_setup: false,
@@ -200,6 +180,21 @@ impl<'a> Validator<'a> {
         let bug = file.bug.map(|name| self.bug(&name)).transpose()?;
         setup.bug = bug.map(|index| self.mode.bugs[index].0);
         Ok((setup, bug))
+    }
+
+    /// The faults of a file and then its steps, and the key of each.
+    fn faults_and_steps(
+        &self,
+        file: &mut File,
+        uses_key: UsesKey,
+    ) -> Result<(Vec<Name>, Vec<FaultSpec>), ScenarioError> {
+        let faults = file.fault.iter().map(|fault| self.fault(fault));
+        let steps = file.step.drain(..).map(|step| self.step(step, uses_key));
+        let (keys, faults): (_, Vec<FaultSpec>) = faults.chain(steps).collect::<Result<_, _>>()?;
+        for (file, spec) in file.fault.iter().zip(&faults) {
+            kinds().for_each(|kind| (kind.warn_among)(self, file.get_ref(), spec, &faults));
+        }
+        Ok((keys, faults))
     }
 
     /// Index of an injected bug.
@@ -409,6 +404,21 @@ impl<'a> Validator<'a> {
         };
         let find = |name: &String| self.find(name, names.span(), what, known);
         names.get_ref().0.iter().map(find).collect()
+    }
+}
+
+/// Limits of the faults of a file. `costs` says whether processing takes time.
+fn fault_limits(file: &File, contract: &Contract, costs: bool, length: Span) -> FaultLimits {
+    let offset = file.clock.offset.as_ref();
+    FaultLimits {
+        costs,
+        fault_model: match file.expect.violated {
+            None if !optional_checks(&file.expect).beyond_fault_model => contract.fault_model,
+            _ => ANY_FAULT,
+        },
+        length,
+        uses_dns: contract.uses_dns,
+        apart: offset.map_or(Span::ZERO, |offset| *offset.get_ref() * 2),
     }
 }
 

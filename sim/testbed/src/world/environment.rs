@@ -6,7 +6,7 @@
 
 use std::hash::Hasher;
 
-use netsplit::{NodeId, StreamId, Time, Violation};
+use netsplit::{LossyQueue, NodeId, StreamId, Time, Violation};
 use rustc_hash::FxHasher;
 use tracing::level_filters::LevelFilter;
 use tracing::{debug, info};
@@ -129,10 +129,8 @@ pub(crate) trait Processes {
     fn role(&self, slot: usize) -> Option<(usize, u64)>;
     /// Metrics of a process that is up.
     fn gauges(&self, slot: usize) -> Gauges;
-    /// Whether a queue of a process has items.
-    fn has_items(&mut self, slot: usize, queue: &str) -> bool;
-    /// Truncates a queue by a share, rounded up; returns the number of lost items.
-    fn lose_items(&mut self, slot: usize, queue: &str, share: Chance) -> usize;
+    /// Queues of a process that is up, whose items can be lost.
+    fn queues(&mut self, slot: usize) -> Vec<(&'static str, &mut dyn LossyQueue)>;
 
     /// Whether these servers are enough to make progress.
     fn can_make_progress(&self, env: &Environment, core: &[NodeId]) -> bool;
@@ -152,6 +150,25 @@ pub(crate) trait Processes {
     fn clients_choose(&self) -> bool;
     /// Checks the invariants that hold after recovery.
     fn check_recovered(&mut self, env: &mut Environment);
+}
+
+impl dyn Processes + '_ {
+    /// Whether a queue of a process has items.
+    pub(crate) fn has_items(&mut self, slot: usize, queue: &str) -> bool {
+        let mut queues = self.queues(slot).into_iter();
+        queues.any(|(name, items)| name == queue && items.waiting() > 0)
+    }
+
+    /// Truncates a queue by a share, rounded up; returns the number of lost items.
+    pub(crate) fn lose_items(&mut self, slot: usize, queue: &str, share: Chance) -> usize {
+        let mut queues = self.queues(slot).into_iter();
+        let Some((_, items)) = queues.find(|(name, _)| *name == queue) else {
+            return 0;
+        };
+        let count = (items.waiting() as u64 * u64::from(share.0)).div_ceil(1_000_000) as usize;
+        items.lose(count);
+        count
+    }
 }
 
 /// Metrics of a process ([`netsplit::Process::gauges`]).
@@ -344,6 +361,15 @@ impl<'a> Environment<'a> {
             servers,
             is_final_read: self.clients.reads_every_key(),
         }
+    }
+
+    /// Servers that have to recover.
+    pub(crate) fn sound_servers(&self) -> Vec<NodeId> {
+        let servers = self.machines[..self.servers].iter();
+        servers
+            .filter(|server| server.is_sound())
+            .map(|server| server.id)
+            .collect()
     }
 
     /// Planned end of the fault phase.

@@ -35,6 +35,7 @@ mod radix_heap;
 mod result;
 pub mod runtime;
 mod scheduler;
+mod trace;
 
 use std::any::Any;
 use std::hash::{Hash, Hasher};

@@ -13,6 +13,7 @@ use netsplit::{NodeId, SortedSet, Time};
 use tracing::trace;
 
 use super::environment::Environment;
+use crate::debug_text::DebugText;
 
 /// Target of the events that begin a step.
 pub const STEP: &str = "step";
@@ -73,5 +74,29 @@ impl Environment<'_> {
             Some(States::AtSteps(steps)) if steps.contains(&self.steps) => (true, true),
             _ => (false, false),
         }
+    }
+
+    /// Slot of the node whose state is wanted when the run ends.
+    pub(super) fn wanted_at_end(&self) -> Option<usize> {
+        match self.probe.as_ref()?.states {
+            States::AtEnd(node) => self.node_index.find(node),
+            _ => None,
+        }
+    }
+
+    /// Shows what has changed between two texts of a process, and its whole state.
+    pub(super) fn trace_state(
+        &self,
+        slot: usize,
+        texts: Option<(String, String)>,
+        state: Option<String>,
+    ) {
+        let changes = texts.map(|(old, new)| DebugText(&old).changes(DebugText(&new)).join("\n"));
+        trace!(target: "state", at = %self.now, node = %self.ids[slot], changes, state);
+    }
+
+    /// Shows the place of an effect in the code.
+    pub(super) fn trace_source(&self, slot: usize, place: &str, flush: bool) {
+        trace!(target: "source", at = %self.now, node = %self.ids[slot], place, flush);
     }
 }

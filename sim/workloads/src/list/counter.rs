@@ -1,6 +1,6 @@
 //! `counter`, `g-counter` and `pn-counter`: `add` of a number, and `read` of the sum.
 
-use netsplit_checkers::{self as checkers, counter, eventual_counter};
+use netsplit_checkers::{counter, eventual_counter};
 
 use super::*;
 use crate::check::initial::withdraw;
@@ -80,14 +80,13 @@ fn sum(call: &Call<'_, '_>) -> Result<Option<i64>, ScenarioError> {
 /// Checks a counter from the given value, or else from 0. In that case a read before every add may show another beginning, and the
 /// result is unknown if the history holds from there.
 fn from_initial<I>(
-    history: &[checkers::Operation<I, i64>],
+    history: &[Judged<I, i64>],
     given: Option<i64>,
     is_add: impl Fn(&I) -> bool,
     check: impl Fn(i64) -> Findings,
 ) -> Findings {
     let mut findings = check(given.unwrap_or(0));
-    let may_count =
-        |it: &&checkers::Operation<I, i64>| is_add(&it.input) && it.outcome != Outcome::Failed;
+    let may_count = |it: &&Judged<I, i64>| is_add(&it.input) && it.outcome != Outcome::Failed;
     let first_add = history
         .iter()
         .find(may_count)
@@ -97,7 +96,7 @@ fn from_initial<I>(
         .filter(|it| !is_add(&it.input) && it.returned < first_add);
     if given.is_none()
         && !findings.anomalies.is_empty()
-        && let Some(&start) = early.find_map(checkers::Operation::output)
+        && let Some(&start) = early.find_map(Judged::output)
         && check(start).anomalies.is_empty()
     {
         withdraw(&mut findings, &[("", &start.to_string())]);

@@ -8,6 +8,13 @@ use crate::check::{Call, Check, Checked, Conversion, Converted, Words};
 use crate::generator::Turn;
 use crate::{CheckOptions, Keys, Operation, Reply, Workload};
 
+// The example of `docs/contributing.md`. Only tests have it.
+#[cfg(test)]
+pub(crate) mod high_water;
+
+/// An operation as a checker gets it, with its positions and its outcome.
+type Judged<I, O> = netsplit_checkers::Operation<I, O>;
+
 /// Declares each file as a module, and lists its workloads.
 macro_rules! workloads {
     ($($file:ident: $($workload:ident),+;)+) => {

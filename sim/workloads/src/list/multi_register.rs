@@ -13,8 +13,6 @@ const EXAMPLE: &str = "[[:write :x 1] [:read :y 2]]";
 /// The texts that a word of `--initial` may have in the file; none for nil. A shell drops the quotes of a string.
 type Texts = Vec<String>;
 
-type Transaction = netsplit_checkers::Operation<Input, Output>;
-
 pub(crate) static MULTI_REGISTER: Workload = Workload {
     flags: &["--initial"],
     ..Workload::new(
@@ -85,7 +83,7 @@ fn check(history: &mut Check<'_, '_>) -> Checked {
 
 /// Makes the result unknown if the registers may have held what their first reads show, and that explains the history.
 fn try_initial_values(
-    history: &[Transaction],
+    history: &[Judged<Input, Output>],
     options: &Options,
     names: &dyn Names,
     findings: &mut Findings,
@@ -136,10 +134,10 @@ fn try_initial_values(
 
 /// Whether a write that began before the end of `reader`, and did not fail, gives this value to a register.
 fn may_be_written(
-    history: &[Transaction],
+    history: &[Judged<Input, Output>],
     key: u64,
     value: Option<u64>,
-    reader: &Transaction,
+    reader: &Judged<Input, Output>,
 ) -> bool {
     let begun = history.iter().take_while(|it| it.invoked < reader.returned);
     let mut steps = begun

@@ -189,6 +189,16 @@ fn violation_in_a_run_names_keys_and_operations_as_the_trace_does() {
 }
 
 #[test]
+fn example_of_the_recipe_convicts_a_fallen_mark_and_acquits_a_kept_one() {
+    let read = |mark: Option<u64>| {
+        let raise = (op("raise", None, 5_u64), Some(Datum::Nil));
+        let calls = [raise, (op("read", None, Datum::Nil), Some(mark.into()))];
+        verdict(&crate::list::high_water::HIGH_WATER, &calls) == Verdict::Holds
+    };
+    assert_eq!([None, Some(4), Some(5)].map(read), [false, false, true]);
+}
+
+#[test]
 fn result_of_another_form_is_a_violation() {
     let calls = [(op("read", None, Datum::Nil), Some(Datum::Text("x".into())))];
     let found = verdict(&COUNTER, &calls);

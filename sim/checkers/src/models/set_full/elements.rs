@@ -19,29 +19,7 @@ pub(super) fn list(checker: &Checker<'_>, reads: &[Read<'_>]) -> Findings {
             .anomalies
             .push(Anomaly::new(name, text, operations));
     };
-    if !checker.unexpected.is_empty()
-        || checker.elements.iter().any(|element| element.is_duplicated)
-    {
-        for (index, _, values) in reads {
-            let mut met = SortedSet::new();
-            if let Some(twice) = values.iter().find(|value| !met.insert(**value)) {
-                report(
-                    "duplicate",
-                    *twice,
-                    "was returned twice by one read",
-                    vec![*index],
-                );
-            }
-        }
-    }
-    for (value, read) in &checker.unexpected {
-        report(
-            "unexpected",
-            *value,
-            "was read although no client added it",
-            vec![*read],
-        );
-    }
+    report_extras(checker, reads, &mut report);
     let sets =
         LazyCell::new(|| Vec::from_iter(reads.iter().map(|read| SortedSet::from_iter(read.2))));
     let (mut judged, mut never_read) = (0, 0);
@@ -95,4 +73,35 @@ pub(super) fn list(checker: &Checker<'_>, reads: &[Read<'_>]) -> Findings {
     findings.judged = judged;
     findings.count("never-read-count", never_read);
     findings
+}
+
+/// Reports elements that a read returns twice, and those that nobody added.
+fn report_extras(
+    checker: &Checker<'_>,
+    reads: &[Read<'_>],
+    report: &mut dyn FnMut(&'static str, u64, &str, Vec<usize>),
+) {
+    if !checker.unexpected.is_empty()
+        || checker.elements.iter().any(|element| element.is_duplicated)
+    {
+        for (index, _, values) in reads {
+            let mut met = SortedSet::new();
+            if let Some(twice) = values.iter().find(|value| !met.insert(**value)) {
+                report(
+                    "duplicate",
+                    *twice,
+                    "was returned twice by one read",
+                    vec![*index],
+                );
+            }
+        }
+    }
+    for (value, read) in &checker.unexpected {
+        report(
+            "unexpected",
+            *value,
+            "was read although no client added it",
+            vec![*read],
+        );
+    }
 }

@@ -237,7 +237,11 @@ fn shipped_list_append_passes_and_convicts_only_the_server() {
         ("redis-server --protected-mode no", "server serve redis"),
         ("ready =", "# ready ="),
         ("0..4", "0..1"),
-        ("8s", "4s"),
+        ("8s", "1s"),
+        (
+            r#"at = "2s..3s", every = "2s..3s", for = "200ms""#,
+            "at = '300ms', every = '300ms', for = '20ms'",
+        ),
     ];
     let with = |change| changed(shipped, &[&own_server[..], &[change]].concat());
     changed(shipped, &own_server).expect(RUN, 0, &["1 passed"]);
@@ -247,7 +251,7 @@ fn shipped_list_append_passes_and_convicts_only_the_server() {
     let folder = changed(shipped, &[&own_server[..], &wrong].concat());
     folder.expect(RUN, 2, &["`list-append` is violated, also in a trial"]);
     with(("LRANGE k", "LRANGE other")).expect(RUN, 2, &["no `txn` returns what `txn` has written"]);
-    with(("txn = \"", "# \nget = \"")).expect(RUN, 3, &["store.toml:21:", "txn"]);
+    with(("txn = \"", "get = \"")).expect(RUN, 3, &["store.toml:20:", "txn"]);
     with(("\"list-append\"", "'lists'")).expect(RUN, 3, &["store.toml:10:", "list-append"]);
 }
 

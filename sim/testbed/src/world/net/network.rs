@@ -149,17 +149,9 @@ impl Network {
         self.external
     }
 
-    /// Determines the delivery of a message that is sent now; the caller schedules the arrival. `bytes` is only called if the
-    /// size matters.
+    /// Determines the delivery of a message that is sent now; the caller schedules the arrival.
     #[inline]
-    pub fn send(
-        &mut self,
-        now: Time,
-        from: usize,
-        to: usize,
-        kind: usize,
-        bytes: impl FnOnce() -> u64,
-    ) -> Delivery {
+    pub fn send(&mut self, now: Time, from: usize, to: usize, kind: usize, bytes: u64) -> Delivery {
         let index = self.links.index(from, to);
         let draw = self.links.draw(index, kind);
         if self.is_cut(from, to) {
@@ -181,7 +173,7 @@ impl Network {
         }
         let mut departs = now;
         if self.capacity.is_some() || index < self.sent_bytes.len() {
-            let bytes = bytes() + HEADERS;
+            let bytes = bytes + HEADERS;
             if let Some(capacity) = self.capacity {
                 let Some(sent) = self.enqueue(capacity, index, now, bytes) else {
                     return Delivery::QueueFull;

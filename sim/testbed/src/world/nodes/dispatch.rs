@@ -1,7 +1,7 @@
 //! Dispatch of an event to its process: at once, or when the host is neither paused nor busy.
 
 use netsplit::{DiskError, Incarnation, Input, Kinds, Mode, Size, Time};
-use tracing::{debug, trace};
+use tracing::debug;
 
 use super::Nodes;
 use super::node::QueuedInput;
@@ -98,7 +98,9 @@ impl<M: Mode> Nodes<'_, M> {
                 self.schedule_timer(env, slot, index, due);
             }
             TimerEvent::Due(timer) => {
-                trace!(target: "world", at = %env.now, node = %env.ids[slot], part = "timer", "fires {timer:?}");
+                if env.traced {
+                    env.trace_timer(slot, &timer);
+                }
                 env.add_to_digest(digest_tag::TIMER, slot as u32, index as u32);
                 self.step(env, slot, Input::Fired(timer));
             }
@@ -116,7 +118,7 @@ impl<M: Mode> Nodes<'_, M> {
             let done = node.disk.done();
             let draw = machine.disk_draws.draw(flush);
             let flush_id = node.disk.fail(draw);
-            debug!(target: "world", at = %env.now, node = %machine.id, part = "disk", unflushed = node.disk.unflushed() as u64, "a flush fails");
+            env.trace_failed_flush(slot, node.disk.unflushed());
             for stream in node.drop_held(done, flush_id) {
                 env.break_stream(self, slot, stream, draw.also(5));
             }
@@ -131,12 +133,11 @@ impl<M: Mode> Nodes<'_, M> {
             machine.history.durable = node.disk.finish();
             machine.history.durable
         };
-        trace!(target: "world", at = %env.now, node = %machine.id, part = "disk", unflushed = node.disk.unflushed() as u64, "flushed, {}", match node.disk.unflushed() {
-            1 => "1 write waits".to_owned(),
-            writes => format!("{writes} writes wait"),
-        });
         let before = machine.reported_flush.replace(flush_id);
         let late = before.filter(|_| machine.disk_faults.reordered_flushes > 0);
+        if env.traced {
+            env.trace_flush(slot, node.disk.unflushed());
+        }
         env.add_to_digest(digest_tag::FLUSH, slot as u32, flush_id.0 as u32);
         env.stats.flushes += 1;
         self.start_flush(env, slot);
@@ -148,7 +149,7 @@ impl<M: Mode> Nodes<'_, M> {
             self.check_rewrite(env, slot);
         }
         if let Some(late) = late.filter(|_| env.machines[slot].up) {
-            trace!(target: "world", at = %env.now, node = %env.machines[slot].id, part = "disk", "the previous flush is reported again");
+            env.trace_repeated_flush(slot);
             self.dispatch(env, slot, Input::Flushed(late));
         }
     }
@@ -207,7 +208,7 @@ impl<M: Mode> Nodes<'_, M> {
             Input::Opened { .. } | Input::Credit(..) | Input::Closed(..) => {}
             Input::Fired(_) | Input::Requested(..) | Input::Failed(_) => {}
             Input::Quit => {
-                debug!(target: "world", at = %env.now, node = %env.ids[slot], "is asked to stop");
+                env.trace_stop_request(slot);
                 env.add_to_digest(digest_tag::STOP_REQUEST, slot as u32, 0);
             }
             Input::Resolved(servers) => {

@@ -5,11 +5,10 @@
 use std::fmt::{Debug, Display};
 use std::hash::{Hash, Hasher};
 
-use netsplit::plural::counted;
 use netsplit::{
     DiskError, Effect, FlushId, Input, Invariants, Kinds, Mode, NodeId, Size, StreamId, Time,
 };
-use tracing::{debug, trace};
+use tracing::debug;
 
 use super::Nodes;
 use super::any_message::AnyMessage;
@@ -178,14 +177,18 @@ impl<M: Mode> Nodes<'_, M> {
             }
             Effect::Write(record) => {
                 machine.begin_write(env.now, &record, M::needs_disk_space(&record))?;
-                trace!(target: "world", at = %env.now, node = %machine.id, part = "disk", wrote = true, "writes {record}");
+                if env.traced {
+                    env.trace_write(slot, &record);
+                }
                 node.disk.write(record);
                 self.after_write(env, slot, WorldEvent::Write);
             }
             Effect::Rewrite(records) => {
                 let needs_space = records.is_empty() || records.iter().any(M::needs_disk_space);
                 machine.begin_write(env.now, &"records in place of all", needs_space)?;
-                trace!(target: "world", at = %env.now, node = %machine.id, part = "disk", wrote = true, "writes {} in place of all", counted(records.len(), "record"));
+                if env.traced {
+                    env.trace_rewrite(slot, records.len());
+                }
                 self.note_rewrite(env, slot, &records);
                 self.all[slot].disk.rewrite(records);
                 self.after_write(env, slot, WorldEvent::Rewrite);
@@ -338,7 +341,7 @@ impl<M: Mode> Nodes<'_, M> {
     ) {
         let delivery = env
             .network
-            .send(sent_at, sender, receiver, kind, || bytes as u64);
+            .send(sent_at, sender, receiver, kind, bytes as u64);
         match delivery {
             // The common case: it copies the message less often than `execute_delivery` does.
             Delivery::Arrives(at, None) if !env.traced => {

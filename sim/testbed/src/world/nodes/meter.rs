@@ -157,6 +157,9 @@ impl<M: Mode> Nodes<'_, M> {
             return;
         };
         let tests_all = readings.read_work(env, next) || next == Time::NEVER;
+        if const { M::REPLICATION.is_none() } {
+            return;
+        }
         let age = tested_age(env.now, next, waiting.len());
         let is_due = |index: usize| tests_all || env.now.since(readings.writes[index].acked) < age;
         let due = waiting.iter().rev().take_while(|it| is_due(it.0)).count();

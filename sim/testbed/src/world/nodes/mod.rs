@@ -5,7 +5,6 @@ pub(super) mod any_message;
 mod cluster_view;
 mod dispatch;
 mod effects;
-mod message_trace;
 pub(crate) mod meter;
 pub(super) mod node;
 mod participant;
@@ -17,16 +16,15 @@ mod views;
 mod watched;
 
 use netsplit::{
-    Effect, Input, InvariantViolation, Invariants, Mode, NodeId, Outbox, Outcome, Time,
+    Effect, Input, InvariantViolation, Invariants, LossyQueue, Mode, NodeId, Outbox, Outcome, Time,
 };
-use tracing::debug;
 
 use self::any_message::{AnyMessage, Boxes};
 use self::cluster_view::View;
 use self::node::{Node, QueuedInput};
 use self::participant::Participant;
 use crate::load::{GeneratedOp, Replica};
-use crate::random::{Chance, Draw, Key, Purpose};
+use crate::random::{Draw, Key, Purpose};
 use crate::setup::Scenario;
 use crate::world::current_step;
 use crate::world::digest_tag;
@@ -184,7 +182,9 @@ impl<M: Mode> Nodes<'_, M> {
         let Some(client) = slot.checked_sub(env.servers) else {
             return self.respond_in_server(env, slot, op, outcome);
         };
-        debug!(target: "world", at = %env.now, node = %env.ids[slot], completes = op.0, %outcome, "completes {op}: {outcome}");
+        if env.traced {
+            env.trace_completion(slot, op, &outcome);
+        }
         env.add_to_digest(digest_tag::RESPONSE, slot as u32, op.0);
         let Some((_, generated)) = env.clients.open[client].take_if(|(open, _)| *open == op) else {
             let node = env.ids[slot];
@@ -283,20 +283,23 @@ impl<M: Mode> Processes for Nodes<'_, M> {
     }
 
     fn resume(&mut self, env: &mut Environment, slot: usize) {
-        let machine = &env.machines[slot];
-        let incarnation = machine.incarnation;
-        let draws = Key::new(env.seed ^ machine.resumes << 32, Purpose::Wake(slot as u32));
+        let incarnation = env.machines[slot].incarnation;
         let paused = &mut self.all[slot].paused;
-        let inputs: Vec<PausedInput> = paused
-            .iter()
-            .map(|queued| PausedInput {
+        let (mut inputs, mut taken) = (Vec::new(), Vec::new());
+        while let Some(queued) = paused.pop_front() {
+            inputs.push(PausedInput {
                 on_stream: queued.stream().is_some(),
                 is_urgent: queued.reports_failed_flush(),
-            })
-            .collect();
-        let mut taken: Vec<_> = paused.drain(..).map(Some).collect();
-        let order = order_after_pause(draws, &inputs);
-        paused.extend(order.into_iter().filter_map(|index| taken[index].take()));
+            });
+            taken.push(Some(queued));
+        }
+        let resumes = env.machines[slot].resumes;
+        let draws = Key::new(env.seed ^ resumes << 32, Purpose::Wake(slot as u32));
+        for index in order_after_pause(draws, &inputs) {
+            if let Some(queued) = taken[index].take() {
+                paused.push_back(queued);
+            }
+        }
         // The first input may crash the process, or close the stream of the next one.
         while let Some(queued) = self.all[slot].paused.pop_front() {
             match queued {
@@ -358,7 +361,9 @@ impl<M: Mode> Processes for Nodes<'_, M> {
         {
             history.mark_final_read(op);
         }
-        debug!(target: "world", at = %env.now, node = %id, invokes = op.0, %request, "invokes {op}: {request}");
+        if env.traced {
+            env.trace_invocation(slot, op, &request);
+        }
         env.add_to_digest(digest_tag::INVOCATION, slot as u32, op.0);
         env.clients.open[client] = Some((op, generated));
         self.hand_over(env, client, (op, request));
@@ -396,21 +401,11 @@ impl<M: Mode> Processes for Nodes<'_, M> {
         process.map(Participant::gauges).unwrap_or_default()
     }
 
-    fn has_items(&mut self, slot: usize, queue: &str) -> bool {
-        let queues = self.all[slot].process.iter_mut();
-        let mut queues = queues.flat_map(Participant::queues);
-        queues.any(|(name, items)| name == queue && items.waiting() > 0)
-    }
-
-    fn lose_items(&mut self, slot: usize, queue: &str, share: Chance) -> usize {
-        let queues = self.all[slot].process.iter_mut();
-        let mut queues = queues.flat_map(Participant::queues);
-        let Some((_, items)) = queues.find(|(name, _)| *name == queue) else {
-            return 0;
-        };
-        let count = (items.waiting() as u64 * u64::from(share.0)).div_ceil(1_000_000) as usize;
-        items.lose(count);
-        count
+    fn queues(&mut self, slot: usize) -> Vec<(&'static str, &mut dyn LossyQueue)> {
+        match &mut self.all[slot].process {
+            Some(process) => process.queues(),
+            None => Vec::new(),
+        }
     }
 
     fn can_make_progress(&self, env: &Environment, core: &[NodeId]) -> bool {
@@ -418,10 +413,8 @@ impl<M: Mode> Processes for Nodes<'_, M> {
     }
 
     fn replica_reads(&self, env: &Environment) -> Vec<(netsplit::kv::Key, Replica)> {
-        let servers = env.machines[..env.servers].iter();
-        let sound = servers.filter(|it| it.is_sound()).map(|it| it.id);
         let keys = self.scenario.workload.keys;
-        replica_reads::all(&self.scenario.config, keys, &Vec::from_iter(sound))
+        replica_reads::all(&self.scenario.config, keys, &env.sound_servers())
     }
 
     fn audit_shows_loss(&mut self, is_last: bool) -> bool {

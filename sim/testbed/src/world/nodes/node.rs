@@ -102,20 +102,16 @@ impl<M: Mode> Node<M> {
     /// Drops the effects that waited for a failed flush. Effects for a flush that finished before stay: the process may
     /// not have received its report yet. Returns the streams that have lost an effect; their earlier effects are dropped too.
     pub(crate) fn drop_held(&mut self, done: FlushId, failed: FlushId) -> BTreeSet<StreamId> {
-        let waits_for_it = |flush_id: FlushId| flush_id > done && flush_id <= failed;
-        let lost = self
-            .held
-            .iter()
-            .filter(|(flush_id, _)| waits_for_it(*flush_id));
-        let broken: BTreeSet<_> = lost.filter_map(|(_, effect)| effect.stream()).collect();
-        let mut sources = std::mem::take(&mut self.held_sources);
-        self.held.retain(|(flush_id, effect)| {
-            let stays =
-                !waits_for_it(*flush_id) && effect.stream().is_none_or(|it| !broken.contains(&it));
-            self.held_sources
-                .extend(sources.pop_front().filter(|_| stays));
-            stays
-        });
+        let mut effects = Vec::new();
+        for (flush_id, effect) in &self.held {
+            effects.push((*flush_id > done && *flush_id <= failed, effect.stream()));
+        }
+        let (stay, broken) = effects_that_stay(&effects, &mut self.held_sources);
+        for stays in stay {
+            if let Some(held) = self.held.pop_front().filter(|_| stays) {
+                self.held.push_back(held);
+            }
+        }
         broken
     }
 
@@ -136,4 +132,21 @@ impl<M: Mode> Node<M> {
         self.cpu_queue.clear();
         self.timers.clear();
     }
+}
+
+/// Which held effects stay after a failed flush, given whether each waited for it and its stream, and the streams that lose one.
+/// Keeps the sources of those that stay.
+fn effects_that_stay(
+    effects: &[(bool, Option<StreamId>)],
+    sources: &mut VecDeque<Option<Box<str>>>,
+) -> (Vec<bool>, BTreeSet<StreamId>) {
+    let lost = effects.iter().filter(|(has_waited, _)| *has_waited);
+    let broken = BTreeSet::from_iter(lost.filter_map(|(_, stream)| *stream));
+    let stays = |(has_waited, stream): &(bool, Option<StreamId>)| {
+        !has_waited && stream.is_none_or(|stream| !broken.contains(&stream))
+    };
+    let stay = Vec::from_iter(effects.iter().map(stays));
+    let mut each = stay.iter();
+    sources.retain(|_| each.next() == Some(&true));
+    (stay, broken)
 }

@@ -1,17 +1,15 @@
 //! The part of a [`Probe`](crate::world::probe::Probe) that needs the processes: sources and states.
 
-use std::fmt::Write as _;
+use std::fmt::{Display, Write as _};
 
 use netsplit::plural::counted;
 use netsplit::{Damage, Effect, Input, Kinds, Mode};
-use tracing::trace;
 
 use super::Nodes;
 use super::participant::Participant;
 use crate::debug_text::DebugText;
 use crate::world::Observed;
 use crate::world::environment::Environment;
-use crate::world::probe::States;
 
 /// What a probe remembers within a step.
 #[derive(Default)]
@@ -55,51 +53,40 @@ impl<M: Mode> Nodes<'_, M> {
         if let Some(sources) = self.out.sources() {
             sources.clear();
         }
-        let (before, (is_wanted, is_whole)) = (self.probed.before.take(), env.wanted_state(slot));
+        let (is_wanted, is_whole) = env.wanted_state(slot);
+        let before = self.probed.before.take();
         if is_wanted {
-            let both = before.zip(self.process_text(slot));
-            let changes =
-                both.map(|(old, new)| DebugText(&old).changes(DebugText(&new)).join("\n"));
             let state = is_whole.then(|| self.state_text(slot));
-            trace!(target: "state", at = %env.now, node = %env.ids[slot], changes, state);
+            env.trace_state(slot, before.zip(self.process_text(slot)), state);
         }
     }
 
     /// Shows the state that is wanted at the end of the run.
     #[cold]
     pub(crate) fn end_probed_run(&self, env: &Environment) {
-        if let Some(States::AtEnd(node)) = env.probe.as_ref().map(|it| &it.states)
-            && let Some(slot) = env.node_index.find(*node)
-        {
-            trace!(target: "state", at = %env.now, %node, state = self.state_text(slot));
+        if let Some(slot) = env.wanted_at_end() {
+            env.trace_state(slot, None, Some(self.state_text(slot)));
         }
     }
 
     /// A process and its disk.
     fn state_text(&self, slot: usize) -> String {
-        let process = self.process_text(slot);
-        let mut text = process.map_or("the process is down".into(), |it| DebugText(&it).laid_out());
         let disk = &self.all[slot].disk;
-        let durable = disk.view().records;
-        let _ = write!(text, "\n\non disk, {}:", counted(durable.len(), "record"));
-        for record in durable {
-            let _ = match record {
-                Ok(record) => write!(text, "\n  {record}"),
-                Err(Damage::Torn) => write!(text, "\n  (torn)"),
-                Err(Damage::Rotten) => write!(text, "\n  (corrupt)"),
-            };
+        let (mut durable, mut cached) = (Vec::new(), Vec::new());
+        for record in disk.view().records {
+            durable.push(match record {
+                Ok(record) => Ok(record as &dyn Display),
+                Err(damage) => Err(*damage),
+            });
         }
-        let _ = write!(
-            text,
-            "\nnot flushed, {}:",
-            counted(disk.unflushed(), "write")
-        );
         for (replaces, records) in disk.cached() {
-            let indent = if replaces { "    " } else { "  " };
-            text.extend(replaces.then_some("\n  in place of all:"));
-            text.extend(records.iter().map(|record| format!("\n{indent}{record}")));
+            let mut shown = Vec::new();
+            for record in records {
+                shown.push(record as &dyn Display);
+            }
+            cached.push((replaces, shown));
         }
-        text
+        state_text(self.process_text(slot), &durable, &cached)
     }
 
     /// Finds the place in the code of the next effect. A flush has no other line, and a message gets its own when it leaves.
@@ -119,7 +106,31 @@ impl<M: Mode> Nodes<'_, M> {
     #[cold]
     pub(super) fn trace_source(&mut self, env: &Environment, slot: usize, flush: bool) {
         if let Some(place) = self.probed.source.take() {
-            trace!(target: "source", at = %env.now, node = %env.ids[slot], place = &*place, flush);
+            env.trace_source(slot, &place, flush);
         }
     }
+}
+
+/// A process, its durable records, and the writes in its cache, each with whether it replaces all records.
+fn state_text(
+    process: Option<String>,
+    durable: &[Result<&dyn Display, Damage>],
+    cached: &[(bool, Vec<&dyn Display>)],
+) -> String {
+    let mut text = process.map_or("the process is down".into(), |it| DebugText(&it).laid_out());
+    let _ = write!(text, "\n\non disk, {}:", counted(durable.len(), "record"));
+    for record in durable {
+        let _ = match record {
+            Ok(record) => write!(text, "\n  {record}"),
+            Err(Damage::Torn) => write!(text, "\n  (torn)"),
+            Err(Damage::Rotten) => write!(text, "\n  (corrupt)"),
+        };
+    }
+    let _ = write!(text, "\nnot flushed, {}:", counted(cached.len(), "write"));
+    for (replaces, records) in cached {
+        let indent = if *replaces { "    " } else { "  " };
+        text.extend(replaces.then_some("\n  in place of all:"));
+        text.extend(records.iter().map(|record| format!("\n{indent}{record}")));
+    }
+    text
 }

@@ -11,6 +11,8 @@
 //! It is also a violation if a process boots from the old records, and panics or stops with the new ones alone. A crash can fall
 //! right behind the rewrite.
 
+use std::fmt::Debug;
+
 use netsplit::{Damage, Mode, NodeId};
 
 use super::Nodes;
@@ -94,33 +96,18 @@ impl<M: Mode> Nodes<'_, M> {
         ) else {
             return;
         };
-        let boot = |records: &[_]| {
-            let mut booted = None;
-            let panic = panics::of(&mut || booted = self.view(env).boot(id, records));
-            booted.ok_or_else(|| panic.map_or("stops".into(), |it| format!("panics: {it}")))
+        let mut formatted = Vec::new();
+        for record in Participant::<M>::format(&self.scenario.config, id) {
+            formatted.push(Ok(record));
+        }
+        let disks = [&pending.old, &pending.new, &present, &formatted];
+        let boot = |disk: usize| -> Option<Box<dyn Debug + '_>> {
+            Some(Box::new(self.view(env).boot(id, disks[disk])?))
         };
-        let formatted = Participant::<M>::format(&self.scenario.config, id);
-        let formatted = Vec::from_iter(formatted.into_iter().map(Ok));
-        let (Ok(old), Ok(blank)) = (boot(&pending.old), boot(&formatted)) else {
+        let Some((evidence, bytes)) = compare(id, running, &boot, M::FORGETTABLE_FIELDS) else {
             return;
         };
-        let mut bytes = pending.old.len() + pending.new.len();
-        // A server may retire, and note that on its disk.
-        let evidence = match (boot(&pending.new), boot(&present)) {
-            (Err(why), present) if present.is_ok() || why != "stops" => Some(format!(
-                "{id} starts from its records before a rewrite, but after a crash right behind the rewrite it {why}"
-            )),
-            (_, Ok(new)) => {
-                let texts = [running, &old, &new, &blank].map(|it| format!("{it:?}"));
-                bytes += texts.iter().map(String::len).sum::<usize>();
-                lost_field(
-                    id,
-                    texts.each_ref().map(|it| DebugText(it)),
-                    M::FORGETTABLE_FIELDS,
-                )
-            }
-            _ => None,
-        };
+        let bytes = bytes + pending.old.len() + pending.new.len();
         if let Some(rewrites) = &mut self.rewrites {
             rewrites.spent_bytes += bytes as u64;
         }
@@ -128,6 +115,42 @@ impl<M: Mode> Nodes<'_, M> {
             env.violate(REWRITE_KEEPS_STATE, "", evidence);
         }
     }
+}
+
+/// Compares a running server with those that `boot` from the disks with these indexes: before the rewrite, right behind it, now, and
+/// formatted. Returns the evidence of a loss and the bytes of text that it has written, unless there is nothing to compare with.
+fn compare<'a>(
+    id: NodeId,
+    running: &dyn Debug,
+    boot: &dyn Fn(usize) -> Option<Box<dyn Debug + 'a>>,
+    forgettable: &[&str],
+) -> Option<(Option<String>, usize)> {
+    let boot = |disk| {
+        let mut booted = None;
+        let panic = panics::of(&mut || booted = boot(disk));
+        booted.ok_or_else(|| panic.map_or("stops".into(), |it| format!("panics: {it}")))
+    };
+    let (Ok(old), Ok(blank)) = (boot(0), boot(3)) else {
+        return None;
+    };
+    // A server may retire, and note that on its disk.
+    Some(match (boot(1), boot(2)) {
+        (Err(why), present) if present.is_ok() || why != "stops" => {
+            let evidence = format!(
+                "{id} starts from its records before a rewrite, but after a crash right behind the rewrite it {why}"
+            );
+            (Some(evidence), 0)
+        }
+        (_, Ok(new)) => {
+            let texts = [running, &*old, &*new, &*blank].map(|it| format!("{it:?}"));
+            let versions = texts.each_ref().map(|it| DebugText(it));
+            (
+                lost_field(id, versions, forgettable),
+                texts.iter().map(String::len).sum(),
+            )
+        }
+        _ => (None, 0),
+    })
 }
 
 /// One field in the running process, and in those that have booted from the old, the new and the formatted disk.

@@ -1,6 +1,6 @@
 //! Operations that run inside a server ([`Site`]).
 
-use netsplit::{Input, Mode, NodeId, OpId, Outcome, Site};
+use netsplit::{Input, Mode, NodeClass, NodeId, OpId, Outcome, Site};
 use tracing::debug;
 
 use super::Nodes;
@@ -22,53 +22,15 @@ impl<M: Mode> Nodes<'_, M> {
     ) {
         let slot = match M::site(&self.scenario.config, &request) {
             Site::Client => Some(env.servers + client),
-            site => self.choose_server(env, &site, (client, op)),
+            site => {
+                let classes = M::classes(&self.scenario.config.options).unwrap_or(M::SERVERS);
+                env.choose_server(classes, &site, (client, op))
+            }
         };
         match slot {
             Some(slot) => self.dispatch(env, slot, Input::Requested(op, request)),
             None => self.respond(env, env.servers + client, op, Outcome::Failed),
         }
-    }
-
-    /// Slot of a random server of a site that is up and has to recover, which then hosts the operation.
-    fn choose_server(
-        &self,
-        env: &mut Environment,
-        site: &Site,
-        (client, op): (usize, OpId),
-    ) -> Option<usize> {
-        let letter = match site {
-            Site::Class(name) => Some(self.letter_of(name)),
-            _ => None,
-        };
-        let servers = &env.ids[..env.servers];
-        if let Site::Server(id) = site {
-            assert!(
-                servers.contains(id),
-                "the site of {op} is {id}, which is not among the servers, {servers:?}"
-            );
-        }
-        let fits = |id: NodeId| match site {
-            Site::Server(only) => id == *only,
-            _ => letter.is_none_or(|it| it == id.letter()),
-        };
-        let machines = env.machines[..env.servers].iter().enumerate();
-        let able = machines.filter(|(_, it)| it.up && it.is_sound() && fits(it.id));
-        let able = Vec::from_iter(able.map(|(slot, _)| slot));
-        let draws = Key::new(env.seed ^ SITE_DRAWS, Purpose::Workload(client as u32));
-        let place = draws.draw(op.0.into()).below(able.len().max(1) as u64);
-        let slot = *able.get(place as usize)?;
-        debug!(target: "world", at = %env.now, node = %env.ids[slot], "runs {op}");
-        env.clients.hosted.insert(op, (slot, client));
-        Some(slot)
-    }
-
-    fn letter_of(&self, name: &str) -> char {
-        let classes = M::classes(&self.scenario.config.options).unwrap_or(M::SERVERS);
-        let class = classes.iter().find(|it| it.name == name);
-        let known = || Vec::from_iter(classes.iter().map(|it| it.name));
-        let unknown = || panic!("the site `{name}` is not among the classes, {:?}", known());
-        class.unwrap_or_else(unknown).letter
     }
 
     /// Ends an operation to which a server has responded, unless its client has crashed or given it up.
@@ -89,4 +51,46 @@ impl<M: Mode> Nodes<'_, M> {
             self.respond(env, env.servers + client, op, outcome);
         }
     }
+}
+
+impl Environment<'_> {
+    /// Slot of a random server of a site that is up and has to recover, which then hosts the operation.
+    fn choose_server(
+        &mut self,
+        classes: &[NodeClass],
+        site: &Site,
+        (client, op): (usize, OpId),
+    ) -> Option<usize> {
+        let letter = match site {
+            Site::Class(name) => Some(letter_of(classes, name)),
+            _ => None,
+        };
+        let servers = &self.ids[..self.servers];
+        if let Site::Server(id) = site {
+            assert!(
+                servers.contains(id),
+                "the site of {op} is {id}, which is not among the servers, {servers:?}"
+            );
+        }
+        let fits = |id: NodeId| match site {
+            Site::Server(only) => id == *only,
+            _ => letter.is_none_or(|it| it == id.letter()),
+        };
+        let machines = self.machines[..self.servers].iter().enumerate();
+        let able = machines.filter(|(_, it)| it.up && it.is_sound() && fits(it.id));
+        let able = Vec::from_iter(able.map(|(slot, _)| slot));
+        let draws = Key::new(self.seed ^ SITE_DRAWS, Purpose::Workload(client as u32));
+        let place = draws.draw(op.0.into()).below(able.len().max(1) as u64);
+        let slot = *able.get(place as usize)?;
+        debug!(target: "world", at = %self.now, node = %self.ids[slot], "runs {op}");
+        self.clients.hosted.insert(op, (slot, client));
+        Some(slot)
+    }
+}
+
+fn letter_of(classes: &[NodeClass], name: &str) -> char {
+    let class = classes.iter().find(|it| it.name == name);
+    let known = || Vec::from_iter(classes.iter().map(|it| it.name));
+    let unknown = || panic!("the site `{name}` is not among the classes, {:?}", known());
+    class.unwrap_or_else(unknown).letter
 }

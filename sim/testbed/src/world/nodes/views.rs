@@ -17,20 +17,26 @@ impl<M: Mode> Nodes<'_, M> {
         let Some(server) = process.and_then(Participant::server) else {
             return;
         };
-        let machine = &env.machines[slot];
+        env.log_view(slot, M::alive_members(server));
+    }
+}
+
+impl Environment<'_> {
+    fn log_view(&mut self, slot: usize, alive: Option<Vec<NodeId>>) {
+        let machine = &self.machines[slot];
         let shown = Shown {
-            at: env.now,
+            at: self.now,
             incarnation: machine.incarnation.0,
-            alive: M::alive_members(server),
+            alive,
             // A server that a fault holds down and that still runs was asked to stop.
             is_leaving: machine.down_faults > 0,
         };
-        let known = env.log.views.of(machine.id).len();
-        env.log.views.record(machine.id, shown);
-        let changed = env.log.views.of(machine.id).get(known);
+        let known = self.log.views.of(machine.id).len();
+        self.log.views.record(machine.id, shown);
+        let changed = self.log.views.of(machine.id).get(known);
         if let Some(alive) = changed.and_then(|it| it.alive.as_ref()) {
             let names = || Vec::from_iter(alive.iter().map(NodeId::to_string)).join(" ");
-            debug!(target: "world", at = %env.now, node = %machine.id, "holds alive: [{}]", names());
+            debug!(target: "world", at = %self.now, node = %machine.id, "holds alive: [{}]", names());
         }
     }
 }

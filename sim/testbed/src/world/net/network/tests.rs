@@ -7,7 +7,7 @@ use super::*;
 
 fn arrivals(network: &mut Network, count: usize) -> Vec<Delivery> {
     (0..count)
-        .map(|n| network.send(Time::from_nanos(n as u64), 0, 1, 0, || 0))
+        .map(|n| network.send(Time::from_nanos(n as u64), 0, 1, 0, 0))
         .collect()
 }
 
@@ -142,7 +142,7 @@ fn three_servers(setup: &NetworkSetup, kinds: usize) -> Network {
 }
 
 fn arrives(network: &mut Network, from: usize, to: usize, kind: usize) -> bool {
-    let delivery = network.send(Time::ZERO, from, to, kind, || 0);
+    let delivery = network.send(Time::ZERO, from, to, kind, 0);
     assert!(
         matches!(delivery, Delivery::Arrives(..) | Delivery::Lost),
         "{delivery:?}"
@@ -252,9 +252,9 @@ fn delayed_message_is_overtaken_after_slowdown_ends() {
         effect: LinkFault::Slow(1000),
     };
     network.begin((0, 0), rule);
-    let late = instant(network.send(Time::ZERO, 0, 1, 0, || 0));
+    let late = instant(network.send(Time::ZERO, 0, 1, 0, 0));
     network.end((0, 0), Time::from_nanos(10));
-    let next = instant(network.send(Time::from_nanos(10), 0, 1, 0, || 0));
+    let next = instant(network.send(Time::from_nanos(10), 0, 1, 0, 0));
     assert!(
         late >= 100_000 && (110..=210).contains(&next),
         "{late} {next}"
@@ -275,7 +275,7 @@ fn slow_link_keeps_order_when_slowdown_of_another_link_or_one_kind_ends() {
         let arrivals = (0..50).map(Time::from_nanos).map(|now| {
             network.begin((1, 0), other.clone());
             network.end((1, 0), now);
-            instant(network.send(now, 0, 1, 0, || 0))
+            instant(network.send(now, 0, 1, 0, 0))
         });
         assert!(arrivals.is_sorted());
     }
@@ -307,7 +307,7 @@ fn latency_between_zones_applies_in_both_directions() {
     // Servers in zones 0, 1, 1 and without a zone; a client in zone 0 and one without a zone.
     let zones = [Some(0), Some(1), Some(1), None, Some(0), None];
     let mut network = Network::new(1, &setup, &zones, 4, 1);
-    let mut takes = |from, to| instant(network.send(Time::ZERO, from, to, 0, || 0));
+    let mut takes = |from, to| instant(network.send(Time::ZERO, from, to, 0, 0));
     assert_eq!([takes(0, 1), takes(1, 0), takes(2, 0)], [50; 3]);
     assert_eq!([takes(1, 2), takes(2, 1)], [5; 2]);
     assert_eq!([takes(0, 3), takes(3, 1)], [1; 2]);
@@ -331,7 +331,7 @@ fn with_capacity(queue: u64) -> Network {
 #[test]
 fn link_transmits_messages_one_after_another() {
     let mut network = with_capacity(u64::MAX);
-    let mut send = |at, to| instant(network.send(Time::from_nanos(at), 0, to, 0, || 22));
+    let mut send = |at, to| instant(network.send(Time::from_nanos(at), 0, to, 0, 22));
     assert_eq!([send(0, 1), send(0, 1), send(150, 1)], [100, 200, 300]);
     assert_eq!(send(0, 2), 100, "another link has a wire of its own");
     assert_eq!(send(1000, 1), 1100, "a wire that is idle is free at once");
@@ -343,13 +343,13 @@ fn link_queue_accepts_exact_fit_and_drops_one_byte_more() {
     // of it.
     let mut exact = with_capacity(200);
     let mut tight = with_capacity(199);
-    let send = |network: &mut Network| network.send(Time::ZERO, 0, 1, 0, || 22);
+    let send = |network: &mut Network| network.send(Time::ZERO, 0, 1, 0, 22);
     assert!(matches!(send(&mut exact), Delivery::Arrives(..)));
     assert!(matches!(send(&mut exact), Delivery::Arrives(..)));
     assert_eq!(send(&mut exact), Delivery::QueueFull);
     assert!(matches!(send(&mut tight), Delivery::Arrives(..)));
     assert_eq!(send(&mut tight), Delivery::QueueFull);
-    let later = tight.send(Time::from_nanos(1), 0, 1, 0, || 22);
+    let later = tight.send(Time::from_nanos(1), 0, 1, 0, 22);
     assert!(
         matches!(later, Delivery::Arrives(..)),
         "one byte has left: {later:?}"
@@ -361,9 +361,9 @@ fn cut_is_one_way_and_two_cuts_need_two_heals() {
     let mut network = network(PacketFaults::default());
     network.cut(&[0], &[1]);
     network.cut(&[0], &[1]);
-    assert_eq!(network.send(Time::ZERO, 0, 1, 0, || 0), Delivery::Cut);
+    assert_eq!(network.send(Time::ZERO, 0, 1, 0, 0), Delivery::Cut);
     assert!(matches!(
-        network.send(Time::ZERO, 1, 0, 0, || 0),
+        network.send(Time::ZERO, 1, 0, 0, 0),
         Delivery::Arrives(..)
     ));
     network.heal(&[0], &[1]);
@@ -381,7 +381,7 @@ fn only_used_links_of_100k_clients_are_created() {
     let (some, others) = clients.split_at(50_000);
     network.cut(some, others);
     let deliveries = [(5, 60_000), (60_000, 5), (5, 6), (5, 0)]
-        .map(|(from, to)| network.send(Time::ZERO, from, to, 0, || 0));
+        .map(|(from, to)| network.send(Time::ZERO, from, to, 0, 0));
     assert_eq!(deliveries[0], Delivery::Cut);
     assert!(!deliveries[1..].contains(&Delivery::Cut), "{deliveries:?}");
     assert_eq!(
@@ -420,7 +420,7 @@ proptest! {
             }
             let [dumb, clever] = networks.each_mut().map(|network| {
                 let now = Time::from_nanos(now);
-                let delivery = network.send(now, from, to, 1, || 10);
+                let delivery = network.send(now, from, to, 1, 10);
                 (delivery, network.segment(now, from, to, None, 10), network.is_cut(to, from))
             });
             prop_assert_eq!(dumb, clever);

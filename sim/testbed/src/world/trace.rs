@@ -1,7 +1,9 @@
-//! Lines of the trace about a datagram: when it is sent, and when it arrives.
+//! Lines of the trace about messages, disks, timers and operations. They stand here so that they are compiled once, and not for each protocol.
 
-use std::fmt::Display;
+use std::fmt::{Debug, Display};
 
+use netsplit::OpId;
+use netsplit::plural::counted;
 use tracing::{debug, trace};
 
 use crate::world::environment::Environment;
@@ -55,5 +57,59 @@ impl Environment<'_> {
         } else {
             trace!(target: "world", at = %self.now, %node, from = %sender, lost = "down", says = %message, "<- {sender}, node is down: {message}");
         }
+    }
+
+    /// A write of one record.
+    #[cold]
+    pub(super) fn trace_write(&self, slot: usize, record: &dyn Display) {
+        trace!(target: "world", at = %self.now, node = %self.ids[slot], part = "disk", wrote = true, "writes {record}");
+    }
+
+    /// A write of so many records in place of all.
+    #[cold]
+    pub(super) fn trace_rewrite(&self, slot: usize, records: usize) {
+        self.trace_write(
+            slot,
+            &format_args!("{} in place of all", counted(records, "record")),
+        );
+    }
+
+    /// The end of a flush, after which so many writes wait.
+    #[cold]
+    pub(super) fn trace_flush(&self, slot: usize, unflushed: usize) {
+        trace!(target: "world", at = %self.now, node = %self.ids[slot], part = "disk", unflushed = unflushed as u64, "flushed, {}", match unflushed {
+            1 => "1 write waits".to_owned(),
+            writes => format!("{writes} writes wait"),
+        });
+    }
+
+    #[cold]
+    pub(super) fn trace_failed_flush(&self, slot: usize, unflushed: usize) {
+        debug!(target: "world", at = %self.now, node = %self.ids[slot], part = "disk", unflushed = unflushed as u64, "a flush fails");
+    }
+
+    #[cold]
+    pub(super) fn trace_repeated_flush(&self, slot: usize) {
+        trace!(target: "world", at = %self.now, node = %self.ids[slot], part = "disk", "the previous flush is reported again");
+    }
+
+    #[cold]
+    pub(super) fn trace_timer(&self, slot: usize, timer: &dyn Debug) {
+        trace!(target: "world", at = %self.now, node = %self.ids[slot], part = "timer", "fires {timer:?}");
+    }
+
+    #[cold]
+    pub(super) fn trace_stop_request(&self, slot: usize) {
+        debug!(target: "world", at = %self.now, node = %self.ids[slot], "is asked to stop");
+    }
+
+    #[cold]
+    pub(super) fn trace_invocation(&self, slot: usize, op: OpId, request: &dyn Display) {
+        debug!(target: "world", at = %self.now, node = %self.ids[slot], invokes = op.0, %request, "invokes {op}: {request}");
+    }
+
+    #[cold]
+    pub(super) fn trace_completion(&self, slot: usize, op: OpId, outcome: &dyn Display) {
+        debug!(target: "world", at = %self.now, node = %self.ids[slot], completes = op.0, %outcome, "completes {op}: {outcome}");
     }
 }
