@@ -13,7 +13,7 @@ use crate::mode_list::map_modes;
 
 fn contract<M: Mode>(options: &Value) -> Option<Contract> {
     let options: M::Options = serde_json::from_value(options.clone()).ok()?;
-    M::validate(&options).ok()?;
+    (M::EXTRAS.validate)(&options).ok()?;
     let servers = M::SERVERS
         .iter()
         .flat_map(|class| class.names(3.clamp(*class.number.start(), *class.number.end())));

@@ -131,7 +131,7 @@ fn wrong_steps_and_triggers_are_refused_with_what_would_be_right() {
 
 fn unnamed_requests_of_operators<M: Mode>(_: &M) -> Vec<&'static str> {
     let of_operators = M::OPERATIONS.iter().filter(|it| it.does == OpKind::Admin);
-    let is_unnamed = |name: &&str| M::ACTIONS.iter().all(|it| it.operation != *name);
+    let is_unnamed = |name: &&str| M::EXTRAS.actions.iter().all(|it| it.operation != *name);
     of_operators.map(|it| it.name).filter(is_unnamed).collect()
 }
 

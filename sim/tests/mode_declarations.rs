@@ -6,9 +6,9 @@ use std::sync::Arc;
 
 use netsplit::generator::{BandwidthLimit, Theme};
 use netsplit::{
-    BenchProfile, Cluster, Config, Damage, FaultModel, GeneratorConfig, Guarantee, Incarnation,
-    Input, Mode, Never, NodeClass, NodeId, Now, OpKind, Operation, Outbox, Process, Protocol, Size,
-    Span, SpanRange,
+    BenchProfile, Cluster, Config, Damage, Extras, FaultModel, GeneratorConfig, Guarantee,
+    Incarnation, Input, Mode, Never, NodeClass, NodeId, Now, OpKind, Operation, Outbox, Process,
+    Protocol, Size, Span, SpanRange,
 };
 use netsplit_search::bench::matrix;
 use netsplit_sim::{AnyMode, Source};
@@ -148,9 +148,10 @@ fn wrong_constant_is_named() {
         generated!(
             ANY,
             [],
-            fn has_clients((): &()) -> bool {
-                true
-            }
+            const EXTRAS: Extras<Self> = Extras {
+                has_clients: |()| true,
+                ..Extras::DEFAULT
+            };
         ),
         generated!(
             ANY,
@@ -163,18 +164,24 @@ fn wrong_constant_is_named() {
         generated!(
             ANY,
             [Write],
-            const THEMES: &'static [Theme] = &[Theme {
-                operations: &[("write", 1)],
-                ..Theme::DEFAULT
-            }];
+            const EXTRAS: Extras<Self> = Extras {
+                themes: &[Theme {
+                    operations: &[("write", 1)],
+                    ..Theme::DEFAULT
+                }],
+                ..Extras::DEFAULT
+            };
         ),
         generated!(
             ANY,
             [Write],
-            const THEMES: &'static [Theme] = &[Theme {
-                faults: &["crashes"],
-                ..Theme::DEFAULT
-            }];
+            const EXTRAS: Extras<Self> = Extras {
+                themes: &[Theme {
+                    faults: &["crashes"],
+                    ..Theme::DEFAULT
+                }],
+                ..Extras::DEFAULT
+            };
         ),
     ];
     let expected = [
@@ -199,11 +206,14 @@ fn mode_without_events_gets_its_themes_and_combined_faults() {
     let texts = generated!(
         ANY,
         [Write],
-        const THEMES: &'static [Theme] = &[Theme {
-            name: "restarts",
-            faults: &["crash"],
-            ..Theme::DEFAULT
-        }];
+        const EXTRAS: Extras<Self> = Extras {
+            themes: &[Theme {
+                name: "restarts",
+                faults: &["crash"],
+                ..Theme::DEFAULT
+            }],
+            ..Extras::DEFAULT
+        };
     );
     let texts = texts.unwrap().concat();
     assert!(texts.contains("theme: restarts"));
@@ -311,14 +321,14 @@ fn default_benchmarks_fit_a_small_mode_without_plain_writes() {
 #[test]
 fn benchmarks_need_one_cluster_size() {
     {
-        idle! { ANY, [Write], const BENCH: BenchProfile = BenchProfile { sizes: &[], ..BenchProfile::DEFAULT }; }
+        idle! { ANY, [Write], const EXTRAS: Extras<Self> = Extras { bench: BenchProfile { sizes: &[], ..BenchProfile::DEFAULT }, ..Extras::DEFAULT }; }
         assert!(<dyn AnyMode>::refuses_bench(&Idle).is_some());
     }
     const ONE: BenchProfile = BenchProfile {
         sizes: BenchProfile::DEFAULT.sizes.split_at(1).0,
         ..BenchProfile::DEFAULT
     };
-    idle! { ANY, [Write], const BENCH: BenchProfile = ONE; }
+    idle! { ANY, [Write], const EXTRAS: Extras<Self> = Extras { bench: ONE, ..Extras::DEFAULT }; }
     assert!(<dyn AnyMode>::refuses_bench(&Idle).is_none() && !matrix::of(&Idle).is_empty());
 }
 

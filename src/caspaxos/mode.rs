@@ -1,14 +1,13 @@
 //! CASPaxos as a mode: operations, guarantees, fault model, convergence.
 
-use netsplit::generator::{BandwidthLimit, Theme};
+use netsplit::generator::BandwidthLimit;
 use netsplit::injected_bug::InjectedBug;
 use netsplit::kv::{self, Key, Value};
 use netsplit::process::Config;
-use netsplit::real_bug::RealBug;
 use netsplit::recovery::majority;
 use netsplit::replication::Tracker;
 use netsplit::{
-    Action, AnswerTimeout, BenchProfile, Cluster, FaultModel, GeneratorConfig, Guarantee, Mode,
+    Action, AnswerTimeout, Cluster, Extras, FaultModel, GeneratorConfig, Guarantee, Mode,
     NodeClass, NodeId, OpKind, Operation, ServerFault, Span,
 };
 use netsplit_common::availability;
@@ -41,21 +40,12 @@ impl Mode for CasPaxos {
     const SERVERS: &'static [NodeClass] = &[NodeClass::alike(1..=MAX_VOTERS as u32)];
     const READS_SYSTEM_CLOCK: bool = false;
     const OPERATIONS: &'static [Operation<CasPaxos>] = &operations();
-    const ACTIONS: &'static [Action<CasPaxos>] = &[Action {
-        operation: "acceptors",
-        class: 'n',
-        takes_several: true,
-        request: |_, servers| request::acceptors(servers),
-    }];
     const ROLES: &'static [&'static str] = &["proposer"];
     const BUGS: &'static [InjectedBug<Server>] = bugs::ALL;
-    const REAL_BUGS: &'static [RealBug] = bugs::real::ALL;
     const UNAFFECTED_BY: &'static [&'static str] = &["step_clock", "freeze_clock"];
     const GENERATOR: GeneratorConfig = generator::GENERATOR;
     const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = generator::BANDWIDTH_LIMITS;
     const ACCEPTS_EQUAL_VALUES: bool = true;
-    const THEMES: &'static [Theme] = generator::THEMES;
-    const BENCH: BenchProfile = generator::BENCH;
     const REPLICATION: Option<Tracker<CasPaxos>> = Some(replication::track);
     const CONSEQUENCES: &'static [&'static str] = invariants::CONSEQUENCES;
     const OPTION_DOCS: &'static str = include_str!("options.rs");
@@ -67,14 +57,23 @@ impl Mode for CasPaxos {
         include_str!("events.rs"),
         netsplit_common::register::EVENT_DOCS,
     ];
+    const EXTRAS: Extras<Self> = Extras {
+        actions: &[Action {
+            operation: "acceptors",
+            class: 'n',
+            takes_several: true,
+            request: |_, servers| request::acceptors(servers),
+        }],
+        real_bugs: bugs::real::ALL,
+        themes: generator::THEMES,
+        bench: generator::BENCH,
+        validate: Options::validate,
+        ..Extras::DEFAULT
+    };
 
     type Server = Server;
     type Client = Client;
     type Invariants = CasPaxosInvariants;
-
-    fn validate(options: &Options) -> Result<(), (&'static str, String)> {
-        options.validate()
-    }
 
     fn observed_value(request: &Request, response: &Response) -> Option<(Key, Option<Value>)> {
         request::observed_value(request, response)

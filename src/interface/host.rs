@@ -2,7 +2,7 @@
 
 use crate::{DiskError, FlushId};
 
-/// What a process needs to know of its machine to play the operating system. See [`Mode::HOSTS_PROGRAMS`](crate::Mode::HOSTS_PROGRAMS).
+/// What a process needs to know of its machine to play the operating system. See [`crate::Extras::hosts_programs`].
 ///
 /// The counts cover the whole run, so a process that starts can tell what has happened while it was down.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]

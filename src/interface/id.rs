@@ -31,7 +31,7 @@ impl NodeId {
         NodeId((letter as u32) << 24 | number)
     }
 
-    /// The node before this one in its class, for a mode that numbers its servers [from 0](crate::Mode::NUMBERS_FROM_ZERO). `n0` stays.
+    /// The node before this one in its class, for a mode that numbers its servers [from 0](crate::Extras::numbers_from_zero). `n0` stays.
     #[must_use]
     pub const fn previous(self) -> NodeId {
         NodeId(self.0 - (self.number() > 0) as u32)

@@ -68,7 +68,7 @@ pub trait Cluster<M: Mode> {
     /// power failure now. The run does not notice it. Each call costs a whole boot.
     ///
     /// It is `None` if the process stops in its boot. It is always `None` in the model checker, and for modes whose boot starts
-    /// foreign code: those with [`Mode::HOSTS_PROGRAMS`] or without [`Mode::HOLDS_EFFECTS`], such as async services.
+    /// foreign code: those with [`crate::Extras::hosts_programs`] or without [`Mode::HOLDS_EFFECTS`], such as async services.
     fn boot_from_disk(&self, _server: NodeId) -> Option<M::Server> {
         None
     }

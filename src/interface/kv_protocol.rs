@@ -62,8 +62,8 @@ pub use self::message::{KvMessage, Payload};
 pub use self::processes::{KvClient, KvServer};
 use crate::kv::{self, Request, Response};
 use crate::{
-    Cluster, Config, Guarantee, InvariantViolation, Invariants, Mode, Never, NodeClass, NodeId,
-    Now, OpId, Operation, Outbox, Protocol, Span, SpanRange,
+    Cluster, Config, Extras, Guarantee, InvariantViolation, Invariants, Mode, Never, NodeClass,
+    NodeId, Now, OpId, Operation, Outbox, Protocol, Span, SpanRange,
 };
 
 /// The state of one server of a key-value store. See the [module](self) for an example.
@@ -93,6 +93,8 @@ pub trait KvProtocol: Default + Hash + Debug + 'static {
     const RECOVERY: Span = Span::secs(15);
     /// Faults that sweeps leave out, such as [`CRASHES`](crate::generator::CRASHES) for a store without a disk.
     const EXCLUDED_FAULTS: &'static [&'static str] = &[];
+    /// What few protocols need, such as themes of generated scenarios. [`KvMode`] has its own `message_label`.
+    const EXTRAS: Extras<KvMode<Self>> = Extras::DEFAULT;
 
     /// Guarantees to clients. Default: each key is linearizable, and acknowledged writes are durable.
     ///
@@ -294,6 +296,10 @@ impl<P: KvProtocol> Mode for KvMode<P> {
     const SERVERS: &'static [NodeClass] = &[NodeClass::alike(P::SERVERS)];
     const OPERATIONS: &'static [Operation<Self>] = P::OPERATIONS;
     const EXCLUDED_FAULTS: &'static [&'static str] = P::EXCLUDED_FAULTS;
+    const EXTRAS: Extras<Self> = Extras {
+        message_label,
+        ..P::EXTRAS
+    };
 
     type Server = KvServer<P>;
     type Client = KvClient<P>;
@@ -331,17 +337,17 @@ impl<P: KvProtocol> Mode for KvMode<P> {
         let is_linearizable = |it: &Guarantee<Self>| matches!(it, Guarantee::Linearizable(_));
         (!P::guarantees().iter().any(is_linearizable)).then_some(Span::ZERO)
     }
+}
 
-    /// The name of the variant, if the protocol's messages are an enum.
-    fn message_label(message: &KvMessage<P>) -> Option<String> {
-        let KvMessage::Peer(payload) = message else {
-            return None;
-        };
-        let mut name = payload.to_string();
-        let end = name.find(|it: char| !it.is_alphanumeric() && it != '_');
-        name.truncate(end.unwrap_or(name.len()));
-        name.starts_with(char::is_alphabetic).then_some(name)
-    }
+/// The name of the variant, if the protocol's messages are an enum.
+fn message_label<P: KvProtocol>(message: &KvMessage<P>) -> Option<String> {
+    let KvMessage::Peer(payload) = message else {
+        return None;
+    };
+    let mut name = payload.to_string();
+    let end = name.find(|it: char| !it.is_alphanumeric() && it != '_');
+    name.truncate(end.unwrap_or(name.len()));
+    name.starts_with(char::is_alphabetic).then_some(name)
 }
 
 impl<P: KvProtocol> Invariants<KvMode<P>> for KvMode<P> {

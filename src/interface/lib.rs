@@ -3,6 +3,7 @@
 
 pub mod bench_profile;
 pub mod custom_guarantee;
+mod extras;
 pub mod failure_detector;
 pub mod generator;
 pub mod guarantee;
@@ -34,6 +35,7 @@ pub mod time;
 
 pub use bench_profile::BenchProfile;
 pub use custom_guarantee::{ClientHistory, ClientOperation, CustomGuarantee, Judgement};
+pub use extras::Extras;
 pub use failure_detector::Membership;
 pub use generator::GeneratorConfig;
 pub use host::Host;

@@ -6,15 +6,13 @@
 
 use std::ops::RangeInclusive;
 
-use crate::bench_profile::ClusterSize;
-use crate::generator::{BandwidthLimit, Theme};
+use crate::generator::BandwidthLimit;
 use crate::injected_bug::InjectedBug;
 use crate::invariant::{Cluster, Invariants};
 use crate::kv;
 use crate::process::{Config, Process, Protocol};
-use crate::real_bug::RealBug;
 use crate::replication::Tracker;
-use crate::{BenchProfile, CustomGuarantee, GeneratorConfig, Membership, NodeId, Site, Span};
+use crate::{CustomGuarantee, Extras, GeneratorConfig, Membership, NodeId, Site, Span};
 
 pub use crate::guarantee::{
     GeneratedId, Guarantee, IdView, LimitCall, LimitView, LogCall, LogOp, LogView, PresenceCall,
@@ -23,23 +21,21 @@ pub use crate::guarantee::{
 
 /// A replication protocol as a system under test.
 ///
-/// Its items are in six groups. All but the first have defaults.
+/// All items but the required ones have defaults.
 ///
 /// - **Required:** [`Self::NAME`], [`Self::ABOUT`], [`Self::SERVERS`], [`Self::OPERATIONS`], [`Self::Server`], [`Self::Client`],
 ///   [`Self::Invariants`], [`Self::promises`], [`Self::calm_budget`], [`Self::settled`].
 /// - **Further guarantees:** [`Self::custom_guarantees`], [`Self::membership`], [`Self::alive_members`].
-/// - **Cluster:** [`Self::ACTIONS`], [`Self::ROLES`], [`Self::QUEUES`], [`Self::STREAMS`], [`Self::CLIENT_STREAMS`],
-///   [`Self::COMPARES_FLUSHES`], [`Self::HOLDS_EFFECTS`], [`Self::READS_SYSTEM_CLOCK`], [`Self::validate`],
-///   [`Self::option_warnings`], [`Self::answer_timeouts`], [`Self::uses_dns`], [`Self::observed_value`],
-///   [`Self::refusal`], [`Self::gives_up_early`], [`Self::NUMBERS_FROM_ZERO`], [`Self::CLIENTS_CHOOSE`], [`Self::choose_request`],
-///   [`Self::HOSTS_PROGRAMS`], [`Self::classes`], [`Self::has_clients`], [`Self::site`], [`Self::KEY_OF_ACTION`],
-///   [`Self::note_named_server`].
-/// - **Fault model:** [`Self::EXCLUDED_FAULTS`], [`Self::BUGS`], [`Self::REAL_BUGS`], [`Self::CONSEQUENCES`],
-///   [`Self::fault_model`], [`Self::needed_disks`], [`Self::needs_disk_space`], [`Self::can_make_progress`], [`Self::backlog`],
-///   [`Self::final_reads_delay`], [`Self::startup_time`], [`Self::holds_despite`], [`Self::FORGETTABLE_FIELDS`].
-/// - **Generator and benchmarks:** [`Self::GENERATOR`], [`Self::UNAFFECTED_BY`], [`Self::THEMES`], [`Self::BANDWIDTH_LIMITS`],
-///   [`Self::ACCEPTS_EQUAL_VALUES`], [`Self::SMALLEST_VALUE`], [`Self::BENCH`], [`Self::REPLICATION`].
-/// - **Descriptions:** [`Self::OPTION_DOCS`], [`Self::MESSAGE_DOCS`], [`Self::EVENT_DOCS`], [`Self::message_label`].
+/// - **Cluster:** [`Self::classes`], [`Self::site`], [`Self::ROLES`], [`Self::STREAMS`], [`Self::CLIENT_STREAMS`],
+///   [`Self::HOLDS_EFFECTS`], [`Self::READS_SYSTEM_CLOCK`], [`Self::answer_timeouts`], [`Self::uses_dns`],
+///   [`Self::observed_value`], [`Self::refusal`], [`Self::gives_up_early`].
+/// - **Fault model:** [`Self::EXCLUDED_FAULTS`], [`Self::BUGS`], [`Self::CONSEQUENCES`], [`Self::FORGETTABLE_FIELDS`],
+///   [`Self::fault_model`], [`Self::can_make_progress`], [`Self::backlog`], [`Self::final_reads_delay`], [`Self::startup_time`],
+///   [`Self::holds_despite`].
+/// - **Generator and benchmarks:** [`Self::GENERATOR`], [`Self::UNAFFECTED_BY`], [`Self::BANDWIDTH_LIMITS`],
+///   [`Self::ACCEPTS_EQUAL_VALUES`], [`Self::SMALLEST_VALUE`], [`Self::REPLICATION`].
+/// - **Descriptions:** [`Self::OPTION_DOCS`], [`Self::MESSAGE_DOCS`], [`Self::EVENT_DOCS`].
+/// - **All else:** [`Self::EXTRAS`].
 pub trait Mode: Protocol {
     // Required.
 
@@ -112,61 +108,23 @@ pub trait Mode: Protocol {
         Ok(Self::SERVERS)
     }
 
-    /// Whether it has clients under these options. If not, a scenario has no `[workload]`. With clients, only the scenario of a mode with
-    /// a [`Mode::membership`] can leave it out. Default: whether it has [`Mode::OPERATIONS`].
-    fn has_clients(_options: &Self::Options) -> bool {
-        !Self::OPERATIONS.is_empty()
-    }
-
     /// The process in which an operation runs. Default: its client.
     fn site(_config: &Config<Self>, _request: &Self::Request) -> Site {
         Site::Client
     }
 
-    /// Operations for which a scenario can name the servers, as in `do = "lead n2"`.
-    const ACTIONS: &'static [Action<Self>] = &[];
-    /// Gives the request of one of the [`Mode::ACTIONS`] its key, for a system in which each key has its own members:
-    /// `do = "remove m3 k1"`. Default none: they take no key.
-    const KEY_OF_ACTION: Option<WithKey<Self>> = None;
     /// All roles that the processes report ([`Process::role`]). Faults can target them.
     const ROLES: &'static [&'static str] = &[];
-    /// Names of the in-memory queues that its processes expose ([`Process::queues`]).
-    const QUEUES: &'static [&'static str] = &[];
     /// Whether its processes open streams ([`crate::Outbox::open`]). If not, no stream fault is accepted.
     const STREAMS: bool = false;
     /// Whether clients open streams too. If not, generated faults hit only streams between servers.
     const CLIENT_STREAMS: bool = Self::STREAMS;
-    /// Whether its processes compare the ids of [`crate::Input::Flushed`], so that late reports of earlier flushes do no harm.
-    /// If not, no generated scenario has them.
-    const COMPARES_FLUSHES: bool = false;
     /// Whether the world holds outward effects back until the flushes asked for before them are done. Processes that wait for
     /// [`crate::Input::Flushed`] themselves, as async code does, turn it off: then only what waits for a flush is late.
     const HOLDS_EFFECTS: bool = true;
     /// Whether its processes may read the time from the system, as code of other crates does. Under `--cfg madsim` that clock then
     /// follows the simulated time, which costs a tenth of a simple event. Processes that use only [`crate::Now`] turn it off.
     const READS_SYSTEM_CLOCK: bool = true;
-
-    /// Tells the options of a server that a `[[step]]` names, before anything else reads them. It is for a mode whose fault model or
-    /// recovery depends on which servers operators change. Default: nothing.
-    fn note_named_server(_options: &mut Self::Options, _server: NodeId) {}
-
-    /// Checks the options for values that the type alone does not exclude.
-    ///
-    /// # Errors
-    /// The key, and what would be right.
-    fn validate(_options: &Self::Options) -> Result<(), (&'static str, String)> {
-        Ok(())
-    }
-
-    /// Options that do not fit the rest of a scenario, such as one that names a server which does not exist: each key, with the
-    /// cause and what would be right. The scenario runs with a warning, unless it expects a violation. A generated scenario
-    /// leaves out the requests of operators if they cause a warning. Default none.
-    fn option_warnings(
-        _config: &Config<Self>,
-        _conditions: &Conditions,
-    ) -> Vec<(&'static str, String)> {
-        Vec::new()
-    }
 
     /// Timeouts within which other servers have to answer, or the system makes no progress even without faults. A scenario
     /// whose round trips are longer gets a warning. Default none.
@@ -201,23 +159,6 @@ pub trait Mode: Protocol {
         false
     }
 
-    /// Whether its servers are named `n0`, `n1` and so on, for code that expects these names.
-    const NUMBERS_FROM_ZERO: bool = false;
-
-    /// Whether its clients make their requests themselves ([`Mode::choose_request`]), as those of another test harness do. The world
-    /// then decides only when. The recovery asks for no operation of its own: it waits for the open ones, for [`Mode::settled`] and
-    /// for [`Mode::final_reads_delay`], and ends when no client has a final request left. Clients must end each operation.
-    const CLIENTS_CHOOSE: bool = false;
-
-    /// The next request of an idle client, if [`Mode::CLIENTS_CHOOSE`]; `None` if it has none now. `is_final` asks for a final read.
-    fn choose_request(_client: &mut Self::Client, _is_final: bool) -> Option<Self::Request> {
-        None
-    }
-
-    /// Whether its processes host programs that a scenario describes. They then see their machine ([`crate::Outbox::host`]), and
-    /// the scenario names their roles.
-    const HOSTS_PROGRAMS: bool = false;
-
     // Fault model.
 
     /// Keys of faults that it does not survive, such as `crash` or the `loss` of `[network]`: generated scenarios leave them out.
@@ -227,8 +168,6 @@ pub trait Mode: Protocol {
     const EXCLUDED_FAULTS: &'static [&'static str] = &[];
     /// Bugs that a scenario can inject into its servers, to test that the checkers find them. See [`bugs!`](crate::bugs).
     const BUGS: &'static [InjectedBug<Self::Server>] = &[];
-    /// Bugs of real systems that some of [`Mode::BUGS`] repeat.
-    const REAL_BUGS: &'static [RealBug] = &[];
     /// Invariants that end no run of a scenario with `violated`, unless it names them: those that other violations cause, and in
     /// shipped modes those that are new or stricter since release 0.1.0. They are reported beside the expected violation, and fail
     /// the scenario only without it. See [`invariants!`](crate::invariants).
@@ -240,18 +179,6 @@ pub trait Mode: Protocol {
     /// Faults that it survives, and how many at once. Default: none of those that [`FaultModel`] lists.
     fn fault_model(_config: &Config<Self>) -> FaultModel {
         FaultModel::default()
-    }
-
-    /// Servers that must keep their disks, whatever [`FaultModel::lost_servers`] permits, unless the scenario expects a
-    /// violation. Default none.
-    fn needed_disks(_config: &Config<Self>) -> Vec<NodeId> {
-        Vec::new()
-    }
-
-    /// Whether the write of a record fails on a full disk. One that stands for the removal of a file does not, for example. A
-    /// [rewrite](crate::Outbox::rewrite) fails there if one of its records does, or if it has none. Default true.
-    fn needs_disk_space(_record: &Self::Record) -> bool {
-        true
     }
 
     /// Whether these servers can make progress while all others stay down for good, given the present state. Default: all
@@ -307,19 +234,8 @@ pub trait Mode: Protocol {
     /// Fewest bytes of the values of unusual size that some generated scenarios have. Raise it if a value travels as so many real
     /// bytes, which have to hold its name.
     const SMALLEST_VALUE: u32 = 0;
-    /// Themes of generated scenarios, of which most have one.
-    const THEMES: &'static [Theme] = &[];
     /// Slow links and disks, for every ninth generated scenario: `sweep --shard 9/9` runs only these.
     const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = &[];
-    /// Benchmark profile. The default is for one class of servers.
-    const BENCH: BenchProfile = BenchProfile {
-        sizes: &[
-            nearest_size(3, Self::SERVERS),
-            nearest_size(5, Self::SERVERS),
-            nearest_size(7, Self::SERVERS),
-        ],
-        ..BenchProfile::DEFAULT
-    };
     /// Test of when a write has reached every replica, for the replicated rate, lag and backlog: see [`crate::replication`]. Only
     /// runs that report these call it. Default none: they are not measured.
     const REPLICATION: Option<Tracker<Self>> = None;
@@ -335,10 +251,8 @@ pub trait Mode: Protocol {
     /// The same for events ([`Protocol::Note`]).
     const EVENT_DOCS: &'static [&'static str] = &[];
 
-    /// The kind of a message on the timeline, where it is known only at run time. Default: its name in [`Kinds`](crate::Kinds).
-    fn message_label(_message: &Self::Message) -> Option<String> {
-        None
-    }
+    /// What few modes need, such as a check of the options, themes of generated scenarios, or a benchmark profile.
+    const EXTRAS: Extras<Self> = Extras::DEFAULT;
 }
 
 /// A class of servers: its name, and how many a system can have.
@@ -369,17 +283,7 @@ impl NodeClass {
     }
 }
 
-/// This number of equal servers, or the nearest that their class allows.
-const fn nearest_size(servers: u32, classes: &[NodeClass]) -> ClusterSize {
-    let servers = match classes {
-        [class] if servers < *class.number.start() => *class.number.start(),
-        [class] if servers > *class.number.end() => *class.number.end(),
-        _ => servers,
-    };
-    ClusterSize::of(servers, "", servers)
-}
-
-/// Workload and network of a scenario, for [`Mode::option_warnings`].
+/// Workload and network of a scenario, for [`Extras::option_warnings`].
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 #[non_exhaustive]
 pub struct Conditions {
@@ -502,9 +406,6 @@ pub struct Action<M: Mode> {
     /// Makes the request for these servers, of which there is at least one.
     pub request: fn(&Config<M>, &[NodeId]) -> M::Request,
 }
-
-/// Function that returns a request for another key.
-pub type WithKey<P> = fn(<P as Protocol>::Request, kv::Key) -> <P as Protocol>::Request;
 
 /// Whether an operation reads or writes.
 ///

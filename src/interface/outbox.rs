@@ -350,7 +350,7 @@ impl<P: Protocol> Outbox<P> {
         &mut self.client_count
     }
 
-    /// The machine of the process. A world sets it before each boot and step, if [`Mode::HOSTS_PROGRAMS`](crate::Mode::HOSTS_PROGRAMS).
+    /// The machine of the process. A world sets it before each boot and step, if [`crate::Extras::hosts_programs`].
     pub fn host(&mut self) -> &mut Host {
         &mut self.host
     }

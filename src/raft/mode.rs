@@ -1,14 +1,13 @@
 //! Raft as a system under test: operations, guarantees, fault model, convergence.
 
-use netsplit::generator::{BandwidthLimit, Theme};
+use netsplit::generator::BandwidthLimit;
 use netsplit::injected_bug::InjectedBug;
 use netsplit::kv::{self, Key, Value};
 use netsplit::process::Config;
-use netsplit::real_bug::RealBug;
 use netsplit::recovery::majority;
 use netsplit::replication::Tracker;
 use netsplit::{
-    Action, AnswerTimeout, BenchProfile, Cluster, FaultModel, GeneratorConfig, Guarantee, Mode,
+    Action, AnswerTimeout, Cluster, Extras, FaultModel, GeneratorConfig, Guarantee, Mode,
     NodeClass, NodeId, OpKind, Operation, ServerFault, Span,
 };
 
@@ -37,44 +36,44 @@ impl Mode for Raft {
     const SERVERS: &'static [NodeClass] = &[NodeClass::alike(1..=MAX_VOTERS as u32)];
     const READS_SYSTEM_CLOCK: bool = false;
     const OPERATIONS: &'static [Operation<Raft>] = &operations();
-    const ACTIONS: &'static [Action<Raft>] = &[
-        Action {
-            operation: "members",
-            class: 'n',
-            takes_several: true,
-            request: |_, servers| request::members(servers),
-        },
-        Action {
-            operation: "lead",
-            class: 'n',
-            takes_several: false,
-            request: |_, servers| request::lead(servers[0]),
-        },
-    ];
-    const COMPARES_FLUSHES: bool = true;
     const ROLES: &'static [&'static str] = &["leader", "follower", "candidate"];
-    const QUEUES: &'static [&'static str] = &["reads"];
     const BUGS: &'static [InjectedBug<Server>] = bugs::ALL;
-    const REAL_BUGS: &'static [RealBug] = bugs::real::ALL;
     const UNAFFECTED_BY: &'static [&'static str] = &["step_clock", "freeze_clock"];
     const GENERATOR: GeneratorConfig = generator::GENERATOR;
     const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = generator::BANDWIDTH_LIMITS;
     const ACCEPTS_EQUAL_VALUES: bool = true;
-    const THEMES: &'static [Theme] = generator::THEMES;
-    const BENCH: BenchProfile = generator::BENCH;
     const REPLICATION: Option<Tracker<Raft>> = Some(replication::track);
     const CONSEQUENCES: &'static [&'static str] = invariants::ALL_CONSEQUENCES;
     const OPTION_DOCS: &'static str = include_str!("options.rs");
     const MESSAGE_DOCS: &'static [&'static str] = &[include_str!("message.rs")];
     const EVENT_DOCS: &'static [&'static str] = &[include_str!("events.rs")];
+    const EXTRAS: Extras<Self> = Extras {
+        actions: &[
+            Action {
+                operation: "members",
+                class: 'n',
+                takes_several: true,
+                request: |_, servers| request::members(servers),
+            },
+            Action {
+                operation: "lead",
+                class: 'n',
+                takes_several: false,
+                request: |_, servers| request::lead(servers[0]),
+            },
+        ],
+        compares_flushes: true,
+        queues: &["reads"],
+        real_bugs: bugs::real::ALL,
+        themes: generator::THEMES,
+        bench: generator::BENCH,
+        validate: Options::validate,
+        ..Extras::DEFAULT
+    };
 
     type Server = Server;
     type Client = Client;
     type Invariants = ServerInvariants;
-
-    fn validate(options: &Options) -> Result<(), (&'static str, String)> {
-        options.validate()
-    }
 
     fn observed_value(request: &Request, response: &Response) -> Option<(Key, Option<Value>)> {
         request::observed_value(request, response)

@@ -1,13 +1,12 @@
 //! `SessionData` as a system under test: nodes, operations, guarantees and fault model.
 
-use netsplit::generator::{BandwidthLimit, Theme};
+use netsplit::generator::BandwidthLimit;
 use netsplit::injected_bug::InjectedBug;
 use netsplit::process::Config;
-use netsplit::real_bug::RealBug;
 use netsplit::recovery::majority;
 use netsplit::replication::Tracker;
 use netsplit::{
-    AnswerTimeout, BenchProfile, Cluster, Conditions, CustomGuarantee, FaultModel, GeneratorConfig,
+    AnswerTimeout, Cluster, Conditions, CustomGuarantee, Extras, FaultModel, GeneratorConfig,
     Guarantee, Mode, NodeClass, NodeId, OpKind, Operation, ServerFault, Span,
 };
 use netsplit_common::availability;
@@ -65,7 +64,6 @@ impl Mode for SessionData {
         },
     ];
     const ROLES: &'static [&'static str] = &["session", "data", "meta", "meta_leader"];
-    const QUEUES: &'static [&'static str] = &["writes", "retries", "pushes", "changes", "events"];
     const CONSEQUENCES: &'static [&'static str] = invariants::CONSEQUENCES;
     const OPTION_DOCS: &'static str =
         concat!(include_str!("options.rs"), include_str!("v5/options.rs"));
@@ -73,20 +71,22 @@ impl Mode for SessionData {
         &[include_str!("message.rs"), include_str!("v5/message.rs")];
     const EVENT_DOCS: &'static [&'static str] = &[include_str!("events.rs")];
     const BUGS: &'static [InjectedBug<Server>] = bugs::ALL;
-    const REAL_BUGS: &'static [RealBug] = bugs::real::ALL;
     const GENERATOR: GeneratorConfig = generator::GENERATOR;
     const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = generator::BANDWIDTH_LIMITS;
-    const THEMES: &'static [Theme] = generator::THEMES;
-    const BENCH: BenchProfile = generator::BENCH;
     const REPLICATION: Option<Tracker<SessionData>> = Some(replication::track);
+    const EXTRAS: Extras<Self> = Extras {
+        queues: &["writes", "retries", "pushes", "changes", "events"],
+        real_bugs: bugs::real::ALL,
+        themes: generator::THEMES,
+        bench: generator::BENCH,
+        validate: Options::check,
+        option_warnings,
+        ..Extras::DEFAULT
+    };
 
     type Server = Server;
     type Client = Client;
     type Invariants = SessionDataInvariants;
-
-    fn validate(options: &Options) -> Result<(), (&'static str, String)> {
-        options.check()
-    }
 
     fn promises(config: &Config<SessionData>) -> Vec<Guarantee<SessionData>> {
         let options = &config.options;
@@ -161,19 +161,6 @@ impl Mode for SessionData {
         ]
     }
 
-    fn option_warnings(
-        config: &Config<SessionData>,
-        _: &Conditions,
-    ) -> Vec<(&'static str, String)> {
-        let other = match config.options.generation {
-            Generation::V6 => "ring",
-            Generation::V5 => "slots",
-        };
-        let help = format!("it has an effect only with `generation = \"{other}\"`");
-        let ignored = config.options.ignored_rules().into_iter();
-        ignored.map(|rule| (rule, help.clone())).collect()
-    }
-
     /// Time to reconnect, elect leaders and serve all slots, expire dead clients, repair losses by comparison, and run one
     /// comparison of followers and one expiry of tombstones.
     fn calm_budget(config: &Config<SessionData>) -> Span {
@@ -223,4 +210,14 @@ impl Mode for SessionData {
     fn settled(cluster: &impl Cluster<SessionData>) -> Result<(), String> {
         check_converged(cluster)
     }
+}
+
+fn option_warnings(config: &Config<SessionData>, _: &Conditions) -> Vec<(&'static str, String)> {
+    let other = match config.options.generation {
+        Generation::V6 => "ring",
+        Generation::V5 => "slots",
+    };
+    let help = format!("it has an effect only with `generation = \"{other}\"`");
+    let ignored = config.options.ignored_rules().into_iter();
+    ignored.map(|rule| (rule, help.clone())).collect()
 }

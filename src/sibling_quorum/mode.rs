@@ -1,16 +1,14 @@
 //! Sibling quorum as a system under test: nodes, guarantees and fault model.
 
-use netsplit::generator::{BandwidthLimit, Theme};
+use netsplit::generator::BandwidthLimit;
 use netsplit::injected_bug::InjectedBug;
 use netsplit::kv::{Key, Value};
-use netsplit::mode::WithKey;
 use netsplit::process::Config;
-use netsplit::real_bug::RealBug;
 use netsplit::recovery::majority;
 use netsplit::replication::Tracker;
 use netsplit::{
-    Action, AnswerTimeout, BenchProfile, Cluster, Conditions, FaultModel, GeneratorConfig,
-    Guarantee, Mode, NodeClass, NodeId, Operation, ServerFault, Span,
+    AnswerTimeout, Cluster, Extras, FaultModel, GeneratorConfig, Guarantee, Mode, NodeClass,
+    NodeId, Operation, ServerFault, Span,
 };
 use netsplit_common::availability::with_operators;
 
@@ -51,9 +49,6 @@ impl Mode for SiblingQuorum {
     ];
     const READS_SYSTEM_CLOCK: bool = false;
     const OPERATIONS: &'static [Operation<SiblingQuorum>] = request::OPERATIONS;
-    const ACTIONS: &'static [Action<SiblingQuorum>] = request::ACTIONS;
-    const KEY_OF_ACTION: Option<WithKey<SiblingQuorum>> = Some(request::with_key);
-    const COMPARES_FLUSHES: bool = true;
     const ROLES: &'static [&'static str] = &[
         "primary",
         "backup",
@@ -67,27 +62,26 @@ impl Mode for SiblingQuorum {
     const MESSAGE_DOCS: &'static [&'static str] = &[include_str!("message.rs")];
     const EVENT_DOCS: &'static [&'static str] = &[include_str!("events.rs")];
     const BUGS: &'static [InjectedBug<Server>] = bugs::ALL;
-    const REAL_BUGS: &'static [RealBug] = bugs::real::ALL;
     const GENERATOR: GeneratorConfig = generator::GENERATOR;
     const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = generator::BANDWIDTH_LIMITS;
     const ACCEPTS_EQUAL_VALUES: bool = true;
-    const THEMES: &'static [Theme] = generator::THEMES;
-    const BENCH: BenchProfile = generator::BENCH;
     const REPLICATION: Option<Tracker<SiblingQuorum>> = Some(tracking::track);
+    const EXTRAS: Extras<Self> = Extras {
+        actions: request::ACTIONS,
+        key_of_action: Some(request::with_key),
+        compares_flushes: true,
+        real_bugs: bugs::real::ALL,
+        themes: generator::THEMES,
+        bench: generator::BENCH,
+        validate: Options::validate,
+        note_named_server,
+        option_warnings: warnings::of_options,
+        ..Extras::DEFAULT
+    };
 
     type Server = Server;
     type Client = Client;
     type Invariants = SiblingQuorumInvariants;
-
-    fn validate(options: &Options) -> Result<(), (&'static str, String)> {
-        options.validate()
-    }
-
-    fn note_named_server(options: &mut Options, server: NodeId) {
-        if !options.admin_targets.contains(&server.number()) {
-            options.admin_targets.push(server.number());
-        }
-    }
 
     fn observed_value(request: &Request, response: &Response) -> Option<(Key, Option<Value>)> {
         request::observed_value(request, response)
@@ -191,13 +185,6 @@ impl Mode for SiblingQuorum {
         warnings::answer_timeouts(config)
     }
 
-    fn option_warnings(
-        config: &Config<SiblingQuorum>,
-        conditions: &Conditions,
-    ) -> Vec<(&'static str, String)> {
-        warnings::of_options(config, conditions)
-    }
-
     /// Time for two failovers (the second if the first controller or new primary fails), resends, a client that tries all
     /// nodes, and the timeout of an operation from the fault phase.
     fn calm_budget(config: &Config<SiblingQuorum>) -> Span {
@@ -232,5 +219,11 @@ impl Mode for SiblingQuorum {
 
     fn settled(cluster: &impl Cluster<SiblingQuorum>) -> Result<(), String> {
         convergence::check(cluster)
+    }
+}
+
+fn note_named_server(options: &mut Options, server: NodeId) {
+    if !options.admin_targets.contains(&server.number()) {
+        options.admin_targets.push(server.number());
     }
 }

@@ -1,13 +1,12 @@
 //! The system as the simulator runs it: nodes, operations, guarantees and fault model.
 
-use netsplit::generator::{BandwidthLimit, Theme};
+use netsplit::generator::BandwidthLimit;
 use netsplit::injected_bug::InjectedBug;
 use netsplit::process::Config;
-use netsplit::real_bug::RealBug;
 use netsplit::recovery::majority;
 use netsplit::replication::Tracker;
 use netsplit::{
-    AnswerTimeout, BenchProfile, Cluster, Conditions, FaultModel, GeneratorConfig, Guarantee, Mode,
+    AnswerTimeout, Cluster, Conditions, Extras, FaultModel, GeneratorConfig, Guarantee, Mode,
     NodeClass, NodeId, OpKind, Operation, ServerFault, Span,
 };
 
@@ -84,24 +83,26 @@ impl Mode for StickySession {
     const ROLES: &'static [&'static str] =
         &["balancer", "server", "master", "replica", "cache", "backup"];
     const BUGS: &'static [InjectedBug<Server>] = bugs::ALL;
-    const REAL_BUGS: &'static [RealBug] = bugs::real::ALL;
     const CONSEQUENCES: &'static [&'static str] = invariants::CONSEQUENCES;
     const OPTION_DOCS: &'static str = include_str!("options.rs");
     const MESSAGE_DOCS: &'static [&'static str] = &[include_str!("message.rs")];
     const EVENT_DOCS: &'static [&'static str] = &[include_str!("events.rs")];
     const GENERATOR: GeneratorConfig = generator::GENERATOR;
     const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = generator::BANDWIDTH_LIMITS;
-    const THEMES: &'static [Theme] = generator::THEMES;
-    const BENCH: BenchProfile = generator::BENCH;
     const REPLICATION: Option<Tracker<StickySession>> = Some(replication::track);
+    const EXTRAS: Extras<Self> = Extras {
+        real_bugs: bugs::real::ALL,
+        themes: generator::THEMES,
+        bench: generator::BENCH,
+        validate: Options::check,
+        needed_disks,
+        option_warnings,
+        ..Extras::DEFAULT
+    };
 
     type Server = Server;
     type Client = Client;
     type Invariants = StickyInvariants;
-
-    fn validate(options: &Options) -> Result<(), (&'static str, String)> {
-        options.check()
-    }
 
     fn promises(config: &Config<StickySession>) -> Vec<Guarantee<StickySession>> {
         guarantees::of(&config.options)
@@ -120,13 +121,6 @@ impl Mode for StickySession {
             clocks_apart: None,
             queue_missed: Span::ZERO,
         }
-    }
-
-    /// A backup store does not rejoin without its disk, and a majority of fewer than 3 is all of them.
-    fn needed_disks(config: &Config<StickySession>) -> Vec<NodeId> {
-        let servers = config.servers.iter().copied();
-        let stores: Vec<NodeId> = servers.filter(|id| id.letter() == BACKUP).collect();
-        if stores.len() < 3 { stores } else { Vec::new() }
     }
 
     /// All load balancers but one, an application server and a majority of the backup stores are needed, but no cache. One database
@@ -169,25 +163,6 @@ impl Mode for StickySession {
         ]
     }
 
-    fn option_warnings(
-        config: &Config<StickySession>,
-        _: &Conditions,
-    ) -> Vec<(&'static str, String)> {
-        let servers = config
-            .servers
-            .iter()
-            .filter(|id| id.letter() == SERVER)
-            .count();
-        // The recovery phase has a `where` with any mix.
-        if usize::from(config.options.ids.worker_ids) >= servers {
-            return Vec::new();
-        }
-        let help = format!(
-            "a server without a worker id serves no `where` or `post`: raise it to {servers}"
-        );
-        vec![("ids.worker_ids", help)]
-    }
-
     /// Time until all clients are connected and served again, and dead clients are no longer listed.
     fn calm_budget(config: &Config<StickySession>) -> Span {
         let options = &config.options;
@@ -212,4 +187,26 @@ impl Mode for StickySession {
     fn settled(cluster: &impl Cluster<StickySession>) -> Result<(), String> {
         convergence::check(cluster)
     }
+}
+
+/// A backup store does not rejoin without its disk, and a majority of fewer than 3 is all of them.
+fn needed_disks(config: &Config<StickySession>) -> Vec<NodeId> {
+    let servers = config.servers.iter().copied();
+    let stores: Vec<NodeId> = servers.filter(|id| id.letter() == BACKUP).collect();
+    if stores.len() < 3 { stores } else { Vec::new() }
+}
+
+fn option_warnings(config: &Config<StickySession>, _: &Conditions) -> Vec<(&'static str, String)> {
+    let servers = config
+        .servers
+        .iter()
+        .filter(|id| id.letter() == SERVER)
+        .count();
+    // The recovery phase has a `where` with any mix.
+    if usize::from(config.options.ids.worker_ids) >= servers {
+        return Vec::new();
+    }
+    let help =
+        format!("a server without a worker id serves no `where` or `post`: raise it to {servers}");
+    vec![("ids.worker_ids", help)]
 }

@@ -1,13 +1,12 @@
 //! Zone synchronisation as a system under test: operations, guarantees and fault model.
 
-use netsplit::generator::{BandwidthLimit, Theme};
+use netsplit::generator::BandwidthLimit;
 use netsplit::injected_bug::InjectedBug;
 use netsplit::process::Config;
-use netsplit::real_bug::RealBug;
 use netsplit::replication::Tracker;
 use netsplit::{
-    BenchProfile, Cluster, Conditions, FaultModel, GeneratorConfig, Guarantee, Mode, NodeClass,
-    NodeId, OpKind, Operation, ServerFault, Span, View,
+    Cluster, Extras, FaultModel, GeneratorConfig, Guarantee, Mode, NodeClass, NodeId, OpKind,
+    Operation, ServerFault, Span, View,
 };
 
 use super::client::Client;
@@ -81,16 +80,12 @@ impl Mode for ZoneSync {
             request: |_, args| Request::Call(args.key),
         },
     ];
-    const QUEUES: &'static [&'static str] = &Module::ZONES;
     const BUGS: &'static [InjectedBug<Node>] = bugs::ALL;
-    const REAL_BUGS: &'static [RealBug] = bugs::real::ALL;
     /// A node executes each copy of a request, and a copy that is late replaces what was written since. The requests of the real
     /// system arrive over connections, which deliver no copies.
     const EXCLUDED_FAULTS: &'static [&'static str] = &["late_duplicate"];
     const GENERATOR: GeneratorConfig = generator::GENERATOR;
     const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = generator::BANDWIDTH_LIMITS;
-    const THEMES: &'static [Theme] = generator::THEMES;
-    const BENCH: BenchProfile = generator::BENCH;
     const REPLICATION: Option<Tracker<ZoneSync>> = Some(replication::track);
 
     const CONSEQUENCES: &'static [&'static str] = invariants::CONSEQUENCES;
@@ -98,14 +93,19 @@ impl Mode for ZoneSync {
     const MESSAGE_DOCS: &'static [&'static str] =
         &[include_str!("message.rs"), include_str!("frame.rs")];
     const EVENT_DOCS: &'static [&'static str] = &[include_str!("events.rs")];
+    const EXTRAS: Extras<Self> = Extras {
+        queues: &Module::ZONES,
+        real_bugs: bugs::real::ALL,
+        themes: generator::THEMES,
+        bench: generator::BENCH,
+        validate: Options::check,
+        option_warnings: warnings::of_options,
+        ..Extras::DEFAULT
+    };
 
     type Server = Node;
     type Client = Client;
     type Invariants = ZoneSyncInvariants;
-
-    fn validate(options: &Options) -> Result<(), (&'static str, String)> {
-        options.check()
-    }
 
     fn uses_dns(config: &Config<ZoneSync>) -> bool {
         config.options.discovery == Discovery::Names
@@ -192,13 +192,6 @@ impl Mode for ZoneSync {
             clocks_apart: Some(config.options.keyval.tombstone_margin),
             queue_missed: config.options.anti_entropy_interval * peers,
         }
-    }
-
-    fn option_warnings(
-        config: &Config<ZoneSync>,
-        conditions: &Conditions,
-    ) -> Vec<(&'static str, String)> {
-        warnings::of_options(config, conditions)
     }
 
     /// Any single node serves requests.

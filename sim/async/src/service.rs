@@ -8,7 +8,7 @@ use std::rc::Rc;
 
 use netsplit::generator::{BandwidthLimit, Theme};
 use netsplit::{
-    Cluster, Config, CustomGuarantee, FaultModel, GeneratorConfig, Guarantee, Incarnation,
+    Cluster, Config, CustomGuarantee, Extras, FaultModel, GeneratorConfig, Guarantee, Incarnation,
     InjectedBug, InvariantViolation, Membership, Mode, Never, NodeClass, NodeId, Protocol, Role,
     Site, Span, kv,
 };
@@ -51,8 +51,8 @@ pub trait Service: Sized + 'static {
     const FINAL_READS_DELAY: Option<Span> = None;
     /// Limits of generated scenarios.
     const GENERATOR: GeneratorConfig = GeneratorConfig::DEFAULT;
-    /// Choices of generated scenarios that belong together, as in [`Mode::THEMES`].
-    const THEMES: &'static [Theme] = &[];
+    /// What few services need, such as a check of the options or themes of generated scenarios. [`Async`] has its own `needs_disk_space`.
+    const EXTRAS: Extras<Async<Self>> = Extras::DEFAULT;
     /// Slow links and disks, as in [`Mode::BANDWIDTH_LIMITS`].
     const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = &[];
     /// All roles that [`Service::role`] reports. Faults can target them.
@@ -90,11 +90,6 @@ pub trait Service: Sized + 'static {
     /// [`Service::SERVERS`] equal ones, named `n1`, `n2` and so on.
     fn classes(_options: &Self::Options) -> Vec<Class> {
         Vec::new()
-    }
-
-    /// Whether it has clients under these options, as in [`Mode::has_clients`]. Default: whether it has [`Service::OPERATIONS`].
-    fn has_clients(_options: &Self::Options) -> bool {
-        !Self::OPERATIONS.is_empty()
     }
 
     /// The process in which an operation runs. A server gets its own from [`server_operations`]. Default: the client.
@@ -223,7 +218,7 @@ pub trait KeyValue: Sized + 'static {
     const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = &[];
     /// Limits of generated scenarios. `netsplit-madsim` replaces the latencies by uniform ones.
     const GENERATOR: GeneratorConfig = GeneratorConfig::DEFAULT;
-    /// Choices of generated scenarios that belong together, as in [`Mode::THEMES`].
+    /// Choices of generated scenarios that belong together, as in [`Extras::themes`].
     const THEMES: &'static [Theme] = &[];
 
     /// The `main` of a server.
@@ -248,7 +243,10 @@ impl<K: KeyValue> Service for K {
     const ABOUT: &'static str = K::ABOUT;
     const SERVERS: RangeInclusive<u32> = K::SERVERS;
     const EXCLUDED_FAULTS: &'static [&'static str] = K::EXCLUDED_FAULTS;
-    const THEMES: &'static [Theme] = K::THEMES;
+    const EXTRAS: Extras<Async<K>> = Extras {
+        themes: K::THEMES,
+        ..Extras::DEFAULT
+    };
     const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = K::BANDWIDTH_LIMITS;
     const GENERATOR: GeneratorConfig = K::GENERATOR;
     const OPERATIONS: &'static [netsplit::Operation<Async<K>>] = &kv::operations();
@@ -420,7 +418,10 @@ impl<S: Service> Mode for Async<S> {
     const HOLDS_EFFECTS: bool = false;
     const EXCLUDED_FAULTS: &'static [&'static str] = S::EXCLUDED_FAULTS;
     const UNAFFECTED_BY: &'static [&'static str] = S::UNAFFECTED_BY;
-    const THEMES: &'static [Theme] = S::THEMES;
+    const EXTRAS: Extras<Self> = Extras {
+        needs_disk_space: Record::needs_space,
+        ..S::EXTRAS
+    };
     const GENERATOR: GeneratorConfig = S::GENERATOR;
     const BANDWIDTH_LIMITS: &'static [BandwidthLimit] = S::BANDWIDTH_LIMITS;
     const BUGS: &'static [InjectedBug<AsyncProcess<S>>] = &[InjectedBug::new(
@@ -463,10 +464,6 @@ impl<S: Service> Mode for Async<S> {
         }
     }
 
-    fn has_clients(options: &S::Options) -> bool {
-        S::has_clients(options)
-    }
-
     fn site(config: &Config<Self>, request: &S::Request) -> Site {
         S::site(&config.options, request)
     }
@@ -481,10 +478,6 @@ impl<S: Service> Mode for Async<S> {
 
     fn calm_budget(_: &Config<Self>) -> Span {
         S::RECOVERY
-    }
-
-    fn needs_disk_space(record: &Self::Record) -> bool {
-        record.needs_space()
     }
 
     fn final_reads_delay(_: &Config<Self>) -> Option<Span> {

@@ -32,7 +32,7 @@ pub fn read<M: Mode>(table: Option<&mut Table<'_>>) -> Result<M::Options, Scenar
     let options = M::Options::deserialize(table.value());
     let options = options.map_err(|error| table.misread(&error, &defaults()))?;
     table.check_keys(&serde_json::to_value(&options).unwrap_or_default())?;
-    M::validate(&options).map_err(|(key, help)| table.refused(key, help))?;
+    (M::EXTRAS.validate)(&options).map_err(|(key, help)| table.refused(key, help))?;
     Ok(options)
 }
 

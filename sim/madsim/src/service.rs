@@ -5,9 +5,8 @@ use std::hash::{Hash, Hasher};
 use std::marker::PhantomData;
 use std::ops::RangeInclusive;
 
-use netsplit::generator::Theme;
 use netsplit::{
-    Cluster, Config, CustomGuarantee, FaultModel, GeneratorConfig, Guarantee, Mode, Never,
+    Cluster, Config, CustomGuarantee, Extras, FaultModel, GeneratorConfig, Guarantee, Mode, Never,
     NodeClass, NodeId, Protocol, Span, kv,
 };
 use netsplit_async::{KeyValue, Node, operations};
@@ -41,8 +40,8 @@ pub trait Service: Sized + 'static {
     const FINAL_READS_DELAY: Option<Span> = None;
     /// Limits of generated scenarios. Latencies have to be uniform.
     const GENERATOR: GeneratorConfig = GENERATOR;
-    /// Choices of generated scenarios that belong together, as in [`Mode::THEMES`].
-    const THEMES: &'static [Theme] = &[];
+    /// What few services need, such as a check of the options or themes of generated scenarios.
+    const EXTRAS: Extras<Guest<Self>> = Extras::DEFAULT;
 
     /// Request of a client.
     type Request: Clone + Eq + Hash + Debug + Display + Send + Sync;
@@ -109,7 +108,10 @@ impl<K: KeyValue> Service for K {
     const ABOUT: &'static str = K::ABOUT;
     const SERVERS: RangeInclusive<u32> = K::SERVERS;
     const EXCLUDED_FAULTS: &'static [&'static str] = K::EXCLUDED_FAULTS;
-    const THEMES: &'static [Theme] = K::THEMES;
+    const EXTRAS: Extras<Guest<K>> = Extras {
+        themes: K::THEMES,
+        ..Extras::DEFAULT
+    };
     const GENERATOR: GeneratorConfig = GeneratorConfig {
         latencies: GENERATOR.latencies,
         ..K::GENERATOR
@@ -201,7 +203,7 @@ impl<S: Service> Mode for Guest<S> {
     const HOLDS_EFFECTS: bool = false;
     const EXCLUDED_FAULTS: &'static [&'static str] = &unsupported::refused_and(S::EXCLUDED_FAULTS);
     const GENERATOR: GeneratorConfig = S::GENERATOR;
-    const THEMES: &'static [Theme] = S::THEMES;
+    const EXTRAS: Extras<Self> = S::EXTRAS;
 
     type Server = GuestProcess<S>;
     type Client = GuestProcess<S>;

@@ -3,7 +3,7 @@
 use std::ops::RangeInclusive;
 
 use netsplit::{
-    FaultModel, GeneratorConfig, Guarantee, Membership, Operation, Span, SpanRange, kv,
+    Extras, FaultModel, GeneratorConfig, Guarantee, Membership, Operation, Span, SpanRange, kv,
 };
 use netsplit_async::{Async, AsyncProcess, Class, Operations, Service, spawn};
 use netsplit_report::testing::SERVER_ERROR;
@@ -62,6 +62,12 @@ impl Service for Planned {
         values: &["16B", "16B", "16B", "200B", "2KiB"],
         ..GeneratorConfig::DEFAULT
     };
+    const EXTRAS: Extras<Async<Self>> = Extras {
+        has_clients: |options| {
+            options.has_clients || options.is_scripted || options.classes.is_empty()
+        },
+        ..Extras::DEFAULT
+    };
 
     type Request = kv::Request;
     type Response = kv::Response;
@@ -116,10 +122,6 @@ impl Service for Planned {
             class => class.host(format!("{name}-{{n}}")).host(name),
         };
         options.classes.iter().map(class).collect()
-    }
-
-    fn has_clients(options: &Options) -> bool {
-        options.has_clients || options.is_scripted || options.classes.is_empty()
     }
 
     fn membership(options: &Options) -> Option<Membership> {

@@ -132,7 +132,7 @@ impl dyn AnyMode + '_ {
         info.refuses_bench.or(if !info.has_clients {
             Some("it has no clients, whose operations a benchmark measures")
         } else {
-            (info.bench.sizes.is_empty()).then_some("`sizes` of `Mode::BENCH` is empty")
+            (info.bench.sizes.is_empty()).then_some("`sizes` of `Extras::bench` is empty")
         })
     }
 

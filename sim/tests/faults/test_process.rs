@@ -10,9 +10,9 @@ use std::fmt;
 use std::sync::Arc;
 
 use netsplit::{
-    Cluster, Config, Damage, DiskError, FaultModel, Guarantee, Incarnation, Input, LossyQueue,
-    Mode, NodeClass, NodeId, Now, OpId, OpKind, Operation, Outbox, Outcome, Process, Protocol,
-    Queue, Role, Size, Span, Time,
+    Cluster, Config, Damage, DiskError, Extras, FaultModel, Guarantee, Incarnation, Input,
+    LossyQueue, Mode, NodeClass, NodeId, Now, OpId, OpKind, Operation, Outbox, Outcome, Process,
+    Protocol, Queue, Role, Size, Span, Time,
 };
 use serde::{Deserialize, Serialize};
 
@@ -317,7 +317,10 @@ impl Mode for Probe {
         request: |_, args| args.value.name,
     }];
     const ROLES: &'static [&'static str] = &["boss", "ghost"];
-    const QUEUES: &'static [&'static str] = &["inbox"];
+    const EXTRAS: Extras<Self> = Extras {
+        queues: &["inbox"],
+        ..Extras::DEFAULT
+    };
 
     type Server = Server;
     type Client = Client;

@@ -3,7 +3,8 @@
 use std::future::pending;
 
 use netsplit::{
-    ClientHistory, CustomGuarantee, Judgement, Membership, OpKind, Operation, Outcome, Site, Span,
+    ClientHistory, CustomGuarantee, Extras, Judgement, Membership, OpKind, Operation, Outcome,
+    Site, Span,
 };
 use netsplit_async::net::{TcpListener, TcpStream, lookup_host};
 use netsplit_async::time::{Duration, Instant, sleep};
@@ -34,6 +35,10 @@ impl Service for Shop {
     const ABOUT: &'static str = "";
     const OPERATIONS: &'static [Operation<Async<Shop>>] =
         &[Operation::new("where", "", OpKind::Read, |_, _| 0)];
+    const EXTRAS: Extras<Async<Self>> = Extras {
+        has_clients: |options| !options.site.is_empty(),
+        ..Extras::DEFAULT
+    };
 
     type Request = u8;
     type Response = String;
@@ -46,10 +51,6 @@ impl Service for Shop {
             .host(name);
         let both = [named, Class::new("web", 1..=1)];
         both.into_iter().filter(|_| !name.is_empty()).collect()
-    }
-
-    fn has_clients(options: &Options) -> bool {
-        !options.site.is_empty()
     }
 
     fn site(options: &Options, _: &u8) -> Site {

@@ -4,8 +4,8 @@ use netsplit::generator::Theme;
 use netsplit::kv::{self, Key, Request, Response, Value};
 use netsplit::recovery::majority;
 use netsplit::{
-    Cluster, Config, FaultModel, GeneratorConfig, Guarantee, InjectedBug, Mode, NodeClass, NodeId,
-    Operation, Span,
+    Cluster, Config, Extras, FaultModel, GeneratorConfig, Guarantee, InjectedBug, Mode, NodeClass,
+    NodeId, Operation, Span,
 };
 
 use crate::bugs;
@@ -40,22 +40,22 @@ impl Mode for OmniPaxos {
         values: &["16B", "16B", "16B", "200B", "1KiB"],
         ..GeneratorConfig::DEFAULT
     };
-    const THEMES: &'static [Theme] = &[
-        Theme::DEFAULT,
-        Theme {
-            name: "smallest clusters",
-            nodes: &["2"],
-            ..Theme::DEFAULT
-        },
-    ];
+    const EXTRAS: Extras<Self> = Extras {
+        themes: &[
+            Theme::DEFAULT,
+            Theme {
+                name: "smallest clusters",
+                nodes: &["2"],
+                ..Theme::DEFAULT
+            },
+        ],
+        validate: Options::validate,
+        ..Extras::DEFAULT
+    };
 
     type Server = Server;
     type Client = Client;
     type Invariants = DecidedLog;
-
-    fn validate(options: &Options) -> Result<(), (&'static str, String)> {
-        options.validate()
-    }
 
     fn observed_value(request: &Request, response: &Response) -> Option<(Key, Option<Value>)> {
         kv::observed_value(request, response)

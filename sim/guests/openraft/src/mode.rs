@@ -4,7 +4,7 @@ use std::rc::Rc;
 
 use netsplit::generator::Theme;
 use netsplit::{
-    Cluster, GeneratorConfig, Guarantee, InvariantViolation, NodeId, Operation, Role, Span,
+    Cluster, Extras, GeneratorConfig, Guarantee, InvariantViolation, NodeId, Operation, Role, Span,
     SpanRange, kv,
 };
 use netsplit_async::{Async, AsyncProcess, Memory, Node, Operations, Service};
@@ -48,16 +48,19 @@ impl Service for OpenRaft {
         target: Some("leader"),
         ..GeneratorConfig::DEFAULT
     };
-    const THEMES: &'static [Theme] = &[
-        Theme::DEFAULT,
-        Theme {
-            name: "smallest clusters",
-            nodes: &["1", "2", "2"],
-            // No transfers, after which an only voter takes no writes: `only_voter.toml`.
-            required_options: &["transfer_interval = \"1h\""],
-            ..Theme::DEFAULT
-        },
-    ];
+    const EXTRAS: Extras<Async<Self>> = Extras {
+        themes: &[
+            Theme::DEFAULT,
+            Theme {
+                name: "smallest clusters",
+                nodes: &["1", "2", "2"],
+                // No transfers, after which an only voter takes no writes: `only_voter.toml`.
+                required_options: &["transfer_interval = \"1h\""],
+                ..Theme::DEFAULT
+            },
+        ],
+        ..Extras::DEFAULT
+    };
 
     type Request = kv::Request;
     type Response = kv::Response;

@@ -4,8 +4,8 @@ use ::raft::eraftpb::EntryType;
 use netsplit::generator::Theme;
 use netsplit::kv::{self, Key, Value};
 use netsplit::{
-    Action, Cluster, Config, FaultModel, GeneratorConfig, Guarantee, InjectedBug, Mode, NodeClass,
-    NodeId, OpKind, Operation, Span,
+    Action, Cluster, Config, Extras, FaultModel, GeneratorConfig, Guarantee, InjectedBug, Mode,
+    NodeClass, NodeId, OpKind, Operation, Span,
 };
 use netsplit_raft::inspect::InspectReplica;
 use netsplit_raft::log::Index;
@@ -34,22 +34,7 @@ impl Mode for RaftCrate {
     const ABOUT: &'static str = "the crate `raft` with a key-value store; linearizable";
     const SERVERS: &'static [NodeClass] = &[NodeClass::alike(1..=MAX_VOTERS as u32)];
     const OPERATIONS: &'static [Operation<RaftCrate>] = &operations();
-    const ACTIONS: &'static [Action<RaftCrate>] = &[
-        Action {
-            operation: "members",
-            class: 'n',
-            takes_several: true,
-            request: |_, servers| request::members(servers),
-        },
-        Action {
-            operation: "lead",
-            class: 'n',
-            takes_several: false,
-            request: |_, servers| request::lead(servers[0]),
-        },
-    ];
     const ROLES: &'static [&'static str] = Raft::ROLES;
-    const QUEUES: &'static [&'static str] = Raft::QUEUES;
     const BUGS: &'static [InjectedBug<Server>] = bugs::ALL;
     const GENERATOR: GeneratorConfig = GeneratorConfig {
         options: &[
@@ -68,25 +53,40 @@ impl Mode for RaftCrate {
         target: Some("leader"),
         ..GeneratorConfig::DEFAULT
     };
-    const THEMES: &'static [Theme] = &[
-        Theme::DEFAULT,
-        Theme {
-            name: "smallest clusters",
-            nodes: &["1", "2", "2", "3"],
-            options: &["initial_voters = 1", "follower_reads = true"],
-            operations: &[("put", 50), ("members", 5)],
-            after: &["becomes leader", "changes members"],
-            ..Theme::DEFAULT
-        },
-    ];
+    const EXTRAS: Extras<Self> = Extras {
+        actions: &[
+            Action {
+                operation: "members",
+                class: 'n',
+                takes_several: true,
+                request: |_, servers| request::members(servers),
+            },
+            Action {
+                operation: "lead",
+                class: 'n',
+                takes_several: false,
+                request: |_, servers| request::lead(servers[0]),
+            },
+        ],
+        queues: Raft::EXTRAS.queues,
+        themes: &[
+            Theme::DEFAULT,
+            Theme {
+                name: "smallest clusters",
+                nodes: &["1", "2", "2", "3"],
+                options: &["initial_voters = 1", "follower_reads = true"],
+                operations: &[("put", 50), ("members", 5)],
+                after: &["becomes leader", "changes members"],
+                ..Theme::DEFAULT
+            },
+        ],
+        validate: Options::validate,
+        ..Extras::DEFAULT
+    };
 
     type Server = Server;
     type Client = Client;
     type Invariants = RaftInvariants;
-
-    fn validate(options: &Options) -> Result<(), (&'static str, String)> {
-        options.validate()
-    }
 
     fn observed_value(request: &Request, response: &Response) -> Option<(Key, Option<Value>)> {
         request::observed_value(request, response)

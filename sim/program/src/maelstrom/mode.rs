@@ -3,8 +3,8 @@
 use std::fmt;
 
 use netsplit::{
-    Cluster, Config, CustomGuarantee, FaultModel, Guarantee, Mode, Never, NodeClass, NodeId,
-    OpKind, Operation, Protocol, Size, Span,
+    Cluster, Config, CustomGuarantee, Extras, FaultModel, Guarantee, Mode, Never, NodeClass,
+    NodeId, OpKind, Operation, Protocol, Size, Span,
 };
 use netsplit_testbed::generate::check_survives;
 use netsplit_testbed::scenario::ModeInfo;
@@ -79,12 +79,17 @@ impl Mode for Maelstrom {
         |_, _| Request::new(0, consumer::poll()),
     )];
     const EXCLUDED_FAULTS: &'static [&'static str] = super::scenario::REFUSED_FAULTS;
-    const NUMBERS_FROM_ZERO: bool = true;
-    const CLIENTS_CHOOSE: bool = true;
     const HOLDS_EFFECTS: bool = false;
     const READS_SYSTEM_CLOCK: bool = false;
     const OPTION_DOCS: &'static str =
         concat!(include_str!("options.rs"), include_str!("../identity.rs"));
+    const EXTRAS: Extras<Self> = Extras {
+        numbers_from_zero: true,
+        choose_request: Some(Client::choose),
+        validate,
+        message_label,
+        ..Extras::DEFAULT
+    };
 
     type Server = Server;
     type Client = Client;
@@ -115,16 +120,6 @@ impl Mode for Maelstrom {
         (workload.0.has_final_reads() || workload.has_logs()).then_some(Span::secs(10))
     }
 
-    fn choose_request(client: &mut Client, is_final: bool) -> Option<Request> {
-        client.choose(is_final)
-    }
-
-    fn validate(options: &Options) -> Result<(), (&'static str, String)> {
-        options.validate()?;
-        check_survives(&ModeInfo::of::<Self>(), &options.survives.names())
-            .map_err(|help| ("survives", help))
-    }
-
     /// What a program survives is for its scenario to say.
     fn fault_model(_: &Config<Self>) -> FaultModel {
         FaultModel {
@@ -133,9 +128,15 @@ impl Mode for Maelstrom {
             ..FaultModel::default()
         }
     }
+}
 
-    fn message_label(message: &Message) -> Option<String> {
-        let kind = message.body().kind();
-        (!kind.is_empty()).then(|| printable(kind, 40))
-    }
+fn validate(options: &Options) -> Result<(), (&'static str, String)> {
+    options.validate()?;
+    check_survives(&ModeInfo::of::<Maelstrom>(), &options.survives.names())
+        .map_err(|help| ("survives", help))
+}
+
+fn message_label(message: &Message) -> Option<String> {
+    let kind = message.body().kind();
+    (!kind.is_empty()).then(|| printable(kind, 40))
 }

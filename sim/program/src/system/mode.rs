@@ -4,8 +4,8 @@ use std::fmt;
 
 use netsplit::OpKind::{Read, Write};
 use netsplit::{
-    Cluster, Config, CustomGuarantee, FaultModel, Guarantee, InvariantViolation, Invariants, Kinds,
-    Mode, NodeClass, NodeId, OpArgs, Operation, Protocol, Span, kv,
+    Cluster, Config, CustomGuarantee, Extras, FaultModel, Guarantee, InvariantViolation,
+    Invariants, Kinds, Mode, NodeClass, NodeId, OpArgs, Operation, Protocol, Span, kv,
 };
 use netsplit_testbed::generate::check_survives;
 use netsplit_testbed::scenario::{ModeInfo, Name};
@@ -127,13 +127,18 @@ impl Mode for System {
     const SERVERS: &'static [NodeClass] = &[NodeClass::alike(1..=250)];
     const OPERATIONS: &'static [Operation<Self>] = OPERATIONS;
     const STREAMS: bool = true;
-    const COMPARES_FLUSHES: bool = true;
     const HOLDS_EFFECTS: bool = false;
     const READS_SYSTEM_CLOCK: bool = false;
-    const HOSTS_PROGRAMS: bool = true;
     const OPTION_DOCS: &'static str =
         concat!(include_str!("options.rs"), include_str!("../identity.rs"));
     const MESSAGE_DOCS: &'static [&'static str] = &[include_str!("../host/message.rs")];
+    const EXTRAS: Extras<Self> = Extras {
+        compares_flushes: true,
+        hosts_programs: true,
+        validate,
+        needs_disk_space: |record| record.is_refused,
+        ..Extras::DEFAULT
+    };
 
     type Server = Server;
     type Client = Client;
@@ -162,26 +167,6 @@ impl Mode for System {
     fn final_reads_delay(config: &Config<Self>) -> Option<Span> {
         let options = &config.options;
         options.allows_stale_reads().then_some(options.convergence)
-    }
-
-    fn validate(options: &Options) -> Result<(), (&'static str, String)> {
-        guarantees::check(options)?;
-        check_survives(&ModeInfo::of::<Self>(), &options.survives.names())
-            .map_err(|help| ("survives", help))?;
-        let spans = [
-            ("recovery", options.recovery),
-            ("client.timeout", options.client.timeout),
-        ];
-        match spans
-            .iter()
-            .find(|it| !(Span::millis(1)..=Span::secs(3600)).contains(&it.1))
-        {
-            Some((key, _)) => Err((key, "from 1ms to 1h".to_owned())),
-            None if options.convergence > Span::secs(3600) => {
-                Err(("convergence", "at most 1h".to_owned()))
-            }
-            None => Ok(()),
-        }
     }
 
     fn observed_value(
@@ -215,9 +200,25 @@ impl Mode for System {
             ..FaultModel::default()
         }
     }
+}
 
-    fn needs_disk_space(record: &Written) -> bool {
-        record.is_refused
+fn validate(options: &Options) -> Result<(), (&'static str, String)> {
+    guarantees::check(options)?;
+    check_survives(&ModeInfo::of::<System>(), &options.survives.names())
+        .map_err(|help| ("survives", help))?;
+    let spans = [
+        ("recovery", options.recovery),
+        ("client.timeout", options.client.timeout),
+    ];
+    match spans
+        .iter()
+        .find(|it| !(Span::millis(1)..=Span::secs(3600)).contains(&it.1))
+    {
+        Some((key, _)) => Err((key, "from 1ms to 1h".to_owned())),
+        None if options.convergence > Span::secs(3600) => {
+            Err(("convergence", "at most 1h".to_owned()))
+        }
+        None => Ok(()),
     }
 }
 

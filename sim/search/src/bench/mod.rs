@@ -57,9 +57,8 @@ fn collect(
                 ControlFlow::Continue(())
             }
             (Err(problem), _) => {
-                results =
-                    Err(problem
-                        .within("a case made from `Mode::BENCH`, with `nodes` from its `sizes`"));
+                results = Err(problem
+                    .within("a case made from `Extras::bench`, with `nodes` from its `sizes`"));
                 ControlFlow::Break(())
             }
             (Ok(_), Err(_)) => ControlFlow::Break(()),

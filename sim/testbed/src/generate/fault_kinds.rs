@@ -5,7 +5,7 @@ use crate::faults::{Facility, FaultKind, PACKET_FAULTS, System, kinds};
 use crate::random::rng::Rng;
 use crate::scenario::{ModeInfo, ScenarioError, Setup};
 
-/// Checks the names of faults in [`netsplit::Mode::EXCLUDED_FAULTS`] and [`netsplit::Mode::THEMES`].
+/// Checks the names of faults in [`netsplit::Mode::EXCLUDED_FAULTS`] and [`netsplit::Extras::themes`].
 pub(super) fn check_names(mode: &ModeInfo) -> Result<(), ScenarioError> {
     let known: Vec<&str> = kinds().map(|it| it.key).chain(PACKET_FAULTS).collect();
     let excluded = mode.excluded_faults.iter().copied();
@@ -18,7 +18,7 @@ pub(super) fn check_names(mode: &ModeInfo) -> Result<(), ScenarioError> {
     )?;
     let of_themes = mode.themes.iter();
     let of_themes = of_themes.flat_map(|theme| theme.faults.iter().chain(theme.excluded_faults));
-    mode.check_names("THEMES", "fault", of_themes.copied(), &known)
+    mode.check_names("EXTRAS.themes", "fault", of_themes.copied(), &known)
 }
 
 pub(super) fn system<'a>(mode: &'a ModeInfo, scenario: &'a Setup) -> System<'a> {

@@ -104,10 +104,10 @@ fn declared(mode: &ModeInfo) -> Vec<Choice> {
         .for_each(|lines| add("GENERATOR", &lines));
     for theme in mode.themes {
         for nodes in theme.nodes {
-            add("THEMES", &format!("nodes = {nodes}"));
+            add("EXTRAS.themes", &format!("nodes = {nodes}"));
         }
         add(
-            "THEMES",
+            "EXTRAS.themes",
             &[theme.options, theme.required_options].concat().join("\n"),
         );
     }

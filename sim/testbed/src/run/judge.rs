@@ -215,7 +215,7 @@ pub(super) fn check_run<M: Mode>(
     let RunResult { history, mut facts } = result;
     facts.log.has_early_timeouts = M::gives_up_early(&scenario.config);
     let mode = ModeCode {
-        hosts_programs: M::HOSTS_PROGRAMS,
+        hosts_programs: M::EXTRAS.hosts_programs,
         count: &|facts| {
             tested::steps(scenario, &history, &facts.faults, &mut facts.fault_counts);
             tested::operations(scenario, &history, facts.phase_end)

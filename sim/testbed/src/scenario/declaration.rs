@@ -62,9 +62,9 @@ impl ModeInfo {
         let (operations, events) = (self.operation_names(), crate::name::texts(&self.events));
         for theme in self.themes {
             let after = theme.after.iter().copied();
-            self.check_names("THEMES", "event", after, &events)?;
+            self.check_names("EXTRAS.themes", "event", after, &events)?;
             let weighted = theme.operations.iter().map(|(name, _)| *name);
-            self.check_names("THEMES", "operation", weighted, &operations)?;
+            self.check_names("EXTRAS.themes", "operation", weighted, &operations)?;
         }
         Ok(())
     }

@@ -136,7 +136,7 @@ fn added_by_switches(
 
 pub(super) fn is_valid<M: Mode>(options: &M::Options) -> bool {
     let mut is_valid = false;
-    panics::of(&mut || is_valid = M::validate(options).is_ok());
+    panics::of(&mut || is_valid = (M::EXTRAS.validate)(options).is_ok());
     is_valid
 }
 

@@ -47,7 +47,7 @@ impl<M: Mode> Scenario<M> {
         Self::read_as(source, None, Contract::of)
     }
 
-    /// Reads a scenario of a mode that [hosts programs](Mode::HOSTS_PROGRAMS), with the names that its options define.
+    /// Reads a scenario of a mode that [hosts programs](netsplit::Extras::hosts_programs), with the names that its options define.
     ///
     /// # Errors
     /// As for [`Scenario::read`].
@@ -66,14 +66,14 @@ impl<M: Mode> Scenario<M> {
         let mut mode = ModeInfo::of::<M>();
         mode.set_cluster(
             M::classes(&values).map_err(at_nodes)?,
-            M::has_clients(&values),
+            (M::EXTRAS.has_clients)(&values),
         );
         if let Some(names) = names {
             mode = names.apply(mode);
         }
         let checks = Validator::begin(source, &mode, &file)?;
         for server in steps::named_servers(&file, &checks.servers) {
-            M::note_named_server(&mut values, server);
+            (M::EXTRAS.note_named_server)(&mut values, server);
         }
         let config = Config {
             servers: checks.servers.clone(),
@@ -100,7 +100,7 @@ impl<M: Mode> Scenario<M> {
         let conditions = effect::conditions(&setup, &mode);
         let disabled = &mut setup.contract.disabled;
         disabled.retain(|it| it.concerns_any(&conditions.operations));
-        let warnings = M::option_warnings(&config, &conditions);
+        let warnings = (M::EXTRAS.option_warnings)(&config, &conditions);
         effect::warn_of_options(&mut setup, options.as_ref(), warnings);
         if setup.expect.is_untested(crate::setup::SETTINGS) {
             setup.warnings.clear();

@@ -121,7 +121,7 @@ impl ActionInfo {
             name: action.operation.into(),
             class: Some(action.class),
             takes_several: action.takes_several,
-            takes_key: M::KEY_OF_ACTION.is_some(),
+            takes_key: M::EXTRAS.key_of_action.is_some(),
         }
     }
 }
@@ -157,7 +157,7 @@ impl Contract {
             named_guarantees: named(&guarantees, &checkers, &options),
             is_audited: needs_last_reads(Property::IsDurability),
             fault_model: M::fault_model(config),
-            needed_disks: M::needed_disks(config),
+            needed_disks: (M::EXTRAS.needed_disks)(config),
             guarantees,
             disabled_guarantees: Vec::new(),
             disabled: Vec::new(),
@@ -232,41 +232,41 @@ impl ModeInfo {
             does: operation.does,
         });
         let bugs = M::BUGS.iter();
-        let has_clients = M::has_clients(&M::Options::default());
+        let has_clients = (M::EXTRAS.has_clients)(&M::Options::default());
         ModeInfo {
             refuses_bench: None,
             amend_schema: |_| {},
             amend_description: |_| {},
-            bench: &M::BENCH,
+            bench: &M::EXTRAS.bench,
             facts: ModeFacts {
                 name: M::NAME,
                 servers: Class::all(default_classes::<M>()),
                 has_clients,
                 roles: names(M::ROLES),
-                queues: M::QUEUES,
+                queues: M::EXTRAS.queues,
                 streams: M::STREAMS,
                 client_streams: M::CLIENT_STREAMS && has_clients,
-                compares_flushes: M::COMPARES_FLUSHES,
+                compares_flushes: M::EXTRAS.compares_flushes,
                 messages: <M::Message as Kinds>::KINDS,
                 excluded_faults: M::EXCLUDED_FAULTS.to_vec(),
                 generator: &M::GENERATOR,
                 runs_programs: false,
             },
             about: M::ABOUT,
-            numbers_from_zero: M::NUMBERS_FROM_ZERO,
+            numbers_from_zero: M::EXTRAS.numbers_from_zero,
             operations: operations.collect(),
-            actions: M::ACTIONS.iter().map(ActionInfo::of).collect(),
+            actions: M::EXTRAS.actions.iter().map(ActionInfo::of).collect(),
             events: names(<M::Note as Kinds>::KINDS),
             invariants: <M::Invariants as Invariants<M>>::NAMES,
             invariant_docs: <M::Invariants as Invariants<M>>::DOCS,
             bugs: bugs
                 .map(|injected| (injected.name, injected.about))
                 .collect(),
-            real_bugs: M::REAL_BUGS,
+            real_bugs: M::EXTRAS.real_bugs,
             unaffected_by: M::UNAFFECTED_BY,
             has_disks: std::any::type_name::<M::Record>()
                 != std::any::type_name::<netsplit::Never>(),
-            themes: M::THEMES,
+            themes: M::EXTRAS.themes,
             bandwidth_limits: M::BANDWIDTH_LIMITS,
             options: || serde_json::to_value(M::Options::default()).unwrap_or_default(),
             options_with: |lines| {
@@ -288,7 +288,10 @@ impl ModeInfo {
             has_client_streams: M::CLIENT_STREAMS,
             cluster: |lines| {
                 let options = netsplit_format::options::parse::<M>(lines)?;
-                Some((M::classes(&options).ok()?, M::has_clients(&options)))
+                Some((
+                    M::classes(&options).ok()?,
+                    (M::EXTRAS.has_clients)(&options),
+                ))
             },
             read: |source| Ok(Scenario::<M>::read_as(source, None, Contract::of_enabled)?.setup),
         }

@@ -146,7 +146,7 @@ pub(crate) trait Processes {
     fn check_convergence(&self, env: &Environment) -> Result<(), String>;
     /// See [`Mode::backlog`](netsplit::Mode::backlog).
     fn backlog(&self, env: &Environment) -> u64;
-    /// See [`netsplit::Mode::CLIENTS_CHOOSE`].
+    /// See [`netsplit::Extras::choose_request`].
     fn clients_choose(&self) -> bool;
     /// Checks the invariants that hold after recovery.
     fn check_recovered(&mut self, env: &mut Environment);

@@ -227,7 +227,7 @@ impl<'a, M: Mode> World<'a, M> {
         shared: Option<Rc<dyn Any>>,
     ) {
         // The effects of a program come from its host, whose lines would tell nothing.
-        if probe.as_ref().is_some_and(|probe| probe.shows_sources) && !M::HOSTS_PROGRAMS {
+        if probe.as_ref().is_some_and(|probe| probe.shows_sources) && !M::EXTRAS.hosts_programs {
             *self.nodes.out.sources() = Some(Vec::new());
         }
         self.nodes.out.share(shared);

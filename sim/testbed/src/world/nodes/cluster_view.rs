@@ -34,7 +34,7 @@ impl<M: Mode> View<'_, M> {
         durable: &[Result<M::Record, Damage>],
     ) -> Option<M::Server> {
         // Programs, async services and services for madsim start threads of control that outlive a scratch process.
-        if M::HOSTS_PROGRAMS || !M::HOLDS_EFFECTS {
+        if M::EXTRAS.hosts_programs || !M::HOLDS_EFFECTS {
             return None;
         }
         // A new instance of the bug, since a boot can change the state of the server's own.

@@ -176,7 +176,7 @@ impl<M: Mode> Nodes<'_, M> {
                 env.resolve(self, slot);
             }
             Effect::Write(record) => {
-                machine.begin_write(env.now, &record, M::needs_disk_space(&record))?;
+                machine.begin_write(env.now, &record, (M::EXTRAS.needs_disk_space)(&record))?;
                 if env.traced {
                     env.trace_write(slot, &record);
                 }
@@ -184,7 +184,8 @@ impl<M: Mode> Nodes<'_, M> {
                 self.after_write(env, slot, WorldEvent::Write);
             }
             Effect::Rewrite(records) => {
-                let needs_space = records.is_empty() || records.iter().any(M::needs_disk_space);
+                let needs_space =
+                    records.is_empty() || records.iter().any(M::EXTRAS.needs_disk_space);
                 machine.begin_write(env.now, &"records in place of all", needs_space)?;
                 if env.traced {
                     env.trace_rewrite(slot, records.len());
@@ -383,7 +384,7 @@ impl<M: Mode> Nodes<'_, M> {
         message: M::Message,
     ) {
         if env.traced {
-            let label = M::message_label(&message);
+            let label = (M::EXTRAS.message_label)(&message);
             env.trace_delivery(
                 sender,
                 receiver,

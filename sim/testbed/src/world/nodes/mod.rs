@@ -98,7 +98,7 @@ impl<M: Mode> Nodes<'_, M> {
         current_step::set(Some((env.now, machine.id)));
         *self.out.last_flush() = machine.last_flush;
         *self.out.stream_ids() = machine.stream_ids;
-        if M::HOSTS_PROGRAMS {
+        if M::EXTRAS.hosts_programs {
             *self.out.host() = machine.host();
         }
         if let (Some(inspector), Some(server)) = (&mut self.inspector, process.server()) {
@@ -127,8 +127,8 @@ impl<M: Mode> Nodes<'_, M> {
             Some(Participant::Client(client)) => Some(client),
             _ => None,
         };
-        if M::CLIENTS_CHOOSE {
-            return M::choose_request(client?, env.clients.workload.is_recovering());
+        if let Some(choose) = M::EXTRAS.choose_request {
+            return choose(client?, env.clients.workload.is_recovering());
         }
         if let (Some(request), Some(client)) = (self.scenario.request, &mut client)
             && let Some(request) = request(client, env.invocation(generated, servers))
@@ -136,11 +136,11 @@ impl<M: Mode> Nodes<'_, M> {
             return Some(request);
         }
         let operation = M::OPERATIONS.get(generated.operation)?;
-        let mut actions = M::ACTIONS.iter().filter(|_| !servers.is_empty());
+        let mut actions = M::EXTRAS.actions.iter().filter(|_| !servers.is_empty());
         Some(
             match actions.find(|action| action.operation == operation.name) {
                 Some(action) => {
-                    let with_key = M::KEY_OF_ACTION.unwrap_or(|request, _| request);
+                    let with_key = M::EXTRAS.key_of_action.unwrap_or(|request, _| request);
                     with_key((action.request)(config, servers), args.key)
                 }
                 None => (operation.request)(config, args),
@@ -357,7 +357,7 @@ impl<M: Mode> Processes for Nodes<'_, M> {
         let history = &mut self.history;
         let op = history.invoke_operation(env.now, id, generated.operation, request.clone());
         if env.clients.reads_every_key()
-            || M::CLIENTS_CHOOSE && env.clients.workload.is_recovering()
+            || M::EXTRAS.choose_request.is_some() && env.clients.workload.is_recovering()
         {
             history.mark_final_read(op);
         }
@@ -433,7 +433,7 @@ impl<M: Mode> Processes for Nodes<'_, M> {
     }
 
     fn clients_choose(&self) -> bool {
-        M::CLIENTS_CHOOSE
+        M::EXTRAS.choose_request.is_some()
     }
 
     fn backlog(&self, env: &Environment) -> u64 {

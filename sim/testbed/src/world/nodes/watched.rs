@@ -42,7 +42,7 @@ impl<M: Mode> Nodes<'_, M> {
         message: &M::Message,
     ) {
         if env.watches(slot, event) {
-            let label = M::message_label(message);
+            let label = (M::EXTRAS.message_label)(message);
             let kind = label
                 .as_deref()
                 .or(M::Message::KINDS.get(message.kind()).copied());
