@@ -27,7 +27,7 @@ fn root() -> PathBuf {
 }
 
 /// Source files below some folders, by path, without comments and unit tests.
-fn code(folders: &[&str]) -> Vec<(String, Vec<String>)> {
+pub(crate) fn code(folders: &[&str]) -> Vec<(String, Vec<String>)> {
     let below = |folder: &&str| walkdir::WalkDir::new(root().join(folder)).sort_by_file_name();
     let files = folders.iter().flat_map(below);
     let files = files.map(|file| file.expect("sources can be read").into_path());
@@ -47,7 +47,7 @@ fn code(folders: &[&str]) -> Vec<(String, Vec<String>)> {
         let lines = lines.filter(|line| !line.trim_start().starts_with("//"));
         let path = path.strip_prefix(root()).expect("it is in the repository");
         (
-            path.display().to_string(),
+            path.display().to_string().replace('\\', "/"),
             lines.map(str::to_owned).collect(),
         )
     };

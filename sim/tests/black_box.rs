@@ -12,6 +12,7 @@ use netsplit_testbed::scenario::Source;
 use netsplit_testbed::world::runtime::Backend;
 
 use crate::command_line::netsplit;
+use crate::common::{code_and_text, read_valid, violated};
 
 /// The first run of a Raft scenario with small snapshots.
 fn run(head: &str, tables: &str) -> Run {
@@ -20,20 +21,12 @@ fn run(head: &str, tables: &str) -> Run {
          options = {{ snapshot_interval = 20, catch_up_entries = 5 }}\n\
          [workload]\nclients = 3\nrate = \"50/s\"\nkeys = 2\nmix = {{ put = 1, cas = 1, get = 1 }}\n{tables}\n"
     );
-    let scenario = modes::read(&modes::SHIPPED, &Source::new("mine.toml", text));
-    let scenario = scenario.unwrap_or_else(|error| panic!("{}", error.in_one_line()));
-    scenario.run(0, Backend::Default)
-}
-
-fn broken(run: &Run) -> Vec<&str> {
-    run.violations.iter().map(|it| it.broken).collect()
+    read_valid(&Source::new("mine.toml", text)).run(0, Backend::Default)
 }
 
 /// Exit code, and standard output with standard error behind it.
 fn command(line: &str) -> (i32, String) {
-    let output = netsplit(&Vec::from_iter(line.split(' ')));
-    let text = String::from_utf8([output.stdout, output.stderr].concat()).expect("UTF-8");
-    (output.status.code().expect("it ends by itself"), text)
+    code_and_text(netsplit(&Vec::from_iter(line.split(' '))))
 }
 
 #[test]
@@ -71,16 +64,16 @@ fn rewrite_that_drops_the_vote_is_found_without_invariants_and_only_if_asked_for
         "[expect]\ninvariants = false",
     );
     let found = run(bug, &format!("{expect}\nrewrites = true"));
-    assert_eq!(broken(&found), ["rewrite_keeps_state"]);
+    assert_eq!(violated(&found), ["rewrite_keeps_state"]);
     let evidence = &found.violations[0].evidence;
     assert!(evidence.contains("`durable.vote` = Some(n"), "{evidence}");
-    assert_eq!(broken(&run(bug, expect)), [""; 0]);
+    assert_eq!(violated(&run(bug, expect)), [""; 0]);
 }
 
 #[test]
 fn check_of_rewrites_acquits_raft_and_changes_no_run() {
     let checked = run("", "[expect]\nrewrites = true");
-    assert_eq!(broken(&checked), [""; 0]);
+    assert_eq!(violated(&checked), [""; 0]);
     assert_eq!(checked.digest, run("", "").digest);
 }
 
@@ -89,16 +82,16 @@ fn ready_made_invariants_stay_where_those_of_the_mode_are_off() {
     let expect = "[expect]\ninvariants = false\nready_made_invariants = true";
     let with = |bug: &str| run(&format!("bug = \"{bug}\""), expect);
     assert_eq!(
-        broken(&with("loses_append_flush")),
+        violated(&with("loses_append_flush")),
         ["committed_is_durable"]
     );
-    assert_eq!(broken(&with("campaigns_without_pre_vote")), [""; 0]);
+    assert_eq!(violated(&with("campaigns_without_pre_vote")), [""; 0]);
 }
 
 #[test]
 fn equal_and_empty_values_are_written_and_raise_no_alarm() {
     let edges = run("", "equal_values = 0.5\nother_values = [\"0B\", \"513B\"]");
-    assert_eq!((broken(&edges), edges.unknown.len()), (vec![], 0));
+    assert_eq!((violated(&edges), edges.unknown.len()), (vec![], 0));
     assert_ne!(edges.digest, run("", "").digest);
 }
 

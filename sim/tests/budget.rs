@@ -3,23 +3,21 @@
 #![cfg(feature = "modes")]
 
 use netsplit_search::budget;
-use netsplit_sim::{Source, modes};
+use netsplit_sim::Source;
 use netsplit_testbed::run::Runnable;
 
-fn scenario(text: &str) -> Box<dyn Runnable> {
-    let source = Source::new("budget.toml", text);
-    modes::read(&modes::SHIPPED, &source).unwrap_or_else(|problem| panic!("{problem}"))
-}
+use crate::common::read_valid;
 
 /// A scenario that must pass and one that must fail, of eight seeds each.
 fn scenarios() -> [Box<dyn Runnable>; 2] {
     const HEAD: &str = "mode = 'raft'\nnodes = 3\nseeds = '0..8'\nduration = '1s'\n";
     const WORKLOAD: &str = "workload = { clients = 1, rate = '20/s', mix = { put = 1 } }\n";
     let bug = "bug = 'loses_append_flush'\nexpect.violated = 'committed_is_durable'\n";
-    [
-        scenario(&format!("{HEAD}{WORKLOAD}")),
-        scenario(&format!("{HEAD}{bug}{WORKLOAD}")),
-    ]
+    let texts = [
+        format!("{HEAD}{WORKLOAD}"),
+        format!("{HEAD}{bug}{WORKLOAD}"),
+    ];
+    texts.map(|text| read_valid(&Source::new("budget.toml", text)))
 }
 
 /// Seeds that were run of each scenario.

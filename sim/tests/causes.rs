@@ -5,6 +5,8 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+use crate::common::code_and_text;
+
 /// Followers acknowledge entries that they have not flushed, and all servers lose power. Only a client can tell.
 const LOST_WRITE: &str = r#"mode = "raft"
 nodes = 3
@@ -22,9 +24,7 @@ fn command_in(folder: &Path, line: &str) -> (i32, String) {
     fs::write(folder.join("lost.toml"), LOST_WRITE).expect("a file");
     let mut command = Command::new(env!("CARGO_BIN_EXE_netsplit"));
     command.current_dir(folder).env("NETSPLIT_DEBUGGER", "echo");
-    let output = command.args(line.split(' ')).output().expect("it starts");
-    let text = String::from_utf8([output.stdout, output.stderr].concat()).expect("UTF-8");
-    (output.status.code().expect("it ends by itself"), text)
+    code_and_text(command.args(line.split(' ')).output().expect("it starts"))
 }
 
 fn command(line: &str) -> (i32, String) {

@@ -75,19 +75,40 @@ fn redact_faults(error: &str) -> String {
 }
 
 #[test]
-fn unknown_key_is_rejected_with_suggestion() {
-    assert_snapshot!(error_after_change("duration =", "duratoin ="));
+fn invalid_scenario_is_rejected_with_its_place_and_a_suggestion() {
+    let changes = [
+        ("duration =", "duratoin ="),
+        ("heartbeat =", "hartbeat ="),
+        ("nodes = 5", "nodes = 50"),
+        ("at = \"1s\"", "at = \"5s\""),
+        ("{ put = 3, get = 1 }", "{ put = 0 }"),
+        ("{ put = 3, get = 1 }", "{ putt = 3 }"),
+        ("loss = 0.01", "loss = 1.5"),
+        ("1ms..15ms", "15ms..1ms"),
+        ("\"leader\"", "\"leadre\""),
+        ("\"leader\"", "\"n6\""),
+        ("duration = \"5s\"", "duration = \"5\""),
+        ("duration = \"5s\"", "duration = 5"),
+        ("clients = 2", "clients = -2"),
+        ("for = \"2s\"\n", ""),
+        ("[\"leader\", \"others\"]", "\"half\""),
+        (
+            "partition = [\"leader\", \"others\"]",
+            "drop = { message = \"apend\" }",
+        ),
+        ("[\"leader\", \"others\"]", "[\"leader\"]"),
+        ("seeds = \"0..2\"\n", ""),
+        ("heartbeat = \"50ms\"", "heartbeat = \"400ms\""),
+        ("[\"becomes leader\"]", "[\"become leader\"]"),
+    ];
+    let errors = changes.map(|(from, to)| error_after_change(from, to).trim_end().to_owned());
+    assert_snapshot!(errors.join("\n\n"));
 }
 
 #[test]
 fn unknown_fault_key_is_rejected_with_suggestion() {
     let error = error_after_change("partition =", "partitoin =");
     assert_snapshot!(redact_faults(&error));
-}
-
-#[test]
-fn unknown_option_is_rejected_with_suggestion() {
-    assert_snapshot!(error_after_change("heartbeat =", "hartbeat ="));
 }
 
 #[test]
@@ -98,103 +119,9 @@ fn unknown_mode_is_rejected_with_suggestion() {
 }
 
 #[test]
-fn invalid_node_count_is_rejected() {
-    assert_snapshot!(error_after_change("nodes = 5", "nodes = 50"));
-}
-
-#[test]
-fn fault_after_end_of_run_is_rejected() {
-    assert_snapshot!(error_after_change("at = \"1s\"", "at = \"5s\""));
-}
-
-#[test]
-fn empty_mix_is_rejected() {
-    assert_snapshot!(error_after_change("{ put = 3, get = 1 }", "{ put = 0 }"));
-}
-
-#[test]
-fn unknown_operation_is_rejected_with_suggestion() {
-    assert_snapshot!(error_after_change("{ put = 3, get = 1 }", "{ putt = 3 }"));
-}
-
-#[test]
-fn probability_above_one_is_rejected() {
-    assert_snapshot!(error_after_change("loss = 0.01", "loss = 1.5"));
-}
-
-#[test]
-fn reversed_range_is_rejected() {
-    assert_snapshot!(error_after_change("1ms..15ms", "15ms..1ms"));
-}
-
-#[test]
-fn unknown_target_is_rejected_with_suggestion() {
-    assert_snapshot!(error_after_change("\"leader\"", "\"leadre\""));
-}
-
-#[test]
-fn unknown_node_is_rejected() {
-    assert_snapshot!(error_after_change("\"leader\"", "\"n6\""));
-}
-
-#[test]
-fn duration_without_unit_is_rejected() {
-    assert_snapshot!(error_after_change("duration = \"5s\"", "duration = \"5\""));
-}
-
-#[test]
-fn duration_as_number_is_rejected() {
-    assert_snapshot!(error_after_change("duration = \"5s\"", "duration = 5"));
-}
-
-#[test]
-fn negative_number_is_rejected() {
-    assert_snapshot!(error_after_change("clients = 2", "clients = -2"));
-}
-
-#[test]
-fn fault_without_duration_is_rejected() {
-    assert_snapshot!(error_after_change("for = \"2s\"\n", ""));
-}
-
-#[test]
 fn fault_without_effect_is_rejected() {
     let error = error_after_change("partition = [\"leader\", \"others\"]\n", "");
     assert_snapshot!(redact_faults(&error));
-}
-
-#[test]
-fn unknown_partition_shape_is_rejected_with_suggestion() {
-    assert_snapshot!(error_after_change("[\"leader\", \"others\"]", "\"half\""));
-}
-
-#[test]
-fn unknown_message_is_rejected_with_suggestion() {
-    assert_snapshot!(error_after_change(
-        "partition = [\"leader\", \"others\"]",
-        "drop = { message = \"apend\" }"
-    ));
-}
-
-#[test]
-fn partition_of_one_group_is_rejected() {
-    assert_snapshot!(error_after_change(
-        "[\"leader\", \"others\"]",
-        "[\"leader\"]"
-    ));
-}
-
-#[test]
-fn missing_key_is_named() {
-    assert_snapshot!(error_after_change("seeds = \"0..2\"\n", ""));
-}
-
-#[test]
-fn invalid_option_value_is_rejected_with_reason() {
-    assert_snapshot!(error_after_change(
-        "heartbeat = \"50ms\"",
-        "heartbeat = \"400ms\""
-    ));
 }
 
 #[test]
@@ -215,14 +142,6 @@ fn invalid_nested_option_is_located_in_every_notation() {
     .map(|options| error_of(&scenario(options)))
     .collect();
     assert_snapshot!(refusals.join("\n"));
-}
-
-#[test]
-fn unknown_event_is_rejected() {
-    assert_snapshot!(error_after_change(
-        "[\"becomes leader\"]",
-        "[\"become leader\"]"
-    ));
 }
 
 #[test]

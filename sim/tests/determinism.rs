@@ -3,11 +3,11 @@
 
 use std::process::Command;
 
-use netsplit_sim::{modes, shipped};
+use netsplit_sim::modes;
 use netsplit_testbed::run::Runnable;
-use netsplit_testbed::scenario::Source;
 use netsplit_testbed::world::runtime::Backend;
 
+use crate::common::{read_valid, shipped_source};
 use crate::full_size::quick_or_full;
 
 const STORIES: [&str; 3] = [
@@ -15,14 +15,6 @@ const STORIES: [&str; 3] = [
     "scenarios/raft/doubled_and_late.toml",
     "scenarios/raft/clocks_apart.toml",
 ];
-
-fn read(path: &str) -> Box<dyn Runnable> {
-    let source: Source = shipped::all()
-        .into_iter()
-        .find(|source| source.path == path)
-        .unwrap_or_else(|| panic!("{path} ships"));
-    modes::read(&modes::SHIPPED, &source).unwrap_or_else(|problem| panic!("{problem}"))
-}
 
 fn digests(scenario: &dyn Runnable, backend: Backend) -> Vec<u64> {
     (0..3)
@@ -33,7 +25,7 @@ fn digests(scenario: &dyn Runnable, backend: Backend) -> Vec<u64> {
 #[test]
 fn seed_has_one_digest_on_every_runtime_thread_and_process() {
     for path in &STORIES[..quick_or_full(1, STORIES.len())] {
-        let scenarios = [read(path)];
+        let scenarios = [read_valid(&shipped_source(path))];
         let first = digests(&*scenarios[0], Backend::Default);
         let [a, b, c] = first[..] else {
             panic!("three seeds")
@@ -59,7 +51,6 @@ fn seed_has_one_digest_on_every_runtime_thread_and_process() {
 }
 
 /// Runs the scenario with all faults of each mode. `.ci/run` checks every shipped scenario, with a release build.
-/// `.ci/run` does the same for every scenario.
 #[test]
 fn check_determinism_passes_for_worst_scenario_of_each_mode() {
     let worst = modes::SHIPPED.map(|mode| format!("scenarios/{}/everything.toml", mode.name()));

@@ -3,12 +3,12 @@
 
 use netsplit::kv::{Key, Value};
 use netsplit::{Guarantee, Mode, OpArgs, OpKind, Span, Time};
-use netsplit_search::shrink::Shrinker;
 use netsplit_sim::modes;
 use netsplit_testbed::run::Run;
 use netsplit_testbed::scenario::Source;
 use netsplit_testbed::world::runtime::Backend;
 
+use crate::common::{read_valid, shrinker};
 use crate::mode_list::map_modes;
 
 /// Clients that are busy once there is a leader.
@@ -24,8 +24,7 @@ fn scenario(system: &str, faults: &str, expect: &str) -> Source {
 }
 
 fn run(source: &Source) -> Run {
-    let scenario = modes::read(&modes::SHIPPED, source).expect("the scenario is valid");
-    scenario.run(0, Backend::Default)
+    read_valid(source).run(0, Backend::Default)
 }
 
 fn exceeds(system: &str, faults: &str, limit: &str) -> bool {
@@ -156,15 +155,10 @@ fn forbidden_event_has_time_and_node_of_its_first_occurrence() {
 
 #[test]
 fn shrunk_scenario_does_not_require_its_forbidden_event() {
-    let shrinker = Shrinker {
-        modes: &modes::SHIPPED,
-        threads: 1,
-        events: 0,
-        enough: &|| false,
-    };
+    let shrinker = shrinker(1, 0);
     let failure = shrinker.first(&scenario(RAFT, "", "never = 'becomes leader'"), 0);
     let shrunk = failure.expect("it is valid").expect("it fails").source();
-    let scenario = modes::read(&modes::SHIPPED, &shrunk).expect("it is valid");
+    let scenario = read_valid(&shrunk);
     assert!(
         !scenario.sometimes().contains(&scenario.never()[0]),
         "{}",

@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::Path;
 
-use netsplit_search::shrink::Shrinker;
-use netsplit_sim::{Source, modes};
+use netsplit_sim::Source;
 
+use crate::common::{read_valid, shrinker};
 use crate::outputs::netsplit;
 
 const RAFT: &str = "mode = 'raft'\nnodes = 5\nseeds = '0..1'\nduration = '5s'\n\
@@ -78,18 +78,13 @@ fn shrink_takes_no_step_to_options_that_do_not_fit() {
         .replace("raft", "zone_sync")
         .replace("unavailable = '15s'", "recovers_within = '1ms'")
         + "options.keyval.overrides = { on = ['n3'], absent = true }";
-    let shrinker = Shrinker {
-        modes: &modes::SHIPPED,
-        threads: 1,
-        events: 300_000,
-        enough: &|| false,
-    };
+    let shrinker = shrinker(1, 300_000);
     let first = shrinker
         .first(&Source::new("a.toml", text), 0)
         .unwrap()
         .unwrap();
     let smallest = shrinker.shrink(first, |failure| {
-        let scenario = modes::read(&modes::SHIPPED, &failure.source()).unwrap();
+        let scenario = read_valid(&failure.source());
         assert!(scenario.warnings().is_empty(), "{}", failure.source().text);
     });
     assert_eq!(smallest.nodes, 2);
@@ -138,12 +133,7 @@ fn shrink_follows_an_unexpected_violation_behind_an_expected_one() {
 
 #[test]
 fn shrink_loses_no_more_disks_than_the_protocol_tolerates() {
-    let shrinker = Shrinker {
-        modes: &modes::SHIPPED,
-        threads: 2,
-        events: 2_000_000,
-        enough: &|| false,
-    };
+    let shrinker = shrinker(2, 2_000_000);
     let scenario = RAFT.replace("nodes = 5", "nodes = 3")
         + "bug = 'forgets_that_it_was_wiped'\n\
            fault = [{ at = '150ms', every = '150ms', for = '20ms', wipe = 'any' }]\n";

@@ -13,6 +13,8 @@ use netsplit_testbed::run::{Run, Runnable};
 use netsplit_testbed::world::runtime::Backend;
 use serde::{Deserialize, Serialize};
 
+use crate::common::violated;
+
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 struct Breaker;
 
@@ -135,10 +137,6 @@ fn with_fault(keys: &str, fault: &str) -> Box<dyn Runnable> {
         "mode = 'breaker'\nnodes = 1\nseeds = '0..1'\nduration = '1s'\n{keys}\n\
          workload = {{ clients = 1, rate = '50/s', mix = {{ get = 1 }} }}\nfault = [{{ {fault} }}]"
     ))
-}
-
-fn violated(run: &Run) -> Vec<&str> {
-    run.violations.iter().map(|it| it.broken).collect()
 }
 
 #[test]

@@ -3,10 +3,11 @@
 
 use netsplit::Span;
 use netsplit_checkers::unchecked::Requirement;
-use netsplit_sim::modes;
-use netsplit_testbed::run::{Runnable, Summary, Verdict};
+use netsplit_testbed::run::{Summary, Verdict};
 use netsplit_testbed::scenario::{ScenarioError, Source};
 use netsplit_testbed::world::runtime::Backend;
+
+use crate::common::read_valid;
 
 /// A scenario of a fault phase of 20 s.
 pub(crate) fn scenario(mode: &str, nodes: u32, rest: &str) -> Source {
@@ -17,13 +18,9 @@ pub(crate) fn scenario(mode: &str, nodes: u32, rest: &str) -> Source {
     Source::new("mine.toml", text)
 }
 
-fn read(source: &Source) -> Box<dyn Runnable> {
-    modes::read(&modes::SHIPPED, source).expect("the scenario is valid")
-}
-
 /// Warnings for a scenario, a line each; `None` without any.
 pub(crate) fn warnings(source: &Source) -> Option<String> {
-    let scenario = read(source);
+    let scenario = read_valid(source);
     let lines = scenario.warnings().iter().map(ScenarioError::in_one_line);
     let lines: Vec<String> = lines.collect();
     (!lines.is_empty()).then(|| lines.join("\n"))
@@ -37,7 +34,7 @@ fn warning(mode: &str, options: &str, fault: &str) -> Option<String> {
 
 /// Summary over the seeds of the file.
 pub(crate) fn summary(source: &Source) -> Summary {
-    let scenario = read(source);
+    let scenario = read_valid(source);
     let runs: Vec<_> = scenario
         .seeds()
         .map(|seed| scenario.run(seed, Backend::Default))
@@ -298,7 +295,7 @@ fn fault_that_affects_nothing_is_reported() {
 
 #[test]
 fn no_run_is_no_pass() {
-    let scenario = read(&scenario("raft", 3, ""));
+    let scenario = read_valid(&scenario("raft", 3, ""));
     assert_eq!(
         Summary::of(&*scenario, &[], false).verdict,
         Verdict::Unknown
@@ -309,7 +306,7 @@ fn no_run_is_no_pass() {
 fn fault_list_says_how_long_each_lasted() {
     let faults = "[[fault]]\nat = \"5s\"\nfor = \"2s\"\npause = \"n1\"\n\
          [[fault]]\nat = \"8s..9s\"\nfor = \"12s..30s\"\ncrash = \"n2\"\n";
-    let scenario = read(&scenario("raft", 3, faults));
+    let scenario = read_valid(&scenario("raft", 3, faults));
     let run = scenario.run(0, Backend::Default);
     let [pause, crash] = &run.faults[..] else {
         panic!("{:?}", run.faults);
@@ -379,7 +376,7 @@ fn scenario_that_tests_too_little_names_the_cause() {
 fn fault_that_is_active_at_a_violation_is_not_idle() {
     let fault = "[[fault]]\nat = \"1s\"\nfor = \"10s\"\nlying_fsync = \"n1\"\n\
                  [expect]\nviolated = \"committed_is_durable\"";
-    let run = read(&scenario("raft", 1, fault)).run(0, Backend::Default);
+    let run = read_valid(&scenario("raft", 1, fault)).run(0, Backend::Default);
     assert_eq!(run.verdict(), Verdict::Violated);
     assert!(run.idle_faults.is_empty());
 }
@@ -392,7 +389,7 @@ fn convergence_beyond_the_limit_is_unknown_if_final_reads_overlap_it() {
              workload = {{ clients = 4, keys = 2000, rate = '200/s', mix = {{ put = 1, get = 1 }} }}\n\
              fault = [{{ at = '3s', for = '2s', crash = 'backup' }}]\nexpect.recovers_within = '{limit}'"
         );
-        read(&Source::new("mine.toml", text)).run(0, Backend::Default)
+        read_valid(&Source::new("mine.toml", text)).run(0, Backend::Default)
     };
     let took = run("5s").converged.expect("it recovers").as_nanos();
     assert_eq!(run(&format!("{took}ns")).verdict(), Verdict::Holds);

@@ -1,9 +1,10 @@
 //! Invariants find their injected bugs in more cases than those of the shipped scenarios.
 #![cfg(feature = "modes")]
 
-use netsplit_sim::modes;
 use netsplit_testbed::scenario::Source;
 use netsplit_testbed::world::runtime::Backend;
+
+use crate::common::read_valid;
 
 /// Asserts that a seed of a scenario of `must_fail` violates an invariant, with other lines in place of its expectations.
 fn assert_violates(name: &str, lines: &str, invariant: &str) {
@@ -14,7 +15,7 @@ fn assert_violates(name: &str, lines: &str, invariant: &str) {
     let text = std::fs::read_to_string(&path).expect("the scenario is shipped");
     let (head, _) = text.split_once("[expect]").expect("it has expectations");
     let source = Source::new(path, format!("{head}{lines}"));
-    let scenario = modes::read(&modes::SHIPPED, &source).expect("the scenario is valid");
+    let scenario = read_valid(&source);
     let mut found = scenario
         .seeds()
         .flat_map(|seed| scenario.run(seed, Backend::Default).violations);

@@ -3,6 +3,8 @@
 use std::fs;
 use std::path::Path;
 
+use crate::architecture::code;
+
 const TESTBED: &str = "sim/testbed/src/";
 
 /// The code that runs scenarios, whatever their mode.
@@ -20,35 +22,18 @@ const PACKAGES: &str = "format supervisor checkers histories workloads testbed p
 /// Modules of the testbed, from the bottom up.
 const LAYERS: &str = "debug_text name random panics load faults setup world performance scenario quality generate model_check run modes";
 
-/// Lines of code below some paths, each with its file, without comments and tests.
-fn code(paths: &[&str]) -> Vec<(String, String)> {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-    let below = |path: &&str| walkdir::WalkDir::new(root.join(path));
-    let mut all = Vec::new();
-    for file in paths.iter().flat_map(below) {
-        let file = file.expect("sources can be read").into_path();
-        let path = file.strip_prefix(&root).expect("it is in the repository");
-        let path = path.display().to_string().replace('\\', "/");
-        if !path.ends_with(".rs") || path.contains("/tests/") || path.ends_with("tests.rs") {
-            continue;
-        }
-        let text = fs::read_to_string(&file).expect("sources can be read");
-        let lines: Vec<&str> = text.lines().collect();
-        // Code goes on behind a line such as `mod tests;`.
-        let is_tests = |pair: &[&str]| pair[0] == "#[cfg(test)]" && !pair[1].ends_with(';');
-        let end = lines.windows(2).position(is_tests).unwrap_or(lines.len());
-        let lines = lines[..end]
-            .iter()
-            .filter(|it| !it.trim().starts_with("//"));
-        all.extend(lines.map(|line| (path.clone(), (*line).to_owned())));
-    }
-    all
+/// Lines of code below some paths, each with its file.
+fn lines(paths: &[&str]) -> Vec<(String, String)> {
+    let with_path = |(path, lines): (String, Vec<String>)| {
+        lines.into_iter().map(move |line| (path.clone(), line))
+    };
+    code(paths).into_iter().flat_map(with_path).collect()
 }
 
 /// Asserts that one of these words stands only in files whose path contains `allowed`.
 #[track_caller]
 fn assert_only_in(paths: &[&str], words: &[&str], allowed: Option<&str>) {
-    for (path, line) in code(paths) {
+    for (path, line) in lines(paths) {
         let is_allowed = allowed.is_some_and(|allowed| path.contains(allowed));
         let has_word = words.iter().any(|word| line.contains(word));
         assert!(is_allowed || !has_word, "{path}: {line}");
@@ -98,7 +83,7 @@ fn modules_import_only_lower_ones() {
         let module = text.split(|c: char| !c.is_alphabetic() && c != '_').next();
         LAYERS.split(' ').position(|layer| Some(layer) == module)
     };
-    for (path, line) in code(&[TESTBED]) {
+    for (path, line) in lines(&[TESTBED]) {
         let (_, file) = path.split_once("/src/").expect("it is a source file");
         if ["lib.rs", "kv_mode.rs"].contains(&file) {
             continue;

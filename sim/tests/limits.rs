@@ -5,6 +5,8 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
+use crate::common::code_and_text;
+
 fn scenario(duration: &str, clients: u32, rate: &str) -> String {
     format!(
         "mode = 'raft'\nnodes = 3\nseeds = '0..1'\nduration = '{duration}'\n\
@@ -19,10 +21,8 @@ fn netsplit(folder: &Path, args: &str) -> Command {
 }
 
 /// Exit code, and all that is printed.
-fn outcome(folder: &Path, args: &str) -> (Option<i32>, String) {
-    let output = netsplit(folder, args).output().expect("it runs");
-    let text = String::from_utf8([output.stdout, output.stderr].concat());
-    (output.status.code(), text.expect("UTF-8"))
+fn outcome(folder: &Path, args: &str) -> (i32, String) {
+    code_and_text(netsplit(folder, args).output().expect("it runs"))
 }
 
 #[test]
@@ -38,7 +38,7 @@ fn endless_input_is_refused_with_its_limit() {
     ] {
         let (code, text) = outcome(Path::new("."), &format!("{command} /dev/zero"));
         assert!(
-            code == Some(3) && text.contains("MiB, the limit"),
+            code == 3 && text.contains("MiB, the limit"),
             "{command}: {text}"
         );
     }
@@ -57,7 +57,7 @@ fn legal_values_that_exhaust_the_memory_together_are_refused() {
         fs::write(folder.path().join("a.toml"), text).expect("a file");
         let (code, text) = outcome(folder.path(), "run a.toml");
         assert!(
-            code == Some(3) && text.contains(&format!("{what}, and the limit is")),
+            code == 3 && text.contains(&format!("{what}, and the limit is")),
             "{text}"
         );
     }

@@ -2,9 +2,10 @@
 #![cfg(feature = "modes")]
 
 use insta::assert_snapshot;
-use netsplit_sim::modes;
 use netsplit_testbed::run::percentile;
 use netsplit_testbed::scenario::Source;
+
+use crate::common::read_valid;
 
 /// Writes per second in virtual time, and their median and 99th percentile latency in microseconds, for clients that never
 /// pause. The run has four seconds without faults.
@@ -19,11 +20,7 @@ fn writes(machine: &str, clients: u32) -> (u64, u64, u64) {
         workload = {{ clients = {clients}, rate = "1000000/s", keys = 100, value = "256B", mix = {{ put = 1 }} }}
         "#
     );
-    let path = "costs.toml".into();
-    let source = Source { path, text };
-    let scenario =
-        modes::read(&modes::SHIPPED, &source).unwrap_or_else(|problem| panic!("{problem}"));
-    let run = scenario.run_inline(0);
+    let run = read_valid(&Source::new("costs.toml", text)).run_inline(0);
     assert_eq!(run.violations, [], "{machine}, {clients} clients");
     // In the recovery phase each client writes and reads. These few operations are subtracted.
     let recovery_ops = u64::from(3 * clients) + 100;

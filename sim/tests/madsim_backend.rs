@@ -1,11 +1,11 @@
 //! Scenarios have the same verdicts on madsim, which has its own scheduler, clock and network.
 #![cfg(feature = "modes")]
 
-use netsplit_sim::{modes, shipped};
 use netsplit_testbed::run::{Runnable, Verdict};
 use netsplit_testbed::scenario::Source;
 use netsplit_testbed::world::runtime::Backend;
 
+use crate::common::{read_valid, shipped_source};
 use crate::full_size::quick_or_full;
 
 /// Scenarios with partitions and with crashes. `scenarios.rs` runs the same seed on the default runtime.
@@ -33,12 +33,7 @@ const FAILING: [(&str, u64); 2] = [
 ];
 
 fn read(title: &str) -> Box<dyn Runnable> {
-    let path = format!("scenarios/{title}.toml");
-    let mut all = shipped::all().into_iter();
-    let source: Source = all
-        .find(|source| source.path == path)
-        .unwrap_or_else(|| panic!("{path} ships"));
-    modes::read(&modes::SHIPPED, &source).unwrap_or_else(|problem| panic!("{problem}"))
+    read_valid(&shipped_source(&format!("scenarios/{title}.toml")))
 }
 
 #[test]
@@ -90,8 +85,7 @@ fn prompt_allows_for_the_least_latency_of_madsim() {
         workload = { clients = 3, rate = "20/s", keys = 2, mix = { put = 1, get = 1 } }
         network.latency = "100us"
     "#;
-    let scenario = modes::read(&modes::SHIPPED, &Source::new("fast.toml", text));
-    let run = scenario.expect("it is valid").run(0, Backend::Madsim);
+    let run = read_valid(&Source::new("fast.toml", text)).run(0, Backend::Madsim);
     assert_eq!(run.violations, []);
     assert!(run.unchecked_bounds.iter().all(|it| it.0 != "prompt"));
 }

@@ -8,6 +8,7 @@ mod causes;
 mod ci_reports;
 mod cluster_scripts;
 mod command_line;
+mod common;
 mod custom_guarantees;
 mod determinism;
 mod disabled_guarantees;

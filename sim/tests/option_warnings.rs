@@ -1,9 +1,9 @@
 //! Warnings for options that do not fit the rest of their scenario.
 #![cfg(feature = "modes")]
 
-use netsplit_sim::modes;
 use netsplit_testbed::scenario::Source;
 
+use crate::common::read_valid;
 use crate::ineffective_scenarios::{scenario, warnings};
 
 #[test]
@@ -204,8 +204,7 @@ fn operator_request_without_a_target_gets_a_warning() {
 fn violation_names_flushes_if_two_fill_a_timeout() {
     let evidence = |flush: &str| {
         let rest = format!("disk.flush = \"{flush}\"\nnetwork.latency = \"100ms\"");
-        let slow = modes::read(&modes::SHIPPED, &scenario("raft", 3, &rest));
-        let run = slow.expect("it is valid").run_inline(0);
+        let run = read_valid(&scenario("raft", 3, &rest)).run_inline(0);
         run.violations[0].evidence.clone()
     };
     assert!(evidence("135ms").ends_with("lower `flush`, or raise `election` under [options]"));

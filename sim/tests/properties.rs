@@ -272,10 +272,7 @@ proptest! {
 }
 
 fn assert_safe(text: String, seed: u64) -> Result<(), TestCaseError> {
-    let source = Source {
-        path: "property.toml".into(),
-        text,
-    };
+    let source = Source::new("property.toml", text);
     let scenario = modes::read(&modes::SHIPPED, &source)
         .map_err(|problem| TestCaseError::fail(format!("{problem}\n{}", source.text)))?;
     let run = scenario.run(seed, Backend::Default);

@@ -14,6 +14,8 @@ use netsplit_testbed::world::runtime::{Backend, Runtime};
 use netsplit_testbed::world::{Inspector, World};
 use netsplit_zone_sync::{self as zone_sync, Stamp, ZoneSync};
 
+use crate::common::read_valid;
+
 /// A small system of each mode with all its kinds of writes, and one of its replicas.
 const SYSTEMS: [(&str, &str); 8] = [
     (
@@ -67,8 +69,7 @@ fn source(text: &str) -> Source {
 }
 
 fn read(text: &str) -> Box<dyn Runnable> {
-    let scenario = modes::read(&SHIPPED, &source(text));
-    scenario.unwrap_or_else(|error| panic!("{}\n{text}", error.in_one_line()))
+    read_valid(&source(text))
 }
 
 /// A run that passes, with its recovery phase.

@@ -29,10 +29,7 @@ fn refused(top: &str, fault: &str) -> String {
         format!("[[fault]]\nat = \"1s\"\n{fault}\n")
     };
     let text = format!("{TOP}{top}\n{REST}{fault}");
-    let source = Source {
-        path: "bad.toml".into(),
-        text: text.clone(),
-    };
+    let source = Source::new("bad.toml", text.clone());
     let Err(problem) = modes::read(&modes::SHIPPED, &source) else {
         panic!("accepted: {top}{fault}");
     };
@@ -180,20 +177,6 @@ fn characters_that_look_like_others_are_named() {
 }
 
 #[test]
-fn wrong_brackets_and_bare_ranges_get_a_correction() {
-    for (line, help) in [
-        ("[[network]]", "write [network]"),
-        ("[[options]]", "write [options]"),
-        ("[step]", "write [[step]]"),
-        ("disk.flush = 1ms..2ms", "write \"1ms..2ms\""),
-        ("zones = 0..=5", "write a range such as"),
-    ] {
-        let error = refused(line, "");
-        assert!(error.contains(help), "{error}");
-    }
-}
-
-#[test]
 fn help_fits_the_mode() {
     let top = "mode = 'sibling_quorum'\nnodes = { managing = 4, controllers = 3 }\nseeds = '0..1'\nduration = '5s'";
     for (line, end) in [
@@ -219,9 +202,12 @@ fn help_fits_the_mode() {
 fn slips_of_syntax_get_their_correction() {
     for (line, part) in [
         ("[step]", "write [[step]]"),
+        ("[[network]]", "write [network]"),
         ("[ fault ]", "write [[fault]]"),
         ("[[options]]", "write [options]"),
         ("network.latency = 1ms..5ms", "write \"1ms..5ms\""),
+        ("disk.flush = 1ms..2ms", "write \"1ms..2ms\""),
+        ("zones = 0..=5", "write a range such as"),
         ("network.latency = {}", "a range such as"),
         ("network.loss = 0\u{a0}", "U+00A0"),
         ("load = [{ at = '1s', duration = '1s' }]", "write `for`"),

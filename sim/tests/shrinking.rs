@@ -2,10 +2,12 @@
 #![cfg(feature = "modes")]
 
 use netsplit::{Span, Time};
-use netsplit_search::shrink::{Failure, Shrinker};
+use netsplit_search::shrink::Failure;
 use netsplit_sim::{Source, modes};
 use netsplit_testbed::run::Run;
 use netsplit_testbed::world::runtime::Backend;
+
+use crate::common::{read_valid, shrinker};
 
 const RAFT: &str = "mode = 'raft'\nnodes = 3\nseeds = '0..1'\nduration = '10s'\n\
                     workload = { clients = 4, rate = '50/s', mix = { put = 1, get = 1 } }\n";
@@ -17,8 +19,7 @@ fn source(lines: &str) -> Source {
 }
 
 fn run(lines: &str) -> Run {
-    let scenario = modes::read(&modes::SHIPPED, &source(lines)).expect("it is valid");
-    scenario.run(0, Backend::Default)
+    read_valid(&source(lines)).run(0, Backend::Default)
 }
 
 /// Description, start and end of each fault that struck.
@@ -27,15 +28,6 @@ fn struck(run: &Run) -> Vec<(String, Time, Time)> {
     faults
         .map(|it| (it.text.clone(), it.at, it.parts[0].until))
         .collect()
-}
-
-fn shrinker(threads: usize, events: u64) -> Shrinker<'static> {
-    Shrinker {
-        modes: &modes::SHIPPED,
-        threads,
-        events,
-        enough: &|| false,
-    }
 }
 
 fn first_failure(lines: &str) -> Failure {
@@ -141,7 +133,7 @@ fn budget_of_a_few_runs_removes_irrelevant_faults_with_any_number_of_threads() {
 #[test]
 fn result_without_a_budget_ends_soon_after_the_violation() {
     let smallest = shrinker(1, 0).shrink(first_failure(SEVEN_FAULTS), |_| {});
-    let scenario = modes::read(&modes::SHIPPED, &smallest.source()).expect("it is valid");
+    let scenario = read_valid(&smallest.source());
     let violated = smallest.run.violations[0].at;
     let end = Time::ZERO + scenario.fault_phase();
     assert!(

@@ -17,6 +17,7 @@ use netsplit_testbed::run::{Run, Summary, Verdict};
 use netsplit_testbed::world::runtime::Backend;
 use walkdir::WalkDir;
 
+use crate::common::{read_valid, shrinker};
 use crate::full_size::quick_or_full;
 use crate::mode_list::map_modes;
 use crate::trace_util::shipped_mode;
@@ -211,7 +212,7 @@ fn mended_scenarios_pass() {
     for path in paths {
         let text = std::fs::read_to_string(&path).expect("it is readable");
         let source = Source::new("mended.toml", &text);
-        let scenario = modes::read(&modes::SHIPPED, &source).expect("it is valid");
+        let scenario = read_valid(&source);
         let run = scenario.run_inline(scenario.seeds().start);
         assert_eq!(run.violations, [], "{}", path.display());
     }
@@ -284,23 +285,9 @@ fn quiet_end_keeps_a_client_down_only_if_the_mode_removes_dead_clients() {
     );
 }
 
-fn shrinker_with_budget(events: u64) -> Shrinker<'static> {
-    Shrinker {
-        modes: &modes::SHIPPED,
-        threads: 1,
-        events,
-        enough: &|| false,
-    }
-}
-
 /// Finds an injected bug, and shrinks the failure.
 fn shrink_bug(bug: &str, threads: usize) -> Source {
-    let shrinker = Shrinker {
-        modes: &modes::SHIPPED,
-        threads,
-        events: 8_000_000,
-        enough: &|| false,
-    };
+    let shrinker = shrinker(threads, 8_000_000);
     let failure = (0..100).find_map(|seed| {
         let source = shipped_mode("caspaxos")
             .draw(seed, Some(bug))
@@ -315,7 +302,7 @@ fn shrink_bug(bug: &str, threads: usize) -> Source {
 fn shrunk_failure_is_valid_and_deterministic() {
     let source = shrink_bug("answers_early", 1);
     assert_eq!(source.text, shrink_bug("answers_early", 3).text);
-    let scenario = modes::read(&modes::SHIPPED, &source).expect("it is a scenario");
+    let scenario = read_valid(&source);
     let runs: Vec<Run> = scenario
         .seeds()
         .map(|seed| scenario.run(seed, Backend::Plain))
@@ -426,7 +413,7 @@ fn shrinker_does_not_multiply_repeated_faults() {
         .step_by(quick_or_full(4, 1))
         .map(|step| step * 40_000)
     {
-        let shrinker = shrinker_with_budget(events);
+        let shrinker = shrinker(1, events);
         let first = shrinker.first(&source, 1).expect("it can be read");
         let smallest = shrinker.shrink(first.expect("it fails"), |_| {});
         assert!(smallest.faults() <= 4, "{}", smallest.source().text);
@@ -444,12 +431,12 @@ fn shrinker_does_not_trade_a_failover_for_the_first_election() {
         fault = [{ at = '2s', for = '3s', partition = ['leader', 'others'] }]
         expect.unavailable = '300ms'
     ";
-    let shrinker = shrinker_with_budget(3_000_000);
+    let shrinker = shrinker(1, 3_000_000);
     let source = Source::new("outage.toml", text);
     let first = (0..8).find_map(|seed| shrinker.first(&source, seed).expect("it can be read"));
     let smallest = shrinker.shrink(first.expect("it fails"), |_| {});
     let source = smallest.source();
-    let scenario = modes::read(&modes::SHIPPED, &source).expect("it can be read");
+    let scenario = read_valid(&source);
     let run = scenario.run(scenario.seeds().start, Backend::Default);
     let outage = run.outages.longest.expect("it fails");
     assert!(source.text.contains("nodes = 3"), "{}", source.text);
@@ -469,7 +456,7 @@ fn shrinker_does_not_trade_a_slow_recovery_for_the_start() {
         fault = [{ at = '1s', for = '2s', crash = 'all' }]
         expect.recovers_within = '100ms'
     ";
-    let shrinker = shrinker_with_budget(1_000_000);
+    let shrinker = shrinker(1, 1_000_000);
     let first = shrinker.first(&Source::new("recovery.toml", text), 0);
     let smallest = shrinker.shrink(first.unwrap().expect("it fails"), |_| {});
     assert_eq!(smallest.faults(), 1, "{}", smallest.source().text);
@@ -498,7 +485,7 @@ fn injected_bug_is_expected_although_time_is_up() {
 
 #[test]
 fn shrinker_ignores_passing_scenario() {
-    let shrinker = shrinker_with_budget(1);
+    let shrinker = shrinker(1, 1);
     let source = shipped_mode("caspaxos").draw(0, None).expect("it is drawn");
     assert!(
         shrinker
@@ -539,7 +526,7 @@ fn nearest_passing_run_can_lack_the_faults_outside_of_the_core() {
 }
 
 fn nearest_passing(text: &str, seed: u64) -> (Source, String) {
-    let shrinker = shrinker_with_budget(u64::MAX);
+    let shrinker = shrinker(1, u64::MAX);
     let first = shrinker.first(&Source::new("failure.toml", text), seed);
     let first = first.expect("it can be read").expect("it fails");
     shrinker.nearest(&first).expect("a run passes")

@@ -4,21 +4,19 @@
 
 use netsplit::{Span, Time};
 use netsplit_report::{TimeRange, timeline};
-use netsplit_sim::{Source, shipped};
+use netsplit_sim::Source;
 use netsplit_testbed::run::Run;
 use netsplit_testbed::world::runtime::Backend;
 use serde_json::Value;
 
+use crate::common::shipped_source;
 use crate::trace_util::shipped_mode;
 
 /// Start and end of a page's data.
 const DATA: [&str; 2] = [r#"<script id="run" type="application/json">"#, "</script>"];
 
-fn shipped(path: &str) -> Source {
-    let mut all = shipped::all().into_iter();
-    all.find(|source| source.path == path)
-        .expect("the scenario ships")
-}
+/// A shipped scenario whose first seed fails.
+const FAILS: &str = "scenarios/must_fail/raft/loses_append_flush.toml";
 
 fn page(source: &Source) -> (Run, String) {
     let scenario = shipped_mode("raft")
@@ -36,7 +34,7 @@ fn data(page: &str) -> Value {
 
 #[test]
 fn page_shows_violation_and_is_deterministic() {
-    let source = shipped("scenarios/must_fail/raft/loses_append_flush.toml");
+    let source = shipped_source(FAILS);
     let (run, page) = page(&source);
     let data = data(&page);
     let violation = &data["violations"][0];
@@ -80,7 +78,7 @@ fn clogged_message_is_shown_once_and_arrives_unless_the_queue_is_full() {
 
 #[test]
 fn script_reads_only_fields_that_the_data_has() {
-    let (_, page) = page(&shipped("scenarios/must_fail/raft/loses_append_flush.toml"));
+    let (_, page) = page(&shipped_source(FAILS));
     let data = data(&page);
     let (_, script) = page.split_once("<script>").unwrap();
     let tails = script.split("run.").skip(1);
@@ -95,7 +93,7 @@ fn script_reads_only_fields_that_the_data_has() {
 
 #[test]
 fn page_contains_all_messages_and_operations() {
-    let (run, page) = page(&shipped("scenarios/raft/quiet.toml"));
+    let (run, page) = page(&shipped_source("scenarios/raft/quiet.toml"));
     let data = data(&page);
     let all = |name: &str| data[name].as_array().expect("a list").clone();
     let nodes = all("nodes").len() as u64;
@@ -118,7 +116,7 @@ fn page_contains_all_messages_and_operations() {
 
 #[test]
 fn page_of_range_holds_its_messages_and_counts_the_others() {
-    let source = shipped("scenarios/raft/quiet.toml");
+    let source = shipped_source("scenarios/raft/quiet.toml");
     let scenario = shipped_mode("raft").read(&source).expect("it is sound");
     let [from, until] = [500, 900].map(|at| Some(Time::ZERO + Span::millis(at)));
     let (run, page) = timeline::of_range(&*scenario, 0, "netsplit", TimeRange { from, until });
@@ -143,7 +141,7 @@ fn page_of_range_holds_its_messages_and_counts_the_others() {
 
 #[test]
 fn comparison_shows_failing_and_nearest_passing_run() {
-    let source = shipped("scenarios/must_fail/raft/loses_append_flush.toml");
+    let source = shipped_source(FAILS);
     let fails = shipped_mode("raft").read(&source).expect("it is sound");
     let mut passing = source.clone();
     passing.text = source.text.replace("bug = \"loses_append_flush\"", "");
@@ -240,7 +238,7 @@ fn lag_and_backlog_grow_while_a_replica_is_down() {
 fn page_opens_on_plots_unless_it_has_a_violation_or_a_range() {
     let passes = Source::new("down.toml", FOLLOWER_DOWN);
     assert_eq!(data(&page(&passes).1)["opens_on_plots"], true);
-    let fails = data(&page(&shipped("scenarios/must_fail/raft/loses_append_flush.toml")).1);
+    let fails = data(&page(&shipped_source(FAILS)).1);
     assert_eq!(fails["opens_on_plots"], false);
     assert!(!points(&fails["plots"]["latency"], "open").is_empty());
     let range = TimeRange {
@@ -255,7 +253,7 @@ fn page_opens_on_plots_unless_it_has_a_violation_or_a_range() {
 #[test]
 fn page_escapes_scenario_text() {
     let story = "</script><script>alert(1)</script><!-- {style} {script} {data}";
-    let mut source = shipped("scenarios/must_fail/raft/loses_append_flush.toml");
+    let mut source = shipped_source(FAILS);
     source.text = format!("# {story}\n{}", source.text);
     source.path = format!("{story}.toml");
     let page = page(&source).1;
@@ -268,7 +266,7 @@ fn page_escapes_scenario_text() {
 
 #[test]
 fn page_script_loads_nothing_and_inserts_text_only() {
-    let page = page(&shipped("scenarios/must_fail/raft/loses_append_flush.toml")).1;
+    let page = page(&shipped_source(FAILS)).1;
     for word in [
         "innerHTML",
         "insertAdjacent",

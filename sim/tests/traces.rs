@@ -4,17 +4,13 @@
 use insta::assert_snapshot;
 use manual_group::ManualGroup;
 use netsplit_report::trace::{self, TraceFilter};
-use netsplit_sim::modes;
 use netsplit_testbed::scenario::Source;
+
+use crate::common::read_valid;
 
 /// Trace of a scenario, with the events that a filter selects.
 fn trace_of(wanted: &str, text: &str) -> String {
-    let source = Source {
-        path: "trace.toml".into(),
-        text: text.into(),
-    };
-    let scenario =
-        modes::read(&modes::SHIPPED, &source).unwrap_or_else(|problem| panic!("{problem}"));
+    let scenario = read_valid(&Source::new("trace.toml", text));
     let wanted =
         TraceFilter::read(wanted, scenario.mode()).unwrap_or_else(|wrong| panic!("{wrong}"));
     let (run, text) = trace::text(wanted, || scenario.run_inline(0));

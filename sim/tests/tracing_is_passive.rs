@@ -3,8 +3,9 @@
 
 use netsplit_report::timeline;
 use netsplit_report::trace::{self, TraceFilter};
-use netsplit_sim::{modes, shipped};
 use netsplit_testbed::world::runtime::Backend;
+
+use crate::common::{read_valid, shipped_source};
 
 #[test]
 fn traced_run_has_same_digest() {
@@ -12,12 +13,7 @@ fn traced_run_has_same_digest() {
         "scenarios/raft/power_failure.toml",
         "scenarios/raft/doubled_and_late.toml",
     ] {
-        let source = shipped::all()
-            .into_iter()
-            .find(|source| source.path == path)
-            .expect("the scenario ships");
-        let scenario =
-            modes::read(&modes::SHIPPED, &source).unwrap_or_else(|problem| panic!("{problem}"));
+        let scenario = read_valid(&shipped_source(path));
         let untraced = scenario.run(2, Backend::Default);
         let (run, text) = trace::text(TraceFilter::everything(), || scenario.run_inline(2));
         assert_eq!(run.digest, untraced.digest, "{path}");

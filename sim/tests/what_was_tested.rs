@@ -10,6 +10,7 @@ use netsplit_testbed::world::runtime::Backend;
 use serde_json::Value;
 
 use crate::command_line::netsplit;
+use crate::common::read_valid;
 use crate::ineffective_scenarios::{scenario, summary};
 
 const WIPES: &str = "[[fault]]\nat = '2s'\nevery = '2s'\nwipe = 'any'\nfor = '500ms'";
@@ -235,7 +236,7 @@ fn strict_sweep_needs_a_seed_for_each_guarantee() {
 fn generated_seed_has_one_verdict_although_a_fault_misses() {
     let run = |seed| {
         let source = modes::SHIPPED[0].draw(seed, None).expect("it is drawn");
-        let scenario = modes::read(&modes::SHIPPED, &source).expect("it is valid");
+        let scenario = read_valid(&source);
         scenario.run(seed, Backend::Default)
     };
     let missed = (0..40)

@@ -46,6 +46,19 @@ fn new_leader() -> TestNode<Server> {
     server
 }
 
+/// Heartbeat of a process that knows no table yet.
+fn heartbeat_of(process: ProcessId) -> Heartbeat {
+    Heartbeat {
+        process,
+        table: Epoch::default(),
+        server_list: Epoch::default(),
+        known: None,
+        migrating: 0,
+        is_stopping: false,
+        is_answered: true,
+    }
+}
+
 /// Delivers a heartbeat.
 fn deliver_heartbeat(
     server: &mut TestNode<Server>,
@@ -53,13 +66,8 @@ fn deliver_heartbeat(
     known: Option<SlotTable>,
 ) -> StepOutput<SessionData> {
     let heartbeat = Heartbeat {
-        process,
-        table: Epoch::default(),
-        server_list: Epoch::default(),
         known: known.map(Arc::new),
-        migrating: 0,
-        is_stopping: false,
-        is_answered: true,
+        ..heartbeat_of(process)
     };
     server.deliver(process.node, Message::Heartbeat(heartbeat))
 }
@@ -125,13 +133,9 @@ fn slots_stay_until_newest_slot_table_has_arrived() {
     // The first heartbeat after a long silence names the table only.
     let known = Epoch { term: 0, count: 7 };
     let heartbeat = |table| Heartbeat {
-        process: process(D2, 0),
         table: known,
-        server_list: Epoch::default(),
         known: table,
-        migrating: 0,
-        is_stopping: false,
-        is_answered: true,
+        ..heartbeat_of(process(D2, 0))
     };
     server.deliver(D2, Message::Heartbeat(heartbeat(None)));
     server.fire(Timer::Rebalance);
@@ -188,13 +192,8 @@ fn data_server_that_receives_nothing_is_evicted() {
     let mut server = new_leader();
     run_for(&mut server, 30, &[process(D1, 0), process(D2, 0)]);
     let deaf = Heartbeat {
-        process: process(D1, 0),
-        table: Epoch::default(),
-        server_list: Epoch::default(),
-        known: None,
-        migrating: 0,
-        is_stopping: false,
         is_answered: false,
+        ..heartbeat_of(process(D1, 0))
     };
     for _ in 0..21 {
         server.deliver(D1, Message::Heartbeat(deaf.clone()));
@@ -302,13 +301,8 @@ fn slots_of_stopping_data_server_are_given_away_at_once() {
     let (first, before) = leader(&server).expect("the slot has a leader");
     let heartbeat = |is_stopping| {
         Message::Heartbeat(Heartbeat {
-            process: process(first, 0),
-            table: Epoch::default(),
-            server_list: Epoch::default(),
-            known: None,
-            migrating: 0,
             is_stopping,
-            is_answered: true,
+            ..heartbeat_of(process(first, 0))
         })
     };
     server.deliver(first, heartbeat(true));

@@ -77,6 +77,15 @@ fn datum(count: u64) -> Arc<Datum> {
     })
 }
 
+/// Session server with a subscriber, which has fetched this version of the service.
+fn subscribed(count: u64) -> TestNode<Server> {
+    let mut server = connected(|_| {});
+    let output = send_request(&mut server, ClientRequest::Subscribe(SERVICE, None));
+    let fetch = call(&to(&output, D1)[0]);
+    server.deliver(D1, Message::Fetched(fetch, Ok(datum(count))));
+    server
+}
+
 #[test]
 fn acknowledged_registration_is_stored_and_sent_to_leader() {
     let mut server = connected(|_| {});
@@ -190,20 +199,16 @@ fn full_write_queue_rejects_registration() {
 
 #[test]
 fn session_tombstone_blocks_delayed_registration() {
-    let mut server = connected(|_| {});
-    send_request(&mut server, publish(1));
-    send_request(&mut server, ClientRequest::Withdraw(SERVICE, 2));
-    send_request(&mut server, publish(1));
-    assert_eq!(holds(&server), None);
-    let mut server = connected(|options| options.rules.session_tombstones = false);
-    send_request(&mut server, publish(1));
-    send_request(&mut server, ClientRequest::Withdraw(SERVICE, 2));
-    send_request(&mut server, publish(1));
-    assert_eq!(
-        holds(&server),
-        Some(1),
-        "W6.3: without the tombstone it reappears"
-    );
+    let holds_after = |mut server: TestNode<Server>| {
+        for request in [publish(1), ClientRequest::Withdraw(SERVICE, 2), publish(1)] {
+            send_request(&mut server, request);
+        }
+        holds(&server)
+    };
+    assert_eq!(holds_after(connected(|_| {})), None);
+    // W6.3: without the tombstone it reappears.
+    let server = connected(|options| options.rules.session_tombstones = false);
+    assert_eq!(holds_after(server), Some(1));
 }
 
 #[test]
@@ -305,10 +310,7 @@ fn comparison_response_is_split_into_batches() {
 
 #[test]
 fn push_is_extended_only_after_a_recent_late_ack() {
-    let mut server = connected(|_| {});
-    let subscribed = send_request(&mut server, ClientRequest::Subscribe(SERVICE, None));
-    let fetch = call(&to(&subscribed, D1)[0]);
-    server.deliver(D1, Message::Fetched(fetch, Ok(datum(1))));
+    let mut server = subscribed(1);
     let first = call(&to(&server.fire(Timer::Push), C1)[0]);
     server.fire(Timer::CallTimeout(first));
     let second = call(&to(&server.fire(Timer::Push), C1)[0]);
@@ -322,12 +324,7 @@ fn push_is_extended_only_after_a_recent_late_ack() {
 
 #[test]
 fn push_is_repeated_until_acknowledged() {
-    let mut server = connected(|_| {});
-    let request = to(
-        &send_request(&mut server, ClientRequest::Subscribe(SERVICE, None)),
-        D1,
-    );
-    server.deliver(D1, Message::Fetched(call(&request[0]), Ok(datum(1))));
+    let mut server = subscribed(1);
     for _ in 0..4 {
         let pushed = to(&server.fire(Timer::Push), C1);
         assert!(matches!(pushed[..], [Message::Push { .. }]), "{pushed:?}");
@@ -368,12 +365,7 @@ fn refused_fetches_back_off_until_one_succeeds() {
 
 #[test]
 fn older_version_is_neither_fetched_nor_stored() {
-    let mut server = connected(|_| {});
-    let request = to(
-        &send_request(&mut server, ClientRequest::Subscribe(SERVICE, None)),
-        D1,
-    );
-    server.deliver(D1, Message::Fetched(call(&request[0]), Ok(datum(2))));
+    let mut server = subscribed(2);
     let changed = |count: u64| {
         let version = datum(count).version;
         Message::Changed(CallId(9), Arc::new([(SERVICE, version)]))
@@ -390,12 +382,7 @@ fn older_version_is_neither_fetched_nor_stored() {
 
 #[test]
 fn scan_compares_slot_versions_once_all_services_are_known() {
-    let mut server = connected(|_| {});
-    let request = to(
-        &send_request(&mut server, ClientRequest::Subscribe(SERVICE, None)),
-        D1,
-    );
-    server.deliver(D1, Message::Fetched(call(&request[0]), Ok(datum(1))));
+    let mut server = subscribed(1);
     let scan = |server: &mut TestNode<Server>| to(&server.fire(Timer::Scan), D1).remove(0);
     let version = |count| Version {
         count,

@@ -147,6 +147,18 @@ fn withdraw(data: &mut TestNode<Server>, time: u64) {
     );
 }
 
+/// Reports that the client's connection was closed at this time, and applies that.
+fn disconnect(data: &mut TestNode<Server>, time: u64) {
+    let client_off = V5Message::ClientOff {
+        call: CallId(2),
+        connection: connection(),
+        time,
+    };
+    data.deliver(S1, message(client_off));
+    data.fire(Timer::V5(V5Timer::ClientOff(connection())));
+    data.fire(Timer::V5(V5Timer::Merge));
+}
+
 fn data_server(data: &TestNode<Server>) -> &V5Data {
     match &data.process {
         Server::V5Data(data) => data,
@@ -244,14 +256,7 @@ fn client_off_with_older_time_is_ignored() {
     for (off, stays) in [(5, Some(1)), (6, None)] {
         let mut data = data();
         publish(&mut data, 1, 5);
-        let client_off = V5Message::ClientOff {
-            call: CallId(2),
-            connection: connection(),
-            time: off,
-        };
-        data.deliver(S1, message(client_off));
-        data.fire(Timer::V5(V5Timer::ClientOff(connection())));
-        data.fire(Timer::V5(V5Timer::Merge));
+        disconnect(&mut data, off);
         assert_eq!(holds(&data), stays, "connection closed at {off}");
     }
 }
@@ -267,14 +272,7 @@ fn repetition_by_former_session_server_is_removed_with_its_connection() {
     };
     apply(&mut data, V5Message::Publish(CallId(1), PROCESS, moved));
     publish(&mut data, 1, 5);
-    let client_off = V5Message::ClientOff {
-        call: CallId(3),
-        connection: connection(),
-        time: 10,
-    };
-    data.deliver(S1, message(client_off));
-    data.fire(Timer::V5(V5Timer::ClientOff(connection())));
-    data.fire(Timer::V5(V5Timer::Merge));
+    disconnect(&mut data, 10);
     assert_eq!(holds(&data), None);
 }
 

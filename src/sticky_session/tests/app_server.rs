@@ -30,12 +30,8 @@ fn connected() -> TestNode<Server> {
     server
         .deliver(L1, upstream(connection(C1, 1), None, HELLO))
         .assert_effects("send d1: forward c1.0/1#1 hello, timeline 0, 0 notifications");
-    let welcome = Reply::Welcome {
-        timeline: 0,
-        done: 0,
-    };
     server
-        .deliver(D1, response(connection(C1, 1), welcome))
+        .deliver(D1, response(connection(C1, 1), WELCOME))
         .assert_effects("send c1: c1.0/1#1 welcome, timeline 0, 0 done");
     server
 }

@@ -20,11 +20,7 @@ fn connected() -> TestNode<Client> {
         "send l1: c1.0/1#1 hello, timeline 0, 0 notifications
          arm Resend within 750ms..1s",
     );
-    let welcome = Reply::Welcome {
-        timeline: 0,
-        done: 0,
-    };
-    reply(&mut client, welcome).assert_effects(
+    reply(&mut client, WELCOME).assert_effects(
         "note connected to s1
          arm Heartbeat within 10s
          arm ServerTimeout within 45s
@@ -66,12 +62,8 @@ fn client_ignores_the_reply_to_an_earlier_attempt_to_connect() {
         "send l1: c1.0/1#2 hello, timeline 0, 0 notifications
          arm Resend within 1.5s..2s",
     );
-    let welcome = Reply::Welcome {
-        timeline: 0,
-        done: 0,
-    };
     client
-        .deliver(S1, Message::Downstream(connection(C1, 1), welcome))
+        .deliver(S1, Message::Downstream(connection(C1, 1), WELCOME))
         .assert_effects("");
 }
 

@@ -35,6 +35,12 @@ pub(super) const LEASE_OF_D1: MasterLease = MasterLease {
     ..MasterLease::ALONE
 };
 
+const LEASE_OF_D2: MasterLease = MasterLease {
+    epoch: 2,
+    master: Some(D2),
+    ..LEASE_OF_D1
+};
+
 /// A master without a replica.
 fn master(change: impl FnOnce(&mut Options)) -> TestNode<Server> {
     let mut master = boot(D1, change);
@@ -148,12 +154,7 @@ fn master_ignores_log_entries_and_steps_down_when_another_has_the_lease() {
             log_entries(2, &[entry(3, Change::NewMaster { timeline: 0 })]),
         )
         .assert_effects("");
-    let other = MasterLease {
-        epoch: 2,
-        master: Some(D2),
-        ..LEASE_OF_D1
-    };
-    lease_result(&mut master, 2, other)
+    lease_result(&mut master, 2, LEASE_OF_D2)
         .assert_effects("disarm LeaseRequest\nnote steps down, epoch 1");
 }
 
@@ -232,12 +233,7 @@ fn deposed_master_drops_the_entries_that_it_kept_for_its_replica() {
         database.log.after(position(1)).is_some()
     };
     assert!(kept(&mut master, Some(position(1))));
-    let lease = MasterLease {
-        epoch: 2,
-        master: Some(D2),
-        ..LEASE_OF_D1
-    };
-    lease_result(&mut master, 9, lease);
+    lease_result(&mut master, 9, LEASE_OF_D2);
     assert!(!kept(&mut master, None));
 }
 

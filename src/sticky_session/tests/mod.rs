@@ -87,6 +87,11 @@ const HELLO: ClientMessage = ClientMessage::Hello {
     notified: 0,
 };
 
+const WELCOME: Reply = Reply::Welcome {
+    timeline: 0,
+    done: 0,
+};
+
 /// A packet of a client, with this cookie.
 fn upstream(connection: ConnectionId, cookie: Option<NodeId>, message: ClientMessage) -> Message {
     let address = connection.client().number().into();

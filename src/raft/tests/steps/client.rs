@@ -135,12 +135,18 @@ fn client_sends_next_request_to_last_responder() {
 }
 
 #[test]
-fn timed_out_write_is_unknown() {
-    client_with(put(7, 70)).fire(Timer::GiveUp).assert_effects(
-        "note client timeout: put k7=v70
-         disarm Retry
-         respond #1 unknown",
-    );
+fn timeout_fails_read_and_leaves_write_unknown() {
+    for (request, text, outcome) in [
+        (get(7), "get k7", "failed"),
+        (put(7, 70), "put k7=v70", "unknown"),
+    ] {
+        let output = client_with(request).fire(Timer::GiveUp);
+        output.assert_effects(&format!(
+            "note client timeout: {text}
+             disarm Retry
+             respond #1 {outcome}"
+        ));
+    }
 }
 
 #[test]
@@ -156,15 +162,6 @@ fn write_that_was_sent_once_is_unknown_if_its_session_has_expired() {
          note client timeout: put k7=v70
          disarm Retry
          respond #1 unknown",
-    );
-}
-
-#[test]
-fn timed_out_read_has_failed() {
-    client_with(get(7)).fire(Timer::GiveUp).assert_effects(
-        "note client timeout: get k7
-         disarm Retry
-         respond #1 failed",
     );
 }
 

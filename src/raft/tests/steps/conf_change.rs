@@ -25,6 +25,18 @@ fn leader_of_three(options: Options) -> TestNode<Server> {
     leader
 }
 
+/// That leader after it has flushed the joint membership of a change to these voters.
+fn joint_leader(voters: &[u32]) -> TestNode<Server> {
+    let mut leader = leader_of_three(plain());
+    leader.deliver(c(1), change_voters(1, voters));
+    leader.flushed(3);
+    for follower in [2, 3, 4] {
+        leader.deliver(n(follower), append_ok(1, 2, 2));
+    }
+    leader.flushed(4);
+    leader
+}
+
 fn members(server: &TestNode<Server>) -> String {
     server.process.members().to_string()
 }
@@ -114,13 +126,7 @@ fn leader_changes_members_after_first_commit_of_its_term() {
 
 #[test]
 fn new_leader_completes_joint_change_of_predecessor() {
-    let mut leader = leader_of_three(plain());
-    leader.deliver(c(1), change_voters(1, &[1, 2, 4]));
-    leader.flushed(3);
-    for follower in [2, 3, 4] {
-        leader.deliver(n(follower), append_ok(1, 2, 2));
-    }
-    leader.flushed(4);
+    let mut leader = joint_leader(&[1, 2, 4]);
     assert_eq!(members(&leader), "n1 n2 n4 joint with n1 n2 n3");
     leader.deliver(n(3), append(2, at(3, 1), &[], 2));
     leader.fire(Timer::Election);
@@ -191,13 +197,7 @@ fn leader_refuses_invalid_admin_requests() {
 
 /// `n1`, leader of term 1, which has appended the membership `n2 n3 n4`. No other server has that entry yet.
 fn removed_leader() -> TestNode<Server> {
-    let mut leader = leader_of_three(plain());
-    leader.deliver(c(1), change_voters(1, &[2, 3, 4]));
-    leader.flushed(3);
-    for follower in [2, 3, 4] {
-        leader.deliver(n(follower), append_ok(1, 2, 2));
-    }
-    leader.flushed(4);
+    let mut leader = joint_leader(&[2, 3, 4]);
     leader.deliver(n(2), append_ok(1, 3, 2));
     leader.deliver(n(3), append_ok(1, 3, 2));
     assert_eq!(members(&leader), "n2 n3 n4");

@@ -156,13 +156,17 @@ fn leader_has_no_lease_after_transfer() {
     assert!(output.messages().all(|(to, _)| !to.is_client()), "{output}");
 }
 
-#[test]
-fn follower_answers_read_once_read_index_is_applied() {
+fn reading_follower(disk: &[Result<Record, Damage>]) -> TestNode<Server> {
     let options = Options {
         follower_reads: true,
         ..plain()
     };
-    let (mut follower, _) = TestNode::<Server>::boot(n(1), 3, options, &[Ok(record(1, &[1]))]);
+    TestNode::boot(n(1), 3, options, disk).0
+}
+
+#[test]
+fn follower_answers_read_once_read_index_is_applied() {
+    let mut follower = reading_follower(&[Ok(record(1, &[1]))]);
     follower.deliver(n(2), append(1, at(1, 1), &[], 1));
     follower
         .deliver(c(1), request(1, get(7)))
@@ -193,11 +197,7 @@ fn follower_answers_read_once_read_index_is_applied() {
 /// etcd-io/raft, TestReadOnlyDuplicateRequest. A restarted follower numbers its reads from 1 again.
 #[test]
 fn follower_ignores_read_index_of_other_incarnation() {
-    let options = Options {
-        follower_reads: true,
-        ..plain()
-    };
-    let (mut follower, _) = TestNode::<Server>::boot(n(1), 3, options, &[]);
+    let mut follower = reading_follower(&[]);
     follower.deliver(n(2), append(1, at(0, 0), &[], 0));
     follower.deliver(c(1), request(1, get(7)));
     let old = Message::ReadIndexResponse {
@@ -236,11 +236,7 @@ fn leader_sends_read_index_once_round_is_confirmed() {
 /// A duplicate of the request can get a later index, which would only delay the read.
 #[test]
 fn follower_ignores_second_read_index_for_same_read() {
-    let options = Options {
-        follower_reads: true,
-        ..plain()
-    };
-    let (mut follower, _) = TestNode::<Server>::boot(n(1), 3, options, &[]);
+    let mut follower = reading_follower(&[]);
     follower.deliver(n(2), append(1, at(0, 0), &[1], 0));
     follower.deliver(c(1), request(1, get(7)));
     let (life, read) = (Incarnation(0), 1);

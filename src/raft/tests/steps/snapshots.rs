@@ -30,6 +30,18 @@ fn compacted_leader() -> TestNode<Server> {
     leader
 }
 
+/// `n1`, leader of term 1. `n2` is no member yet.
+fn only_voter() -> TestNode<Server> {
+    let options = Options {
+        initial_voters: 1,
+        ..small()
+    };
+    let (server, _) = TestNode::boot(n(1), 2, options, &[]);
+    let mut leader = elect(server, 1, 1);
+    leader.flushed(2);
+    leader
+}
+
 fn install(chunk: Arc<SnapshotChunk>) -> Message {
     Message::InstallSnapshot {
         term: Term(1),
@@ -83,13 +95,7 @@ fn leader_sends_snapshot_chunks_to_follower_behind_log() {
         .deliver(n(2), append_rejected(1, 4, at(0, 0), 1))
         .assert_effects("");
     // The follower has acknowledged up to 4, so the rejection is outdated. A new member has no entries.
-    let options = Options {
-        initial_voters: 1,
-        ..small()
-    };
-    let (server, _) = TestNode::boot(n(1), 2, options, &[]);
-    let mut leader = elect(server, 1, 1);
-    leader.flushed(2);
+    let mut leader = only_voter();
     for key in 1..=3 {
         leader.deliver(c(1), request(key, put(key as u32, key)));
         leader.flushed(2 + key);
@@ -201,13 +207,7 @@ fn follower_with_last_entry_of_snapshot_only_commits() {
 
 #[test]
 fn leader_replaces_snapshot_whose_next_entries_are_compacted() {
-    let options = Options {
-        initial_voters: 1,
-        ..small()
-    };
-    let (server, _) = TestNode::boot(n(1), 2, options, &[]);
-    let mut leader = elect(server, 1, 1);
-    leader.flushed(2);
+    let mut leader = only_voter();
     let both = admin_request(1, AdminRequest::ChangeVoters(set(&[1, 2])));
     let write = |leader: &mut TestNode<Server>, from: u64, to: u64| {
         for seq in from..=to {

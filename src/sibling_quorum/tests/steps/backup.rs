@@ -156,11 +156,7 @@ fn backup_skips_entries_before_the_accepted_position() {
 
 #[test]
 fn backup_rejects_a_primary_older_than_its_promise() {
-    let mut backup = node(
-        m(2),
-        4,
-        &[logged(1, &[1]), promised(3, 0, Some(CopyId::default()))],
-    );
+    let mut backup = promised_backup(&[1]);
     backup
         .receive(m(1), replicate(2, at(1, 1), &[2], 0))
         .assert_effects(
@@ -172,11 +168,7 @@ fn backup_rejects_a_primary_older_than_its_promise() {
 
 #[test]
 fn backup_accepts_a_primary_of_its_promised_epoch() {
-    let mut backup = node(
-        m(2),
-        4,
-        &[logged(1, &[1]), promised(3, 0, Some(CopyId::default()))],
-    );
+    let mut backup = promised_backup(&[1]);
     backup
         .receive(m(3), replicate(3, at(1, 1), &[3], 0))
         .assert_effects(
@@ -201,11 +193,7 @@ fn backup_flushes_a_newer_epoch_before_it_confirms() {
 
 #[test]
 fn node_without_a_copy_takes_no_entries() {
-    let options = Options {
-        backups: 1,
-        ..Options::default()
-    };
-    let mut non_member = node_with(m(3), 3, options, &[]);
+    let mut non_member = non_member();
     non_member
         .receive(m(1), replicate(1, at(0, 0), &[1], 0))
         .assert_effects("");

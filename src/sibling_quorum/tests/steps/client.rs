@@ -79,30 +79,14 @@ fn client_ignores_responses_to_other_requests() {
 #[test]
 fn client_retries_at_the_next_node_under_the_same_number_and_reports_the_primary() {
     let mut client = asking(put(7, 70));
-    client.fire(Timer::Retry).assert_effects(
-        "note reports primary m1
-         send l3: g0 report_primary epoch 1
-         arm Retry within 2s..2.5s
-         send m2: g0 request 1: put k7=v70",
-    );
-    client.fire(Timer::Retry).assert_effects(
-        "note reports primary m2
-         send l1: g0 report_primary epoch 1
-         arm Retry within 2s..2.5s
-         send m3: g0 request 1: put k7=v70",
-    );
-    client.fire(Timer::Retry).assert_effects(
-        "note reports primary m3
-         send l2: g0 report_primary epoch 1
-         arm Retry within 2s..2.5s
-         send m4: g0 request 1: put k7=v70",
-    );
-    client.fire(Timer::Retry).assert_effects(
-        "note reports primary m4
-         send l3: g0 report_primary epoch 1
-         arm Retry within 2s..2.5s
-         send m1: g0 request 1: put k7=v70",
-    );
+    for (silent, controller, next) in [(1, 3, 2), (2, 1, 3), (3, 2, 4), (4, 3, 1)] {
+        client.fire(Timer::Retry).assert_effects(&format!(
+            "note reports primary m{silent}
+             send l{controller}: g0 report_primary epoch 1
+             arm Retry within 2s..2.5s
+             send m{next}: g0 request 1: put k7=v70"
+        ));
+    }
 }
 
 #[test]
@@ -246,52 +230,23 @@ fn subscriber_reads_the_present_value_after_a_timeout() {
 }
 
 #[test]
-fn read_that_times_out_has_failed() {
-    asking(get(7)).fire(Timer::OperationTimeout).assert_effects(
-        "note client timeout: get k7
-         disarm Retry
-         disarm WatchTimeout
-         disarm OperationTimeout
-         respond #1 failed",
-    );
-    asking(near()).fire(Timer::OperationTimeout).assert_effects(
-        "note client timeout: near k7
-         disarm Retry
-         disarm WatchTimeout
-         disarm OperationTimeout
-         respond #1 failed",
-    );
-    asking(Request::Watch(Key(7)))
-        .fire(Timer::OperationTimeout)
-        .assert_effects(
-            "note client timeout: watch k7
-         disarm Retry
-         disarm WatchTimeout
-         disarm OperationTimeout
-         respond #1 failed",
-        );
-}
-
-#[test]
-fn update_that_times_out_has_an_unknown_outcome() {
-    asking(put(7, 70))
-        .fire(Timer::OperationTimeout)
-        .assert_effects(
-            "note client timeout: put k7=v70
-         disarm Retry
-         disarm WatchTimeout
-         disarm OperationTimeout
-         respond #1 unknown",
-        );
-    asking(Request::Touch(Key(7)))
-        .fire(Timer::OperationTimeout)
-        .assert_effects(
-            "note client timeout: touch k7
-         disarm Retry
-         disarm WatchTimeout
-         disarm OperationTimeout
-         respond #1 unknown",
-        );
+fn timeout_fails_a_read_and_leaves_an_update_unknown() {
+    for (request, text, outcome) in [
+        (get(7), "get k7", "failed"),
+        (near(), "near k7", "failed"),
+        (Request::Watch(Key(7)), "watch k7", "failed"),
+        (put(7, 70), "put k7=v70", "unknown"),
+        (Request::Touch(Key(7)), "touch k7", "unknown"),
+    ] {
+        let output = asking(request).fire(Timer::OperationTimeout);
+        output.assert_effects(&format!(
+            "note client timeout: {text}
+             disarm Retry
+             disarm WatchTimeout
+             disarm OperationTimeout
+             respond #1 {outcome}"
+        ));
+    }
 }
 
 #[test]

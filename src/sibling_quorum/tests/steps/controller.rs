@@ -2,16 +2,6 @@
 
 use super::*;
 
-/// `l1`, the only controller of a system with this number of managing nodes. `m1` is the primary.
-fn controller_with(managing: u32, options: Options) -> TestNode<Server> {
-    let (controller, _) = TestNode::boot_among(config(managing, 1, options), l(1), &[]);
-    controller
-}
-
-fn controller() -> TestNode<Server> {
-    controller_with(4, Options::default())
-}
-
 fn heartbeat(epoch: u64, renewal: Option<u64>) -> Payload {
     let epoch = Epoch(epoch);
     Payload::Heartbeat { epoch, renewal }
@@ -128,13 +118,7 @@ fn controller_reads_the_configuration_when_it_learns_of_a_newer_epoch() {
 
 #[test]
 fn controller_records_the_next_member_list_once() {
-    let mut controller = controller_with(
-        5,
-        Options {
-            backups: 3,
-            ..Options::default()
-        },
-    );
+    let mut controller = controller_with(5, with_backups(3));
     controller
         .receive(m(1), record_members(1, 1, &[2, 3, 4, 5]))
         .assert_effects(
@@ -151,13 +135,7 @@ fn controller_records_the_next_member_list_once() {
 
 #[test]
 fn controller_ignores_a_member_list_that_is_not_the_next() {
-    let mut controller = controller_with(
-        5,
-        Options {
-            backups: 3,
-            ..Options::default()
-        },
-    );
+    let mut controller = controller_with(5, with_backups(3));
     controller
         .receive(m(1), record_members(1, 2, &[2, 3, 4, 5]))
         .assert_effects("");
@@ -183,13 +161,7 @@ fn controller_forwards_a_state_transfer_request_of_a_backup() {
 
 #[test]
 fn controller_grants_no_state_transfer_to_a_non_member() {
-    let mut controller = controller_with(
-        5,
-        Options {
-            backups: 3,
-            ..Options::default()
-        },
-    );
+    let mut controller = controller_with(5, with_backups(3));
     controller
         .receive(m(5), Payload::RequestStateTransfer)
         .assert_effects("send m5: g0 config epoch 1, primary m1, backups m2 m3 m4");
@@ -206,11 +178,7 @@ fn primary_without_a_copy_is_replaced_after_its_lease() {
 
 /// Controller of a system with five managing nodes, and its effects after an operator's request.
 fn operator(backups: u32, change: Request) -> (TestNode<Server>, StepOutput) {
-    let options = Options {
-        backups,
-        ..Options::default()
-    };
-    let mut controller = controller_with(5, options);
+    let mut controller = controller_with(5, with_backups(backups));
     let output = controller.receive(c(1), request(1, change));
     (controller, output)
 }
@@ -235,29 +203,18 @@ fn controller_refuses_unknown_nodes() {
 
 #[test]
 fn controller_confirms_a_change_that_is_recorded_already() {
-    operator(3, register(1))
-        .1
-        .assert_effects("send c1: g0 response 1: recorded");
-    operator(3, register(4))
-        .1
-        .assert_effects("send c1: g0 response 1: recorded");
-    operator(3, remove(5))
-        .1
-        .assert_effects("send c1: g0 response 1: recorded");
+    for change in [register(1), register(4), remove(5)] {
+        let (_, output) = operator(3, change);
+        output.assert_effects("send c1: g0 response 1: recorded");
+    }
 }
 
 #[test]
-fn controller_refuses_to_remove_the_primary() {
-    operator(3, remove(1))
-        .1
-        .assert_effects("send c1: g0 response 1: refused");
-}
-
-#[test]
-fn controller_refuses_to_remove_the_last_backup() {
-    operator(1, remove(2))
-        .1
-        .assert_effects("send c1: g0 response 1: refused");
+fn controller_refuses_to_remove_the_primary_or_the_last_backup() {
+    for (backups, removed) in [(3, 1), (1, 2)] {
+        let (_, output) = operator(backups, remove(removed));
+        output.assert_effects("send c1: g0 response 1: refused");
+    }
 }
 
 #[test]
@@ -303,25 +260,10 @@ fn operator_gets_a_response_when_the_change_is_recorded() {
 
 #[test]
 fn restarted_controller_recovers_the_configuration() {
-    let mut controller = controller_with(
-        5,
-        Options {
-            backups: 3,
-            ..Options::default()
-        },
-    );
+    let mut controller = controller_with(5, with_backups(3));
     let output = controller.receive(m(1), record_members(1, 1, &[2, 3, 4, 5]));
-    let written = output.effects().iter().filter_map(|effect| match effect {
-        Effect::Write(record) => Some(Ok(record.clone())),
-        _ => None,
-    });
-    let disk: Vec<_> = written.collect();
-    let options = Options {
-        backups: 3,
-        ..Options::default()
-    };
-    let (again, _): (TestNode<Server>, _) =
-        TestNode::boot_among(config(5, 1, options), l(1), &disk);
+    let disk: Vec<_> = records_written(&output).into_iter().map(Ok).collect();
+    let (again, _) = TestNode::<Server>::boot_among(config(5, 1, with_backups(3)), l(1), &disk);
     assert_eq!(again.group().known, controller.group().known);
     assert_eq!(again.group().known.backups, [2, 3, 4, 5].map(m));
 }

@@ -12,13 +12,7 @@ const FAILURE_TIMEOUT: Span = Span::secs(10);
 /// Default failure timeout for a primary that a client has reported.
 const REPORTED_FAILURE_TIMEOUT: Span = Span::millis(2_500);
 
-/// `l1`, the only controller. `m1` is the primary, with three backups.
-fn controller() -> TestNode<Server> {
-    let (controller, _) = TestNode::boot_among(config(4, 1, Options::default()), l(1), &[]);
-    controller
-}
-
-/// The same, after it has opened epoch 2 and sent fences.
+/// The only controller, after it has opened epoch 2 and sent fences.
 fn fencing() -> TestNode<Server> {
     let mut controller = controller();
     controller.receive(m(1), Payload::SteppedDown(Epoch(1)));
@@ -200,6 +194,10 @@ fn node_is_promoted_when_a_query_quorum_is_fenced() {
          note promotes m3, epoch 2
          send m3: g0 promote epoch 2, primary m3, backups m2 m4 m1",
         );
+    // The previous primary becomes the last backup.
+    let known = &controller.group().known;
+    assert_eq!((known.epoch, known.primary), (Epoch(2), Some(m(3))));
+    assert_eq!(known.backups, [2, 4, 1].map(m));
 }
 
 #[test]
@@ -231,16 +229,6 @@ fn responses_of_non_members_and_to_other_fences_do_not_count() {
     controller.receive(m(9), fenced(2, at(4, 1)));
     controller.receive(m(3), fenced(2, at(4, 1)));
     assert_eq!(controller.group().known.primary, None);
-}
-
-#[test]
-fn previous_primary_becomes_the_last_backup() {
-    let mut controller = fencing();
-    controller.receive(m(2), fenced(2, at(4, 1)));
-    controller.receive(m(3), fenced(2, at(5, 1)));
-    let known = &controller.group().known;
-    assert_eq!((known.epoch, known.primary), (Epoch(2), Some(m(3))));
-    assert_eq!(known.backups, [2, 4, 1].map(m));
 }
 
 /// Ballot and value with which `l2` has opened epoch 2.

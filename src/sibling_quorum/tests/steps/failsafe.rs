@@ -2,9 +2,6 @@
 
 use super::*;
 
-/// Default duration of a lease.
-const LEASE: Span = Span::secs(5);
-
 const REJECTION: &str = "note lease expired, epoch 1
     send c1 past flush: g0 not_primary 1: no primary known in epoch 1";
 

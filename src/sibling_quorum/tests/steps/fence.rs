@@ -2,17 +2,9 @@
 
 use super::*;
 
-fn fenced_backup() -> TestNode<Server> {
-    node(
-        m(2),
-        4,
-        &[logged(1, &[1, 2]), promised(3, 0, Some(CopyId::default()))],
-    )
-}
-
 #[test]
 fn backup_flushes_its_promise_before_it_responds_to_a_fence() {
-    fenced_backup()
+    promised_backup(&[1, 2])
         .receive(l(1), fence(4, CopyId::default()))
         .assert_effects(
             "note promises, epoch 4
@@ -24,31 +16,24 @@ fn backup_flushes_its_promise_before_it_responds_to_a_fence() {
 
 #[test]
 fn backup_responds_again_to_a_fence_of_its_promised_epoch() {
-    fenced_backup()
+    promised_backup(&[1, 2])
         .receive(l(1), fence(3, CopyId::default()))
         .assert_effects("send l1: g0 fenced epoch 3, log ends 2@2");
 }
 
 #[test]
 fn backup_rejects_a_fence_of_an_older_epoch() {
-    fenced_backup()
+    promised_backup(&[1, 2])
         .receive(l(1), fence(2, CopyId::default()))
         .assert_effects("send l1: g0 stale_epoch, epoch 3 is promised");
 }
 
 #[test]
 fn restarted_backup_keeps_its_promise() {
-    let mut backup = fenced_backup();
+    let mut backup = promised_backup(&[1, 2]);
     let output = backup.receive(l(1), fence(4, CopyId::default()));
-    let written = output.effects().iter().find_map(|effect| match effect {
-        Effect::Write(record) => Some(record.clone()),
-        _ => None,
-    });
-    let mut again = node(
-        m(2),
-        4,
-        &[logged(1, &[1, 2]), written.expect("a record is written")],
-    );
+    let written = records_written(&output).remove(0);
+    let mut again = node(m(2), 4, &[logged(1, &[1, 2]), written]);
     again
         .receive(m(1), replicate(3, at(2, 2), &[3], 0))
         .assert_effects(
@@ -59,7 +44,7 @@ fn restarted_backup_keeps_its_promise() {
 
 #[test]
 fn backup_ignores_a_fence_for_another_copy() {
-    let mut backup = fenced_backup();
+    let mut backup = promised_backup(&[1, 2]);
     backup
         .receive(l(1), fence(4, copy(2, 1)))
         .assert_effects("");

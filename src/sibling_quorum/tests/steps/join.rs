@@ -2,15 +2,6 @@
 
 use super::*;
 
-/// `m3`, a non-member.
-fn non_member() -> TestNode<Server> {
-    let options = Options {
-        backups: 1,
-        ..Options::default()
-    };
-    node_with(m(3), 3, options, &[])
-}
-
 fn holding(name: u64) -> Resource {
     Resource::holding(value(name))
 }
@@ -261,11 +252,7 @@ fn restarted_backup_has_its_copy_and_its_log() {
         resources: Resources::from([(Key(1), holding(1))]),
     };
     let disk = [base, promised(2, 0, Some(copy(2, 1))), logged(6, &[2])];
-    let options = Options {
-        backups: 1,
-        ..Options::default()
-    };
-    let mut node = node_with(m(3), 3, options, &disk);
+    let mut node = node_with(m(3), 3, with_backups(1), &disk);
     assert_eq!((node.role(), node.accepted()), ("backup", 5));
     assert_eq!(node.log(), [2]);
     node.receive(m(1), activate(at(7, 2)))
@@ -276,15 +263,7 @@ fn restarted_backup_has_its_copy_and_its_log() {
 fn restarted_joining_node_has_no_copy() {
     let mut node = non_member();
     let output = node.receive(m(1), part(0, &[1], 5, true));
-    let promise = output.effects().iter().find_map(|effect| match effect {
-        Effect::Write(record) => Some(record.clone()),
-        _ => None,
-    });
-    let options = Options {
-        backups: 1,
-        ..Options::default()
-    };
-    let mut again = node_with(m(3), 3, options, &[promise.expect("a record is written")]);
+    let mut again = node_with(m(3), 3, with_backups(1), &records_written(&output)[..1]);
     assert_eq!(again.role(), "non-member");
     assert_eq!(again.replica().durable.promised, Epoch(2));
 }

@@ -2,18 +2,11 @@
 
 use super::*;
 
-fn options(backups: u32) -> Options {
-    Options {
-        backups,
-        ..Options::default()
-    }
-}
-
 /// `m1`, primary with this number of backups among four managing nodes. Its no-op entry is accepted.
 fn primary_with(backups: u32, options: Options) -> TestNode<Server> {
     let (mut primary, _): (TestNode<Server>, _) =
         TestNode::boot_among(config(4, 1, options), m(1), &[]);
-    primary.receive(l(1), Payload::Promote(Box::new(group_config(1, backups))));
+    primary.receive(l(1), promote(1, backups));
     primary.flushed(EPOCH_FLUSH);
     let hash = primary.replica().machine.hash();
     for backup in 2..=backups + 1 {
@@ -24,7 +17,7 @@ fn primary_with(backups: u32, options: Options) -> TestNode<Server> {
 }
 
 fn primary(backups: u32) -> TestNode<Server> {
-    primary_with(backups, options(backups))
+    primary_with(backups, with_backups(backups))
 }
 
 fn add(number: u32) -> Payload {
@@ -89,7 +82,7 @@ fn state_transfer_sends_parts_and_then_the_logged_updates() {
     let parts = Options {
         resources: 3,
         copy_batch: 2,
-        ..options(2)
+        ..with_backups(2)
     };
     let mut primary = primary_with(2, parts);
     primary.receive(l(1), add(4)).assert_effects(
@@ -121,7 +114,7 @@ fn state_transfer_that_just_fits_is_one_part() {
     let parts = Options {
         resources: 2,
         copy_batch: 2,
-        ..options(2)
+        ..with_backups(2)
     };
     let mut primary = primary_with(2, parts);
     primary.receive(l(1), add(4)).assert_effects(
@@ -140,7 +133,7 @@ fn state_transfer_that_just_fits_is_one_part() {
 fn replay_sends_batches_one_after_another() {
     let one_by_one = Options {
         batch: 1,
-        ..options(1)
+        ..with_backups(1)
     };
     let mut primary = primary_with(1, one_by_one);
     primary.receive(l(1), add(3));
@@ -420,7 +413,7 @@ fn primary_with_a_base() -> TestNode<Server> {
         resources: Resources::from([]),
     };
     let mut primary = node(m(1), 3, &[base]);
-    primary.receive(l(1), Payload::Promote(Box::new(group_config(3, 2))));
+    primary.receive(l(1), promote(3, 2));
     primary.flushed(EPOCH_FLUSH);
     primary
 }
@@ -435,25 +428,15 @@ fn backup_that_ends_at_the_base_receives_the_whole_log() {
 }
 
 #[test]
-fn backup_that_ends_before_the_base_gets_a_state_transfer() {
-    let mut primary = primary_with_a_base();
-    primary
-        .receive(m(2), missing_entries(3, 5, at(4, 2)))
-        .assert_effects(
-            "note state transfer to m2
-         send m2: g0 state_transfer 0: 0 resources as of 5",
-        );
-}
-
-#[test]
-fn backup_that_conflicts_at_the_base_gets_a_state_transfer() {
-    let mut primary = primary_with_a_base();
-    primary
-        .receive(m(2), missing_entries(3, 5, at(5, 1)))
-        .assert_effects(
-            "note state transfer to m2
-         send m2: g0 state_transfer 0: 0 resources as of 5",
-        );
+fn backup_that_ends_before_the_base_or_conflicts_at_it_gets_a_state_transfer() {
+    for hint in [at(4, 2), at(5, 1)] {
+        primary_with_a_base()
+            .receive(m(2), missing_entries(3, 5, hint))
+            .assert_effects(
+                "note state transfer to m2
+                 send m2: g0 state_transfer 0: 0 resources as of 5",
+            );
+    }
 }
 
 #[test]
@@ -469,7 +452,7 @@ fn delayed_rejection_starts_no_state_transfer() {
 fn state_transfer_without_response_is_resent_and_then_restarted() {
     let short = Options {
         resend_max: Span::millis(400),
-        ..options(2)
+        ..with_backups(2)
     };
     let mut primary = primary_with(2, short);
     primary.receive(l(1), add(4));
@@ -490,7 +473,7 @@ fn state_transfer_without_response_is_resent_and_then_restarted() {
 fn silent_active_node_gets_a_new_state_transfer_only_if_its_copy_is_lost() {
     let short = Options {
         resend_max: Span::millis(400),
-        ..options(1)
+        ..with_backups(1)
     };
     let mut primary = primary_with(1, short);
     primary.receive(l(1), add(3));

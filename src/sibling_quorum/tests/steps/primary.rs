@@ -5,16 +5,14 @@ use super::*;
 #[test]
 fn primary_flushes_its_epoch_before_it_replicates() {
     let mut primary = node(m(1), 4, &[]);
-    primary
-        .receive(l(1), Payload::Promote(Box::new(group_config(1, 3))))
-        .assert_effects(
-            "note becomes primary, epoch 1
+    primary.receive(l(1), promote(1, 3)).assert_effects(
+        "note becomes primary, epoch 1
          write g0 promised 1, last led 1
          write g0 1: no-op
          flush
          arm Heartbeat(GroupId(0)) within 1s
          send l1: g0 heartbeat epoch 1, renew the lease",
-        );
+    );
     primary
         .receive(c(1), request(1, put(7, 70)))
         .assert_effects(
@@ -115,13 +113,8 @@ fn quorum_is_more_than_half_of_the_backups() {
 
 #[test]
 fn confirmations_of_non_members_do_not_count() {
-    let options = Options {
-        backups: 2,
-        ..Options::default()
-    };
-    let (mut primary, _): (TestNode<Server>, _) =
-        TestNode::boot_among(config(4, 1, options), m(1), &[]);
-    primary.receive(l(1), Payload::Promote(Box::new(group_config(1, 2))));
+    let mut primary = node_with(m(1), 4, with_backups(2), &[]);
+    primary.receive(l(1), promote(1, 2));
     primary.flushed(EPOCH_FLUSH);
     primary.receive(m(2), confirmed(1, 1, 0)).assert_effects("");
     primary.receive(m(4), confirmed(1, 1, 0)).assert_effects("");
@@ -230,10 +223,7 @@ fn full_window_delays_entries_until_a_confirmation() {
 
 #[test]
 fn backup_with_the_same_hash_counts() {
-    let mut primary = serving(1);
-    primary.receive(c(1), request(1, put(7, 70)));
-    primary.flushed(2);
-    primary.receive(m(2), confirmed(1, 2, 1));
+    let mut primary = with_accepted_update();
     let hash = primary.replica().machine.hash();
     let payload = confirmed_by(1, 2, 2, hash, CopyId::default());
     primary.receive(m(2), payload).assert_effects("");
@@ -241,10 +231,7 @@ fn backup_with_the_same_hash_counts() {
 
 #[test]
 fn backup_with_another_hash_gets_a_state_transfer_and_does_not_count() {
-    let mut primary = serving(1);
-    primary.receive(c(1), request(1, put(7, 70)));
-    primary.flushed(2);
-    primary.receive(m(2), confirmed(1, 2, 1));
+    let mut primary = with_accepted_update();
     primary.receive(c(1), request(2, put(7, 71)));
     primary.flushed(3);
     let hash = primary.replica().machine.hash();
@@ -259,10 +246,7 @@ fn backup_with_another_hash_gets_a_state_transfer_and_does_not_count() {
 
 #[test]
 fn retry_of_an_executed_update_gets_the_same_response() {
-    let mut primary = serving(1);
-    primary.receive(c(1), request(1, put(7, 70)));
-    primary.flushed(2);
-    primary.receive(m(2), confirmed(1, 2, 1));
+    let mut primary = with_accepted_update();
     primary.receive(c(1), retry(1, put(7, 70))).assert_effects(
         "note answers a retry of c1/1
          send c1 past flush: g0 response 1: written @2",
@@ -301,7 +285,7 @@ fn new_primary_responds_only_to_the_newest_inherited_update_of_a_client() {
         entries: Entries::from([update(1, 1, put(7, 70)), update(1, 2, put(8, 80))]),
     };
     let mut primary = node(m(1), 2, &[record]);
-    primary.receive(l(1), Payload::Promote(Box::new(group_config(2, 1))));
+    primary.receive(l(1), promote(2, 1));
     primary.flushed(EPOCH_FLUSH);
     primary.receive(m(2), confirmed(2, 3, 0)).assert_effects(
         "send c1 past flush: g0 response 2: written @2
@@ -318,7 +302,7 @@ fn new_primary_recognises_updates_of_its_predecessor() {
         entries,
     };
     let mut primary = node(m(1), 2, &[record]);
-    primary.receive(l(1), Payload::Promote(Box::new(group_config(2, 1))));
+    primary.receive(l(1), promote(2, 1));
     primary.flushed(EPOCH_FLUSH);
     primary
         .receive(c(1), retry(1, put(7, 70)))

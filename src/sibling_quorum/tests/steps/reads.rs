@@ -2,9 +2,6 @@
 
 use super::*;
 
-/// Default duration of a lease.
-const LEASE: Span = Span::secs(5);
-
 fn near(key: u32) -> Request {
     Request::Near(Key(key))
 }
@@ -165,10 +162,7 @@ fn late_watch_does_not_replace_a_newer_one() {
 
 #[test]
 fn subscriber_gets_an_unseen_update_at_once() {
-    let mut primary = serving(1);
-    primary.receive(c(1), request(1, put(7, 70)));
-    primary.flushed(2);
-    primary.receive(m(2), confirmed(1, 2, 1));
+    let mut primary = with_accepted_update();
     let watch = Request::Watch(Key(7));
     primary
         .receive(c(2), request_with_token(1, 1, watch))
@@ -263,11 +257,7 @@ fn backup_redirects_other_requests_to_its_primary() {
 
 #[test]
 fn non_member_redirects_without_a_primary() {
-    let options = Options {
-        backups: 1,
-        ..Options::default()
-    };
-    let mut non_member = node_with(m(3), 3, options, &[]);
+    let mut non_member = non_member();
     non_member.receive(c(1), request(1, get(7))).assert_effects(
         "note redirects c1
          send c1 past flush: g0 not_primary 1: no primary known in epoch 0",

@@ -9,22 +9,26 @@ fn primary() -> TestNode<Server> {
     primary
 }
 
+/// First effects when that primary learns of epoch 3.
+const DEPOSED: &str = "note promises, epoch 3
+    write g0 promised 3, last led 2
+    note deposed, epoch 2
+    disarm Heartbeat(GroupId(0))
+    disarm Resend(GroupId(0), m2)
+    disarm Resend(GroupId(0), m3)
+    disarm Resend(GroupId(0), m4)";
+
 #[test]
-fn primary_steps_down_for_a_newer_epoch() {
-    let mut primary = primary();
-    primary
-        .receive(m(2), Payload::StaleEpoch(Epoch(3)))
-        .assert_effects(
-            "note promises, epoch 3
-         write g0 promised 3, last led 2
-         note deposed, epoch 2
-         disarm Heartbeat(GroupId(0))
-         disarm Resend(GroupId(0), m2)
-         disarm Resend(GroupId(0), m3)
-         disarm Resend(GroupId(0), m4)
-         flush",
-        );
-    assert_eq!(primary.role(), "backup");
+fn primary_steps_down_for_a_newer_epoch_or_configuration() {
+    for (from, payload) in [
+        (m(2), Payload::StaleEpoch(Epoch(3))),
+        (l(1), Payload::Config(Box::new(group_config(3, 3)))),
+    ] {
+        let mut primary = primary();
+        let output = primary.receive(from, payload);
+        output.assert_effects(&format!("{DEPOSED}\nflush"));
+        assert_eq!(primary.role(), "backup");
+    }
 }
 
 #[test]
@@ -44,19 +48,13 @@ fn deposed_primary_follows_the_new_one_and_discards_unaccepted_entries() {
     let mut primary = primary();
     primary
         .receive(m(2), replicate(3, at(1, 1), &[3], 0))
-        .assert_effects(
-            "note promises, epoch 3
-         write g0 promised 3, last led 2
-         note deposed, epoch 2
-         disarm Heartbeat(GroupId(0))
-         disarm Resend(GroupId(0), m2)
-         disarm Resend(GroupId(0), m3)
-         disarm Resend(GroupId(0), m4)
-         note rolls back from 2
-         write g0 2: no-op
-         flush
-         send m2: g0 confirmed epoch 3, matched 2, executed 0",
-        );
+        .assert_effects(&format!(
+            "{DEPOSED}
+             note rolls back from 2
+             write g0 2: no-op
+             flush
+             send m2: g0 confirmed epoch 3, matched 2, executed 0"
+        ));
     assert_eq!(primary.log(), [1, 3]);
 }
 
@@ -65,17 +63,11 @@ fn primary_steps_down_for_a_fence_of_a_newer_epoch() {
     let mut primary = primary();
     primary
         .receive(l(1), fence(3, CopyId::default()))
-        .assert_effects(
-            "note promises, epoch 3
-         write g0 promised 3, last led 2
-         note deposed, epoch 2
-         disarm Heartbeat(GroupId(0))
-         disarm Resend(GroupId(0), m2)
-         disarm Resend(GroupId(0), m3)
-         disarm Resend(GroupId(0), m4)
-         flush
-         send l1: g0 fenced epoch 3, log ends 2@2",
-        );
+        .assert_effects(&format!(
+            "{DEPOSED}
+             flush
+             send l1: g0 fenced epoch 3, log ends 2@2"
+        ));
     assert_eq!(primary.role(), "backup");
 }
 
@@ -89,29 +81,9 @@ fn primary_remains_after_a_fence_of_its_own_epoch() {
 }
 
 #[test]
-fn primary_steps_down_for_a_newer_configuration() {
-    let mut primary = primary();
-    primary
-        .receive(l(1), Payload::Config(Box::new(group_config(3, 3))))
-        .assert_effects(
-            "note promises, epoch 3
-         write g0 promised 3, last led 2
-         note deposed, epoch 2
-         disarm Heartbeat(GroupId(0))
-         disarm Resend(GroupId(0), m2)
-         disarm Resend(GroupId(0), m3)
-         disarm Resend(GroupId(0), m4)
-         flush",
-        );
-    assert_eq!(primary.role(), "backup");
-}
-
-#[test]
 fn primary_ignores_a_second_promotion_in_its_epoch() {
     let mut primary = primary();
-    primary
-        .receive(l(1), Payload::Promote(Box::new(group_config(2, 3))))
-        .assert_effects("");
+    primary.receive(l(1), promote(2, 3)).assert_effects("");
     assert_eq!(primary.log(), [1, 2]);
 }
 
@@ -119,22 +91,16 @@ fn primary_ignores_a_second_promotion_in_its_epoch() {
 fn primary_accepts_a_promotion_in_a_newer_epoch() {
     let mut primary = primary();
     primary
-        .receive(l(1), Payload::Promote(Box::new(group_config(3, 3))))
-        .assert_effects(
-            "note promises, epoch 3
-         write g0 promised 3, last led 2
-         note deposed, epoch 2
-         disarm Heartbeat(GroupId(0))
-         disarm Resend(GroupId(0), m2)
-         disarm Resend(GroupId(0), m3)
-         disarm Resend(GroupId(0), m4)
-         note becomes primary, epoch 3
-         write g0 promised 3, last led 3
-         write g0 3: no-op
-         flush
-         arm Heartbeat(GroupId(0)) within 1s
-         send l1: g0 heartbeat epoch 3, renew the lease",
-        );
+        .receive(l(1), promote(3, 3))
+        .assert_effects(&format!(
+            "{DEPOSED}
+             note becomes primary, epoch 3
+             write g0 promised 3, last led 3
+             write g0 3: no-op
+             flush
+             arm Heartbeat(GroupId(0)) within 1s
+             send l1: g0 heartbeat epoch 3, renew the lease"
+        ));
     assert_eq!(primary.log(), [1, 2, 3]);
 }
 
@@ -142,7 +108,7 @@ fn primary_accepts_a_promotion_in_a_newer_epoch() {
 fn node_rejects_promotion_in_an_epoch_before_its_promise() {
     let mut primary = primary();
     primary
-        .receive(l(1), Payload::Promote(Box::new(group_config(1, 3))))
+        .receive(l(1), promote(1, 3))
         .assert_effects("send l1: g0 stale_epoch, epoch 2 is promised");
 }
 
@@ -166,12 +132,11 @@ fn restarted_primary_steps_down() {
          send l1 past flush: g0 stepped_down epoch 2
          send l2 past flush: g0 stepped_down epoch 2",
     );
-    node.receive(l(1), Payload::Promote(Box::new(group_config(2, 3))))
-        .assert_effects(
-            "note steps down, epoch 2
+    node.receive(l(1), promote(2, 3)).assert_effects(
+        "note steps down, epoch 2
          send l1 past flush: g0 stepped_down epoch 2
          send l2 past flush: g0 stepped_down epoch 2",
-        );
+    );
     assert_eq!(node.role(), "backup");
 }
 
@@ -182,7 +147,7 @@ fn restarted_primary_of_an_older_epoch_sends_nothing() {
     let config = config(4, 2, Options::default());
     let (mut node, output): (TestNode<Server>, _) = TestNode::boot_among(config, m(1), &disk);
     output.assert_effects("");
-    node.receive(l(1), Payload::Promote(Box::new(group_config(4, 3))));
+    node.receive(l(1), promote(4, 3));
     assert_eq!(node.role(), "primary");
 }
 
@@ -199,8 +164,7 @@ fn node_without_the_recorded_copy_is_not_promoted() {
 #[test]
 fn backup_ignores_the_promotion_of_another_node() {
     let mut node = node(m(2), 4, &[]);
-    node.receive(l(1), Payload::Promote(Box::new(group_config(2, 3))))
-        .assert_effects("");
+    node.receive(l(1), promote(2, 3)).assert_effects("");
     assert_eq!(node.role(), "backup");
 }
 

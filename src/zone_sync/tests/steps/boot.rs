@@ -88,11 +88,8 @@ fn unreadable_records_of_the_state_file_are_skipped() {
 
 #[test]
 fn node_without_the_zone_ignores_the_state_file() {
-    let mut options = Options::default();
-    options.keyval.overrides.on = vec![n(1)];
-    options.keyval.overrides.absent = true;
     let disk = [Ok(SavedChange::Set(pair(7, 70)))];
-    let (mut node, output) = TestNode::<Node>::boot(n(1), 1, options, &disk);
+    let (mut node, output) = TestNode::<Node>::boot(n(1), 1, without_keyval(), &disk);
     output.assert_effects(
         "arm Interval within 0s..1s
          arm AntiEntropy within 15s..30s",
@@ -115,6 +112,13 @@ fn write_after_a_restart_is_newer_than_loaded_records() {
     );
 }
 
+/// Effects of an interval that rewrites the state file.
+const REWRITES: &str = "
+    arm Interval within 1s
+    rewrite with 1 records
+    note state rewritten: 1 record
+    flush";
+
 /// A node whose state file holds this number of changes of one key.
 fn with_a_file_of(changes: u64) -> TestNode<Node> {
     let change = |number| {
@@ -129,27 +133,13 @@ fn with_a_file_of(changes: u64) -> TestNode<Node> {
 
 #[test]
 fn outdated_state_file_is_rewritten_once() {
-    let mut node = with_a_file_of(1001);
-    node.request(put(7, 70));
-    node.fire(Timer::Interval).assert_effects(
-        "arm Interval within 1s
-         flush",
-    );
     let mut node = with_a_file_of(1002);
     node.request(put(7, 70));
-    node.fire(Timer::Interval).assert_effects(
-        "arm Interval within 1s
-         rewrite with 1 records
-         note state rewritten: 1 record
-         flush",
-    );
+    node.fire(Timer::Interval).assert_effects(REWRITES);
     node.fire(Timer::Interval)
         .assert_effects("arm Interval within 1s");
     node.request(put(7, 71));
-    node.fire(Timer::Interval).assert_effects(
-        "arm Interval within 1s
-         flush",
-    );
+    node.fire(Timer::Interval).assert_effects(FLUSHES);
 }
 
 #[test]
@@ -158,21 +148,14 @@ fn outdated_state_file_is_rewritten_with_the_next_change() {
     node.fire(Timer::Interval)
         .assert_effects("arm Interval within 1s");
     node.request(put(7, 70));
-    node.fire(Timer::Interval).assert_effects(
-        "arm Interval within 1s
-         rewrite with 1 records
-         note state rewritten: 1 record
-         flush",
-    );
+    node.fire(Timer::Interval).assert_effects(REWRITES);
 }
 
 #[test]
 fn state_file_is_flushed_once_after_changes() {
     let mut node = connected(2);
     let idle = "arm Interval within 1s";
-    let flushes = "
-        arm Interval within 1s
-        flush";
+
     node.fire(Timer::Interval).assert_effects(idle);
     node.request(get(7));
     node.request(Request::Visit(Key(7), v(70), Span::secs(600)));
@@ -183,7 +166,7 @@ fn state_file_is_flushed_once_after_changes() {
          push n1/1 past flush: live of 74 bytes: k7=v70 10000000@n1 +600000000",
     );
     node.deliver_on(from(2), live(&[pair(7, 70), pair(8, 80)]));
-    node.fire(Timer::Interval).assert_effects(flushes);
+    node.fire(Timer::Interval).assert_effects(FLUSHES);
     node.fire(Timer::Interval).assert_effects(idle);
     node.deliver_on(from(2), live(&[pair(7, 70)]));
     node.fire(Timer::Interval).assert_effects(idle);
@@ -191,27 +174,19 @@ fn state_file_is_flushed_once_after_changes() {
     let mut node = isolated(1, Options::default());
     node.request(put(7, 70));
     node.request(put(8, 80));
-    node.fire(Timer::Interval).assert_effects(flushes);
+    node.fire(Timer::Interval).assert_effects(FLUSHES);
     node.fire(Timer::Interval).assert_effects(idle);
     node.request(put(7, 71));
-    node.fire(Timer::Interval).assert_effects(flushes);
+    node.fire(Timer::Interval).assert_effects(FLUSHES);
 }
 
 #[test]
 fn state_file_counts_appended_changes() {
     let mut node = with_a_file_of(1001);
     node.request(put(7, 70));
-    node.fire(Timer::Interval).assert_effects(
-        "arm Interval within 1s
-         flush",
-    );
+    node.fire(Timer::Interval).assert_effects(FLUSHES);
     node.request(put(7, 71));
-    node.fire(Timer::Interval).assert_effects(
-        "arm Interval within 1s
-         rewrite with 1 records
-         note state rewritten: 1 record
-         flush",
-    );
+    node.fire(Timer::Interval).assert_effects(REWRITES);
 }
 
 #[test]

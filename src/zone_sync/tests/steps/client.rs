@@ -39,6 +39,11 @@ fn respond(
     client.step(Input::Delivered(n(2), message))
 }
 
+/// Effects when an operation ends with this response.
+fn completes(response: &str) -> String {
+    format!("disarm RequestTimeout\ndisarm OperationTimeout\nrespond {response}")
+}
+
 fn written() -> Response {
     Response::Written(at(10_000_000, 2))
 }
@@ -58,11 +63,7 @@ fn client_sends_request_and_returns_response() {
          arm RequestTimeout within 200ms..400ms
          send n2: request 1: put k7=v70 for 600s",
         );
-    respond(&mut client, 0, 1, written()).assert_effects(
-        "disarm RequestTimeout
-         disarm OperationTimeout
-         respond #1 ok written 10000000@n2",
-    );
+    respond(&mut client, 0, 1, written()).assert_effects(&completes("#1 ok written 10000000@n2"));
     respond(&mut client, 0, 1, written()).assert_effects("");
 }
 
@@ -123,11 +124,7 @@ fn find_is_repeated_until_the_leeway_is_over() {
          send n2: request 2: find k7",
     );
     client.advance(Span::nanos(1));
-    respond(&mut client, 0, 2, no_record()).assert_effects(
-        "disarm RequestTimeout
-         disarm OperationTimeout
-         respond #1 ok n2 found nothing",
-    );
+    respond(&mut client, 0, 2, no_record()).assert_effects(&completes("#1 ok n2 found nothing"));
     assert_eq!(FIND_INTERVAL, Span::millis(100));
 }
 
@@ -138,58 +135,38 @@ fn find_ignores_responses_to_earlier_attempts() {
     client.fire(Timer::RepeatFind);
     respond(&mut client, 0, 1, no_record()).assert_effects("");
     let found = Response::Found(n(2), Some(v(70)), Some(at(10_000_000, 1)));
-    respond(&mut client, 0, 2, found).assert_effects(
-        "disarm RequestTimeout
-         disarm OperationTimeout
-         respond #1 ok n2 found v70 of 10000000@n1",
-    );
+    respond(&mut client, 0, 2, found)
+        .assert_effects(&completes("#1 ok n2 found v70 of 10000000@n1"));
 }
 
 #[test]
 fn find_is_not_repeated_for_a_deleted_key() {
     let deleted = Response::Found(n(2), None, Some(at(10_000_000, 1)));
-    respond(&mut client_with(find(7)), 0, 1, deleted).assert_effects(
-        "disarm RequestTimeout
-         disarm OperationTimeout
-         respond #1 ok n2 found nothing of 10000000@n1",
-    );
+    respond(&mut client_with(find(7)), 0, 1, deleted)
+        .assert_effects(&completes("#1 ok n2 found nothing of 10000000@n1"));
 }
 
 #[test]
 fn get_is_not_repeated() {
-    respond(&mut client_with(get(7)), 0, 1, no_record()).assert_effects(
-        "disarm RequestTimeout
-         disarm OperationTimeout
-         respond #1 ok n2 found nothing",
-    );
+    respond(&mut client_with(get(7)), 0, 1, no_record())
+        .assert_effects(&completes("#1 ok n2 found nothing"));
 }
 
 #[test]
 fn operation_timeout_fails_a_read_and_leaves_a_write_unknown() {
-    client_with(find(7))
-        .fire(Timer::OperationTimeout)
-        .assert_effects(
-            "note client timeout: find k7
-         disarm RequestTimeout
-         disarm RepeatFind
-         respond #1 failed",
-        );
-    client_with(put(7, 70))
-        .fire(Timer::OperationTimeout)
-        .assert_effects(
-            "note client timeout: put k7=v70 for 600s
-         disarm RequestTimeout
-         disarm RepeatFind
-         respond #1 unknown",
-        );
-    client_with(Request::Call(Key(7)))
-        .fire(Timer::OperationTimeout)
-        .assert_effects(
-            "note client timeout: call k7
-         disarm RequestTimeout
-         disarm RepeatFind
-         respond #1 unknown",
-        );
+    for (request, text, outcome) in [
+        (find(7), "find k7", "failed"),
+        (put(7, 70), "put k7=v70 for 600s", "unknown"),
+        (Request::Call(Key(7)), "call k7", "unknown"),
+    ] {
+        let output = client_with(request).fire(Timer::OperationTimeout);
+        output.assert_effects(&format!(
+            "note client timeout: {text}
+             disarm RequestTimeout
+             disarm RepeatFind
+             respond #1 {outcome}"
+        ));
+    }
 }
 
 #[test]
@@ -200,11 +177,7 @@ fn client_ignores_responses_to_earlier_requests_and_incarnations() {
     respond(&mut client, 0, 1, written()).assert_effects("");
     client.step(Input::Requested(OpId(2), put(7, 71)));
     respond(&mut client, 0, 1, written()).assert_effects("");
-    respond(&mut client, 0, 2, written()).assert_effects(
-        "disarm RequestTimeout
-         disarm OperationTimeout
-         respond #2 ok written 10000000@n2",
-    );
+    respond(&mut client, 0, 2, written()).assert_effects(&completes("#2 ok written 10000000@n2"));
 }
 
 #[test]
@@ -228,11 +201,8 @@ fn client_with_patch() -> TestNode<Client> {
 
 #[test]
 fn patch_of_an_unknown_key_at_one_node_finds_nothing() {
-    respond(&mut client_with_patch(), 0, 1, no_record()).assert_effects(
-        "disarm RequestTimeout
-         disarm OperationTimeout
-         respond #1 ok n2 found nothing",
-    );
+    respond(&mut client_with_patch(), 0, 1, no_record())
+        .assert_effects(&completes("#1 ok n2 found nothing"));
 }
 
 #[test]
@@ -253,18 +223,10 @@ fn resent_delete_or_short_put_has_unknown_outcome() {
 fn resent_patch_that_finds_nothing_has_unknown_outcome() {
     let mut client = client_with_patch();
     client.fire(Timer::RequestTimeout);
-    respond(&mut client, 0, 1, no_record()).assert_effects(
-        "disarm RequestTimeout
-         disarm OperationTimeout
-         respond #1 unknown",
-    );
+    respond(&mut client, 0, 1, no_record()).assert_effects(&completes("#1 unknown"));
     let mut client = client_with_patch();
     client.fire(Timer::RequestTimeout);
-    respond(&mut client, 0, 1, written()).assert_effects(
-        "disarm RequestTimeout
-         disarm OperationTimeout
-         respond #1 ok written 10000000@n2",
-    );
+    respond(&mut client, 0, 1, written()).assert_effects(&completes("#1 ok written 10000000@n2"));
 }
 
 #[test]
@@ -304,13 +266,9 @@ fn message_sizes_include_their_values() {
     );
 }
 
-fn visit() -> Request {
-    Request::Visit(Key(7), v(70), Span::secs(600))
-}
-
 #[test]
 fn client_passes_a_declined_session_on_and_has_it_created_in_the_end() {
-    let mut client = client_with(visit());
+    let mut client = client_with(visit(7, 70));
     for (declines, next, request) in [
         (2, "n3", "visit k7 or create v70"),
         (3, "n1", "visit k7 or create v70"),
@@ -321,16 +279,12 @@ fn client_passes_a_declined_session_on_and_has_it_created_in_the_end() {
              send {next}: request 1: {request}"
         ));
     }
-    respond(&mut client, 0, 1, written()).assert_effects(
-        "disarm RequestTimeout
-         disarm OperationTimeout
-         respond #1 ok written 10000000@n2",
-    );
+    respond(&mut client, 0, 1, written()).assert_effects(&completes("#1 ok written 10000000@n2"));
 }
 
 #[test]
 fn client_ignores_that_an_earlier_node_declines() {
-    let mut client = client_with(visit());
+    let mut client = client_with(visit(7, 70));
     client.fire(Timer::RequestTimeout);
     respond(&mut client, 0, 1, Response::Declined(n(2))).assert_effects("");
 }

@@ -2,13 +2,6 @@
 
 use super::*;
 
-fn by_name() -> Options {
-    Options {
-        discovery: Discovery::Names,
-        ..Options::default()
-    }
-}
-
 /// `n1`, connected in both directions to `n2`, which the name service lists.
 fn connected_by_name() -> TestNode<Node> {
     let mut node = isolated(2, by_name());

@@ -130,6 +130,16 @@ fn frame_summary((stream, message): (StreamId, &Message)) -> String {
         .join(", ")
 }
 
+/// Effects when the stream to `n2` is abandoned.
+const ABANDONED: &str = "
+    close n1/1
+    disarm ConnectTimeout(n2)
+    disarm WriteTimeout(n2)
+    arm Dial(n2) within 1s";
+
+/// Effects of an interval that only flushes the state file.
+const FLUSHES: &str = "arm Interval within 1s\nflush";
+
 /// `n1` of `nodes` nodes, without connections.
 fn isolated(nodes: u32, options: Options) -> TestNode<Node> {
     TestNode::boot(n(1), nodes, options, &[]).0
@@ -267,4 +277,23 @@ fn unreachable(nodes: &[u32]) -> Message {
         .iter()
         .for_each(|number| frame.push_unreachable(n(*number)).unwrap());
     Message::Frame(frame.finish())
+}
+
+fn visit(session: u32, name: u64) -> Request {
+    Request::Visit(Key(session), v(name), Span::secs(600))
+}
+
+fn by_name() -> Options {
+    Options {
+        discovery: Discovery::Names,
+        ..Options::default()
+    }
+}
+
+/// Options with which `n1` has no zone of key-value pairs.
+fn without_keyval() -> Options {
+    let mut options = Options::default();
+    options.keyval.overrides.on = vec![n(1)];
+    options.keyval.overrides.absent = true;
+    options
 }

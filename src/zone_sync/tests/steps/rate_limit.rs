@@ -190,8 +190,8 @@ fn added_growth_is_limited_to_recent_admissions() {
     assert_eq!(count_admitted(&mut node), 1);
 }
 
-/// An update from `n2` with some recent admissions, of the time at which the tests begin.
-fn update_of_an_old_counter(total: u64, recent: u64, excess: u64) -> Message {
+/// An update from `n2` with some recent admissions, so many microseconds after the tests begin.
+fn counter(total: u64, recent: u64, excess: u64, after: u64) -> Message {
     let key = counter_key(Key(1), n(2)).0;
     let content = Content::Usage(Usage {
         total,
@@ -200,30 +200,30 @@ fn update_of_an_old_counter(total: u64, recent: u64, excess: u64) -> Message {
     });
     let record = Record {
         content,
-        ..usage_record(key, 0, 0, 10_000_000)
+        ..usage_record(key, 0, 0, 10_000_000 + after)
     };
     live_of(Module::Limit, &[record])
 }
 
 #[test]
 fn restarted_node_does_not_count_old_admissions_of_its_peers() {
-    let below_the_limit = update_of_an_old_counter(30, 2, 0);
+    let below_the_limit = counter(30, 2, 0, 0);
     assert_eq!(count_admitted(&mut node_after(&[below_the_limit])), 20);
-    let at_the_limit = update_of_an_old_counter(30, 20, 20);
+    let at_the_limit = counter(30, 20, 20, 0);
     assert_eq!(count_admitted(&mut node_after(&[at_the_limit])), 0);
-    let all_are_recent = update_of_an_old_counter(15, 15, 3);
+    let all_are_recent = counter(15, 15, 3, 0);
     assert_eq!(count_admitted(&mut node_after(&[all_are_recent])), 6);
 }
 
 #[test]
 fn node_that_was_cut_off_does_not_count_old_admissions_of_its_peers() {
     let before = update(5, 0, 9_000_000);
-    let followed = update_of_an_old_counter(15, 10, 0);
+    let followed = counter(15, 10, 0, 0);
     assert_eq!(
         count_admitted(&mut node_after(&[before.clone(), followed])),
         6
     );
-    let missed = update_of_an_old_counter(16, 10, 0);
+    let missed = counter(16, 10, 0, 0);
     assert_eq!(count_admitted(&mut node_after(&[before, missed])), 16);
 }
 
@@ -231,7 +231,7 @@ fn node_that_was_cut_off_does_not_count_old_admissions_of_its_peers() {
 fn recorded_level_leaks_until_it_is_taken_over() {
     let mut node = connected(2);
     node.set_time(LEAK_TIME * 10);
-    node.deliver_on(from(2), update_of_an_old_counter(100, 1, 20));
+    node.deliver_on(from(2), counter(100, 1, 20, 0));
     assert_eq!(count_admitted(&mut node), 10);
 }
 
@@ -269,20 +269,7 @@ fn updates_that_have_waited_for_a_paused_node_do_not_add_up() {
     node.set_time(Span::millis(4_500));
     for update in 0..10 {
         let total = 2 * (update + 1);
-        let record = Record {
-            content: Content::Usage(Usage {
-                total,
-                excess: 0,
-                recent: total.min(8),
-            }),
-            ..usage_record(
-                counter_key(Key(1), n(2)).0,
-                0,
-                0,
-                10_000_000 + update * 500_000,
-            )
-        };
-        node.deliver_on(from(2), live_of(Module::Limit, &[record]));
+        node.deliver_on(from(2), counter(total, total.min(8), 0, update * 500_000));
     }
     // Of 20 admissions 10 are not older than the lag of two seconds.
     assert_eq!(count_admitted(&mut node), 11);
@@ -292,7 +279,7 @@ fn updates_that_have_waited_for_a_paused_node_do_not_add_up() {
 fn recorded_level_does_not_lower_the_bucket() {
     let mut full = connected(2);
     assert_eq!(count_admitted(&mut full), 21);
-    full.deliver_on(from(2), update_of_an_old_counter(100, 1, 4));
+    full.deliver_on(from(2), counter(100, 1, 4, 0));
     full.set_time(LEAK_TIME);
     assert_eq!(count_admitted(&mut full), 1);
 }
@@ -386,18 +373,6 @@ fn newest_shared_bucket_replaces_local_admissions() {
 
 #[test]
 fn larger_remote_counter_of_recent_admissions_was_restarted() {
-    let counter = |total: u64, recent: u64, excess: u64, after: u64| {
-        let key = counter_key(Key(1), n(2)).0;
-        let record = Record {
-            content: Content::Usage(Usage {
-                total,
-                excess: excess * 1_000,
-                recent,
-            }),
-            ..usage_record(key, 0, 0, 10_000_000 + after)
-        };
-        live_of(Module::Limit, &[record])
-    };
     let two_lags = Options::in_micros(Options::default().lag() * 2);
     let old = two_lags + 1;
     // The total goes from 10 to 15.

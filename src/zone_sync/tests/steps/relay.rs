@@ -78,22 +78,17 @@ fn relaying_ends_when_the_peer_reaches_the_writer_again() {
 }
 
 #[test]
-fn report_of_unreachable_nodes_ends_with_its_stream() {
-    let mut node = connected(3);
-    node.deliver_on(from(2), unreachable(&[3]));
-    node.close_stream(from(2), CloseReason::Reset);
-    node.open_stream(stream((2, 1), 2), WINDOW);
-    node.deliver_on(from(3), record_by(7, 3));
-    assert_eq!(node.pending(), 0);
-}
-
-#[test]
-fn report_of_unreachable_nodes_ends_with_a_new_stream() {
-    let mut node = connected(3);
-    node.deliver_on(from(2), unreachable(&[3]));
-    node.open_stream(stream((2, 1), 2), WINDOW);
-    node.deliver_on(from(3), record_by(7, 3));
-    assert_eq!(node.pending(), 0);
+fn report_of_unreachable_nodes_ends_when_its_stream_is_closed_or_replaced() {
+    for is_closed in [true, false] {
+        let mut node = connected(3);
+        node.deliver_on(from(2), unreachable(&[3]));
+        if is_closed {
+            node.close_stream(from(2), CloseReason::Reset);
+        }
+        node.open_stream(stream((2, 1), 2), WINDOW);
+        node.deliver_on(from(3), record_by(7, 3));
+        assert_eq!(node.pending(), 0, "closed: {is_closed}");
+    }
 }
 
 #[test]

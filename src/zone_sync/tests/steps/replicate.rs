@@ -78,10 +78,7 @@ fn received_record_is_not_relayed_between_connected_nodes() {
             "arm ReadTimeout(n2) within 5s
          write k7=v70 9000000@n2 +600000000",
         );
-    node.fire(Timer::Interval).assert_effects(
-        "arm Interval within 1s
-         flush",
-    );
+    node.fire(Timer::Interval).assert_effects(FLUSHES);
 }
 
 #[test]
@@ -99,10 +96,7 @@ fn changes_before_the_connection_are_sent_by_the_scan_only() {
             "n1/1 kv: snapshot, k7
              n1/1 kv: snapshot end",
         );
-    node.fire(Timer::Interval).assert_effects(
-        "arm Interval within 1s
-         flush",
-    );
+    node.fire(Timer::Interval).assert_effects(FLUSHES);
 }
 
 #[test]
@@ -411,13 +405,7 @@ fn time_until_timeout(options: Options, pushes: bool, answers: bool) -> Span {
     }
     node.set_time(ends)
         .fire(Timer::WriteTimeout(n(2)))
-        .assert_effects(
-            "note write timeout: n2
-         close n1/1
-         disarm ConnectTimeout(n2)
-         disarm WriteTimeout(n2)
-         arm Dial(n2) within 1s",
-        );
+        .assert_effects(&["note write timeout: n2", ABANDONED].concat());
     ends
 }
 
@@ -491,13 +479,8 @@ fn idle_stream_without_keepalive_times_out() {
     node.set_time(THIRD * 2)
         .fire(Timer::Interval)
         .assert_effects("arm Interval within 1s");
-    node.fire(Timer::WriteTimeout(n(2))).assert_effects(
-        "note write timeout: n2
-         close n1/1
-         disarm ConnectTimeout(n2)
-         disarm WriteTimeout(n2)
-         arm Dial(n2) within 1s",
-    );
+    node.fire(Timer::WriteTimeout(n(2)))
+        .assert_effects(&["note write timeout: n2", ABANDONED].concat());
 }
 
 #[test]

@@ -6,10 +6,6 @@ fn patch(key: u32, name: u64) -> Request {
     Request::Patch(Key(key), v(name), Span::secs(600))
 }
 
-fn visit(session: u32, name: u64) -> Request {
-    Request::Visit(Key(session), v(name), Span::secs(600))
-}
-
 fn delete(key: u32) -> Request {
     Request::Delete(Key(key))
 }
@@ -103,10 +99,7 @@ fn interval_removes_records_from_their_deadline_on() {
     node.request(Request::Put(Key(7), v(70), Span::secs(10)));
     node.set_time(Span::micros(9_999_999))
         .fire(Timer::Interval)
-        .assert_effects(
-            "arm Interval within 1s
-             flush",
-        );
+        .assert_effects(FLUSHES);
     node.set_time(Span::secs(10))
         .fire(Timer::Interval)
         .assert_effects(
@@ -173,10 +166,7 @@ fn capacity_override_applies_to_its_node() {
 
 #[test]
 fn node_responds_only_for_zones_that_it_has() {
-    let mut options = Options::default();
-    options.keyval.overrides.on = vec![n(1)];
-    options.keyval.overrides.absent = true;
-    let mut node = isolated(1, options);
+    let mut node = isolated(1, without_keyval());
     node.request(put(7, 70)).assert_effects("");
     node.request(Request::Call(Key(7)))
         .assert_effects("send c1 past flush: response 1: admitted by n1");

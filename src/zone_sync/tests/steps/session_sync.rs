@@ -2,10 +2,6 @@
 
 use super::*;
 
-fn visit(session: u32, name: u64) -> Request {
-    Request::Visit(Key(session), v(name), Span::secs(600))
-}
-
 fn snapshot_end(module: Module) -> Message {
     Message::Frame(frame_writer(module, Module::VERSION, FrameKind::SnapshotEnd).finish())
 }
@@ -78,11 +74,7 @@ fn missing_peers_count_as_dead_after_the_recovery_time() {
 
 #[test]
 fn started_node_declines_unknown_sessions_while_no_peer_is_listed() {
-    let options = Options {
-        discovery: Discovery::Names,
-        ..Options::default()
-    };
-    let mut node = isolated(3, options);
+    let mut node = isolated(3, by_name());
     node.open_stream(from(2), WINDOW);
     node.deliver_on(from(2), snapshot_end(Module::Sticky));
     node.request(visit(7, 70)).assert_effects(DECLINES);

@@ -49,11 +49,7 @@ fn earlier_flush_does_not_stop_a_draining_node() {
 
 #[test]
 fn draining_node_ignores_requests() {
-    let mut node = connected(2);
-    node.set_credit(2, 0);
-    node.request(put(7, 70));
-    node.step(Input::Quit)
-        .assert_effects("arm ShutdownTimeout within 5s");
+    let mut node = blocked_shutdown();
     node.request(get(7)).assert_effects("");
     node.request(put(7, 71)).assert_effects("");
     node.step(Input::Quit).assert_effects("");
@@ -97,10 +93,7 @@ fn blocked_shutdown() -> TestNode<Node> {
 #[test]
 fn shutdown_waits_for_a_slow_peer() {
     let mut node = blocked_shutdown();
-    node.fire(Timer::Interval).assert_effects(
-        "arm Interval within 1s
-         flush",
-    );
+    node.fire(Timer::Interval).assert_effects(FLUSHES);
     node.add_credit(to(2), 4095)
         .assert_effects("arm WriteTimeout(n2) within 5s");
     let sent = "push n1/1 past flush: live of 68 bytes: k7=v70 10000000@n1 +600000000";
@@ -227,11 +220,7 @@ fn draining_node_dials_no_peer() {
 
 #[test]
 fn draining_node_ignores_resolved_names() {
-    let options = Options {
-        discovery: Discovery::Names,
-        ..Options::default()
-    };
-    let mut node = isolated(2, options);
+    let mut node = isolated(2, by_name());
     node.resolve(&[1, 2]);
     node.step(Input::Quit);
     node.resolve(&[1, 2]).assert_effects("");

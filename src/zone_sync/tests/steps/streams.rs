@@ -2,13 +2,6 @@
 
 use super::*;
 
-/// Effects when the stream to `n2` is abandoned.
-const ABANDONED: &str = "
-    close n1/1
-    disarm ConnectTimeout(n2)
-    disarm WriteTimeout(n2)
-    arm Dial(n2) within 1s";
-
 #[test]
 fn node_dials_a_peer_once_at_a_time() {
     let mut node = isolated(2, Options::default());
@@ -23,13 +16,8 @@ fn node_dials_a_peer_once_at_a_time() {
 fn connect_timeout_closes_the_stream_and_dials_again() {
     let mut node = isolated(2, Options::default());
     node.fire(Timer::Dial(n(2)));
-    node.fire(Timer::ConnectTimeout(n(2))).assert_effects(
-        "note connect timeout: n2
-         close n1/1
-         disarm ConnectTimeout(n2)
-         disarm WriteTimeout(n2)
-         arm Dial(n2) within 1s",
-    );
+    node.fire(Timer::ConnectTimeout(n(2)))
+        .assert_effects(&["note connect timeout: n2", ABANDONED].concat());
     node.fire(Timer::Dial(n(2))).assert_effects(
         "open n1/2 to n2
          arm ConnectTimeout(n2) within 5s",
@@ -314,10 +302,7 @@ fn node_with_another_version_ignores_frames_of_the_usual_one() {
 
 #[test]
 fn node_without_the_zone_ignores_its_frames() {
-    let mut options = Options::default();
-    options.keyval.overrides.on = vec![n(1)];
-    options.keyval.overrides.absent = true;
-    let mut node = connected_with(2, options);
+    let mut node = connected_with(2, without_keyval());
     node.deliver_on(from(2), live(&[pair(7, 70)]))
         .assert_effects(
             "arm ReadTimeout(n2) within 5s
