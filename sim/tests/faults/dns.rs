@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::trace::{Trace, error, simulate};
+use super::trace::{Trace, error, simulate, simulate_unending};
 
 /// Servers look up the others every 20ms.
 const ASKS: &str = "options = { resolves = '20ms' }";
@@ -236,11 +236,7 @@ fn recovery_phase_ends_dns_faults() {
         "dns_fault = { on = 'all', answer = 'never' }",
     ];
     for effect in effects {
-        let trace = simulate(
-            0,
-            &then_calm("all"),
-            &[&format!("at = '105ms', for = '10s', {effect}")],
-        );
+        let trace = simulate_unending(0, &then_calm("all"), effect);
         for node in ["n1", "n2", "n5"] {
             assert_eq!(
                 response(&trace, node, 220_000, 280_000),
@@ -255,8 +251,7 @@ fn recovery_phase_ends_dns_faults() {
 fn server_outside_core_keeps_its_directory_entry_as_it_was() {
     for (fault, others) in [("dns_remove = 'all'", false), ("dns_remove = 'n1'", true)] {
         for seed in 0..6 {
-            let fault = format!("at = '105ms', for = '10s', {fault}");
-            let trace = simulate(seed, &then_calm("core"), &[&fault]);
+            let trace = simulate_unending(seed, &then_calm("core"), fault);
             let log = trace.faults();
             let core = log[1].1.strip_prefix("the fault phase is over for ");
             let core =

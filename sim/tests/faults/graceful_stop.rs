@@ -15,6 +15,12 @@ fn quits(after: &str) -> String {
 /// Servers that never stop.
 const NEVER_STOPS: &str = "duration = '1s'";
 
+/// Runs a scenario in which a node is asked to stop at 105ms.
+fn simulate_stop(head: &str, node: &str, lasts: &str) -> Trace {
+    let fault = format!("at = '105ms', for = '{lasts}', stop = '{node}'");
+    simulate(0, head, &[&fault])
+}
+
 /// Times at which a node was asked to stop, stopped, was killed, and restarted.
 fn timeline(trace: &Trace, node: &str) -> [Vec<u64>; 4] {
     let boots = trace.when(node, "starts, incarnation ");
@@ -29,11 +35,7 @@ fn timeline(trace: &Trace, node: &str) -> [Vec<u64>; 4] {
 #[test]
 fn stopped_process_stays_down_until_fault_ends() {
     // The supervisor would restart it at 215ms.
-    let trace = simulate(
-        0,
-        &quits("10ms"),
-        &["at = '105ms', for = '300ms', stop = 'n1'"],
-    );
+    let trace = simulate_stop(&quits("10ms"), "n1", "300ms");
     assert_eq!(
         timeline(&trace, "n1"),
         [vec![105_000], vec![115_000], vec![], vec![405_000]]
@@ -45,11 +47,7 @@ fn stopped_process_stays_down_until_fault_ends() {
 
 #[test]
 fn fault_end_restarts_process_before_supervisor_would() {
-    let trace = simulate(
-        0,
-        &quits("10ms"),
-        &["at = '105ms', for = '20ms', stop = 'n1'"],
-    );
+    let trace = simulate_stop(&quits("10ms"), "n1", "20ms");
     assert_eq!(
         timeline(&trace, "n1"),
         [vec![105_000], vec![115_000], vec![], vec![125_000]]
@@ -58,11 +56,7 @@ fn fault_end_restarts_process_before_supervisor_would() {
 
 #[test]
 fn process_that_does_not_stop_is_killed_and_restarted() {
-    let trace = simulate(
-        0,
-        NEVER_STOPS,
-        &["at = '105ms', for = '200ms', stop = 'n1'"],
-    );
+    let trace = simulate_stop(NEVER_STOPS, "n1", "200ms");
     assert_eq!(
         timeline(&trace, "n1"),
         [vec![105_000], vec![], vec![305_000], vec![305_000]]
@@ -267,11 +261,7 @@ fn graceful_rolling_restart_waits_for_each_server() {
 
 #[test]
 fn client_can_be_stopped() {
-    let trace = simulate(
-        0,
-        NEVER_STOPS,
-        &["at = '105ms', for = '100ms', stop = 'c1'"],
-    );
+    let trace = simulate_stop(NEVER_STOPS, "c1", "100ms");
     assert_eq!(trace.when("c1", "is asked to stop"), [105_000]);
     assert_eq!(trace.when("c1", "goes down"), [205_000]);
     assert_eq!(trace.when("c1", "starts, incarnation 1"), [205_000]);

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use netsplit_testbed::scenario::schema_docs::SchemaDocs;
 
-use super::trace::{Trace, error, fault_log, servers, simulate};
+use super::trace::{Trace, error, fault_log, servers, simulate, simulate_unending};
 use crate::fault_lists::{self, key_of};
 
 /// Faults with a duration, such that no server can work around it. Delayed messages must arrive within 30ms of the fault phase's end.
@@ -93,11 +93,7 @@ fn recovery_phase_ends_every_fault() {
             if !flap.is_empty() && !can_flap(effect) {
                 continue;
             }
-            let trace = simulate(
-                0,
-                SHORT,
-                &[&format!("at = '105ms', for = '10s', {flap}{effect}")],
-            );
+            let trace = simulate_unending(0, SHORT, &format!("{flap}{effect}"));
             assert!(!trace.faults().is_empty(), "{effect}");
             let recovery = 330_000..400_000;
             for (node, next) in [("n1", "n2"), ("n2", "n3"), ("n3", "n1")] {
@@ -120,7 +116,7 @@ fn recovery_phase_corrects_clocks() {
         (CLOCKS[0], "falls back by 2s", "leaps by 2s"),
         (CLOCKS[1], "falls back by 5ms", "leaps by 185ms"),
     ] {
-        let trace = simulate(0, SHORT, &[&format!("at = '105ms', for = '10s', {effect}")]);
+        let trace = simulate_unending(0, SHORT, effect);
         let jumps = trace.all("n1", "wall ");
         assert_eq!(
             (jumps[0], jumps[jumps.len() - 1].1),
@@ -181,6 +177,13 @@ fn beats_from(trace: &Trace, node: &str, peer: &str) -> usize {
     trace.received(node, peer, "beat", RECOVERY).len()
 }
 
+/// Servers that hear a node, or that it hears.
+fn peers_in_touch(trace: &Trace, node: &str) -> Vec<String> {
+    let mut peers = servers(5);
+    peers.retain(|peer| beats_from(trace, node, peer) + beats_from(trace, peer, node) > 0);
+    peers
+}
+
 /// Asserts that all servers of the core hear each other.
 fn assert_core_is_connected(trace: &Trace, core: &[String]) {
     for node in core {
@@ -205,11 +208,7 @@ fn any_sufficient_core_is_chosen_and_healed_of_every_fault() {
         {
             continue;
         }
-        let trace = simulate(
-            seed,
-            HEAL_CORE,
-            &[&format!("at = '105ms', for = '10s', {effect}")],
-        );
+        let trace = simulate_unending(seed, HEAL_CORE, &effect);
         let (core, _) = core_and_rest(&trace);
         assert_core_is_connected(&trace, &core);
         cores.insert(core);
@@ -236,10 +235,7 @@ fn healthy_server_outside_core_crashes_pauses_or_is_partitioned() {
                 .collect();
             assert_eq!(broken.len(), 1, "{node}: {broken:?}");
             occurred.extend(broken);
-            for other in servers(5).iter().filter(|other| *other != node) {
-                assert_eq!(beats_from(&trace, other, node), 0, "{other} hears {node}");
-                assert_eq!(beats_from(&trace, node, other), 0, "{node} hears {other}");
-            }
+            assert_eq!(peers_in_touch(&trace, node), [""; 0], "{node}");
         }
         for node in &core {
             assert_eq!(trace.count(node, "goes down", 0..400_000), 0);
@@ -310,26 +306,11 @@ fn faulty_server_outside_core_stays_isolated() {
         ("clog = { from = 'all', to = 'all' }", "apart"),
     ] {
         for seed in 0..3 {
-            let trace = simulate(
-                seed,
-                HEAL_CORE,
-                &[&format!("at = '105ms', for = '10s', {effect}")],
-            );
+            let trace = simulate_unending(seed, HEAL_CORE, effect);
             let (core, rest) = core_and_rest(&trace);
             assert_core_is_connected(&trace, &core);
             for node in &rest {
-                for other in servers(5).iter().filter(|other| *other != node) {
-                    assert_eq!(
-                        beats_from(&trace, other, node),
-                        0,
-                        "{effect}: {other} hears {node}"
-                    );
-                    assert_eq!(
-                        beats_from(&trace, node, other),
-                        0,
-                        "{effect}: {node} hears {other}"
-                    );
-                }
+                assert_eq!(peers_in_touch(&trace, node), [""; 0], "{effect}: {node}");
                 // A server that was only isolated, or did not stop when asked, now crashes, is paused or is partitioned.
                 let wrote = trace.count(node, "wrote", RECOVERY);
                 assert!(
@@ -343,11 +324,7 @@ fn faulty_server_outside_core_stays_isolated() {
 
 #[test]
 fn disks_of_core_are_healed() {
-    let trace = simulate(
-        0,
-        HEAL_CORE,
-        &["at = '105ms', for = '10s', stall_disk = 'all'"],
-    );
+    let trace = simulate_unending(0, HEAL_CORE, "stall_disk = 'all'");
     let (core, rest) = core_and_rest(&trace);
     let flushes = |node: &String| trace.count(node, "flushed", RECOVERY);
     assert!(core.iter().all(|node| flushes(node) == ALL_BEATS));
@@ -371,11 +348,7 @@ fn wiped_server_can_join_core_only_after_restart() {
 #[test]
 fn clients_are_healed_with_core() {
     for effect in ["crash", "power_loss", "pause"] {
-        let trace = simulate(
-            0,
-            HEAL_CORE,
-            &[&format!("at = '105ms', for = '10s', {effect} = 'clients'")],
-        );
+        let trace = simulate_unending(0, HEAL_CORE, &format!("{effect} = 'clients'"));
         let asked = trace.when("c1", "invokes");
         assert!(asked.last() >= Some(&300_000), "{effect}: {asked:?}");
         assert!(

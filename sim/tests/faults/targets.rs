@@ -10,6 +10,12 @@ fn no_target(line: usize) -> Vec<String> {
     vec![format!("the [[fault]] in line {line} {why}")]
 }
 
+/// Runs a scenario in which a target is down from 105ms to 155ms.
+fn simulate_crash(seed: u64, head: &str, target: &str) -> Trace {
+    let fault = format!("at = '105ms', for = '50ms', crash = {target}");
+    simulate(seed, head, &[&fault])
+}
+
 /// Nodes that crashed.
 fn crashed(trace: &Trace) -> Vec<&str> {
     let downs = trace
@@ -68,24 +74,16 @@ fn repeated_fault_recurs_until_fault_phase_ends() {
 #[test]
 fn zone_targets_all_its_nodes_and_any_zone_targets_one_zone() {
     let zones = "nodes = 4\nzones = { east = ['n1', 'n3', 'c1'], west = ['n2'] }";
-    let trace = simulate(0, zones, &["at = '105ms', for = '50ms', crash = 'east'"]);
+    let trace = simulate_crash(0, zones, "'east'");
     assert_eq!(crashed(&trace), ["n1", "n3", "c1"]);
     let any = |seed| {
-        let trace = simulate(
-            seed,
-            zones,
-            &["at = '105ms', for = '50ms', crash = 'any_zone'"],
-        );
+        let trace = simulate_crash(seed, zones, "'any_zone'");
         crashed(&trace).join(" ")
     };
     let all: BTreeSet<String> = (0..12).map(any).collect();
     assert_eq!(all.into_iter().collect::<Vec<_>>(), ["n1 n3 c1", "n2"]);
     // Nodes are assigned to zones in turn: n1, n3 and the client to the first of two.
-    let dealt = simulate(
-        0,
-        "nodes = 4\nzones = 2",
-        &["at = '105ms', for = '50ms', crash = 'z1'"],
-    );
+    let dealt = simulate_crash(0, "nodes = 4\nzones = 2", "'z1'");
     assert_eq!(crashed(&dealt), ["n1", "n3", "c1"]);
 }
 
@@ -94,18 +92,13 @@ fn group_words_target_matching_number_of_servers() {
     for (word, expected) in [("any", 1), ("minority", 2), ("majority", 3), ("all", 5)] {
         let mut victims = BTreeSet::new();
         for seed in 0..12 {
-            let fault = format!("at = '105ms', for = '50ms', crash = '{word}'");
-            let trace = simulate(seed, "nodes = 5", &[&fault]);
+            let trace = simulate_crash(seed, "nodes = 5", &format!("'{word}'"));
             assert_eq!(crashed(&trace).len(), expected, "{word}");
             victims.insert(crashed(&trace).join(" "));
         }
         assert_eq!(victims.len() > 1, word != "all", "{victims:?}");
     }
-    let trace = simulate(
-        0,
-        "nodes = 5",
-        &["at = '105ms', for = '50ms', crash = ['n2', 'clients']"],
-    );
+    let trace = simulate_crash(0, "nodes = 5", "['n2', 'clients']");
     assert_eq!(crashed(&trace), ["n2", "c1"]);
     let trace = simulate(
         0,
@@ -137,11 +130,7 @@ fn role_is_resolved_when_fault_starts_and_awaited() {
 
 #[test]
 fn node_that_is_named_twice_is_struck_once() {
-    let trace = simulate(
-        0,
-        "",
-        &["at = '105ms', for = '50ms', crash = ['n2', 'all']"],
-    );
+    let trace = simulate_crash(0, "", "['n2', 'all']");
     assert_eq!(trace.faults(), [(105_000, "crash n2 n1 n3")]);
 }
 

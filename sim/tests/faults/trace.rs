@@ -33,6 +33,12 @@ pub(crate) fn simulate(seed: u64, head: &str, faults: &[&str]) -> Trace {
     trace
 }
 
+/// Runs a scenario with one fault, from 105ms until the fault phase ends.
+pub(crate) fn simulate_unending(seed: u64, head: &str, effect: &str) -> Trace {
+    let fault = format!("at = '105ms', for = '10s', {effect}");
+    simulate(seed, head, &[&fault])
+}
+
 /// Error of an invalid scenario; `None` if it is valid.
 pub(crate) fn error(head: &str, faults: &[&str]) -> Option<String> {
     read(head, faults).err().map(|error| error.to_string())

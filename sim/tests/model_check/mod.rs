@@ -6,6 +6,8 @@ mod raft;
 mod sender;
 #[cfg(feature = "modes")]
 mod sibling_quorum;
+#[cfg(feature = "modes")]
+mod unreduced;
 
 use netsplit::NodeId;
 use netsplit::small_world::{Bounds, Often};

@@ -10,6 +10,7 @@ use netsplit_testbed::model_check::{SearchLimits, SearchResult, explore, explore
 
 use rustc_hash::FxBuildHasher;
 
+use super::unreduced::forward_to_world;
 use super::{LIMITS, violation};
 use crate::full_size::quick_or_full;
 
@@ -205,21 +206,7 @@ impl SmallWorld for Unreduced {
     type Mode = Raft;
     type Memory = RaftInvariants;
 
-    fn config(&self) -> Config<Raft> {
-        self.world.config()
-    }
-
-    fn bounds(&self) -> Bounds {
-        self.world.bounds()
-    }
-
-    fn questions(&self) -> Vec<Question<Raft>> {
-        self.world.questions()
-    }
-
-    fn often(&self, timer: &Timer) -> Often {
-        self.world.often(timer)
-    }
+    forward_to_world!();
 
     fn may(&self, cluster: &impl Cluster<Raft>, server: NodeId, next: Next<'_, Raft>) -> bool {
         self.world.may(cluster, server, next)
@@ -234,33 +221,6 @@ impl SmallWorld for Unreduced {
             }
         }
         within
-    }
-
-    fn matters(&self, receiver: &Server, message: &Message) -> bool {
-        !self.reduced || self.world.matters(receiver, message)
-    }
-
-    fn tells(
-        &self,
-        memory: &mut RaftInvariants,
-        server: NodeId,
-        to: NodeId,
-        message: &Message,
-        found: &mut Vec<InvariantViolation>,
-    ) {
-        self.world.tells(memory, server, to, message, found);
-    }
-
-    fn tidy_server(&self, server: &mut Server) {
-        self.world.tidy_server(server);
-    }
-
-    fn tidy_message(&self, message: &mut Message) {
-        self.world.tidy_message(message);
-    }
-
-    fn tidy_disk(&self, server: NodeId, records: &mut Vec<Record>) {
-        self.world.tidy_disk(server, records);
     }
 }
 

@@ -14,6 +14,7 @@ use netsplit_sibling_quorum::{
 use netsplit_testbed::model_check::explore;
 use rustc_hash::FxBuildHasher;
 
+use super::unreduced::forward_to_world;
 use super::{LIMITS, violation};
 
 /// A group with at most one message on each link.
@@ -100,76 +101,42 @@ fn with_rules(world: SiblingQuorumModel, off: impl FnOnce(&mut Rules)) -> Siblin
     SiblingQuorumModel { rules, ..world }
 }
 
+/// Asserts that the model with changed rules violates an invariant, and that the shortest trace has this many actions.
+#[track_caller]
+fn assert_violates(
+    world: SiblingQuorumModel,
+    invariant: &str,
+    actions: usize,
+    off: impl FnOnce(&mut Rules),
+) {
+    let explored = explore(with_rules(world, off), LIMITS);
+    let Some(trace) = &explored.violation else {
+        panic!("{explored}");
+    };
+    let mut broken = trace.broken.iter().map(|broken| broken.invariant);
+    assert!(broken.any(|name| name == invariant), "{explored}");
+    assert_eq!(trace.actions.len(), actions, "{explored}");
+}
+
 #[test]
 fn every_disabled_rule_violates_its_invariant() {
     let one = || group(1, 1, 1, 1);
     let three = || group(3, 0, 1, 0);
     let agree = "accepted_updates_agree";
     let newest = "primary_completeness";
-    for (rule, world, invariant, actions) in [
-        (
-            "quorum",
-            with_rules(one(), |rules| rules.quorum = false),
-            newest,
-            5,
-        ),
-        (
-            "fence",
-            with_rules(three(), |rules| rules.fence = false),
-            newest,
-            11,
-        ),
-        (
-            "best_log",
-            with_rules(three(), |rules| rules.best_log = false),
-            newest,
-            11,
-        ),
-        (
-            "ask_quorum",
-            with_rules(three(), |rules| rules.ask_quorum = false),
-            newest,
-            9,
-        ),
-        (
-            "durable",
-            with_rules(one(), |rules| rules.durable = false),
-            newest,
-            8,
-        ),
-        (
-            "gapless",
-            with_rules(one(), |rules| rules.no_log_gaps = false),
-            "logs_match",
-            10,
-        ),
-        (
-            "cut",
-            with_rules(one(), |rules| rules.truncate_log = TruncateLog::Never),
-            "logs_match",
-            9,
-        ),
-        (
-            "roll_back",
-            with_rules(one(), |rules| rules.roll_back = false),
-            agree,
-            7,
-        ),
-        (
-            "controllers_remember",
-            with_rules(one(), |rules| rules.controllers_remember = false),
-            "at_most_one_primary_per_epoch",
-            10,
-        ),
-    ] {
-        let explored = explore(world, LIMITS);
-        let Some(trace) = &explored.violation else {
-            panic!("{rule}: {explored}");
-        };
-        let mut broken = trace.broken.iter().map(|broken| broken.invariant);
-        assert!(broken.any(|name| name == invariant), "{rule}: {explored}");
-        assert_eq!(trace.actions.len(), actions, "{rule}: {explored}");
-    }
+    assert_violates(one(), newest, 5, |rules| rules.quorum = false);
+    assert_violates(three(), newest, 11, |rules| rules.fence = false);
+    assert_violates(three(), newest, 11, |rules| rules.best_log = false);
+    assert_violates(three(), newest, 9, |rules| rules.ask_quorum = false);
+    assert_violates(one(), newest, 8, |rules| rules.durable = false);
+    assert_violates(one(), "logs_match", 10, |rules| rules.no_log_gaps = false);
+    assert_violates(one(), "logs_match", 9, |rules| {
+        rules.truncate_log = TruncateLog::Never
+    });
+    assert_violates(one(), agree, 7, |rules| rules.roll_back = false);
+    assert_violates(one(), "at_most_one_primary_per_epoch", 10, |rules| {
+        rules.controllers_remember = false
+    });
 }
 
 #[test]
@@ -204,21 +171,7 @@ impl SmallWorld for Unreduced {
     type Mode = SiblingQuorum;
     type Memory = ModelInvariants;
 
-    fn config(&self) -> Config<SiblingQuorum> {
-        self.world.config()
-    }
-
-    fn bounds(&self) -> Bounds {
-        self.world.bounds()
-    }
-
-    fn questions(&self) -> Vec<Question<SiblingQuorum>> {
-        self.world.questions()
-    }
-
-    fn often(&self, timer: &Timer) -> Often {
-        self.world.often(timer)
-    }
+    forward_to_world!();
 
     fn may(
         &self,
@@ -242,10 +195,6 @@ impl SmallWorld for Unreduced {
         self.world.within(server)
     }
 
-    fn matters(&self, receiver: &Server, message: &Message) -> bool {
-        !self.reduced || self.world.matters(receiver, message)
-    }
-
     fn matters_among(
         &self,
         cluster: &impl Cluster<SiblingQuorum>,
@@ -254,29 +203,6 @@ impl SmallWorld for Unreduced {
         message: &Message,
     ) -> bool {
         !self.reduced || self.world.matters_among(cluster, from, to, message)
-    }
-
-    fn tells(
-        &self,
-        memory: &mut ModelInvariants,
-        server: NodeId,
-        to: NodeId,
-        message: &Message,
-        found: &mut Vec<InvariantViolation>,
-    ) {
-        self.world.tells(memory, server, to, message, found);
-    }
-
-    fn tidy_server(&self, server: &mut Server) {
-        self.world.tidy_server(server);
-    }
-
-    fn tidy_message(&self, message: &mut Message) {
-        self.world.tidy_message(message);
-    }
-
-    fn tidy_disk(&self, server: NodeId, records: &mut Vec<Record>) {
-        self.world.tidy_disk(server, records);
     }
 }
 

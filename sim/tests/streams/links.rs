@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::trace::{at_once, simulate, ticks};
+use super::trace::{at_once, delayed, simulate, ticks};
 
 /// Workload for long runs: one client that hardly ever asks.
 const QUIET: &str = "workload = { clients = 1, rate = '1/min', mix = { ask = 1 } }";
@@ -44,9 +44,7 @@ fn segments_pass_after_noise_ends() {
     for noise in ["loss", "corrupt"] {
         let fault = format!("at = '105ms', for = '300ms', flaky_link = {{ {noise} = 1.0 }}");
         let trace = simulate(0, "duration = '1s'", &[&fault]);
-        let mut expected = ticks(10_000..110_000, 1, 1_000);
-        expected.extend(at_once(711_000, 11..72));
-        expected.extend(ticks(720_000..990_000, 72, 1_000));
+        let expected = delayed(11, 711_000, 990_000);
         assert_eq!(trace.items("n2", "n1/1", 0..990_000), expected);
     }
 }
@@ -98,14 +96,8 @@ fn segment_sent_into_partition_is_retransmitted_with_backoff() {
     ] {
         let cut = format!("at = '105ms', for = '{heals_after}', partition = ['n1', 'n2']");
         let trace = simulate(0, "duration = '2s'", &[&cut]);
-        let mut expected = ticks(10_000..110_000, 1, 1_000);
         // Items that are pushed at this time follow the retransmitted ones.
-        expected.extend(at_once(through + 1_000, 11..through / 10_000 + 1));
-        expected.extend(ticks(
-            through + 10_000..1_900_000,
-            through / 10_000 + 1,
-            1_000,
-        ));
+        let expected = delayed(11, through + 1_000, 1_900_000);
         assert_eq!(trace.items("n2", "n1/1", 0..1_900_000), expected);
     }
 }
@@ -114,8 +106,7 @@ fn segment_sent_into_partition_is_retransmitted_with_backoff() {
 fn segment_lost_on_arrival_is_retransmitted_after_200ms() {
     let cut = "at = '110500us', for = '100ms', partition = ['n1', 'n2']";
     let trace = simulate(0, "", &[cut]);
-    let mut expected = ticks(10_000..110_000, 1, 1_000);
-    expected.extend(at_once(312_000, 11..32));
+    let expected = delayed(11, 312_000, 315_000);
     assert_eq!(trace.items("n2", "n1/1", 0..315_000), expected);
 }
 
@@ -180,9 +171,7 @@ fn repeated_partitions_lose_duplicate_and_reorder_nothing() {
 fn clogged_segments_continue_when_clog_ends() {
     let clog = "at = '105ms', for = '100ms', clog = { from = 'n1', to = 'n2' }";
     let trace = simulate(0, "", &[clog]);
-    let mut expected = ticks(10_000..110_000, 1, 1_000);
-    expected.extend(at_once(206_000, 11..21));
-    expected.extend(ticks(210_000..390_000, 21, 1_000));
+    let expected = delayed(11, 206_000, 390_000);
     assert_eq!(trace.items("n2", "n1/1", 0..390_000), expected);
 }
 
@@ -224,8 +213,7 @@ fn dropped_kind_blocks_stream_at_its_first_message() {
     // Item 15 is sent at 150ms, and again 200ms later.
     let drop = "at = '105ms', for = '100ms', drop = { message = 'fifth' }";
     let trace = simulate(0, "", &[drop]);
-    let mut expected = ticks(10_000..150_000, 1, 1_000);
-    expected.extend(at_once(351_000, 15..36));
+    let expected = delayed(15, 351_000, 355_000);
     assert_eq!(trace.items("n2", "n1/1", 0..355_000), expected);
 }
 
@@ -233,9 +221,7 @@ fn dropped_kind_blocks_stream_at_its_first_message() {
 fn slow_link_delays_stream_without_reordering() {
     let slow = "at = '105ms', for = '10ms', slow_link = { from = 'n1', factor = 50 }";
     let trace = simulate(0, "", &[slow]);
-    let mut expected = ticks(10_000..110_000, 1, 1_000);
-    expected.extend(at_once(160_000, 11..16));
-    expected.extend(ticks(160_000..390_000, 16, 1_000));
+    let expected = delayed(11, 160_000, 390_000);
     assert_eq!(trace.items("n2", "n1/1", 0..390_000), expected);
 }
 

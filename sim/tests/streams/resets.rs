@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::trace::{at_once, simulate, ticks};
+use super::trace::{at_once, delayed, simulate, ticks};
 
 /// Each server opens a stream to each other one, and echoes.
 const ALL: &str = "nodes = 3\noptions = { opens = 3, echo = true, words = true, retry = '1h' }";
@@ -71,9 +71,7 @@ fn reset_waits_for_matching_stream() {
 fn stall_holds_both_directions_of_named_streams_only() {
     let stall = "at = '105ms', for = '100ms', stall_streams = { from = 'n1', to = 'n2' }";
     let trace = simulate(0, ALL, &[stall]);
-    let mut late = ticks(10_000..110_000, 1, 1_000);
-    late.extend(at_once(206_000, 11..21));
-    late.extend(ticks(210_000..390_000, 21, 1_000));
+    let late = delayed(11, 206_000, 390_000);
     assert_eq!(trace.items("n2", "n1/1", 0..390_000), late);
     assert_eq!(trace.items("n1", "n1/1", 0..390_000), late);
     let on_time = ticks(10_000..390_000, 1, 1_000);

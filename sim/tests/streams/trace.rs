@@ -64,3 +64,12 @@ pub(crate) fn ticks(time: Range<u64>, first: u64, delay: u64) -> Vec<(u64, u64)>
 pub(crate) fn at_once(at: u64, numbers: Range<u64>) -> Vec<(u64, u64)> {
     numbers.map(|number| (at, number)).collect()
 }
+
+/// Items that arrive before `end`, if item `first` arrives late, at `until`, and holds up those behind it.
+pub(crate) fn delayed(first: u64, until: u64, end: u64) -> Vec<(u64, u64)> {
+    let mut items = ticks(10_000..end, 1, 1_000);
+    for (at, _) in items.iter_mut().filter(|(_, number)| *number >= first) {
+        *at = until.max(*at);
+    }
+    items
+}

@@ -15,7 +15,7 @@ use netsplit_async::task::JoinSet;
 use netsplit_async::time::{Duration, Instant, sleep};
 use tokio::io::{AsyncReadExt, AsyncSeekExt, AsyncWrite, AsyncWriteExt};
 
-use crate::simulate;
+use crate::{assert_ends, simulate};
 
 const LOOPBACK: &str = "127.0.0.1:0";
 const PAUSE: Duration = Duration::from_millis(100);
@@ -35,7 +35,7 @@ async fn pair() -> (TcpStream, TcpStream) {
 
 #[test]
 fn sleep_that_is_reset_wakes_its_task_without_another_poll() {
-    let ended = simulate!(1, 2, "", async |_| {
+    assert_ends!(1, 2, "", async |_| {
         for after in [Duration::ZERO, PAUSE, 3 * PAUSE] {
             let start = Instant::now();
             let mut timer = pin!(sleep(2 * PAUSE));
@@ -51,12 +51,11 @@ fn sleep_that_is_reset_wakes_its_task_without_another_poll() {
             assert!((after..after + PAUSE).contains(&start.elapsed()));
         }
     });
-    assert_eq!(ended, 2);
 }
 
 #[test]
 fn reset_is_reported_to_the_first_read_peek_or_write_only() {
-    let ended = simulate!(1, 2, "", async |_| {
+    assert_ends!(1, 2, "", async |_| {
         for first in 0..3 {
             let (mut near, far) = pair().await;
             near.write_u8(1).await.unwrap();
@@ -74,12 +73,11 @@ fn reset_is_reported_to_the_first_read_peek_or_write_only() {
             assert_eq!(kind(near.write(b"a").await), ErrorKind::BrokenPipe);
         }
     });
-    assert_eq!(ended, 2);
 }
 
 #[test]
 fn stream_to_a_closed_peer_is_connected_until_it_sends_data_or_shuts_down() {
-    let ended = simulate!(1, 2, "", async |_| {
+    assert_ends!(1, 2, "", async |_| {
         for shuts_down in [false, true] {
             let (mut near, _) = pair().await;
             sleep(PAUSE).await;
@@ -94,12 +92,11 @@ fn stream_to_a_closed_peer_is_connected_until_it_sends_data_or_shuts_down() {
             assert_eq!(kind(near.peer_addr()), ErrorKind::NotConnected);
         }
     });
-    assert_eq!(ended, 2);
 }
 
 #[test]
 fn shared_stream_wakes_every_waiting_task() {
-    let ended = simulate!(1, 2, "", async |_| {
+    assert_ends!(1, 2, "", async |_| {
         let (near, mut far) = pair().await;
         while near.try_write(&[0; 4096]).is_ok() {}
         let (near, mut tasks) = (Arc::new(near), JoinSet::new());
@@ -118,12 +115,11 @@ fn shared_stream_wakes_every_waiting_task() {
         drop(far);
         tasks.join_all().await;
     });
-    assert_eq!(ended, 2);
 }
 
 #[test]
 fn nodelay_is_off_until_it_is_set_or_inherited() {
-    let ended = simulate!(1, 2, "", async |_| {
+    assert_ends!(1, 2, "", async |_| {
         let (near, far) = pair().await;
         near.set_nodelay(true).unwrap();
         assert!(near.nodelay().unwrap() && !far.nodelay().unwrap());
@@ -136,12 +132,11 @@ fn nodelay_is_off_until_it_is_set_or_inherited() {
         assert!(near.unwrap().nodelay().unwrap());
         assert!(listener.accept().await.unwrap().0.nodelay().unwrap());
     });
-    assert_eq!(ended, 2);
 }
 
 #[test]
 fn udp_socket_filters_by_the_peer_that_it_has_when_a_datagram_arrives() {
-    let ended = simulate!(1, 2, "", async |_| {
+    assert_ends!(1, 2, "", async |_| {
         let socket = UdpSocket::bind(LOOPBACK).await.unwrap();
         let sender = UdpSocket::bind(LOOPBACK).await.unwrap();
         let (to, from) = (socket.local_addr().unwrap(), sender.local_addr().unwrap());
@@ -156,18 +151,16 @@ fn udp_socket_filters_by_the_peer_that_it_has_when_a_datagram_arrives() {
         assert_eq!(socket.recv(&mut [0; 8]).await.unwrap(), 2);
         assert_eq!(socket.recv(&mut [0; 8]).await.unwrap(), 4);
     });
-    assert_eq!(ended, 2);
 }
 
 #[test]
 fn set_len_of_a_read_only_file_is_invalid_input() {
-    let ended = simulate!(1, 2, "", async |_| {
+    assert_ends!(1, 2, "", async |_| {
         fs::write("a", "one").await.unwrap();
         let file = fs::File::open("a").await.unwrap();
         assert_eq!(kind(file.set_len(0).await), ErrorKind::InvalidInput);
         assert_eq!(fs::read("a").await.unwrap(), b"one");
     });
-    assert_eq!(ended, 2);
 }
 
 #[test]
@@ -178,7 +171,7 @@ fn vectored_write_takes_all_slices() {
         assert_eq!(to.write_vectored(&slices).await.unwrap(), 3);
         to.flush().await.unwrap();
     }
-    let ended = simulate!(1, 2, "", async |_| {
+    assert_ends!(1, 2, "", async |_| {
         write(fs::File::create("a").await.unwrap()).await;
         assert_eq!(fs::read("a").await.unwrap(), b"abc");
         let ((mut near, mut far), mut text) = (pair().await, String::new());
@@ -187,13 +180,12 @@ fn vectored_write_takes_all_slices() {
         far.read_to_string(&mut text).await.unwrap();
         assert_eq!(text, "abcabc");
     });
-    assert_eq!(ended, 2);
 }
 
 #[test]
 #[cfg(target_os = "linux")]
 fn random_changes_of_names_have_the_results_of_the_real_file_system() {
-    let ended = simulate!(1, 32, "", async |_| {
+    assert_ends!(1, 32, "", async |_| {
         let root = tempfile::tempdir().unwrap();
         for _ in 0..500 {
             let mut draws = [0; 3];
@@ -222,12 +214,11 @@ fn random_changes_of_names_have_the_results_of_the_real_file_system() {
             }
         }
     });
-    assert_eq!(ended, 32);
 }
 
 #[test]
 fn bind_takes_the_first_free_address() {
-    let ended = simulate!(1, 2, "", async |_| {
+    assert_ends!(1, 2, "", async |_| {
         let both = &[80, 81].map(|port| SocketAddr::from(([127, 0, 0, 1], port)))[..];
         let mut sockets = Vec::new();
         for address in both {
@@ -239,19 +230,17 @@ fn bind_takes_the_first_free_address() {
         }
         assert_eq!(kind(UdpSocket::bind(both).await), ErrorKind::AddrInUse);
     });
-    assert_eq!(ended, 2);
 }
 
 #[test]
 fn peek_leaves_the_whole_datagram() {
-    let ended = simulate!(1, 2, "", async |_| {
+    assert_ends!(1, 2, "", async |_| {
         let socket = UdpSocket::bind(LOOPBACK).await.unwrap();
         let address = socket.local_addr().unwrap();
         socket.send_to(b"ping", address).await.unwrap();
         assert_eq!(socket.peek_from(&mut [0; 2]).await.unwrap(), (2, address));
         assert_eq!(socket.recv(&mut [0; 9]).await.unwrap(), 4);
     });
-    assert_eq!(ended, 2);
 }
 
 #[test]
@@ -268,14 +257,13 @@ fn ephemeral_port_changes_with_a_restart() {
 
 #[test]
 fn write_to_a_closed_peer_succeeds_only_within_the_window() {
-    let ended = simulate!(1, 1, "", async |_| {
+    assert_ends!(1, 1, "", async |_| {
         for (length, succeeds) in [(64 << 10, true), ((64 << 10) + 1, false)] {
             let (mut near, _) = pair().await;
             sleep(PAUSE).await;
             assert_eq!(near.write_all(&vec![0; length]).await.is_ok(), succeeds);
         }
     });
-    assert_eq!(ended, 1);
 }
 
 fn yields(call: impl Future) -> bool {
@@ -286,7 +274,7 @@ fn yields(call: impl Future) -> bool {
 
 #[test]
 fn file_operations_let_other_tasks_run() {
-    let ended = simulate!(1, 1, "", async |_| {
+    assert_ends!(1, 1, "", async |_| {
         let mut file = fs::File::create("log").await.unwrap();
         assert!(yields(file.seek(SeekFrom::End(0))));
         assert!(yields(file.metadata()));
@@ -295,12 +283,11 @@ fn file_operations_let_other_tasks_run() {
         assert!(yields(fs::File::open("missing")));
         assert!(yields(fs::remove_file("missing")));
     });
-    assert_eq!(ended, 1);
 }
 
 #[test]
 fn file_beyond_the_largest_length_gives_errors() {
-    let ended = simulate!(1, 1, "", async |_| {
+    assert_ends!(1, 1, "", async |_| {
         let mut file = fs::File::create("log").await.unwrap();
         assert_eq!(kind(file.set_len(1 << 62).await), ErrorKind::FileTooLarge);
         assert_eq!(
@@ -310,24 +297,22 @@ fn file_beyond_the_largest_length_gives_errors() {
         file.seek(SeekFrom::Start((1 << 63) - 1)).await.unwrap();
         assert_eq!(kind(file.write(b"a").await), ErrorKind::FileTooLarge);
     });
-    assert_eq!(ended, 1);
 }
 
 #[test]
 fn entry_keeps_its_type_after_its_removal() {
-    let ended = simulate!(1, 1, "", async |_| {
+    assert_ends!(1, 1, "", async |_| {
         assert_eq!(kind(fs::create_dir("a\0b").await), ErrorKind::InvalidInput);
         fs::create_dir("ab").await.unwrap();
         let entry = fs::read_dir(".").await.unwrap().next_entry().await;
         fs::remove_dir("ab").await.unwrap();
         assert!(entry.unwrap().unwrap().file_type().await.unwrap().is_dir());
     });
-    assert_eq!(ended, 1);
 }
 
 #[test]
 fn task_that_enters_a_polled_set_wakes_its_joiner() {
-    let ended = simulate!(1, 2, "", async |_| {
+    assert_ends!(1, 2, "", async |_| {
         let (start, mut set) = (Instant::now(), JoinSet::new());
         set.spawn(async {});
         set.detach_all();
@@ -343,12 +328,11 @@ fn task_that_enters_a_polled_set_wakes_its_joiner() {
         .await;
         assert!((PAUSE..2 * PAUSE).contains(&start.elapsed()));
     });
-    assert_eq!(ended, 2);
 }
 
 #[test]
 fn overdue_sleeps_let_time_pass_although_they_are_polled_twice() {
-    let ended = simulate!(1, 2, "", async |_| {
+    assert_ends!(1, 2, "", async |_| {
         let start = Instant::now();
         while start.elapsed() < PAUSE {
             tokio::join!(
@@ -357,24 +341,22 @@ fn overdue_sleeps_let_time_pass_although_they_are_polled_twice() {
             );
         }
     });
-    assert_eq!(ended, 2);
 }
 
 #[test]
 fn socket_cannot_be_bound_to_the_port_of_a_listener() {
-    let ended = simulate!(1, 1, "", async |_| {
+    assert_ends!(1, 1, "", async |_| {
         let listener = TcpListener::bind(LOOPBACK).await.unwrap();
         let (socket, address) = (TcpSocket::new_v4().unwrap(), listener.local_addr().unwrap());
         assert_eq!(kind(socket.bind(address)), ErrorKind::AddrInUse);
         drop(listener);
         socket.bind(address).unwrap();
     });
-    assert_eq!(ended, 1);
 }
 
 #[test]
 fn last_free_port_serves_one_connection_at_a_time() {
-    let ended = simulate!(1, 1, "", async |_| {
+    assert_ends!(1, 1, "", async |_| {
         let _listener = TcpListener::bind("127.0.0.1:80").await.unwrap();
         let mut sockets = Vec::new();
         for _ in 0..16_384 {
@@ -388,17 +370,15 @@ fn last_free_port_serves_one_connection_at_a_time() {
         drop(first);
         connect().await.unwrap();
     });
-    assert_eq!(ended, 1);
 }
 
 #[test]
 fn loopback_stream_carries_more_than_four_gibibytes() {
-    let ended = simulate!(1, 1, "", async |_| {
+    assert_ends!(1, 1, "", async |_| {
         let ((mut near, mut far), mut data) = (pair().await, vec![0; 1 << 15]);
         for _ in 0..=1 << 17 {
             near.write_all(&data).await.unwrap();
             far.read_exact(&mut data).await.unwrap();
         }
     });
-    assert_eq!(ended, 1);
 }

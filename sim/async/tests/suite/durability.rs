@@ -8,12 +8,12 @@ use netsplit_async::fs::{self, File};
 use netsplit_async::time::{Instant, sleep};
 use tokio::io::AsyncWriteExt;
 
-use crate::simulate;
 use crate::simulate::Count;
+use crate::{assert_ends, simulate};
 
 const CRASH: &str = "fault = [{ at = '3s', for = '10ms', crash = 'n1' }]";
 
-async fn sync(path: &str) -> std::io::Result<()> {
+pub(crate) async fn sync(path: &str) -> std::io::Result<()> {
     File::open(path).await?.sync_all().await
 }
 
@@ -80,7 +80,7 @@ fn compaction_leaves_unsynced_data_in_the_page_cache_until_its_sync() {
 fn compaction_takes_neither_time_nor_space() {
     let faults =
         "disk = { bandwidth = '2MiB/s' }\nfault = [{ at = '2s', for = '2s', disk_full = 'n1' }]";
-    let ended = simulate!(1, 2, faults, async |_: Node| {
+    assert_ends!(1, 2, faults, async |_: Node| {
         let mut small = File::create("small").await.unwrap();
         fs::write("large", vec![1; 2 << 20]).await.unwrap();
         sync("large").await.unwrap();
@@ -95,7 +95,6 @@ fn compaction_takes_neither_time_nor_space() {
             ErrorKind::StorageFull
         );
     });
-    assert_eq!(ended, 2);
 }
 
 #[test]

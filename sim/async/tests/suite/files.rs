@@ -7,12 +7,13 @@ use netsplit_async::fs::{self, File};
 use netsplit_async::time::{Duration, sleep};
 use tokio::io::{AsyncReadExt, AsyncSeekExt, AsyncWriteExt};
 
-use crate::simulate;
+use crate::durability::sync;
 use crate::simulate::Count;
+use crate::{assert_ends, simulate};
 
 #[test]
 fn files_do_what_those_of_tokio_do() {
-    let ended = simulate!(1, 4, "", async |_: Node| {
+    assert_ends!(1, 4, "", async |_: Node| {
         fs::create_dir_all("data").await.unwrap();
         fs::write("data/a", "hello").await.unwrap();
         let mut file = File::options()
@@ -51,7 +52,6 @@ fn files_do_what_those_of_tokio_do() {
             .unwrap_err();
         assert!(read_only.to_string().starts_with("Bad file descriptor"));
     });
-    assert_eq!(ended, 4);
 }
 
 /// Writes lines for ever. Each start finds whole lines and at most a part of the last one, and all lines that were synced.
@@ -128,7 +128,7 @@ macro_rules! incomplete_after_rename {
                     file.sync_all().await.unwrap();
                 }
                 fs::rename("state.new", "state").await.unwrap();
-                File::open(".").await.unwrap().sync_all().await.unwrap();
+                sync(".").await.unwrap();
                 sleep(Duration::from_millis(10)).await;
             }
         });
@@ -145,7 +145,7 @@ fn sync_of_a_directory_does_not_make_the_content_of_a_file_durable() {
 #[test]
 fn write_to_a_full_disk_fails_with_the_next_flush_and_changes_nothing() {
     let faults = "fault = [{ at = '1s', for = '1s', disk_full = 'n1' }]";
-    let ended = simulate!(1, 4, faults, async |_: Node| {
+    assert_ends!(1, 4, faults, async |_: Node| {
         let mut file = File::create("log").await.unwrap();
         file.write_all(b"before").await.unwrap();
         file.sync_all().await.unwrap();
@@ -164,14 +164,13 @@ fn write_to_a_full_disk_fails_with_the_next_flush_and_changes_nothing() {
         file.write_all(b"!").await.unwrap();
         file.sync_all().await.unwrap();
     });
-    assert_eq!(ended, 4);
 }
 
 const FULL_THEN_CRASH: &str = "fault = [{ at = '1s', for = '1s', disk_full = 'n1' }, { at = '3s', for = '1ms', crash = 'n1' }]";
 
 #[test]
 fn full_disk_lets_an_empty_file_replace_a_good_one() {
-    let ended = simulate!(1, 8, FULL_THEN_CRASH, async |_: Node| {
+    assert_ends!(1, 8, FULL_THEN_CRASH, async |_: Node| {
         if let Ok(state) = fs::read("state").await {
             assert_eq!(state, b"");
             assert!(!fs::try_exists("old").await.unwrap());
@@ -179,7 +178,7 @@ fn full_disk_lets_an_empty_file_replace_a_good_one() {
         }
         fs::write("state", "good").await.unwrap();
         fs::write("old", "x").await.unwrap();
-        File::open("state").await.unwrap().sync_all().await.unwrap();
+        sync("state").await.unwrap();
         sleep(Duration::from_millis(1200)).await;
         fs::remove_file("old").await.unwrap();
         let mut file = File::create("new").await.unwrap();
@@ -188,12 +187,11 @@ fn full_disk_lets_an_empty_file_replace_a_good_one() {
         file.sync_all().await.unwrap();
         std::future::pending::<()>().await;
     });
-    assert_eq!(ended, 8);
 }
 
 #[test]
 fn rename_that_fails_with_a_write_of_its_step_never_reaches_the_disk() {
-    let ended = simulate!(1, 8, FULL_THEN_CRASH, async |_: Node| {
+    assert_ends!(1, 8, FULL_THEN_CRASH, async |_: Node| {
         assert!(!fs::try_exists("renamed").await.unwrap());
         if fs::try_exists("log").await.unwrap() {
             return;
@@ -205,13 +203,12 @@ fn rename_that_fails_with_a_write_of_its_step_never_reaches_the_disk() {
         file.sync_all().await.unwrap();
         std::future::pending::<()>().await;
     });
-    assert_eq!(ended, 8);
 }
 
 #[test]
 fn failed_sync_is_reported_once_and_the_next_one_succeeds() {
     let faults = "fault = [{ at = '1s', for = '500ms', failed_fsync = 'n1' }]";
-    let ended = simulate!(1, 4, faults, async |_: Node| {
+    assert_ends!(1, 4, faults, async |_: Node| {
         let mut file = File::create("log").await.unwrap();
         sleep(Duration::from_millis(1200)).await;
         file.write_all(b"text").await.unwrap();
@@ -220,12 +217,11 @@ fn failed_sync_is_reported_once_and_the_next_one_succeeds() {
         sleep(Duration::from_secs(1)).await;
         file.sync_data().await.unwrap();
     });
-    assert_eq!(ended, 4);
 }
 
 #[test]
 fn directory_is_created_listed_synced_and_removed() {
-    let ended = simulate!(1, 2, "", async |_: Node| {
+    assert_ends!(1, 2, "", async |_: Node| {
         let kind = |result: std::io::Result<()>| result.unwrap_err().kind();
         assert!(!fs::try_exists("/data").await.unwrap());
         fs::create_dir_all("/data/empty").await.unwrap();
@@ -234,7 +230,7 @@ fn directory_is_created_listed_synced_and_removed() {
         fs::write("/data/a", "hello").await.unwrap();
         assert_eq!(fs::copy("/data/a", "/data/b").await.unwrap(), 5);
         for path in ["/data", "/data/empty", "."] {
-            File::open(path).await.unwrap().sync_all().await.unwrap();
+            sync(path).await.unwrap();
         }
         let written = File::create("/data").await.map(drop);
         assert_eq!(kind(written), ErrorKind::IsADirectory);
@@ -255,12 +251,11 @@ fn directory_is_created_listed_synced_and_removed() {
         fs::remove_dir_all("/data").await.unwrap();
         assert!(!fs::try_exists("/data").await.unwrap());
     });
-    assert_eq!(ended, 2);
 }
 
 #[test]
 fn clone_of_file_shares_its_cursor_and_outlives_it() {
-    let ended = simulate!(1, 2, "", async |_: Node| {
+    assert_ends!(1, 2, "", async |_: Node| {
         let mut file = File::create("log").await.unwrap();
         let mut clone = file.try_clone().await.unwrap();
         file.write_all(b"ab").await.unwrap();
@@ -269,13 +264,12 @@ fn clone_of_file_shares_its_cursor_and_outlives_it() {
         clone.sync_data().await.unwrap();
         assert_eq!(fs::read("log").await.unwrap(), b"abcd");
     });
-    assert_eq!(ended, 2);
 }
 
 #[test]
 fn error_of_a_write_is_kept_for_the_next_write_or_flush() {
     let faults = "fault = [{ at = '1s', for = '1s', disk_full = 'n1' }]";
-    let ended = simulate!(1, 4, faults, async |_: Node| {
+    assert_ends!(1, 4, faults, async |_: Node| {
         let mut options = File::options();
         options.read(true).write(true).create(true);
         let mut file = options.open("log").await.unwrap();
@@ -300,29 +294,27 @@ fn error_of_a_write_is_kept_for_the_next_write_or_flush() {
         read_only.sync_all().await.unwrap();
         assert!(read_only.flush().await.is_err());
     });
-    assert_eq!(ended, 4);
 }
 
 #[test]
 fn failed_write_to_another_file_does_not_end_a_running_sync() {
     let faults =
         "disk = { flush = '100ms' }\nfault = [{ at = '1s', for = '1s', disk_full = 'n1' }]";
-    let ended = simulate!(1, 4, faults, async |_: Node| {
+    assert_ends!(1, 4, faults, async |_: Node| {
         let file = File::create("log").await.unwrap();
         sleep(Duration::from_millis(1200)).await;
-        let sync = netsplit_async::spawn(async move { file.sync_data().await });
+        let syncing = netsplit_async::spawn(async move { file.sync_data().await });
         sleep(Duration::from_millis(1)).await;
         assert!(fs::write("other", "x").await.is_err());
         sleep(Duration::from_millis(1)).await;
-        assert!(!sync.is_finished());
-        sync.await.unwrap().unwrap();
+        assert!(!syncing.is_finished());
+        syncing.await.unwrap().unwrap();
     });
-    assert_eq!(ended, 4);
 }
 
 #[test]
 fn one_read_or_write_moves_at_most_two_mebibytes() {
-    let ended = simulate!(1, 1, "", async |_: Node| {
+    assert_ends!(1, 1, "", async |_: Node| {
         let mut data = vec![0; (2 << 20) + 1];
         let mut file = File::create("log").await.unwrap();
         assert_eq!(file.write(&data).await.unwrap(), 2 << 20);
@@ -331,18 +323,16 @@ fn one_read_or_write_moves_at_most_two_mebibytes() {
         assert_eq!(file.read(&mut data).await.unwrap(), 2 << 20);
         assert_eq!(file.read(&mut data).await.unwrap(), 1);
     });
-    assert_eq!(ended, 1);
 }
 
 #[test]
 fn many_small_writes_in_a_row_are_no_livelock() {
-    let ended = simulate!(1, 1, "", async |_: Node| {
+    assert_ends!(1, 1, "", async |_: Node| {
         let mut file = File::create("log").await.unwrap();
         for _ in 0..200_000 {
             file.write_u8(0).await.unwrap();
         }
     });
-    assert_eq!(ended, 1);
 }
 
 #[test]
@@ -361,7 +351,7 @@ fn directory_is_listed_in_an_order_from_the_seed() {
 
 #[test]
 fn path_is_never_both_a_file_and_a_directory() {
-    let ended = simulate!(1, 1, "", async |_: Node| {
+    assert_ends!(1, 1, "", async |_: Node| {
         fs::create_dir("data").await.unwrap();
         fs::write("data/a", "").await.unwrap();
         for result in [
@@ -375,7 +365,6 @@ fn path_is_never_both_a_file_and_a_directory() {
         let error = fs::rename("data/a", "data").await.unwrap_err();
         assert_eq!(error.kind(), ErrorKind::DirectoryNotEmpty);
     });
-    assert_eq!(ended, 1);
 }
 
 #[test]
@@ -383,7 +372,7 @@ fn wrong_paths_give_the_errors_of_linux() {
     fn kind<T>(result: std::io::Result<T>) -> ErrorKind {
         result.err().expect("the call fails").kind()
     }
-    let ended = simulate!(1, 1, "", async |_: Node| {
+    assert_ends!(1, 1, "", async |_: Node| {
         fs::create_dir("d").await.unwrap();
         fs::write("d/f", "").await.unwrap();
         for (path, expected) in [
@@ -415,7 +404,6 @@ fn wrong_paths_give_the_errors_of_linux() {
         fs::rename("d", "d").await.unwrap();
         fs::rename("d", "e").await.unwrap();
     });
-    assert_eq!(ended, 1);
 }
 
 #[test]
@@ -426,14 +414,9 @@ fn renamed_directory_has_its_files_after_a_crash() {
             fs::create_dir_all("new/part").await.unwrap();
             fs::write("new/part/a", "one").await.unwrap();
             fs::write("newer", "").await.unwrap();
-            File::open("new/part/a")
-                .await
-                .unwrap()
-                .sync_all()
-                .await
-                .unwrap();
+            sync("new/part/a").await.unwrap();
             fs::rename("new", "snapshot").await.unwrap();
-            File::open(".").await.unwrap().sync_all().await.unwrap();
+            sync(".").await.unwrap();
         }
         assert_eq!(fs::read("snapshot/part/a").await.unwrap(), b"one");
         assert!(!fs::try_exists("new").await.unwrap());
@@ -445,7 +428,7 @@ fn renamed_directory_has_its_files_after_a_crash() {
 #[test]
 fn failed_rename_of_a_directory_changes_nothing() {
     let failing = "[[fault]]\nat = '1s'\nfor = '2s'\nfail_writes = 'all'";
-    let ended = simulate!(1, 1, failing, async |_: Node| {
+    assert_ends!(1, 1, failing, async |_: Node| {
         fs::create_dir_all("new/empty").await.unwrap();
         fs::write("new/a", "one").await.unwrap();
         sleep(Duration::from_secs(2)).await;
@@ -455,7 +438,6 @@ fn failed_rename_of_a_directory_changes_nothing() {
         assert!(fs::try_exists("new/empty").await.unwrap());
         assert!(!fs::try_exists("snapshot").await.unwrap());
     });
-    assert_eq!(ended, 1);
 }
 
 #[test]
@@ -481,7 +463,7 @@ fn synced_creation_and_removal_of_empty_directories_survive_a_crash() {
         if node.restarts == 0 {
             fs::create_dir_all("kept/removed").await.unwrap();
             fs::remove_dir("kept/removed").await.unwrap();
-            File::open("kept").await.unwrap().sync_all().await.unwrap();
+            sync("kept").await.unwrap();
         }
         assert!(fs::metadata("kept").await.unwrap().is_dir());
         let error = File::create("kept/removed/a").await.unwrap_err();
@@ -493,11 +475,10 @@ fn synced_creation_and_removal_of_empty_directories_survive_a_crash() {
 #[test]
 fn failed_creation_of_a_directory_fails_for_each_task_that_asked() {
     let failing = "[[fault]]\nat = '1s'\nfor = '2s'\nfail_writes = 'all'";
-    let ended = simulate!(1, 1, failing, async |_: Node| {
+    assert_ends!(1, 1, failing, async |_: Node| {
         sleep(Duration::from_secs(2)).await;
         let (one, other) = tokio::join!(fs::create_dir_all("a"), fs::create_dir_all("a"));
         assert!(one.is_err() && other.is_err());
         assert!(!fs::try_exists("a").await.unwrap());
     });
-    assert_eq!(ended, 1);
 }

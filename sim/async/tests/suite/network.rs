@@ -7,12 +7,12 @@ use netsplit_async::net::{TcpListener, TcpSocket, TcpStream, UdpSocket};
 use netsplit_async::time::{Duration, Instant, sleep, timeout};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-use crate::simulate;
 use crate::simulate::Count;
+use crate::{assert_ends, simulate};
 
 #[test]
 fn stream_carries_more_than_its_window_both_ways_and_ends_with_its_write_half() {
-    let ended = simulate!(2, 8, "network = { loss = 0.05 }", async |node: Node| {
+    assert_ends!(2, 8, "network = { loss = 0.05 }", async |node: Node| {
         let data: Vec<u8> = (0..300_000_u32).map(|n| (n % 251) as u8).collect();
         if node.name == "n1" {
             let listener = TcpListener::bind("0.0.0.0:80").await.unwrap();
@@ -31,12 +31,11 @@ fn stream_carries_more_than_its_window_both_ways_and_ends_with_its_write_half() 
             writer.await.unwrap().unwrap();
         }
     });
-    assert_eq!(ended, 16);
 }
 
 #[test]
 fn writer_waits_while_its_peer_reads_nothing() {
-    let ended = simulate!(2, 2, "", async |node: Node| {
+    assert_ends!(2, 2, "", async |node: Node| {
         if node.name == "n1" {
             let listener = TcpListener::bind("0.0.0.0:80").await.unwrap();
             let (mut stream, _) = listener.accept().await.unwrap();
@@ -50,12 +49,11 @@ fn writer_waits_while_its_peer_reads_nothing() {
             assert!(start.elapsed() > Duration::from_millis(900));
         }
     });
-    assert_eq!(ended, 4);
 }
 
 #[test]
 fn errors_have_the_kinds_of_the_operating_system() {
-    let ended = simulate!(2, 2, "", async |node: Node| {
+    assert_ends!(2, 2, "", async |node: Node| {
         let kind = async |address: &str| TcpStream::connect(address).await.unwrap_err().kind();
         if node.name == "n1" {
             let listener = TcpListener::bind("0.0.0.0:80").await.unwrap();
@@ -80,7 +78,6 @@ fn errors_have_the_kinds_of_the_operating_system() {
             assert_eq!(reset.kind(), ErrorKind::ConnectionReset);
         }
     });
-    assert_eq!(ended, 4);
 }
 
 #[test]
@@ -103,7 +100,7 @@ fn crash_of_a_process_resets_its_connections() {
 
 #[test]
 fn datagrams_and_local_connections_reach_their_sockets() {
-    let ended = simulate!(2, 2, "", async |node: Node| {
+    assert_ends!(2, 2, "", async |node: Node| {
         let socket = UdpSocket::bind("0.0.0.0:53").await.unwrap();
         let mut buffer = [0; 9];
         if node.name == "n1" {
@@ -129,12 +126,11 @@ fn datagrams_and_local_connections_reach_their_sockets() {
         far.read_to_string(&mut text).await.unwrap();
         assert_eq!(text, "me");
     });
-    assert_eq!(ended, 4);
 }
 
 #[test]
 fn calls_that_must_not_wait_would_block_until_their_socket_is_ready() {
-    let ended = simulate!(2, 4, "", async |node: Node| {
+    assert_ends!(2, 4, "", async |node: Node| {
         let would_block =
             |result: std::io::Result<usize>| result.unwrap_err().kind() == ErrorKind::WouldBlock;
         let datagrams = UdpSocket::bind("0.0.0.0:53").await.unwrap();
@@ -166,13 +162,12 @@ fn calls_that_must_not_wait_would_block_until_their_socket_is_ready() {
             assert_eq!(stream.try_write(b"x").unwrap(), 1);
         }
     });
-    assert_eq!(ended, 8);
 }
 
 #[test]
 fn socket_receives_only_at_the_address_that_it_is_bound_to() {
     const BOUND: [&str; 5] = ["127.0.0.1", "::1", "n1", "0.0.0.0", "::"];
-    let ended = simulate!(2, 2, "", async |node: Node| {
+    assert_ends!(2, 2, "", async |node: Node| {
         let reached = async |host: &str| {
             let mut reached = Vec::new();
             for (port, bound) in (1..).zip(BOUND) {
@@ -206,12 +201,11 @@ fn socket_receives_only_at_the_address_that_it_is_bound_to() {
         }
         assert_eq!(reached("n1").await, ["n1", "0.0.0.0", "::"]);
     });
-    assert_eq!(ended, 4);
 }
 
 #[test]
 fn socket_on_loopback_cannot_send_to_another_node() {
-    let ended = simulate!(2, 1, "", async |node: Node| {
+    assert_ends!(2, 1, "", async |node: Node| {
         let peer = netsplit_async::net::lookup_host((node.peers().next().unwrap(), 80));
         let peer = peer.await.unwrap().next().unwrap();
         let udp = UdpSocket::bind("127.0.0.1:0").await.unwrap();
@@ -225,12 +219,11 @@ fn socket_on_loopback_cannot_send_to_another_node() {
             assert_eq!(error.kind(), ErrorKind::InvalidInput);
         }
     });
-    assert_eq!(ended, 2);
 }
 
 #[test]
 fn first_write_to_a_closed_peer_succeeds_and_the_second_fails() {
-    let ended = simulate!(2, 2, "", async |node: Node| {
+    assert_ends!(2, 2, "", async |node: Node| {
         if node.name == "n1" {
             let listener = TcpListener::bind("0.0.0.0:80").await.unwrap();
             listener.accept().await.unwrap();
@@ -242,12 +235,11 @@ fn first_write_to_a_closed_peer_succeeds_and_the_second_fails() {
             assert_eq!(error.kind(), ErrorKind::BrokenPipe);
         }
     });
-    assert_eq!(ended, 4);
 }
 
 #[test]
 fn dropped_listener_resets_what_it_has_not_accepted() {
-    let ended = simulate!(2, 4, "", async |node: Node| {
+    assert_ends!(2, 4, "", async |node: Node| {
         if node.name == "n1" {
             let _listener = TcpListener::bind("0.0.0.0:80").await.unwrap();
             sleep(Duration::from_secs(2)).await;
@@ -258,7 +250,6 @@ fn dropped_listener_resets_what_it_has_not_accepted() {
             assert_eq!(error.kind(), ErrorKind::ConnectionReset);
         }
     });
-    assert_eq!(ended, 8);
 }
 
 #[test]
@@ -292,7 +283,7 @@ fn two_writes_arrive_cut_apart_or_joined() {
 
 #[test]
 fn connect_that_is_polled_after_the_peer_has_closed_gets_its_data() {
-    let ended = simulate!(2, 2, "", async |node: Node| {
+    assert_ends!(2, 2, "", async |node: Node| {
         if node.name == "n1" {
             let listener = TcpListener::bind("0.0.0.0:80").await.unwrap();
             let (mut stream, _) = listener.accept().await.unwrap();
@@ -304,12 +295,11 @@ fn connect_that_is_polled_after_the_peer_has_closed_gets_its_data() {
             assert_eq!(connect.await.unwrap().read_u8().await.unwrap(), 7);
         }
     });
-    assert_eq!(ended, 4);
 }
 
 #[test]
 fn connection_is_reset_if_its_listener_closes_during_the_handshake() {
-    let ended = simulate!(
+    assert_ends!(
         2,
         2,
         "network = { latency = '100ms' }",
@@ -324,5 +314,4 @@ fn connection_is_reset_if_its_listener_closes_during_the_handshake() {
             }
         }
     );
-    assert_eq!(ended, 4);
 }

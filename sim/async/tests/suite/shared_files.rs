@@ -7,13 +7,13 @@ use netsplit_async::fs::{self, File};
 use netsplit_async::time::{Duration, sleep};
 use tokio::io::{AsyncReadExt, AsyncSeekExt, AsyncWriteExt};
 
-use crate::simulate;
+use crate::assert_ends;
 
 const FAIL_WRITES: &str = "fault = [{ at = '1s', for = '2s', fail_writes = 'n1' }]";
 
 #[test]
 fn rejected_file_is_never_found() {
-    let ended = simulate!(1, 4, FAIL_WRITES, async |_: Node| {
+    assert_ends!(1, 4, FAIL_WRITES, async |_: Node| {
         sleep(Duration::from_secs(2)).await;
         let (created, again, opened, exists) = tokio::join!(
             File::create_new("log"),
@@ -25,12 +25,11 @@ fn rejected_file_is_never_found() {
         assert_eq!(opened.unwrap_err().kind(), ErrorKind::NotFound);
         assert!(!exists.unwrap());
     });
-    assert_eq!(ended, 4);
 }
 
 #[test]
 fn rejected_write_is_never_read() {
-    let ended = simulate!(1, 4, FAIL_WRITES, async |_: Node| {
+    assert_ends!(1, 4, FAIL_WRITES, async |_: Node| {
         let mut writer = File::create("log").await.unwrap();
         let mut reader = File::open("log").await.unwrap();
         writer.write_all(b"kept").await.unwrap();
@@ -43,13 +42,12 @@ fn rejected_write_is_never_read() {
         writer.write_all(b" lost").await.unwrap();
         assert_eq!(reader.seek(SeekFrom::End(0)).await.unwrap(), 4);
     });
-    assert_eq!(ended, 4);
 }
 
 #[test]
 fn failed_sync_is_reported_once_to_each_handle_that_was_open() {
     let faults = "fault = [{ at = '1s', for = '500ms', failed_fsync = 'n1' }]";
-    let ended = simulate!(1, 4, faults, async |_: Node| {
+    assert_ends!(1, 4, faults, async |_: Node| {
         let mut writer = File::create("log").await.unwrap();
         let syncer = File::open("log").await.unwrap();
         let clone = syncer.try_clone().await.unwrap();
@@ -62,5 +60,4 @@ fn failed_sync_is_reported_once_to_each_handle_that_was_open() {
             file.sync_data().await.unwrap();
         }
     });
-    assert_eq!(ended, 4);
 }

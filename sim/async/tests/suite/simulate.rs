@@ -232,3 +232,13 @@ macro_rules! simulate {
         )
     };
 }
+
+/// Runs a case, and asserts that it ends once on each server with each seed.
+#[macro_export]
+macro_rules! assert_ends {
+    ($servers:expr, $seeds:expr, $faults:expr, $server:expr) => {{
+        let (servers, seeds): (usize, usize) = ($servers, $seeds);
+        let ended = $crate::simulate!(servers, seeds, $faults, $server);
+        assert_eq!(ended, servers * seeds, "servers that got to their end");
+    }};
+}

@@ -6,8 +6,8 @@ use netsplit_async::time::{Duration, sleep, timeout};
 use netsplit_async::{Node, fs, signal, task};
 use tokio::io::AsyncWriteExt;
 
-use crate::simulate;
 use crate::simulate::Count;
+use crate::{assert_ends, simulate};
 
 const STOP: &str = "fault = [{ at = '1s', for = '2s', stop = 'n1' }]";
 
@@ -33,12 +33,11 @@ fn process_that_listens_finishes_its_work() {
 
 #[test]
 fn process_that_does_not_listen_is_stopped() {
-    let ended = simulate!(1, 4, STOP, async |node: Node| {
+    assert_ends!(1, 4, STOP, async |node: Node| {
         if node.restarts == 0 {
             std::future::pending::<()>().await;
         }
     });
-    assert_eq!(ended, 4);
 }
 
 #[test]

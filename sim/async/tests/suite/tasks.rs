@@ -11,7 +11,7 @@ use netsplit_async::time::{
     Duration, Instant, MissedTickBehavior, interval, sleep, sleep_until, system_time, timeout,
 };
 
-use crate::simulate;
+use crate::{assert_ends, simulate};
 
 /// Order in which three tasks take their first step.
 async fn order() -> String {
@@ -62,7 +62,7 @@ fn time_passes_for_sleeping_tasks_only_if_tasks_run_in_rounds() {
 
 #[test]
 fn loop_of_overdue_sleeps_lets_time_pass() {
-    let ended = simulate!(1, 2, "", async |_: Node| {
+    assert_ends!(1, 2, "", async |_: Node| {
         let (start, mut sleeps) = (Instant::now(), 0);
         while Instant::now() == start {
             sleep_until(start - Duration::from_secs(1)).await;
@@ -70,12 +70,11 @@ fn loop_of_overdue_sleeps_lets_time_pass() {
         }
         assert_eq!(sleeps, 129);
     });
-    assert_eq!(ended, 2);
 }
 
 #[test]
 fn interval_makes_up_for_missed_ticks_as_it_is_told() {
-    let ended = simulate!(1, 2, "", async |_: Node| {
+    assert_ends!(1, 2, "", async |_: Node| {
         for (behavior, planned) in [
             (MissedTickBehavior::Burst, [0, 100, 200, 300]),
             (MissedTickBehavior::Skip, [0, 100, 400, 500]),
@@ -93,12 +92,11 @@ fn interval_makes_up_for_missed_ticks_as_it_is_told() {
             assert_eq!(found, planned, "{behavior:?}");
         }
     });
-    assert_eq!(ended, 2);
 }
 
 #[test]
 fn aborted_task_is_dropped_at_its_next_turn_and_joined_with_an_error() {
-    let ended = simulate!(1, 4, "", async |_: Node| {
+    assert_ends!(1, 4, "", async |_: Node| {
         let held = Rc::new(());
         let inner = Rc::clone(&held);
         let task = spawn(async move {
@@ -125,12 +123,11 @@ fn aborted_task_is_dropped_at_its_next_turn_and_joined_with_an_error() {
         }
         assert_eq!(ended, [10, 20, 30]);
     });
-    assert_eq!(ended, 4);
 }
 
 #[test]
 fn branches_of_select_are_polled_in_an_order_from_the_seed() {
-    let ended = simulate!(1, 4, "", async |_: Node| {
+    assert_ends!(1, 4, "", async |_: Node| {
         let mut chosen = [0; 2];
         for _ in 0..200 {
             let branch = netsplit_async::select! {
@@ -144,7 +141,6 @@ fn branches_of_select_are_polled_in_an_order_from_the_seed() {
         let first = netsplit_async::select! { biased; _ = async {} => 0, _ = async {} => 1 };
         assert_eq!(first, 0);
     });
-    assert_eq!(ended, 4);
 }
 
 #[test]
@@ -244,19 +240,18 @@ fn abort_by_a_destructor_prints_the_first_panic() {
 
 #[test]
 fn timeout_counts_from_its_creation() {
-    let ended = simulate!(1, 2, "", async |_: Node| {
+    assert_ends!(1, 2, "", async |_: Node| {
         let start = Instant::now();
         let late = timeout(Duration::from_millis(300), std::future::pending::<()>());
         sleep(Duration::from_millis(200)).await;
         assert!(late.await.is_err());
         assert!((300..=301).contains(&start.elapsed().as_millis()));
     });
-    assert_eq!(ended, 2);
 }
 
 #[test]
 fn join_set_returns_ended_tasks_without_waiting_and_all_in_order_of_their_end() {
-    let ended = simulate!(1, 2, "", async |_: Node| {
+    assert_ends!(1, 2, "", async |_: Node| {
         let after = async |millis| {
             sleep(Duration::from_millis(millis)).await;
             millis
@@ -268,18 +263,16 @@ fn join_set_returns_ended_tasks_without_waiting_and_all_in_order_of_their_end() 
         sleep(Duration::from_millis(50)).await;
         assert_eq!(set.join_all().await, [20, 30]);
     });
-    assert_eq!(ended, 2);
 }
 
 #[test]
 fn abort_cancels_a_task_that_was_never_polled_but_no_blocking_function() {
-    let ended = simulate!(1, 2, "", async |_: Node| {
+    assert_ends!(1, 2, "", async |_: Node| {
         let (task, blocking) = (spawn(async { 7 }), spawn_blocking(|| 7));
         task.abort();
         blocking.abort();
         assert_eq!((task.await.ok(), blocking.await.ok()), (None, Some(7)));
     });
-    assert_eq!(ended, 2);
 }
 
 #[test]
@@ -302,35 +295,32 @@ fn instant_plus_longest_duration_panics() {
 
 #[test]
 fn timers_accept_the_longest_duration() {
-    let ended = simulate!(1, 1, "", async |_: Node| {
+    assert_ends!(1, 1, "", async |_: Node| {
         interval(Duration::MAX).tick().await;
         let never = timeout(Duration::MAX, sleep(Duration::MAX));
         assert!(timeout(Duration::from_secs(1), never).await.is_err());
     });
-    assert_eq!(ended, 1);
 }
 
 #[test]
 fn sleep_elapses_only_after_a_poll() {
-    let ended = simulate!(1, 1, "", async |_: Node| {
+    assert_ends!(1, 1, "", async |_: Node| {
         let mut short = sleep(Duration::from_millis(1));
         sleep(Duration::from_millis(10)).await;
         assert!(!short.is_elapsed());
         (&mut short).await;
         assert!(short.is_elapsed());
     });
-    assert_eq!(ended, 1);
 }
 
 #[test]
 fn instant_reaches_before_the_start_of_the_machine() {
-    let ended = simulate!(1, 4, "", async |_: Node| {
+    assert_ends!(1, 4, "", async |_: Node| {
         let (now, year) = (Instant::now(), Duration::from_secs(365 * 86_400));
         assert_eq!((now - year).elapsed(), year);
         sleep_until(now.checked_sub(year).unwrap()).await;
         assert_eq!(Instant::now(), now);
     });
-    assert_eq!(ended, 4);
 }
 
 #[test]

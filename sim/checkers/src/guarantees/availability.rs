@@ -256,6 +256,25 @@ mod tests {
         }
     }
 
+    fn given_up(invoked: u64, at: u64) -> ServedRequest {
+        ServedRequest {
+            given_up_at: Some(ms(at)),
+            ..request(invoked, None)
+        }
+    }
+
+    fn by_operator(request: ServedRequest) -> ServedRequest {
+        let op = OpId(1);
+        ServedRequest { op, ..request }
+    }
+
+    /// A run of two servers and a second without faults.
+    fn short_run() -> FaultLog {
+        let mut faults = FaultLog::new(vec![n(1), n(2)]);
+        faults.run_ended(ms(1000));
+        faults
+    }
+
     fn is_violated(request: ServedRequest, fault: Option<(Scope, u64, u64)>) -> bool {
         let mut faults = FaultLog::new(vec![n(1), n(2)]);
         if let Some((scope, from, until)) = fault {
@@ -275,28 +294,20 @@ mod tests {
 
     #[test]
     fn requests_of_operators_extend_the_bound() {
-        let mut faults = FaultLog::new(vec![n(1), n(2)]);
-        faults.run_ended(ms(1000));
-        let by_operator = |invoked, answered| ServedRequest {
-            op: OpId(1),
-            ..request(invoked, answered)
-        };
-        let before = by_operator(100, Some(199));
-        let given_up = |at| ServedRequest {
-            given_up_at: Some(ms(at)),
-            ..by_operator(100, None)
-        };
+        let faults = short_run();
+        let before = request(100, Some(199));
         for (operators, last) in [
-            (&[before][..], 300),
-            (&[given_up(149)], 300),
-            (&[given_up(150)], 320),
+            (vec![before], 300),
+            (vec![given_up(100, 149)], 300),
+            (vec![given_up(100, 150)], 320),
             (
-                &[by_operator(100, Some(200)), by_operator(300, None), before],
+                vec![request(100, Some(200)), request(300, None), before],
                 340,
             ),
         ] {
+            let operators = Vec::from_iter(operators.into_iter().map(by_operator));
             for (answered, expected) in [(last, false), (last + 1, true)] {
-                let result = check(&[request(200, Some(answered))], operators, &faults, BOUNDS);
+                let result = check(&[request(200, Some(answered))], &operators, &faults, BOUNDS);
                 assert_eq!(result.is_violated(), expected);
             }
         }
@@ -319,50 +330,29 @@ mod tests {
 
     #[test]
     fn request_that_is_given_up_before_its_extended_bound_is_excused() {
-        let mut faults = FaultLog::new(vec![n(1), n(2)]);
-        faults.run_ended(ms(1000));
-        let by_operator = [ServedRequest {
-            op: OpId(1),
-            ..request(200, Some(250))
-        }];
-        for (operators, given_up, expected) in [
-            (&by_operator[..], 319, false),
-            (&by_operator[..], 320, true),
+        let one = [by_operator(request(200, Some(250)))];
+        for (operators, at, expected) in [
+            (&one[..], 319, false),
+            (&one[..], 320, true),
             (&[], 250, true),
         ] {
-            let request = ServedRequest {
-                given_up_at: Some(ms(given_up)),
-                ..request(200, None)
-            };
-            let result = check(&[request], operators, &faults, BOUNDS);
+            let result = check(&[given_up(200, at)], operators, &short_run(), BOUNDS);
             assert_eq!(result.is_violated(), expected);
         }
     }
 
     #[test]
     fn later_request_of_an_operator_excuses_no_refusal() {
-        let mut faults = FaultLog::new(vec![n(1), n(2)]);
-        faults.run_ended(ms(1000));
-        let refused = [ServedRequest {
-            given_up_at: Some(ms(210)),
-            ..request(200, None)
-        }];
         for (invoked, expected) in [(210, false), (211, true)] {
-            let by_operator = [ServedRequest {
-                op: OpId(1),
-                ..request(invoked, Some(250))
-            }];
-            let result = check(&refused, &by_operator, &faults, BOUNDS);
+            let operators = [by_operator(request(invoked, Some(250)))];
+            let result = check(&[given_up(200, 210)], &operators, &short_run(), BOUNDS);
             assert_eq!(result.is_violated(), expected);
         }
     }
 
     #[test]
     fn later_fault_excuses_no_refusal() {
-        let refused = ServedRequest {
-            given_up_at: Some(ms(210)),
-            ..request(200, None)
-        };
+        let refused = given_up(200, 210);
         assert!(!is_violated(refused, Some((Scope::Node(n(1)), 210, 220))));
         assert!(is_violated(refused, Some((Scope::Node(n(1)), 211, 220))));
     }
@@ -404,16 +394,8 @@ mod tests {
 
     #[test]
     fn failure_counts_although_the_run_ends_within_the_bound() {
-        let open = request(950, None);
-        assert!(!is_violated(open, None));
-        let given_up_at = Some(ms(960));
-        assert!(is_violated(
-            ServedRequest {
-                given_up_at,
-                ..open
-            },
-            None
-        ));
+        assert!(!is_violated(request(950, None), None));
+        assert!(is_violated(given_up(950, 960), None));
     }
 
     #[test]
@@ -421,14 +403,8 @@ mod tests {
         let violated_at = |took: u64| {
             let mut history = History::<KvMode>::default();
             let op = history.invoke(ms(20_000), c(1), netsplit::kv::Request::Get(KEY));
-            history.end(
-                ms(20_000 + took),
-                op,
-                netsplit::Outcome::Ok(netsplit::kv::Response::Found(
-                    None,
-                    netsplit::kv::Revision(0),
-                )),
-            );
+            let found = netsplit::kv::Response::Found(None, netsplit::kv::Revision(0));
+            history.end(ms(20_000 + took), op, netsplit::Outcome::Ok(found));
             let bounds = Bounds {
                 within: Span::secs(1),
                 per_operator_request: Span::ZERO,

@@ -221,44 +221,24 @@ fn last_writes(calls: &[Call]) -> SortedMap<(Key, Option<Value>), (u64, Revision
 
 #[cfg(test)]
 mod tests {
-    use netsplit::OpId;
-    use netsplit::kv::{KvCall, Request};
+    use netsplit::kv::Request;
 
     use super::*;
+    use crate::test_util::{self, KEY, ms, value};
 
-    const KEY: Key = Key(1);
-
-    fn value(name: u64) -> Value {
-        Value { name, bytes: 16 }
-    }
-
+    /// A call that names no server. Calls follow each other in their `order`.
     fn call(order: u64, request: Request, response: Response) -> Call {
-        let (client, op) = (NodeId::client(1), OpId(order as u32));
-        Call {
-            client,
-            op,
-            exchange: KvCall::new(request, Some(response)),
-            invoked: 2 * order,
-            returned: 2 * order + 1,
-            invoked_at: Time::from_nanos(2 * order),
-            returned_at: Some(Time::from_nanos(2 * order + 1)),
-        }
+        test_util::call(1, (2 * order, 2 * order + 1), request, response).retried()
     }
 
     fn put(order: u64, name: u64, revision: u64) -> Call {
-        call(
-            order,
-            Request::Put(KEY, value(name)),
-            Response::Written(Revision(revision)),
-        )
+        let written = Response::Written(Revision(revision));
+        call(order, Request::Put(KEY, value(name)), written)
     }
 
     fn get(order: u64, name: Option<u64>, revision: u64) -> Call {
-        call(
-            order,
-            Request::Get(KEY),
-            Response::Found(name.map(value), Revision(revision)),
-        )
+        let found = Response::Found(name.map(value), Revision(revision));
+        call(order, Request::Get(KEY), found)
     }
 
     fn delete(order: u64, revision: u64) -> Call {
@@ -271,27 +251,12 @@ mod tests {
     }
 
     #[test]
-    fn write_returned_by_the_last_read_is_durable() {
-        assert!(!is_violated(&[put(1, 7, 3), get(2, Some(7), 3)]));
-    }
-
-    #[test]
-    fn overwritten_write_is_durable() {
-        assert!(!is_violated(&[
-            put(1, 7, 3),
-            put(2, 8, 4),
-            get(3, Some(8), 4)
-        ]));
-    }
-
-    #[test]
-    fn write_is_lost_if_the_last_read_is_older() {
-        assert!(is_violated(&[
-            put(1, 7, 3),
-            put(2, 8, 4),
-            get(3, Some(7), 3)
-        ]));
-        assert!(is_violated(&[put(1, 7, 3), get(2, None, 0)]));
+    fn write_is_lost_only_if_the_last_read_is_older() {
+        let (first, second) = (put(1, 7, 3), put(2, 8, 4));
+        assert!(!is_violated(&[first, get(2, Some(7), 3)]));
+        assert!(is_violated(&[first, get(2, None, 0)]));
+        assert!(!is_violated(&[first, second, get(3, Some(8), 4)]));
+        assert!(is_violated(&[first, second, get(3, Some(7), 3)]));
     }
 
     #[test]
@@ -345,52 +310,21 @@ mod tests {
     fn only_server_loses_a_write_in_a_crash_unless_it_shows_it_again() {
         // The crash falls between the operations 2 and 4.
         let is_lost = |calls: &[Call]| {
-            assert!(!is_violated(calls));
-            check_crashes(calls, NodeId::server(1), &[Time::from_nanos(6)]).is_violated()
+            let calls = [calls, &[put(8, 8, 0), get(9, Some(8), 0)]].concat();
+            assert!(!is_violated(&calls));
+            check_crashes(&calls, NodeId::server(1), &[ms(6)]).is_violated()
         };
         let (first, second) = (put(1, 6, 0), put(2, 7, 0));
-        let (last, last_read) = (put(8, 8, 0), get(9, Some(8), 0));
         for found in [None, Some(6)] {
-            assert!(is_lost(&[first, second, get(4, found, 0), last, last_read]));
+            assert!(is_lost(&[first, second, get(4, found, 0)]));
             let again = get(5, Some(7), 0);
-            assert!(!is_lost(&[
-                first,
-                second,
-                get(4, found, 0),
-                again,
-                last,
-                last_read
-            ]));
+            assert!(!is_lost(&[first, second, get(4, found, 0), again]));
         }
-        assert!(!is_lost(&[
-            first,
-            second,
-            get(4, Some(7), 0),
-            last,
-            last_read
-        ]));
-        assert!(!is_lost(&[
-            first,
-            delete(2, 0),
-            get(4, None, 0),
-            last,
-            last_read
-        ]));
-        assert!(!is_lost(&[
-            first.unanswered(),
-            second,
-            get(4, Some(6), 0),
-            last,
-            last_read
-        ]));
+        assert!(!is_lost(&[first, second, get(4, Some(7), 0)]));
+        assert!(!is_lost(&[first, delete(2, 0), get(4, None, 0)]));
+        assert!(!is_lost(&[first.unanswered(), second, get(4, Some(6), 0)]));
         // This read is stale, and the write has met no crash.
-        assert!(!is_lost(&[
-            first,
-            put(4, 7, 0),
-            get(5, Some(6), 0),
-            last,
-            last_read
-        ]));
+        assert!(!is_lost(&[first, put(4, 7, 0), get(5, Some(6), 0)]));
     }
 
     #[test]
@@ -401,19 +335,9 @@ mod tests {
 
     #[test]
     fn only_the_last_read_counts() {
-        assert!(!is_violated(&[
-            get(1, None, 0),
-            put(2, 7, 3),
-            get(3, Some(7), 3)
-        ]));
-        let put = put(2, 7, 3);
-        let unknown = Call {
-            exchange: KvCall::new(put.request, None),
-            returned: u64::MAX,
-            returned_at: None,
-            ..put
-        };
-        assert!(!is_violated(&[unknown, get(3, None, 0)]));
+        let (early, write) = (get(1, None, 0), put(2, 7, 3));
+        assert!(!is_violated(&[early, write, get(3, Some(7), 3)]));
+        assert!(!is_violated(&[write.unanswered(), get(3, None, 0)]));
     }
 
     #[test]

@@ -238,6 +238,10 @@ mod tests {
         evidence(check(calls, faults, Span::secs(1))).is_some()
     }
 
+    fn holds_without_faults(calls: &[Call]) -> bool {
+        !is_violated(calls, &no_faults())
+    }
+
     /// A write at one server, and a last read of an older value at another.
     fn lost(read_at: u64) -> [Call; 3] {
         let old = put(1, (1, 2), 6, 4);
@@ -251,15 +255,10 @@ mod tests {
     #[test]
     fn last_read_returns_the_newest_acknowledged_write_or_a_newer_one() {
         let write = put(1, (10, 20), 7, 5);
-        assert!(!is_violated(
-            &[write, get(2, (5_000, 5_001), Some(7), 5)],
-            &no_faults()
-        ));
+        let read = |name, revision| get(2, (5_000, 5_001), Some(name), revision);
+        assert!(holds_without_faults(&[write, read(7, 5)]));
         let unknown = put(1, (30, 40), 8, 6).unanswered();
-        assert!(!is_violated(
-            &[write, unknown, get(2, (5_000, 5_001), Some(8), 6)],
-            &no_faults()
-        ));
+        assert!(holds_without_faults(&[write, unknown, read(8, 6)]));
         let found = evidence(check(&lost(5_000), &no_faults(), Span::secs(1))).unwrap();
         assert!(
             found.contains("c1 put k1=v7 -> written @5 from n1"),
@@ -317,29 +316,15 @@ mod tests {
     fn absent_key_was_deleted_or_has_expired() {
         let write = put(1, (10, 20), 7, 5);
         let read = get(2, (5_000, 5_001), None, 0);
-        assert!(is_violated(&[write, read], &no_faults()));
-        assert!(!is_violated(
-            &[write, delete(3, (30, 40), 6), read],
-            &no_faults()
-        ));
-        assert!(is_violated(
-            &[write, delete(3, (30, 40), 4), read],
-            &no_faults()
-        ));
-        assert!(!is_violated(
-            &[write, delete(3, (30, 40), 6).unanswered(), read],
-            &no_faults()
-        ));
-        assert!(!is_violated(&[write.with_ttl(4_991), read], &no_faults()));
-        assert!(is_violated(&[write.with_ttl(4_992), read], &no_faults()));
-        assert!(!is_violated(
-            &[write.with_ttl(4_993), read],
-            &with_clock_skew(1)
-        ));
-        assert!(is_violated(
-            &[write.with_ttl(4_994), read],
-            &with_clock_skew(1)
-        ));
+        assert!(!holds_without_faults(&[write, read]));
+        let (newer, older) = (delete(3, (30, 40), 6), delete(3, (30, 40), 4));
+        for (removal, holds) in [(newer, true), (older, false), (newer.unanswered(), true)] {
+            assert_eq!(holds_without_faults(&[write, removal, read]), holds);
+        }
+        for (faults, longest) in [(no_faults(), 4_991), (with_clock_skew(1), 4_993)] {
+            assert!(!is_violated(&[write.with_ttl(longest), read], &faults));
+            assert!(is_violated(&[write.with_ttl(longest + 1), read], &faults));
+        }
     }
 
     #[test]
@@ -443,9 +428,6 @@ mod tests {
     fn absence_at_a_newer_revision_needs_a_delete() {
         let (write, read) = (put(1, (10, 20), 7, 5), get(1, (50, 60), None, 9));
         assert!(is_violated(&[write, read], &no_faults()));
-        assert!(!is_violated(
-            &[write, delete(1, (30, 40), 9), read],
-            &no_faults()
-        ));
+        assert!(holds_without_faults(&[write, delete(1, (30, 40), 9), read]));
     }
 }

@@ -60,50 +60,22 @@ pub(crate) fn check(calls: &[Call]) -> Findings {
 
 #[cfg(test)]
 mod tests {
-    use netsplit::kv::{KvCall, Response, Revision};
-    use netsplit::{NodeId, OpId, Time};
-
     use super::*;
-
-    fn value(name: u64) -> Value {
-        Value { name, bytes: 16 }
-    }
-
-    /// The result for a put of 1 to k0 and a read of a key, one after the other.
-    fn history(key: u32, found: u64, read_first: bool) -> Findings {
-        let (put_at, read_at) = if read_first { (3, 1) } else { (1, 3) };
-        let call = |request, response, at: u64| Call {
-            client: NodeId::client(1),
-            op: OpId(at as u32),
-            exchange: KvCall::new(request, Some(response)),
-            invoked: at,
-            returned: at + 1,
-            invoked_at: Time::from_nanos(at),
-            returned_at: Some(Time::from_nanos(at + 1)),
-        };
-        let put = Request::Put(Key(0), value(1));
-        check(&[
-            call(put, Response::Written(Revision(1)), put_at),
-            call(
-                Request::Get(Key(key)),
-                Response::Found(Some(value(found)), Revision(1)),
-                read_at,
-            ),
-        ])
-    }
+    use crate::test_util::{assert_evidence, get, put};
 
     #[test]
     fn read_returns_only_values_written_to_that_key_before() {
-        assert_eq!(history(0, 1, false), Findings::default());
-        for (key, found, read_first, why) in [
-            (0, 2, false, "no operation wrote"),
-            (1, 1, false, "was written to k0"),
-            (0, 1, true, "was invoked later"),
+        let write = put(1, (3, 4), 7, 1);
+        let read = |at: u64, name| get(1, (at, at + 1), Some(name), 1);
+        assert_eq!(check(&[write, read(5, 7)]), Findings::default());
+        let mut of_another_key = read(5, 7);
+        of_another_key.exchange.request = Request::Get(Key(2));
+        for (read, why) in [
+            (read(5, 8), "no operation wrote"),
+            (of_another_key, "was written to k1"),
+            (read(1, 7), "was invoked later"),
         ] {
-            let Some(evidence) = history(key, found, read_first).evidence() else {
-                panic!("{why}");
-            };
-            assert!(evidence.contains(why), "{evidence}");
+            assert_evidence(check(&[write, read]).evidence(), why);
         }
     }
 }

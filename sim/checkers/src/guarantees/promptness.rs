@@ -148,20 +148,24 @@ mod tests {
     use super::*;
     use crate::test_util::{c, ms, n, no_faults, with_client_crash, with_fault};
 
+    fn request(client: u32, op: u32, invoked: u64, answered: Option<u64>) -> ServedRequest {
+        ServedRequest {
+            client: c(client),
+            op: OpId(op),
+            invoked_at: ms(invoked),
+            answered_at: answered.map(ms),
+            given_up_at: None,
+        }
+    }
+
     /// Result for operations that take 10 ms each, and `slow` ones that take 50 ms.
     fn result(slow: usize, faults: &FaultLog, by_operators: &[ServedRequest]) -> Findings {
-        let request = |number: usize| {
-            let invoked_at = ms(1_000 + 100 * number as u64);
+        let numbered = |number: usize| {
+            let invoked = 1_000 + 100 * number as u64;
             let takes = if number < slow { 50 } else { 10 };
-            ServedRequest {
-                client: c(1),
-                op: OpId(number as u32),
-                invoked_at,
-                answered_at: Some(invoked_at + Span::millis(takes)),
-                given_up_at: None,
-            }
+            request(1, number as u32, invoked, Some(invoked + takes))
         };
-        let requests: Vec<_> = (0..60).map(request).collect();
+        let requests: Vec<_> = (0..60).map(numbered).collect();
         let (within, recovery) = (Span::millis(20), Span::millis(100));
         check(&requests, by_operators, faults, within, recovery)
     }
@@ -175,20 +179,10 @@ mod tests {
     #[test]
     fn operations_that_time_out_after_the_bound_are_slow() {
         for (given_up, holds) in [(1_020, true), (1_021, false)] {
-            let request = ServedRequest {
-                client: c(1),
-                op: OpId(0),
-                invoked_at: ms(1_000),
-                answered_at: None,
-                given_up_at: Some(ms(given_up)),
-            };
-            let result = check(
-                &[request; FEWEST],
-                &[],
-                &no_faults(),
-                Span::millis(20),
-                Span::ZERO,
-            );
+            let mut timed_out = request(1, 0, 1_000, None);
+            timed_out.given_up_at = Some(ms(given_up));
+            let within = Span::millis(20);
+            let result = check(&[timed_out; FEWEST], &[], &no_faults(), within, Span::ZERO);
             assert_eq!(result.holds(), holds);
         }
     }
@@ -203,26 +197,14 @@ mod tests {
     fn operations_right_after_a_request_of_an_operator_do_not_count() {
         // The first of the 30 slow operations begins at 1000.
         for (answered, holds) in [(980, false), (981, true)] {
-            let request = ServedRequest {
-                client: c(2),
-                op: OpId(100),
-                invoked_at: ms(900),
-                answered_at: Some(ms(answered)),
-                given_up_at: None,
-            };
+            let request = request(2, 100, 900, Some(answered));
             assert_eq!(result(30, &no_faults(), &[request]).holds(), holds);
         }
     }
 
     #[test]
     fn request_of_an_operator_ends_with_its_crash() {
-        let open = [ServedRequest {
-            client: c(2),
-            op: OpId(100),
-            invoked_at: ms(900),
-            answered_at: None,
-            given_up_at: None,
-        }];
+        let open = [request(2, 100, 900, None)];
         for (crash, holds) in [(980, false), (981, true)] {
             let faults = with_client_crash(2, crash, 990);
             assert_eq!(result(30, &faults, &open).holds(), holds);

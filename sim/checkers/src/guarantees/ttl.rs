@@ -133,6 +133,14 @@ mod tests {
     use super::*;
     use crate::test_util::{create, evidence, get, ms, no_faults, put, renew, with_clock_skew};
 
+    /// A put with a time to live of 100 ms, and a read of its value.
+    fn put_and_read(written: u64, read: u64) -> [Call; 2] {
+        [
+            put(1, (written, written + 10), 7, 1).with_ttl(100),
+            get(2, (read, read + 1), Some(7), 1),
+        ]
+    }
+
     #[test]
     fn put_that_was_executed_twice_is_not_checked() {
         let found = |revision| {
@@ -158,12 +166,7 @@ mod tests {
 
     #[test]
     fn value_is_returned_until_its_time_to_live_ends() {
-        let found = |at| {
-            [
-                put(1, (10, 20), 7, 1).with_ttl(100),
-                get(2, (at, at + 1), Some(7), 1),
-            ]
-        };
+        let found = |at| put_and_read(10, at);
         assert_eq!(check(&found(121), &no_faults()), Findings::default());
         let found = evidence(check(&found(122), &no_faults())).unwrap();
         assert!(
@@ -174,22 +177,14 @@ mod tests {
 
     #[test]
     fn clock_skew_counts_twice() {
-        let found = |at| {
-            [
-                put(1, (10, 20), 7, 1).with_ttl(100),
-                get(2, (at, at + 1), Some(7), 1),
-            ]
-        };
+        let found = |at| put_and_read(10, at);
         assert_eq!(check(&found(131), &with_clock_skew(5)), Findings::default());
         assert!(evidence(check(&found(132), &with_clock_skew(5))).is_some());
     }
 
     #[test]
     fn clock_skew_that_is_over_before_the_write_does_not_count() {
-        let calls = [
-            put(1, (50, 60), 7, 1).with_ttl(100),
-            get(2, (162, 163), Some(7), 1),
-        ];
+        let calls = put_and_read(50, 162);
         for (ends, holds) in [(39, false), (40, true)] {
             let mut faults = with_clock_skew(5);
             faults.clocks_measured(ms(ends), Span::ZERO);
@@ -199,10 +194,7 @@ mod tests {
 
     #[test]
     fn clock_step_after_the_read_does_not_count() {
-        let calls = [
-            put(1, (50, 60), 7, 1).with_ttl(100),
-            get(2, (162, 163), Some(7), 1),
-        ];
+        let calls = put_and_read(50, 162);
         for (begins, holds) in [(163, true), (164, false)] {
             let mut faults = no_faults();
             faults.clocks_measured(ms(begins), Span::ZERO);

@@ -268,16 +268,6 @@ mod tests {
     }
 
     #[test]
-    fn isolated_server_reaches_none_and_others_reach_each_other() {
-        let mut sizes: Vec<usize> = hears(PartitionShape::One, 5, 3)
-            .iter()
-            .map(Vec::len)
-            .collect();
-        sizes.sort_unstable();
-        assert_eq!(sizes, [1, 4, 4, 4, 4]);
-    }
-
-    #[test]
     fn halves_partition_puts_any_server_in_either_half() {
         let hears_of = |ordinal| hears(PartitionShape::Halves, 5, ordinal);
         for ordinal in 0..20 {

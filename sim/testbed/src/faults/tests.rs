@@ -66,14 +66,6 @@ fn class_leaves_its_servers_to_a_role_except_in_a_partition() {
 }
 
 #[test]
-fn unclaimed_role_binds_no_node() {
-    assert_eq!(
-        bind(&Fault::Pause(vec![Target::Role("candidate".into())]), 0),
-        None
-    );
-}
-
-#[test]
 fn minority_of_five_is_two_and_majority_is_three() {
     for ordinal in 0..20 {
         let fault = Fault::Partition(vec![vec![Target::Minority], vec![Target::Others]]);

@@ -1,5 +1,6 @@
 //! Histories that can be read in several ways: the result is right, or a note names the assumption.
 
+use super::formats::report;
 use super::parse::error_for;
 use super::*;
 
@@ -19,8 +20,8 @@ const GET: &str = r#""Op":"get""#;
 
 #[track_caller]
 fn assert_reports(model: Model, text: &str, part: &str) {
-    let report = check_as(&Source::new("history", text), model, BUDGET).expect("it is valid");
-    assert!(report.to_string().contains(part), "{report}");
+    let report = report(model, text);
+    assert!(report.contains(part), "{report}");
 }
 
 #[test]
@@ -209,9 +210,7 @@ fn append_may_name_its_text_in_the_response() {
 #[test]
 fn written_value_of_another_key_is_refused() {
     let history = events("0 invoke write [0 nil]\n0 ok write [1 3]");
-    let result = check_as(&Source::new("history", history), &REGISTER, BUDGET);
-    let error = result.map(drop).unwrap_err().to_string();
-    assert!(error.contains("response is for key 1"), "{error}");
+    assert_refuses(&REGISTER, &history, "response is for key 1");
 }
 
 #[test]

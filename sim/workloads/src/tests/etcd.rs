@@ -162,14 +162,7 @@ fn range_finds_absent_only_the_keys_that_it_covers() {
     let result = |options, count: u32| {
         let (request, response) = range(options, None);
         let response = response.replace(r#""Count":0"#, &format!(r#""Count":{count}"#));
-        let exchanges = [put(1, 0), (request, response)].into_iter().zip([1, 3]);
-        let line = |((input, output), call): (Exchange, u32)| {
-            format!(
-                "{{\"Input\":{input},\"Call\":{call},\"Output\":{output},\"Return\":{}}}\n",
-                call + 1
-            )
-        };
-        found(&KV, &exchanges.map(line).collect::<String>())
+        found(&KV, &history(&[put(1, 0), (request, response)]))
     };
     let is_violated = |options, count| result(options, count).is_violated();
     assert!(is_violated(r#""End":"b","Limit":0"#, 0));

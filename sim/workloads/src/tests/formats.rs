@@ -7,6 +7,7 @@ use flate2::write::GzEncoder;
 use insta::assert_snapshot;
 
 use super::parse::error_for;
+use super::workloads::calls;
 use super::*;
 use netsplit_histories::decode;
 
@@ -356,14 +357,8 @@ fn initial_value_is_given_for_all_keys_or_for_one() {
         check_from(&Source::new("history", text), model, BUDGET, &initial)
             .map(|report| report.findings.holds())
     };
-    let text = events(
-        r#"0 invoke read ["a" nil]
-           0 ok read ["a" 0]
-           0 invoke read ["b" nil]
-           0 ok read ["b" "x y"]
-           0 invoke write ["a" 1]
-           0 ok write ["a" 1]"#,
-    );
+    let reads = r#"0 read ["a" nil] => ["a" 0]; 0 read ["b" nil] => ["b" "x y"]"#;
+    let text = calls(reads) + &calls(r#"0 write ["a" 1]"#);
     for model in [&REGISTER, &KV] {
         let text = if model == &KV {
             text.replace(":read", ":get")
@@ -388,21 +383,14 @@ fn initial_value_is_given_for_all_keys_or_for_one() {
 
 #[test]
 fn initial_value_is_suggested_if_reads_show_it_from_the_start() {
-    let begins_at_0 = "
-        0 invoke read
-        0 ok read 0
-        0 invoke write 1
-        0 ok write 1
-        0 invoke read
-        0 ok read 1
-    ";
-    assert_snapshot!(report(&REGISTER, &events(begins_at_0)), @"
+    let begins_at_0 = "0 read nil => 0; 0 write 1; 0 read nil => 1";
+    assert_snapshot!(report(&REGISTER, &calls(begins_at_0)), @"
     history: 3 operations by 1 process; as register
     UNKNOWN: linearizable: only the initial value decides: check it with --initial 0, which explains it, or with --initial nil if nothing was there at first
     ");
     // Another violation remains.
-    let stale = begins_at_0.replace("read 1", "read 0");
-    assert_snapshot!(report(&REGISTER, &events(&stale)), @"
+    let stale = begins_at_0.replace("=> 1", "=> 0");
+    assert_snapshot!(report(&REGISTER, &calls(&stale)), @"
     history: 3 operations by 1 process; as register
     VIOLATED: linearizable
 
@@ -413,15 +401,8 @@ fn initial_value_is_suggested_if_reads_show_it_from_the_start() {
 
       process 0  read -> 0  lines 1-2  |----|
     ");
-    let keys = events(
-        r#"0 invoke read ["a" nil]
-           0 ok read ["a" 0]
-           0 invoke read ["b" nil]
-           0 ok read ["b" nil]
-           0 invoke read ["c" nil]
-           0 ok read ["c" "it's"]"#,
-    );
-    let evidence = report(&REGISTER, &keys);
+    let keys = r#"0 read ["a" nil] => ["a" 0]; 0 read ["b" nil]; 0 read ["c" nil] => ["c" "it's"]"#;
+    let evidence = report(&REGISTER, &calls(keys));
     assert!(
         evidence.contains(r#"--initial 'a=0' --initial "c=it's""#),
         "{evidence}"

@@ -2,6 +2,7 @@
 
 use insta::assert_snapshot;
 
+use super::workloads::calls;
 use super::*;
 
 #[test]
@@ -80,44 +81,19 @@ fn two_swaps_must_not_replace_the_same_value() {
 
 #[test]
 fn operation_of_unknown_outcome_may_take_effect_later() {
-    let history = "
-        0 invoke write 1
-        0 info write timeout
-        5 invoke write 2
-        5 ok write 2
-        1 invoke read
-        1 ok read 2
-        1 invoke read
-        1 ok read 1
-    ";
-    assert_holds(&REGISTER, &events(history));
+    let unknown = events("0 invoke write 1\n0 info write timeout");
+    let history = unknown + &calls("5 write 2; 1 read nil => 2; 1 read nil => 1");
+    assert_holds(&REGISTER, &history);
     // It takes effect only once.
-    let twice = "
-        5 invoke write 2
-        5 ok write 2
-        1 invoke read
-        1 ok read 1
-    ";
-    assert_violated(&REGISTER, &events(&format!("{history}{twice}")));
+    assert_violated(&REGISTER, &(history + &calls("5 write 2; 1 read nil => 1")));
 }
 
 #[test]
 fn nil_is_a_value_that_can_be_written() {
-    let history = "
-        0 invoke read
-        0 ok read nil
-        0 invoke cas [nil 1]
-        0 ok cas [nil 1]
-        0 invoke write nil
-        0 ok write nil
-        0 invoke read
-        0 ok read nil
-    ";
-    assert_holds(&CAS_REGISTER, &events(history));
-    assert_violated(
-        &CAS_REGISTER,
-        &events(&history.replace("write nil", "write 2")),
-    );
+    let history = calls("0 read nil; 0 cas [nil 1]; 0 write nil; 0 read nil");
+    assert_holds(&CAS_REGISTER, &history);
+    let other = history.replace(":write, :value nil", ":write, :value 2");
+    assert_violated(&CAS_REGISTER, &other);
 }
 
 #[test]
@@ -137,11 +113,8 @@ fn read_returns_every_append_once_and_in_order() {
         let wrong = history.replace("\"acb\"", &format!("\"{wrong}\""));
         assert_violated(&KV, &events(&wrong));
     }
-    let reversed = r#"
-        2 invoke get ["k" nil]
-        2 ok get ["k" "abc"]
-    "#;
-    assert_snapshot!(assert_violated(&KV, &events(&format!("{history}{reversed}"))), @r#"
+    let reversed = events(history) + &calls(r#"2 get ["k" nil] => ["k" "abc"]"#);
+    assert_snapshot!(assert_violated(&KV, &reversed), @r#"
     Everything before line 10 is linearizable. With the response in line 10 it is not:
     no order of the operations on the key "k" explains these 2 responses together, whatever value the key had before.
 
@@ -173,16 +146,9 @@ fn same_text_can_be_appended_twice() {
 
 #[test]
 fn value_with_several_decompositions_is_checked() {
-    let history = r#"
-        0 invoke append ["k" "a"]
-        0 ok append ["k" "a"]
-        0 invoke append ["k" "aa"]
-        0 ok append ["k" "aa"]
-        0 invoke get ["k" nil]
-        0 ok get ["k" "aaa"]
-    "#;
-    assert_holds(&KV, &events(history));
-    assert_violated(&KV, &events(&history.replace("aaa", "aaaa")));
+    let history = sequence_on_a_key(r#"append "a"; append "aa"; get "aaa""#);
+    assert_holds(&KV, &history);
+    assert_violated(&KV, &history.replace("aaa", "aaaa"));
 }
 
 #[test]
@@ -205,11 +171,7 @@ fn acknowledged_element_is_in_every_later_read() {
       process 0  add 1        lines 1-2  |----|
       process 1  read -> [2]  lines 7-8            |----|
     ");
-    let back = "
-        1 invoke read
-        1 ok read [1 2]
-    ";
-    let stale = assert_violated(&SET, &(lost + &events(back)));
+    let stale = assert_violated(&SET, &(lost + &calls("1 read nil => [1 2]")));
     assert!(stale.starts_with("1 is stale"), "{stale}");
 }
 
@@ -273,15 +235,8 @@ fn result_is_unknown_if_the_search_ends_early() {
     for process in 0..12 {
         lines += &format!("{process} ok cas [{} {}]\n", process % 3, (process + 1) % 3);
     }
-    let text = format!(
-        "{}{}",
-        events("20 invoke write 0\n20 ok write 0"),
-        events(&lines)
-    );
-    let source = Source::new(
-        "history",
-        format!("{text}{}", events("20 invoke read\n20 ok read 1")),
-    );
+    let text = calls("20 write 0") + &events(&lines) + &calls("20 read nil => 1");
+    let source = Source::new("history", text);
     let violated = |budget| {
         check_as(&source, &CAS_REGISTER, budget).map(|violated| violated.findings.is_valid())
     };
@@ -292,11 +247,7 @@ fn result_is_unknown_if_the_search_ends_early() {
 /// It lies behind the prefixes that are checked before the whole history.
 #[test]
 fn late_violation_is_found_at_its_line() {
-    let round = |value| {
-        events(&format!(
-            "0 invoke write {value}\n0 ok write {value}\n1 invoke read\n1 ok read {value}"
-        ))
-    };
+    let round = |value| calls(&format!("0 write {value}; 1 read nil => {value}"));
     let valid: String = (0..17_000).map(|number| round(number % 5)).collect();
     let stale = events("1 invoke read\n1 ok read 3");
     let evidence = assert_violated(&REGISTER, &format!("{valid}{stale}{valid}"));

@@ -129,33 +129,23 @@ fn until(register: &Register, end: u64) -> Vec<RegisterOp> {
 
 proptest! {
     #[test]
-    fn register_checker_agrees_with_the_definition(
+    fn register_and_append_checkers_agree_with_the_definition(
         ops in prop::collection::vec(any::<PlannedOp>(), 1..14)
     ) {
-        let source = Source::new("history", events_of(&ops, on_a_register));
-        let recorded = read(&source);
-        let all: Vec<&Operation<'_>> = recorded.operations.iter().collect();
-        let register = register(&source, &CAS_REGISTER, &recorded);
-        let result = register.check(&register.ops, Some(register.start), BUDGET);
-        let truth = can_finish(&all, "nil");
-        prop_assert_eq!(result.holds(), truth);
-        let found = register.has_order(&register.ops, Some(register.start), BUDGET);
-        prop_assert_eq!(found, Some(truth));
-    }
-
-    #[test]
-    fn append_checker_agrees_with_the_definition(
-        ops in prop::collection::vec(any::<PlannedOp>(), 1..14)
-    ) {
-        let source = Source::new("history", events_of(&ops, on_a_text));
-        let recorded = read(&source);
-        let all: Vec<&Operation<'_>> = recorded.operations.iter().collect();
-        let register = register(&source, &KV, &recorded);
-        let truth = can_finish(&all, "");
-        let result = register.check(&register.ops, Some(register.start), BUDGET);
-        prop_assert_eq!(result.holds(), truth);
-        let found = register.has_order(&register.ops, Some(register.start), BUDGET);
-        prop_assert_eq!(found, Some(truth));
+        for (model, text, start) in [
+            (&CAS_REGISTER, events_of(&ops, on_a_register), "nil"),
+            (&KV, events_of(&ops, on_a_text), ""),
+        ] {
+            let source = Source::new("history", text);
+            let recorded = read(&source);
+            let all: Vec<&Operation<'_>> = recorded.operations.iter().collect();
+            let register = register(&source, model, &recorded);
+            let truth = can_finish(&all, start);
+            let result = register.check(&register.ops, Some(register.start), BUDGET);
+            prop_assert_eq!(result.holds(), truth, "{}", model);
+            let found = register.has_order(&register.ops, Some(register.start), BUDGET);
+            prop_assert_eq!(found, Some(truth), "{}", model);
+        }
     }
 
     #[test]
@@ -208,7 +198,7 @@ proptest! {
             }
             events.sort();
             lines.extend(events.into_iter().map(|(_, line)| line));
-            all_hold &= found_or_nothing(&super::events(&lines));
+            all_hold &= !found(&REGISTER, &super::events(&lines)).is_violated();
         }
         prop_assert_eq!(found(&SET, &source.text).is_violated(), !all_hold);
     }
@@ -245,9 +235,4 @@ proptest! {
             let _ = diagnostic::plain(&problem);
         }
     }
-}
-
-/// Returns true if a register is linearizable, or has no operations.
-fn found_or_nothing(text: &str) -> bool {
-    !found(&REGISTER, text).is_violated()
 }

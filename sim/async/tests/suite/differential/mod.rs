@@ -17,19 +17,18 @@ use netsplit_async::time::{Duration, Instant, interval, sleep, system_time, time
 use netsplit_async::{Node, select, spawn};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-use crate::simulate;
 use crate::simulate::Count;
+use crate::{assert_ends, simulate};
 
 #[test]
 #[cfg(target_os = "linux")]
 fn cases_end_as_with_tokio_on_linux() {
-    let ended = simulate!(1, 8, "", async |_| cases::run("/".as_ref()).await.unwrap());
-    assert_eq!(ended, 8);
+    assert_ends!(1, 8, "", async |_| cases::run("/".as_ref()).await.unwrap());
 }
 
 #[test]
 fn timer_of_zero_waits_for_other_tasks() {
-    let ended = simulate!(1, 16, "", async |_| {
+    assert_ends!(1, 16, "", async |_| {
         let other = spawn(async {});
         sleep(Duration::ZERO).await;
         assert!(other.is_finished());
@@ -37,18 +36,16 @@ fn timer_of_zero_waits_for_other_tasks() {
         let mut ticks = interval(Duration::from_secs(1));
         assert!(select! { biased; _ = ticks.tick() => false, () = async {} => true });
     });
-    assert_eq!(ended, 16);
 }
 
 #[test]
 fn wall_clock_starts_on_the_first_of_january_2026() {
-    let ended = simulate!(1, 2, "", async |_| {
+    assert_ends!(1, 2, "", async |_| {
         let since = system_time()
             .duration_since(SystemTime::UNIX_EPOCH)
             .unwrap();
         assert!(since.as_secs().abs_diff(1_767_225_600) <= 1, "{since:?}");
     });
-    assert_eq!(ended, 2);
 }
 
 #[test]

@@ -1,10 +1,7 @@
 //! Entries of the log, and the answers to its queries.
 
 use super::*;
-
-fn n(number: u32) -> NodeId {
-    NodeId::server(number)
-}
+use crate::test_util::n;
 
 fn at(nanos: u64) -> Time {
     Time::from_nanos(nanos)
@@ -77,32 +74,21 @@ fn fault_window_includes_its_first_and_last_instant() {
 
 #[test]
 fn faulty_link_leaves_an_indirect_connection_if_there_is_a_path() {
-    let connectivity = |fault_windows: &[(Scope, u64, u64)]| {
-        faults(3, fault_windows).connectivity(n(1), n(2), at(5), at(50))
-    };
-    assert_eq!(connectivity(&[]), Connectivity::Direct);
-    assert_eq!(connectivity(&[(LINK(1, 3), 0, 100)]), Connectivity::Direct);
-    assert_eq!(
-        connectivity(&[(LINK(1, 2), 50, 60)]),
-        Connectivity::Indirect
-    );
-    assert_eq!(connectivity(&[(LINK(1, 2), 51, 60)]), Connectivity::Direct);
-    assert_eq!(
-        connectivity(&[(LINK(1, 2), 9, 9), (LINK(2, 3), 40, 41)]),
-        Connectivity::Unreliable
-    );
-    assert_eq!(
-        connectivity(&[(LINK(1, 2), 9, 9), (Scope::Node(n(3)), 40, 41)]),
-        Connectivity::Unreliable
-    );
-    assert_eq!(
-        connectivity(&[(Scope::Node(n(2)), 40, 41)]),
-        Connectivity::Unreliable
-    );
-    assert_eq!(
-        connectivity(&[(Scope::All, 40, 41)]),
-        Connectivity::Unreliable
-    );
+    use Connectivity::{Direct, Indirect, Unreliable};
+    let broken = (LINK(1, 2), 9, 9);
+    for (windows, expected) in [
+        (vec![], Direct),
+        (vec![(LINK(1, 3), 0, 100)], Direct),
+        (vec![(LINK(1, 2), 50, 60)], Indirect),
+        (vec![(LINK(1, 2), 51, 60)], Direct),
+        (vec![broken, (LINK(2, 3), 40, 41)], Unreliable),
+        (vec![broken, (Scope::Node(n(3)), 40, 41)], Unreliable),
+        (vec![(Scope::Node(n(2)), 40, 41)], Unreliable),
+        (vec![(Scope::All, 40, 41)], Unreliable),
+    ] {
+        let found = faults(3, &windows).connectivity(n(1), n(2), at(5), at(50));
+        assert_eq!(found, expected, "{windows:?}");
+    }
 }
 
 #[test]

@@ -77,11 +77,7 @@ fn indirect_connection_has_a_larger_bound_and_an_unreliable_one_none() {
     assert_holds(&stale(2, 2_210), &link);
     assert_violated(&stale(2, 2_211), &link, "201ms after");
     let mut both = link.clone();
-    both.instant_fault(
-        Scope::link(n(2), n(3)),
-        Time::ZERO + Span::millis(1_500),
-        Span::ZERO,
-    );
+    both.instant_fault(Scope::link(n(2), n(3)), ms(1_500), Span::ZERO);
     assert_holds(&stale(2, 9_000), &both);
     assert_holds(&stale(2, 9_000), &with_fault(Scope::All, 3_000, 3_001));
 }
@@ -153,22 +149,16 @@ fn read_finds_nothing_after_a_delete_or_an_expiry() {
     let write = put(1, (2_000, 2_010), 7, 5);
     let read = get(2, (3_000, 3_001), None, 0);
     assert_violated(&[write, read], &no_faults(), "found nothing");
-    assert_holds(&[write, delete(3, (2_900, 2_950), 6), read], &no_faults());
-    assert_holds(&[write, delete(3, (2_999, 3_005), 6), read], &no_faults());
-    assert_violated(
-        &[write, delete(3, (3_002, 3_005), 6), read],
-        &no_faults(),
-        "found nothing",
-    );
-    assert_holds(
-        &[write, delete(3, (1_900, 1_950), 6).unanswered(), read],
-        &no_faults(),
-    );
-    assert_violated(
-        &[write, delete(3, (1_900, 1_950), 4), read],
-        &no_faults(),
-        "found nothing",
-    );
+    for removal in [
+        delete(3, (2_900, 2_950), 6),
+        delete(3, (2_999, 3_005), 6),
+        delete(3, (1_900, 1_950), 6).unanswered(),
+    ] {
+        assert_holds(&[write, removal, read], &no_faults());
+    }
+    for removal in [delete(3, (3_002, 3_005), 6), delete(3, (1_900, 1_950), 4)] {
+        assert_violated(&[write, removal, read], &no_faults(), "found nothing");
+    }
     assert_holds(&[write.with_ttl(1_001), read], &no_faults());
     assert_violated(
         &[write.with_ttl(1_002), read],
@@ -284,7 +274,7 @@ fn long_histories_are_checked_fast() {
     }
     let mut faults = no_faults();
     for step in 0..500 {
-        let at = Time::ZERO + Span::millis(200 * step);
+        let at = ms(200 * step);
         faults.instant_fault(Scope::link(n(1), n(3)), at, Span::ZERO);
     }
     assert_holds(&calls, &faults);

@@ -85,6 +85,12 @@ fn check(ops: &[Op]) -> Findings {
     check_within(ops, 2_000)
 }
 
+#[track_caller]
+fn assert_violated(ops: &[Op], words: &str) {
+    let evidence = check(ops).evidence().expect("it is violated");
+    assert!(evidence.contains(words), "{evidence}");
+}
+
 #[test]
 fn elements_leave_in_their_order() {
     let [first, second] = [put(1, 1, 2), put(2, 3, 4)];
@@ -128,25 +134,16 @@ fn equal_operations_of_unknown_outcome_do_not_exhaust_the_budget() {
     ops.push(get(Some(2), 50, 51));
     assert_eq!(check(&ops), Findings::default());
     ops.push(get(Some(1), 52, 53));
-    let violated = check(&ops);
     let first = "none of these can come next: c47 get k1 -> found v1 @0 (#46), with or without c";
-    assert!(
-        violated.evidence().is_some_and(|why| why.contains(first)),
-        "{violated:?}"
-    );
+    assert_violated(&ops, first);
 }
 
 #[test]
 fn evidence_names_the_last_response_instead_of_a_later_operation_without_one() {
     let mut lost = put(2, 3, u64::MAX);
     lost.response = None;
-    let violated = check(&[put(1, 1, 2), lost, get(None, 4, 5)]);
-    assert!(
-        violated
-            .evidence()
-            .is_some_and(|why| why.contains("after c1 put k1=v1 -> written")),
-        "{violated:?}"
-    );
+    let ops = [put(1, 1, 2), lost, get(None, 4, 5)];
+    assert_violated(&ops, "after c1 put k1=v1 -> written");
 }
 
 #[test]
@@ -213,12 +210,7 @@ fn positions_decide_a_queue_with_too_many_orders() {
         check(&long_queue(|name| 1 + (name ^ 1))),
         Findings::default()
     );
-    let wrong = check(&long_queue(|name| 1 + name));
-    assert!(
-        wrong
-            .evidence()
-            .is_some_and(|why| why.contains("and positions"))
-    );
+    assert_violated(&long_queue(|name| 1 + name), "and positions");
 }
 
 #[test]
@@ -260,13 +252,7 @@ fn evidence_begins_with_the_rejected_operation_among_many_open_ones() {
         .chain([get(Some(9), 5, 6), put(9, 7, 8)])
         .collect();
     for ops in [by_position, by_response] {
-        let violated = check(&ops);
-        assert!(
-            violated
-                .evidence()
-                .is_some_and(|why| why.contains("can come next: c6 get")),
-            "{violated:?}"
-        );
+        assert_violated(&ops, "can come next: c6 get");
     }
 }
 

@@ -163,28 +163,16 @@ proptest! {
 
 #[test]
 fn kafka_finds_wrong_content() {
-    let polled = |messages| after_sends(&[one(poll(messages))], false);
+    let polled = |messages: &[(i64, u64)]| after_sends(&[one(poll(messages))], false);
     assert_eq!(polled(&[(0, 10), (2, 12), (3, 13)]).is_valid(), Some(true));
-    assert_shows(
-        &polled(&[(0, 12)]),
-        "inconsistent-offsets",
-        &[0, 3],
-        "offset 0",
-    );
-    assert_shows(
-        &polled(&[(4, 13)]),
-        "duplicate",
-        &[2, 3],
-        "at 3 and #3 at 4",
-    );
-    assert_shows(
-        &polled(&[(2, 12), (3, 13)]),
-        "lost-write",
-        &[0, 3],
-        "message 10",
-    );
-    assert_shows(&polled(&[(0, 10), (2, 12)]), "unseen", &[2], "message 13");
-    assert_shows(&polled(&[(4, 99)]), "garbage-read", &[3], "message 99");
+    let shows = |messages: &[(i64, u64)], name: &str, operations: &[usize], words: &str| {
+        assert_shows(&polled(messages), name, operations, words);
+    };
+    shows(&[(0, 12)], "inconsistent-offsets", &[0, 3], "offset 0");
+    shows(&[(4, 13)], "duplicate", &[2, 3], "at 3 and #3 at 4");
+    shows(&[(2, 12), (3, 13)], "lost-write", &[0, 3], "message 10");
+    shows(&[(0, 10), (2, 12)], "unseen", &[2], "message 13");
+    shows(&[(4, 99)], "garbage-read", &[3], "message 99");
     let aborted = [
         (Input::Steps(vec![send(0, 10)]), Failed),
         one(poll(&[(0, 10)])),
@@ -198,43 +186,16 @@ fn kafka_finds_wrong_content() {
 fn kafka_finds_wrong_order_within_and_between_operations() {
     let (first, last) = (poll(&[(0, 10)]), poll(&[(3, 13)]));
     let (skip, back) = ([first.clone(), last.clone()], [last, first]);
-    assert_shows(
-        &after_sends(&skip.clone().map(one), false),
-        "poll-skip",
-        &[1, 3, 4],
-        "at offset 2",
-    );
-    assert_shows(
-        &after_sends(&[all(&skip)], false),
-        "int-poll-skip",
-        &[1, 3],
-        "to offset 3",
-    );
-    assert_shows(
-        &after_sends(&back.clone().map(one), false),
-        "nonmonotonic-poll",
-        &[3, 4],
-        "polled offset 0",
-    );
-    assert_shows(
-        &after_sends(&[all(&back)], false),
-        "int-nonmonotonic-poll",
-        &[3],
-        "polled offset 0",
-    );
-    let sends = [send(5, 15), send(4, 14)];
-    assert_shows(
-        &run(&sends.clone().map(one), false),
-        "nonmonotonic-send",
-        &[0, 1],
-        "above 5",
-    );
-    assert_shows(
-        &run(&[all(&sends)], false),
-        "int-nonmonotonic-send",
-        &[0],
-        "at offset 4",
-    );
+    let both_ways = |steps: [Step; 2]| [steps.clone().map(one).to_vec(), vec![all(&steps)]];
+    let [between, within] = both_ways(skip).map(|calls| after_sends(&calls, false));
+    assert_shows(&between, "poll-skip", &[1, 3, 4], "at offset 2");
+    assert_shows(&within, "int-poll-skip", &[1, 3], "to offset 3");
+    let [between, within] = both_ways(back).map(|calls| after_sends(&calls, false));
+    assert_shows(&between, "nonmonotonic-poll", &[3, 4], "polled offset 0");
+    assert_shows(&within, "int-nonmonotonic-poll", &[3], "polled offset 0");
+    let [between, within] = both_ways([send(5, 15), send(4, 14)]).map(|calls| run(&calls, false));
+    assert_shows(&between, "nonmonotonic-send", &[0, 1], "above 5");
+    assert_shows(&within, "int-nonmonotonic-send", &[0], "at offset 4");
     let early = [poll(&[(0, 10)]), send(0, 10)].map(one);
     assert_shows(&run(&early, false), "G1c-realtime", &[1, 0], "began later");
 }

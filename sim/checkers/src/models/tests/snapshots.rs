@@ -57,30 +57,15 @@ fn bank_takes_total_and_accounts_from_the_first_read() {
         check_bank(&reads, &Default::default())
     };
     let huge = Some(i64::MAX);
-    assert_shows(
-        &check([(0, huge), (1, huge)]),
-        "wrong-total",
-        &[0, 1],
-        "to 18446744073709551614",
-    );
-    assert_shows(
-        &check([(0, Some(11)), (1, Some(-1))]),
-        "negative-value",
-        &[1],
-        "read -1",
-    );
-    assert_shows(
-        &check([(0, Some(10)), (1, None)]),
-        "nil-balance",
-        &[1],
-        "account 1",
-    );
-    assert_shows(
-        &check([(0, Some(10)), (5, Some(0))]),
-        "unexpected-key",
-        &[1],
-        "account 5",
-    );
+    let total = check([(0, huge), (1, huge)]);
+    assert_shows(&total, "wrong-total", &[0, 1], "to 18446744073709551614");
+    for (second, name, words) in [
+        ([(0, Some(11)), (1, Some(-1))], "negative-value", "read -1"),
+        ([(0, Some(10)), (1, None)], "nil-balance", "account 1"),
+        ([(0, Some(10)), (5, Some(0))], "unexpected-key", "account 5"),
+    ] {
+        assert_shows(&check(second), name, &[1], words);
+    }
     assert_eq!(check_bank(&[], &Default::default()).is_valid(), None);
 }
 

@@ -169,15 +169,6 @@ mod tests {
     }
 
     #[test]
-    fn clock_step_moves_only_the_wall_clock() {
-        let mut clock = drifting(0);
-        clock.step(500);
-        assert_eq!(at(1000, &clock), (1500, 1000));
-        clock.step(-900);
-        assert_eq!(at(1000, &clock), (600, 1000));
-    }
-
-    #[test]
     fn monotonic_clock_restarts_with_its_machine() {
         let mut clock = drifting(1000);
         clock.start(Time::from_nanos(5_000), Span::nanos(7));

@@ -274,6 +274,12 @@ mod tests {
         disk.view().records.iter().flatten().copied().collect()
     }
 
+    fn flush_fully(disk: &mut Disk<u64>, id: u64) {
+        disk.flush(FlushId(id));
+        disk.start();
+        disk.finish();
+    }
+
     #[test]
     fn flush_covers_only_writes_before_its_start() {
         let mut disk = Disk::default();
@@ -310,9 +316,7 @@ mod tests {
         for ordinal in 0..200 {
             let mut disk = Disk::default();
             disk.write(0);
-            disk.flush(FlushId(1));
-            disk.start();
-            disk.finish();
+            flush_fully(&mut disk, 1);
             (1..4).for_each(|n| disk.write(n));
             disk.crash(Key::new(5, Purpose::Disk(0)).draw(ordinal));
             let torn = disk.view().records.last() == Some(&Err(Damage::Torn));
@@ -361,9 +365,7 @@ mod tests {
             assert_eq!((disk.unflushed(), disk.barrier()), (0, None));
             let before = written(&disk);
             disk.write(9);
-            disk.flush(FlushId(3));
-            disk.start();
-            disk.finish();
+            flush_fully(&mut disk, 3);
             assert_eq!(written(&disk), [&before[..], &[9]].concat());
             kept.insert(before);
         }
@@ -386,9 +388,7 @@ mod tests {
         });
         assert!(lost.count() > 50);
         let mut disk = falsely_flushed();
-        disk.flush(FlushId(2));
-        disk.start();
-        disk.finish();
+        flush_fully(&mut disk, 2);
         disk.crash(draw(0));
         assert_eq!(written(&disk), [0, 1, 2]);
     }
@@ -451,14 +451,10 @@ mod tests {
     fn rewrite_replaces_all_records_when_flushed() {
         let mut disk = Disk::default();
         disk.write(1);
-        disk.flush(FlushId(1));
-        disk.start();
-        disk.finish();
+        flush_fully(&mut disk, 1);
         disk.rewrite(vec![7, 8]);
         assert_eq!(written(&disk), [1]);
-        disk.flush(FlushId(2));
-        disk.start();
-        disk.finish();
+        flush_fully(&mut disk, 2);
         assert_eq!((written(&disk), disk.view().generation), (vec![7, 8], 1));
     }
 }

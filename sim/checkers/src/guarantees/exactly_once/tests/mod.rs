@@ -11,13 +11,24 @@ use crate::test_util::{
 };
 
 #[track_caller]
+fn found(ops: impl IntoIterator<Item = TestOp>, faults: &FaultLog) -> Option<String> {
+    evidence(check(&log_history(ops), faults))
+}
+
+#[track_caller]
 fn assert_holds(ops: impl IntoIterator<Item = TestOp>, faults: &FaultLog) {
-    assert_eq!(evidence(check(&log_history(ops), faults)), None);
+    assert_eq!(found(ops, faults), None);
 }
 
 #[track_caller]
 fn assert_violated(ops: impl IntoIterator<Item = TestOp>, faults: &FaultLog, expected: &str) {
-    assert_evidence(evidence(check(&log_history(ops), faults)), expected);
+    assert_evidence(found(ops, faults), expected);
+}
+
+/// Concurrent appends of v7 and v8, and then these operations.
+fn after_appends<const N: usize>(ops: [TestOp; N]) -> impl Iterator<Item = TestOp> {
+    let appends = [append(1, (10, 20), 7), append(3, (10, 20), 8)];
+    appends.into_iter().chain(ops)
 }
 
 #[test]
@@ -73,30 +84,21 @@ fn first_read_of_a_value_must_not_precede_its_append() {
 
 #[test]
 fn read_returns_no_value_twice() {
-    let appends = || [append(1, (10, 20), 7), append(3, (10, 20), 8)];
-    assert_holds(
-        appends().into_iter().chain([read(2, ms(30), &[7, 8])]),
-        &no_faults(),
-    );
+    assert_holds(after_appends([read(2, ms(30), &[7, 8])]), &no_faults());
     for shown in [&[7, 7][..], &[7, 8, 7]] {
         let twice = read(2, ms(30), shown);
-        assert_violated(
-            appends().into_iter().chain([twice]),
-            &no_faults(),
-            "found v7 twice",
-        );
+        assert_violated(after_appends([twice]), &no_faults(), "found v7 twice");
     }
 }
 
 #[test]
 fn reads_of_one_timeline_agree() {
-    let appends = || [append(1, (10, 20), 7), append(3, (10, 20), 8)];
     let both = |one: &[u64], other: &[u64], timeline| {
         let reads = [
             read(2, ms(30), one),
             read(4, ms(30), other).in_timeline(timeline),
         ];
-        appends().into_iter().chain(reads)
+        after_appends(reads)
     };
     for (one, other) in [(&[7, 8][..], &[7, 8][..]), (&[7, 8], &[7]), (&[], &[8, 7])] {
         assert_holds(both(one, other, 1), &no_faults());
@@ -111,16 +113,13 @@ fn reads_of_one_timeline_agree() {
     let [one, other] = [read(2, ms(30), &[7, 8]), read(4, ms(30), &[8])];
     let copies = [one.of_copy(ReadFrom::Own), other.of_copy(ReadFrom::Cache)];
     let under_fault = with_fault(Scope::All, 0, 90_000);
-    let found = appends().into_iter().chain(copies);
+    let found = after_appends(copies);
     assert_violated(found, &under_fault, "c4 read a cache of k1");
     // Other logs are independent.
     let elsewhere = append(1, (21, 22), 9).on_key(Key(2));
     let there = read(4, ms(40), &[9]).on_key(Key(2));
     let here = read(2, ms(30), &[7, 8]);
-    assert_holds(
-        appends().into_iter().chain([elsewhere, there, here]),
-        &no_faults(),
-    );
+    assert_holds(after_appends([elsewhere, there, here]), &no_faults());
 }
 
 #[test]
@@ -152,10 +151,7 @@ fn append_order_ends_with_a_crash_of_the_client() {
         ]
     };
     for (crashes, violated) in [(9, true), (10, false), (15, false), (21, false), (22, true)] {
-        let found = evidence(check(
-            &log_history(history()),
-            &with_client_crash(1, crashes, crashes),
-        ));
+        let found = found(history(), &with_client_crash(1, crashes, crashes));
         assert_eq!(found.is_some(), violated, "{crashes}");
     }
     assert_violated(
@@ -234,10 +230,10 @@ fn restarted_client_may_read_fewer_values() {
         (61, false),
         (62, true),
     ] {
-        let found = evidence(check(
-            &log_history(shorter_read(ms(60))),
+        let found = found(
+            shorter_read(ms(60)),
             &with_client_crash(2, crashes, crashes),
-        ));
+        );
         assert_eq!(found.is_some(), violated, "{crashes}");
     }
 }

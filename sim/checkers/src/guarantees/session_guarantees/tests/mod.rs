@@ -13,6 +13,9 @@ use crate::test_util::{
     value, with_client_crash, with_crash,
 };
 
+const OLDER: &str = "c1 read an older revision of k1";
+const REVOKED: &str = "was returned and then revoked";
+
 fn violation(calls: &[Call], faults: &FaultLog) -> Option<String> {
     let at_main = |call: &&Call| call.server == Some(n(1));
     let linearizable: Vec<Call> = calls.iter().filter(at_main).copied().collect();
@@ -52,14 +55,8 @@ fn another_session_may_read_an_older_revision() {
 fn session_reads_its_own_writes() {
     for write in [put(1, (1, 2), 7, 5), create(1, (1, 2), 7, 5)] {
         assert_holds(&[write, get(2, (3, 4), Some(7), 5)]);
-        assert_violated(
-            &[write, get(2, (3, 4), Some(6), 4)],
-            "c1 read an older revision of k1",
-        );
-        assert_violated(
-            &[write, get(2, (3, 4), None, 0)],
-            "c1 read an older revision of k1",
-        );
+        assert_violated(&[write, get(2, (3, 4), Some(6), 4)], OLDER);
+        assert_violated(&[write, get(2, (3, 4), None, 0)], OLDER);
         assert_holds(&[write, get(2, (3, 4), Some(6), 4).by_client(2)]);
     }
 }
@@ -68,19 +65,10 @@ fn session_reads_its_own_writes() {
 fn absent_key_has_a_revision_like_any_value() {
     let gone = delete(1, (1, 2), 5);
     assert_holds(&[gone, get(2, (3, 4), None, 5)]);
-    assert_violated(
-        &[gone, get(2, (3, 4), Some(6), 4)],
-        "c1 read an older revision of k1",
-    );
-    assert_violated(
-        &[gone, get(2, (3, 4), None, 3)],
-        "c1 read an older revision of k1",
-    );
+    assert_violated(&[gone, get(2, (3, 4), Some(6), 4)], OLDER);
+    assert_violated(&[gone, get(2, (3, 4), None, 3)], OLDER);
     let absent = get(2, (1, 2), None, 5);
-    assert_violated(
-        &[absent, get(3, (3, 4), Some(6), 4)],
-        "c1 read an older revision of k1",
-    );
+    assert_violated(&[absent, get(3, (3, 4), Some(6), 4)], OLDER);
     assert_holds(&[absent, get(3, (3, 4), Some(8), 6)]);
     // Revision 0 means that the key was never written.
     assert_holds(&[get(2, (1, 2), None, 0), get(3, (3, 4), None, 0)]);
@@ -89,15 +77,9 @@ fn absent_key_has_a_revision_like_any_value() {
 #[test]
 fn failed_compare_and_swap_counts_as_a_read() {
     let found = renew(1, (3, 4), 6, 4);
-    assert_violated(
-        &[get(2, (1, 2), Some(7), 5), found],
-        "c1 read an older revision of k1",
-    );
+    assert_violated(&[get(2, (1, 2), Some(7), 5), found], OLDER);
     assert_holds(&[get(2, (1, 2), Some(6), 4), found]);
-    assert_violated(
-        &[found, get(2, (5, 6), Some(5), 3)],
-        "c1 read an older revision of k1",
-    );
+    assert_violated(&[found, get(2, (5, 6), Some(5), 3)], OLDER);
     assert_holds(&[found, get(2, (5, 6), Some(6), 4)]);
 }
 
@@ -119,10 +101,7 @@ fn only_responses_before_the_invocation_bind_an_operation() {
     assert_holds(&[get(2, (1, 3), Some(7), 5), get(3, (3, 4), Some(6), 4)]);
     let shown = get(2, (1, 3), Some(7), 5).by_client(2);
     assert_holds(&[shown, get(1, (3, 9), Some(6), 4)]);
-    assert_violated(
-        &[shown, get(1, (4, 9), Some(6), 4)],
-        "was returned and then revoked",
-    );
+    assert_violated(&[shown, get(1, (4, 9), Some(6), 4)], REVOKED);
     // The write may have taken effect early and returned late.
     assert_holds(&[shown, put(1, (3, 9), 6, 4)]);
     assert_violated(
@@ -192,14 +171,8 @@ fn linearizable_read_returns_every_revision_read_before() {
         &[shown, get(1, (3, 4), Some(6), 4)],
         "a revision of k1 was returned and then revoked: c2 get k1 -> found v7 @5 from n2 (#1), then c1 get",
     );
-    assert_violated(
-        &[shown, get(1, (3, 4), None, 0)],
-        "was returned and then revoked",
-    );
-    assert_violated(
-        &[shown, renew(1, (3, 4), 6, 4)],
-        "was returned and then revoked",
-    );
+    assert_violated(&[shown, get(1, (3, 4), None, 0)], REVOKED);
+    assert_violated(&[shown, renew(1, (3, 4), 6, 4)], REVOKED);
     assert_holds(&[shown, renew(1, (3, 4), 7, 5)]);
     // A replica may be stale.
     assert_holds(&[shown, get(3, (3, 4), Some(6), 4)]);
@@ -246,7 +219,7 @@ fn operation_of_unknown_outcome_neither_binds_nor_is_bound() {
             get(2, (3, 4), Some(8), 6),
             get(2, (5, 6), Some(7), 5),
         ],
-        "c1 read an older revision of k1",
+        OLDER,
     );
     assert_holds(&[
         get(2, (1, 2), Some(7), 5),

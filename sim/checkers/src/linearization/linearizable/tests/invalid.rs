@@ -4,31 +4,20 @@ use super::*;
 
 #[test]
 fn read_after_an_overwrite_must_not_return_the_old_value() {
-    let evidence = assert_violated(&[
-        (0, 1, put(1), written(1)),
-        (2, 3, put(2), written(2)),
-        (4, 5, get(), found(1, 1)),
-    ]);
-    assert_eq!(
-        evidence,
-        "c3 get k3 -> found v1 @1 (#2) although c2 put k3=v2 -> written @2 (#1) had returned before it was \
-         invoked, and c1 put k3=v1 -> written @1 (#0) had returned before #1 was invoked"
-    );
-}
-
-#[test]
-fn old_value_must_not_be_read_between_reads_of_the_new_one() {
-    let evidence = assert_violated(&[
+    let calls = [
         (0, 1, put(1), written(1)),
         (2, 3, put(2), written(2)),
         (4, 5, get(), found(1, 1)),
         (6, 7, get(), found(2, 2)),
-    ]);
-    assert_eq!(
-        evidence,
-        "c3 get k3 -> found v1 @1 (#2) although c2 put k3=v2 -> written @2 (#1) had returned before it was \
-         invoked, and c1 put k3=v1 -> written @1 (#0) had returned before #1 was invoked"
-    );
+    ];
+    // A later read of the new value changes nothing.
+    for length in [3, 4] {
+        assert_eq!(
+            assert_violated(&calls[..length]),
+            "c3 get k3 -> found v1 @1 (#2) although c2 put k3=v2 -> written @2 (#1) had returned before it was \
+             invoked, and c1 put k3=v1 -> written @1 (#0) had returned before #1 was invoked"
+        );
+    }
 }
 
 #[test]

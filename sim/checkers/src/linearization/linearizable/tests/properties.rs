@@ -195,10 +195,6 @@ proptest! {
         }
         prop_assert_eq!(check(&calls, BUDGET).holds(), truth);
     }
-}
-
-proptest! {
-    #![proptest_config(crate::test_util::seeded())]
 
     #[test]
     fn algorithms_agree_with_each_other_on_larger_histories(

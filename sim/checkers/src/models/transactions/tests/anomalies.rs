@@ -8,6 +8,11 @@ fn names(findings: &Findings) -> Vec<&str> {
     findings.anomalies.iter().map(|it| it.name).collect()
 }
 
+/// The findings under the default options.
+fn check_text(data: Data, text: &str) -> Findings {
+    check(data, &parse(text), &Options::default())
+}
+
 /// The data, a history, a model that allows it (if any), one that does not, the anomalies, and the weakest models ruled out.
 #[rustfmt::skip]
 const CASES: &[(Data, &str, &str, &str, &str, &str)] = &[
@@ -77,11 +82,8 @@ fn each_anomaly_convicts_from_its_weakest_model() {
 #[test]
 fn unknown_transaction_may_commit_late_or_never() {
     for data in [Lists, Registers] {
-        let history = parse("p0 unknown w1=1 r2=9 | unknown w2=1 ; p0 r1= r2= ; r1=1 r2=");
-        assert_eq!(
-            check(data, &history, &Options::default()).is_valid(),
-            Some(true)
-        );
+        let text = "p0 unknown w1=1 r2=9 | unknown w2=1 ; p0 r1= r2= ; r1=1 r2=";
+        assert_eq!(check_text(data, text).is_valid(), Some(true));
     }
 }
 
@@ -106,21 +108,13 @@ fn cycle_is_the_shortest_and_explains_each_edge() {
 
 #[test]
 fn cycle_without_real_time_hides_its_kind_with_real_time() {
-    let findings = check(
-        Lists,
-        &parse("w1=1 ; r1=1 w2=1 ; r1= w2=2 ; r2=1,2"),
-        &Options::default(),
-    );
+    let findings = check_text(Lists, "w1=1 ; r1=1 w2=1 ; r1= w2=2 ; r2=1,2");
     assert_eq!(names(&findings), ["G-single-item"]);
 }
 
 #[test]
 fn real_time_edge_skips_the_transactions_between() {
-    let findings = check(
-        Lists,
-        &parse("w1=1 ; r2= ; r2= ; r2= ; r1="),
-        &Options::default(),
-    );
+    let findings = check_text(Lists, "w1=1 ; r2= ; r2= ; r2= ; r1=");
     assert_eq!(findings.anomalies[0].operations, [0, 4]);
     assert_eq!(
         findings.anomalies[0].cycle[0].text,
@@ -146,22 +140,12 @@ fn cycle_through_many_transactions_needs_no_stack() {
 fn reader_among_many_unread_writers_does_not_precede_itself() {
     let crowd = "r1= | r1= | r1= | r1= | w1=1 | w1=2 | r1= w1=3 | w1=4 | w1=5";
     for data in [Lists, Registers] {
-        assert_eq!(
-            check(data, &parse(crowd), &Options::default()).is_valid(),
-            Some(true)
-        );
+        assert_eq!(check_text(data, crowd).is_valid(), Some(true));
         for (late, name) in [
             ("; r1=", "G-single-item-realtime"),
             ("| r1= w1=6", "G2-item"),
         ] {
-            assert!(
-                names(&check(
-                    data,
-                    &parse(&format!("{crowd} {late}")),
-                    &Options::default()
-                ))
-                .contains(&name)
-            );
+            assert!(names(&check_text(data, &format!("{crowd} {late}"))).contains(&name));
         }
     }
 }
@@ -169,15 +153,11 @@ fn reader_among_many_unread_writers_does_not_precede_itself() {
 #[test]
 fn value_written_twice_is_unknown_unless_another_key_convicts() {
     for data in [Lists, Registers] {
-        let findings = check(
-            data,
-            &parse("w1=1 ; r1=1 w1=2 ; w1=1 ; r1=1,2,1 w1=3"),
-            &Options::default(),
-        );
+        let findings = check_text(data, "w1=1 ; r1=1 w1=2 ; w1=1 ; r1=1,2,1 w1=3");
         assert_eq!(findings.is_valid(), None);
         assert!(findings.unknown.unwrap().contains("only once"));
         assert_eq!(
-            check(data, &parse("w1=1 ; w1=1 ; r2=7"), &Options::default()).is_valid(),
+            check_text(data, "w1=1 ; w1=1 ; r2=7").is_valid(),
             Some(false)
         );
     }
@@ -185,10 +165,7 @@ fn value_written_twice_is_unknown_unless_another_key_convicts() {
 
 #[test]
 fn history_without_reads_is_unknown() {
-    assert_eq!(
-        check(Lists, &parse("w1=1 ; failed r1="), &Options::default()).is_valid(),
-        None
-    );
+    assert_eq!(check_text(Lists, "w1=1 ; failed r1=").is_valid(), None);
 }
 
 #[test]

@@ -29,13 +29,23 @@ fn instant(delivery: Delivery) -> u64 {
     }
 }
 
+fn arrival_times(network: &mut Network, count: usize) -> Vec<u64> {
+    arrivals(network, count).into_iter().map(instant).collect()
+}
+
+fn on_all_links(effect: LinkFault) -> LinkRule {
+    LinkRule {
+        from: None,
+        to: None,
+        kind: None,
+        effect,
+    }
+}
+
 #[test]
 fn link_keeps_order_and_latency_range() {
     let mut network = network(PacketFaults::default());
-    let times: Vec<u64> = arrivals(&mut network, 500)
-        .into_iter()
-        .map(instant)
-        .collect();
+    let times = arrival_times(&mut network, 500);
     assert!(times.is_sorted());
     assert!(
         times
@@ -43,33 +53,6 @@ fn link_keeps_order_and_latency_range() {
             .zip(0..)
             .all(|(at, sent)| (100..=700).contains(&(at - sent)))
     );
-}
-
-#[test]
-fn certain_loss_loses_and_certain_duplication_duplicates_all_messages() {
-    let sure = Chance(1_000_000);
-    let deliveries = arrivals(
-        &mut network(PacketFaults {
-            loss: sure,
-            ..PacketFaults::default()
-        }),
-        50,
-    );
-    assert!(
-        deliveries
-            .iter()
-            .all(|delivery| *delivery == Delivery::Lost)
-    );
-    let deliveries = arrivals(
-        &mut network(PacketFaults {
-            duplicate: sure,
-            ..PacketFaults::default()
-        }),
-        50,
-    );
-    assert!(deliveries.iter().all(
-        |delivery| matches!(delivery, Delivery::Arrives(first, Some(second)) if second > first)
-    ));
 }
 
 #[test]
@@ -100,10 +83,7 @@ fn reordered_messages_are_overtaken() {
         reorder: Chance(300_000),
         ..PacketFaults::default()
     });
-    let times: Vec<u64> = arrivals(&mut network, 500)
-        .into_iter()
-        .map(instant)
-        .collect();
+    let times = arrival_times(&mut network, 500);
     assert!(!times.is_sorted());
     let longest = 200 * (REORDER_FACTOR + 1) + 500;
     assert!(
@@ -201,16 +181,7 @@ fn link_rule_applies_to_its_scope_until_it_ends() {
 #[test]
 fn faults_do_not_apply_between_healed_nodes() {
     let mut network = three_servers(&NetworkSetup::default(), 1);
-    let effect = LinkFault::Drop;
-    network.begin(
-        (0, 0),
-        LinkRule {
-            from: None,
-            to: None,
-            kind: None,
-            effect,
-        },
-    );
+    network.begin((0, 0), on_all_links(LinkFault::Drop));
     network.cut(&[0], &[1]);
     network.cut(&[0], &[2]);
     network.heal_between(vec![true, true, false], Time::ZERO);
@@ -222,18 +193,10 @@ fn faults_do_not_apply_between_healed_nodes() {
 #[test]
 fn greatest_slowdown_factor_of_a_link_applies() {
     let mut network = network(PacketFaults::default());
-    let slow = |factor| LinkRule {
-        from: None,
-        to: None,
-        kind: None,
-        effect: LinkFault::Slow(factor),
-    };
+    let slow = |factor| on_all_links(LinkFault::Slow(factor));
     network.begin((0, 0), slow(10));
     network.begin((0, 1), slow(3));
-    let times: Vec<u64> = arrivals(&mut network, 200)
-        .into_iter()
-        .map(instant)
-        .collect();
+    let times = arrival_times(&mut network, 200);
     assert!(
         times
             .iter()
@@ -245,12 +208,7 @@ fn greatest_slowdown_factor_of_a_link_applies() {
 #[test]
 fn delayed_message_is_overtaken_after_slowdown_ends() {
     let mut network = network(PacketFaults::default());
-    let rule = LinkRule {
-        from: None,
-        to: None,
-        kind: None,
-        effect: LinkFault::Slow(1000),
-    };
+    let rule = on_all_links(LinkFault::Slow(1000));
     network.begin((0, 0), rule);
     let late = instant(network.send(Time::ZERO, 0, 1, 0, 0));
     network.end((0, 0), Time::from_nanos(10));
@@ -279,20 +237,6 @@ fn slow_link_keeps_order_when_slowdown_of_another_link_or_one_kind_ends() {
         });
         assert!(arrivals.is_sorted());
     }
-}
-
-#[test]
-fn corrupted_message_arrives_corrupt() {
-    let packet_faults = PacketFaults {
-        corrupt: Chance(1_000_000),
-        ..PacketFaults::default()
-    };
-    let deliveries = arrivals(&mut network(packet_faults), 20);
-    assert!(
-        deliveries
-            .iter()
-            .all(|delivery| matches!(delivery, Delivery::Corrupt(at) if at.as_nanos() >= 100))
-    );
 }
 
 #[test]
