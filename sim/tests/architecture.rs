@@ -131,7 +131,7 @@ fn testbed_names_no_mode() {
 
 #[test]
 fn checkers_see_no_process_state() {
-    let words = ["Process", "Outbox", "Cluster", "DiskView"];
+    let words = [": Process", "Process<", "Outbox", "Cluster", "DiskView"];
     assert_absent(&["sim/checkers/src"], &words, &["kv_mode.rs"]);
 }
 

@@ -29,10 +29,11 @@ fn seeds(budget: u64) -> [Vec<u64>; 2] {
 #[test]
 fn budget_of_zero_runs_one_seed_or_until_expected_violation() {
     assert_eq!(seeds(0), [vec![0], vec![0]]);
-    let late = scenario(
+    let late = read_valid(&Source::new(
+        "late.toml",
         "mode = 'raft'\nnodes = 3\nseeds = '0..8'\nduration = '1s'\nexpect.violated = 'linearizable'\n\
          workload = { clients = 1, rate = '20/s', mix = { put = 1 } }\n",
-    );
+    ));
     let runs = budget::within(&[late], 0, 1, || {});
     assert_eq!(runs[0].len(), 8, "no seed has a violation, so all are run");
 }

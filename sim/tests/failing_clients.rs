@@ -213,8 +213,10 @@ fn test_fails_if_a_server_never_comes_back_unless_that_is_accepted() {
         let keys = format!("options.server_stops = true\nexpect.untested = {untested}");
         let scenario = with_fault(&keys, "at = '100ms', for = '100ms', crash = 'n1'");
         let source = scenario.source().clone();
-        std::panic::catch_unwind(|| netsplit_report::testing::assert_seeds(&Breaker, &source, 0..1))
-            .is_ok()
+        std::panic::catch_unwind(|| {
+            netsplit_report::testing::Trial::test(&Breaker, &|_| Ok(source.clone())).assert(0..1)
+        })
+        .is_ok()
     };
     assert!(!passes("'workload'"));
     assert!(passes("['workload', 'recovers']"));

@@ -6,10 +6,10 @@ use std::path::Path;
 use std::process::Command;
 
 use netsplit_report::{editor_schema, schema};
-use netsplit_sim::modes;
+use netsplit_sim::{modes, shipped};
 use serde_json::{Map, Value};
 
-use crate::manual_examples::{all_pages, complete, examples, manual, read};
+use crate::manual_examples::{all_pages, complete, examples, first_accepting_mode, manual, read};
 
 fn printed(args: &[&str]) -> String {
     let output = Command::new(env!("CARGO_BIN_EXE_netsplit"))

@@ -66,7 +66,10 @@ pub(crate) fn complete(mode: &dyn AnyMode, snippet: &str) -> String {
 }
 
 /// The first mode that accepts a snippet. Some modes use no name service or no streams.
-fn first_accepting_mode<'a>(modes: &[&'a dyn AnyMode], snippet: &str) -> Option<&'a dyn AnyMode> {
+pub(crate) fn first_accepting_mode<'a>(
+    modes: &[&'a dyn AnyMode],
+    snippet: &str,
+) -> Option<&'a dyn AnyMode> {
     let mut modes = modes.iter().copied();
     modes.find(|mode| read(&complete(*mode, snippet)).is_ok())
 }

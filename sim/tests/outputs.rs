@@ -358,7 +358,8 @@ fn inputs_are_recognized_by_their_content() {
 
 #[test]
 fn page_of_bug_detection_has_no_medians_without_a_detection() {
-    let page = netsplit_report::bug_detection::render("raft", None, &[("a", None)], &(0..1), "");
+    let page =
+        netsplit_report::bug_detection::render(("raft", ""), None, &[("a", None)], &(0..1), "");
     assert!(page.contains("0 of 1 are found.\n\n| bug |"), "{page}");
 }
 

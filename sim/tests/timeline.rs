@@ -146,7 +146,13 @@ fn comparison_shows_failing_and_nearest_passing_run() {
     let mut passing = source.clone();
     passing.text = source.text.replace("bug = \"loses_append_flush\"", "");
     let passing = shipped_mode("raft").read(&passing).expect("it is sound");
-    let (run, page) = timeline::beside([&*fails, &*passing], "the injected bug", 0, "netsplit");
+    let (run, page) = timeline::beside(
+        [&*fails, &*passing],
+        "the injected bug",
+        0,
+        "netsplit",
+        TimeRange::default(),
+    );
     assert_eq!(run.violations[0].broken, "committed_is_durable");
     let (_, rest) = page
         .split_once(r#"<script id="pages" type="application/json">"#)

@@ -5,6 +5,7 @@ use std::sync::LazyLock;
 use netsplit::RealBug;
 use netsplit_report::verdict::title;
 use netsplit_search::bug_detection::{self, Detection};
+use netsplit_search::generator::Generator;
 use netsplit_search::shrink::Shrinker;
 use netsplit_sim::modes::{self, SHIPPED};
 use netsplit_sim::{AnyMode, shipped};
@@ -63,7 +64,8 @@ pub(crate) fn find(mode: &'static dyn AnyMode, real: &'static RealBug) -> Findin
         events: 0,
         enough: &|| true,
     };
-    let detection = bug_detection::detect(mode, real.injected, 0..SEEDS, &shrinker);
+    let generator = Generator::new(mode, Default::default());
+    let detection = bug_detection::detect(generator, real.injected, 0..SEEDS, &shrinker);
     let detection = detection.unwrap_or_else(|error| panic!("{error}"));
     match &detection {
         Some(found) => eprintln!("{real}: {}", found.seeds),

@@ -7,19 +7,8 @@ use super::counted;
 use netsplit_search::bug_detection::Detection;
 
 /// The page of a mode: its injected bugs, or `only` one, and how each was found with these seeds. `inputs` is a fingerprint of
-/// what the results depend on, for the last line; it may be empty.
+/// what the results depend on, for the last line; it may be empty. `flags` are further ones of the command.
 pub fn render(
-    mode: &str,
-    only: Option<&str>,
-    bugs: &[(&str, Option<Detection>)],
-    seeds: &Range<u64>,
-    inputs: &str,
-) -> String {
-    render_with_flags((mode, ""), only, bugs, seeds, inputs)
-}
-
-/// The same for a command with further flags.
-pub fn render_with_flags(
     (mode, flags): (&str, &str),
     only: Option<&str>,
     bugs: &[(&str, Option<Detection>)],

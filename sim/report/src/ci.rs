@@ -85,20 +85,11 @@ impl Case {
     }
 }
 
-/// JUnit XML: a suite for each folder, a case for each scenario.
+/// JUnit XML: a suite for each folder, a case for each scenario. A skipped scenario and an interruption are errors.
 ///
 /// # Errors
 /// Never: a string takes all that is written to it.
 pub fn junit(
-    rows: &[(&dyn Runnable, Summary)],
-    program: &str,
-    backend: Backend,
-) -> Result<String, fmt::Error> {
-    junit_so_far(rows, program, backend, Missing::default())
-}
-
-/// The same as [`junit`], with an error for each skipped scenario, and for an interruption.
-pub fn junit_so_far(
     rows: &[(&dyn Runnable, Summary)],
     program: &str,
     backend: Backend,

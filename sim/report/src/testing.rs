@@ -57,7 +57,7 @@ fn assert_summary(modes: &[&dyn AnyMode], source: &Source, adjust: fn(&mut Summa
     let rows = [(&**scenario, summary)];
     let notes = verdict::unchecked_guarantees(&rows);
     if rows[0].1.verdict != Verdict::Holds {
-        let failures = verdict::failures(&rows, "cargo run --", Backend::Default);
+        let failures = verdict::failures(&rows, "cargo run --", Backend::Default, 0);
         let failed = runs.iter().find(|it| !it.violations.is_empty());
         let again = Place::of_caller().command(failed.map(|it| it.seed));
         let hint = "`cargo run` needs a `main` that calls `netsplit_sim::main`. Without one";
@@ -124,14 +124,4 @@ impl<'a> Sweep<'a> {
         let trial = Trial::sweep(self.mode, &scenarios).allow_escapes(&self.allowed);
         trial.assert(0..count);
     }
-}
-
-/// Asserts that a scenario violates nothing under these seeds, and that the first one repeats. It is for processes that
-/// [direct](netsplit_testbed::world::director) the run. A failing seed is saved as by [`Sweep`].
-///
-/// # Panics
-/// As [`Sweep::run`]; with the command that replays it.
-#[track_caller]
-pub fn assert_seeds(mode: &dyn AnyMode, source: &Source, seeds: std::ops::Range<u64>) {
-    Trial::test(mode, &|_| Ok(source.clone())).assert(seeds);
 }

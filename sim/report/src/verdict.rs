@@ -196,12 +196,9 @@ pub fn unchecked_guarantees(rows: &[(&dyn Runnable, Summary)]) -> String {
 }
 
 /// Everything that is not as expected, with the command that replays it.
-pub fn failures(rows: &[(&dyn Runnable, Summary)], program: &str, backend: Backend) -> String {
-    explained_failures(rows, program, backend, 0)
-}
-
-/// The same, with the operations and the last steps of the first `most` violations. Each of these takes another run.
-pub fn explained_failures(
+///
+/// The first `most` violations also get their operations and last steps. Each of these takes another run.
+pub fn failures(
     rows: &[(&dyn Runnable, Summary)],
     program: &str,
     backend: Backend,

@@ -3,7 +3,6 @@
 use std::hash::Hasher;
 use std::ops::{ControlFlow, Range};
 
-use netsplit_testbed::generate::Overrides;
 use netsplit_testbed::modes::AnyMode;
 use netsplit_testbed::run::Verdict;
 use netsplit_testbed::scenario::ScenarioError;
@@ -74,26 +73,11 @@ pub fn inputs(mode: &dyn AnyMode, threads: usize) -> Result<String, ScenarioErro
     wrong.map_or_else(|| Ok(format!("{:016x}", hasher.finish())), Err)
 }
 
-/// Searches for a bug with these seeds; `None` if none shows it.
+/// Searches for a bug with these seeds; `None` if none shows it. The generator injects no bug itself.
 ///
 /// # Errors
 /// If the mode refuses every scenario that is generated for a seed.
 pub fn detect(
-    mode: &dyn AnyMode,
-    bug: &str,
-    seeds: Range<u64>,
-    shrinker: &Shrinker<'_>,
-) -> Result<Option<Detection>, ScenarioError> {
-    detect_with(
-        Generator::new(mode, Overrides::default()),
-        bug,
-        seeds,
-        shrinker,
-    )
-}
-
-/// The same with the scenarios of a generator that injects no bug.
-pub fn detect_with(
     generator: Generator,
     bug: &str,
     seeds: Range<u64>,

@@ -13,6 +13,7 @@ mod debug_text;
 pub mod faults;
 pub mod generate;
 #[cfg(test)]
+#[path = "../../checkers/src/kv_mode.rs"]
 mod kv_mode;
 pub mod load;
 pub mod model_check;

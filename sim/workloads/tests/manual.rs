@@ -30,6 +30,7 @@ fn manual_has_a_row_for_each_workload() {
         .skip_while(|line| line.starts_with('|'));
     let rows = String::from_iter(ALL.iter().map(|it| row(it)));
     let renewed = format!("{before}{HEAD}{rows}{}", String::from_iter(after));
+    #[expect(clippy::disallowed_methods, reason = "the user asks for the renewal")]
     match env::var("INSTA_UPDATE").as_deref() {
         Ok("always") => fs::write(path, renewed).expect("the page can be written"),
         _ => assert!(

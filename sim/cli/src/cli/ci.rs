@@ -82,7 +82,7 @@ impl Testbed<'_> {
                 interruption: Some(text),
                 skipped: &[],
             };
-            let xml = ci::junit_so_far(&[], &self.program, Backend::Default, missing);
+            let xml = ci::junit(&[], &self.program, Backend::Default, missing);
             write_placeholder(path, &args.junit_text(xml)?)?;
         }
         if let Some(path) = &args.summary {
@@ -100,7 +100,7 @@ impl Testbed<'_> {
         missing: ci::Missing<'_>,
     ) -> Result<(), Report> {
         if let Some(path) = &args.junit {
-            let xml = ci::junit_so_far(rows, &self.program, backend, missing);
+            let xml = ci::junit(rows, &self.program, backend, missing);
             write(path, &args.junit_text(xml)?)?;
         }
         if let Some(path) = &args.summary {

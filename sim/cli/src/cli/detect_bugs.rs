@@ -164,7 +164,7 @@ impl Testbed<'_> {
             if !is_whole {
                 // A page in the folder has all bugs of its mode.
                 if !found.detections.is_empty() {
-                    print(&netsplit_report::bug_detection::render_with_flags(
+                    print(&netsplit_report::bug_detection::render(
                         (found.mode, &flags(args.black_box.checks())),
                         bug,
                         &found.detections,
@@ -201,12 +201,8 @@ impl Testbed<'_> {
             lock(found).mode = mode.name();
             for bug in bugs_to_find(*mode, bug) {
                 let watch = ProgressBar::hidden();
-                let detection = bug_detection::detect_with(
-                    args.generator(*mode),
-                    bug,
-                    seeds.clone(),
-                    &shrinker,
-                )?;
+                let detection =
+                    bug_detection::detect(args.generator(*mode), bug, seeds.clone(), &shrinker)?;
                 let seconds = watch.elapsed().as_secs_f32();
                 let seeds = detection
                     .as_ref()
@@ -218,13 +214,7 @@ impl Testbed<'_> {
             }
             let detections = std::mem::take(&mut lock(found).detections);
             let command = (mode.name(), &*flags(args.black_box.checks()));
-            let page = netsplit_report::bug_detection::render_with_flags(
-                command,
-                bug,
-                &detections,
-                seeds,
-                "",
-            );
+            let page = netsplit_report::bug_detection::render(command, bug, &detections, seeds, "");
             args.put_page(*mode, &page)?;
         }
         Ok(())

@@ -246,13 +246,9 @@ impl Testbed<'_> {
             args.compare.then(|| self.nearest(scenario.source(), seed)),
         );
         let (run, page) = match passing.transpose()? {
-            Some((passing, without)) => timeline::beside_in_range(
-                [scenario, &*passing],
-                &without,
-                seed,
-                &self.program,
-                range,
-            ),
+            Some((passing, without)) => {
+                timeline::beside([scenario, &*passing], &without, seed, &self.program, range)
+            }
             None => timeline::with_curve(scenario, seed, &self.program, range, curve),
         };
         if let Some(from) = range.from.filter(|from| *from > run.ended) {

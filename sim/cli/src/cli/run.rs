@@ -261,7 +261,7 @@ impl Testbed<'_> {
         report: impl FnOnce(String) -> Result<u8, Report>,
     ) -> Result<u8, Report> {
         let program = &self.program;
-        let text = |most| verdict::explained_failures(rows, program, backend, most);
+        let text = |most| verdict::failures(rows, program, backend, most);
         match interrupt::asked() {
             true => report(text(0)),
             false => interrupt::abandonable(

@@ -97,7 +97,12 @@ impl Testbed<'_> {
             _ => overview::by_mode(&rows),
         });
         print(&verdict::unchecked_guarantees(&rows));
-        print(&verdict::failures(&rows, &self.program, Backend::Default));
+        print(&verdict::failures(
+            &rows,
+            &self.program,
+            Backend::Default,
+            0,
+        ));
         if cut > 0 {
             print(&format!(
                 "\n{} ran on the first seeds only; `{} run PATH` runs all\n",

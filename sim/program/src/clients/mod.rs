@@ -12,6 +12,8 @@
 //! | `driver` | Rust code of the present program as a client |
 
 pub mod driver;
+#[cfg(test)]
+mod example;
 mod io;
 mod requests;
 pub(crate) mod table;

@@ -74,7 +74,7 @@ mod tests {
         let mut keys = std::collections::BTreeSet::new();
         for seed in 0..30 {
             let scenario = Programs.read_generated(seed, Overrides { bug: None, options });
-            let scenario = scenario.unwrap();
+            let scenario = scenario.expect("it is valid");
             let setup = scenario.setup();
             // The fault phase may end before a rolling restart does.
             let is_rolling = setup.source.text.contains("rolling =");

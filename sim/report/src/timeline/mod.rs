@@ -103,16 +103,6 @@ pub fn of_work<T, E>(
 /// Runs a failing scenario and a passing variant under the same seed, and makes a page with both, which marks the first
 /// difference.
 pub fn beside(
-    scenarios: [&dyn Runnable; 2],
-    without: &str,
-    seed: u64,
-    program: &str,
-) -> (Run, String) {
-    beside_in_range(scenarios, without, seed, program, TimeRange::default())
-}
-
-/// Makes the page of [`beside`] for a range of time.
-pub fn beside_in_range(
     [scenario, passing]: [&dyn Runnable; 2],
     without: &str,
     seed: u64,

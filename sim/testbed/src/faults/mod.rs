@@ -331,12 +331,6 @@ impl Fault {
         behavior.bind(&groups, candidates, draws)
     }
 
-    /// Whether the fault affects links and not nodes.
-    pub fn affects_links(&self) -> bool {
-        let category = self.behavior().action().category();
-        matches!(category, Category::Cut | Category::Link)
-    }
-
     /// Way in which nodes go down in this fault, if they do.
     pub fn down(&self) -> Option<CrashKind> {
         match self.behavior().action().category() {

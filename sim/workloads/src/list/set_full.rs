@@ -42,7 +42,7 @@ pub(crate) static BROADCAST: Workload = Workload {
 
 pub(crate) static G_SET: Workload = Workload {
     name: "g-set",
-    about: "Maelstrom's grow-only set, with the rule of set-full",
+    about: "Every replica of a grow-only set ends with all acknowledged elements",
     ..SET_FULL
 };
 

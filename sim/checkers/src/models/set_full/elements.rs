@@ -79,7 +79,7 @@ pub(super) fn list(checker: &Checker<'_>, reads: &[Read<'_>]) -> Findings {
 fn report_extras(
     checker: &Checker<'_>,
     reads: &[Read<'_>],
-    report: &mut dyn FnMut(&'static str, u64, &str, Vec<usize>),
+    report: &mut impl FnMut(&'static str, u64, &str, Vec<usize>),
 ) {
     if !checker.unexpected.is_empty()
         || checker.elements.iter().any(|element| element.is_duplicated)

@@ -2,7 +2,8 @@ use netsplit::{Now, Time};
 use netsplit_histories::{Datum, Op};
 
 use super::*;
-use crate::clients::{Call, Client, Effects};
+use crate::clients::example::Memcached;
+use crate::clients::{Call, Client, Effects, Entry};
 use crate::templates::Node;
 
 /// A client of lines. `put` takes two exchanges, and `get` subscribes to changes.
@@ -41,23 +42,23 @@ impl Client for Lines {
 
 /// Stands in for the host of a client.
 #[derive(Clone)]
-struct Host {
-    client: Lines,
+struct Host<C> {
+    client: C,
     open: Option<(OpId, Call)>,
     invoked: u32,
 }
 
-impl Host {
-    fn new() -> Host {
+impl<C: Client> Host<C> {
+    fn new(client: C) -> Self {
         Host {
-            client: Lines(Tcp::new(80)),
+            client,
             open: None,
             invoked: 0,
         }
     }
 
     /// What the client does, in words.
-    fn call(&mut self, work: impl FnOnce(&mut Lines, &mut Io<'_>)) -> String {
+    fn call(&mut self, work: impl FnOnce(&mut C, &mut Io<'_>)) -> String {
         let (id, (wall, mono)) = (NodeId::server(1), (Time::ZERO, Time::ZERO));
         let (address, class) = (Ipv4Addr::LOCALHOST, "store".into());
         let mut io = Io {
@@ -107,7 +108,7 @@ impl Host {
 
 #[test]
 fn operation_takes_several_exchanges_and_a_clone_goes_its_own_way() {
-    let mut host = Host::new();
+    let mut host = Host::new(Lines(Tcp::new(80)));
     assert_eq!(host.invoke("put"), "1 connect");
     assert_eq!(host.arrive(Arrival::Connected(1)), "1 begin");
     assert_eq!(host.data(1, "tok"), "");
@@ -119,7 +120,7 @@ fn operation_takes_several_exchanges_and_a_clone_goes_its_own_way() {
 
 #[test]
 fn operation_has_failed_only_if_none_of_its_requests_was_sent() {
-    let mut host = Host::new();
+    let mut host = Host::new(Lines(Tcp::new(80)));
     host.invoke("put");
     assert_eq!(host.clone().time_out(), "1 Reset, Failed");
     assert_eq!(host.clone().arrive(Arrival::Refused(1)), "1 Reset, Failed");
@@ -134,7 +135,7 @@ fn operation_has_failed_only_if_none_of_its_requests_was_sent() {
 
 #[test]
 fn server_pushes_events_on_a_subscription_but_not_on_an_idle_connection() {
-    let mut host = Host::new();
+    let mut host = Host::new(Lines(Tcp::new(80)));
     host.invoke("get");
     assert_eq!(host.arrive(Arrival::Connected(1)), "1 watch");
     assert_eq!(host.data(1, "ok\n4\n5"), "change 4, Done(Nil)");
@@ -144,4 +145,14 @@ fn server_pushes_events_on_a_subscription_but_not_on_an_idle_connection() {
     assert_eq!(host.data(1, "6\n"), "change 6");
     assert_eq!(host.data(2, "ok\n"), "Done(Nil)");
     assert_eq!(host.data(2, "7\n"), "2 Close");
+}
+
+#[test]
+fn example_of_the_manual_reads_a_value() {
+    assert_eq!(Entry::of::<Memcached>().keys.len(), 1);
+    let mut host = Host::new(Memcached(Tcp::new(11211)));
+    host.invoke("get");
+    assert!(host.arrive(Arrival::Connected(1)).starts_with("1 get k"));
+    assert_eq!(host.data(1, "VALUE k0 0 1\r\n7\r\n"), "");
+    assert_eq!(host.data(1, "END\r\n"), "Done(Text(\"7\"))");
 }
