@@ -287,13 +287,13 @@ pub mod modes {
 ///
 /// ```
 /// # #[cfg(feature = "modes")] {
-/// use netsplit_sim::run::{RunOptions, Stop, Verdict};
+/// use netsplit_sim::run::{Progress, RunOptions, Stop, Verdict};
 /// use netsplit_sim::{Source, modes};
 ///
 /// let text = "mode = 'raft'\nnodes = 3\nseeds = '0..1'\nduration = '2s'\nworkload = { clients = 2, rate = '10/s', mix = { put = 1, get = 1 } }";
 /// let scenario = modes::read(&modes::SHIPPED, &Source::new("raft.toml", text)).expect("it is valid");
 /// let mut simulation = scenario.start(7, RunOptions::default());
-/// assert_eq!(simulation.advance(Stop::Step(100)).steps, 100);
+/// assert!(matches!(simulation.advance(Stop::Step(100)), Progress::Stopped { step: 100, .. }));
 /// assert_eq!(simulation.finish().verdict(), Verdict::Holds);
 /// # }
 /// ```

@@ -64,7 +64,7 @@ fn misspelt_name_of_a_scenario_on_disk_gets_a_suggestion() {
 #[test]
 fn junit_message_is_the_cause_of_the_verdict_despite_a_warning() {
     let folder = tempfile::tempdir().expect("a folder");
-    let fails = format!("{FAILS}[[fault]]\nat = '4s'\nfor = '20s'\ncrash = 'n1'\n");
+    let fails = format!("{FAILS}[[fault]]\nat = '1900ms'\nfor = '20s'\ncrash = 'n1'\n");
     let unknown = fails.replace("bug = \"reads_locally\"", "expect.violated = 'durable'");
     for (scenario, message) in [
         (
@@ -165,7 +165,7 @@ fn file_on_standard_output_is_not_mixed_with_text() {
 fn reports_have_the_warnings_of_a_passing_scenario() {
     let folder = tempfile::tempdir().expect("a folder");
     let folder = folder.path();
-    let long_fault = "fault = [{ at = '4s', for = '9s', crash = 'n1' }]";
+    let long_fault = "fault = [{ at = '1900ms', for = '9s', crash = 'n1' }]";
     let text = FAILS.replace("bug = \"reads_locally\"", long_fault);
     fs::write(folder.join("a.toml"), text).expect("it is written");
     let output = netsplit(
@@ -178,7 +178,7 @@ fn reports_have_the_warnings_of_a_passing_scenario() {
         ("s.md", "### Not tested\n\n    a: "),
     ] {
         let text = fs::read_to_string(folder.join(name)).expect("it was written");
-        let warning = format!("{start}line 6: a fault that starts at 4s cannot last 9s");
+        let warning = format!("{start}line 6: a fault that starts at 1.9s cannot last 9s");
         assert!(text.contains(&warning), "{text}");
     }
 }
@@ -189,7 +189,7 @@ fn invalid_input_replaces_the_reports_of_an_earlier_run() {
     let folder = folder.path();
     let write = |name: &str, text: &str| fs::write(folder.join(name), text).expect("it is written");
     write("a.toml", &FAILS.replace("nodes", "nodse"));
-    write("b.toml", &FAILS.replace("\"5s\"", "5"));
+    write("b.toml", &FAILS.replace("\"2s\"", "5"));
     for (paths, causes) in [
         ("a.toml b.toml", &["a.toml:3", "b.toml:5"][..]),
         ("c.toml", &["c.toml: no scenario there"]),

@@ -67,14 +67,14 @@ fn report_that_is_never_finished_names_the_kept_file() {
 }
 
 #[test]
-fn edited_artifact_below_a_hidden_name_is_kept() {
+fn edited_artifact_is_kept() {
     let folder = folder_with_scenario();
-    let hidden = folder.path().join("art/.-a-seed-0");
-    fs::create_dir_all(&hidden).expect("a folder");
-    fs::write(hidden.join("scenario.toml"), "mine").expect("a file");
+    let kept = folder.path().join("art/a-seed-0");
+    fs::create_dir_all(&kept).expect("a folder");
+    fs::write(kept.join("scenario.toml"), "mine").expect("a file");
     run_line(folder.path(), "run ./a.toml --artifacts art");
     assert_eq!(
-        fs::read(hidden.join("scenario.toml.1")).expect("a copy"),
+        fs::read(kept.join("scenario.toml.1")).expect("a copy"),
         b"mine"
     );
 }
