@@ -15,8 +15,8 @@
 //!
 //! # A first protocol
 //!
-//! A key-value store implements [`KvProtocol`](netsplit::KvProtocol): the type of its messages, and a function that handles one
-//! event. [`KvMode`](netsplit::KvMode) adds clients, a workload, and checkers of linearizability and durability. This is a whole
+//! A key-value store implements [`KvProtocol`]: the type of its messages, and a function that handles one
+//! event. [`KvMode`] adds clients, a workload, and checkers of linearizability and durability. This is a whole
 //! program, and `cargo run -- sweep abd` tests it under generated crashes, partitions and disk faults:
 //!
 #![cfg_attr(
@@ -34,7 +34,7 @@
 //! # Your own protocol
 //!
 //! Other operations than those of a key-value store, options, roles, streams or a client of your own need a
-//! [`Mode`](netsplit::Mode). A crate beside a checkout needs these dependencies, and no configuration of madsim:
+//! [`Mode`]. A crate beside a checkout needs these dependencies, and no configuration of madsim:
 //!
 //! ```toml
 //! [dependencies]
@@ -58,19 +58,19 @@
 //!
 //! You write
 //!
-//! 1. the **algorithm**: a [`Process`](netsplit::Process) for servers, which handles one input at a time and returns effects.
+//! 1. the **algorithm**: a [`Process`] for servers, which handles one input at a time and returns effects.
 //!    A `send` behind a `flush` leaves only when the flush is done.
-//!    Clients are processes too, since they are part of the protocol: a [`RetryingClient`](netsplit::RetryingClient) asks one
+//!    Clients are processes too, since they are part of the protocol: a [`RetryingClient`] asks one
 //!    server after another until one responds. It does not choose the server by the request. If reads belong elsewhere than
 //!    writes, servers forward them, or the protocol has a client of its own;
-//! 2. the **types** of messages, records, requests and options ([`Protocol`](netsplit::Protocol)). With
-//!    [`Mode::OPTION_DOCS`](netsplit::Mode::OPTION_DOCS), the doc comments of options appear in `netsplit list` and the schema;
+//! 2. the **types** of messages, records, requests and options ([`Protocol`]). With
+//!    [`Mode::OPTION_DOCS`], the doc comments of options appear in `netsplit list` and the schema;
 //!    `MESSAGE_DOCS`, `EVENT_DOCS` and `Invariants::DOCS` do the same for messages, events and invariants;
-//! 3. the **system under test** ([`Mode`](netsplit::Mode)): number of servers, operations, guarantees, recovery. A guarantee can
-//!    be a data type of your own, such as a queue or a lock ([`SequentialModel`](netsplit::SequentialModel)), with
-//!    operations of its own ([`Operation::new`](netsplit::Operation::new));
-//! 4. **invariants** of the servers' state ([`Invariants`](netsplit::Invariants); `()` for none), and an **injected bug** or two, to test that
-//!    they are found ([`InjectedBug`](netsplit::InjectedBug));
+//! 3. the **system under test** ([`Mode`]): number of servers, operations, guarantees, recovery. A guarantee can
+//!    be a data type of your own, such as a queue or a lock ([`SequentialModel`]), with
+//!    operations of its own ([`Operation::new`]);
+//! 4. **invariants** of the servers' state ([`Invariants`]; `()` for none), and an **injected bug** or two, to test that
+//!    they are found ([`InjectedBug`]);
 //! 5. **scenarios** in TOML. Add each file to `scenarios()` in `main.rs`: the program and its tests run it.
 //!
 //! Your program then has the whole command line ([`main()`]): sweeps, replays with a trace, shrinking, the schema for editors.
@@ -116,21 +116,21 @@ fn main() -> std::process::ExitCode {
 //!
 //! # Eventual consistency
 //!
-//! For a CRDT or a store that gossips, compare the replicas in [`Mode::settled`](netsplit::Mode::settled). That finds no lost write:
-//! replicas that drop every write agree too. A key-value store adds [`Guarantee::Durable`](netsplit::Guarantee::Durable), with a
-//! [`Mode::final_reads_delay`](netsplit::Mode::final_reads_delay) of zero.
+//! For a CRDT or a store that gossips, compare the replicas in [`Mode::settled`]. That finds no lost write:
+//! replicas that drop every write agree too. A key-value store adds [`Guarantee::Durable`], with a
+//! [`Mode::final_reads_delay`] of zero.
 //!
 //! # Sets, counters, transactions, and checkers of your own
 //!
 //! [`workloads`] has ready requests, operations and guarantees for an eventually consistent [set](workloads::set) or
 //! [counter](workloads::counter), and for [transactions](workloads::transactions) under an isolation level. List the guarantee in
-//! [`Mode::custom_guarantees`](netsplit::Mode::custom_guarantees). A function of your own over the history of the clients plugs in
-//! there too ([`CustomGuarantee`](netsplit::CustomGuarantee)), and so does each of the [`checkers`].
+//! [`Mode::custom_guarantees`]. A function of your own over the history of the clients plugs in
+//! there too ([`CustomGuarantee`]), and so does each of the [`checkers`].
 //! `docs/how-to/sets-counters-transactions.md` has examples.
 //!
 //! # Replicated rate and lag
 //!
-//! An acknowledgement does not tell when the other servers have a write. Set [`Mode::REPLICATION`](netsplit::Mode::REPLICATION) to a
+//! An acknowledgement does not tell when the other servers have a write. Set [`Mode::REPLICATION`] to a
 //! function that returns a test of the servers for each acknowledged write, as `track_write` above does. Runs can then measure the replicated
 //! rate, lag and backlog ([`performance`]), and a scenario can bound them:
 //!
@@ -144,18 +144,18 @@ fn main() -> std::process::ExitCode {
 //!
 //! # Several classes of servers, and streams
 //!
-//! [`Mode::SERVERS`](netsplit::Mode::SERVERS) names the classes, such as gateways and shards. `Mode::Server` is then an enum, and
-//! [`GeneratorConfig::nodes`](netsplit::GeneratorConfig::nodes) lists the cluster sizes of sweeps.
+//! [`Mode::SERVERS`] names the classes, such as gateways and shards. `Mode::Server` is then an enum, and
+//! [`GeneratorConfig::nodes`] lists the cluster sizes of sweeps.
 //!
-//! Messages are datagrams. For ordered connections with flow control, as by TCP, set [`Mode::STREAMS`](netsplit::Mode::STREAMS), and use
-//! [`Outbox::open`](netsplit::Outbox::open) and [`Outbox::push`](netsplit::Outbox::push). If clients open none, turn
-//! [`Mode::CLIENT_STREAMS`](netsplit::Mode::CLIENT_STREAMS) off, or some generated faults hit nothing.
+//! Messages are datagrams. For ordered connections with flow control, as by TCP, set [`Mode::STREAMS`], and use
+//! [`Outbox::open`] and [`Outbox::push`]. If clients open none, turn
+//! [`Mode::CLIENT_STREAMS`] off, or some generated faults hit nothing.
 //!
 //! # Determinism
 //!
 //! A seed repeats its run only if each process depends on its inputs alone. Use `BTreeMap` and `BTreeSet`: the order of a
-//! `HashMap` or `HashSet` differs from run to run. Take the time from [`Now`](netsplit::Now), and seed random numbers with
-//! [`Outbox::boot_seed`](netsplit::Outbox::boot_seed). [`assert_scenario()`] does not check this; the following command does, and
+//! `HashMap` or `HashSet` differs from run to run. Take the time from [`Now`], and seed random numbers with
+//! [`Outbox::boot_seed`]. [`assert_scenario()`] does not check this; the following command does, and
 //! shows the first event that differs:
 //!
 //! ```text
@@ -177,7 +177,7 @@ fn main() -> std::process::ExitCode {
 //! | `println!` | On Unix the command line sends it to standard error. Elsewhere it mixes with results, and fails `--check-determinism`. |
 //! | events of `tracing` | `NETSPLIT_LOG=my_crate=info,world=trace cargo run -- replay FILE` shows them in the trace. Those of a service for madsim have no time and node. |
 //! | a global subscriber or panic hook | It applies to the simulation too, so set it only in the program for production. |
-//! | `std::process::exit` | The simulation ends. On Linux with glibc that is a failure which names the run. Elsewhere, or from a thread of your own, **`exit(0)` looks like a pass**. Return from the service's `main`, or call [`Outbox::stop`](netsplit::Outbox::stop). |
+//! | `std::process::exit` | The simulation ends. On Linux with glibc that is a failure which names the run. Elsewhere, or from a thread of your own, **`exit(0)` looks like a pass**. Return from the service's `main`, or call [`Outbox::stop`]. |
 //! | `panic = "abort"` in the profile | The first panic ends the program, so it cannot be shrunk. |
 //! | more than 8 MiB of stack | The program aborts. Raise `RUST_MIN_STACK`. |
 //!
@@ -192,8 +192,8 @@ fn main() -> std::process::ExitCode {
 //!
 //! # Discovery by DNS
 //!
-//! Return true from [`uses_dns`](netsplit::Mode::uses_dns), and call [`Outbox::resolve`](netsplit::Outbox::resolve). The answer,
-//! `Input::Resolved`, lists the servers of all classes; [`NodeId::letter`](netsplit::NodeId::letter) tells them apart.
+//! Return true from [`uses_dns`](netsplit::Mode::uses_dns), and call [`Outbox::resolve`]. The answer,
+//! `Input::Resolved`, lists the servers of all classes; [`NodeId::letter`] tells them apart.
 //!
 //! # Limited bandwidth
 //!

@@ -201,7 +201,7 @@ fn write_suites(name: &str, suites: &BTreeMap<String, Vec<Case>>) -> Result<Stri
     Ok(xml)
 }
 
-/// The XML of [`write_suites`] without `disabled` and `properties`. Only markup has `<` and `"`, since text is escaped.
+/// The XML of `write_suites` without `disabled` and `properties`. Only markup has `<` and `"`, since text is escaped.
 pub fn plain_junit(xml: &str) -> String {
     let is_property = |line: &str| {
         let line = line.trim_start();

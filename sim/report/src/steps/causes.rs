@@ -1,7 +1,7 @@
 //! The steps that a violation depends on.
 //!
 //! In a cluster nearly every step happens before the violation, in Lamport's sense. So those are only the candidates, and each
-//! [`Reason`] to show one gets a share of the lines. The *form* of a step is what it does, without numbers, nodes and values. A step
+//! `Reason` to show one gets a share of the lines. The *form* of a step is what it does, without numbers, nodes and values. A step
 //! of a form that has been shown tells little, so of each form the first counts most.
 
 use std::fmt::Write as _;

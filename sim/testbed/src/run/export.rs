@@ -55,7 +55,7 @@ impl Exported {
     }
 }
 
-/// View of the operations that no [`Guarantee`] of a mode translates.
+/// View of the operations that no [`Guarantee`](netsplit::Guarantee) of a mode translates.
 pub type ExportView<M> = fn(
     &<M as netsplit::Protocol>::Request,
     Option<&<M as netsplit::Protocol>::Response>,
