@@ -213,7 +213,7 @@ fn main() -> std::process::ExitCode {
 //! }];
 //! ```
 //!
-//! The [`Size`](netsplit::process::Size) of messages and records must count the bytes of their values, which the default does not.
+//! The [`Size`] of messages and records must count the bytes of their values, which the default does not.
 //!
 //! # From a bug to a regression test
 //!
