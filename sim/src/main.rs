@@ -6,7 +6,7 @@ use netsplit_sim::{modes, shipped};
 
 fn main() -> ExitCode {
     #[cfg(feature = "program")]
-    netsplit_program::forgo_clock_during_steps();
+    netsplit_program::keep_traps();
     let systems = cfg!(feature = "program").then(shipped::systems);
     let scenarios = [shipped::all(), systems.unwrap_or_default()].concat();
     netsplit_sim::main(&modes::all(), &scenarios)

@@ -19,7 +19,8 @@ pub(crate) fn instant() -> Vec<&'static str> {
 pub(crate) fn complete(listed: &[&str], excluded: &[&str], target: &str) -> Vec<String> {
     let docs = SchemaDocs::common();
     let mut all: Vec<String> = listed.iter().map(ToString::to_string).collect();
-    for fault in docs.faults() {
+    // Operators act on real servers, which have tests of their own.
+    for fault in docs.faults().iter().filter(|it| it.kind != "operator") {
         let key = fault.key.name;
         if !excluded.contains(&key) && !listed.iter().any(|effect| key_of(effect) == key) {
             let values = match &*docs.write(fault.key.part) {

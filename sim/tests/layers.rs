@@ -17,7 +17,7 @@ const ENGINE: [&str; 5] = [
 ];
 
 /// Folders of the packages in `sim/`, from the bottom up.
-const PACKAGES: &str = "format supervisor checkers histories workloads testbed program search report async test madsim cli .";
+const PACKAGES: &str = "format raw supervisor checkers histories workloads testbed program search report async test madsim cli .";
 
 /// Modules of the testbed, from the bottom up.
 const LAYERS: &str = "debug_text name random panics load faults setup world performance scenario quality generate model_check run modes";

@@ -119,7 +119,10 @@ fn every_fault_is_in_manual_and_list() {
     for fault in form.faults() {
         let name = fault.key.name;
         assert!(
-            ["network", "process", "disk", "clock", "dns", "queue"].contains(&fault.kind),
+            [
+                "network", "process", "disk", "clock", "dns", "queue", "operator"
+            ]
+            .contains(&fault.kind),
             "{name}"
         );
         assert!(!fault.key.examples().is_empty(), "{name} has an example");

@@ -95,7 +95,8 @@ pub(crate) fn examples() -> Vec<String> {
             let problem = read(&complete(modes[0], block)).err();
             let problem = problem.expect("no mode uses the name service").to_string();
             assert!(
-                problem.contains("does not use the name service"),
+                problem.contains("does not use the name service")
+                    || problem.contains("has no real servers"),
                 "{problem}"
             );
             continue;

@@ -56,6 +56,12 @@ pub struct Extras<M: Mode> {
     /// Whether its processes host programs that a scenario describes. They then see their machine ([`crate::Outbox::host`]), and
     /// the scenario names their roles.
     pub hosts_programs: bool,
+    /// Whether its processes have sockets as on Linux. The streams of one that is killed then end in order as a rule, and TCP gives up
+    /// a stream whose segments do not arrive.
+    pub has_kernel: bool,
+    /// Damages a message by some random bits, so that its receiver notices. With it, one in eight of the segments that `corrupt` of a
+    /// `flaky_link` hits passes the checksum of TCP. Default none: all are lost, and sent again.
+    pub damage: Option<fn(&mut M::Message, u64)>,
 }
 
 /// The key of an option, with what is wrong and what would be right.
@@ -94,6 +100,8 @@ impl<M: Mode> Extras<M> {
         numbers_from_zero: false,
         choose_request: None,
         hosts_programs: false,
+        has_kernel: false,
+        damage: None,
     };
 }
 

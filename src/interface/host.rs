@@ -1,6 +1,6 @@
 //! The machine of a process that hosts a real program.
 
-use crate::{DiskError, FlushId};
+use crate::{DiskError, FlushId, StreamId};
 
 /// What a process needs to know of its machine to play the operating system. See [`crate::Extras::hosts_programs`].
 ///
@@ -16,6 +16,35 @@ pub struct Host {
     pub power_losses: u32,
     /// How often its disk has been wiped.
     pub wipes: u32,
-    /// How often its disk has been corrupted.
-    pub corruptions: u32,
+    /// Whether a fault has stopped its program. The process still gets its inputs, as a kernel does.
+    pub is_paused: bool,
+    /// The factor by which a fault slows its processor down, if one does.
+    pub slowdown: Option<u32>,
+    /// The version that it has installed, as an index into those of its class.
+    pub version: u32,
+    /// While its name service is stale: how many [`MachineEvent::NewAddress`] of all machines that knows of.
+    pub known_moves: Option<usize>,
+}
+
+/// What happens to the machine of a process that plays the operating system. See [`crate::Extras::has_kernel`].
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum MachineEvent {
+    /// TCP has given a stream up. Its [`Input::Closed`](crate::Input::Closed) follows.
+    TimedOut(StreamId),
+    /// A pause is over.
+    Resumed,
+    /// An operator sends the program the signal with this number.
+    Signal(u8),
+    /// An operator runs the command with this name.
+    Command(String),
+    /// The machine has got another address. This and the next event follow a boot.
+    NewAddress,
+    /// A file has been damaged.
+    Damage {
+        /// The pattern of the files that may be hit; none for all.
+        files: Option<String>,
+        /// Whether it has lost its end. Otherwise a bit is wrong.
+        truncates: bool,
+    },
 }

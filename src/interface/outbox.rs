@@ -92,6 +92,7 @@ pub struct Outbox<P: Protocol> {
     seed: u64,
     client_count: u32,
     host: Host,
+    undelivered: Vec<(StreamId, u32)>,
     sources: Option<Vec<EffectSource>>,
     shared: Option<Rc<dyn Any>>,
 }
@@ -122,6 +123,7 @@ impl<P: Protocol> Default for Outbox<P> {
             seed: 0,
             client_count: 0,
             host: Host::default(),
+            undelivered: Vec::new(),
             sources: None,
             shared: None,
         }
@@ -353,6 +355,12 @@ impl<P: Protocol> Outbox<P> {
     /// The machine of the process. A world sets it before each boot and step, if [`crate::Extras::hosts_programs`].
     pub fn host(&mut self) -> &mut Host {
         &mut self.host
+    }
+
+    /// Its streams with bytes that have not reached the other machine, and how many. A world sets them with the [host](Self::host).
+    #[doc(hidden)]
+    pub fn undelivered(&mut self) -> &mut Vec<(StreamId, u32)> {
+        &mut self.undelivered
     }
 
     /// State that the processes of the run share, if it has this type. Only modes that host other code have any.

@@ -136,7 +136,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::lossy_queue::LossyQueue;
-use crate::{FlushId, Incarnation, NodeId, Now, OpId, Outbox, StreamId};
+use crate::{FlushId, Incarnation, MachineEvent, NodeId, Now, OpId, Outbox, StreamId};
 
 /// Types of one protocol: messages, timers, records, requests, responses, events and options.
 ///
@@ -302,6 +302,10 @@ pub trait Process: Hash + Debug + Sized {
     /// An unexpected message is a case, not an error. A broken internal assumption is an `assert!`: the world reports a
     /// panic as a violation.
     fn step(&mut self, now: Now, input: Input<Self::Protocol>, out: &mut Outbox<Self::Protocol>);
+
+    /// Handles an event of its machine, if [`crate::Extras::has_kernel`].
+    #[doc(hidden)]
+    fn on_machine(&mut self, _now: Now, _event: MachineEvent, _out: &mut Outbox<Self::Protocol>) {}
 
     /// Role that faults can target, if it has one.
     fn role(&self) -> Option<Role> {

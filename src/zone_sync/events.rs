@@ -38,7 +38,7 @@ pub enum Event {
     Expires(usize),
     /// A frame from a peer concerned an unknown zone, or another version of its module.
     UnknownZone(NodeId),
-    /// A frame from a peer was invalid, and its stream was closed; `corrupt` does not cause it.
+    /// A frame from a peer was invalid, and its stream was closed. `corrupt` of a `flaky_link` causes it.
     UndecodableFrame(NodeId),
     /// The state file was loaded: the number of records.
     StateLoaded(usize),

@@ -27,6 +27,9 @@ pub const PROTOCOL: u16 = 1;
 /// Size of a header without the zone's name and the kind, in bytes.
 pub const FIXED: usize = 12;
 
+/// Size of the length and the protocol, in bits.
+const CHECKED_BITS: usize = 48;
+
 /// Header of a frame.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct Header<'a> {
@@ -123,6 +126,13 @@ impl EncodedFrame {
     /// Size in bytes.
     pub fn size(&self) -> usize {
         self.bytes.len()
+    }
+
+    /// Inverts a bit of the length or of the protocol, which the decoder notices. Frames have no checksum that would show others.
+    pub(super) fn damage(&mut self, bits: u64) {
+        let (mut bytes, bit) = (self.bytes.to_vec(), bits as usize % CHECKED_BITS);
+        bytes[bit / 8] ^= 1 << (bit % 8);
+        self.bytes = bytes.into();
     }
 }
 

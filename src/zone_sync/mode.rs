@@ -100,6 +100,11 @@ impl Mode for ZoneSync {
         bench: generator::BENCH,
         validate: Options::check,
         option_warnings: warnings::of_options,
+        damage: Some(|message, bits| {
+            if let crate::Message::Frame(frame) = message {
+                frame.damage(bits);
+            }
+        }),
         ..Extras::DEFAULT
     };
 

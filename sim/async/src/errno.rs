@@ -25,6 +25,7 @@ fn number_of(kind: ErrorKind) -> Option<i32> {
         ErrorKind::AddrInUse => 98,
         ErrorKind::ConnectionReset => 104,
         ErrorKind::NotConnected => 107,
+        ErrorKind::TimedOut => 110,
         ErrorKind::ConnectionRefused => 111,
         _ => return None,
     })

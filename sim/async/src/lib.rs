@@ -92,7 +92,7 @@
 //! * *Tasks* run on one thread, and a poll takes no time. The seed picks the next one, and lets some wait for up to a millisecond, so
 //!   that the handlers of different connections interleave ([`TaskOrder`]). A panic of any task is reported as a violation.
 //! * *Time* jumps from event to event.
-//! * *Streams* deliver all bytes in order, in pieces of any size, with back pressure. A crash of the peer resets them; a lost
+//! * *Streams* deliver all bytes in order, in pieces of any size, with back pressure. A crash of the peer ends or resets them; a lost
 //!   machine or a partition only makes them wait.
 //! * *Files* survive a crash as far as each was synced, with any part of what follows ([`fs`]).
 //! * *Stopping*: a process that listens ([`signal`]) finishes by itself, any other one ends at once. One that returns from

@@ -32,6 +32,8 @@ pub enum Message {
     Window(u32),
     /// End of the data in one direction.
     Finish,
+    /// The sender has closed its socket with unread data. The close of a stream without this is an end of the data.
+    Reset,
 }
 
 netsplit::kinds! { Message {
@@ -41,6 +43,7 @@ netsplit::kinds! { Message {
     "data" => Self::Data(_),
     "window" => Self::Window(_),
     "finish" => Self::Finish,
+    "reset" => Self::Reset,
 } }
 
 /// Headers of TCP and UDP are not counted: what has no content always fits into a window.
@@ -65,6 +68,7 @@ impl fmt::Display for Message {
             Message::Data(data) => write!(f, "data {}", Preview(data)),
             Message::Window(bytes) => write!(f, "window +{bytes}"),
             Message::Finish => f.write_str("finish"),
+            Message::Reset => f.write_str("reset"),
         }
     }
 }

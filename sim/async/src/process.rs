@@ -8,8 +8,8 @@ use std::rc::Rc;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use netsplit::{
-    Config, Damage, DiskError, Effect, FlushId, Incarnation, Input, NodeId, Now, OpId, Outbox,
-    Outcome, Process, Role, Span, SpanRange, Time,
+    Config, Damage, DiskError, Effect, FlushId, Incarnation, Input, MachineEvent, NodeId, Now,
+    OpId, Outbox, Outcome, Process, Role, Span, SpanRange, Time,
 };
 use rustc_hash::FxHasher;
 
@@ -131,6 +131,14 @@ impl<S: Service> Process for AsyncProcess<S> {
         } else {
             // The world reports only a few failed writes in a row, so the tasks run in a later step.
             out.arm(Wakeup::Written, Span::ZERO);
+        }
+    }
+
+    fn on_machine(&mut self, _: Now, event: MachineEvent, _: &mut Outbox<Async<S>>) {
+        if let MachineEvent::TimedOut(stream) = event
+            && let Some(connection) = self.context.system.borrow_mut().network.connection(stream)
+        {
+            connection.fail(std::io::ErrorKind::TimedOut);
         }
     }
 

@@ -420,6 +420,7 @@ impl<S: Service> Mode for Async<S> {
     const UNAFFECTED_BY: &'static [&'static str] = S::UNAFFECTED_BY;
     const EXTRAS: Extras<Self> = Extras {
         needs_disk_space: Record::needs_space,
+        has_kernel: true,
         ..S::EXTRAS
     };
     const GENERATOR: GeneratorConfig = S::GENERATOR;

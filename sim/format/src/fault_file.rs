@@ -7,8 +7,8 @@ use toml::Spanned;
 
 use super::alternatives::{Apart, Names};
 use super::values::{
-    Answers, Count, Directions, Event, Group, Groups, Lengths, Message, Points, Probability, Queue,
-    SignedLength,
+    Answers, Count, Directions, Event, Group, Groups, Harms, Lengths, Message, Points, Probability,
+    Queue, Signals, SignedLength,
 };
 
 /// A fault: when it starts, how long it lasts, and exactly one effect.
@@ -16,7 +16,9 @@ use super::values::{
 #[serde(deny_unknown_fields, expecting = "a table, written [[fault]]")]
 #[schemars(
     rename = "Fault",
-    extend("if" = { "anyOf": [{ "required": ["drop_queue"] }, { "required": ["reset_streams"] }] }),
+    extend("if" = { "anyOf": [
+        { "required": ["drop_queue"] }, { "required": ["reset_streams"] }, { "required": ["signal"] }, { "required": ["exec"] },
+    ] }),
     extend("then" = {
         "not": { "required": ["for"] }, "if": { "required": ["after"] }, "else": { "required": ["at"] },
     }),
@@ -40,13 +42,13 @@ pub struct FaultFile {
     #[schemars(with = "Option<Lengths>")]
     pub every: Option<Spanned<SpanRange>>,
     /// Duration; where nodes go down, the downtime of each. A fault ends with the fault phase at the latest. All faults need
-    /// it but `drop_queue` and `reset_streams`, which are instantaneous and must not have it.
+    /// it but `drop_queue`, `reset_streams`, `signal` and `exec`, which are instantaneous and must not have it.
     #[serde(rename = "for")]
     #[schemars(with = "Option<Lengths>")]
     pub lasts: Option<Spanned<SpanRange>>,
     /// Makes the fault come and go while it lasts: time that it is on, and off. At least 1ms. Not with `swizzle`, `crash`,
     /// `power_loss`, `wipe`, `corrupt_disk`, `stop`, `rolling`, `crash_at`, `fail_writes`, `disk_full`, `failed_fsync`,
-    /// `lying_fsync`, `reorder_flushes`, `reset_streams` and `drop_queue`.
+    /// `lying_fsync`, `reorder_flushes`, `reset_streams`, `drop_queue` and what operators do.
     #[schemars(with = "Option<Lengths>")]
     pub flap: Option<Spanned<SpanRange>>,
     /// Repetitions of `every` that happen, counted from 1. They keep their times, targets and durations. Default: all.
@@ -136,8 +138,8 @@ pub struct FaultFile {
     #[schemars(extend("x-kind" = "process"))]
     #[schemars(with = "Option<Group>", extend("examples" = ["leader"]))]
     pub pause: Option<Spanned<Names>>,
-    /// Processing takes `factor` times as long. Needs processor time from `machine` or `cpu`. The messages of a step that has
-    /// begun leave even if the process crashes meanwhile.
+    /// Processing takes `factor` times as long. Needs processor time from `machine` or `cpu`, except in the mode `system`. The
+    /// messages of a step that has begun leave even if the process crashes meanwhile.
     #[schemars(extend("x-kind" = "process"))]
     #[schemars(extend("examples" = [{ "on": "leader", "factor": 10 }]))]
     pub slow_cpu: Option<SlowFile>,
@@ -178,7 +180,7 @@ pub struct FaultFile {
     #[schemars(with = "Option<Group>", extend("examples" = ["any"]))]
     pub freeze_clock: Option<Spanned<Names>>,
     /// The servers are removed from the DNS name by which processes find each other, and added again at the end. Only in
-    /// modes that use it.
+    /// modes that use it. In the mode `system` their own names fail meanwhile.
     #[schemars(extend("x-kind" = "dns"))]
     #[schemars(with = "Option<Group>", extend("examples" = ["any"]))]
     pub dns_remove: Option<Spanned<Names>>,
@@ -191,6 +193,30 @@ pub struct FaultFile {
     #[schemars(extend("x-kind" = "queue"))]
     #[schemars(extend("examples" = [{ "on": "leader", "queue": "reads", "share": 0.5 }]))]
     pub drop_queue: Option<DropQueueFile>,
+    /// Real servers get a signal, as for a reload. One that ends by it is started again.
+    #[schemars(extend("x-kind" = "operator"))]
+    #[schemars(extend("examples" = [{ "on": "any", "send": "HUP" }]))]
+    pub signal: Option<SignalFile>,
+    /// A command runs on the machines of real servers, where it sees their files, processes and sockets.
+    #[schemars(extend("x-kind" = "operator"))]
+    #[schemars(extend("examples" = [{ "on": "leader", "command": "compact" }]))]
+    pub exec: Option<ExecFile>,
+    /// Real servers stop one after another, in random order, and start with the next of the `versions` of their class.
+    #[schemars(extend("x-kind" = "operator"))]
+    #[schemars(extend("examples" = [{ "on": "all", "pause_between": "3s" }]))]
+    pub upgrade: Option<RollingFile>,
+    /// The same with the version before the present one. It waits until a server has been upgraded.
+    #[schemars(extend("x-kind" = "operator"))]
+    #[schemars(extend("examples" = [{ "on": "any" }]))]
+    pub downgrade: Option<RollingFile>,
+    /// Real servers crash, and start with their files at a new address, as pods do. Their names follow, and nobody answers at the old one.
+    #[schemars(extend("x-kind" = "operator"))]
+    #[schemars(with = "Option<Group>", extend("examples" = ["any"]))]
+    pub new_address: Option<Spanned<Names>>,
+    /// Real servers crash, and start with damage to one of the chosen files.
+    #[schemars(extend("x-kind" = "operator"))]
+    #[schemars(extend("examples" = [{ "on": "any", "files": "data/wal/*", "by": "truncation" }]))]
+    pub corrupt_file: Option<CorruptFile>,
 }
 
 /// One direction between two groups.
@@ -330,7 +356,7 @@ pub struct RollingFile {
     /// Time between a restart and the next node's stop. Default 0s.
     #[schemars(with = "Option<Lengths>")]
     pub pause_between: Option<SpanRange>,
-    /// Whether each is stopped gracefully, as by the fault `stop`. Default false: each crashes.
+    /// Whether each is stopped gracefully, as by the fault `stop`. Otherwise each crashes. Default: false for `rolling`, else true.
     pub stop: Option<bool>,
 }
 
@@ -407,4 +433,54 @@ pub struct DropQueueFile {
     /// Lost part, of the newest items. Default 1: all of them.
     #[schemars(with = "Option<Probability>")]
     pub share: Option<Spanned<f64>>,
+}
+
+/// A signal to real servers.
+#[derive(Deserialize, JsonSchema)]
+#[serde(
+    deny_unknown_fields,
+    expecting = "a table such as { on = \"any\", send = \"HUP\" }"
+)]
+#[schemars(rename = "Signal")]
+pub struct SignalFile {
+    /// Servers.
+    #[schemars(with = "Group")]
+    pub on: Spanned<Names>,
+    /// The signal, which their first process gets.
+    #[schemars(with = "Signals")]
+    pub send: Spanned<String>,
+}
+
+/// A command on the machines of real servers.
+#[derive(Deserialize, JsonSchema)]
+#[serde(
+    deny_unknown_fields,
+    expecting = "a table such as { on = \"any\", command = \"NAME\" }"
+)]
+#[schemars(rename = "Exec")]
+pub struct ExecFile {
+    /// Servers.
+    #[schemars(with = "Group")]
+    pub on: Spanned<Names>,
+    /// Its name under `commands` of their class.
+    #[schemars(with = "String")]
+    pub command: Spanned<String>,
+}
+
+/// Damage to a file of real servers.
+#[derive(Deserialize, JsonSchema)]
+#[serde(
+    deny_unknown_fields,
+    expecting = "a table such as { on = \"any\", files = \"data/*.log\", by = \"truncation\" }"
+)]
+#[schemars(rename = "CorruptFile")]
+pub struct CorruptFile {
+    /// Servers.
+    #[schemars(with = "Group")]
+    pub on: Spanned<Names>,
+    /// A file or a folder in their directory, with `*` for any text. Default: all files that they have written.
+    pub files: Option<String>,
+    /// One bit is wrong, or the file loses its end. Default `bit_flip`.
+    #[schemars(with = "Option<Harms>")]
+    pub by: Option<Spanned<String>>,
 }

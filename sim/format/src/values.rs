@@ -86,6 +86,8 @@ forms! {
     Points "Point" |_| word(&words::CRASH_POINTS);
     Directions "Direction" |_| word(&words::DIRECTIONS);
     Answers "Answer" |_| word(&words::DNS_ANSWERS);
+    Signals "SignalName" |_| word(&words::SIGNALS.map(|it| it.0));
+    Harms "Harm" |_| word(&words::HARMS);
 
     // Each mode has words of its own for these.
     ModeName "Mode" |_| blank("MODE", "the name of a mode, as `netsplit list` has them");

@@ -15,6 +15,23 @@ pub const DIRECTIONS: [&str; 2] = ["to", "from"];
 /// Answers of a faulty name service.
 pub const DNS_ANSWERS: [&str; 3] = ["nothing", "stale", "never"];
 
+/// Signals to real servers, with their numbers in Linux on x86-64.
+pub const SIGNALS: [(&str, u8); 10] = [
+    ("HUP", 1),
+    ("INT", 2),
+    ("QUIT", 3),
+    ("KILL", 9),
+    ("USR1", 10),
+    ("USR2", 12),
+    ("TERM", 15),
+    ("TTIN", 21),
+    ("TTOU", 22),
+    ("WINCH", 28),
+];
+
+/// Kinds of damage to a file.
+pub const HARMS: [&str; 2] = ["bit_flip", "truncation"];
+
 /// Targets of faults.
 pub const TARGETS: [&str; 7] = [
     "any",

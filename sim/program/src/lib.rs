@@ -26,6 +26,7 @@
 //! | `host/`, [`clients`], `templates` | their processes in the world; the protocols in which they are asked; Jinja |
 
 pub mod clients;
+mod date;
 mod file;
 mod host;
 mod identity;
@@ -43,7 +44,7 @@ use netsplit_testbed::scenario::ScenarioError;
 use netsplit_testbed::{AnyMode, Source};
 
 pub use maelstrom::record::{MessageCounts, NetworkCounts, Outcomes, Record};
-pub use netsplit_supervisor::{forgo_clock_during_steps, remove_directories_before_exit};
+pub use netsplit_supervisor::{keep_traps, remove_directories_before_exit};
 
 /// The mode `program`.
 pub static MODE: &dyn AnyMode = &maelstrom::any_mode::Programs;

@@ -98,6 +98,13 @@ pub(crate) fn trace_exchange(text: std::fmt::Arguments<'_>) {
     }
 }
 
+/// Traces what a node does, beside the lines of its log.
+pub(crate) fn trace_note(text: std::fmt::Arguments<'_>) {
+    if let Some((at, node)) = current_step::get() {
+        debug!(target: "note", %at, %node, "{text}");
+    }
+}
+
 /// Traces what happens to the files of a node.
 pub(crate) fn trace_disk(text: std::fmt::Arguments<'_>) {
     if enabled!(target: "world", Level::TRACE)

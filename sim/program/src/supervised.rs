@@ -12,6 +12,7 @@ use netsplit_testbed::world::RECOVERS;
 use netsplit_testbed::world::latency::Latency;
 use netsplit_testbed::world::runtime::Backend;
 
+use crate::date::Date;
 use crate::maelstrom::checks::OPERATIONS_SUCCEED;
 use crate::maelstrom::invariants::{ANSWERS_INIT, KEEPS_RUNNING, NO_ENDLESS_LOOP};
 use crate::text::joined;
@@ -112,6 +113,28 @@ impl Reports {
         Some(format!(
             "the program may need what is not simulated: {lacks}"
         ))
+    }
+
+    /// Makes a result UNKNOWN that a certificate explains which is not valid on the `date`. `own` is one among the servers' files.
+    pub(crate) fn blame_date(&self, run: &mut Run, date: Date, own: Option<String>) {
+        let is_explained =
+            |it: &Violation| ENDS.contains(&it.broken) || STALLS.contains(&it.broken);
+        if !run.violations.iter().all(is_explained)
+            || run.violations.is_empty() && run.unknown.is_empty()
+        {
+            return;
+        }
+        let mut logs = run
+            .violations
+            .iter()
+            .map(|it| &it.evidence)
+            .chain(&run.unknown);
+        let why = own.or_else(|| self.code_files.iter().find_map(|it| date.refuses_file(it)));
+        match why.or_else(|| logs.find_map(|it| date.is_blamed_in(it))) {
+            Some(why) if run.violations.is_empty() => run.unknown.insert(run.missed, why),
+            Some(why) => run.acquit(&why),
+            None => {}
+        }
     }
 
     /// Makes a result UNKNOWN if the fault may be the supervisor's. `trouble` is what has ended the run on this machine.

@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use tempfile::TempDir;
 
 use crate::system::{self, Ledger};
-use crate::{DiskAccess, DiskFault, SyncId};
+use crate::{DiskAccess, DiskFault, Harm, SyncId};
 
 /// How the names of these directories begin. Guests do not see such names.
 pub(crate) const PREFIX: &str = "netsplit-node-";
@@ -59,9 +59,9 @@ impl Directory {
         directory
     }
 
-    /// Lets the sync of a new file put its name on the disk too, as ext4 does. POSIX asks for a sync of its directory.
-    pub fn sync_names_with_files(&self) {
-        self.ledger().sync_names_with_files();
+    /// Makes the disk keep what ext4 keeps, which is more than POSIX asks for.
+    pub fn follow_ext4(&self) {
+        self.ledger().follow_ext4();
     }
 
     /// Makes a durable folder at an absolute path of the guest, which hides what the machine has there.
@@ -104,13 +104,14 @@ impl Directory {
         system::lose_power(self, seed)
     }
 
-    /// Inverts a durable bit in a file that `may_hit` allows, and returns the file and the offset, if there is any.
-    pub fn corrupt(
+    /// Damages what is durable of a file that `may_hit` allows, and returns the file and the offset, if there is any.
+    pub fn damage(
         &self,
+        harm: Harm,
         seed: u64,
         may_hit: impl Fn(&Path) -> bool,
     ) -> io::Result<Option<(PathBuf, u64)>> {
-        system::corrupt(self, seed, &may_hit)
+        system::damage(self, harm, seed, &may_hit)
     }
 
     /// Where the files really are. A guest never sees this path. The directory is made unless it exists.
@@ -121,8 +122,7 @@ impl Directory {
         let (mut made, mut builder) = (made(), tempfile::Builder::new());
         #[cfg(unix)]
         builder.permissions(std::os::unix::fs::PermissionsExt::from_mode(0o700));
-        // The random name is seeded from the clock.
-        let root = system::with_clock(|| builder.prefix(PREFIX).tempdir())?;
+        let root = builder.prefix(PREFIX).tempdir()?;
         let path = self.0.root.get_or_init(|| root).path();
         made.insert(path.to_owned());
         Ok(path)

@@ -15,14 +15,25 @@ pub enum DiskAccess {
     RefusedWrite(PathBuf),
     /// A thread waits for the sync of this file or directory, until [`Guest::end_syncs`](crate::Guest::end_syncs).
     Sync(PathBuf, SyncId),
+    /// The kernel writes to the disk unasked. That is a sync for which no thread waits.
+    WriteBack(SyncId),
 }
 
 /// A state in which a disk refuses writes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum DiskFault {
-    /// What needs more space fails with `ENOSPC`.
+    /// What needs more space fails with `ENOSPC`. A write is short if a part of it has space.
     Full,
     /// Every write fails with `EIO`.
     Failing,
+}
+
+/// What damage does to a file.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Harm {
+    /// One bit is inverted.
+    FlippedBit,
+    /// The file loses its end.
+    Truncation,
 }

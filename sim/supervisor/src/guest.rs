@@ -17,6 +17,21 @@ pub struct Step {
     pub deadline_ns: Option<u64>,
 }
 
+/// How fast a guest's processor is.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Pace {
+    /// Its threads take no time.
+    #[default]
+    Full,
+    /// Each of its calls takes so many times 10 µs.
+    Slow(u32),
+    /// No thread runs, as after SIGSTOP. Its kernel still accepts connections and bytes, and answers keepalives.
+    Stopped,
+}
+
+/// A command that runs beside a guest's program, by its process id.
+pub type CommandId = i32;
+
 /// One life of a program, with its child processes. It runs only within [`start`](Self::start) and [`step`](Self::step).
 ///
 /// A guest obeys only the thread that started it, so it is not `Send`. Dropping it kills all its processes, like `kill -9`.
@@ -48,6 +63,28 @@ impl Guest {
         Step {
             deadline_ns: self.machine.step(clock),
         }
+    }
+
+    /// Sets the pace of the next steps.
+    pub fn set_pace(&mut self, pace: Pace) {
+        self.machine.set_pace(pace);
+    }
+
+    /// Starts a command on the guest's machine, from the next step on. It sees the guest's files, processes and sockets, writes to
+    /// its stderr, and ends with it at the latest.
+    pub fn run_command(&mut self, program: &Program) -> Result<CommandId, StartError> {
+        self.machine.run_command(&program.0)
+    }
+
+    /// Takes the commands that have ended.
+    pub fn take_ended_commands(&mut self) -> Vec<(CommandId, Ending)> {
+        self.machine.take_ended_commands()
+    }
+
+    /// Tells the guest how many of the last bytes of each connection have not reached the other machine. Call it before each step:
+    /// TCP gives a connection up whose bytes do not arrive.
+    pub fn acknowledge(&mut self, undelivered: impl Fn(ConnectionId) -> usize) {
+        self.machine.acknowledge(&undelivered);
     }
 
     /// Takes what the guest has written to stdout. It may end within a line.
@@ -121,6 +158,12 @@ impl Guest {
     /// False once a thread that made no system call has been taken off the processor by force. The run may then not repeat.
     pub fn is_repeatable(&self) -> bool {
         self.machine.is_repeatable()
+    }
+}
+
+impl Drop for Guest {
+    fn drop(&mut self) {
+        self.machine.kill_all();
     }
 }
 

@@ -33,7 +33,7 @@
 //! bytes to and from the guest's memory. It resolves every path itself, in the node's [`Directory`]
 //! laid over the machine's files. Where the kernel must act, as for `mmap` of a file, `fork` or
 //! `execve`, the supervisor *injects* the call: it points the registers at a `syscall` instruction in
-//! a page of its own. That is also why no unsafe code is needed.
+//! a page of its own. That is also why this package has no unsafe code.
 //!
 //! **The caller is the network and the disk.** A guest with a [`Network`] hands it a [`Departure`] for all that it
 //! sends, and one whose directory has a disk waits in each sync until the caller ends it.
@@ -49,7 +49,7 @@
 //! |---|---|
 //! | `executable`, `launch`, `templates` | checking a program, starting it, copying it |
 //! | `machine`, `process`, `objects`, `clocks` | the state of a guest |
-//! | `schedule`, `tracee`, `stdio` | choosing a thread, and running it to its next stop |
+//! | `schedule`, `pace`, `tracee`, `stdio` | choosing a thread, and running it to its next stop |
 //! | `refusals`, `shortage`, `endless_loop` | whether a failure is the guest's, the supervisor's or the machine's |
 //! | `calls/` | the table of system calls, their handlers and their trace |
 //! | `lookup`, `overlay`, `ledger`, `mappings` | paths and files |
@@ -77,11 +77,11 @@ use linux as system;
 use other_system as system;
 
 pub use directory::{Directory, remove_directories_before_exit};
-pub use disk::{DiskAccess, DiskFault, SyncId};
+pub use disk::{DiskAccess, DiskFault, Harm, SyncId};
 pub use ending::Ending;
 pub use error::StartError;
-pub use guest::{Guest, Step};
-pub use network::{Arrival, ConnectionId, Departure, Network, Segment, WINDOW_BYTES};
+pub use guest::{CommandId, Guest, Pace, Step};
+pub use network::{Arrival, ConnectionId, Departure, Hosts, Network, Segment, WINDOW_BYTES};
 pub use program::{Identity, Program};
 pub use report::Report;
 pub use start::{Clock, Limits, Start};
@@ -94,10 +94,10 @@ pub fn table_of_calls() -> String {
     system::table_of_calls()
 }
 
-/// Makes guests up to a third faster in a virtual machine, and changes none of their results.
+/// Makes guests about twice as fast in a virtual machine, and changes none of their results.
 ///
-/// From then on a thread faults if it reads a clock within [`Guest::step`]. The supervisor never does, so this is for a program
-/// whose allocator, signal handlers and panic hook read none either.
-pub fn forgo_clock_during_steps() {
-    system::forgo_clock_during_steps();
+/// A thread then traps `rdtsc` and `cpuid` while it has guests, as they do. This installs a handler of SIGSEGV, and so is for a program
+/// that has no other one, and that starts no process from such a thread.
+pub fn keep_traps() {
+    system::keep_traps();
 }

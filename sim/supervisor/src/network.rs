@@ -8,20 +8,21 @@ pub const WINDOW_BYTES: u32 = 256 << 10;
 /// A connection, by a number that the guest has chosen. Numbers are not used twice in one life.
 pub type ConnectionId = u64;
 
-/// The address of a guest, and the names that it can look up.
+/// Hosts, each with its address and its names. They may share a name.
+pub type Hosts = Vec<(Ipv4Addr, Vec<String>)>;
+
+/// The place of a guest on its caller's network.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Network {
-    /// Its own address. That and 127.0.0.0/16 lead to itself.
+    /// Its own address. That and 127.0.0.0/8 lead to itself, and all others with the same first byte to the caller.
     pub address: Ipv4Addr,
-    /// The address of each node with its names. No other address can be reached. Nodes may share a name.
-    pub hosts: Vec<(Ipv4Addr, Vec<String>)>,
 }
 
 impl Network {
-    /// A network of these hosts, among which the guest has `address`.
-    pub fn new(address: Ipv4Addr, hosts: Vec<(Ipv4Addr, Vec<String>)>) -> Self {
-        Self { address, hosts }
+    /// The network in which the guest has this address.
+    pub fn new(address: Ipv4Addr) -> Self {
+        Self { address }
     }
 }
 
@@ -53,6 +54,8 @@ pub enum Departure {
     Segment(ConnectionId, Segment),
     /// A UDP datagram from this port of its own.
     Datagram(u16, SocketAddrV4, Vec<u8>),
+    /// It looks a name up. The answer is [`Arrival::Hosts`], if there is any.
+    Lookup,
 }
 
 /// What a guest gets from other nodes.
@@ -67,4 +70,6 @@ pub enum Arrival {
     Segment(ConnectionId, Segment),
     /// A UDP datagram for this port of its own.
     Datagram(SocketAddrV4, u16, Vec<u8>),
+    /// What the name service knows. It answers all lookups so far.
+    Hosts(Hosts),
 }

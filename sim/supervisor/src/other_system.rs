@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use crate::{
-    Arrival, Clock, ConnectionId, Departure, Directory, DiskAccess, DiskFault, Ending, Identity,
-    Report, Start, StartError, SyncId,
+    Arrival, Clock, CommandId, ConnectionId, Departure, Directory, DiskAccess, DiskFault, Ending,
+    Harm, Identity, Pace, Report, Start, StartError, SyncId,
 };
 
 /// Methods of a type that has no values.
@@ -29,7 +29,7 @@ impl Ledger {
 
     pub(crate) fn add_disk(&mut self) {}
 
-    pub(crate) fn sync_names_with_files(&mut self) {}
+    pub(crate) fn follow_ext4(&mut self) {}
 
     pub(crate) fn take_accesses(&mut self) -> Vec<DiskAccess> {
         Vec::new()
@@ -48,11 +48,7 @@ pub(crate) fn table_of_calls() -> String {
     String::new()
 }
 
-pub(crate) fn forgo_clock_during_steps() {}
-
-pub(crate) fn with_clock<T>(work: impl FnOnce() -> T) -> T {
-    work()
-}
+pub(crate) fn keep_traps() {}
 
 pub(crate) fn search_path(_command: &Path, _working_directory: &Path) -> Option<PathBuf> {
     None
@@ -70,8 +66,9 @@ pub(crate) fn lose_power(_: &Directory, _seed: u64) -> io::Result<()> {
     Err(io::Error::other(StartError::OtherSystem))
 }
 
-pub(crate) fn corrupt(
+pub(crate) fn damage(
     _: &Directory,
+    _: Harm,
     _seed: u64,
     _may_hit: &dyn Fn(&Path) -> bool,
 ) -> io::Result<Option<(PathBuf, u64)>> {
@@ -109,6 +106,11 @@ impl Machine {
 
     never_called! {
         feed(&mut Self, &[u8]);
+        set_pace(&mut Self, Pace);
+        run_command(&mut Self, &Executable) -> Result<CommandId, StartError>;
+        take_ended_commands(&mut Self) -> Vec<(CommandId, Ending)>;
+        acknowledge(&mut Self, &dyn Fn(ConnectionId) -> usize);
+        kill_all(&mut Self);
         step(&mut Self, Clock) -> Option<u64>;
         take_stdout(&mut Self) -> Vec<u8>;
         take_stderr(&mut Self) -> Vec<u8>;

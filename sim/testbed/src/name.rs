@@ -27,6 +27,21 @@ pub struct Class {
     pub letter: char,
     /// Numbers of servers that it can have.
     pub number: RangeInclusive<u32>,
+    /// What operators can do to its servers.
+    pub operable: Operable,
+}
+
+/// What a class of real servers offers to operators.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Operable {
+    /// Names of the signals that generated faults send.
+    pub signals: Vec<String>,
+    /// Names of the commands that can run on its machines.
+    pub commands: Vec<String>,
+    /// Its versions, the oldest first.
+    pub versions: Vec<String>,
+    /// Patterns of the files that generated faults damage; none for all.
+    pub damaged_files: Vec<String>,
 }
 
 impl Class {
@@ -35,6 +50,7 @@ impl Class {
             name: class.name.into(),
             letter: class.letter,
             number: class.number.clone(),
+            operable: Operable::default(),
         };
         classes.iter().map(owned).collect()
     }

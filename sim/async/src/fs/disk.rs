@@ -3,6 +3,8 @@
 //! A change is visible at once, and becomes a record when the step ends. The world reports a failed write before the next input.
 //! So the next input of any other kind confirms all records of the last step, and a failure takes them all back.
 
+mod endings;
+
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::io;
 use std::path::{Component, Path, PathBuf};
@@ -35,6 +37,14 @@ pub(crate) struct WriteBatch<'a> {
     pub(crate) replacement: Option<Vec<Record>>,
     /// Whether a flush follows.
     pub(crate) flushes: bool,
+}
+
+/// What a full disk takes of a write.
+struct ShortWrite {
+    batch: Batch,
+    file: FileId,
+    at: u64,
+    part: Bytes,
 }
 
 /// Reversal of a change.
@@ -73,6 +83,9 @@ pub(crate) struct Disk {
     batch: Batch,
     confirmed: Batch,
     failed: Vec<(Batch, DiskError)>,
+    /// The first write of the last batch that had one, and the end of each that was short, by its batch and file.
+    first_write: Option<ShortWrite>,
+    short_writes: BTreeMap<(Batch, FileId), u64>,
     /// Whether an operation waits to be confirmed, so that an input is needed.
     pub(crate) wants_input: bool,
     /// Running flushes, each with its batch.
@@ -204,11 +217,31 @@ impl Disk {
         data: &[u8],
         random: &mut Random,
     ) -> Batch {
-        let cut = if data.len() > 1 && random.one_in(2) {
-            1 + random.below(data.len() - 1)
-        } else {
-            data.len()
+        let to_page = self
+            .page_cache
+            .passed_from(file)
+            .map_or(0, |end| end.saturating_sub(at) as usize);
+        let cut = match data.len() {
+            length if (1..length).contains(&to_page) => to_page,
+            length if length > 1 && random.one_in(2) => 1 + random.below(length - 1),
+            length => length,
         };
+        if self
+            .first_write
+            .as_ref()
+            .is_none_or(|it| it.batch != self.batch)
+        {
+            // The last page of a file has its space, also on a full disk.
+            let length = self.files.get(&file).map_or(0, |it| it.data.len() as u64);
+            let room = length.next_multiple_of(page_cache::PAGE).saturating_sub(at) as usize;
+            let part = Bytes::copy_from_slice(&data[..if room < data.len() { room } else { 0 }]);
+            self.first_write = Some(ShortWrite {
+                batch: self.batch,
+                file,
+                at,
+                part,
+            });
+        }
         let (first, rest) = data.split_at(cut);
         let data = Bytes::copy_from_slice(first);
         self.change(Record::Write { file, at, data });
@@ -380,6 +413,11 @@ impl Disk {
         Poll::Pending
     }
 
+    /// The end of the part that a full disk has taken of the failed write to a file in this batch, if it has taken any.
+    pub(crate) fn take_short_write(&mut self, batch: Batch, file: FileId) -> Option<u64> {
+        self.short_writes.remove(&(batch, file))
+    }
+
     /// Error of the writes in a batch, if they have failed by now.
     pub(crate) fn error_of(&self, batch: Batch) -> Option<io::Error> {
         let failed = self.failed.iter().find(|(failed, _)| *failed == batch);
@@ -482,70 +520,6 @@ impl Disk {
             .retain(|file, content| content.handles > 0 || named.contains(file));
         let files = &self.files;
         self.page_cache.retain(|file| files.contains_key(&file));
-    }
-
-    /// The flush of the last batch has this id.
-    pub(crate) fn flushing(&mut self, id: FlushId) {
-        self.flushes.push_back((id, self.batch - 1));
-    }
-
-    /// No write of the last batch has failed.
-    #[inline]
-    pub(crate) fn confirm(&mut self) {
-        if self.confirmed < self.batch - 1 {
-            self.confirm_last_batch();
-        }
-    }
-
-    fn confirm_last_batch(&mut self) {
-        self.confirmed = self.batch - 1;
-        self.undo.clear();
-        if std::mem::take(&mut self.has_removed_files) {
-            self.forget_removed_files();
-        }
-        self.waiting.drain(..).for_each(Waker::wake);
-    }
-
-    /// A flush is done, and all before it.
-    pub(crate) fn flushed(&mut self, id: FlushId) {
-        while let Some((flush, batch)) = self.flushes.front().copied()
-            && flush <= id
-        {
-            self.flushes.pop_front();
-            self.synced = batch;
-            self.journal.on_flushed(batch);
-        }
-        self.waiting.drain(..).for_each(Waker::wake);
-    }
-
-    pub(crate) fn fail(&mut self, error: DiskError) {
-        if let DiskError::Flush(id) = error {
-            self.confirm();
-            for (batch, file) in self.journal.on_failed_flush() {
-                if let Some(content) = self.files.get_mut(&file) {
-                    content.last_failed_sync = batch;
-                }
-            }
-            let is_failed = |(flush, _): &(FlushId, Batch)| *flush <= id;
-            let failed = self.flushes.iter().filter(|flush| is_failed(flush));
-            self.failed_syncs.extend(failed.map(|(_, batch)| *batch));
-            self.flushes.retain(|flush| !is_failed(flush));
-            self.synced = self
-                .synced
-                .max(self.failed_syncs.last().copied().unwrap_or(0));
-        } else {
-            // The first write has failed, since a disk that rejects any of a batch rejects the first; the world drops what is behind it.
-            let batch = self.batch - 1;
-            self.flushes.retain(|(_, flushed)| *flushed != batch);
-            self.failed.push((batch, error));
-            self.confirmed = batch;
-            self.journal.on_failed_write(batch);
-            self.synced = self.synced.max(batch);
-            while let Some(undo) = self.undo.pop() {
-                self.take_back(undo);
-            }
-        }
-        self.waiting.drain(..).for_each(Waker::wake);
     }
 }
 

@@ -260,7 +260,8 @@ impl File {
         if let LastWrite::Running { batch, cursor } = *last {
             let result = ready!(system(|system| system.disk.poll_written(batch, cx.waker())));
             if result.is_err() {
-                self.cursor.store(cursor, Ordering::Relaxed);
+                let end = system(|system| system.disk.take_short_write(batch, self.file));
+                self.cursor.store(end.unwrap_or(cursor), Ordering::Relaxed);
             }
             *last = result.map_or_else(LastWrite::Failed, |()| LastWrite::Done);
         }

@@ -4,13 +4,15 @@
 //! your adapter.
 //!
 //! A write is visible at once, and durable after [`File::sync_data`] or [`File::sync_all`] of its file. A crash keeps any prefix of a
-//! file's changes since then, and can cut the last write in two. So a file that was renamed without a sync can be empty under its new
+//! file's changes since then, can cut the last write in two, and now and then leaves zeros to the end of a page
+//! before later pages. So a file that was renamed without a sync can be empty under its new
 //! name. A crash of the process alone loses unsynced changes too. A process that exits keeps them, even on a full
 //! disk; only a failing disk can lose them then.
 //!
 //! A full or failing disk gives errors where tokio's files give them: a write returns early, and its error comes with the next
 //! write or `flush` of that handle. A sync does not report it. So a durable write is `write_all`, `flush`, `sync_data`.
-//! Under `disk_full` writes of data fail, and other changes of the same step with them. Otherwise files can still be created, cut, synced,
+//! Under `disk_full` writes of data fail, and other changes of the same step with them. One that goes beyond the last page of its file
+//! leaves the part that fits. Otherwise files can still be created, cut, synced,
 //! renamed and removed. Under `fail_writes` every change fails.
 //! A failed sync can lose the unsynced data of its own file. If later writes succeed, the lost part reads as zeros. As on Linux,
 //! the next sync of each other open handle of the file fails too; clones count as one handle.
@@ -32,8 +34,6 @@
 //! | no sync after [`File::set_len`] or a truncating open, if another sync follows | unless the file has unsynced writes, its length changes in order with the names |
 //! | no sync of what is read after a restart | a crash of the process empties the page cache, so all that is read is durable |
 //! | no `flush` before another handle or [`read`] uses the file | a write is visible at once |
-//! | appending after a failed write | it changes nothing, where Linux can write a part |
-//! | no checksum on unsynced data | a crash keeps a prefix, never a later page without an earlier one |
 //! | a file operation that is not cancel-safe, under `timeout` or in `select!` with a timer | only a sync takes over a millisecond |
 //! | taking a cancelled [`write()`], [`copy`] or [`remove_dir_all`] for stopped | it stops, where tokio's thread finishes it |
 //! | a path such as `missing/../file`, or removing `.` | `.` and `..` are resolved without a look at the disk |

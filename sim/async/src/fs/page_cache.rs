@@ -11,10 +11,17 @@ use crate::splitmix::Random;
 /// One write in so many stays in the page cache, and all later changes of its file with it.
 const STAYS_ONE_IN: usize = 4;
 
+/// In one in so many of those cases the later pages of the file reach the disk all the same, and a crash leaves zeros before them.
+const IS_PASSED_ONE_IN: usize = 4;
+
+pub(super) const PAGE: u64 = 4096;
+
 /// The files whose newest changes are only in memory.
 #[derive(Default)]
 pub(crate) struct PageCache {
     dirty: BTreeMap<FileId, DirtyId>,
+    /// For some of them, the end of the one page that stays in the cache.
+    last_pages: BTreeMap<FileId, u64>,
     last: DirtyId,
     random: Random,
 }
@@ -43,9 +50,18 @@ impl PageCache {
         });
         PageCache {
             dirty: BTreeMap::new(),
+            last_pages: BTreeMap::new(),
             last: ids.max().unwrap_or(0),
             random,
         }
+    }
+
+    /// The place in a file from which on writes pass those in the cache, if they do.
+    pub(crate) fn passed_from(&self, file: FileId) -> Option<u64> {
+        self.last_pages
+            .get(&file)
+            .copied()
+            .filter(|_| self.dirty.contains_key(&file))
     }
 
     /// The record of a change: marked, if the change stays in the cache.
@@ -53,10 +69,26 @@ impl PageCache {
         let (Record::Write { file, .. } | Record::SetLength { file, .. }) = change else {
             return change;
         };
-        let is_write = matches!(change, Record::Write { .. });
-        if is_write && !self.dirty.contains_key(&file) && self.random.one_in(STAYS_ONE_IN) {
-            self.last += 1;
-            self.dirty.insert(file, self.last);
+        let bytes = match &change {
+            Record::Write { at, data, .. } => Some(*at..at + data.len() as u64),
+            _ => None,
+        };
+        match (bytes, self.passed_from(file)) {
+            (Some(bytes), _)
+                if !self.dirty.contains_key(&file) && self.random.one_in(STAYS_ONE_IN) =>
+            {
+                self.last += 1;
+                self.dirty.insert(file, self.last);
+                self.last_pages.remove(&file);
+                self.last_pages.extend(
+                    self.random
+                        .one_in(IS_PASSED_ONE_IN)
+                        .then_some((file, bytes.end.next_multiple_of(PAGE))),
+                );
+            }
+            (Some(bytes), Some(end)) if bytes.start >= end => return change,
+            (Some(bytes), Some(end)) if bytes.end <= end => {}
+            _ => drop(self.last_pages.remove(&file)),
         }
         match self.dirty.get(&file) {
             Some(&dirty) => {
@@ -96,5 +128,6 @@ impl PageCache {
     /// Forgets the files that no longer exist.
     pub(crate) fn retain(&mut self, exists: impl Fn(FileId) -> bool) {
         self.dirty.retain(|file, _| exists(*file));
+        self.last_pages.retain(|file, _| exists(*file));
     }
 }

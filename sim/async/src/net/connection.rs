@@ -219,11 +219,11 @@ impl Connection {
         self.take_error().map(|kind| Err(os_error(kind)))
     }
 
-    /// Error for a read or write. Linux reports a reset once: later reads find the end of the data, and writes a broken pipe.
+    /// Error for a read or write. Linux reports a reset or a timeout once: later reads find the end of the data, and writes a broken pipe.
     #[inline]
     fn take_error(&mut self) -> Option<ErrorKind> {
         let kind = self.error?;
-        if kind == ErrorKind::ConnectionReset {
+        if matches!(kind, ErrorKind::ConnectionReset | ErrorKind::TimedOut) {
             self.error = Some(ErrorKind::BrokenPipe);
             self.is_finished = true;
         }

@@ -27,12 +27,11 @@
 //!
 //! | mistake | why it passes |
 //! |---|---|
-//! | taking the end of a stream for the end of a message | a crash of the peer gives `ConnectionReset`, where Linux often gives an end of file; only a peer that stops or drops the stream gives that here |
 //! | `write` in place of `write_all` | a write is short only if the window of at most 64 KiB is full |
 //! | no handling of an error of the first write to a peer that has shut down, and then closed with unread data | only the second write fails |
 //! | dropping a stream with unread input after a short or an earlier write | it arrives, where Linux does not repeat a lost segment after the reset |
 //! | no handling of `WouldBlock` after `readable` or `writable`, or from `try_send_to` | readiness is never spurious, and a datagram can always be sent |
-//! | no handling of `ConnectionRefused` on a connected UDP socket, or of `TimedOut` on a stream | there is no ICMP, and no timeout of the kernel |
+//! | no handling of `ConnectionRefused` on a connected UDP socket | there is no ICMP |
 //! | taking a successful `connect` for a sign of health | a paused process does not answer the handshake, where the kernel of Linux does |
 //! | leaked sockets, no handling of errors of `accept` | descriptors never run out, and ports only after 16,384 sockets |
 //! | relying on queues in a burst | a listener holds 4,096 connections (tokio asks for 128), a UDP socket 1,024 datagrams or 208 KiB of content; a paused process loses none |

@@ -308,6 +308,9 @@ impl Network {
         };
         self.outgoing
             .remove(&(connection.local.port(), connection.remote));
+        if !connection.has_finished {
+            self.push_to(connection.peer, Message::Reset);
+        }
         match connection.peer {
             Peer::Remote(_, Some(stream)) => {
                 self.streams.remove(&stream);
@@ -381,6 +384,7 @@ impl Network {
                 connection.is_finished = true;
                 connection.reader.wake();
             }
+            Message::Reset => connection.fail(ErrorKind::ConnectionReset),
             Message::Window(bytes) => {
                 connection.peer_room += bytes;
                 // No network returns the credit of a connection within the process.
@@ -426,6 +430,10 @@ impl Network {
     fn peer_closed(&mut self, id: ConnectionId, why: CloseReason) {
         if let Some(connection) = self.connections.get_mut(id) {
             connection.peer = Peer::None;
+            // The kernel of a process that was killed has closed its socket.
+            connection.is_finished |= why == CloseReason::Finished
+                && connection.phase == Phase::Open
+                && connection.error.is_none();
             connection.fail(match why {
                 CloseReason::Refused => ErrorKind::ConnectionRefused,
                 // Further writes fail, since the peer no longer reads.

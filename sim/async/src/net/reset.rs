@@ -43,6 +43,10 @@ impl Network {
                     Call::Push(to, Message::Finish) => *to != stream,
                     _ => true,
                 });
+                self.connections
+                    .get_mut(id)
+                    .into_iter()
+                    .for_each(|it| it.has_finished = false);
             }
             // Loopback sends at once, until the peer has no room.
             Peer::Local(other) if connection.peer_room == 0 && !connection.has_finished => {

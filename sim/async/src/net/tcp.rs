@@ -144,8 +144,9 @@ impl Handle {
 
 /// TCP connection to another process.
 ///
-/// If the other process dies, one read or write fails with `ConnectionReset`. As on Linux, later reads find the end of the data, and
-/// later writes fail with `BrokenPipe`. If its machine loses power or the network is cut, they wait: timeouts are the caller's part.
+/// If the other process dies, reads find the end of the data, now and then after one `ConnectionReset`, and writes soon fail with
+/// `BrokenPipe`. If its machine loses power or the network is cut, they wait. As on Linux, `TimedOut` comes only when written bytes
+/// have not arrived for 15 minutes.
 #[derive(Debug)]
 pub struct TcpStream {
     pub(super) handle: Arc<Handle>,

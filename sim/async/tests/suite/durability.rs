@@ -57,6 +57,28 @@ fn failed_sync_can_lose_data_of_its_file_but_no_other_data_and_no_name() {
 }
 
 #[test]
+fn crash_can_leave_zeros_inside_an_unsynced_tail() {
+    static HOLES: Count = Count::new();
+    simulate!(1, 100, CRASH, async |node: Node| {
+        if node.restarts > 0 {
+            let bytes = fs::read("log").await.unwrap_or_default();
+            if bytes.contains(&0) && bytes.last() == Some(&1) {
+                HOLES.add();
+            }
+            return;
+        }
+        let mut file = File::create("log").await.unwrap();
+        for _ in 0..4 {
+            file.write_all(&[1; 3000]).await.unwrap();
+        }
+        sleep(Duration::from_secs(1)).await;
+        fs::write("other", "x").await.unwrap();
+        sync("other").await.unwrap();
+    });
+    assert!(HOLES.get() > 0);
+}
+
+#[test]
 fn compaction_leaves_unsynced_data_in_the_page_cache_until_its_sync() {
     static LOST: Count = Count::new();
     let ended = simulate!(1, 24, CRASH, async |node: Node| {

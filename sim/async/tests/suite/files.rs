@@ -166,6 +166,23 @@ fn write_to_a_full_disk_fails_with_the_next_flush_and_changes_nothing() {
     });
 }
 
+#[test]
+fn write_to_a_full_disk_leaves_what_fits_into_the_last_page() {
+    let faults = "fault = [{ at = '1s', for = '1s', disk_full = 'n1' }]";
+    assert_ends!(1, 4, faults, async |_: Node| {
+        let mut file = File::create("log").await.unwrap();
+        file.write_all(b"before").await.unwrap();
+        sleep(Duration::from_millis(1200)).await;
+        file.write_all(&[1; 10_000]).await.unwrap();
+        assert_eq!(
+            file.flush().await.unwrap_err().kind(),
+            ErrorKind::StorageFull
+        );
+        assert_eq!(file.stream_position().await.unwrap(), 4096);
+        assert_eq!(fs::read("log").await.unwrap().len(), 4096);
+    });
+}
+
 const FULL_THEN_CRASH: &str = "fault = [{ at = '1s', for = '1s', disk_full = 'n1' }, { at = '3s', for = '1ms', crash = 'n1' }]";
 
 #[test]

@@ -81,19 +81,49 @@ fn errors_have_the_kinds_of_the_operating_system() {
 }
 
 #[test]
-fn crash_of_a_process_resets_its_connections() {
+fn crash_of_a_process_ends_its_connections_or_resets_one_with_input() {
+    static RESETS: Count = Count::new();
     let faults = "fault = [{ at = '1s', for = '1s', crash = 'n1' }]";
+    let ended = simulate!(2, 32, faults, async |node: Node| {
+        if node.name == "n1" {
+            let _listener = TcpListener::bind("0.0.0.0:80").await.unwrap();
+            return std::future::pending().await;
+        }
+        let mut silent = TcpStream::connect("n1:80").await.unwrap();
+        let mut talking = TcpStream::connect("n1:80").await.unwrap();
+        talking.write_all(b"unread").await.unwrap();
+        assert_eq!(silent.read(&mut [0]).await.unwrap(), 0);
+        if let Err(reset) = talking.read(&mut [0]).await {
+            assert_eq!(reset.kind(), ErrorKind::ConnectionReset);
+            RESETS.add();
+        }
+        assert_eq!(talking.read(&mut [0]).await.unwrap(), 0);
+    });
+    assert_eq!(ended, 32);
+    assert!((1..32).contains(&RESETS.get()), "{}", RESETS.get());
+}
+
+#[test]
+fn bytes_that_never_arrive_time_out_after_a_quarter_of_an_hour() {
+    let faults =
+        "duration = '1200s'\nfault = [{ at = '1s', for = '1190s', partition = ['n1', 'n2'] }]";
     let ended = simulate!(2, 2, faults, async |node: Node| {
         if node.name == "n1" {
-            let listener = TcpListener::bind("0.0.0.0:80").await.unwrap();
-            let (mut stream, _) = listener.accept().await.unwrap();
-            let _ = stream.read(&mut [0]).await;
-        } else {
-            let mut stream = TcpStream::connect("n1:80").await.unwrap();
-            let reset = stream.read(&mut [0]).await.unwrap_err();
-            assert_eq!(reset.kind(), ErrorKind::ConnectionReset);
-            assert_eq!(stream.read(&mut [0]).await.unwrap(), 0);
+            let _listener = TcpListener::bind("0.0.0.0:80").await.unwrap();
+            return std::future::pending().await;
         }
+        let (mut stream, start) = (TcpStream::connect("n1:80").await.unwrap(), Instant::now());
+        sleep(Duration::from_secs(2)).await;
+        stream.write_all(b"lost").await.unwrap();
+        assert_eq!(
+            stream.read(&mut [0]).await.unwrap_err().kind(),
+            ErrorKind::TimedOut
+        );
+        assert!(
+            (926..1100).contains(&start.elapsed().as_secs()),
+            "{:?}",
+            start.elapsed()
+        );
     });
     assert_eq!(ended, 2);
 }

@@ -167,8 +167,13 @@ pub(crate) fn run(
         cases.push((server, Arc::clone(&ended)));
         cases.len() - 1
     };
+    let duration = if faults.starts_with("duration") {
+        ""
+    } else {
+        "duration = '5s'"
+    };
     let text = format!(
-        "mode = 'case'\nnodes = {servers}\nseeds = '0..{seeds}'\nduration = '5s'\n\
+        "mode = 'case'\nnodes = {servers}\nseeds = '0..{seeds}'\n{duration}\n\
          workload = {{ clients = 1, rate = '1/s', mix = {{ nothing = 1 }} }}\n\
          options = {{ case = {case} }}\n{faults}"
     );

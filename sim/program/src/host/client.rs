@@ -25,7 +25,7 @@ use super::storage::Written;
 use crate::clients::driver::DriverStart;
 use crate::clients::{self, Answer, Call, Effects, Io};
 use crate::output::trace_exchange;
-use crate::system::description::Description;
+use crate::system::description::{Description, Nodes};
 use crate::system::mode::{System, Timer, VALID_RESPONSE};
 use crate::system::operation::{self, Request, Response};
 use crate::system::options::TimesFrom;
@@ -44,12 +44,12 @@ fn own_server(system: &Description, client: NodeId) -> NodeId {
 }
 
 /// The surroundings of a client without an operation.
-fn io(system: &Description, me: NodeId, now: Now) -> Io<'_> {
+fn io<'a>(system: &'a Description, nodes: &'a Nodes, me: NodeId, now: Now) -> Io<'a> {
     Io {
         now,
         me,
         server: own_server(system, me),
-        nodes: &system.nodes,
+        nodes,
         asked: &system.asked,
         open: None,
         effects: Effects::default(),
@@ -168,7 +168,7 @@ impl Client {
         input: Option<clients::Input>,
         out: &mut Outbox<System>,
     ) -> bool {
-        let mut io = io(&self.system, self.me, now);
+        let mut io = io(&self.system, &run.nodes, self.me, now);
         (io.server, io.open) = (self.asked, self.open.as_ref().map(|(op, call)| (*op, call)));
         match (input, io.op()) {
             (Some(input), _) => {
@@ -312,7 +312,9 @@ impl Client {
         (command, named): (&Words, &[NodeId]),
         now: Now,
     ) -> Option<(Hosted, String)> {
-        let found = self.system.client_command(command, self.me, named);
+        let found = self
+            .system
+            .client_command(command, (&run.nodes, self.me), named);
         let found = found
             .map_err(|why| run.give_up(format!("{} cannot run a command: {why}", self.me)))
             .ok()?;
@@ -326,7 +328,7 @@ impl Client {
 
     fn run_program(&mut self, run: &mut Run, now: Now, out: &mut Outbox<System>) {
         while let Some(hosted) = &mut self.program {
-            let output = hosted.step(run, now, out);
+            let output = hosted.step(run, &self.links, now, out);
             hosted.send(run, &mut self.links, out);
             hosted.log.add(output.stderr);
             let is_fed = self.call(run, now, Some(clients::Input::Output(output.stdout)), out);
@@ -361,6 +363,16 @@ impl Client {
             id
         });
         match (received, &mut self.program, &mut self.command) {
+            (Some((_, hosts @ Arrival::Hosts(_))), program, command) => {
+                for hosted in program
+                    .iter_mut()
+                    .chain(command.iter_mut().map(|it| &mut it.hosted))
+                {
+                    hosted.guest.deliver(hosts.clone(), clock(now));
+                }
+                self.run_command(run, now, out);
+                self.run_program(run, now, out);
+            }
             (Some((owner, arrival)), _, command)
                 if owner == Owner::Caller || self.system.is_driven && command.is_none() =>
             {
@@ -410,7 +422,12 @@ impl Process for Client {
             out.arm(Timer::Wake(Owner::Caller), POLL_INTERVAL);
         }
         let start = DriverStart::of(
-            &io(&system, me, now),
+            &io(
+                &system,
+                &shared.borrow().nodes,
+                me,
+                system.options.date.shift(now),
+            ),
             life.0,
             *out.boot_seed(),
             shared.borrow().orders.clone(),
@@ -438,7 +455,10 @@ impl Process for Client {
 
     fn step(&mut self, now: Now, input: Input<System>, out: &mut Outbox<System>) {
         let shared = self.shared.clone();
-        let run = &mut *shared.borrow_mut();
+        let (run, now) = (
+            &mut *shared.borrow_mut(),
+            self.system.options.date.shift(now),
+        );
         match input {
             Input::Requested(op, request) => {
                 self.held = Some((op, request));

@@ -3,7 +3,7 @@
 use std::hash::{Hash, Hasher};
 
 use netsplit::{NodeId, Now, Outbox, Span, Time};
-use netsplit_supervisor::{Clock, Directory, Ending, Guest, Start};
+use netsplit_supervisor::{Clock, Directory, Ending, Guest, Network, Pace, Start};
 
 use super::links::{Links, Owner};
 use super::programs::{Command, DIRECTORY};
@@ -57,7 +57,7 @@ impl Hosted {
         let guest = guest.and_then(|directory| {
             let start = start
                 .directory(&directory)
-                .network(run.system.network(node));
+                .network(Network::new(run.nodes[&node].address));
             Guest::start(&command.program, &start).map_err(|it| it.to_string())
         });
         let guest = guest.map_err(|why| run.give_up(format!("{node} could not be started: {why}")));
@@ -70,8 +70,22 @@ impl Hosted {
     }
 
     /// Runs the guest until it waits. Its traffic is left for [`Hosted::send`].
-    pub(super) fn step(&mut self, run: &mut Run, now: Now, out: &mut Outbox<System>) -> Output {
-        let timer = Timer::Wake(self.owner);
+    pub(super) fn step(
+        &mut self,
+        run: &mut Run,
+        links: &Links,
+        now: Now,
+        out: &mut Outbox<System>,
+    ) -> Output {
+        let (timer, host) = (Timer::Wake(self.owner), *out.host());
+        self.guest.set_pace(match host.slowdown {
+            _ if host.is_paused => Pace::Stopped,
+            Some(factor) => Pace::Slow(factor),
+            None => Pace::Full,
+        });
+        let pushed = &*out.undelivered();
+        self.guest
+            .acknowledge(|id| links.undelivered((self.owner, id), pushed));
         match self.guest.step(clock(now)).deadline_ns {
             Some(at) => out.arm(timer, Time::from_nanos(at).since(now.mono).max(LEAST_SLEEP)),
             None => out.disarm(timer),

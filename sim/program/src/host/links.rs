@@ -87,9 +87,20 @@ impl Links {
         for departure in all {
             match departure {
                 Departure::Connect(id, from, to) => {
-                    if let Some(node) = run.system.node_at(*to.ip()) {
-                        let stream = out.open(node);
-                        run.dials.insert(stream, Dial::new(from, to.port()));
+                    // Nobody answers at an address that no node has.
+                    if let Some(node) = run.node_at(*to.ip()) {
+                        let (stream, from) = (
+                            out.open(node),
+                            SocketAddrV4::new(run.nodes[&self.me].address, from),
+                        );
+                        run.dials.insert(
+                            stream,
+                            Dial {
+                                from,
+                                to,
+                                is_refused: false,
+                            },
+                        );
                         self.add(stream, (owner, id), None);
                     }
                 }
@@ -100,12 +111,13 @@ impl Links {
                 }
                 Departure::Datagram(from, to, bytes) => {
                     bytes.hash(&mut run.digest);
-                    let (node, to) = (run.system.node_at(*to.ip()), to.port());
+                    let (node, to) = (run.node_at(*to.ip()), to.port());
                     let payload = run.payload(bytes);
                     if let Some(node) = node {
                         out.send(node, Message::Datagram { from, to, payload });
                     }
                 }
+                Departure::Lookup => out.resolve(),
                 _ => {}
             }
         }
@@ -166,6 +178,42 @@ impl Links {
         }
     }
 
+    /// The bytes of a connection that have not reached its peer: those that wait here, and those that the world has as `pushed`.
+    pub(super) fn undelivered(
+        &self,
+        owner: (Owner, ConnectionId),
+        pushed: &[(StreamId, u32)],
+    ) -> usize {
+        let Some(stream) = self.streams.get(&owner) else {
+            return 0;
+        };
+        let pushed = pushed
+            .iter()
+            .find(|it| it.0 == *stream)
+            .map_or(0, |it| it.1 as usize);
+        let waiting = self
+            .links
+            .get(stream)
+            .into_iter()
+            .flat_map(|it| &it.waiting);
+        waiting.fold(pushed, |sum, segment| match segment {
+            Segment::Data(bytes) => sum + bytes.len(),
+            _ => sum,
+        })
+    }
+
+    /// Stops the node. What still waits here is lost, so its peers must not take the end of their streams for that of the bytes.
+    pub(super) fn stop(&mut self, reason: &'static str, out: &mut Outbox<System>) {
+        for (stream, _) in self
+            .links
+            .iter()
+            .filter(|it| it.1.credit.is_some() && !it.1.waiting.is_empty())
+        {
+            out.push(*stream, Message::Reset);
+        }
+        out.stop(reason);
+    }
+
     /// Resets the connections of a guest that is gone, but for those that it has closed.
     pub(super) fn abandon(&mut self, run: &Run, owner: Owner, out: &mut Outbox<System>) {
         let own = self.streams.extract_if(.., |it, _| it.0 == owner);
@@ -186,12 +234,12 @@ impl Links {
         out: &mut Outbox<System>,
         admit: impl FnOnce(SocketAddrV4, u16) -> Option<ConnectionId>,
     ) -> Option<(Owner, Arrival)> {
-        let address =
-            |run: &Run, node, port| SocketAddrV4::new(run.system.nodes[&node].address, port);
+        let address = |run: &Run, node, port| SocketAddrV4::new(run.nodes[&node].address, port);
         match input {
             Input::Opened { stream, credit } if stream.opener != self.me => {
                 let Dial { from, to, .. } = *run.dials.get(&stream)?;
-                let admitted = admit(address(run, stream.opener, from), to);
+                let is_here = *to.ip() == run.nodes[&self.me].address;
+                let admitted = is_here.then(|| admit(from, to.port())).flatten();
                 run.dials.get_mut(&stream)?.is_refused = admitted.is_none();
                 match admitted {
                     Some(id) => self.add(stream, (Owner::Main, id), Some(credit)),
@@ -231,6 +279,10 @@ impl Links {
                     },
                 ))
             }
+            Input::Resolved(servers) => Some((
+                Owner::Main,
+                Arrival::Hosts(run.hosts(&servers, out.host().known_moves)),
+            )),
             Input::Delivered(node, Message::Datagram { from, to, payload }) => Some((
                 Owner::Main,
                 Arrival::Datagram(address(run, node, from), to, payload.bytes),

@@ -34,13 +34,25 @@ impl Command {
         if texts.chain(&words).any(|word| word.contains('\0')) {
             return problem("a command cannot contain the character NUL");
         }
+        // A file of the node exists only in its guests.
+        let is_own = |name: &String| {
+            name.strip_prefix("./")
+                .or(name.strip_prefix("/node/"))
+                .is_some_and(|it| own_files.contains_key(it))
+        };
+        if words.first().is_some_and(is_own) {
+            words.splice(
+                0..0,
+                ["/bin/sh", "-c", r#"exec "$0" "$@""#].map(str::to_owned),
+            );
+        }
         let Some((name, arguments)) = words.split_first_mut() else {
             return problem("the command is empty");
         };
         for word in arguments.iter_mut().filter(|it| it.contains(['/', '.'])) {
             let path = folder.join(&word);
-            if let Some(path) =
-                absolute(&path).filter(|it| it.is_file() && !own_files.contains_key(word))
+            if let Some(path) = absolute(&path)
+                .filter(|it| it.is_file() && !own_files.contains_key(word.trim_start_matches("./")))
             {
                 *word = path.to_string_lossy().into_owned();
             }

@@ -1,21 +1,25 @@
 //! A real server as a process of the world: it is installed and started, tells its role by its log, and ends.
 
+mod operations;
+
+use std::collections::BTreeMap;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
 use netsplit::{
-    Config, Damage, DiskError, Incarnation, Input, InvariantViolation, NodeId, Now, Outbox,
-    Process, Span,
+    Config, Damage, DiskError, Incarnation, Input, InvariantViolation, MachineEvent, NodeId, Now,
+    Outbox, Process, Span,
 };
-use netsplit_supervisor::Ending;
+use netsplit_supervisor::{CommandId, Ending};
 use netsplit_testbed::random::{Key, Purpose, Stream};
 
 use super::hosted::{Hosted, clock};
 use super::links::{Links, Owner};
 use super::storage::{Storage, Written};
-use crate::output::{Lines, each_line};
-use crate::system::description::{Description, Installation};
+use crate::output::{Lines, each_line, trace_note};
+use crate::system::description::Description;
+use crate::system::installation::Installation;
 use crate::system::mode::{EXITS, IS_READY, KEEPS_RUNNING, STARTS, System, Timer};
 use crate::system::options::FileSystem;
 use crate::system::shared::{Run, Shared};
@@ -30,7 +34,7 @@ const MOST_DAMAGED_STARTS: u32 = 5;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 enum Phase {
-    /// The command under `starts_after` has not succeeded. The command with this index is the first then.
+    /// What `starts_after` names has not happened. The command with this index is the first then.
     Waiting(usize),
     /// The command with this index is next, or runs. The last one is the server.
     Starting(usize),
@@ -43,6 +47,7 @@ pub(crate) struct Server {
     me: NodeId,
     shared: Shared,
     system: Arc<Description>,
+    installation: Arc<Installation>,
     phase: Phase,
     hosted: Option<Hosted>,
     links: Links,
@@ -51,6 +56,9 @@ pub(crate) struct Server {
     /// Its role as an index into those of the scenario, and its rank.
     pub(crate) role: Option<(usize, u64)>,
     is_asked_to_stop: bool,
+    /// The signals that operators have sent it in this life, and their commands that run.
+    signals: Vec<u8>,
+    operations: BTreeMap<CommandId, String>,
     /// Whether its disk has refused a write or a sync in this life.
     has_disk_error: bool,
     draws: Stream,
@@ -65,27 +73,22 @@ impl Server {
         matches!(self.phase, Phase::Starting(_))
     }
 
-    fn installation(&self) -> &Installation {
-        &self.system.servers[&self.me]
-    }
-
     /// Whether the command that runs is one of `init`.
     fn is_installing(&self) -> bool {
-        matches!(self.phase, Phase::Starting(index) if index + 1 < self.installation().commands.len())
+        matches!(self.phase, Phase::Starting(index) if index + 1 < self.installation.commands.len())
     }
 
     /// Brings the files up to date, and returns the index of the first command to run.
     fn prepare_disk(&mut self, run: &mut Run, out: &mut Outbox<System>) -> std::io::Result<usize> {
         let mut storage = run.storages.remove(&self.me).unwrap_or_else(Storage::new);
-        let installation = &self.system.servers[&self.me];
-        storage.catch_up(*out.host(), installation, &mut self.draws)?;
+        storage.catch_up(*out.host(), &mut self.draws)?;
         if self.system.options.file_system == FileSystem::Ext4 {
-            storage.directory.sync_names_with_files();
+            storage.directory.follow_ext4();
         }
         if storage.damaged_exits >= MOST_DAMAGED_STARTS {
             out.stop("it does not start with its damaged disk");
         }
-        let last = installation.commands.len().saturating_sub(1);
+        let last = self.installation.commands.len().saturating_sub(1);
         let first = if storage.is_installed { last } else { 0 };
         run.storages.insert(self.me, storage);
         Ok(first)
@@ -94,14 +97,23 @@ impl Server {
     fn start_command(&mut self, run: &mut Run, index: usize, now: Now, out: &mut Outbox<System>) {
         let is_server = !self.is_installing();
         let (Some(command), Some(storage)) = (
-            self.installation().commands.get(index),
+            self.installation.commands.get(index),
             run.storages.get_mut(&self.me),
         ) else {
             return run.give_up(format!("{} has no program", self.me));
         };
         let directory = storage.directory.clone();
+        if let Err(error) = storage.put_files(&self.installation) {
+            return run.give_up(format!(
+                "the files of {} cannot be written: {error}",
+                self.me
+            ));
+        }
         if is_server {
             out.note(STARTS);
+            if let Some(version) = &self.installation.version {
+                trace_note(format_args!("has the version {}", printable(version, 200)));
+            }
             if !std::mem::replace(&mut storage.is_installed, true)
                 && let Err(error) = directory.persist_all()
             {
@@ -176,10 +188,11 @@ impl Server {
         if storage.is_installed {
             storage.follow(*out.host());
         }
-        let output = hosted.step(run, now, out);
+        let output = hosted.step(run, &self.links, now, out);
         let refused = run.storages.get_mut(&self.me).and_then(|it| it.report(out));
         hosted.send(run, &mut self.links, out);
         self.has_disk_error |= refused.is_some();
+        self.end_operations(run);
         for (stream, bytes) in [output.stdout, output.stderr].into_iter().enumerate() {
             self.read_log(run, stream, bytes, output.ending.is_some(), out);
         }
@@ -195,7 +208,7 @@ impl Server {
 
     /// Whether it has just begun to listen, and so is ready unless its log says when.
     fn is_listening(&self) -> bool {
-        let patterns = &self.installation().patterns;
+        let patterns = &self.installation.patterns;
         if !self.is_starting() || patterns.iter().any(|it| it.event == IS_READY) {
             return false;
         }
@@ -207,9 +220,7 @@ impl Server {
     fn become_ready(&mut self, run: &mut Run, out: &mut Outbox<System>) {
         if self.is_starting() && !self.is_installing() {
             self.phase = Phase::Ready;
-            run.starting.remove(&self.me);
-            run.complaints.remove(&self.me);
-            run.has_been_ready |= self.system.asked.contains(&self.me);
+            run.on_ready(self.me);
             out.note(IS_READY);
         }
     }
@@ -226,9 +237,12 @@ impl Server {
         if rest > LONGEST_LINE || is_last && rest + bytes.len() > 0 && !bytes.ends_with(b"\n") {
             bytes.push(b'\n');
         }
-        let (lines, system) = (self.lines[stream].complete(bytes), self.system.clone());
+        let (lines, installation) = (
+            self.lines[stream].complete(bytes),
+            self.installation.clone(),
+        );
         for line in each_line(&lines).map(String::from_utf8_lossy) {
-            for pattern in &system.servers[&self.me].patterns {
+            for pattern in &installation.patterns {
                 let is_needless = pattern.event == IS_READY && !self.is_starting();
                 if is_needless || !pattern.regex.is_match(&line) {
                     continue;
@@ -259,11 +273,11 @@ impl Server {
         let (me, is_clean) = (self.me, *ending == Ending::Exit(0));
         self.role = None;
         if self.is_asked_to_stop {
-            return out.stop("was asked to stop");
+            return self.links.stop("was asked to stop", out);
         }
         if let (Phase::Starting(index), true) = (self.phase, self.is_installing()) {
             if !is_clean {
-                let words = joined(&self.installation().commands[index].words, " ");
+                let words = joined(&self.installation.commands[index].words, " ");
                 return run.fail(
                     KEEPS_RUNNING,
                     format!("`{}` on {me} {ending}{log}", printable(words, 200)),
@@ -279,16 +293,17 @@ impl Server {
             _ if *ending == Ending::EndlessLoop => {
                 run.fail(KEEPS_RUNNING, format!("{me} {ending}{log}"));
             }
-            _ if self.has_disk_error => out.stop("exited after an error of its disk"),
+            _ if self.has_disk_error => self.links.stop("exited after an error of its disk", out),
+            _ if self.is_ended_by_operator(ending) => self.links.stop("ended after a signal", out),
             _ if is_clean && !is_starting => {
                 self.phase = Phase::Left;
                 run.quitters.extend(Some(me).filter(|_| !run.has_commanded));
             }
             Some(storage) if storage.is_damaged => {
                 storage.damaged_exits += 1;
-                out.stop("exited with a damaged disk");
+                self.links.stop("exited with a damaged disk", out);
             }
-            _ if self.system.class(me).may_exit => out.stop("exited"),
+            _ if self.system.class(me).may_exit => self.links.stop("exited", out),
             _ if is_clean => {
                 let hint = "before it was ready. A server must stay in the foreground";
                 run.fail(KEEPS_RUNNING, format!("{me} {ending} {hint}{log}"));
@@ -321,7 +336,10 @@ impl Process for Server {
         let mut server = Server {
             me,
             shared: shared.clone(),
+            installation: run.system.servers[&me][out.host().version as usize].clone(),
             system: run.system.clone(),
+            signals: Vec::new(),
+            operations: BTreeMap::new(),
             phase: Phase::Starting(0),
             hosted: None,
             links: Links::new(me, of_links),
@@ -331,6 +349,7 @@ impl Process for Server {
             has_disk_error: false,
             draws,
         };
+        server.follow_address(run, out);
         match server.prepare_disk(run, out) {
             Ok(first) if run.waiting.contains(&me) => server.phase = Phase::Waiting(first),
             Ok(first) => server.phase = Phase::Starting(first),
@@ -343,10 +362,23 @@ impl Process for Server {
 
     fn step(&mut self, now: Now, input: Input<System>, out: &mut Outbox<System>) {
         let shared = self.shared.clone();
-        let run = &mut *shared.borrow_mut();
+        let (run, now) = (
+            &mut *shared.borrow_mut(),
+            self.system.options.date.shift(now),
+        );
         if self.take(run, now, input, out) {
             self.run_guest(run, now, out);
         }
+    }
+
+    fn on_machine(&mut self, now: Now, event: MachineEvent, out: &mut Outbox<System>) {
+        let shared = self.shared.clone();
+        let (run, now) = (
+            &mut *shared.borrow_mut(),
+            self.system.options.date.shift(now),
+        );
+        self.operate(run, event, out);
+        self.run_guest(run, now, out);
     }
 }
 

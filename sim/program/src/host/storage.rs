@@ -6,16 +6,17 @@
 use std::collections::VecDeque;
 use std::fmt;
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use netsplit::{DiskError, FlushId, Host, Outbox, Size};
-use netsplit_supervisor::{Directory, DiskAccess, DiskFault, SyncId};
+use netsplit_supervisor::{Directory, DiskAccess, DiskFault, Harm, SyncId};
 use netsplit_testbed::random::Stream;
+use wildmatch::WildMatch;
 
 use super::programs::DIRECTORY;
 use crate::output::trace_disk;
-use crate::system::description::Installation;
+use crate::system::installation::Installation;
 use crate::system::mode::System;
 use crate::text::printable;
 
@@ -74,6 +75,8 @@ pub(crate) struct Storage {
     seen: Host,
     /// The flushes that are not on the disk, each with the last sync that it covers.
     flushes: VecDeque<(FlushId, SyncId)>,
+    /// The files of its installation, as they were written.
+    files: Vec<(PathBuf, String)>,
     /// Whether the commands of `init` have run.
     pub(super) is_installed: bool,
     /// Whether a fault has ever wiped or corrupted it, or left it without what was reported as synced.
@@ -88,6 +91,7 @@ impl Storage {
             directory: Directory::with_disk(),
             seen: Host::default(),
             flushes: VecDeque::new(),
+            files: Vec::new(),
             is_installed: false,
             is_damaged: false,
             damaged_exits: 0,
@@ -95,42 +99,72 @@ impl Storage {
     }
 
     /// Does to the files what has happened to the machine since the last start.
-    pub(super) fn catch_up(
-        &mut self,
-        host: Host,
-        server: &Installation,
-        draws: &mut Stream,
-    ) -> io::Result<()> {
+    pub(super) fn catch_up(&mut self, host: Host, draws: &mut Stream) -> io::Result<()> {
         let seen = std::mem::replace(&mut self.seen, host);
         self.persist(host);
         self.directory.set_fault(None);
-        if host.wipes > seen.wipes || host.corruptions > seen.corruptions {
-            (self.is_damaged, self.damaged_exits) = (true, 0);
+        if host.wipes > seen.wipes {
+            (self.is_damaged, self.damaged_exits, self.is_installed) = (true, 0, false);
         }
-        self.is_installed &= host.wipes == seen.wipes;
         if !self.is_installed {
+            self.files.clear();
             self.directory.wipe()?;
             self.directory.put_folder(Path::new(DIRECTORY))?;
-            for (path, text) in &server.files {
-                self.directory.put_file(path, text.as_bytes())?;
-            }
         } else if host.power_losses > seen.power_losses {
             self.flushes.clear();
             self.directory.lose_power(draws.next_draw().bits())?;
         }
-        for _ in seen.corruptions..host.corruptions {
-            let is_data = |path: &Path| server.files.iter().all(|it| it.0 != path);
-            if let Some((path, offset)) =
-                self.directory.corrupt(draws.next_draw().bits(), is_data)?
-            {
-                trace_disk(format_args!(
-                    "a bit of {} is wrong, at byte {offset}",
-                    shown(&path)
-                ));
-            }
-        }
         self.directory.take_accesses();
         Ok(())
+    }
+
+    /// Writes the files of an installation. One whose text is the same as before keeps what the server has made of it.
+    pub(super) fn put_files(&mut self, server: &Installation) -> io::Result<()> {
+        for (path, text) in server.files.iter().filter(|it| !self.files.contains(it)) {
+            self.directory.put_file(path, text.as_bytes())?;
+        }
+        self.files.clone_from(&server.files);
+        self.directory.take_accesses();
+        Ok(())
+    }
+
+    /// Damages one of the files that a pattern names, or else of those that the server has written. Returns whether there is one.
+    pub(super) fn damage(
+        &mut self,
+        pattern: Option<&str>,
+        harm: Harm,
+        draws: &mut Stream,
+    ) -> io::Result<bool> {
+        let pattern = pattern.map(|it| {
+            Path::new(DIRECTORY)
+                .join(it)
+                .components()
+                .collect::<PathBuf>()
+        });
+        let pattern = pattern.map(|it| WildMatch::new(&it.to_string_lossy()));
+        let may_hit = |path: &Path| match &pattern {
+            Some(pattern) => path
+                .ancestors()
+                .any(|it| pattern.matches(&it.to_string_lossy())),
+            None => self.files.iter().all(|it| it.0 != path),
+        };
+        let Some((path, offset)) =
+            self.directory
+                .damage(harm, draws.next_draw().bits(), may_hit)?
+        else {
+            return Ok(false);
+        };
+        match harm {
+            Harm::FlippedBit => trace_disk(format_args!(
+                "a bit of {} is wrong, at byte {offset}",
+                shown(&path)
+            )),
+            Harm::Truncation => {
+                trace_disk(format_args!("{} is cut to {offset} bytes", shown(&path)))
+            }
+        }
+        (self.is_damaged, self.damaged_exits) = (true, 0);
+        Ok(true)
     }
 
     /// The last sync that the flushes up to this one cover.
@@ -181,6 +215,10 @@ impl Storage {
                 DiskAccess::RefusedWrite(path) => refused = Some(Written::new(&path, 0, true)),
                 DiskAccess::Sync(path, sync) => {
                     trace_disk(format_args!("syncs {}", shown(&path)));
+                    self.flushes.push_back((out.flush(), sync));
+                }
+                DiskAccess::WriteBack(sync) => {
+                    trace_disk(format_args!("the kernel writes back"));
                     self.flushes.push_back((out.flush(), sync));
                 }
                 _ => {}

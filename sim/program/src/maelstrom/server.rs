@@ -21,6 +21,7 @@ use super::message::{Address, Message};
 use super::mode::{Formatted, Maelstrom, Timer, node_id};
 use super::session::{Session, Shared};
 use super::topology::node_list;
+use crate::date::Date;
 use crate::output::{Lines, Log, each_line, trace_exchange};
 use crate::text::printable;
 
@@ -63,7 +64,7 @@ pub(crate) struct Server {
 fn clock(now: Now) -> Clock {
     Clock {
         monotonic_ns: now.mono.as_nanos(),
-        wall_ns: now.wall.as_nanos(),
+        wall_ns: Date::DEFAULT.shift(now).wall.as_nanos(),
     }
 }
 

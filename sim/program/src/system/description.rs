@@ -2,19 +2,18 @@
 
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
+use std::sync::Arc;
 
 use minijinja::Value;
 use netsplit::NodeId;
-use netsplit_supervisor::{Network, StartError};
+use netsplit_supervisor::StartError;
 use netsplit_testbed::Source;
 use netsplit_testbed::scenario::{ScenarioError, Setup, Vocabulary};
-use regex_lite::Regex;
 use toml::Spanned;
 
-use super::mode::{Event, IS_READY};
+use super::installation::Installation;
 use super::options::{Class, Options};
-use super::vocabulary::event_of;
 use crate::clients::Start;
 use crate::clients::table::{Chosen, Table};
 use crate::file::{error_at, folder_of, invalid};
@@ -30,9 +29,11 @@ pub(crate) struct Description {
     pub(crate) vocabulary: Vocabulary,
     /// The folder of the scenario.
     pub(crate) folder: PathBuf,
-    /// Servers and clients.
-    pub(crate) nodes: BTreeMap<NodeId, Node>,
-    pub(crate) servers: BTreeMap<NodeId, Installation>,
+    pub(super) source: Source,
+    /// They have their first addresses.
+    pub(crate) nodes: Nodes,
+    /// The installation of each version.
+    pub(crate) servers: BTreeMap<NodeId, Vec<Arc<Installation>>>,
     /// The servers that clients ask.
     pub(crate) asked: Vec<NodeId>,
     /// All commands that the scenario has, for one node each.
@@ -46,19 +47,11 @@ pub(crate) struct Description {
     pub(crate) used: Vec<&'static str>,
 }
 
-/// What a server is given.
-pub(crate) struct Installation {
-    /// The commands of `init`, and last that of the server.
-    pub(crate) commands: Vec<Command>,
-    pub(crate) files: Vec<(PathBuf, String)>,
-    pub(crate) patterns: Vec<Pattern>,
-}
+/// Servers and clients.
+pub(crate) type Nodes = BTreeMap<NodeId, Node>;
 
-/// A line of a log that is an event.
-pub(crate) struct Pattern {
-    pub(crate) regex: Regex,
-    pub(crate) event: Event,
-    pub(crate) role: Option<usize>,
+fn list(nodes: &Nodes, ids: impl IntoIterator<Item = NodeId>) -> Value {
+    ids.into_iter().map(|id| nodes[&id].value()).collect()
 }
 
 fn asked_servers(
@@ -66,14 +59,16 @@ fn asked_servers(
     options: &Options,
     nodes: &BTreeMap<NodeId, Node>,
 ) -> Result<Vec<NodeId>, ScenarioError> {
-    let (asks, classes) = (&options.client.asks, &options.nodes);
-    if !classes.contains_key(asks) && (classes.len() > 1 || !asks.is_empty()) {
+    let (asks, classes) = (options.client.asks.names(), &options.nodes);
+    if asks.iter().any(|it| !classes.contains_key(*it)) || classes.len() > 1 && asks.is_empty() {
         let names = crate::text::joined(classes.keys(), ", ");
-        let help = format!("set it to the class whose servers the clients ask: one of {names}");
+        let help = format!(
+            "set it to the class whose servers the clients ask, or to a list of several: {names}"
+        );
         return Err(invalid(source, &["client", "asks"], help));
     }
     let servers = nodes.values().filter(|node| !node.id.is_client());
-    let asked = servers.filter(|node| asks.is_empty() || node.class == *asks);
+    let asked = servers.filter(|node| asks.is_empty() || asks.contains(&&*node.class));
     Ok(asked.map(|node| node.id).collect())
 }
 
@@ -92,7 +87,7 @@ impl Description {
                 (it.0, it.1.name.clone())
             });
             let [_, more, high, low] = id.number().to_be_bytes();
-            let address = Ipv4Addr::new(127, network.saturating_add(more), high, low);
+            let address = Ipv4Addr::new(10, network.saturating_add(more), high, low);
             (
                 *id,
                 Node {
@@ -118,6 +113,7 @@ impl Description {
         let mut system = Description {
             client: table.choose(drivers, &serde_json::json!(Options::default()))?,
             folder: folder.canonicalize().unwrap_or(folder),
+            source: source.clone(),
             nodes,
             servers: BTreeMap::new(),
             asked,
@@ -129,26 +125,25 @@ impl Description {
             vocabulary,
         };
         for id in setup.nodes().iter().filter(|it| !it.is_client()) {
-            let class = &options.nodes[&*system.nodes[id].class];
-            let installation = system.install(source, *id, class)?;
-            system.servers.insert(*id, installation);
+            for version in 0..system.class(*id).versions.names().len().max(1) {
+                let installation = system.install(&system.nodes, *id, version)?;
+                system.commands.extend(
+                    installation
+                        .commands
+                        .iter()
+                        .chain(installation.operations.values())
+                        .cloned(),
+                );
+                system.missing = system.missing.or_else(|| installation.missing.clone());
+                system
+                    .servers
+                    .entry(*id)
+                    .or_default()
+                    .push(Arc::new(installation));
+            }
         }
         system.check_commands(source, &options)?;
         Ok(system)
-    }
-
-    /// The network as a node sees it. The name of a class stands for all its servers.
-    pub(crate) fn network(&self, me: NodeId) -> Network {
-        let host = |node: &Node| {
-            (
-                node.address,
-                vec![node.id.to_string(), node.class.to_string()],
-            )
-        };
-        Network::new(
-            self.nodes[&me].address,
-            self.nodes.values().map(host).collect(),
-        )
     }
 
     /// The class of a server.
@@ -156,16 +151,8 @@ impl Description {
         &self.options.nodes[&*self.nodes[&server].class]
     }
 
-    pub(crate) fn node_at(&self, address: Ipv4Addr) -> Option<NodeId> {
-        Some(self.nodes.values().find(|it| it.address == address)?.id)
-    }
-
-    fn list(&self, ids: impl IntoIterator<Item = NodeId>) -> Value {
-        ids.into_iter().map(|id| self.nodes[&id].value()).collect()
-    }
-
     /// The variables of the commands and files of a node.
-    fn variables(&self, me: NodeId) -> Variables {
+    pub(super) fn variables(&self, nodes: &Nodes, me: NodeId) -> Variables {
         let servers = Vec::from_iter(self.nodes.keys().copied().filter(|it| !it.is_client()));
         let of = |letter| {
             servers
@@ -175,12 +162,12 @@ impl Description {
         };
         let classes = self.vocabulary.servers.iter();
         let mut variables =
-            Variables::from_iter(classes.map(|it| (it.name.clone(), self.list(of(it.letter)))));
-        let field = |name: &&'static str| Some((*name, self.nodes[&me].field(name)?));
+            Variables::from_iter(classes.map(|it| (it.name.clone(), list(nodes, of(it.letter)))));
+        let field = |name: &&'static str| Some((*name, nodes[&me].field(name)?));
         variables.extend(fixed(Node::FIELDS.iter().filter_map(field)));
         variables.extend(fixed([
-            ("nodes", self.list(servers.iter().copied())),
-            ("peers", self.list(of(me.letter()).filter(|it| *it != me))),
+            ("nodes", list(nodes, servers.iter().copied())),
+            ("peers", list(nodes, of(me.letter()).filter(|it| *it != me))),
             ("dir", DIRECTORY.into()),
             ("folder", self.folder.to_string_lossy().into()),
         ]));
@@ -188,12 +175,12 @@ impl Description {
     }
 
     /// The variables of a command that a client runs, for the servers that a step names.
-    fn client_variables(&self, me: NodeId, named: &[NodeId]) -> Variables {
-        let mut variables = self.variables(me);
+    fn client_variables(&self, nodes: &Nodes, me: NodeId, named: &[NodeId]) -> Variables {
+        let mut variables = self.variables(nodes, me);
         variables.remove("peers");
         let first = named.first().or(self.asked.first());
-        variables.extend(fixed(first.map(|id| ("node", self.nodes[id].value()))));
-        variables.insert("named".into(), self.list(named.iter().copied()));
+        variables.extend(fixed(first.map(|id| ("node", nodes[id].value()))));
+        variables.insert("named".into(), list(nodes, named.iter().copied()));
         variables
     }
 
@@ -201,10 +188,10 @@ impl Description {
     pub(crate) fn client_command(
         &self,
         command: &Words,
-        me: NodeId,
+        (nodes, me): (&Nodes, NodeId),
         named: &[NodeId],
     ) -> Result<Command, String> {
-        let words = templates::render_words(command, &self.client_variables(me, named))?;
+        let words = templates::render_words(command, &self.client_variables(nodes, me, named))?;
         Command::find(words, &[], (&self.folder, &BTreeMap::new())).map_err(|it| it.to_string())
     }
 
@@ -216,11 +203,22 @@ impl Description {
     ) -> Result<(), ScenarioError> {
         let mut words = step.get_ref().split_whitespace();
         let name = words.next().unwrap_or_default();
-        let named = Result::<Vec<NodeId>, _>::from_iter(words.map(str::parse));
-        let (Some(command), Ok(named)) = (self.options.commands.get(name), named) else {
+        // A role or a word such as `any` stands for one server here, and for all if it can name several.
+        let servers = |word: &str| match word.parse::<NodeId>() {
+            Ok(id) if self.nodes.contains_key(&id) => vec![id],
+            _ if word == "any"
+                || word == "that_node"
+                || self.vocabulary.roles.iter().any(|it| it == word) =>
+            {
+                self.asked[..1].to_vec()
+            }
+            _ => self.servers.keys().copied().collect(),
+        };
+        let named = Vec::from_iter(words.flat_map(servers));
+        let Some(command) = self.options.commands.get(name) else {
             return Ok(());
         };
-        let variables = self.client_variables(NodeId::client(1), &named);
+        let variables = self.client_variables(&self.nodes, NodeId::client(1), &named);
         templates::render_words(command, &variables)
             .map(drop)
             .map_err(|help| {
@@ -230,18 +228,16 @@ impl Description {
             })
     }
 
-    /// Keeps a command that was found. A program that is missing, and has a package, makes the scenario one to skip.
-    fn keep(
-        &mut self,
-        source: &Source,
+    /// A command that was found. A program that is missing, and has a package, makes the scenario one to skip: `skip` says why.
+    pub(super) fn unless_missing(
+        &self,
         (path, package): (&[&str], &str),
         found: Result<Command, StartError>,
+        skip: &mut Option<String>,
     ) -> Result<Option<Command>, ScenarioError> {
+        let source = &self.source;
         let missing = match found {
-            Ok(command) => {
-                self.commands.push(command.clone());
-                return Ok(Some(command));
-            }
+            Ok(command) => return Ok(Some(command)),
             Err(StartError::OtherSystem) => "real servers run only on Linux on x86-64".to_owned(),
             Err(StartError::Missing(file)) => {
                 let name = file.strip_prefix(&self.folder).unwrap_or(&file).display();
@@ -255,7 +251,7 @@ impl Description {
             }
             Err(error) => return Err(error_at(source, path, error.to_string())),
         };
-        self.missing.get_or_insert(missing);
+        skip.get_or_insert(missing);
         Ok(None)
     }
 
@@ -279,113 +275,18 @@ impl Description {
                     .copied()
                     .filter(|_| path[0] == "commands"),
             );
-            let variables = self.client_variables(NodeId::client(1), &named);
+            let variables = self.client_variables(&self.nodes, NodeId::client(1), &named);
             let words = templates::render_words(command, &variables);
             let words = words.map_err(|help| invalid(source, &path, help))?;
             let found = Command::find(words, &[], (&self.folder, &BTreeMap::new()));
-            self.keep(source, (&path, package.map_or("", |it| it)), found)?;
+            let mut missing = self.missing.take();
+            self.commands.extend(self.unless_missing(
+                (&path, package.map_or("", |it| it)),
+                found,
+                &mut missing,
+            )?);
+            self.missing = missing;
         }
         Ok(())
-    }
-
-    fn install(
-        &mut self,
-        source: &Source,
-        id: NodeId,
-        class: &Class,
-    ) -> Result<Installation, ScenarioError> {
-        let (name, variables) = (&*self.nodes[&id].class.clone(), self.variables(id));
-        if class.command.is_empty() {
-            let error = error_at(
-                source,
-                &["nodes", name],
-                format!("the class `{name}` has no `command`"),
-            );
-            return Err(error.help("write command = \"program --argument {{ name }}\""));
-        }
-        let rendered = |table: &str, texts: &BTreeMap<String, String>| {
-            let entry = |(key, text): (&String, &String)| match templates::render(text, &variables)
-            {
-                Ok(text) => Ok((key.clone(), text)),
-                Err(help) => Err(invalid(source, &["nodes", name, table, key], help)),
-            };
-            texts.iter().map(entry).collect::<Result<Vec<_>, _>>()
-        };
-        let (env, files) = (
-            rendered("env", &class.env)?,
-            rendered("files", &class.files)?,
-        );
-        // The name of a variable is a template too, so that only some servers of a class can have it.
-        let named = |(key, text): (String, String)| match templates::render(&key, &variables) {
-            Ok(key) => Ok((key, text)),
-            Err(help) => Err(invalid(source, &["nodes", name, "env", &key], help)),
-        };
-        let mut env = env.into_iter().map(named).collect::<Result<Vec<_>, _>>()?;
-        env.retain(|(key, _)| !key.is_empty());
-        let mut commands = Vec::new();
-        let indexes = Vec::from_iter((0..class.init.len()).map(|it| it.to_string()));
-        let init = (indexes.iter().zip(&class.init))
-            .map(|(index, it)| (vec!["nodes", name, "init", index], it));
-        for (path, command) in init.chain([(vec!["nodes", name, "command"], &class.command)]) {
-            let words = templates::render_words(command, &variables);
-            let words = words.map_err(|help| invalid(source, &path, help))?;
-            let found = Command::find(words, &env, (&self.folder, &class.files));
-            commands.extend(self.keep(source, (&path, &class.package), found)?);
-        }
-        let file = |(path, text): (String, String)| match path.split('/').any(|it| it == "..")
-            || path.ends_with('/')
-            || path.is_empty()
-        {
-            true => Err(invalid(
-                source,
-                &["nodes", name, "files", &path],
-                "write the path of a file, without `..`",
-            )),
-            false => Ok((Path::new(DIRECTORY).join(path).components().collect(), text)),
-        };
-        Ok(Installation {
-            commands,
-            files: files.into_iter().map(file).collect::<Result<_, _>>()?,
-            patterns: self.patterns(source, name, class)?,
-        })
-    }
-
-    fn patterns(
-        &self,
-        source: &Source,
-        name: &str,
-        class: &Class,
-    ) -> Result<Vec<Pattern>, ScenarioError> {
-        let Vocabulary { events, roles, .. } = &self.vocabulary;
-        let ready = Some(&class.ready).filter(|it| !it.is_empty());
-        let ready = ready.map(|it| (vec!["ready"], it, IS_READY.to_string()));
-        let of_roles =
-            (class.roles.iter()).map(|(role, it)| (vec!["roles", role], it, event_of(role)));
-        let others =
-            (class.events.iter()).map(|(event, it)| (vec!["events", event], it, event.clone()));
-        let pattern = |(path, text, event): (Vec<&str>, &String, String)| {
-            let regex = Regex::new(text).map_err(|error| {
-                let help = format!("write a regular expression: {error}");
-                invalid(source, &[&["nodes", name], &path[..]].concat(), help)
-            })?;
-            let kind = events
-                .iter()
-                .position(|it| *it == event)
-                .unwrap_or_default();
-            Ok(Pattern {
-                regex,
-                event: Event {
-                    kind,
-                    name: events[kind].clone(),
-                },
-                role: roles.iter().position(|role| path == ["roles", role]),
-            })
-        };
-        ready
-            .into_iter()
-            .chain(of_roles)
-            .chain(others)
-            .map(pattern)
-            .collect()
     }
 }

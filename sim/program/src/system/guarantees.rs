@@ -173,14 +173,19 @@ pub(super) fn custom(config: &Config<System>) -> Vec<CustomGuarantee<System>> {
 /// Makes the final read of a key at a server.
 fn final_read(options: &Options) -> impl Fn(kv::Key, NodeId) -> Option<Request> + use<> {
     let classes = vocabulary::of(options).servers;
-    let asked = classes.iter().find(|it| it.name == options.client.asks);
-    let (letter, workload) = (asked.map(|it| it.letter), options.workload());
+    let asks = options.client.asks.names();
+    let asked = classes.iter().filter(|it| asks.contains(&&*it.name));
+    let (letters, workload) = (
+        Vec::from_iter(asked.map(|it| it.letter)),
+        options.workload(),
+    );
     let last = workload.final_reads(None).first().map(|op| op.f);
     let read = options
         .operations()
         .find(|(name, it)| last.unwrap_or("get") == it.name || *name == "get");
     move |key, server| {
-        let (name, operation) = read.filter(|_| letter.is_none_or(|it| it == server.letter()))?;
+        let (name, operation) =
+            read.filter(|_| letters.is_empty() || letters.contains(&server.letter()))?;
         let op = Op {
             f: operation.name,
             key: (workload.keys != Keys::InValue).then_some(key.0.into()),

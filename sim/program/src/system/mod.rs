@@ -2,7 +2,7 @@
 //!
 //! | module | holds |
 //! |---|---|
-//! | `options`, `vocabulary`, `description` | what a scenario says, and its checks |
+//! | `options`, `vocabulary`, `description`, `installation` | what a scenario says, and its checks |
 //! | `operation`, `guarantees` | the workload and its checkers |
 //! | `evidence`, `trial`, `setup` | whether the requests do what their names say, and the setup has left time for a test |
 //! | `shared` | what the processes of a run share |
@@ -12,6 +12,7 @@ mod any_mode;
 pub(crate) mod description;
 mod evidence;
 mod guarantees;
+pub(crate) mod installation;
 pub(crate) mod mode;
 pub(crate) mod operation;
 pub(crate) mod options;

@@ -135,6 +135,7 @@ impl Mode for System {
     const EXTRAS: Extras<Self> = Extras {
         compares_flushes: true,
         hosts_programs: true,
+        has_kernel: true,
         validate,
         needs_disk_space: |record| record.is_refused,
         ..Extras::DEFAULT
@@ -150,6 +151,10 @@ impl Mode for System {
 
     fn custom_guarantees(config: &Config<Self>) -> Vec<CustomGuarantee<Self>> {
         guarantees::custom(config)
+    }
+
+    fn uses_dns(_: &Config<Self>) -> bool {
+        true
     }
 
     fn calm_budget(config: &Config<Self>) -> Span {

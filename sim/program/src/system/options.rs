@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use netsplit::Span;
 use serde::{Deserialize, Serialize};
 
+use crate::date::Date;
 use crate::identity::Identity;
 use crate::values::Words;
 
@@ -23,8 +24,10 @@ pub(crate) struct Options {
     pub(crate) recovery: Span,
     /// Time from then to the final reads, for guarantees that allow stale reads.
     pub(crate) convergence: Span,
-    /// What makes the name of a new file durable. With `posix` only a sync of its directory; with `ext4` also a sync of the file.
+    /// What a power loss keeps for certain: with `posix` only what was synced, or with `ext4` all that this file system keeps.
     pub(crate) file_system: FileSystem,
+    /// What the clocks show at the start, in UTC: a time, or a day, which begins at 23:00.
+    pub(crate) date: Date,
     /// The classes of servers, by name; required.
     pub(crate) nodes: BTreeMap<String, Class>,
     /// Commands that the first client runs when all servers are ready, before any operation. One that fails is repeated.
@@ -61,12 +64,21 @@ pub(crate) struct Class {
     pub(crate) roles: BTreeMap<String, String>,
     /// For each further event, the pattern of its line in the log.
     pub(crate) events: BTreeMap<String, String>,
-    /// A name under `commands`: its servers start only when that command has succeeded, as new members do.
+    /// A name under `[options.commands]`: its servers start only when that command has succeeded, as new members do. Or a class: they
+    /// start when its servers are ready.
     pub(crate) starts_after: String,
     /// The signal that asks it to stop.
     pub(crate) stop_signal: Signal,
     /// Whether it may exit with an error although its disk is sound. It is then restarted.
     pub(crate) may_exit: bool,
+    /// Its versions, the oldest first. Its templates have the present one as `version`, which `upgrade` and `downgrade` change.
+    pub(crate) versions: Words,
+    /// Commands that the fault `exec` can run on its machines, by name.
+    pub(crate) commands: BTreeMap<String, Words>,
+    /// Signals that sweeps send it, if it survives `signal`.
+    pub(crate) signals: Words,
+    /// Patterns of the files that sweeps damage, if it survives `corrupt_file`. Default: all that it has written.
+    pub(crate) damaged_files: Words,
 }
 
 /// The signals with which servers are stopped.
@@ -123,8 +135,8 @@ pub(crate) enum TimesFrom {
 pub(crate) struct Client {
     /// What to install if the program of the clients, or that of a command, is missing.
     pub(crate) package: String,
-    /// The class whose servers are asked, if there are several.
-    pub(crate) asks: String,
+    /// The class or classes whose servers are asked, if there are several.
+    pub(crate) asks: Words,
     /// Time after which the outcome of an operation is unknown.
     pub(crate) timeout: Span,
     /// The keys of the protocols, and the requests. `clients/` checks them.
@@ -140,6 +152,15 @@ pub(crate) struct Origin {
     pub(crate) folder: String,
 }
 
+impl Options {
+    /// The class for which one waits, if it waits for a class.
+    pub(crate) fn awaited_class(&self, class: &Class) -> Option<&Class> {
+        self.nodes
+            .get(&class.starts_after)
+            .filter(|_| !self.commands.contains_key(&class.starts_after))
+    }
+}
+
 impl Default for Options {
     fn default() -> Options {
         Options {
@@ -149,6 +170,7 @@ impl Default for Options {
             recovery: Span::secs(60),
             convergence: Span::secs(10),
             file_system: FileSystem::Posix,
+            date: Date::DEFAULT,
             nodes: BTreeMap::new(),
             setup: Vec::new(),
             times_from: TimesFrom::Start,
@@ -164,7 +186,7 @@ impl Default for Client {
     fn default() -> Client {
         Client {
             package: String::new(),
-            asks: String::new(),
+            asks: Words::default(),
             timeout: Span::secs(1),
             keys: crate::clients::table::defaults(),
         }

@@ -219,6 +219,32 @@ fn complete(scenario: &Scenario<System>, run: &mut Run, shared: &shared::Run) {
     }
     setup::judge(scenario, run, shared, &complaints);
     trial::judge(scenario, run, shared);
+    if run.violations.is_empty() && !scenario.expect.has_optional_faults {
+        let failed = shared
+            .attempts
+            .iter()
+            .filter(|((key, _), _)| !scenario.expect.is_untested(key));
+        run.unknown.extend(failed.filter_map(|((key, _), why)| {
+            Some(format!(
+                "the fault `{key}` never took effect: {}",
+                why.as_ref()?
+            ))
+        }));
+    }
+    let (date, mut files) = (
+        shared.system.options.date,
+        shared
+            .system
+            .servers
+            .values()
+            .flatten()
+            .flat_map(|it| &it.files),
+    );
+    shared.reports.blame_date(
+        run,
+        date,
+        files.find_map(|(path, text)| date.refuses(path, text)),
+    );
     let (trouble, interruption) = (shared.trouble.as_deref(), &shared.interruption);
     (shared.reports).qualify(run, trouble, interruption.is_none());
     run.unknown

@@ -2,6 +2,7 @@
 //! options that may be written in two ways.
 
 use netsplit_format::option_docs;
+use netsplit_format::words::SIGNALS;
 use serde_json::{Map, Value, json};
 
 use super::options::Class;
@@ -38,6 +39,7 @@ fn complete(options: &mut Value) {
         .for_each(|(name, key)| client["properties"][name] = key);
     client["properties"][ANY_OPERATION] = request.clone();
     client["additionalProperties"] = request;
+    replace(&mut client["properties"]["asks"], words());
     let workloads = netsplit_workloads::generated().flat_map(|it| it.names());
     options["workload"]["enum"] = [""].into_iter().chain(workloads).collect();
 }
@@ -50,6 +52,7 @@ fn class() -> Value {
         "properties": {
             "command": words(), "package": text, "init": list_of(&words()), "env": texts, "files": texts,
             "ready": text, "roles": texts, "events": texts, "starts_after": text, "stop_signal": text, "may_exit": { "type": "boolean" },
+            "versions": words(), "commands": table_of(&words()), "signals": some_of(&SIGNALS.map(|it| it.0)), "damaged_files": words(),
         },
     });
     if let Ok(Value::Object(defaults)) = serde_json::to_value(Class::default()) {

@@ -2,17 +2,19 @@
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::{Ipv4Addr, SocketAddrV4};
 use std::rc::Rc;
 use std::sync::Arc;
 
 use netsplit::{InvariantViolation, NodeId, StreamId};
+use netsplit_supervisor::Hosts;
 use netsplit_testbed::scenario::Setup;
 use netsplit_testbed::world::director::Orders;
 use netsplit_workloads::Limits;
 use rustc_hash::FxHasher;
 use tracing::{Level, enabled};
 
-use super::description::Description;
+use super::description::{Description, Nodes};
 use super::evidence::Evidence;
 use super::operation::Calls;
 use crate::host::message::Payload;
@@ -21,36 +23,32 @@ use crate::supervised::Reports;
 
 pub(crate) type Shared = Rc<RefCell<Run>>;
 
-/// The ports of a stream, and whether nobody listened at the second.
+/// The addresses of a stream, and whether nobody listened at the second.
 #[derive(Clone, Copy)]
 pub(crate) struct Dial {
-    pub(crate) from: u16,
-    pub(crate) to: u16,
+    pub(crate) from: SocketAddrV4,
+    pub(crate) to: SocketAddrV4,
     pub(crate) is_refused: bool,
-}
-
-impl Dial {
-    pub(crate) fn new(from: u16, to: u16) -> Dial {
-        Dial {
-            from,
-            to,
-            is_refused: false,
-        }
-    }
 }
 
 pub(crate) struct Run {
     pub(crate) seed: u64,
     pub(crate) system: Arc<Description>,
+    /// They have their present addresses.
+    pub(crate) nodes: Nodes,
+    /// The servers that have got a new address, in order, each with the one before.
+    moves: Vec<(NodeId, Ipv4Addr)>,
     pub(crate) calls: Calls,
     pub(crate) storages: BTreeMap<NodeId, Storage>,
     pub(crate) dials: BTreeMap<StreamId, Dial>,
     /// The servers whose first life is not ready, and not over.
     pub(crate) starting: BTreeSet<NodeId>,
-    /// The servers that wait for the command under their `starts_after`.
+    /// The servers that wait for what their `starts_after` names.
     pub(crate) waiting: BTreeSet<NodeId>,
-    /// Whether a server that clients ask has ever been ready.
-    pub(crate) has_been_ready: bool,
+    /// The servers that have ever been ready.
+    pub(crate) ready: BTreeSet<NodeId>,
+    /// For the key and the subject of a fault that only a server can carry out: why it has failed, or `None` once it has not.
+    pub(crate) attempts: BTreeMap<(&'static str, String), Option<String>>,
     /// How many commands of the setup have succeeded.
     pub(crate) setup_done: usize,
     /// Whether the setup was still not over when the fault phase could wait no longer.
@@ -89,7 +87,18 @@ impl Run {
             ..Limits::default()
         };
         let servers = system.servers.keys().copied();
-        let (starting, waiting) = servers.partition(|it| system.class(*it).starts_after.is_empty());
+        let waiting = servers
+            .clone()
+            .filter(|it| !system.class(*it).starts_after.is_empty())
+            .collect();
+        let needs_step = |id: &NodeId| {
+            let last = std::iter::successors(Some(system.class(*id)), |it| {
+                system.options.awaited_class(it)
+            })
+            .last();
+            last.is_some_and(|it| !it.starts_after.is_empty())
+        };
+        let starting = servers.filter(|it| !needs_step(it)).collect();
         Run {
             seed,
             calls: Calls::new(&system.options, limits, seed),
@@ -97,7 +106,10 @@ impl Run {
             dials: BTreeMap::new(),
             starting,
             waiting,
-            has_been_ready: false,
+            ready: BTreeSet::new(),
+            attempts: BTreeMap::new(),
+            nodes: system.nodes.clone(),
+            moves: Vec::new(),
             setup_done: 0,
             is_setup_overdue: false,
             orders,
@@ -126,7 +138,66 @@ impl Run {
 
     /// Whether clients may begin their operations.
     pub(crate) fn is_open(&self) -> bool {
-        self.has_been_ready && self.setup_done == self.system.options.setup.len()
+        self.system.asked.iter().any(|it| self.ready.contains(it))
+            && self.setup_done == self.system.options.setup.len()
+    }
+
+    /// Notes that a server is ready, and lets those start that have waited for its class.
+    pub(crate) fn on_ready(&mut self, server: NodeId) {
+        self.starting.remove(&server);
+        self.complaints.remove(&server);
+        self.ready.insert(server);
+        let name = self.nodes[&server].class.clone();
+        let mut class = self
+            .system
+            .servers
+            .keys()
+            .filter(|it| it.letter() == server.letter());
+        if class.all(|it| self.ready.contains(it))
+            && !self.system.options.commands.contains_key(&*name)
+        {
+            self.release(&name, &[]);
+        }
+    }
+
+    pub(crate) fn node_at(&self, address: Ipv4Addr) -> Option<NodeId> {
+        Some(self.nodes.values().find(|it| it.address == address)?.id)
+    }
+
+    /// Gives a server its next address, in which the third byte counts the moves.
+    pub(crate) fn move_server(&mut self, server: NodeId) {
+        if let Some(node) = self.nodes.get_mut(&server) {
+            let [network, class, moves, number] = node.address.octets();
+            self.moves.push((server, node.address));
+            node.address = Ipv4Addr::new(network, class, moves.wrapping_add(1), number);
+        }
+    }
+
+    /// The clients and these servers, as a name service knows them that has heard of so many moves. A class names all its nodes.
+    pub(crate) fn hosts(&self, servers: &[NodeId], known_moves: Option<usize>) -> Hosts {
+        let unknown = known_moves
+            .and_then(|it| self.moves.get(it..))
+            .unwrap_or_default();
+        let listed = self
+            .nodes
+            .values()
+            .filter(|it| it.id.is_client() || servers.contains(&it.id));
+        Vec::from_iter(listed.map(|node| {
+            let address = unknown
+                .iter()
+                .find(|it| it.0 == node.id)
+                .map_or(node.address, |it| it.1);
+            (address, vec![node.id.to_string(), node.class.to_string()])
+        }))
+    }
+
+    /// Notes how a server has carried out the fault with this key.
+    pub(crate) fn attempt(&mut self, key: &'static str, subject: &str, result: Result<(), String>) {
+        let failure = self
+            .attempts
+            .entry((key, subject.to_owned()))
+            .or_insert(Some(String::new()));
+        *failure = failure.take().and(result.err());
     }
 
     /// Lets the servers start that wait for a command: those that its step names, or all if it names none of them.

@@ -2,11 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use netsplit_testbed::scenario::{Class, Name, OperationInfo, Vocabulary};
+use netsplit_format::words::SIGNALS;
+use netsplit_testbed::scenario::{Class, Name, Operable, OperationInfo, Vocabulary};
 use netsplit_workloads::Operation;
 
 use super::mode::OWN_EVENTS;
-use super::options::Options;
+use super::options::{self, Options};
+use crate::values::Words;
 
 /// The most servers of a class: the last byte of an address is the number.
 const MOST_SERVERS: u32 = 250;
@@ -49,10 +51,8 @@ pub(super) fn check(options: &Options) -> Result<(), (Vec<&str>, String)> {
         if let Some(help) = wrong_target(name) {
             return Err((vec!["nodes", name], help));
         }
-        if !class.starts_after.is_empty() && !options.commands.contains_key(&class.starts_after) {
-            let help = "name one of the commands under [options.commands]".to_owned();
-            return Err((vec!["nodes", name, "starts_after"], help));
-        }
+        check_class(options, name, class)
+            .map_err(|(key, help)| (vec!["nodes", name, key], help))?;
         for role in class.roles.keys() {
             let taken = || {
                 options
@@ -80,6 +80,44 @@ pub(super) fn check(options: &Options) -> Result<(), (Vec<&str>, String)> {
     Ok(())
 }
 
+/// Checks what a class waits for, and its signals. The error has the key.
+fn check_class(
+    options: &Options,
+    name: &str,
+    class: &options::Class,
+) -> Result<(), (&'static str, String)> {
+    let mut awaited =
+        std::iter::successors(Some(class), |it| options.awaited_class(it)).take(MOST_CLASSES + 1);
+    let is_known = options.commands.contains_key(&class.starts_after)
+        || options.nodes.contains_key(&class.starts_after);
+    if !class.starts_after.is_empty() && !is_known {
+        return Err((
+            "starts_after",
+            "name another class, or one of the commands under [options.commands]".to_owned(),
+        ));
+    }
+    if awaited.nth(MOST_CLASSES).is_some() {
+        return Err((
+            "starts_after",
+            format!(
+                "`{name}` waits for classes that wait for each other: let one of them start at once"
+            ),
+        ));
+    }
+    let is_signal = |name: &&str| {
+        SIGNALS
+            .iter()
+            .any(|it| it.0 == name.trim_start_matches("SIG"))
+    };
+    match class.signals.names().iter().all(is_signal) {
+        true => Ok(()),
+        false => Err((
+            "signals",
+            format!("use any of {}", SIGNALS.map(|it| it.0).join(", ")),
+        )),
+    }
+}
+
 /// The vocabulary of options that [`check`] accepts.
 pub(super) fn of(options: &Options) -> Vocabulary {
     let classes = options.nodes.values();
@@ -91,6 +129,15 @@ pub(super) fn of(options: &Options) -> Vocabulary {
     }
     let mut vocabulary = Vocabulary::default();
     vocabulary.servers = lettered(&Vec::from_iter(options.nodes.keys().map(String::as_str)));
+    let owned = |words: &Words| Vec::from_iter(words.names().into_iter().map(str::to_owned));
+    for (lettered, class) in vocabulary.servers.iter_mut().zip(options.nodes.values()) {
+        lettered.operable = Operable {
+            signals: owned(&class.signals),
+            commands: class.commands.keys().cloned().collect(),
+            versions: owned(&class.versions),
+            damaged_files: owned(&class.damaged_files),
+        };
+    }
     vocabulary.roles = roles.into_iter().map(Name::from).collect();
     vocabulary.events = events.into_iter().map(Name::from).collect();
     let named = options.operations().filter(|_| options.names_workload());
@@ -121,6 +168,7 @@ fn lettered(names: &[&str]) -> Vec<Class> {
                 .filter(|_| names.len() > 1)
                 .unwrap_or('n'),
             number: 1..=MOST_SERVERS,
+            operable: Operable::default(),
         });
     }
     classes

@@ -59,6 +59,7 @@ impl Pin {
 
 impl Drop for Pin {
     fn drop(&mut self) {
+        netsplit_raw::lift_traps();
         let _ = sched_setaffinity(THIS_THREAD, &self.before);
         let mut pinned = PINNED.lock().unwrap_or_else(PoisonError::into_inner);
         pinned.entry(self.core).and_modify(|threads| *threads -= 1);

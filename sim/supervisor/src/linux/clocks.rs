@@ -6,7 +6,7 @@ pub(crate) const NEVER: u64 = u64::MAX;
 pub(crate) const MILLISECOND: u64 = 1_000_000;
 pub(crate) const SECOND: u64 = 1_000_000_000;
 
-/// All times within the supervisor are those of the guest's monotonic clock. It begins anew with each life, as after a reboot.
+/// All times within the supervisor are those of the guest's monotonic clock. It runs as the caller's does, also from one life to the next.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Clocks {
     pub(crate) now: u64,
@@ -19,8 +19,14 @@ pub(crate) struct Clocks {
 }
 
 impl Clocks {
-    pub(crate) fn new(wall_ns: u64, offset: u64) -> Self {
-        let uptime = 1000 * SECOND;
+    pub(crate) fn new(
+        Clock {
+            monotonic_ns,
+            wall_ns,
+        }: Clock,
+        offset: u64,
+    ) -> Self {
+        let uptime = 1000 * SECOND + monotonic_ns.min(i64::MAX as u64 / 4);
         Self {
             now: uptime + offset,
             wall_lead: wall_ns.wrapping_sub(uptime),

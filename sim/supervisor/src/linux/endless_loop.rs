@@ -3,45 +3,78 @@
 //! A thread that comes back to the same registers and the same memory, with no system call between, goes round for ever unless
 //! another thread or a signal changes something. A loop that counts its rounds looks like any computation.
 
+use std::fs::File;
+use std::os::unix::fs::FileExt;
+
 use nix::sys::ptrace;
 use nix::sys::signal::Signal;
 
 use super::failure::Result;
 use super::random::Digest;
 use super::tracee::{Stop, Tracee, lost};
+use super::x86_64::{PAGE_SIZE, Registers};
 
 /// The most instructions of one round.
-const LONGEST_ROUND: u32 = 20_000;
-/// The most writable memory that is compared.
-const MOST_BYTES: u64 = 1 << 30;
-const BLOCK_BYTES: u64 = 1 << 20;
+const LONGEST_ROUND: usize = 20_000;
+/// The most writable address space that is searched for pages in use.
+const MOST_BYTES: u64 = 1 << 36;
+/// The bits of an entry in `pagemap` for a page in memory, and for one that is swapped out.
+const IS_IN_USE: u8 = 0b1100_0000;
 
 impl Tracee {
-    /// Whether the process comes back to its state within a round. It cannot go on afterwards.
+    /// Whether the process comes back to its state within a round. It then stands at one certain place of that round, wherever it was.
     pub(crate) fn goes_round(&self) -> Result<bool> {
-        if !self.run_instruction()? {
-            return Ok(false);
-        }
-        let (registers, Some(state)) = (self.registers()?, self.state()?) else {
+        // An interruption leaves marks in the registers, which one instruction removes.
+        let Some(round) = self
+            .run_instruction()?
+            .then(|| self.round())
+            .transpose()?
+            .flatten()
+        else {
             return Ok(false);
         };
-        for _ in 0..LONGEST_ROUND {
-            if !self.run_instruction()? {
-                break;
-            }
-            if self.registers()? == registers {
-                return Ok(self.state()? == Some(state));
-            }
+        let state = self.state()?;
+        if state.is_none() || self.round()?.as_ref() != Some(&round) || self.state()? != state {
+            return Ok(false);
         }
-        Ok(false)
+        let place = (0..round.len()).min_by_key(|it| round[*it].as_text());
+        for _ in 0..place.unwrap_or(0) {
+            self.run_instruction()?;
+        }
+        Ok(true)
     }
 
-    /// Returns false if the instruction has stopped for the supervisor.
+    /// The registers before each instruction, until they are the present ones again.
+    fn round(&self) -> Result<Option<Vec<Registers>>> {
+        let mut round = vec![self.registers()?];
+        while round.len() < LONGEST_ROUND && self.run_instruction()? {
+            match self.registers()? {
+                registers if registers == round[0] => return Ok(Some(round)),
+                registers => round.push(registers),
+            }
+        }
+        Ok(None)
+    }
+
+    /// Whether another process could change its memory.
+    pub(crate) fn shares_memory(&self) -> Result<bool> {
+        Ok(self
+            .mappings()?
+            .iter()
+            .any(|it| it.is_shared && !it.path.starts_with("/usr")))
+    }
+
+    /// Returns false if the instruction has stopped for the supervisor. The process then stands before it again.
     fn run_instruction(&self) -> Result<bool> {
         loop {
             ptrace::step(self.pid(), None).map_err(lost)?;
             match self.wait()? {
                 Stop::Tick => {}
+                Stop::Call | Stop::Signal(Signal::SIGSYS | Signal::SIGPIPE) => {
+                    let mut registers = self.registers()?;
+                    registers.repeat_call();
+                    return self.set_registers(&registers).and(Ok(false));
+                }
                 stop => return Ok(stop == Stop::Signal(Signal::SIGTRAP)),
             }
         }
@@ -59,9 +92,18 @@ impl Tracee {
             return Ok(None);
         }
         let mut digest = Digest::default();
+        let pages = File::open(format!("/proc/{}/pagemap", self.pid()));
         for range in ranges {
-            for start in range.clone().step_by(BLOCK_BYTES as usize) {
-                match self.read(start, BLOCK_BYTES.min(range.end - start) as usize) {
+            let mut entries = vec![0; ((range.end - range.start) / PAGE_SIZE * 8) as usize];
+            if !pages.as_ref().is_ok_and(|it| {
+                it.read_exact_at(&mut entries, range.start / PAGE_SIZE * 8)
+                    .is_ok()
+            }) {
+                return Ok(None);
+            }
+            let all = range.step_by(PAGE_SIZE as usize).zip(entries.chunks(8));
+            for (page, _) in all.filter(|it| it.1[7] & IS_IN_USE != 0) {
+                match self.read(page, PAGE_SIZE as usize) {
                     Ok(bytes) => digest = digest.bytes(&bytes),
                     Err(_) => return Ok(None),
                 }

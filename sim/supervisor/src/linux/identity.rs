@@ -45,9 +45,18 @@ impl Machine {
     /// The same for a file that it reads. An interpreter reads its scripts and modules as it does any other.
     pub(super) fn note_read(&self, path: &Path) {
         let is_of_system = SYSTEM_FOLDERS.iter().any(|it| path.starts_with(it));
+        // A user's archives and certificates are there too, beside the authorities that the system trusts.
+        let is_own_kind = match path.extension().and_then(|it| it.to_str()) {
+            Some("pem" | "crt") => {
+                path.starts_with("/etc")
+                    && !path.starts_with("/etc/ssl/certs")
+                    && !path.starts_with("/etc/pki")
+            }
+            extension => extension == Some("jar"),
+        };
         let cache = path.parent().filter(|it| it.ends_with("__pycache__"));
         match cache.zip(path.file_prefix()) {
-            _ if is_of_system && path.extension().is_none_or(|it| it != "jar") => {}
+            _ if is_of_system && !is_own_kind => {}
             // Python reads its cache in place of a module. The cache has a time in it, and stays when the module changes.
             Some((cache, name)) => self.note_code(&cache.with_file_name(name).with_extension("py")),
             None => self.note_code(path),

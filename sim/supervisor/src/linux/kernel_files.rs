@@ -8,6 +8,7 @@ use nix::libc;
 use super::Machine;
 use super::clocks::{MILLISECOND, SECOND};
 use super::lookup::Special;
+use super::net::tables;
 use super::process::Process;
 use super::x86_64::PAGE_SIZE;
 
@@ -29,6 +30,13 @@ const OF_MACHINE: &[(&str, Text)] = &[
     ("proc/loadavg", |it| format!("0.00 0.00 0.00 1/1 {}\n", it.next_id - 1)),
     ("proc/meminfo", |_| memory()),
     ("proc/mounts", |_| MOUNTS.into()),
+    ("proc/net/dev", |_| tables::DEVICES.into()),
+    ("proc/net/route", |it| it.objects.sockets.route_table()),
+    ("proc/net/tcp", |it| it.objects.sockets.ip_table(libc::AF_INET, libc::SOCK_STREAM)),
+    ("proc/net/tcp6", |it| it.objects.sockets.ip_table(libc::AF_INET6, libc::SOCK_STREAM)),
+    ("proc/net/udp", |it| it.objects.sockets.ip_table(libc::AF_INET, libc::SOCK_DGRAM)),
+    ("proc/net/udp6", |it| it.objects.sockets.ip_table(libc::AF_INET6, libc::SOCK_DGRAM)),
+    ("proc/net/unix", |it| it.objects.sockets.unix_table()),
     ("proc/stat", statistics),
     ("proc/sys/fs/file-max", |_| "1048576\n".into()),
     ("proc/sys/kernel/hostname", |it| format!("{}\n", it.name)),
@@ -66,25 +74,26 @@ fn statistics(machine: &Machine) -> String {
 }
 
 impl Machine {
-    /// A file or directory of `/proc` or `/sys`, by the names in its path. Only a guest on a network has these.
+    /// A file or directory of `/proc` or `/sys` that is of no process, by the names in its path. Only a guest on a network has these.
     pub(super) fn kernel_file(&self, names: &[&str]) -> Option<Special> {
         self.objects.sockets.network.as_ref()?;
-        let process = |name: &str| match name {
-            "self" => Some(self.process()),
-            _ => self.processes.iter().find(|it| name.parse() == Ok(it.id)),
-        };
         let path = names.join("/");
-        let text = match (names, OF_MACHINE.iter().find(|it| it.0 == path)) {
-            (_, Some((_, text))) => text(self),
-            _ if !self.kernel_files_in(&path).is_empty() => return Some(Special::Folder),
-            (["proc", name], _) => return process(name).map(|_| Special::Folder),
-            (["proc", name, "exe"], _) => {
-                return Some(Special::Link(process(name)?.binary.clone()));
-            }
-            (["proc", name, file], _) => self.process_file(process(name)?, file)?,
-            _ => return None,
-        };
-        Some(Special::Text(text.into_bytes().into()))
+        match OF_MACHINE.iter().find(|it| it.0 == path) {
+            Some((_, text)) => Some(Special::Text(text(self).into_bytes().into())),
+            None => (!self.kernel_files_in(&path).is_empty()).then_some(Special::Folder),
+        }
+    }
+
+    /// The same below the directory of a process.
+    pub(super) fn process_file(&self, process: &Process, names: &[&str]) -> Option<Special> {
+        self.objects.sockets.network.as_ref()?;
+        match *names {
+            ["net"] => Some(Special::Link("../net".into())),
+            [name] => Some(Special::Text(
+                self.process_text(process, name)?.into_bytes().into(),
+            )),
+            _ => None,
+        }
     }
 
     /// The names in a directory, whose path lacks the first slash.
@@ -102,11 +111,11 @@ impl Machine {
             .collect()
     }
 
-    fn process_file(&self, process: &Process, file: &str) -> Option<String> {
+    fn process_text(&self, process: &Process, file: &str) -> Option<String> {
         let Process {
             id, parent, group, ..
         } = process;
-        let name = process.binary.file_name()?.to_string_lossy();
+        let name = process.name.to_string_lossy();
         let name = String::from_iter(name.chars().take(15));
         let (threads, [user, user_group]) = (process.threads.len(), self.owner);
         let (pages, kilobytes) = (RESIDENT_BYTES / PAGE_SIZE, RESIDENT_BYTES >> 10);

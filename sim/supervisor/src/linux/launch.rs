@@ -36,6 +36,8 @@ pub(crate) struct Invocation {
 /// Starts the shell and stops it. Returns it with both ends of the pipe that is its stdin.
 pub(crate) fn seize_shell() -> Result<(Tracee, PipeReader, PipeWriter), StartError> {
     raise_descriptor_limit();
+    // The shell would inherit them, and fault in its loader.
+    netsplit_raw::lift_traps();
     let no_shell = |error| StartError::System(format!("/bin/sh does not start: {error}"));
     let (reader, writer) = std::io::pipe().map_err(no_shell)?;
     let mut command = Command::new("/bin/sh");

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use nix::errno::Errno;
 
+use super::clocks::SECOND;
 use super::disk::{Disk, NameChange, Scope};
 use super::failure::{Result, fail};
 use crate::{DiskAccess, DiskFault, SyncId};
@@ -35,11 +36,37 @@ pub(crate) struct Ledger {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Note {
     pub(crate) inode: u64,
-    /// The permissions, and `S_IFSOCK` if the real file stands for a socket.
+    /// The permissions, and `S_IFSOCK` or `S_IFIFO` if the real file stands for a socket or a named pipe.
     pub(crate) mode: u32,
-    pub(crate) modified_ns: u64,
+    pub(crate) times: Times,
     pub(super) size: u64,
     pub(super) has_name: bool,
+}
+
+/// When a file was last read, when its bytes last changed, and when anything of it did.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Times {
+    pub(crate) accessed_ns: u64,
+    pub(crate) modified_ns: u64,
+    pub(crate) changed_ns: u64,
+}
+
+impl Times {
+    pub(crate) fn all(wall_ns: u64) -> Self {
+        Self {
+            accessed_ns: wall_ns,
+            modified_ns: wall_ns,
+            changed_ns: wall_ns,
+        }
+    }
+
+    /// Notes a read as the mount option `relatime` does.
+    pub(crate) fn access(&mut self, wall_ns: u64) {
+        let is_old = wall_ns.saturating_sub(self.accessed_ns) >= 86_400 * SECOND;
+        if is_old || self.accessed_ns <= self.modified_ns.max(self.changed_ns) {
+            self.accessed_ns = wall_ns;
+        }
+    }
 }
 
 impl Ledger {
@@ -50,7 +77,7 @@ impl Ledger {
             Note {
                 inode: FIRST_INODE + self.inodes,
                 mode: 0o755,
-                modified_ns: 0,
+                times: Times::default(),
                 size: 0,
                 has_name: true,
             }
@@ -78,35 +105,101 @@ impl Ledger {
         }
     }
 
-    /// Accounts for a write of these bytes, or without any for a change of the file's size to their end.
-    pub(crate) fn change(
+    /// Accounts for a write of these bytes to a file, and returns how many of them a full disk takes.
+    pub(crate) fn write(
         &mut self,
         (path, real_inode): (&Path, u64),
         bytes: Range<u64>,
         wall_ns: u64,
+    ) -> Result<u64> {
+        let before = *self.note(real_inode);
+        self.check_space(bytes.end.saturating_sub(before.size))?;
+        let mut length = bytes.end - bytes.start;
+        if let Some(disk) = &mut self.disk {
+            length = disk.room(before.inode, &bytes);
+            disk.admit(path, length, length == 0)?;
+            disk.mark_written(before.inode, bytes.start..bytes.start + length);
+            disk.accesses.extend(
+                (bytes.start + length < bytes.end)
+                    .then(|| DiskAccess::RefusedWrite(path.to_owned())),
+            );
+        }
+        self.modify(real_inode, before.size.max(bytes.start + length), wall_ns);
+        Ok(length)
+    }
+
+    /// Accounts for a change of a file's size, which needs no space on a disk.
+    pub(crate) fn resize(
+        &mut self,
+        (path, real_inode): (&Path, u64),
+        size: u64,
+        wall_ns: u64,
     ) -> Result<()> {
         let before = *self.note(real_inode);
-        let size = match bytes.is_empty() {
-            true => bytes.end,
-            false => bytes.end.max(before.size),
-        };
-        self.admit(
-            path,
-            bytes.end - bytes.start,
-            size.saturating_sub(before.size),
-        )?;
-        self.used_bytes = self.used_bytes.saturating_sub(before.size) + size;
-        let note = self.note(real_inode);
-        (note.size, note.modified_ns) = (size, wall_ns);
-        if !before.has_name {
-            self.orphans.insert(before.inode, size);
+        self.check_space(size.saturating_sub(before.size))?;
+        if let Some(disk) = &mut self.disk {
+            disk.admit(path, 0, false)?;
+            disk.mark_resized(before.inode, before.size, size);
         }
-        match &mut self.disk {
-            Some(disk) if bytes.is_empty() => disk.mark_resized(before.inode, size),
-            Some(disk) => disk.mark_written(before.inode, bytes),
-            None => {}
-        }
+        self.modify(real_inode, size, wall_ns);
         Ok(())
+    }
+
+    /// Reserves space for these bytes of a file.
+    pub(crate) fn allocate(
+        &mut self,
+        (path, real_inode): (&Path, u64),
+        bytes: &Range<u64>,
+    ) -> Result<()> {
+        let inode = self.note(real_inode).inode;
+        let Some(disk) = &mut self.disk else {
+            return Ok(());
+        };
+        let is_short = disk.room(inode, bytes) < bytes.end - bytes.start;
+        disk.admit(path, 0, is_short)
+            .map(|()| disk.mark_allocated(inode, bytes))
+    }
+
+    /// Accounts for bytes of a file that become zeros, and give their space back.
+    pub(crate) fn punch(
+        &mut self,
+        (path, real_inode): (&Path, u64),
+        bytes: &Range<u64>,
+        wall_ns: u64,
+    ) -> Result<()> {
+        let note = *self.note(real_inode);
+        if let Some(disk) = &mut self.disk {
+            disk.admit(path, 0, false)?;
+            disk.mark_punched(note.inode, bytes);
+        }
+        self.modify(real_inode, note.size, wall_ns);
+        Ok(())
+    }
+
+    fn modify(&mut self, real_inode: u64, size: u64, wall_ns: u64) {
+        let times = &mut self.note(real_inode).times;
+        (times.modified_ns, times.changed_ns) = (wall_ns, wall_ns);
+        self.set_size(real_inode, size);
+    }
+
+    pub(super) fn set_size(&mut self, real_inode: u64, size: u64) {
+        let note = self.note(real_inode);
+        let (before, orphan) = (
+            std::mem::replace(&mut note.size, size),
+            (!note.has_name).then_some(note.inode),
+        );
+        self.used_bytes = self.used_bytes.saturating_sub(before) + size;
+        self.orphans.extend(orphan.map(|inode| (inode, size)));
+    }
+
+    /// Does something to the inode of a file on the disk, if there is a disk.
+    pub(crate) fn on_disk<T>(
+        &mut self,
+        real_inode: u64,
+        work: impl FnOnce(&mut Disk, u64) -> T,
+    ) -> Option<T> {
+        let inode = self.notes.get(&real_inode)?.inode;
+        self.disk.as_mut().map(|disk| work(disk, inode))
     }
 
     /// Accounts for the removal of the last name of something.
@@ -136,8 +229,7 @@ impl Ledger {
     }
 
     pub(crate) fn mark_mapped(&mut self, real_inode: u64) {
-        let inode = self.note(real_inode).inode;
-        self.disk.iter_mut().for_each(|it| it.mark_mapped(inode));
+        self.on_disk(real_inode, Disk::mark_mapped);
     }
 
     pub(super) fn record(&mut self, change: NameChange) {
@@ -181,8 +273,8 @@ impl Ledger {
         self.disk = Some(Disk::default());
     }
 
-    pub(crate) fn sync_names_with_files(&mut self) {
-        (self.disk.iter_mut()).for_each(|it| it.syncs_names_with_files = true);
+    pub(crate) fn follow_ext4(&mut self) {
+        (self.disk.iter_mut()).for_each(|it| it.is_ext4 = true);
     }
 
     pub(crate) fn take_accesses(&mut self) -> Vec<DiskAccess> {
@@ -191,7 +283,7 @@ impl Ledger {
     }
 
     pub(crate) fn set_fault(&mut self, fault: Option<DiskFault>) {
-        self.disk.iter_mut().for_each(|it| it.fault = fault);
+        self.disk.iter_mut().for_each(|it| it.set_fault(fault));
     }
 
     pub(crate) fn persist_all(&mut self) -> std::io::Result<()> {

@@ -8,6 +8,7 @@ use std::rc::Rc;
 
 use nix::errno::Errno;
 use nix::libc;
+use nix::unistd::Pid;
 
 use super::Machine;
 use super::environment::{HOME, PROGRAMS};
@@ -36,14 +37,14 @@ pub(crate) enum Entry {
 
 pub(crate) enum Special {
     Folder,
-    /// `/proc/self/fd` or `/dev/fd`.
-    Descriptors,
+    /// `/proc/PID/fd` of the process with this index.
+    Descriptors(usize),
     Link(PathBuf),
     Device(Device),
     /// A descriptor that has no path, such as a pipe.
     Object(ObjectId),
-    /// A file of the process in the real `/proc`.
-    Proc(&'static str),
+    /// A file of a process in the real `/proc`.
+    Proc(Pid, &'static str),
     /// A file that the supervisor has written.
     Text(Rc<[u8]>),
 }
@@ -52,7 +53,7 @@ impl Entry {
     pub(crate) fn is_folder(&self) -> bool {
         match self {
             Self::Real(real) => real.metadata.is_dir(),
-            Self::Special(special) => matches!(special, Special::Folder | Special::Descriptors),
+            Self::Special(special) => matches!(special, Special::Folder | Special::Descriptors(_)),
             Self::Free => false,
         }
     }
@@ -229,18 +230,40 @@ impl Machine {
     }
 
     fn special(&self, path: &Path) -> Option<Special> {
-        let process = self.process();
         let names: Vec<&str> = path.to_str()?.split('/').skip(1).collect();
         Some(match names[..] {
-            [_] | ["proc", "self"] => Special::Folder,
+            [_] => Special::Folder,
             ["dev", "null"] => Special::Device(Device::Null),
             ["dev", "zero"] => Special::Device(Device::Zero),
             ["dev", "random" | "urandom"] => Special::Device(Device::Random),
             ["dev", "stdin"] => Special::Link("fd/0".into()),
             ["dev", "stdout"] => Special::Link("fd/1".into()),
             ["dev", "stderr"] => Special::Link("fd/2".into()),
-            ["dev", "fd"] | ["proc", "self", "fd"] => Special::Descriptors,
-            ["dev", "fd", number] | ["proc", "self", "fd", number] => {
+            ["dev", "fd", ref rest @ ..] => {
+                return self.process_entry(self.current.0, &[&["fd"], rest].concat());
+            }
+            ["proc", "self" | "thread-self"] => Special::Link(self.process().id.to_string().into()),
+            ["proc", name, ref rest @ ..] if let Some(index) = self.process_index(name) => {
+                return self.process_entry(index, rest);
+            }
+            _ => return self.kernel_file(&names),
+        })
+    }
+
+    /// The index of the process that has this name in `/proc`.
+    pub(super) fn process_index(&self, name: &str) -> Option<usize> {
+        self.processes
+            .iter()
+            .position(|it| name.parse() == Ok(it.id))
+    }
+
+    /// What is below the directory of a process in `/proc`.
+    fn process_entry(&self, index: usize, names: &[&str]) -> Option<Special> {
+        let process = &self.processes[index];
+        Some(match *names {
+            [] => Special::Folder,
+            ["fd"] => Special::Descriptors(index),
+            ["fd", number] => {
                 let id = process.descriptors.get(&number.parse().ok()?)?.object;
                 match &self.objects.get(id).ok()?.kind {
                     Kind::Folder { path, .. } => Special::Link(path.clone()),
@@ -250,14 +273,12 @@ impl Machine {
                     _ => Special::Object(id),
                 }
             }
-            ["proc", "self", "exe"] => Special::Link(process.binary.clone()),
-            ["proc", "self", "cwd"] => Special::Link(process.working_directory.clone()),
-            ["proc", "self", "maps"] => Special::Proc("maps"),
-            ["proc", "self", "cmdline"] => Special::Proc("cmdline"),
-            ["proc", name] if name == "thread-self" || name.parse() == Ok(process.id) => {
-                Special::Link("self".into())
-            }
-            _ => return self.kernel_file(&names),
+            ["exe"] => Special::Link(process.binary.clone()),
+            ["cwd"] => Special::Link(process.working_directory.clone()),
+            ["root"] => Special::Link("/".into()),
+            ["maps"] => Special::Proc(process.tracee.pid(), "maps"),
+            ["cmdline"] => Special::Proc(process.tracee.pid(), "cmdline"),
+            _ => return self.process_file(process, names),
         })
     }
 }

@@ -2,6 +2,7 @@
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
+use std::io::{PipeReader, PipeWriter};
 use std::net::SocketAddrV4;
 use std::path::PathBuf;
 use std::rc::Rc;
@@ -11,16 +12,17 @@ use nix::libc;
 use nix::unistd::{getegid, geteuid};
 
 use super::affinity::Pin;
-use super::calls::{Segments, Watches};
+use super::calls::{Flusher, Segments, Watches};
 use super::clocks::{Clocks, MILLISECOND, NEVER};
 use super::executable::{Executable, Language};
 use super::failure::{Failure, Result};
 use super::launch::{self, Invocation};
 use super::ledger::DISK_BYTES;
 use super::net::{SERVER_USER, system_files};
-use super::objects::{Kind, Objects, STDIN};
+use super::objects::{Device, Kind, Objects, STDIN};
 use super::overlay::Overlay;
-use super::process::{FIRST_PROCESS, INIT, Id, Pending, Process, Thread, Zombie, all_threads};
+use super::pace::Processor;
+use super::process::{INIT, Id, Pending, Process, Thread, Zombie, all_threads, first_id};
 use super::random::{Digest, Random};
 use super::refusals::Refusals;
 use super::schedule::Scheduler;
@@ -28,7 +30,8 @@ use super::stdio::{DirectStdin, Output, Wiring};
 use super::templates::{self, Shim};
 use super::tracee::Tracee;
 use crate::{
-    Arrival, Clock, ConnectionId, Departure, Directory, Ending, Limits, Report, Start, StartError,
+    Arrival, Clock, CommandId, ConnectionId, Departure, Directory, Ending, Limits, Pace, Report,
+    Start, StartError,
 };
 
 /// A guest. A clone shares the real processes; [`templates`] makes a copy of it.
@@ -45,6 +48,12 @@ pub(crate) struct Machine {
     /// The indices of the process and of its thread that run, or ran last.
     pub(super) current: (usize, usize),
     pub(super) next_id: Id,
+    /// The process with which the guest ends.
+    pub(super) first_id: Id,
+    /// The further processes that the caller has started, each with its end once that has come.
+    pub(super) commands: BTreeMap<Id, Option<Ending>>,
+    pub(super) processor: Processor,
+    pub(super) flusher: Flusher,
     pub(super) objects: Objects,
     pub(super) segments: Segments,
     pub(super) watches: Watches,
@@ -86,6 +95,27 @@ pub(super) fn life_seed(seed: u64, start: &Start) -> u64 {
         .value()
 }
 
+/// Executes a program in a new process, and returns that with both ends of its real stdin.
+fn start_process(
+    id: Id,
+    (executable, invocation): (&Executable, &Invocation),
+    has_direct_stdin: bool,
+) -> Result<(Process, PipeReader, PipeWriter), StartError> {
+    let (tracee, reader, writer) = launch::seize_shell()?;
+    let wiring = Wiring::new(launch::confine(&tracee, has_direct_stdin)?);
+    let refused = |failure: Failure| {
+        StartError::System(format!(
+            "{}: {}",
+            invocation.file.display(),
+            failure.reason()
+        ))
+    };
+    invocation.execute(&tracee).map_err(refused)?;
+    let mut process = Process::new(id, tracee, wiring, executable.working_directory.clone());
+    process.name = invocation.file.file_name().unwrap_or_default().into();
+    Ok((process, reader, writer))
+}
+
 impl Machine {
     pub(crate) fn start(executable: &Arc<Executable>, start: &Start) -> Result<Self, StartError> {
         let pin = Pin::acquire();
@@ -99,6 +129,9 @@ impl Machine {
             Self::launch(executable, &executable.invocation, start, &directory, seed)?
         };
         machine.pin = pin;
+        if let Some(disk) = &mut directory.ledger().disk {
+            disk.begin_life(seed).map_err(Failure::from)?;
+        }
         machine.clocks.align(start.clock);
         machine.entropy = Random::keyed(seed, "entropy");
         machine.scheduler = Scheduler::seeded(seed);
@@ -118,16 +151,11 @@ impl Machine {
         directory: &Directory,
         seed: u64,
     ) -> Result<Self, StartError> {
-        let (tracee, reader, writer) = launch::seize_shell()?;
-        let is_go = matches!(executable.language, Language::Go(_));
-        let wiring = Wiring::new(launch::confine(&tracee, is_go)?);
-        invocation.execute(&tracee).map_err(|failure| {
-            StartError::System(format!(
-                "{}: {}",
-                invocation.file.display(),
-                failure.reason()
-            ))
-        })?;
+        let (is_go, first_id) = (
+            matches!(executable.language, Language::Go(_)),
+            first_id(start.life, seed),
+        );
+        let (process, reader, writer) = start_process(first_id, (executable, invocation), is_go)?;
         let mut machine = Self {
             name: start.name.clone(),
             limits: start.limits,
@@ -136,14 +164,14 @@ impl Machine {
                 None => [geteuid().as_raw(), getegid().as_raw()],
             },
             system_files: BTreeMap::new(),
-            processes: vec![Process::first(
-                tracee,
-                wiring,
-                executable.working_directory.clone(),
-            )],
+            processes: vec![process],
             zombies: Vec::new(),
             current: (0, 0),
-            next_id: FIRST_PROCESS + 1,
+            next_id: first_id + 1,
+            first_id,
+            commands: BTreeMap::new(),
+            processor: Processor::default(),
+            flusher: Flusher::default(),
             objects: Objects::default(),
             segments: Segments::default(),
             watches: Watches::default(),
@@ -154,10 +182,7 @@ impl Machine {
                 .then(|| DirectStdin::new(reader, writer))
                 .transpose()?
                 .map(Rc::new),
-            clocks: Clocks::new(
-                start.clock.wall_ns,
-                Random::keyed(seed, "clock").below(MILLISECOND),
-            ),
+            clocks: Clocks::new(start.clock, Random::keyed(seed, "clock").below(MILLISECOND)),
             entropy: Random::keyed(seed, "entropy at the start"),
             scheduler: Scheduler::plain(seed),
             has_shared_memory: false,
@@ -180,6 +205,53 @@ impl Machine {
         Ok(machine)
     }
 
+    /// Starts a further process, which reads nothing and writes to the guest's stderr.
+    pub(crate) fn run_command(&mut self, executable: &Executable) -> Result<CommandId, StartError> {
+        if self.ending.is_some() {
+            return Err(StartError::System("its server has ended".to_owned()));
+        }
+        self.current = (0, 0);
+        self.stop_direct_stdin()?;
+        let id = self.next_id;
+        self.processes
+            .push(start_process(id, (executable, &executable.invocation), false)?.0);
+        (self.next_id, self.current) = (id + 1, (self.processes.len() - 1, 0));
+        self.commands.insert(id, None);
+        self.open(Kind::Device(Device::Null), libc::O_RDONLY)?;
+        self.open(Kind::Output(1), libc::O_WRONLY)?;
+        self.open(Kind::Output(1), libc::O_WRONLY)?;
+        self.note_execution(&executable.invocation.file);
+        self.enter_program(0)?;
+        Ok(id)
+    }
+
+    pub(crate) fn take_ended_commands(&mut self) -> Vec<(CommandId, Ending)> {
+        let ended = self.commands.extract_if(.., |_, ending| ending.is_some());
+        ended
+            .filter_map(|(id, ending)| Some((id, ending?)))
+            .collect()
+    }
+
+    pub(crate) fn set_pace(&mut self, pace: Pace) {
+        self.processor.pace = pace;
+    }
+
+    pub(crate) fn acknowledge(&mut self, undelivered: &dyn Fn(ConnectionId) -> usize) {
+        self.objects.sockets.acknowledge(undelivered);
+    }
+
+    /// Kills all processes. A robust mutex in a file outlives them.
+    pub(crate) fn kill_all(&mut self) {
+        for index in (0..self.processes.len())
+            .filter(|_| self.has_shared_memory)
+            .collect::<Vec<_>>()
+        {
+            self.current = (index, 0);
+            self.release_robust_futexes(..);
+        }
+        self.processes.clear();
+    }
+
     fn open_stdio(&mut self) -> Result<()> {
         let stdin = Kind::Stream {
             incoming: Some(self.objects.add_pipe()),
@@ -195,7 +267,7 @@ impl Machine {
 
     pub(crate) fn feed(&mut self, bytes: &[u8]) {
         let pipe = self.objects.pipe(STDIN);
-        if !pipe.reader_closed && !bytes.is_empty() {
+        if pipe.readers > 0 && !bytes.is_empty() {
             pipe.bytes.extend(bytes);
             pipe.arrivals += 1;
             self.has_input = true;
@@ -234,7 +306,7 @@ impl Machine {
         if self.ending.is_none() {
             return next;
         }
-        self.processes.clear();
+        self.kill_all();
         self.segments = Segments::default();
         self.objects.sockets.close_all();
         let departures = self.take_departures();

@@ -97,8 +97,13 @@ pub(crate) struct Interest {
 #[derive(Clone, Default)]
 pub(crate) struct Pipe {
     pub(crate) bytes: VecDeque<u8>,
-    pub(crate) reader_closed: bool,
-    pub(crate) writer_closed: bool,
+    /// How many open files read it, and how many write it.
+    pub(crate) readers: u32,
+    pub(crate) writers: u32,
+    /// The inode and the mode of a named one.
+    pub(crate) file: Option<(u64, u32)>,
+    /// How often a named one has been opened for reading, and for writing.
+    pub(crate) openings: [u64; 2],
     /// How often something has happened that wakes the reader, and the writer.
     pub(crate) arrivals: u64,
     pub(crate) departures: u64,
@@ -116,7 +121,9 @@ pub(crate) struct Readiness {
 #[derive(Clone, Default)]
 pub(crate) struct Objects {
     objects: BTreeMap<ObjectId, Object>,
-    pipes: BTreeMap<PipeId, Pipe>,
+    pub(crate) pipes: BTreeMap<PipeId, Pipe>,
+    /// The pipes that have a name, by its inode.
+    pub(crate) named_pipes: BTreeMap<u64, PipeId>,
     pub(crate) timers: BTreeMap<ObjectId, Timer>,
     pub(crate) sockets: Sockets,
     pub(crate) locks: Vec<Lock>,
@@ -141,17 +148,38 @@ impl Objects {
 
     pub(crate) fn add_pipe(&mut self) -> PipeId {
         let id = self.fresh_id();
-        self.pipes.insert(id, Pipe::default());
+        self.pipes.insert(
+            id,
+            Pipe {
+                readers: 1,
+                writers: 1,
+                openings: [1; 2],
+                ..Pipe::default()
+            },
+        );
         id
     }
 
     /// A pipe is forgotten when both its ends are closed, and so a forgotten one is that.
     pub(crate) fn pipe(&mut self, id: PipeId) -> &mut Pipe {
-        self.pipes.entry(id).or_insert_with(|| Pipe {
-            reader_closed: true,
-            writer_closed: true,
-            ..Pipe::default()
-        })
+        self.pipes.entry(id).or_default()
+    }
+
+    /// The pipe behind a name, by its inode.
+    pub(crate) fn named_pipe(&mut self, inode: u64) -> PipeId {
+        let id = self.fresh_id();
+        *self.named_pipes.entry(inode).or_insert(id)
+    }
+
+    /// How often the other end of a named pipe has been opened, for an object that is one end of it.
+    pub(crate) fn partners(&self, id: ObjectId) -> u64 {
+        match self.objects.get(&id).map(|it| &it.kind) {
+            Some(Kind::Stream { incoming, outgoing }) => {
+                let pipe = incoming.or(*outgoing).and_then(|it| self.pipes.get(&it));
+                pipe.map_or(0, |it| it.openings[usize::from(incoming.is_some())])
+            }
+            _ => 0,
+        }
     }
 
     /// Adds an object that no descriptor refers to yet.
@@ -185,6 +213,14 @@ impl Objects {
             })
     }
 
+    /// Whether the node's file with this real inode is open for writing.
+    pub(crate) fn is_open_for_writing(&self, real_inode: u64) -> bool {
+        let is_it = |object: &Object| matches!(&object.kind, Kind::File(open) if open.own == Some(real_inode));
+        self.objects
+            .values()
+            .any(|it| is_it(it) && it.flags & libc::O_ACCMODE != libc::O_RDONLY)
+    }
+
     /// The paths of all open files and directories, which follow a rename.
     pub(crate) fn paths(&mut self) -> impl Iterator<Item = &mut PathBuf> {
         (self.objects.values_mut()).filter_map(|object| match &mut object.kind {
@@ -211,8 +247,7 @@ impl Objects {
         match self.objects.remove(&id).map(|object| object.kind) {
             Some(Kind::Stream { incoming, outgoing }) => {
                 self.shut_down(incoming, outgoing);
-                self.pipes
-                    .retain(|_, pipe| !(pipe.reader_closed && pipe.writer_closed));
+                self.pipes.retain(|_, pipe| pipe.readers + pipe.writers > 0);
             }
             Some(Kind::Socket(socket)) => {
                 self.sockets.close(socket);
@@ -240,11 +275,11 @@ impl Objects {
     /// Closes the reading end of one pipe and the writing end of another.
     fn shut_down(&mut self, incoming: Option<PipeId>, outgoing: Option<PipeId>) {
         if let Some(pipe) = incoming.map(|id| self.pipe(id)) {
-            pipe.reader_closed = true;
+            pipe.readers -= 1;
             pipe.departures += 1;
         }
         if let Some(pipe) = outgoing.map(|id| self.pipe(id)) {
-            pipe.writer_closed = true;
+            pipe.writers -= 1;
             pipe.arrivals += 1;
         }
     }
@@ -307,7 +342,7 @@ impl Objects {
         let is_over = |id: PipeId| {
             self.pipes
                 .get(&id)
-                .is_none_or(|pipe| pipe.reader_closed || pipe.writer_closed)
+                .is_none_or(|pipe| pipe.readers == 0 || pipe.writers == 0 && pipe.openings[1] > 0)
         };
         let mut readiness = Readiness::default();
         if let Some(pipe) = incoming.and_then(|id| self.pipes.get(&id)) {

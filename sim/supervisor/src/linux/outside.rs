@@ -1,13 +1,14 @@
 //! What the caller does to a node's directory while no guest runs.
 
 use std::io;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Component, Path, PathBuf};
 
 use nix::errno::Errno;
 
 use super::failure::{Failure, Result, fail};
 use super::overlay::{Content, Overlay};
-use crate::Directory;
+use crate::{Directory, Harm};
 
 fn as_io(failure: Failure) -> io::Error {
     io::Error::other(failure.reason())
@@ -53,12 +54,22 @@ pub(crate) fn lose_power(directory: &Directory, seed: u64) -> io::Result<()> {
     Overlay(directory.clone()).lose_power(seed).map_err(as_io)
 }
 
-pub(crate) fn corrupt(
+pub(crate) fn damage(
     directory: &Directory,
+    harm: Harm,
     seed: u64,
     may_hit: &dyn Fn(&Path) -> bool,
 ) -> io::Result<Option<(PathBuf, u64)>> {
-    let disk = &mut directory.ledger().disk;
-    disk.as_mut()
-        .map_or(Ok(None), |it| it.corrupt(seed, may_hit))
+    let hit =
+        (directory.ledger().disk.as_mut()).map_or(Ok(None), |it| it.damage(harm, seed, may_hit))?;
+    if let Some(real) = hit
+        .as_ref()
+        .and_then(|it| Overlay(directory.clone()).find(&it.0))
+        .filter(|it| it.is_own)
+    {
+        directory
+            .ledger()
+            .set_size(real.metadata.ino(), real.metadata.len());
+    }
+    Ok(hit)
 }

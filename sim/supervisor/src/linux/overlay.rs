@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};
 use std::fs::{self, File, FileType, Metadata, OpenOptions};
 use std::io::Write;
+use std::ops::Range;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt, symlink};
 use std::path::{Path, PathBuf};
@@ -16,10 +17,10 @@ use std::rc::Rc;
 use nix::errno::Errno;
 use nix::libc;
 
-use super::disk::{NameChange, Named};
+use super::disk::{Disk, NameChange, Named};
 use super::environment::real_path;
 use super::failure::{Failure, Result, fail};
-use super::ledger::{Ledger, NAME_BYTES, Note};
+use super::ledger::{Ledger, NAME_BYTES, Note, Times};
 use crate::{Directory, directory};
 
 /// A template keeps its files in memory, up to this size.
@@ -33,6 +34,8 @@ pub(crate) struct OpenFile {
     /// Its real inode number, if it is in the node's directory.
     pub(crate) own: Option<u64>,
     pub(crate) position: u64,
+    /// How many failed syncs of the file it has reported, or came before it.
+    pub(crate) seen_errors: u64,
 }
 
 /// A file, directory or link that exists.
@@ -135,8 +138,12 @@ impl Overlay {
         }
     }
 
-    /// The guest's path for a real one.
+    /// The guest's path for a real one. The copy of a program that the node has written has that path as its name.
     pub(crate) fn guest_path(&self, real: &Path) -> PathBuf {
+        let copy = real.as_os_str().as_bytes().strip_prefix(b"/memfd:");
+        if let Some(path @ [b'/', ..]) = copy.and_then(|it| it.strip_suffix(b" (deleted)")) {
+            return OsStr::from_bytes(path).into();
+        }
         let root = self
             .0
             .existing()
@@ -224,7 +231,7 @@ impl Overlay {
         ledger.notes.remove(&real_inode);
         let note = Note {
             mode,
-            modified_ns: wall_ns,
+            times: Times::all(wall_ns),
             ..*ledger.note(real_inode)
         };
         ledger.adopt(real_inode, note, size);
@@ -271,12 +278,28 @@ impl Overlay {
             .then(|| file.metadata())
             .transpose()?
             .map(|metadata| metadata.ino());
+        let errors = own.and_then(|it| {
+            self.0
+                .ledger()
+                .on_disk(it, |disk, inode| disk.reported_errors(inode))
+        });
         Ok(OpenFile {
+            seen_errors: errors.unwrap_or(0),
             file: Rc::new(file),
             path: path.to_owned(),
             own,
             position: 0,
         })
+    }
+
+    /// Drops the clean pages among these bytes of a file from the cache.
+    pub(crate) fn evict(&self, open: &OpenFile, bytes: &Range<u64>) -> Result<()> {
+        let result = open.own.and_then(|it| {
+            self.0
+                .ledger()
+                .on_disk(it, |disk, inode| disk.evict(inode, bytes))
+        });
+        Ok(result.unwrap_or(Ok(()))?)
     }
 
     /// Removes a file, a link or an empty directory from the guest's view.
@@ -318,6 +341,12 @@ impl Overlay {
     /// Moves something of the node's own, in place of what is at `to`.
     pub(crate) fn rename(&self, from: &Path, to: &Path) -> Result<()> {
         self.0.ledger().admit(to, 0, 0)?;
+        if let (Some(source), Some(_)) = (self.in_directory(from), self.find(to)) {
+            self.0
+                .ledger()
+                .on_disk(source.ino(), Disk::on_replacing)
+                .transpose()?;
+        }
         self.vacate(to)?;
         fs::rename(self.prepare(from)?, self.prepare(to)?)?;
         let change = NameChange::Rename(from.to_owned(), to.to_owned(), self.hide(from));

@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use super::clocks::{Deadline, Timer};
 use super::failure::Result;
 use super::objects::ObjectId;
+use super::random::Random;
 use super::stdio::Wiring;
 use super::tracee::Tracee;
 use super::x86_64::{Registers, SignalInfo, Vectors};
@@ -15,7 +16,11 @@ use crate::SyncId;
 /// The id of a process or thread, as the guest sees it.
 pub(crate) type Id = i32;
 
-pub(crate) const FIRST_PROCESS: Id = 1000;
+/// The id of the first process in a life of a node. That of a later life is far from all that the lives before it have had.
+pub(crate) fn first_id(life: u32, seed: u64) -> Id {
+    let drawn = Random::keyed(seed, "process id").below(1000) * u64::from(life > 0);
+    (1000 + (u64::from(life) * 20_000 + drawn) % 4_000_000) as Id
+}
 /// The parent of the first process, and of orphans. It does not exist.
 pub(crate) const INIT: Id = 1;
 
@@ -32,6 +37,8 @@ pub(crate) struct Process {
     pub(crate) wiring: Wiring,
     pub(crate) working_directory: PathBuf,
     pub(crate) binary: PathBuf,
+    /// The last name in the path by which it was executed.
+    pub(crate) name: OsString,
     /// The file of the node's own that it has executed last.
     pub(crate) own_program: Option<PathBuf>,
     /// The name of the last shim of a version manager that it or an ancestor has executed.
@@ -54,6 +61,8 @@ pub(crate) struct Process {
     pub(crate) attachments: BTreeMap<u64, i32>,
     /// The signal that it gets when its parent ends, or 0.
     pub(crate) orphan_signal: i32,
+    /// How often it has stopped, which stands for its processor time.
+    pub(crate) stops: u64,
 }
 
 #[derive(Clone, Copy)]
@@ -102,6 +111,10 @@ pub(crate) struct Thread {
     pub(crate) has_blocked: bool,
     /// The word that is cleared and woken when the thread exits.
     pub(crate) exit_word: u64,
+    /// The head of its list of robust futexes, or 0.
+    pub(crate) robust_list: u64,
+    /// The bytes that its present call has written before it had to wait.
+    pub(crate) written: usize,
     /// How often it has asked in vain since it last waited.
     pub(crate) polls: u32,
     pub(crate) mask: u64,
@@ -135,10 +148,17 @@ pub(crate) enum Reason {
     Change(ObjectId, u64),
     /// More locks have been given up than so many. The call is then made again.
     Lock(u64),
-    /// The caller ends this sync. The call then returns `result`.
+    /// The caller ends this sync. The call then returns `result`, unless the open file has an error to report.
     Sync {
         id: SyncId,
+        file: Option<ObjectId>,
         result: u64,
+    },
+    /// The other end of a named pipe has been opened more often than was `seen`. The call then returns the `number` of this end.
+    Partner {
+        end: ObjectId,
+        seen: u64,
+        number: u64,
     },
     /// A child has ended. The call is then made again.
     Child,
@@ -167,6 +187,8 @@ impl Thread {
             wait: None,
             has_blocked: false,
             exit_word: 0,
+            robust_list: 0,
+            written: 0,
             polls: 0,
             mask,
             saved_mask: None,
@@ -190,12 +212,13 @@ impl Thread {
 }
 
 impl Process {
-    /// The first process of a guest, before it has a program.
-    pub(crate) fn first(tracee: Tracee, wiring: Wiring, working_directory: PathBuf) -> Self {
+    /// A process that the caller starts, before it has a program.
+    pub(crate) fn new(id: Id, tracee: Tracee, wiring: Wiring, working_directory: PathBuf) -> Self {
         Self {
-            id: FIRST_PROCESS,
+            id,
             parent: INIT,
-            group: FIRST_PROCESS,
+            group: id,
+            stops: 0,
             tracee,
             threads: Vec::new(),
             loaded: None,
@@ -203,6 +226,7 @@ impl Process {
             wiring,
             working_directory,
             binary: PathBuf::new(),
+            name: OsString::new(),
             own_program: None,
             shim: None,
             is_go: false,

@@ -1,7 +1,7 @@
 //! Seeded numbers and digests. Both are part of what a seed means, so neither may ever change.
 
 /// The generator SplitMix64.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Random(u64);
 
 impl Random {

@@ -11,18 +11,13 @@ use super::objects::{BROKEN, HUNG_UP};
 use super::process::{Process, Reason, Thread, Wait};
 use super::random::Random;
 use super::tracee::{Stop, TICK_MS};
-use super::x86_64::{CLOCK_CELLS, CounterTrap, Instruction};
-use crate::Ending;
+use super::x86_64::{CLOCK_CELLS, Instruction};
+use crate::Pace;
 
 /// The longest time for which the seed leaves threads waiting that could run.
 const LONGEST_DELAY: u64 = 2 * MILLISECOND;
 /// A thread that has asked in vain this often is held for a millisecond, or it would stop time.
 const MOST_POLLS: u32 = 16;
-/// After this many stops in one step, a millisecond passes.
-const STOPS_OF_A_STEP: u64 = 10_000;
-/// Stops count towards [`Limits::busy_ms`](crate::Limits::busy_ms) at this rate, so that this limit is the same on every machine.
-const STOPS_OF_A_MILLISECOND: u64 = 100;
-
 #[derive(Clone)]
 pub(crate) struct Scheduler {
     pub(super) order: Random,
@@ -35,10 +30,6 @@ pub(crate) struct Scheduler {
     delayed_since: Option<u64>,
     /// Whether all threads waited when the last step ended.
     is_idle: bool,
-    /// The stops since all threads last waited.
-    busy_stops: u64,
-    /// The processor time of the turns that were ended by force.
-    forced_ms: u64,
 }
 
 impl Scheduler {
@@ -52,8 +43,6 @@ impl Scheduler {
             delay_rarity: 0,
             delayed_since: None,
             is_idle: false,
-            busy_stops: 0,
-            forced_ms: 0,
         }
     }
 
@@ -78,13 +67,31 @@ impl Scheduler {
 impl Machine {
     /// Returns the time of the next step.
     pub(super) fn run_until_all_wait(&mut self) -> Result<u64> {
-        let now = self.clocks.now;
-        let last_stop = self.stops + STOPS_OF_A_STEP;
-        self.fire_timers();
+        let (now, stops) = (self.clocks.now, self.stops);
         self.objects.sockets.expire(now);
+        // The kernel goes on while no thread may run.
+        let next = match self.processor.pace {
+            Pace::Stopped => NEVER,
+            _ if now < self.processor.busy_until => self.processor.busy_until,
+            _ => {
+                let (call_ns, most_stops) = self.speed();
+                let next = self.run_threads(stops + most_stops)?;
+                self.processor.busy_until = now + call_ns * (self.stops - stops);
+                next.max(self.processor.busy_until)
+            }
+        };
+        self.write_back()?;
+        Ok(next
+            .min(self.flusher.next)
+            .min(self.objects.sockets.next_deadline.max(now + 1)))
+    }
+
+    /// Returns the time at which a thread can run again.
+    fn run_threads(&mut self, last_stop: u64) -> Result<u64> {
+        let (now, stops, mut runnable) = (self.clocks.now, self.stops, Vec::new());
+        self.fire_timers();
         self.pump_stdin();
         self.notice_input();
-        let (mut runnable, mut trap) = (Vec::new(), None);
         while self.ending.is_none() {
             runnable.clear();
             for (index, process) in self.processes.iter().enumerate() {
@@ -98,24 +105,23 @@ impl Machine {
                 if self.pump_stdin() {
                     continue;
                 }
-                (self.scheduler.delayed_since, self.scheduler.busy_stops) = (None, 0);
-                self.scheduler.is_idle = true;
-                return Ok(self
-                    .next_deadline()
-                    .min(self.objects.sockets.next_deadline.max(now + 1)));
+                (self.scheduler.delayed_since, self.scheduler.is_idle) = (None, true);
+                self.on_idle();
+                return Ok(self.next_deadline());
             }
             if self.stops >= last_stop {
-                self.scheduler.busy_stops += STOPS_OF_A_STEP;
-                if self.scheduler.busy_stops / STOPS_OF_A_MILLISECOND >= self.limits.busy_ms {
-                    self.ending = Some(Ending::BusyLimit);
-                }
+                self.on_busy_step(self.stops - stops);
                 return Ok(now + MILLISECOND);
             }
             if let Some(later) = self.scheduler.delay(now) {
                 return Ok(later);
             }
+            if let (Some(spinner), 2..) = (self.processor.spinner, runnable.len()) {
+                runnable.retain(|(process, thread)| {
+                    self.processes[*process].threads[*thread].id != spinner
+                });
+            }
             self.current = runnable[self.scheduler.order.below(runnable.len() as u64) as usize];
-            trap = trap.or_else(CounterTrap::set);
             self.take_turn(last_stop)?;
         }
         Ok(NEVER)
@@ -148,6 +154,7 @@ impl Machine {
                 }),
                 Reason::Change(id, seen) => self.objects.readiness(*id, now).version != *seen,
                 Reason::Lock(seen) => self.objects.unlocks != *seen,
+                Reason::Partner { end, seen, .. } => self.objects.partners(*end) != *seen,
                 Reason::Signal(set) => process.pending_for(thread, *set).is_some(),
                 Reason::Held
                 | Reason::Sleep
@@ -227,6 +234,7 @@ impl Machine {
         Ok(match reason {
             Reason::Held | Reason::Vfork(_) | Reason::Sync { .. } => Outcome::Continue,
             Reason::Sleep => Outcome::Return(0),
+            Reason::Partner { number, .. } => Outcome::Return(number),
             Reason::Futex { .. } => Outcome::Return(-libc::ETIMEDOUT as u64),
             Reason::Ready(_)
             | Reason::Change(..)
@@ -255,7 +263,7 @@ impl Machine {
         self.thread_mut().polls = MOST_POLLS - 4;
     }
 
-    fn block(&mut self, reason: Reason, deadline: Deadline) {
+    pub(super) fn block(&mut self, reason: Reason, deadline: Deadline) {
         let waits_really = deadline.at > self.clocks.now;
         let thread = self.thread_mut();
         thread.wait = Some(Wait { reason, deadline });
@@ -315,6 +323,10 @@ impl Machine {
     }
 
     fn run_to_stop(&mut self) -> Result<Outcome> {
+        // The pin lifts them when the last guest of this thread has gone.
+        if self.pin.is_some() {
+            netsplit_raw::set_traps(!self.process().is_go);
+        }
         self.wire_outputs()?;
         self.publish_clock()?;
         self.load_vectors()?;
@@ -323,7 +335,9 @@ impl Machine {
         loop {
             match self.tracee().resume(None)? {
                 Stop::Call if self.tracee().answer_memory_call()? => {}
-                Stop::Call => return self.count_stop().and_then(|()| self.answer_new()),
+                Stop::Call | Stop::Signal(Signal::SIGSYS) => {
+                    return self.count_stop().and_then(|()| self.answer_new());
+                }
                 Stop::Signal(Signal::SIGSEGV) if self.tracee().answer_cpuid()? => {}
                 Stop::Signal(Signal::SIGXFSZ) => {
                     let limit = "the machine limits the size of its output (see `ulimit -f`)";
@@ -375,6 +389,7 @@ impl Machine {
             .into_iter()
             .fold(self.path, |path, word| path.word(word));
         self.stops += 1;
+        self.process_mut().stops += 1;
         Ok(())
     }
 
@@ -393,39 +408,5 @@ impl Machine {
         let cycles = self.read_clock()?.wrapping_mul(2);
         instruction.complete(&mut self.thread_mut().registers, cycles);
         self.continue_anywhere()
-    }
-
-    /// Checks the limits of a thread that has run for `busy_ms` without a stop. With `None` it runs on, and nothing has changed.
-    fn on_tick(&mut self, busy_ms: u64) -> Result<Option<Outcome>> {
-        self.collect_output()?;
-        let is_alone = self.processes.len() == 1
-            && self.process().threads.len() == 1
-            && self.process().timers.is_empty();
-        if self.tracee().resident_bytes() > self.limits.memory_bytes {
-            self.ending = Some(Ending::MemoryLimit(self.limits.memory_bytes));
-            self.is_repeatable = false;
-        } else if self.scheduler.forced_ms + busy_ms > self.limits.busy_ms {
-            let ending = match is_alone && self.tracee().goes_round()? {
-                true => Ending::EndlessLoop,
-                false => Ending::BusyLimit,
-            };
-            self.ending.get_or_insert(ending);
-        }
-        if self.ending.is_some() {
-            return Ok(Some(Outcome::Gone));
-        }
-        // It may be spinning until another thread does something. A long computation looks the same, so the first switch comes late.
-        let patience_ms = if self.is_repeatable {
-            self.limits.busy_ms / 5
-        } else {
-            0
-        };
-        if is_alone || busy_ms < patience_ms.max(2 * TICK_MS) {
-            return Ok(None);
-        }
-        self.is_repeatable = false;
-        self.scheduler.forced_ms += busy_ms;
-        self.thread_mut().registers = self.tracee().registers()?;
-        self.hold_anywhere().map(Some)
     }
 }

@@ -50,7 +50,7 @@ pub(crate) fn run(arguments: &[String]) -> Result {
             UnixStream::connect(path).is_ok()
         ),
         ["overflow"] => drop(thread::spawn(|| recurse(0)).join()),
-        ["spin"] => spin(),
+        ["spin", step] => spin(step.parse()?),
         ["loop"] => loop {
             black_box(());
         },
@@ -268,14 +268,15 @@ fn recurse(depth: u64) -> u64 {
 }
 
 /// Waits for another thread without any system call.
-fn spin() {
+fn spin(step: u64) {
     static FLAG: AtomicBool = AtomicBool::new(false);
     thread::spawn(|| {
         thread::sleep(Duration::from_micros(1));
         FLAG.store(true, Ordering::SeqCst);
     });
+    let mut rounds = 0;
     while !FLAG.load(Ordering::SeqCst) {
-        std::hint::spin_loop();
+        rounds = black_box(rounds + step);
     }
     println!("seen");
 }

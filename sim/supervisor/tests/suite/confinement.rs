@@ -200,13 +200,32 @@ fn limits_end_a_guest_with_their_cause() {
 }
 
 #[test]
-fn spinning_thread_makes_way_and_marks_the_run() {
+fn child_that_spins_leaves_its_parent_running() {
+    let mut start = start(0);
+    start.limits.busy_ms = 100;
+    for behaviour in ["loop", "calls"] {
+        let run = Run::new(
+            &shell(&format!("$0 {behaviour} & sleep 1; kill $!; echo done")),
+            &start,
+        );
+        assert_eq!(
+            (run.stdout.as_str(), run.guest.ended()),
+            ("done\n", Some(&Ending::Exit(0))),
+            "{behaviour}"
+        );
+    }
+}
+
+#[test]
+fn spinning_thread_makes_way_and_marks_the_run_if_it_counts() {
     let mut start = start(0);
     start.limits.busy_ms = 400;
-    let run = Run::new(&probe(&["spin"]), &start);
+    let [run, again, counting] =
+        ["0", "0", "1"].map(|step| Run::new(&probe(&["spin", step]), &start));
+    assert_eq!(run.fingerprint(), again.fingerprint());
     assert_eq!(
-        (run.stdout.as_str(), run.guest.is_repeatable()),
-        ("seen\n", false)
+        [&run, &counting].map(|it| (it.stdout.as_str(), it.guest.is_repeatable())),
+        [("seen\n", true), ("seen\n", false)]
     );
 }
 

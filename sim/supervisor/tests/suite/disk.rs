@@ -5,11 +5,11 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
-use netsplit_supervisor::{Directory, DiskAccess, DiskFault, SyncId};
+use netsplit_supervisor::{Directory, DiskAccess, DiskFault, Harm, SyncId};
 
 use crate::mapping::{self, Act, Act::*};
 use crate::script::{Cluster, Dice, Kernel, System, WAITS, calls, seeds, tests_of};
-use crate::support::Folder;
+use crate::support::{Folder, SECOND};
 
 /// How a disk answers syncs.
 #[derive(Clone, Copy)]
@@ -43,6 +43,8 @@ impl Node {
             syncs: Syncs::Work,
             accesses: Vec::new(),
         };
+        // The kernel writes nothing back by then.
+        node.cluster.horizon = SECOND;
         node.check("cd /data");
         node
     }
@@ -61,7 +63,7 @@ impl Node {
         let accesses = self.directory.take_accesses();
         self.accesses.extend(accesses.iter().cloned());
         accesses.iter().rev().find_map(|access| match access {
-            DiskAccess::Sync(_, id) => Some(*id),
+            DiskAccess::Sync(_, id) | DiskAccess::WriteBack(id) => Some(*id),
             _ => None,
         })
     }
@@ -71,7 +73,6 @@ impl System for Node {
     fn exchange(&mut self, line: &str) -> String {
         let mut result = self.cluster.exchange(line);
         while let Some(id) = self.take_sync() {
-            assert_eq!(result, WAITS, "{line}");
             match self.syncs {
                 Syncs::Work => self.directory.persist(id),
                 Syncs::Lie => {}
@@ -79,7 +80,9 @@ impl System for Node {
                 Syncs::Hang => break,
             }
             self.cluster.guests[0].end_syncs(id, !matches!(self.syncs, Syncs::Fail(_)));
-            result = self.cluster.result(0);
+            if result == WAITS {
+                result = self.cluster.result(0);
+            }
         }
         result
     }
@@ -133,6 +136,8 @@ tests_of! { assert_script_outcomes:
         ("put f x; syncdir .", &["[f='']", "[f='x']"]);
     dsync_write_is_durable_when_it_returns:
         ("open a f w create dsync; syncdir .; write a one => 3", &["[f='one']"]);
+    dsync_write_covers_only_its_own_pages:
+        ("open a f w create; write a o*8192; sync; pwrite a n 0; writev2 a d 4096 dsync", &["[f='no*4095 ddo*4094']", "[f='o*4096 ddo*4094']"]);
     sync_covers_writes_of_another_process:
         ("open a f w create; syncdir .; child open b f w; child write b x; child kill; fsync a", &["[f='x']"]);
     torn_append_keeps_a_prefix_of_whole_sectors:
@@ -226,20 +231,110 @@ fn failed_sync_loses_pages_that_no_later_sync_writes() {
 }
 
 #[test]
-fn full_disk_refuses_only_growth() {
+fn full_disk_takes_what_fits_and_refuses_new_pages() {
     let mut node = Node::new();
-    node.check("open a f rw create; write a old; put g x");
+    node.check("open a f rw create; write a old; open b holes w create; resize b 99999; allocate b 0 4096 keep; put g x");
     node.directory.set_fault(Some(DiskFault::Full));
+    let written: u64 = node.call("write a x*99999").parse().unwrap();
+    assert!([4093, 8189].contains(&written), "{written}");
     node.check(
-        "write a more => ENOSPC; mkdir d => ENOSPC; put h x => ENOSPC; link f h => ENOSPC;
-        allocate a 0 99 => ENOSPC; pwrite a new 0; rename g h; unlink h; fsync a; tree . => [f='new']",
+        "write a more => ENOSPC; mkdir d => ENOSPC; put h x => ENOSPC; link f h => ENOSPC; allocate b 8192 99 => ENOSPC;
+        pwrite b x 8192 => ENOSPC; pwrite b x*4096 0 => 4096; resize b 999999; pwrite a new 0; rename g h; unlink h; fsync a",
     );
     assert!(
         node.accesses
             .contains(&DiskAccess::RefusedWrite("/data/f".into()))
     );
     node.directory.set_fault(None);
-    node.check("write a er; cat f => 'newer'");
+    node.check("write a more => 4");
+}
+
+#[test]
+fn failed_sync_is_told_once_to_each_file_that_was_open() {
+    let mut node = Node::new();
+    node.check("open a f w create; open b f r; dup b d; write a x");
+    node.syncs = Syncs::Fail(0);
+    node.check("fsync a => EIO");
+    node.syncs = Syncs::Work;
+    node.check("open e f w; fsync e; fsync a; fsync b => EIO; fsync d; fsync b");
+}
+
+#[test]
+fn direct_read_is_aligned_and_sees_what_a_failed_sync_has_left() {
+    let page = |seed| {
+        let mut node = Node::new();
+        node.check("open a f w create; write a o*8192; sync; pwrite a n*8192 0; open d f rw direct; pwrite d abc 1 => EINVAL");
+        node.syncs = Syncs::Fail(seed);
+        node.check("fsync a => EIO");
+        node.syncs = Syncs::Work;
+        let read = node.call("page d 4096");
+        node.lose_power(seed)
+            .check(&format!("open d f r; page d 4096 => {read}"));
+        read
+    };
+    assert_eq!(
+        Vec::from_iter(BTreeSet::from_iter((0..12).map(page))),
+        ["'n*4096'", "'o*4096'"]
+    );
+}
+
+#[test]
+fn unsynced_tail_may_have_zeros_inside() {
+    let has_hole = |seed| {
+        let mut node = Node::new();
+        node.check("open a f w create; sync; write a n*20000");
+        node.lose_power(seed).call("cat f").contains("_*4096 n")
+    };
+    assert!((0..64).any(has_hole));
+}
+
+#[track_caller]
+fn assert_ext4_outcomes(script: &str, trees: &[&str]) {
+    let work = |node: &mut Node, _| {
+        node.directory.follow_ext4();
+        node.check(script);
+    };
+    assert_outcomes(work, trees);
+}
+
+tests_of! { assert_ext4_outcomes:
+    ext4_writes_a_file_before_it_replaces_another:
+        ("put f old; sync; put t new; rename t f; syncdir .", &["[f='new']"]);
+    ext4_commits_all_names_with_a_sync:
+        ("put a x; open l log w create; sync; rename a b; write l y; fsync l", &["[b='x', log='y']"])
+        ("mkdir d; syncdir d", &["[d=[]]"]);
+}
+
+#[test]
+fn kernel_writes_back_after_half_a_minute() {
+    for (seconds, trees) in [(20, &["[f='']", "[f='x']"][..]), (40, &["[f='x']"])] {
+        let work = |node: &mut Node, _| {
+            node.check("put f x; syncdir .");
+            node.cluster.horizon = 99 * SECOND;
+            node.check(&format!("run sleep {seconds} => exit status: 0 ''"));
+        };
+        assert_outcomes(work, trees);
+    }
+}
+
+#[test]
+fn read_sets_the_time_of_access_as_relatime_does() {
+    Node::new().check("put f x; times f 5 7; times f => 5 7 now; cat f; times f => now 7 now");
+}
+
+#[test]
+fn truncation_cuts_the_file_on_the_disk_and_in_the_cache() {
+    let mut node = Node::new();
+    node.check("put f x*5000; sync");
+    let (_, length) = node
+        .directory
+        .damage(Harm::Truncation, 1, |_| true)
+        .unwrap()
+        .unwrap();
+    let stat = format!("stat f => 100644 links=1 size={length}");
+    assert!(length < 5000);
+    node.check(&stat);
+    node.lose_power(0).check(&stat);
 }
 
 #[test]
@@ -288,10 +383,16 @@ fn corruption_inverts_one_durable_bit_of_an_allowed_file() {
         node.check("put f x*5000; put spared y; sync; put unsynced z");
         let only = |name: &'static str| move |path: &Path| path.ends_with(name);
         assert_eq!(
-            node.directory.corrupt(seed, only("unsynced")).unwrap(),
+            node.directory
+                .damage(Harm::FlippedBit, seed, only("unsynced"))
+                .unwrap(),
             None
         );
-        let (path, offset) = node.directory.corrupt(seed, only("f")).unwrap().unwrap();
+        let (path, offset) = node
+            .directory
+            .damage(Harm::FlippedBit, seed, only("f"))
+            .unwrap()
+            .unwrap();
         assert_eq!(path, PathBuf::from("/data/f"));
         let bytes = std::fs::read(node.directory.path().unwrap().join("data/f")).unwrap();
         let flipped = |bytes: &[u8]| bytes.iter().map(|it| (it ^ b'x').count_ones()).sum::<u32>();
@@ -312,7 +413,12 @@ fn corruption_inverts_one_durable_bit_of_an_allowed_file() {
 fn corruption_leaves_newer_bytes_in_the_cache() {
     let mut node = Node::new();
     node.check("open a f w create; write a old; sync; pwrite a NEW 0");
-    assert!(node.directory.corrupt(1, |_| true).unwrap().is_some());
+    assert!(
+        node.directory
+            .damage(Harm::FlippedBit, 1, |_| true)
+            .unwrap()
+            .is_some()
+    );
     node.check("cat f => 'NEW'");
 }
 
@@ -429,7 +535,7 @@ fn random_calls_and_faults_repeat() {
             let script = dice.script(RANDOM_CALLS, 40) + "stat a; stat d; tree .";
             transcript.extend(calls(&script).map(|line| node.call(line)));
             let (hit, guest) = (
-                node.directory.corrupt(seed, |_| true),
+                node.directory.damage(Harm::FlippedBit, seed, |_| true),
                 &node.cluster.guests[0],
             );
             transcript.push(format!(

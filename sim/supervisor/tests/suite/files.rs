@@ -34,6 +34,29 @@ tests_of! { compare_files:
     holes_and_truncation_read_as_zeros:
         ("open a f rw create; pwrite a x 9000; read a 9999; resize a 5; write a y; read a 9999 0;
          truncate f 2; allocate a 1 20; allocate a 0 3; seek a end 5; write a x*0; fstat a; read a 1");
+    space_is_reserved_and_punched:
+        ("open a f rw create; write a x*9000; allocate a 0 20000 keep; fstat a; allocate a 5 5000 punch keep; allocate a 0 1 punch;
+            allocate a 8000 9000 punch keep; fstat a");
+    vectors_obey_their_offset_and_flags:
+        ("open a f rw create; writev2 a ab -; writev2 a c 1; seek a cur 0; writev2 a d 0 append; seek a cur 0; writev2 a e - append;
+            seek a cur 0; writev2 a f 0 unknown; readv2 a 3 1; seek a set 2; readv2 a 3 -; seek a cur 0; pipe r w; writev2 w x 0; writev2 w x -; readv2 r 9 -");
+    splice_and_copy_move_positions_or_offsets:
+        ("put f abcdefgh; open a f r; open b g rw create; open e g w append; pipe r w; splice r - b - 9; splice a - w - 3; splice a 6 w - 9; splice a - b - 1;
+            splice r 0 b - 1; splice r - e - 1; splice r - a - 1; splice r - b 2 4; splice r - b - 9; close w; splice r - b - 9;
+            copy a - b - 2; copy a 0 b 9 99; copy a 99 b - 1; copy a - e - 1; copy r - b - 1; seek a cur 0; seek b cur 0");
+    named_pipe_joins_its_ends:
+        ("mkfifo p; mkfifo p; stat p; open w p w nonblock; open r p r nonblock; read r 9; state r; open w p w; read r 9; write w abc; state r; fstat w;
+            seek w set 0; fsync w; close w; state r; read r 9; read r 9; close r;
+            child begin open w p w; open r p r; child end; child write w late; read r 9; close r; child write w x; open b p rw; write b self; read b 9");
+    blocking_write_to_a_pipe_waits_for_its_reader:
+        ("mkfifo p; open r p rw; child open w p w; child begin flood w 100000; read r 50000; child end; read r 99999")
+        ("pipe r w; set w nonblocking; write w x*100000; write w y; read r 65536; write w y");
+    own_script_runs_unless_it_is_open_for_writing:
+        ("script s echo $0 $1; run ./s one; open a s w; run ./s two; close a; run ./s three; chmod s 644; run ./s");
+    times_are_set_and_follow_writes:
+        ("put f x; times f; times f 5 7; times f; open a f w; times f; write a y; times f; times f 5 7; rename f g; times g; times g 5 7");
+    listing_has_the_inodes_of_its_files:
+        ("put f x; mkdir d; link f g; symlink f s; inodes .");
     append_writes_at_the_end:
         ("open a f rw create append; open b f w; write b 12345; write a x; seek a set 0; write a y;
          seek a cur 0; pwrite a z 0; seek a cur 0; dup a d; seek d set 1; read a 2; open b f w trunc; write a w");

@@ -1,6 +1,6 @@
 //! What only a simulated network can show: lost packets, long timeouts, windows and names.
 
-use netsplit_supervisor::{Arrival, Departure, WINDOW_BYTES};
+use netsplit_supervisor::{Arrival, Departure, Pace, WINDOW_BYTES};
 
 use crate::script::{Cluster, System, WAITS};
 use crate::support::{SECOND, clock};
@@ -42,9 +42,9 @@ fn second_connect_of_a_socket_is_another_connection() {
 }
 
 #[test]
-fn addresses_of_no_node_are_unreachable() {
+fn address_of_no_node_is_silent_or_unreachable() {
     Cluster::new(2).check(
-        "socket a tcp; connect a 10.0.0.3:80 => ENETUNREACH; bind a 10.0.0.2:80 => EADDRNOTAVAIL;
+        "socket a tcp; connect a 10.0.0.3:80 => ETIMEDOUT; connect a 11.0.0.2:80 => ENETUNREACH; bind a 10.0.0.2:80 => EADDRNOTAVAIL;
         bind a 127.0.0.1:80; listen a; socket c tcp; connect c 10.0.0.1:80 => ECONNREFUSED",
     );
 }
@@ -59,6 +59,45 @@ fn keepalive_breaks_only_a_silent_connection() {
     assert_eq!(cluster.result(1), "ETIMEDOUT");
     assert_eq!(cluster.now / SECOND, 1000 + 10 + 2 * 3);
     cluster.check("send c x => EPIPE; state s => <out> 0");
+}
+
+#[test]
+fn bytes_that_do_not_arrive_time_out_and_hold_keepalives_back() {
+    for (option, seconds) in [
+        ("nodelay", 924),
+        ("keepalive 1 1 2", 924),
+        ("user_timeout 3000", 3),
+    ] {
+        let mut cluster = connected(2);
+        cluster.is_cut = true;
+        cluster.check(&format!("set c {option}; send c x; recv c 9 => ETIMEDOUT"));
+        assert_eq!(cluster.now / SECOND, seconds, "{option}");
+    }
+}
+
+#[test]
+fn kernel_of_a_stopped_program_answers_keepalives() {
+    let mut cluster = connected(2);
+    cluster.guests[0].set_pace(Pace::Stopped);
+    cluster.horizon = 100 * SECOND;
+    cluster.check(&format!(
+        "set c keepalive 1 1 2; recv c 9 => {WAITS}; send s late => {WAITS}"
+    ));
+    cluster.guests[0].set_pace(Pace::Full);
+    assert_eq!(cluster.result(1), "4 'late'");
+}
+
+#[test]
+fn peers_that_both_write_before_they_read_wait_for_ever() {
+    let mut cluster = connected(2);
+    cluster.check(&format!(
+        "flood c 999999 => {WAITS}; flood s 999999 => {WAITS}"
+    ));
+}
+
+#[test]
+fn interfaces_are_loopback_and_one_with_a_private_address() {
+    Cluster::new(1).check(r#"interfaces => [("lo", 127.0.0.1), ("eth0", 10.0.0.1)]"#);
 }
 
 #[test]

@@ -10,7 +10,7 @@ use std::io::{BufRead, BufReader, Write};
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use std::process::{Child, ChildStdout, Command, Stdio};
 
-use netsplit_supervisor::{Arrival, ConnectionId, Departure, Guest, Network, Start};
+use netsplit_supervisor::{Arrival, ConnectionId, Departure, Guest, Network, Segment, Start};
 
 use crate::support::{Folder, PROBE, clock, probe};
 
@@ -95,6 +95,8 @@ pub(crate) struct Cluster {
     pub(crate) horizon: u64,
     /// For a node and its end of a connection, the other end.
     ends: BTreeMap<(usize, ConnectionId), ConnectionId>,
+    /// For the same, the bytes that the wire has lost.
+    lost: BTreeMap<(usize, ConnectionId), usize>,
 }
 
 impl Cluster {
@@ -103,9 +105,8 @@ impl Cluster {
     }
 
     pub(crate) fn with(nodes: usize, adjust: impl Fn(Start) -> Start) -> Self {
-        let host = |node: usize| (IPS[node], vec![format!("n{node}"), "all".to_owned()]);
         let guest = |node: usize| {
-            let network = Network::new(IPS[node], vec![host(0), host(1)]);
+            let network = Network::new(IPS[node]);
             let start = Start::new(1, format!("n{node}"), clock(0)).network(network);
             Guest::start(&probe(&["script"]), &adjust(start)).unwrap()
         };
@@ -115,6 +116,7 @@ impl Cluster {
             is_cut: false,
             horizon: u64::MAX,
             ends: BTreeMap::new(),
+            lost: BTreeMap::new(),
         }
     }
 
@@ -126,7 +128,10 @@ impl Cluster {
     fn carry(&mut self, from: usize, departure: Departure) {
         let (to, now) = (1 - from, clock(self.now));
         let source = |port| SocketAddrV4::new(IPS[from], port);
+        let host = |node: usize| (IPS[node], vec![format!("n{node}"), "all".to_owned()]);
         let (node, arrival) = match departure {
+            Departure::Lookup => (from, Arrival::Hosts(vec![host(0), host(1)])),
+            Departure::Connect(_, _, address) if *address.ip() != IPS[to] => return,
             Departure::Connect(id, port, address) => {
                 match self.guests[to].admit(source(port), address.port(), now) {
                     Some(other) => {
@@ -153,11 +158,17 @@ impl Cluster {
         loop {
             let (mut deadlines, mut is_quiet) = (Vec::new(), true);
             for node in 0..self.guests.len() {
+                self.guests[node]
+                    .acknowledge(|id| self.lost.get(&(node, id)).copied().unwrap_or(0));
                 deadlines.extend(self.guests[node].step(clock(self.now)).deadline_ns);
                 for departure in self.guests[node].take_departures() {
                     is_quiet = false;
-                    if !self.is_cut {
-                        self.carry(node, departure);
+                    match departure {
+                        Departure::Segment(id, Segment::Data(bytes)) if self.is_cut => {
+                            *self.lost.entry((node, id)).or_default() += bytes.len()
+                        }
+                        _ if self.is_cut => {}
+                        _ => self.carry(node, departure),
                     }
                 }
             }

@@ -8,8 +8,7 @@ use crate::support::{Folder, Run, shell, start};
 
 /// What a script prints on a network, which is the same in a second run.
 fn output(script: &str) -> String {
-    let address = Ipv4Addr::new(127, 1, 0, 1);
-    let network = Network::new(address, vec![(address, vec!["n0".to_owned()])]);
+    let network = Network::new(Ipv4Addr::new(10, 1, 0, 1));
     let [run, again] =
         [(); 2].map(|()| Run::new(&shell(script), &start(1).network(network.clone())));
     assert_eq!(run.fingerprint(), again.fingerprint());
@@ -44,7 +43,7 @@ fn interface_has_the_address_of_the_node() {
         socket(S, 2, 2, 0); $request = pack("a40", "eth0");
         ioctl(S, 0x8915, $request) or die $!; print join(".", unpack("x20 C4", $request));
         $request = pack("a40", "eth1"); ioctl(S, 0x8915, $request) and die "a third interface";"#;
-    assert_perl_prints(script, "127.1.0.1");
+    assert_perl_prints(script, "10.1.0.1");
 }
 
 #[test]
@@ -66,11 +65,11 @@ fn user_can_be_set_to_itself_only() {
 fn datagram_socket_forgets_its_source_when_disconnected() {
     let script = r#"
         socket(S, 2, 2, 0);
-        for $second (0, 1) {
-            connect(S, pack("S n C4 x8", 2, 9, 127, $second, 0, 1)) or die $!;
+        for $first (127, 10) {
+            connect(S, pack("S n C4 x8", 2, 9, $first, 0, 0, 1)) or die $!;
             print join(".", unpack("x4 C4", getsockname(S))), " "; connect(S, pack("x16"));
         }"#;
-    assert_perl_prints(script, "127.0.0.1 127.1.0.1 ");
+    assert_perl_prints(script, "127.0.0.1 10.1.0.1 ");
 }
 
 #[test]
@@ -84,6 +83,64 @@ fn futex_with_an_owner_passes_on_when_it_is_unlocked_or_the_owner_ends() {
         sleep 1; print "parent "; futex(7); sleep 1; futex(6);
         printf "%x", unpack("L", unpack("P4", pack("Q", $word))) & 0x7fffffff ^ $$;"#;
     assert_perl_prints(script, "-10 parent child 40000000");
+}
+
+/// Requires that a script for Perl prints the same on the kernel.
+fn assert_perl_prints_as_on_linux(script: &str, expected: &str) {
+    assert_perl_prints(script, expected);
+    let real = std::process::Command::new("/usr/bin/perl")
+        .args(["-e", script])
+        .output();
+    assert_eq!(
+        String::from_utf8_lossy(&real.expect("Perl runs").stdout),
+        expected
+    );
+}
+
+#[test]
+#[ignore = "needs Perl"]
+fn robust_futex_of_a_killed_owner_is_marked() {
+    let script = r#"
+        $head = syscall(9, 0, 4096, 3, 0x21, -1, 0);
+        unless (fork) {
+            pipe(R, W); syswrite(W, pack("Q5 L", $head + 32, 8, 0, 0, $head, $$)); syscall(0, fileno(R), $head, 44);
+            syscall(273, $head, 24); kill 9, $$;
+        }
+        wait; printf "%x", unpack("x40 L", unpack("P44", pack("Q", $head)));"#;
+    assert_perl_prints_as_on_linux(script, "40000000");
+}
+
+#[test]
+#[ignore = "needs Perl"]
+fn queue_of_a_socket_processor_time_and_a_sync_within_a_page() {
+    let script = r#"
+        socketpair(A, B, 1, 1, 0); $number = pack("L");
+        for (0, 1) { ioctl(A, 0x5411, $number); print unpack("L", $number) ? "some " : "none "; syswrite(A, "x") }
+        $time = pack("Q2"); syscall(228, 2, $time); print unpack("Q", $time), " ";
+        syscall(26, syscall(9, 0, 4096, 3, 0x21, -1, 0) + 1, 1, 4); print $! + 0;"#;
+    assert_perl_prints_as_on_linux(script, "none some 0 22");
+}
+
+#[test]
+fn process_has_the_name_by_which_it_was_executed() {
+    assert_eq!(
+        output("ln -s /bin/sh /other; /other -c 'cat /proc/$$/comm; true'"),
+        "other\n"
+    );
+}
+
+#[test]
+fn node_executes_a_binary_that_it_has_written() {
+    assert_eq!(
+        output("cp /bin/sh /own; /own -c 'readlink /proc/$$/exe; true'"),
+        "/own\n"
+    );
+}
+
+#[test]
+fn each_life_has_other_process_ids() {
+    let ids = [0, 1, 2].map(|life| Run::new(&shell("echo $$"), &start(1).life(life)).stdout);
+    assert!(ids[0] != ids[1] && ids[1] != ids[2], "{ids:?}");
 }
 
 #[test]

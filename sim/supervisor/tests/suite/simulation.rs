@@ -95,7 +95,11 @@ fn entropy_differs_by_seed_node_and_life_only() {
                 .collect::<BTreeSet<_>>()
                 .len()
         };
-        assert_eq!([0, 1, 2, 3].map(distinct), [4, 4, 4, 1]);
+        assert_eq!(
+            [0, 1, 2, 3].map(distinct),
+            [4, 4, 4, 2],
+            "only the process id follows the life"
+        );
     }
 }
 

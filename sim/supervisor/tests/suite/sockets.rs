@@ -60,6 +60,11 @@ tests_of! { compare_tcp:
         (LISTENER, "edges l; set c nonblocking; connect c &l; edges l; edges l; edges c; edges c; accept l s;
          set c nodelay; edges s; send c a; edges s; edges s; send c b; edges s; recv s 1; edges s;
          edges c; shutdown c w; edges s; edges s; edges c; close s; edges c; edges c");
+    tcp_splice_goes_through_a_pipe:
+        (CONNECTED, "pipe r w; send c abcdef; splice s - s - 9; splice s 0 w - 9; splice s - w - 4; splice r - s - 3; recv c 9;
+            splice r - s - 9; splice r - s - 9; close c; recv s 9");
+    tcp_sockets_are_in_the_table:
+        (LISTENER, "table l; table c; connect c &l; accept l s; table c; table s; shutdown c w; table s; socket u udp; bind u HOST:0; table u");
     tcp_sendfile_moves_position_or_offset:
         (CONNECTED, "cd FOLDER; put f abcdefgh; open f f r; sendfile s f 3; sendfile s f 9 6; sendfile s f 9;
          sendfile s f 9; recv c 20; open g f w; sendfile s g 1");
@@ -87,6 +92,17 @@ fn tcp_full_window_stops_writer_and_delivers_all() {
             nodes,
             &[],
             &format!("{CONNECTED} fill c; state s; close s; drain c"),
+        );
+    }
+}
+
+#[test]
+fn tcp_blocking_write_is_short_after_its_timeout() {
+    for nodes in [1, 2] {
+        compare(
+            nodes,
+            &[],
+            &format!("{CONNECTED} set c timeout 50; flood c 9; flood c 64000000"),
         );
     }
 }

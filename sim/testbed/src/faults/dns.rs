@@ -1,7 +1,9 @@
 //! Faults of the name service.
 
+use netsplit::MachineEvent;
 use netsplit_format::fault_file::ResolverFile;
 
+use super::Order;
 use super::prelude::*;
 
 kinds! {
@@ -73,8 +75,14 @@ fn warn_of_stale_answer(reader: &Reader, file: &FaultFile, spec: &FaultSpec, all
 
 /// Whether a fault can change the list of servers while the name service is stale.
 fn changes_list(fault: &FaultSpec, stale: &FaultSpec, length: Span) -> bool {
-    let Fault::DnsRemove(on) = &fault.kind else {
-        return false;
+    let on = match &fault.kind {
+        Fault::DnsRemove(on) => on,
+        Fault::Operate { on, operation }
+            if operation.order == Order::Restart(MachineEvent::NewAddress) =>
+        {
+            on
+        }
+        _ => return false,
     };
     let until = |spec: &FaultSpec, latest: Span| match spec.every {
         None if spec.after.is_none() => latest,

@@ -33,6 +33,8 @@ pub struct FaultKind {
     pub(crate) warn_among: fn(&Reader, &FaultFile, &FaultSpec, &[FaultSpec]),
     /// Whether the system has the part that the fault affects, and its fault model allows the fault.
     pub(crate) is_possible: fn(&System) -> bool,
+    /// What a system of programs needs for it, if it is not possible there.
+    pub(crate) lacks: &'static str,
     /// Keys of the faults of which it is a variant. A system that lists what it survives gets it with one of them, or with its own key.
     pub(crate) comes_with: &'static [&'static str],
     /// Whether it can take data that was on the disk, which no system survives on all servers.
@@ -66,6 +68,8 @@ pub enum Facility {
     Clock,
     /// The name service.
     NameService,
+    /// Real servers, with their signals, files and versions.
+    Operator,
 }
 
 /// Keys for the duration that a generated fault gets.
@@ -93,6 +97,7 @@ impl FaultKind {
             warn: |_, _, _| {},
             warn_among: |_, _, _, _| {},
             is_possible: |_| true,
+            lacks: "more servers",
             comes_with: match needs {
                 Facility::Links => &["partition"],
                 Facility::Processes => &["crash"],

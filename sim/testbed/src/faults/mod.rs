@@ -13,6 +13,7 @@ mod kind;
 mod link;
 pub(crate) mod link_rule;
 mod names;
+mod operator;
 mod partition;
 mod pause;
 mod reader;
@@ -50,6 +51,8 @@ pub use self::kind::{Facility, FaultKind};
 pub(crate) use self::kind::{Read, Timing};
 pub use self::link::PACKET_FAULTS;
 use self::link_rule::{LinkFault, LinkRule};
+pub use self::operator::Operation;
+pub(crate) use self::operator::Order;
 pub(crate) use self::reader::{FaultLimits, FindsRemedy, ModeFacts, Reader, Remedy};
 pub(crate) use self::sampler::{Sampler, System};
 use self::target::{Candidates, Group, PartitionShape};
@@ -74,6 +77,7 @@ pub const KINDS: &[&[FaultKind]] = &[
     clock::KINDS,
     dns::KINDS,
     drop_queue::KINDS,
+    operator::KINDS,
 ];
 
 /// All rows of [`KINDS`].
@@ -197,10 +201,19 @@ pub enum Fault {
         /// Share of its items, rounded up.
         share: Chance,
     },
+    /// Something is done to real servers.
+    Operate {
+        /// Targets.
+        on: Group,
+        /// What is done.
+        operation: Operation,
+    },
     /// Operation that a client invokes. It is no fault, but shares their schedule.
     Step {
         /// Clients, one of which invokes it.
         by: Group,
+        /// Servers that it is for, unless the action has them by name.
+        on: Vec<Group>,
         /// Operation.
         action: StepAction,
     },
@@ -281,7 +294,10 @@ impl Fault {
             Fault::DropQueue { on, queue, share } => {
                 (vec![on], Box::new(drop_queue::DropQueue(queue, *share)))
             }
-            Fault::Step { by, action } => (vec![by], Box::new(action)),
+            Fault::Operate { on, operation } => (vec![on], Box::new(operation)),
+            Fault::Step { by, on, action } => {
+                ([by].into_iter().chain(on).collect(), Box::new(action))
+            }
         }
     }
 
@@ -366,6 +382,8 @@ pub(crate) enum FaultAction {
     DnsRemove,
     Dns(DnsFault),
     DropQueue(&'static str, Chance),
+    /// Tells running servers what the [`Operation`] of the fault says.
+    Tell,
     Invoke(StepAction),
 }
 
@@ -394,7 +412,7 @@ impl FaultAction {
             Down(how) => Category::Down(*how),
             CrashTrigger(_) => Category::Down(CrashKind::Crash),
             Pause | SlowCpu(_) | Disk(_) | Clock(_) | DnsRemove | Dns(_) => Category::Node,
-            ResetStreams | DropQueue(..) | Invoke(_) => Category::Instant,
+            ResetStreams | DropQueue(..) | Tell | Invoke(_) => Category::Instant,
         }
     }
 

@@ -34,6 +34,8 @@ pub struct ModeFacts {
     /// Whether its servers are the programs of a swept file. Generated faults then lose no message of a client, and know no kinds
     /// of messages.
     pub(crate) runs_programs: bool,
+    /// Whether they are real servers, on machines that operators reach.
+    pub(crate) hosts_programs: bool,
 }
 
 /// Limits of faults in this scenario.

@@ -150,7 +150,7 @@ impl Candidates<'_> {
 }
 
 impl Target {
-    pub(super) fn is_client(&self) -> bool {
+    pub(crate) fn is_client(&self) -> bool {
         *self == Target::Clients || matches!(self, Target::Node(node) if node.is_client())
     }
 

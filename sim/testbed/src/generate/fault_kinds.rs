@@ -27,7 +27,7 @@ pub(super) fn system<'a>(mode: &'a ModeInfo, scenario: &'a Setup) -> System<'a> 
         servers: &scenario.servers,
         has_zones: !scenario.zones.names.is_empty(),
         fault_model: scenario.contract.fault_model,
-        costs: scenario.cpu.counts(),
+        costs: scenario.cpu.counts() || mode.hosts_programs,
         uses_dns: scenario.contract.uses_dns,
         clock_margin: clocks::margin(scenario),
     }

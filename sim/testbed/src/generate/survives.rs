@@ -18,12 +18,14 @@ pub fn survivable(mode: &ModeInfo) -> Vec<&'static str> {
             lying_flushes: true,
             ..FaultModel::default()
         },
-        costs: false,
-        uses_dns: false,
+        costs: mode.hosts_programs,
+        uses_dns: mode.hosts_programs,
         clock_margin: None,
     };
     let possible = kinds().filter(|kind| has_disks(mode) || kind.needs != Facility::Disk);
-    let possible = possible.filter(|kind| (kind.is_possible)(&system));
+    let possible = possible.filter(|kind| {
+        (kind.is_possible)(&system) || kind.needs == Facility::Operator && mode.hosts_programs
+    });
     let mut names = Vec::from_iter(possible.map(|kind| kind.key).chain(PACKET_FAULTS));
     names.retain(|name| !["flaky_link", "late_duplicate"].contains(name) && !mode.excludes(name));
     names.dedup();

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use netsplit::{GeneratorConfig, Span, SpanRange};
+use netsplit::{GeneratorConfig, NodeId, Span, SpanRange};
 use netsplit_format::document::Document;
 use toml::{Table, Value};
 
@@ -77,7 +77,10 @@ impl ScenarioGenerator {
             let options = netsplit_format::file::read(&setup.source)?.1;
             let place = options.map(|options| options.place_of("survives"));
             let message = "invalid value of the option `survives`";
-            let help = "these faults need several servers: add servers, or a fault such as `crash`";
+            let help = format!(
+                "these faults need {}: add that, or a fault such as `crash`",
+                lacks(survives[0])
+            );
             return Err(ScenarioError::new(&setup.source, place, message).help(help));
         }
         let fits = |name: &str| possible.iter().any(|kind| survives::covers(&[name], kind));
@@ -115,10 +118,19 @@ impl ScenarioGenerator {
             format!("the sweep replaces the faults of the file by those under `survives`, and so has no {names}")
         }));
         let is_written = file.document.at(&["options", "survives"]).is_some();
-        let unfit = quoted(file.unfit.iter().cloned().collect()).filter(|_| is_written);
-        sentences.extend(
-            unfit.map(|names| format!("the sweep has no {names}: that needs more servers")),
-        );
+        for need in
+            BTreeSet::from_iter(file.unfit.iter().filter(|_| is_written).map(|it| lacks(it)))
+        {
+            let names = quoted(
+                file.unfit
+                    .iter()
+                    .filter(|it| lacks(it) == need)
+                    .cloned()
+                    .collect(),
+            );
+            sentences
+                .extend(names.map(|names| format!("the sweep has no {names}: that needs {need}")));
+        }
         sentences
     }
 }
@@ -141,7 +153,19 @@ impl SweptFile {
         document.set(&["seeds"], Some(seeds.into()));
         if !is_fault_free(seed) {
             let mut faults = draw_faults(mode, &setup, seed)?;
-            let victim = rng.one(&setup.servers).to_string();
+            let has_patterns = |id: &NodeId| {
+                mode.servers
+                    .iter()
+                    .any(|it| it.letter == id.letter() && !it.operable.damaged_files.is_empty())
+            };
+            let chosen = Vec::from_iter(setup.servers.iter().copied().filter(has_patterns));
+            let victim = rng
+                .one(if chosen.is_empty() {
+                    &setup.servers
+                } else {
+                    &chosen
+                })
+                .to_string();
             for fault in &mut faults {
                 fit(fault, self.calm, &victim);
             }
@@ -155,6 +179,13 @@ impl SweptFile {
         };
         Ok((document, story))
     }
+}
+
+/// What a system needs for the faults with this name under `survives`.
+fn lacks(name: &str) -> &'static str {
+    kinds()
+        .find(|it| it.key == name)
+        .map_or("more servers", |it| it.lacks)
 }
 
 /// The faults of a seed. A draw can come out empty, for example if no dense fault is of a kind that the system survives.
@@ -181,8 +212,10 @@ fn fit(fault: &mut Table, calm: Span, victim: &str) {
         fault.insert("at".into(), at.to_string().into());
     }
     for kind in kinds().filter(|kind| kind.loses_data) {
-        if let Some(target) = fault.get_mut(kind.key) {
-            *target = victim.into();
+        match fault.get_mut(kind.key) {
+            Some(Value::Table(table)) => drop(table.insert("on".into(), victim.into())),
+            Some(target) => *target = victim.into(),
+            None => {}
         }
     }
 }

@@ -32,7 +32,7 @@ pub use self::resources::Machine;
 use self::validator::Validator;
 pub use self::validator::{scenario_seeds, seed_range};
 pub use self::vocabulary::Vocabulary;
-pub use crate::name::{Class, Name};
+pub use crate::name::{Class, Name, Operable};
 pub use crate::setup::resources::CpuSetup;
 pub use crate::setup::{
     Contract, DisabledGuarantee, Expect, Invocation, RecoveryScope, Scenario, Setup,

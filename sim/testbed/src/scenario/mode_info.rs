@@ -169,6 +169,9 @@ impl Contract {
             final_reads_delay: M::final_reads_delay(config)
                 .or_else(|| is_eventual.then(|| M::calm_budget(config))),
             uses_dns: M::uses_dns(config),
+            hosts_programs: M::EXTRAS.hosts_programs,
+            has_kernel: M::EXTRAS.has_kernel,
+            notices_damage: M::EXTRAS.damage.is_some(),
             answer_timeouts: M::answer_timeouts(config),
         }
     }
@@ -251,6 +254,7 @@ impl ModeInfo {
                 excluded_faults: M::EXCLUDED_FAULTS.to_vec(),
                 generator: &M::GENERATOR,
                 runs_programs: false,
+                hosts_programs: M::EXTRAS.hosts_programs,
             },
             about: M::ABOUT,
             numbers_from_zero: M::EXTRAS.numbers_from_zero,

@@ -52,7 +52,21 @@ impl Validator<'_> {
         let line = self.line(&place);
         let (at, after) = self.start(place, &file.at, &file.after, &file.delay)?;
         self.check_start(&at, file.every.as_ref())?;
-        let action = self.action(&file.action)?;
+        let (mut action, mut on) = self.action(&file.action)?;
+        if after.is_none() && on.contains(&Target::ThatNode) {
+            let error = self.at(
+                file.action.span(),
+                "`that_node` is the node of an event, and this step waits for none",
+            );
+            return Err(error.help("name one, as in after = \"becomes leader\""));
+        }
+        let name_of = |target: &Target| match target {
+            Target::Node(id) => Some(*id),
+            _ => None,
+        };
+        if let Some(named) = on.iter().map(name_of).collect() {
+            (action.servers, on) = (named, Vec::new());
+        }
         let (operation, name) = action.operation.clone();
         let has_effect = || match self.mode.actions.iter().find(|it| it.name == name) {
             Some(named) if !action.servers.is_empty() => named.takes_key,
@@ -84,13 +98,13 @@ impl Validator<'_> {
             every: file.every.map(Spanned::into_inner),
             duration: Span::ZERO.into(),
             flap: None,
-            kind: Fault::step(by, action),
+            kind: Fault::step(by, on, action),
         };
         Ok((name, spec))
     }
 
     /// An operation with its key or its servers.
-    fn action(&self, text: &Spanned<String>) -> Result<StepAction, ScenarioError> {
+    fn action(&self, text: &Spanned<String>) -> Result<(StepAction, Vec<Target>), ScenarioError> {
         let place = || text.span();
         let mut words = words(text.get_ref());
         let known = self.mode.operation_names();
@@ -104,25 +118,31 @@ impl Validator<'_> {
         };
         let refuse = |message: String, help: String| Err(self.at(place(), message).help(help));
         let for_servers = self.mode.actions.iter().find(|action| action.name == name);
+        let mut on = Vec::new();
         for word in words {
             let key = word.strip_prefix('k').and_then(|key| key.parse().ok());
             let is_server = || self.servers.iter().any(|it| it.to_string() == word);
             if let Some(takes) = for_servers.filter(|_| key.is_none() || is_server()) {
                 let example = takes.class.unwrap_or(self.servers[0].letter());
                 let help = format!("write \"{name} {example}1\"");
-                if takes
-                    .class
-                    .map_or(word.starts_with('c'), |it| !word.starts_with(it))
-                {
+                // A mode in Rust is told beforehand which servers are named, so only the commands of a scenario take roles.
+                let target = match takes.class {
+                    Some(class) if word.starts_with(class) => {
+                        Some(Target::Node(self.node(word, place())?))
+                    }
+                    Some(_) => None,
+                    None => Some(self.target(word, place())?).filter(|it| !it.is_client()),
+                };
+                let Some(target) = target else {
                     return refuse(
                         format!("`{word}` is not one of the servers that `{name}` is for"),
                         help,
                     );
-                }
-                if !takes.takes_several && !action.servers.is_empty() {
+                };
+                if !takes.takes_several && !on.is_empty() {
                     return refuse(format!("`{name}` is for one server"), help);
                 }
-                action.servers.push(self.node(word, place())?);
+                on.push(target);
             } else if key.is_none() {
                 return refuse(
                     format!("`{word}` is no key, and servers cannot be named for `{name}`"),
@@ -145,6 +165,6 @@ impl Validator<'_> {
                 action.key = key.map(Key);
             }
         }
-        Ok(action)
+        Ok((action, on))
     }
 }

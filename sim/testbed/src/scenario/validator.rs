@@ -411,7 +411,7 @@ impl<'a> Validator<'a> {
 fn fault_limits(file: &File, contract: &Contract, costs: bool, length: Span) -> FaultLimits {
     let offset = file.clock.offset.as_ref();
     FaultLimits {
-        costs,
+        costs: costs || contract.hosts_programs,
         fault_model: match file.expect.violated {
             None if !optional_checks(&file.expect).beyond_fault_model => contract.fault_model,
             _ => ANY_FAULT,

@@ -203,6 +203,12 @@ pub struct Contract {
     pub final_reads_delay: Option<Span>,
     /// Whether its processes use the name service.
     pub uses_dns: bool,
+    /// [`Extras::hosts_programs`](netsplit::Extras::hosts_programs).
+    pub hosts_programs: bool,
+    /// [`Extras::has_kernel`](netsplit::Extras::has_kernel).
+    pub has_kernel: bool,
+    /// Whether it has an [`Extras::damage`](netsplit::Extras::damage).
+    pub notices_damage: bool,
     /// Timeouts within which servers have to answer each other.
     pub answer_timeouts: Vec<AnswerTimeout>,
 }

@@ -6,7 +6,7 @@
 
 use std::hash::Hasher;
 
-use netsplit::{LossyQueue, NodeId, StreamId, Time, Violation};
+use netsplit::{LossyQueue, MachineEvent, NodeId, StreamId, Time, Violation};
 use rustc_hash::FxHasher;
 use tracing::level_filters::LevelFilter;
 use tracing::{debug, info};
@@ -90,6 +90,10 @@ pub(crate) trait Processes {
     fn crash(&mut self, slot: usize, draw: Draw) -> usize;
     /// Hands an input to a process, or queues it while the host is paused or busy.
     fn dispatch_env_input(&mut self, env: &mut Environment, slot: usize, input: EnvInput);
+    /// Tells a process that is up of an event of its machine, also during a pause.
+    fn notify(&mut self, env: &mut Environment, slot: usize, event: MachineEvent);
+    /// See [`netsplit::Extras::damage`].
+    fn damage(&mut self, message: AnyMessage, bits: u64) -> AnyMessage;
     /// Drops queued inputs of a stream.
     fn drop_stream_inputs(&mut self, slot: usize, stream: StreamId);
     /// Hands a process the inputs that arrived while it was paused.
@@ -271,7 +275,7 @@ impl<'a> Environment<'a> {
             set_up: None,
             node_index: NodeIndex::new(&ids),
             machines: machines
-                .map(|(slot, id)| Machine::new(seed, slot, *id, setup.clock))
+                .map(|(slot, id)| Machine::new(seed, slot, *id, setup))
                 .collect(),
             cpu_costs: setup.cpu.counts(),
             network: Network::new(seed, &setup.network, &zones, servers, kinds.0),

@@ -4,6 +4,7 @@ mod commands;
 mod faults;
 mod folder;
 mod misbehaviour;
+mod operators;
 mod scenario;
 mod stopped;
 mod supervision;
@@ -43,6 +44,7 @@ fn main() -> ExitCode {
         workloads::all,
         faults::all,
         misbehaviour::all,
+        operators::all,
         commands::all,
         stopped::all,
         supervision::all,

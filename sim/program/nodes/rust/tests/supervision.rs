@@ -175,8 +175,8 @@ fn results_of_another_version_of_a_script_are_noticed() {
 }
 
 fn server_that_exits_after_a_wipe_is_started_again() {
-    // The run begins at a time that is 40 s behind a full minute.
-    let script = "test $(date +%S) = 40 -o -e tried || { touch tried; exit 1; }";
+    // The run begins at a full minute.
+    let script = "test $(date +%S) = 00 -o -e tried || { touch tried; exit 1; }";
     let folder = store(&format!("{script}; echo serves; {SERVE}"));
     let wipe = "fault = [{ at = '900ms', for = '600ms', wipe = 'n1' }]";
     let text = folder.read("store.toml").replace("fault = []", wipe);

@@ -49,17 +49,17 @@ pub(crate) fn built_in() -> [Source; 2] {
     ]
 }
 
-const RUN: &str = "run store.toml";
-const TRACE: &str = "replay store.toml --trace";
-const NO_FAULTS: &str = "fault = []";
-const SERVE: &str = "command = \"server serve\"";
+pub(crate) const RUN: &str = "run store.toml";
+pub(crate) const TRACE: &str = "replay store.toml --trace";
+pub(crate) const NO_FAULTS: &str = "fault = []";
+pub(crate) const SERVE: &str = "command = \"server serve\"";
 const NO_SYNC: (&str, &str) = ("server serve", "server serve no-sync");
 pub(crate) const POWER_LOSS: (&str, &str) = (
     NO_FAULTS,
     "fault = [{ at = '300ms', every = '300ms', for = '20ms', power_loss = 'n1' }]",
 );
 
-fn fault(what: &str) -> String {
+pub(crate) fn fault(what: &str) -> String {
     format!("fault = [{{ at = '500ms', for = '300ms', {what} }}]")
 }
 
@@ -106,12 +106,16 @@ fn wipe_loses_the_data_and_installs_anew() {
 }
 
 fn server_sees_the_errors_of_its_disk_and_may_exit_for_them() {
-    for (kind, error) in [
-        ("disk_full", "No space left on device"),
-        ("fail_writes", "Input/output error"),
-        ("failed_fsync", "Input/output error"),
+    // A full disk has room for short records in the last page of the log, so it comes before the first.
+    for (kind, at, error) in [
+        ("disk_full", "0s", "No space left on device"),
+        ("fail_writes", "500ms", "Input/output error"),
+        ("failed_fsync", "500ms", "Input/output error"),
     ] {
-        let folder = store(&[(NO_FAULTS, &fault(&format!("{kind} = 'n1'")))]);
+        let folder = store(&[(
+            NO_FAULTS,
+            &fault(&format!("{kind} = 'n1'")).replace("500ms", at),
+        )]);
         folder.expect(TRACE, 0, &[error, "exited after an error of its disk"]);
     }
 }
@@ -143,7 +147,7 @@ fn trace_shows_requests_syncs_and_logs_and_payloads_on_request() {
         "{SERVE}\nfiles.greeting = 'I am {{{{ name }}}} at {{{{ address }}}}'\nenv.ENDING = ' in {{{{ dir }}}}'"
     );
     let folder = store(&[(SERVE, &class)]);
-    let texts = ["PUT /k0", "syncs log", "log: I am n1 at 127.1.0.1 in /node"];
+    let texts = ["PUT /k0", "syncs log", "log: I am n1 at 10.1.0.1 in /node"];
     let brief = folder.expect(TRACE, 0, &texts);
     let whole = folder.expect(&format!("{TRACE} --payloads"), 0, &["Content-Length"]);
     assert!(!brief.contains("Content-Length"), "{brief}");
@@ -178,7 +182,7 @@ fn durable_sees_a_loss_of_the_only_key_before_it_is_overwritten() {
     let durable = [
         ("\"linearizable\"", "\"durable\"\nconvergence = '100ms'"),
         ("keys = 2", "keys = 1"),
-        ("0..2", "0..3"),
+        ("0..2", "0..8"),
     ];
     for (at, lost) in [
         ("1s", "lost in the crash of n1"),
@@ -416,7 +420,7 @@ fn sweep_keeps_the_expectations_and_names_what_it_leaves_out() {
     let generated = folder.expect("sweep store.toml --print-scenario 0", 0, &["9ms"]);
     assert!(!generated.contains("client_latency"), "{generated}");
     let alone = ("recovery", "survives = 'partition'\nrecovery");
-    store(&[alone]).expect(sweep, 3, &["store.toml:10:", "need several servers"]);
+    store(&[alone]).expect(sweep, 3, &["store.toml:10:", "need more servers"]);
 }
 
 fn times_can_count_from_the_end_of_the_setup() {

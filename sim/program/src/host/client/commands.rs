@@ -56,7 +56,7 @@ impl Client {
         let Some(Running { hosted, .. }) = &mut self.command else {
             return;
         };
-        let output = hosted.step(run, now, out);
+        let output = hosted.step(run, &self.links, now, out);
         hosted.send(run, &mut self.links, out);
         hosted.log.add([output.stdout, output.stderr].concat());
         if output.ending.is_some() {

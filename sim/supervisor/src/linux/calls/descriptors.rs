@@ -7,12 +7,14 @@ use nix::libc;
 
 use super::{Answer, DONE, has, value};
 use crate::linux::Machine;
+use crate::linux::disk::Disk;
 use crate::linux::failure::{Result, fail};
 use crate::linux::objects::{Kind, Object, ObjectId, PIPE_CAPACITY};
+use crate::linux::overlay::OpenFile;
 use crate::linux::process::Descriptor;
 
 /// The flags that `F_SETFL` changes, and those that only `open` looks at.
-const CHANGEABLE: i32 = libc::O_NONBLOCK | libc::O_APPEND;
+const CHANGEABLE: i32 = libc::O_NONBLOCK | libc::O_APPEND | libc::O_DIRECT;
 const TRANSIENT: i32 =
     libc::O_CLOEXEC | libc::O_CREAT | libc::O_EXCL | libc::O_TRUNC | libc::O_NOCTTY;
 
@@ -109,6 +111,17 @@ impl Machine {
             .remove(&(number as i32))
             .ok_or(Errno::EBADF)?;
         self.unlock_file(descriptor.object)?;
+        if let Kind::File(OpenFile {
+            own: Some(real_inode),
+            ..
+        }) = self.objects.get(descriptor.object)?.kind
+        {
+            self.overlay
+                .0
+                .ledger()
+                .on_disk(real_inode, Disk::on_close)
+                .transpose()?;
+        }
         self.objects.release(descriptor.object);
         Ok(())
     }
@@ -126,14 +139,6 @@ impl Machine {
             self.close(to)?;
         }
         value(self.install(id, to as i32, has(flags.unwrap_or(0), libc::O_CLOEXEC))?)
-    }
-
-    pub(super) fn pipe(&mut self, address: u64, flags: i32) -> Answer {
-        let pipe = Some(self.objects.add_pipe());
-        let end = |incoming, outgoing| Kind::Stream { incoming, outgoing };
-        let reader = self.open(end(pipe, None), libc::O_RDONLY | flags)?;
-        let writer = self.open(end(None, pipe), libc::O_WRONLY | flags)?;
-        self.tell(address, &[reader | writer << 32])
     }
 
     pub(super) fn event(&mut self, count: u64, flags: i32) -> Answer {
@@ -211,8 +216,9 @@ impl Machine {
                 };
                 self.tell_int(address, length as u32)
             }
-            // A socket has no send queue: the caller takes all at once.
-            (libc::TIOCOUTQ, Kind::Socket(_)) => self.tell_int(address, 0),
+            (libc::TIOCOUTQ, Kind::Socket(_)) => {
+                self.tell_int(address, self.socket(number)?.send_queue() as u32)
+            }
             (libc::FIOASYNC, Kind::Socket(_)) => DONE,
             (libc::SIOCGIFNAME..=libc::SIOCGIFINDEX, Kind::Socket(_)) => {
                 self.interface_control(command, address)

@@ -1,10 +1,15 @@
 //! `execve`, and the first moments of a new program.
 
 use std::ffi::OsString;
+use std::fs::File;
+use std::io::Write;
+use std::os::unix::ffi::OsStrExt;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use nix::errno::Errno;
 use nix::libc;
+use nix::sys::memfd::{MFdFlags, memfd_create};
 
 use super::time::ALARM;
 use super::{Answer, Outcome};
@@ -14,21 +19,50 @@ use crate::linux::environment::{PROGRAMS, real_path};
 use crate::linux::executable::is_runtime;
 use crate::linux::failure::{Failure, Result, fail};
 use crate::linux::launch::{self, Invocation};
-use crate::linux::lookup::{OWN_PROGRAM, OWN_PROGRAM_DESCRIPTOR};
-use crate::linux::process::{Exit, FIRST_PROCESS, Thread};
+use crate::linux::lookup::{Found, OWN_PROGRAM, OWN_PROGRAM_DESCRIPTOR};
+use crate::linux::process::{Exit, Thread};
 use crate::linux::templates::Shim;
-use crate::linux::x86_64::{SCRATCH, SCRATCH_LIST, SCRATCH_LIST_WORDS, breakpoints_for};
+use crate::linux::x86_64::{
+    SCRATCH, SCRATCH_LINE, SCRATCH_LIST, SCRATCH_LIST_WORDS, breakpoints_for,
+};
 
 /// The kernel's limit for an argument of `execve`.
 const LONGEST_ARGUMENT: usize = 1 << 17;
 
+/// Its limits for the first line of a script behind `#!`, and for the name of a file in memory.
+const LONGEST_LINE: usize = 253;
+const LONGEST_NAME: usize = 249;
+
 impl Machine {
-    pub(super) fn execute(&mut self, path: u64, mut arguments: u64, environment: u64) -> Answer {
+    pub(super) fn execute(&mut self, path: u64, arguments: u64, environment: u64) -> Answer {
+        let given = self.tracee().read_path(path)?;
+        let outcome = self.execute_at(path, arguments, environment, true)?;
+        if matches!(outcome, Outcome::Continue) {
+            self.process_mut().name = given.file_name().unwrap_or_default().into();
+        }
+        Ok(outcome)
+    }
+
+    /// `may_be_script` is false for the interpreter of a script that the node has written.
+    fn execute_at(
+        &mut self,
+        path: u64,
+        mut arguments: u64,
+        environment: u64,
+        may_be_script: bool,
+    ) -> Answer {
         let given = self.tracee().read_path(path)?;
         let found = self.resolve(libc::AT_FDCWD as u64, &given, true)?;
-        let is_own = found.real()?.is_own;
-        if self.status_of(&found)?.mode & 0o111 == 0 || !found.real()?.metadata.is_file() {
+        let (is_own, mode) = (found.real()?.is_own, self.status_of(&found)?.mode);
+        if mode & 0o111 == 0 || mode & libc::S_IFMT != libc::S_IFREG {
             return fail(Errno::EACCES);
+        }
+        let own_bytes = is_own.then(|| self.read_own_program(&found)).transpose()?;
+        if let Some(line) = own_bytes.as_ref().and_then(|it| it.strip_prefix(b"#!")) {
+            let arguments = may_be_script
+                .then(|| self.with_interpreter(line, path, arguments))
+                .ok_or(Errno::ENOEXEC)??;
+            return self.execute_at(SCRATCH_LINE, arguments, environment, false);
         }
         // A script learns its name from this path, so links in it stay unresolved where the kernel resolves them alike.
         let mut named = self.process().working_directory.join(&given);
@@ -42,7 +76,7 @@ impl Machine {
         let is_alike = std::fs::canonicalize(&named).is_ok_and(|real| real == resolved);
         let mut file = if is_alike { named } else { resolved };
         if matches!(self.shim, Shim::Sought)
-            && self.process().id == FIRST_PROCESS
+            && self.process().id == self.first_id
             && is_runtime(&file)
             && Elf::open(&file).is_some()
         {
@@ -54,9 +88,11 @@ impl Machine {
             return self.end_process(Exit::Code(0));
         }
         self.stop_direct_stdin()?;
-        if is_own {
-            file = self.offer_own_program(&found.path)?;
+        if let Some(bytes) = own_bytes {
+            file = self.offer_own_program(&found.path, &bytes)?;
         }
+        // An `execve` that has come so far hardly fails, and afterwards the memory is gone.
+        self.release_robust_futexes(..);
         launch::execute(self.tracee(), &file, arguments, environment)?;
         if !is_own {
             self.note_execution(&file);
@@ -66,9 +102,60 @@ impl Machine {
         Ok(Outcome::Continue)
     }
 
-    /// Returns a path for the kernel. If the file is a script, its interpreter opens that path as well.
-    fn offer_own_program(&mut self, path: &Path) -> Result<PathBuf> {
-        let file = std::fs::File::open(self.overlay.locate(path, true))?;
+    fn read_own_program(&self, found: &Found) -> Result<Vec<u8>> {
+        match self
+            .objects
+            .is_open_for_writing(found.real()?.metadata.ino())
+        {
+            true => fail(Errno::ETXTBSY),
+            false => Ok(std::fs::read(self.overlay.locate(&found.path, true))?),
+        }
+    }
+
+    /// The arguments for the interpreter that the first line of a script names: that, its one argument if it has any, the script, and
+    /// the others. The kernel would tell the script the path of a copy.
+    fn with_interpreter(&self, text: &[u8], script: u64, arguments: u64) -> Result<u64> {
+        let is_blank = |byte: &u8| matches!(byte, b' ' | b'\t');
+        let line = text[..text.len().min(LONGEST_LINE)]
+            .split(|it| *it == b'\n')
+            .next()
+            .unwrap_or_default();
+        let start = line
+            .iter()
+            .position(|it| !is_blank(it))
+            .ok_or(Errno::ENOEXEC)?;
+        let mut line =
+            line[start..=line.iter().rposition(|it| !is_blank(it)).unwrap_or(start)].to_vec();
+        let mut list = vec![SCRATCH_LINE];
+        if let Some(end) = line.iter().position(is_blank) {
+            list.push(
+                SCRATCH_LINE
+                    + (end + line[end..].iter().take_while(|it| is_blank(it)).count()) as u64,
+            );
+            line[end] = 0;
+        }
+        line.push(0);
+        list.extend(
+            [script]
+                .into_iter()
+                .chain(self.read_list(arguments)?.into_iter().skip(1))
+                .chain([0]),
+        );
+        if list.len() > SCRATCH_LIST_WORDS {
+            return fail(Errno::E2BIG);
+        }
+        self.tracee().write(SCRATCH_LINE, &line)?;
+        self.tracee()
+            .write_words(SCRATCH_LIST, &list)
+            .and(Ok(SCRATCH_LIST))
+    }
+
+    /// Returns the path of a copy for the kernel, which refuses the file itself since the supervisor holds that open for writing.
+    fn offer_own_program(&mut self, path: &Path, bytes: &[u8]) -> Result<PathBuf> {
+        let name = path.as_os_str().as_bytes();
+        let copy = memfd_create(&name[..name.len().min(LONGEST_NAME)], MFdFlags::MFD_CLOEXEC);
+        let mut file = File::from(copy.map_err(std::io::Error::from)?);
+        file.write_all(bytes)?;
         let opened = self.tracee().share(&file, libc::O_RDONLY)?;
         self.tracee()
             .inject(libc::SYS_dup2, &[opened, OWN_PROGRAM_DESCRIPTOR])?;

@@ -6,12 +6,15 @@ use std::path::Path;
 use std::rc::Rc;
 
 use nix::errno::Errno;
+use nix::fcntl::{FallocateFlags, fallocate};
 use nix::libc;
+use nix::unistd::Pid;
 
 use super::status::HERE;
 use super::watches::Change;
-use super::{Answer, DONE, Request, value};
+use super::{Answer, DONE, Request, has, value};
 use crate::linux::Machine;
+use crate::linux::clocks::SECOND;
 use crate::linux::failure::{Result, fail};
 use crate::linux::ledger::Note;
 use crate::linux::lookup::{Entry, Found, Special};
@@ -42,38 +45,90 @@ impl Machine {
     pub(super) fn truncate(&mut self, path: u64, size: u64) -> Answer {
         self.expect(Change::Named(HERE, path, libc::IN_MODIFY));
         let file = self.open_file(&self.look_up(HERE, path, true)?, true, true)?;
-        self.resize(&file, |_| size)
+        self.resize(&file, size)
     }
 
-    pub(super) fn resize_open(&self, number: u64, size: impl Fn(u64) -> u64) -> Answer {
+    pub(super) fn resize_open(&self, number: u64, size: u64) -> Answer {
         self.resize(self.writable(number)?, size)
     }
 
     pub(super) fn allocate(&mut self, request: &Request) -> Answer {
+        const PUNCH: i32 = libc::FALLOC_FL_PUNCH_HOLE | libc::FALLOC_FL_KEEP_SIZE;
         let [number, mode, offset, length, ..] = request.arguments;
-        match mode as i32 {
-            _ if (offset as i64) < 0 || length as i64 <= 0 => fail(Errno::EINVAL),
+        let (mode, keeps_size) = (mode as i32, has(mode, libc::FALLOC_FL_KEEP_SIZE));
+        let zeroes = mode & !libc::FALLOC_FL_KEEP_SIZE == libc::FALLOC_FL_ZERO_RANGE;
+        match mode {
+            _ if (offset as i64) < 0 || length as i64 <= 0 => return fail(Errno::EINVAL),
             _ if self.object(number)?.flags & libc::O_ACCMODE == libc::O_RDONLY => {
-                fail(Errno::EBADF)
+                return fail(Errno::EBADF);
             }
-            0 => self.resize_open(number, |size| size.max(offset.saturating_add(length))),
-            libc::FALLOC_FL_KEEP_SIZE => self.writable(number).and(DONE),
-            _ => self.refuse(request, Errno::EOPNOTSUPP),
+            0 | libc::FALLOC_FL_KEEP_SIZE | PUNCH => {}
+            libc::FALLOC_FL_PUNCH_HOLE => return fail(Errno::EOPNOTSUPP),
+            _ if zeroes => {}
+            _ => return self.refuse(request, Errno::EOPNOTSUPP),
+        }
+        let (open, bytes) = (self.writable(number)?, offset..offset + length);
+        let file = (open.path.as_path(), open.own.ok_or(Errno::EINVAL)?);
+        if mode == PUNCH || zeroes {
+            self.overlay
+                .0
+                .ledger()
+                .punch(file, &bytes, self.clocks.wall())?;
+            fallocate(
+                &*open.file,
+                FallocateFlags::from_bits_retain(PUNCH),
+                offset as i64,
+                length as i64,
+            )?;
+        }
+        if mode != PUNCH {
+            self.overlay.0.ledger().allocate(file, &bytes)?;
+        }
+        match keeps_size || bytes.end <= open.file.metadata()?.len() {
+            true => DONE,
+            false => self.resize(open, bytes.end),
         }
     }
 
-    /// Sets the time of modification from the second `timespec` at `times`.
-    pub(super) fn touch(&self, base: u64, path: u64, times: u64) -> Answer {
-        let nanoseconds = match times {
-            0 => libc::UTIME_NOW,
-            _ => self.tracee().read_words::<4>(times)?[3] as i64,
+    /// Sets the times of access and of modification from the pair at `times`, whose fractions have this unit. With 0 there are none.
+    pub(super) fn touch(&self, base: u64, path: u64, times: u64, unit: u64) -> Answer {
+        let (mut new, now) = ([None; 2], self.clocks.wall());
+        for (index, time) in (0..).zip(&mut new) {
+            *time = match unit {
+                _ if times == 0 => Some(now),
+                0 => Some(
+                    self.tracee().read_words::<1>(times + 8 * index)?[0].saturating_mul(SECOND),
+                ),
+                _ => match self.tracee().read_words::<2>(times + 16 * index)?[1] as i64 {
+                    libc::UTIME_OMIT if unit == 1 => None,
+                    libc::UTIME_NOW if unit == 1 => Some(now),
+                    _ => Some(self.read_time(times + 16 * index, unit)?),
+                },
+            };
+        }
+        self.annotate(base, path, |Note { times, .. }| {
+            times.accessed_ns = new[0].unwrap_or(times.accessed_ns);
+            times.modified_ns = new[1].unwrap_or(times.modified_ns);
+        })
+    }
+
+    /// Makes a named pipe or an empty file. An ordinary user may make no device.
+    pub(super) fn make_node(&mut self, base: u64, address: u64, mode: u64) -> Answer {
+        let kind = match mode as u32 & libc::S_IFMT {
+            0 | libc::S_IFREG => 0,
+            kind @ (libc::S_IFIFO | libc::S_IFSOCK) => kind,
+            libc::S_IFCHR | libc::S_IFBLK | libc::S_IFDIR => return fail(Errno::EPERM),
+            _ => return fail(Errno::EINVAL),
         };
-        let modified_ns = match nanoseconds {
-            libc::UTIME_OMIT => return self.annotate(base, path, |_| ()),
-            libc::UTIME_NOW => self.clocks.wall(),
-            _ => self.read_time(times + 16, 1)?,
-        };
-        self.annotate(base, path, |note| note.modified_ns = modified_ns)
+        self.expect(Change::Named(base, address, libc::IN_CREATE));
+        let found = self.look_up(base, address, false)?;
+        let (path, mode) = (
+            self.free_for_file(&found, address)?,
+            kind | mode as u32 & 0o7777 & !self.process().umask,
+        );
+        self.overlay
+            .create(path, &Content::File(Vec::new()), mode, self.clocks.wall())
+            .and(DONE)
     }
 
     pub(super) fn open_path(&mut self, base: u64, address: u64, flags: i32, mode: u64) -> Answer {
@@ -107,10 +162,13 @@ impl Machine {
                 position: 0,
             },
             _ if is_set(libc::O_DIRECTORY) => return fail(Errno::ENOTDIR),
+            Entry::Real(real) if let Some(file) = self.named_pipe(real) => {
+                return self.open_named_pipe(file, flags);
+            }
             Entry::Real(_) => {
                 let file = self.open_file(&found, writes, !is_set(libc::O_TRUNC))?;
                 if is_set(libc::O_TRUNC) {
-                    self.resize(&file, |_| 0)?;
+                    self.resize(&file, 0)?;
                 }
                 Kind::File(file)
             }
@@ -118,8 +176,8 @@ impl Machine {
             Entry::Special(Special::Object(id)) => {
                 return value(self.install(*id, 0, is_set(libc::O_CLOEXEC))?);
             }
-            Entry::Special(Special::Proc(name)) => Kind::Text {
-                bytes: self.read_proc(name)?,
+            Entry::Special(Special::Proc(pid, name)) => Kind::Text {
+                bytes: self.read_proc(*pid, name)?,
                 position: 0,
             },
             Entry::Special(Special::Text(bytes)) => Kind::Text {
@@ -154,8 +212,8 @@ impl Machine {
     }
 
     /// A file of the real `/proc`, without the devices, inode numbers and real paths of `maps`.
-    fn read_proc(&self, name: &str) -> Result<Rc<[u8]>> {
-        let bytes = std::fs::read(format!("/proc/{}/{name}", self.tracee().pid()))?;
+    fn read_proc(&self, pid: Pid, name: &str) -> Result<Rc<[u8]>> {
+        let bytes = std::fs::read(format!("/proc/{pid}/{name}"))?;
         if name != "maps" {
             return Ok(bytes.into());
         }
@@ -187,13 +245,12 @@ impl Machine {
         }
     }
 
-    fn resize(&self, open: &OpenFile, size: impl Fn(u64) -> u64) -> Answer {
-        let size = size(open.file.metadata()?.len());
+    fn resize(&self, open: &OpenFile, size: u64) -> Answer {
         if (size as i64) < 0 {
             return fail(Errno::EINVAL);
         }
         let file = (open.path.as_path(), open.own.ok_or(Errno::EINVAL)?);
-        (self.overlay.0.ledger()).change(file, size..size, self.clocks.wall())?;
+        (self.overlay.0.ledger()).resize(file, size, self.clocks.wall())?;
         open.file.set_len(size)?;
         DONE
     }
@@ -217,7 +274,10 @@ impl Machine {
                 .map(|real| real.metadata.ino())
         };
         if let Some(real_inode) = real_inode {
-            change(self.overlay.0.ledger().note(real_inode));
+            let mut ledger = self.overlay.0.ledger();
+            let note = ledger.note(real_inode);
+            change(note);
+            note.times.changed_ns = self.clocks.wall();
         }
         DONE
     }

@@ -1,15 +1,22 @@
 //! Futexes. The seed decides which waiters wake.
 
+use std::ops::RangeBounds;
+
 use nix::errno::Errno;
 use nix::libc;
 
 use super::{Answer, DONE, Outcome, Request, UNSUPPORTED, has, value};
 use crate::linux::Machine;
+use crate::linux::failure::Result;
 use crate::linux::failure::fail;
+use crate::linux::process::Id;
 use crate::linux::process::Reason;
 use crate::linux::x86_64::PAGE_SIZE;
 
 const ANY: u32 = u32::MAX;
+
+/// The most entries of a list of robust futexes that Linux follows.
+const ROBUST_LIST_LIMIT: usize = 2048;
 
 impl Machine {
     pub(super) fn futex(&mut self, request: &Request) -> Answer {
@@ -123,6 +130,41 @@ impl Machine {
         self.tracee().write(second, &new.to_le_bytes())?;
         // The condition for the second futex is skipped, since its waiters too may wake without a cause.
         value(self.wake(first, ANY, count as u32) + self.wake(second, ANY, u32::MAX))
+    }
+
+    /// Marks the robust futexes that these threads of the current process hold as those of a dead owner: see set_robust_list(2).
+    pub(in crate::linux) fn release_robust_futexes(&mut self, threads: impl RangeBounds<usize>) {
+        let all = self.process().threads.iter().enumerate();
+        let ending = all.filter(|(index, it)| threads.contains(index) && it.robust_list != 0);
+        for (owner, head) in Vec::from_iter(ending.map(|(_, it)| (it.id, it.robust_list))) {
+            // Linux too gives up at a bad address.
+            let _ = self.walk_robust_list(owner, head);
+        }
+    }
+
+    fn walk_robust_list(&mut self, owner: Id, head: u64) -> Result<()> {
+        let [first, offset, pending] = self.tracee().read_words(head)?;
+        // The lowest bit of a link says that its futex passes on priority.
+        let next = |entry: &u64| Some(self.tracee().read_words::<1>(*entry).ok()?[0] & !1);
+        let listed = std::iter::successors(Some(first & !1), next).take_while(|it| *it != head);
+        for entry in Vec::from_iter(
+            listed
+                .take(ROBUST_LIST_LIMIT)
+                .chain((pending != 0).then_some(pending & !1)),
+        ) {
+            let address = entry.wrapping_add(offset);
+            let word = self.tracee().read_u32(address)?;
+            if word & libc::FUTEX_TID_MASK == owner as u32 {
+                self.tracee().write(
+                    address,
+                    &(word & libc::FUTEX_WAITERS | libc::FUTEX_OWNER_DIED).to_le_bytes(),
+                )?;
+                self.objects.unlocks += 1;
+            }
+            self.wake_other_processes(address);
+            self.wake(address, ANY, 1);
+        }
+        Ok(())
     }
 
     /// Wakes all who may wait for this word of shared memory. Another process may have it at another address, but not at another

@@ -60,7 +60,7 @@ impl Machine {
                 .into(),
             libc::SIOCGIFADDR => socket_address(ip),
             libc::SIOCGIFNETMASK => socket_address(Ipv4Addr::new(255, 0, 0, 0)),
-            libc::SIOCGIFBRDADDR => socket_address(Ipv4Addr::new(127, 255, 255, 255)),
+            libc::SIOCGIFBRDADDR => socket_address(ip | Ipv4Addr::new(0, 255, 255, 255)),
             libc::SIOCGIFMTU => 1500_u32.to_le_bytes().into(),
             libc::SIOCGIFHWADDR if ip == Ipv4Addr::LOCALHOST => {
                 libc::ARPHRD_LOOPBACK.to_le_bytes().into()

@@ -1,6 +1,7 @@
 //! Answers system calls. The [`table`] says what happens to each, and the other modules have its handlers, by subject.
 
 mod arguments;
+mod copies;
 mod descriptors;
 mod exec;
 mod files;
@@ -8,6 +9,7 @@ mod futex;
 mod interfaces;
 mod locks;
 mod memory;
+mod pipes;
 mod poll;
 mod processes;
 mod row;
@@ -38,6 +40,7 @@ pub(super) use locks::{Lock, Owner};
 pub(super) use row::Treatment;
 pub(crate) use row::table_of_calls;
 pub(super) use segments::Segments;
+pub(super) use syncs::Flusher;
 pub(super) use table::ROWS;
 pub(super) use watches::Watches;
 

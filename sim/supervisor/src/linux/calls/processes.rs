@@ -12,9 +12,7 @@ use crate::Ending;
 use crate::linux::Machine;
 use crate::linux::clocks::Deadline;
 use crate::linux::failure::{Result, fail};
-use crate::linux::process::{
-    Exit, FIRST_PROCESS, Id, Pending, Process, Reason, Thread, Zombie, all_threads,
-};
+use crate::linux::process::{Exit, Id, Pending, Process, Reason, Thread, Zombie, all_threads};
 use crate::linux::tracee::bytes_of;
 
 /// Beyond these, `clone` fails with `EAGAIN`.
@@ -149,6 +147,7 @@ impl Machine {
             pending: Vec::new(),
             timers: BTreeMap::new(),
             orphan_signal: 0,
+            stops: 0,
             ..parent.clone()
         };
         child
@@ -167,6 +166,7 @@ impl Machine {
 
     pub(super) fn end_thread(&mut self) -> Answer {
         let (id, exit_word) = (self.thread().id, self.thread().exit_word);
+        self.release_robust_futexes(self.current.1..=self.current.1);
         if exit_word != 0 && self.tracee().write(exit_word, &[0; 4]).is_ok() {
             self.wake(exit_word, u32::MAX, 1);
         }
@@ -178,6 +178,7 @@ impl Machine {
 
     /// Ends the current process. The guest ends with its first one.
     pub(super) fn end_process(&mut self, exit: Exit) -> Answer {
+        self.release_robust_futexes(..);
         let Process {
             id,
             parent,
@@ -188,13 +189,15 @@ impl Machine {
         if matches!(exit, Exit::Code(0)) {
             self.refusals.on_clean_exit(id);
         }
-        if id == FIRST_PROCESS {
-            self.ending = Some(match exit {
-                Exit::Code(code) => Ending::Exit(code),
-                Exit::Signal(signal) => Ending::Signal(signal),
-            });
+        let ending = match exit {
+            Exit::Code(code) => Ending::Exit(code),
+            Exit::Signal(signal) => Ending::Signal(signal),
+        };
+        if id == self.first_id {
+            self.ending = Some(ending);
             return Ok(Outcome::Gone);
         }
+        self.commands.entry(id).and_modify(|it| *it = Some(ending));
         descriptors
             .values()
             .for_each(|descriptor| self.objects.release(descriptor.object));

@@ -33,7 +33,9 @@ pub(crate) enum Treatment {
     Ignore,
     /// It fails as on a kernel that lacks it. Runtimes try it at each start and always fall back, so it is not worth a report.
     Absent(Errno),
-    /// The same after a stop.
+    /// As an exception: it stops, and gets the treatment of its row.
+    Stop,
+    /// It fails as an absent one does, but after a stop.
     Fail(Errno),
     /// It fails, and is reported as not simulated.
     Refuse(Errno),
@@ -131,6 +133,11 @@ impl Row {
         row.copied().flatten().unwrap_or(&UNKNOWN)
     }
 
+    /// Whether the kernel could reach a network with it. The rings of `io_uring` take such calls too.
+    pub(crate) fn reaches_network(&self) -> bool {
+        self.subject == Subject::Sockets || self.constant.starts_with("SYS_io_uring_")
+    }
+
     /// Its treatments in the words of the reference page.
     fn treatments(&self) -> String {
         let all = self.exceptions.iter().map(|(_, exception)| exception);
@@ -142,7 +149,7 @@ impl Row {
                 Treatment::Absent(errno) => format!("absent: `{errno:?}`"),
                 Treatment::Fail(errno) => format!("fails: `{errno:?}`"),
                 Treatment::Refuse(errno) => format!("refused: `{errno:?}`"),
-                Treatment::Handle(_) => "simulated".to_owned(),
+                Treatment::Stop | Treatment::Handle(_) => "simulated".to_owned(),
             };
             words.extend((!words.contains(&word)).then_some(word));
         }

@@ -240,6 +240,9 @@ impl Machine {
         else {
             return;
         };
+        if let Reason::Partner { number, .. } = wait.reason {
+            let _ = self.close(number);
+        }
         let call = self.thread().registers.call();
         let remaining = time_bytes(wait.deadline.at.saturating_sub(self.clocks.now), 1);
         // A bad address for the remaining time is the guest's own loss.
@@ -253,16 +256,19 @@ impl Machine {
         let is_transfer = Row::of(call.number).marks.contains(&Mark::Restarts);
         let is_open_wait = matches!(
             wait.reason,
-            Reason::Child | Reason::Futex { .. } | Reason::Lock(_)
+            Reason::Child | Reason::Futex { .. } | Reason::Lock(_) | Reason::Partner { .. }
         );
         let may_restart = (is_transfer || is_open_wait) && wait.deadline == Deadline::NEVER;
         // The C library would take `EINTR` for the lock.
         let must_restart = call.number == libc::SYS_futex && matches!(wait.reason, Reason::Lock(_));
         let restarts = must_restart || may_restart && has(action.flags, libc::SA_RESTART);
-        let result = (!restarts).then_some(-libc::EINTR as u64);
+        let result = match std::mem::take(&mut self.thread_mut().written) {
+            0 => (!restarts).then_some(-libc::EINTR as u64),
+            written => Some(written as u64),
+        };
         self.trace_end_of_wait(result);
         match result {
-            Some(error) => self.thread_mut().registers.set_result(error),
+            Some(result) => self.thread_mut().registers.set_result(result),
             None => self.thread_mut().registers.repeat_call(),
         }
     }

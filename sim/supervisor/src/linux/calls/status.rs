@@ -1,6 +1,6 @@
 //! What a guest learns about files: their status, the targets of links, and the entries of directories.
 
-use std::ffi::OsString;
+use std::ffi::{OsStr, OsString};
 use std::fs::{FileType, Metadata};
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::MetadataExt;
@@ -14,8 +14,9 @@ use super::{Answer, DONE, has, value};
 use crate::linux::Machine;
 use crate::linux::clocks::SECOND;
 use crate::linux::failure::{Result, fail};
-use crate::linux::ledger::DISK_BYTES;
+use crate::linux::ledger::{DISK_BYTES, Times};
 use crate::linux::lookup::{Entry, Found, Special};
+use crate::linux::net::socket_inode;
 use crate::linux::objects::{Device, Kind, ObjectId};
 use crate::linux::overlay::modified_ns;
 use crate::linux::random::Digest;
@@ -31,7 +32,7 @@ pub(super) struct Status {
     pub(super) mode: u32,
     links: u64,
     size: u64,
-    modified_ns: u64,
+    times: Times,
     /// The major and minor number of a device.
     device: [u64; 2],
     /// Whether it is below `/dev/shm`. MariaDB never syncs a log that is on the same file system as that.
@@ -67,6 +68,16 @@ impl Status {
         }
     }
 
+    /// The seconds and nanoseconds of the last access, modification and change.
+    fn split_times(&self) -> [[u64; 2]; 3] {
+        let Times {
+            accessed_ns,
+            modified_ns,
+            changed_ns,
+        } = self.times;
+        [accessed_ns, modified_ns, changed_ns].map(|it| [it / SECOND, it % SECOND])
+    }
+
     fn device_number(&self) -> u64 {
         1 + u64::from(self.is_in_memory)
     }
@@ -74,22 +85,22 @@ impl Status {
     #[rustfmt::skip]
     pub(super) fn tell_stat(&self, machine: &Machine, address: u64) -> Answer {
         let [user, group] = machine.owner.map(u64::from);
-        let (seconds, fraction) = (self.modified_ns / SECOND, self.modified_ns % SECOND);
+        let [[a, a_ns], [m, m_ns], [c, c_ns]] = self.split_times();
         machine.tell(address, &[
             self.device_number(), self.inode, self.links, u64::from(self.mode) | user << 32, group,
             self.device[0] << 8 | self.device[1], self.size, BLOCK, self.size.div_ceil(512),
-            seconds, fraction, seconds, fraction, seconds, fraction, 0, 0, 0,
+            a, a_ns, m, m_ns, c, c_ns, 0, 0, 0,
         ])
     }
 
     #[rustfmt::skip]
     pub(super) fn tell_statx(&self, machine: &Machine, address: u64) -> Answer {
         let [user, group] = machine.owner.map(u64::from);
-        let (seconds, fraction) = (self.modified_ns / SECOND, self.modified_ns % SECOND);
+        let [[a, a_ns], [m, m_ns], [c, c_ns]] = self.split_times();
         let mut words = vec![
             u64::from(libc::STATX_BASIC_STATS) | BLOCK << 32, 0, self.links | user << 32,
             group | u64::from(self.mode) << 32, self.inode, self.size, self.size.div_ceil(512), 0,
-            seconds, fraction, seconds, fraction, seconds, fraction, seconds, fraction,
+            a, a_ns, 0, 0, c, c_ns, m, m_ns,
             self.device[0] | self.device[1] << 32, self.device_number() << 32,
         ];
         words.resize(32, 0);
@@ -112,7 +123,15 @@ impl Machine {
             true => Path::new("."),
             false => &path,
         };
-        self.status_of(&self.resolve(base, path, !has(flags, libc::AT_SYMLINK_NOFOLLOW))?)
+        let follows = !has(flags, libc::AT_SYMLINK_NOFOLLOW);
+        let found = self.resolve(base, path, follows)?;
+        let status = self.status_of(&found)?;
+        match found.entry {
+            Entry::Special(Special::Object(_)) if !follows => {
+                Ok(Status::plain(status.inode, libc::S_IFLNK | 0o700))
+            }
+            _ => Ok(status),
+        }
     }
 
     pub(super) fn status_of(&mut self, found: &Found) -> Result<Status> {
@@ -131,11 +150,11 @@ impl Machine {
             Entry::Real(real) => self
                 .real_status(&real.metadata, real.is_own)
                 .at(&found.path),
-            Entry::Special(Special::Folder | Special::Descriptors) => {
+            Entry::Special(Special::Folder | Special::Descriptors(_)) => {
                 special(libc::S_IFDIR | 0o555)
             }
             Entry::Special(Special::Link(_)) => special(libc::S_IFLNK | 0o777),
-            Entry::Special(Special::Proc(_)) => special(libc::S_IFREG | 0o444),
+            Entry::Special(Special::Proc(..)) => special(libc::S_IFREG | 0o444),
             Entry::Special(Special::Text(bytes)) => Status {
                 size: bytes.len() as u64,
                 ..special(libc::S_IFREG | 0o444)
@@ -155,7 +174,7 @@ impl Machine {
             };
             Status {
                 links: metadata.nlink(),
-                modified_ns: note.modified_ns,
+                times: note.times,
                 ..Status::plain(note.inode, mode)
             }
         } else {
@@ -165,11 +184,11 @@ impl Machine {
                 .entry((metadata.dev(), metadata.ino()))
                 .or_insert(next);
             Status {
-                modified_ns: if metadata.is_file() {
+                times: Times::all(if metadata.is_file() {
                     modified_ns(metadata)
                 } else {
                     0
-                },
+                }),
                 ..Status::plain(inode, metadata.mode())
             }
         };
@@ -201,8 +220,17 @@ impl Machine {
                 });
             }
             Kind::Device(device) => return Ok(Status::of_device(*device)),
-            Kind::Socket(_) => libc::S_IFSOCK | 0o777,
-            Kind::Stream { .. } | Kind::Output(_) => libc::S_IFIFO | 0o600,
+            Kind::Socket(socket) => {
+                return Ok(Status::plain(socket_inode(*socket), libc::S_IFSOCK | 0o777));
+            }
+            Kind::Stream { incoming, outgoing } => {
+                let pipe = incoming.or(*outgoing).unwrap_or(id);
+                let file = self.objects.pipes.get(&pipe).and_then(|it| it.file);
+                let (inode, mode) =
+                    file.unwrap_or((FIRST_OBJECT_INODE + pipe, libc::S_IFIFO | 0o600));
+                return Ok(Status::plain(inode, mode));
+            }
+            Kind::Output(_) => libc::S_IFIFO | 0o600,
             Kind::Text { bytes, .. } => {
                 let status = Status::plain(FIRST_OBJECT_INODE + id, libc::S_IFREG | 0o444);
                 let size = bytes.len() as u64;
@@ -230,18 +258,34 @@ impl Machine {
         }
     }
 
-    pub(super) fn read_link(&self, base: u64, path: u64, address: u64, size: u64) -> Answer {
+    pub(super) fn read_link(&mut self, base: u64, path: u64, address: u64, size: u64) -> Answer {
         let found = self.look_up(base, path, false)?;
-        let target = self
-            .link_target(&found)?
-            .ok_or(if matches!(found.entry, Entry::Free) {
-                Errno::ENOENT
-            } else {
-                Errno::EINVAL
-            })?;
+        let target = match found.entry {
+            Entry::Free => return fail(Errno::ENOENT),
+            Entry::Special(Special::Object(id)) => self.object_name(id)?.into(),
+            _ => self.link_target(&found)?.ok_or(Errno::EINVAL)?,
+        };
         let bytes = target.as_os_str().as_bytes();
         let bytes = &bytes[..bytes.len().min(size as u32 as usize)];
         self.tracee().write(address, bytes).and(value(bytes.len()))
+    }
+
+    /// What a link in `/proc/PID/fd` says of something without a path.
+    fn object_name(&mut self, id: ObjectId) -> Result<String> {
+        let inode = self.object_status(id)?.inode;
+        Ok(match &self.objects.get(id)?.kind {
+            Kind::Socket(_) => format!("socket:[{inode}]"),
+            Kind::Stream { .. } | Kind::Output(_) => format!("pipe:[{inode}]"),
+            Kind::File(open) => format!("{} (deleted)", open.path.display()),
+            Kind::Device(Device::Null) => "/dev/null".to_owned(),
+            Kind::Device(Device::Zero) => "/dev/zero".to_owned(),
+            Kind::Device(Device::Random) => "/dev/urandom".to_owned(),
+            Kind::Event { .. } => "anon_inode:[eventfd]".to_owned(),
+            Kind::Timer => "anon_inode:[timerfd]".to_owned(),
+            Kind::Epoll(_) => "anon_inode:[eventpoll]".to_owned(),
+            Kind::Signals(_) => "anon_inode:[signalfd]".to_owned(),
+            Kind::Folder { .. } | Kind::Text { .. } => format!("anon_inode:[{inode}]"),
+        })
     }
 
     /// The entries in the order of their names, since the kernel's order differs between file systems.
@@ -252,8 +296,8 @@ impl Machine {
             !self.is_of_daemon(&path, *kind) || self.overlay.find(&path).is_some_and(|it| it.is_own)
         };
         match self.entry(path)? {
-            Entry::Special(Special::Descriptors) => entries.extend(
-                self.process()
+            Entry::Special(Special::Descriptors(index)) => entries.extend(
+                self.processes[index]
                     .descriptors
                     .keys()
                     .map(|number| (number.to_string().into(), libc::DT_LNK)),
@@ -277,6 +321,19 @@ impl Machine {
         Ok(entries.into())
     }
 
+    /// The status of an entry of a directory, unless it has gone since that was listed.
+    fn entry_status(&mut self, folder: &Path, name: &OsStr) -> Result<Status> {
+        let path = match name.as_bytes() {
+            b"." => folder.to_owned(),
+            b".." => folder.parent().unwrap_or(folder).to_owned(),
+            _ => folder.join(name),
+        };
+        self.status_of(&Found {
+            entry: self.entry(&path)?,
+            path,
+        })
+    }
+
     pub(super) fn read_folder(&mut self, number: u64, address: u64, size: usize) -> Answer {
         let Kind::Folder {
             path,
@@ -296,14 +353,21 @@ impl Machine {
                 break;
             }
             position += 1;
-            // To find each true inode number would cost a call for each entry. It only must not be 0.
-            let inode = Digest::default().bytes(name.as_bytes()).value() >> 32 | 1;
+            let status = self
+                .entry_status(&path, name)
+                .unwrap_or(Status::plain(1, 0));
+            // The real file of a socket or a named pipe is a regular one.
+            let kind = match status.mode & libc::S_IFMT {
+                libc::S_IFSOCK if *kind == libc::DT_REG => libc::DT_SOCK,
+                libc::S_IFIFO if *kind == libc::DT_REG => libc::DT_FIFO,
+                _ => *kind,
+            };
             bytes.extend(
                 [
-                    &inode.to_le_bytes()[..],
+                    &status.inode.to_le_bytes()[..],
                     &position.to_le_bytes(),
                     &(length as u16).to_le_bytes(),
-                    &[*kind],
+                    &[kind],
                     name.as_bytes(),
                 ]
                 .concat(),

@@ -5,6 +5,7 @@ use std::iter::repeat;
 use nix::errno::Errno;
 use nix::libc;
 
+use super::time::{MICROSECOND, time_bytes};
 use super::{Answer, DONE, LONGEST_TRANSFER, Request, value};
 use crate::linux::Machine;
 use crate::linux::clocks::SECOND;
@@ -34,6 +35,19 @@ impl Machine {
         self.tell(address, &[uptime, 0, 0, 0, MEMORY_BYTES, MEMORY_BYTES / 2, 0, 0, 0, 0, processes, 0, 0, unit])
     }
 
+    pub(super) fn tell_usage(&self, who: i32, address: u64) -> Answer {
+        let mut bytes = time_bytes(
+            if who == libc::RUSAGE_CHILDREN {
+                0
+            } else {
+                self.processor_time()
+            },
+            MICROSECOND,
+        );
+        bytes.resize(USAGE_SIZE, 0);
+        self.tracee().write(address, &bytes).and(DONE)
+    }
+
     pub(super) fn control_process(&mut self, option: i32, argument: u64) -> Answer {
         match option {
             libc::PR_GET_NAME => self.tell(argument, &[u64::from_le_bytes(*b"guest\0\0\0"), 0]),
@@ -52,6 +66,13 @@ impl Machine {
             // libcap asks this when it is loaded, and takes the error for an old kernel. That is not worth a report.
             libc::PR_CAPBSET_READ | libc::PR_CAP_AMBIENT => fail(Errno::EINVAL),
             _ => self.refuse_as(format!("prctl {option}"), Errno::EINVAL),
+        }
+    }
+
+    pub(super) fn keep_capabilities(&self, sets: u64) -> Answer {
+        match self.tracee().read_words::<1>(sets)? {
+            [0] => DONE,
+            _ => fail(Errno::EPERM),
         }
     }
 

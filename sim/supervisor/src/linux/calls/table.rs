@@ -18,34 +18,40 @@ use super::files::permit;
 use super::row::Treatment::*;
 use super::row::{Mark, Row, Subject, table};
 use super::status::HERE;
-use super::system::USAGE_SIZE;
 use super::time::{MICROSECOND, is_wall, time_bytes};
 use super::watches::Change;
 use super::{DONE, FOR_EVER, has, value};
 use crate::linux::clocks::MILLISECOND;
+use crate::linux::disk::WHOLE;
 use crate::linux::overlay::Content;
 use crate::linux::process::{Exit, Id};
+use crate::linux::tracee::bytes_of;
 use crate::linux::x86_64::filter::{ALWAYS, MAPPING_KIND, bits, is};
 
 table! { |m, call|
     Transfers {
         /// Go reads its stdin from the kernel.
         SYS_read(Fd fd, Filled to, Size size) [is(0, 0) => PassIfDirectStdin] Restarts =>
-            m.whole_events(fd, size).and_then(|size| m.read(call, &[[to, size]], None));
+            m.whole_events(fd, size).and_then(|size| m.read(fd, &[[to, size]], call.onward()));
         /// Writes to stdout and stderr pass, unless the guest has redirected them.
-        SYS_write(Fd, Bytes from, Size size) [is(0, 1) => Pass, is(0, 2) => Pass] Restarts => m.write(call, &[[from, size]], None);
+        SYS_write(Fd fd, Bytes from, Size size) [is(0, 1) => Pass, is(0, 2) => Pass] Restarts => m.write(fd, &[[from, size]], call.onward());
         /// Writes to stdout and stderr pass, unless the guest has redirected them.
-        SYS_writev(Fd, Iov list, Int count) [is(0, 1) => Pass, is(0, 2) => Pass] Restarts => m.write(call, &m.buffers(list, count)?, None);
-        SYS_readv(Fd, FilledIov list, Int count) Restarts => m.read(call, &m.buffers(list, count)?, None);
-        SYS_pread64(Fd, Filled to, Size size, Size offset) => m.read(call, &[[to, size]], Some(offset));
-        SYS_pwrite64(Fd, Bytes from, Size size, Size offset) => m.write(call, &[[from, size]], Some(offset));
-        SYS_preadv(Fd, FilledIov list, Int count, Size offset) => m.read(call, &m.buffers(list, count)?, Some(offset));
-        SYS_pwritev(Fd, Iov list, Int count, Size offset) => m.write(call, &m.buffers(list, count)?, Some(offset));
+        SYS_writev(Fd fd, Iov list, Int count) [is(0, 1) => Pass, is(0, 2) => Pass] Restarts => m.write(fd, &m.buffers(list, count)?, call.onward());
+        SYS_readv(Fd fd, FilledIov list, Int count) Restarts => m.read(fd, &m.buffers(list, count)?, call.onward());
+        SYS_pread64(Fd fd, Filled to, Size size, Size offset) => m.read(fd, &[[to, size]], call.at(offset));
+        SYS_pwrite64(Fd fd, Bytes from, Size size, Size offset) => m.write(fd, &[[from, size]], call.at(offset));
+        SYS_preadv(Fd fd, FilledIov list, Int count, Size offset) => m.read(fd, &m.buffers(list, count)?, call.at(offset));
+        SYS_pwritev(Fd fd, Iov list, Int count, Size offset) => m.write(fd, &m.buffers(list, count)?, call.at(offset));
         SYS_lseek(Fd fd, Size offset, WHENCE whence) => m.seek(fd, offset as i64, whence as i32);
-        /// Only from a file to a socket.
-        SYS_sendfile(Fd, Fd, Ptr, Size) => m.send_file(call);
-        /// Programs then copy the bytes themselves.
-        SYS_splice(Fd, Ptr, Fd, Ptr, Size, Int): Fail(EINVAL);
+        SYS_preadv2(Fd fd, FilledIov list, Int count, Size offset, Size, Int flags) Restarts =>
+            m.read(fd, &m.buffers(list, count)?, call.flagged(offset, flags)?);
+        /// Also for `preadv2`, `RWF_NOWAIT` and newer flags give `EOPNOTSUPP`.
+        SYS_pwritev2(Fd fd, Iov list, Int count, Size offset, Size, Int flags) Restarts =>
+            m.write(fd, &m.buffers(list, count)?, call.flagged(offset, flags)?);
+        /// It moves at most 256 KiB at once, as `splice` and `copy_file_range` do.
+        SYS_sendfile(Fd to, Fd from, Ptr offset, Size count) Restarts => m.send_file(call, [from, offset], to, count);
+        SYS_splice(Fd from, Ptr at, Fd to, Ptr to_at, Size count, Int flags) Restarts => m.splice(call, [from, at], [to, to_at], count, flags);
+        SYS_copy_file_range(Fd from, Ptr at, Fd to, Ptr to_at, Size count, Int) => m.copy_file_range(call, [from, at], [to, to_at], count);
     }
     Descriptors {
         SYS_close(Fd fd) => m.expect(Change::Written(fd, IN_CLOSE_WRITE)).close(fd).and(DONE);
@@ -60,7 +66,7 @@ table! { |m, call|
         SYS_flock(Fd fd, FLOCK operation) => m.flock(fd, operation);
         /// Duplicates, flags, and locks between the guest's processes. Locks report no deadlock, and nothing sends `SIGIO`.
         SYS_fcntl(Fd fd, FCNTL command, Ptr argument) => m.control(fd, command as i32, argument);
-        /// Flags, unread bytes and network interfaces. No descriptor is a terminal.
+        /// Flags, unread and unsent bytes, and network interfaces. No descriptor is a terminal.
         SYS_ioctl(Fd fd, IOCTL command, Ptr argument) => m.device_control(fd, u64::from(command as u32), argument);
     }
     Waits {
@@ -85,7 +91,8 @@ table! { |m, call|
     Files {
         SYS_open(Path path, OPEN flags, Mode mode) => m.open_path(HERE, path, flags as i32, mode);
         SYS_creat(Path path, Mode mode) => m.open_path(HERE, path, O_WRONLY | O_CREAT | O_TRUNC, mode);
-        /// No `O_TMPFILE`. The machine's devices, sockets and named pipes stay shut, but for `/dev/null`, `zero` and the random ones.
+        /// `O_DIRECT` needs whole sectors of 512 bytes. No `O_TMPFILE`. The machine's devices, sockets and named pipes stay shut,
+        /// but for `/dev/null`, `zero` and the random ones.
         SYS_openat(Fd base, Path path, OPEN flags, Mode mode) => m.open_path(base, path, flags as i32, mode);
         SYS_mkdir(Path path, Mode mode) => m.make(HERE, path, &Content::Folder, mode);
         SYS_mkdirat(Fd base, Path path, Mode mode) => m.make(base, path, &Content::Folder, mode);
@@ -105,20 +112,27 @@ table! { |m, call|
         SYS_getcwd(Filled to, Size size) => m.tell_directory(to, size);
         SYS_umask(Mode mask) => value(std::mem::replace(&mut m.process_mut().umask, mask as u32 & 0o777));
         SYS_truncate(Path path, Size size) => m.truncate(path, size);
-        SYS_ftruncate(Fd fd, Size size) => m.expect(Change::Written(fd, IN_MODIFY)).resize_open(fd, |_| size);
-        /// No mode but `FALLOC_FL_KEEP_SIZE`. Holes in files count as used space.
+        SYS_ftruncate(Fd fd, Size size) => m.expect(Change::Written(fd, IN_MODIFY)).resize_open(fd, size);
+        /// It reserves space, punches holes and zeroes ranges. Holes count towards the limit of a node's files.
         SYS_fallocate(Fd, Int, Size, Size) => m.allocate(call);
         SYS_chmod(Path path, Mode mode) => m.annotate(HERE, path, permit(mode));
         SYS_fchmod(Fd fd, Mode mode) => m.annotate(fd, 0, permit(mode));
         SYS_fchmodat(Fd base, Path path, Mode mode) => m.annotate(base, path, permit(mode));
-        /// A file has one time, that of modification.
-        SYS_utimensat(Fd base, Path path, Ptr times, AT) => m.touch(base, path, times);
+        /// Reads set the time of access as under `relatime`. The times of a directory do not follow its entries.
+        SYS_utimensat(Fd base, Path path, Ptr times, AT) => m.touch(base, path, times, 1);
+        SYS_utimes(Path path, Ptr times) => m.touch(HERE, path, times, MICROSECOND);
+        SYS_futimesat(Fd base, Path path, Ptr times) => m.touch(base, path, times, MICROSECOND);
+        SYS_utime(Path path, Ptr times) => m.touch(HERE, path, times, 0);
+        SYS_mknod(Path path, Mode mode) => m.make_node(HERE, path, mode);
+        SYS_mknodat(Fd base, Path path, Mode mode) => m.make_node(base, path, mode);
         SYS_fchown(Fd fd, Int, Int) => m.object_id(fd).and(DONE);
         SYS_fchownat(Fd base, Path path, Int, Int, AT) => m.look_up(base, path, false)?.real().and(DONE);
         SYS_lchown(Path path, Int, Int) => m.look_up(HERE, path, false)?.real().and(DONE);
         /// All files stay those of the one user.
         SYS_chown(Path path, Int, Int) => m.look_up(HERE, path, false)?.real().and(DONE);
-        SYS_fadvise64(): Ignore;
+        /// Only `POSIX_FADV_DONTNEED` has an effect: it drops the pages that a failed sync has lost.
+        SYS_fadvise64(Fd fd, Size offset, Size size, Int) [is(3, POSIX_FADV_DONTNEED) => Stop, ALWAYS => Ignore] =>
+            m.drop_pages(fd, offset, size);
         SYS_readahead(): Ignore;
     }
     Status {
@@ -144,17 +158,16 @@ table! { |m, call|
         SYS_flistxattr(Fd): Fail(EOPNOTSUPP);
     }
     Syncs {
-        SYS_fsync(Fd fd) => m.sync_descriptor(fd, 0);
-        SYS_fdatasync(Fd fd) => m.sync_descriptor(fd, 0);
+        SYS_fsync(Fd fd) => m.sync_descriptor(fd, WHOLE, 0);
+        SYS_fdatasync(Fd fd) => m.sync_descriptor(fd, WHOLE, 0);
         SYS_sync() => m.sync_all();
         SYS_syncfs(Fd fd) => m.object_id(fd).and_then(|_| m.sync_all());
-        /// With `MS_SYNC` it syncs the whole file.
-        SYS_msync(Ptr address, Size, MSYNC flags) => if has(flags, MS_SYNC) { m.sync_mapping(address) } else { DONE };
+        SYS_msync(Ptr address, Size size, MSYNC flags) => m.sync_mapping(address, size, flags);
         /// It makes nothing durable.
         SYS_sync_file_range(Fd fd, Size, Size, Int) => m.object_id(fd).and(DONE);
     }
     Sockets {
-        /// TCP and UDP to other nodes over IPv4. Within the node also IPv6, Unix sockets and the netlink of routes. TCP has no `TIME_WAIT`
+        /// TCP and UDP to other nodes over IPv4. Within the node also IPv6, Unix sockets and the netlink of routes and of sockets. TCP has no `TIME_WAIT`
         /// and no urgent data. In the mode `program` it fails.
         SYS_socket(FAMILY, SOCK, Int) => m.new_socket(call);
         SYS_socketpair(FAMILY family, SOCK flags, Int, Pair ends) => m.socket_pair(family as i32, flags, ends);
@@ -168,7 +181,7 @@ table! { |m, call|
         SYS_getsockopt(Fd, LEVEL, Int, Ptr, Ptr) => m.get_option(call);
         /// The backlog has no limit.
         SYS_listen(Fd fd, Int) Prepares => m.socket_id(fd).and_then(|id| m.objects.sockets.listen(id)).and(DONE);
-        /// Options of addresses, timeouts, keepalives and `SO_LINGER` have an effect. Sizes of buffers and `SO_RCVLOWAT` have none.
+        /// Options of addresses, timeouts, keepalives, `TCP_USER_TIMEOUT` and `SO_LINGER` have an effect. Sizes of buffers and `SO_RCVLOWAT` have none.
         SYS_setsockopt(Fd, LEVEL, Int, Bytes, Int) => m.set_option(call);
         /// A datagram to a closed port of another node is lost without an error. Queues of Unix datagrams have no limit.
         SYS_sendto(Fd, Bytes, Size, MSG, Addr, Int) Restarts => m.socket_transfer(call);
@@ -181,7 +194,7 @@ table! { |m, call|
         SYS_recvmmsg(Fd, Ptr, Int, MSG, Time) => m.messages(call);
     }
     Time {
-        SYS_clock_gettime(CLOCK clock, Ptr to) => m.tell_time(is_wall(clock), to, 1);
+        SYS_clock_gettime(CLOCK clock, Ptr to) => m.tell_clock(clock, to);
         SYS_gettimeofday(Ptr to, Ptr) => m.tell_time(true, to, MICROSECOND);
         SYS_time(Ptr to) => m.tell_seconds(to);
         SYS_clock_getres(CLOCK, Ptr to) => m.tell_optional(to, &time_bytes(1, 1));
@@ -241,7 +254,7 @@ table! { |m, call|
         SYS_setpgid(Int id, Int group) => m.join_group(id as Id, group as Id).and(DONE);
         SYS_setsid() => value(m.join_group(0, 0)?);
         SYS_arch_prctl(): Pass;
-        SYS_set_robust_list(): Ignore;
+        SYS_set_robust_list(Ptr head, Size) => { m.thread_mut().robust_list = head; DONE };
         SYS_membarrier(): Ignore;
         SYS_clone3(): Absent(ENOSYS);
         SYS_rseq(): Absent(ENOSYS);
@@ -286,9 +299,10 @@ table! { |m, call|
         SYS_sched_get_priority_max(Int) => DONE;
         // The kernel's form of a niceness of 0.
         SYS_getpriority(Int, Int) => value(20);
-        SYS_times(Ptr to) => m.tell_optional(to, &[0; 32]).and(value(m.clocks.now / (10 * MILLISECOND)));
-        /// A guest has used nothing.
-        SYS_getrusage(Int, Ptr to) => m.tracee().write(to, &[0; USAGE_SIZE]).and(DONE);
+        SYS_times(Ptr to) => m.tell_optional(to, &bytes_of(&[m.processor_time() / (10 * MILLISECOND), 0, 0, 0]))
+            .and(value(m.clocks.now / (10 * MILLISECOND)));
+        /// Each call counts as 10 µs of processor time, and nothing else is used.
+        SYS_getrusage(Int who, Ptr to) => m.tell_usage(who as i32, to);
         SYS_getrlimit(RLIMIT resource, Ptr old) => m.exchange_limit(resource as u32, 0, old);
         SYS_prlimit64(Int, RLIMIT resource, Ptr new, Ptr old) => m.exchange_limit(resource as u32, new, old);
         /// Only the limit of descriptors has an effect.
@@ -296,6 +310,8 @@ table! { |m, call|
         /// Only `PR_SET_PDEATHSIG` has an effect. `PR_SET_NAME` is ignored, and other usual options succeed.
         SYS_prctl(Int option, Ptr argument) [is(0, PR_SET_NAME) => Ignore] => m.control_process(option as i32, argument);
         SYS_capget(Ptr, Ptr to) => m.tell_optional(to, &[0; 12]);
+        /// A guest has no capabilities, and gets none.
+        SYS_capset(Ptr, Ptr sets) => m.keep_capabilities(sets);
         SYS_getuid() => value(m.owner[0]);
         SYS_geteuid() => value(m.owner[0]);
         SYS_getgid() => value(m.owner[1]);
@@ -321,18 +337,18 @@ table! { |m, call|
     }
     [
         SYS_mincore SYS_semget SYS_semop SYS_semctl SYS_msgget SYS_msgsnd SYS_msgrcv SYS_msgctl SYS_getdents SYS_syslog SYS_setfsuid
-        SYS_setfsgid SYS_capset SYS_rt_sigqueueinfo SYS_utime SYS_mknod SYS_uselib SYS_personality SYS_ustat SYS_sysfs
+        SYS_setfsgid SYS_rt_sigqueueinfo SYS_uselib SYS_personality SYS_ustat SYS_sysfs
         SYS_sched_rr_get_interval SYS_vhangup SYS_modify_ldt SYS_pivot_root SYS__sysctl SYS_adjtimex SYS_acct SYS_settimeofday SYS_mount
         SYS_umount2 SYS_swapon SYS_swapoff SYS_reboot SYS_sethostname SYS_setdomainname SYS_iopl SYS_ioperm SYS_init_module
         SYS_delete_module SYS_quotactl SYS_nfsservctl SYS_getpmsg SYS_putpmsg SYS_afs_syscall SYS_tuxcall SYS_security SYS_setxattr
         SYS_lsetxattr SYS_fsetxattr SYS_removexattr SYS_lremovexattr SYS_fremovexattr SYS_set_thread_area SYS_io_setup SYS_io_destroy
         SYS_io_getevents SYS_io_submit SYS_io_cancel SYS_get_thread_area SYS_lookup_dcookie SYS_epoll_ctl_old SYS_epoll_wait_old
-        SYS_remap_file_pages SYS_restart_syscall SYS_semtimedop SYS_clock_settime SYS_utimes SYS_vserver SYS_mq_open SYS_mq_unlink
+        SYS_remap_file_pages SYS_restart_syscall SYS_semtimedop SYS_clock_settime SYS_vserver SYS_mq_open SYS_mq_unlink
         SYS_mq_timedsend SYS_mq_timedreceive SYS_mq_notify SYS_mq_getsetattr SYS_kexec_load SYS_add_key SYS_request_key SYS_keyctl
-        SYS_migrate_pages SYS_mknodat SYS_futimesat SYS_unshare SYS_get_robust_list SYS_tee SYS_vmsplice SYS_move_pages
+        SYS_migrate_pages SYS_unshare SYS_get_robust_list SYS_tee SYS_vmsplice SYS_move_pages
         SYS_rt_tgsigqueueinfo SYS_perf_event_open SYS_fanotify_init SYS_fanotify_mark SYS_name_to_handle_at SYS_open_by_handle_at
         SYS_clock_adjtime SYS_setns SYS_process_vm_readv SYS_process_vm_writev SYS_kcmp SYS_finit_module SYS_sched_setattr SYS_sched_getattr
-        SYS_seccomp SYS_kexec_file_load SYS_bpf SYS_execveat SYS_userfaultfd SYS_copy_file_range SYS_preadv2 SYS_pwritev2 SYS_pkey_mprotect
+        SYS_seccomp SYS_kexec_file_load SYS_bpf SYS_execveat SYS_userfaultfd SYS_pkey_mprotect
         SYS_pkey_free SYS_pidfd_send_signal SYS_io_uring_setup SYS_io_uring_enter SYS_io_uring_register SYS_open_tree SYS_move_mount
         SYS_fsopen SYS_fsconfig SYS_fsmount SYS_fspick SYS_pidfd_open SYS_openat2 SYS_pidfd_getfd SYS_process_madvise SYS_mount_setattr
         SYS_quotactl_fd SYS_landlock_create_ruleset SYS_landlock_add_rule SYS_landlock_restrict_self SYS_memfd_secret SYS_process_mrelease

@@ -8,6 +8,7 @@ use crate::linux::Machine;
 use crate::linux::clocks::{Deadline, MILLISECOND, NEVER, SECOND, Timer};
 use crate::linux::failure::{Result, fail};
 use crate::linux::objects::Kind;
+use crate::linux::pace::CALL_NS;
 use crate::linux::process::{Pending, Reason, SignalTimer, Thread};
 use crate::linux::tracee::bytes_of;
 use crate::linux::x86_64::{CLOCK_STEP_NS, LAST_ANSWER_CELL, WALL_CLOCKS};
@@ -91,6 +92,18 @@ impl Machine {
         let time = self.seen_time()?.saturating_add(CLOCK_STEP_NS.into());
         self.tracee().write_words(LAST_ANSWER_CELL, &[time])?;
         Ok(time)
+    }
+
+    /// What the current process is said to have used. Its threads and other processes are told the same.
+    pub(super) fn processor_time(&self) -> u64 {
+        self.process().stops * CALL_NS
+    }
+
+    pub(super) fn tell_clock(&self, clock: u64, address: u64) -> Answer {
+        match is_processor_time(clock) {
+            true => self.tell_optional(address, &time_bytes(self.processor_time(), 1)),
+            false => self.tell_time(is_wall(clock), address, 1),
+        }
     }
 
     pub(super) fn tell_time(&self, is_wall: bool, address: u64, unit: u64) -> Answer {
@@ -240,7 +253,7 @@ impl Machine {
         let pending = Pending::new(kind as i32, libc::SI_TIMER, id, data);
         let sends = match (kind >> 32) as i32 {
             libc::SIGEV_NONE => None,
-            // A guest spends no processor time, so a watchdog on it never fires.
+            // A watchdog on processor time would judge the number of calls.
             _ if is_processor_time(clock) => None,
             _ if !(1..=64).contains(&pending.signal) => return fail(Errno::EINVAL),
             libc::SIGEV_THREAD_ID => Some(pending.for_thread(thread as i32)),

@@ -7,33 +7,68 @@ use nix::libc;
 
 use super::sockets::SocketCall;
 use super::watches::Change;
-use super::{Answer, LONGEST_TRANSFER, Outcome, Request, value};
+use super::{Answer, LONGEST_TRANSFER, Outcome, Request, has, value};
 use crate::WINDOW_BYTES;
 use crate::linux::Machine;
 use crate::linux::clocks::Deadline;
-use crate::linux::failure::{Result, fail};
-use crate::linux::objects::{Device, Kind, ObjectId, PIPE_CAPACITY, PipeId, READABLE, WRITABLE};
-use crate::linux::process::{Pending, Reason};
+use crate::linux::disk::SECTOR;
+use crate::linux::failure::{Failure, Result, fail};
+use crate::linux::objects::{Device, Kind, ObjectId, READABLE};
+use crate::linux::process::Reason;
 
 /// The places in the guest's memory that a call reads or fills, as addresses and lengths.
 pub(super) type Buffers = [[u64; 2]];
 
 /// What a call asks for beyond the flags of its descriptor.
 #[derive(Clone, Copy)]
-struct Manner {
+pub(super) struct Manner {
     /// The place in a file, whose own position then stays.
-    offset: Option<u64>,
+    pub(super) offset: Option<u64>,
+    /// Flags of `open` that hold for this call only.
+    pub(super) flags: i32,
     /// The deadline of the wait after which the call is made again.
     again: Option<Deadline>,
 }
 
-impl Manner {
-    fn new(request: &Request, offset: Option<u64>) -> Self {
-        let again = request.again;
-        Self { offset, again }
+impl Request {
+    /// At the position of the file.
+    pub(super) fn onward(&self) -> Manner {
+        Manner {
+            offset: None,
+            flags: 0,
+            again: self.again,
+        }
     }
 
-    fn on_socket(self, number: u64) -> SocketCall {
+    pub(super) fn at(&self, offset: u64) -> Manner {
+        Manner {
+            offset: Some(offset),
+            ..self.onward()
+        }
+    }
+
+    /// That of `preadv2` and `pwritev2`.
+    pub(super) fn flagged(&self, offset: u64, flags: u64) -> Result<Manner> {
+        let known = [
+            (libc::RWF_HIPRI, 0),
+            (libc::RWF_DSYNC, libc::O_DSYNC),
+            (libc::RWF_SYNC, libc::O_SYNC),
+            (libc::RWF_APPEND, libc::O_APPEND),
+        ];
+        let set = known.into_iter().filter(|it| has(flags, it.0));
+        match set.fold((0, 0), |sum, it| (sum.0 | it.0, sum.1 | it.1)) {
+            (all, _) if all != flags as i32 => fail(Errno::EOPNOTSUPP),
+            (_, flags) => Ok(Manner {
+                offset: (offset != u64::MAX).then_some(offset),
+                flags,
+                ..self.onward()
+            }),
+        }
+    }
+}
+
+impl Manner {
+    pub(super) fn on_socket(self, number: u64) -> SocketCall {
         SocketCall {
             number,
             flags: 0,
@@ -62,7 +97,12 @@ impl Machine {
     }
 
     /// The object of a descriptor, unless it was opened only with the `forbidden` access.
-    fn accessible(&self, number: u64, forbidden: i32, manner: Manner) -> Result<ObjectId> {
+    pub(super) fn accessible(
+        &self,
+        number: u64,
+        forbidden: i32,
+        manner: Manner,
+    ) -> Result<ObjectId> {
         let object = self.object(number)?;
         if object.flags & libc::O_ACCMODE == forbidden || object.flags & libc::O_PATH != 0 {
             return fail(Errno::EBADF);
@@ -81,7 +121,7 @@ impl Machine {
         }
     }
 
-    fn would_block(&mut self, id: ObjectId, event: u32) -> Answer {
+    pub(super) fn would_block(&mut self, id: ObjectId, event: u32) -> Answer {
         if self.objects.get(id)?.flags & libc::O_NONBLOCK != 0 {
             self.thread_mut().polls += 1;
             return fail(Errno::EAGAIN);
@@ -92,13 +132,7 @@ impl Machine {
         ))
     }
 
-    pub(super) fn read(
-        &mut self,
-        request: &Request,
-        buffers: &Buffers,
-        offset: Option<u64>,
-    ) -> Answer {
-        let (number, manner) = (request.arguments[0], Manner::new(request, offset));
+    pub(super) fn read(&mut self, number: u64, buffers: &Buffers, manner: Manner) -> Answer {
         let id = self.accessible(number, libc::O_WRONLY, manner)?;
         if self.direct_stdin.is_some() && self.objects.get(id)?.kind.is_stdin() {
             self.stop_direct_stdin()?;
@@ -112,6 +146,7 @@ impl Machine {
                 Ok(())
             });
         }
+        self.check_alignment(id, buffers, manner, false)?;
         let Some(bytes) = self.take_bytes(id, total(buffers), manner)? else {
             return self.would_block(id, READABLE);
         };
@@ -138,13 +173,21 @@ impl Machine {
     }
 
     /// Returns `None` if the reader has to wait.
-    fn take_bytes(&mut self, id: ObjectId, most: usize, manner: Manner) -> Result<Option<Vec<u8>>> {
+    pub(super) fn take_bytes(
+        &mut self,
+        id: ObjectId,
+        most: usize,
+        manner: Manner,
+    ) -> Result<Option<Vec<u8>>> {
         let counter = |count: u64| (count > 0).then(|| count.to_le_bytes().to_vec());
-        Ok(match &mut self.objects.get_mut(id)?.kind {
+        let object = self.objects.get_mut(id)?;
+        Ok(match &mut object.kind {
             &mut Kind::Stream {
                 incoming: Some(pipe),
                 ..
-            } => self.take_from_pipe(pipe, most),
+            } => self
+                .peek_pipe(pipe, most)
+                .inspect(|it| self.drain_pipe(pipe, it.len())),
             &mut Kind::Signals(set) => self.take_signal(set),
             Kind::Event { .. } | Kind::Timer if most < 8 => return fail(Errno::EINVAL),
             Kind::Event {
@@ -169,10 +212,19 @@ impl Machine {
             Kind::Device(Device::Zero) => Some(vec![0; most]),
             Kind::Device(Device::Random) => Some(self.entropy.bytes(most)),
             Kind::File(open) => {
-                let mut bytes = vec![0; most];
-                let length = open
-                    .file
-                    .read_at(&mut bytes, manner.offset.unwrap_or(open.position))?;
+                let (mut bytes, offset) = (vec![0; most], manner.offset.unwrap_or(open.position));
+                if object.flags & libc::O_DIRECT != 0 {
+                    self.overlay.evict(open, &(offset..offset + most as u64))?;
+                }
+                if let Some(real_inode) = open.own.filter(|_| object.flags & libc::O_NOATIME == 0) {
+                    self.overlay
+                        .0
+                        .ledger()
+                        .note(real_inode)
+                        .times
+                        .access(self.clocks.wall());
+                }
+                let length = open.file.read_at(&mut bytes, offset)?;
                 bytes.truncate(length);
                 if manner.offset.is_none() {
                     open.position += length as u64;
@@ -196,77 +248,110 @@ impl Machine {
         })
     }
 
-    fn take_from_pipe(&mut self, id: PipeId, most: usize) -> Option<Vec<u8>> {
-        let pipe = self.objects.pipe(id);
-        if pipe.bytes.is_empty() && most > 0 && !pipe.writer_closed && !pipe.reader_closed {
-            return None;
+    /// Refuses direct IO that is not in whole sectors, as ext4 does.
+    fn check_alignment(
+        &self,
+        id: ObjectId,
+        buffers: &Buffers,
+        manner: Manner,
+        writes: bool,
+    ) -> Result<()> {
+        let object = self.objects.get(id)?;
+        let (Kind::File(open), libc::O_DIRECT) = (&object.kind, object.flags & libc::O_DIRECT)
+        else {
+            return Ok(());
+        };
+        let (length, appends) = (
+            open.file.metadata()?.len(),
+            (object.flags | manner.flags) & libc::O_APPEND != 0,
+        );
+        let offset = if writes && appends {
+            length
+        } else {
+            manner.offset.unwrap_or(open.position)
+        };
+        let is_aligned = (buffers.as_flattened().iter().chain([&offset]))
+            .all(|it| it.is_multiple_of(SECTOR as u64));
+        match is_aligned || total(buffers) == 0 || !writes && offset >= length {
+            true => Ok(()),
+            false => fail(Errno::EINVAL),
         }
-        let length = pipe.bytes.len().min(most);
-        let bytes = pipe.bytes.make_contiguous()[..length].to_vec();
-        pipe.departures += u64::from(pipe.bytes.len() >= PIPE_CAPACITY);
-        pipe.bytes.drain(..length);
-        Some(bytes)
     }
 
-    /// The bytes in the guest's buffers.
-    pub(super) fn gather(&self, buffers: &Buffers) -> Result<Vec<u8>> {
-        let mut bytes = vec![0; total(buffers)];
-        let mut rest = &mut bytes[..];
+    /// Up to `most` bytes of the guest's buffers, without the first `skipped`.
+    pub(super) fn gather(&self, buffers: &Buffers, skipped: usize, most: usize) -> Result<Vec<u8>> {
+        let mut bytes = vec![0; total(buffers).saturating_sub(skipped).min(most)];
+        let (mut rest, mut skipped) = (&mut bytes[..], skipped as u64);
         for [address, length] in buffers {
-            let (part, later) = rest.split_at_mut(rest.len().min(*length as usize));
-            self.tracee().read_into(*address, part)?;
-            rest = later;
+            let offset = skipped.min(*length);
+            let (part, later) = rest.split_at_mut(rest.len().min((length - offset) as usize));
+            if !part.is_empty() {
+                self.tracee()
+                    .read_into(address.wrapping_add(offset), part)?;
+            }
+            (rest, skipped) = (later, skipped - offset);
         }
         Ok(bytes)
     }
 
-    pub(super) fn write(
+    /// Hands the guest's bytes to a pipe or a stream, as they fit. A call that `waits` goes on until all have, and returns a short
+    /// count only if a timeout, a signal or an error ends it.
+    pub(super) fn write_in_parts(
         &mut self,
-        request: &Request,
         buffers: &Buffers,
-        offset: Option<u64>,
+        waits: bool,
+        mut put: impl FnMut(&mut Self, Vec<u8>) -> Answer,
     ) -> Answer {
-        let (number, manner) = (request.arguments[0], Manner::new(request, offset));
-        self.expect(Change::Written(number, libc::IN_MODIFY));
-        self.write_bytes(number, self.gather(buffers)?, manner)
-    }
-
-    pub(super) fn send_file(&mut self, request: &Request) -> Answer {
-        let [to, from, offset_address, count, ..] = request.arguments;
-        let manner = Manner::new(request, None);
-        self.accessible(from, libc::O_WRONLY, manner)?;
-        let (Kind::File(open), Kind::Socket(_)) =
-            (&self.object(from)?.kind, &self.object(to)?.kind)
-        else {
-            return fail(Errno::EINVAL);
-        };
-        let [offset] = match offset_address {
-            0 => [open.position],
-            address => self.tracee().read_words(address)?,
-        };
-        let mut bytes = vec![0; count.min(WINDOW_BYTES.into()) as usize];
-        let length = open.file.read_at(&mut bytes, offset)?;
-        bytes.truncate(length);
-        let outcome = self.write_bytes(to, bytes, manner)?;
-        match outcome {
-            Outcome::Return(sent) if offset_address == 0 => {
-                drop(self.seek(from, sent as i64, libc::SEEK_CUR)?)
+        loop {
+            let written = self.thread().written;
+            let answer = self
+                .gather(buffers, written, WINDOW_BYTES as usize)
+                .and_then(|part| put(self, part));
+            self.thread_mut().written = match answer {
+                Ok(Outcome::Return(more))
+                    if waits && written + (more as usize) < total(buffers) =>
+                {
+                    written + more as usize
+                }
+                Ok(Outcome::Block(..)) => return answer,
+                _ => 0,
+            };
+            match answer {
+                _ if self.thread().written > 0 => {}
+                Ok(Outcome::Return(more)) => return value(written + more as usize),
+                Err(Failure::Errno(_)) if written > 0 => return value(written),
+                _ => return answer,
             }
-            Outcome::Return(sent) => self
-                .tracee()
-                .write_words(offset_address, &[offset + sent])?,
-            _ => {}
         }
-        Ok(outcome)
     }
 
-    fn write_bytes(&mut self, number: u64, bytes: Vec<u8>, manner: Manner) -> Answer {
+    pub(super) fn write(&mut self, number: u64, buffers: &Buffers, manner: Manner) -> Answer {
+        let id = self.accessible(number, libc::O_RDONLY, manner)?;
+        let object = self.objects.get(id)?;
+        match object.kind {
+            Kind::Socket(_) => {
+                return self.send_all(manner.on_socket(number), buffers, None, Vec::new());
+            }
+            Kind::Stream { .. } => {
+                let waits = object.flags & libc::O_NONBLOCK == 0;
+                return self.write_in_parts(buffers, waits, |machine, part| {
+                    machine.write_bytes(number, part, manner)
+                });
+            }
+            _ => self.check_alignment(id, buffers, manner, true)?,
+        }
+        self.write_bytes(number, self.gather(buffers, 0, usize::MAX)?, manner)
+    }
+
+    /// Writes what fits at once.
+    pub(super) fn write_bytes(&mut self, number: u64, bytes: Vec<u8>, manner: Manner) -> Answer {
         let id = self.accessible(number, libc::O_RDONLY, manner)?;
         if let Kind::File(_) = self.objects.get(id)?.kind {
-            self.free_orphans();
+            self.expect(Change::Written(number, libc::IN_MODIFY))
+                .free_orphans();
         }
         let object = self.objects.get_mut(id)?;
-        let flags = object.flags;
+        let flags = object.flags | manner.flags;
         match &mut object.kind {
             &mut Kind::Stream {
                 outgoing: Some(pipe),
@@ -288,48 +373,24 @@ impl Machine {
                 };
                 let end = offset.saturating_add(bytes.len() as u64);
                 let file = (open.path.as_path(), open.own.ok_or(Errno::EBADF)?);
-                (self.overlay.0.ledger()).change(file, offset..end, self.clocks.wall())?;
-                open.file.write_all_at(&bytes, offset)?;
+                let length =
+                    self.overlay
+                        .0
+                        .ledger()
+                        .write(file, offset..end, self.clocks.wall())?;
+                open.file.write_all_at(&bytes[..length as usize], offset)?;
                 if manner.offset.is_none() {
-                    open.position = end;
+                    open.position = offset + length;
                 }
-                if flags & libc::O_DSYNC != 0 {
-                    return self.sync_descriptor(number, bytes.len() as u64);
-                }
+                return match flags & libc::O_DSYNC {
+                    0 => value(length),
+                    _ => self.sync_descriptor(number, offset..offset + length, length),
+                };
             }
             Kind::Device(_) => {}
             _ => return fail(Errno::EINVAL),
         }
         value(bytes.len())
-    }
-
-    /// Fails a write that nobody will read.
-    pub(super) fn broken_pipe(&mut self) -> Answer {
-        let pending = Pending::new(libc::SIGPIPE, libc::SI_USER, self.process().id, 0)
-            .for_thread(self.thread().id);
-        self.process_mut().send(pending);
-        fail(Errno::EPIPE)
-    }
-
-    fn write_pipe(&mut self, id: ObjectId, pipe: PipeId, bytes: &[u8]) -> Answer {
-        let waits = self.objects.get(id)?.flags & libc::O_NONBLOCK == 0;
-        let pipe = self.objects.pipe(pipe);
-        if pipe.reader_closed || pipe.writer_closed {
-            return self.broken_pipe();
-        }
-        let room = PIPE_CAPACITY.saturating_sub(pipe.bytes.len());
-        if room == 0 {
-            return self.would_block(id, WRITABLE);
-        }
-        // A write that may wait is never short, so the pipe takes all of it, and the next one waits.
-        let length = if waits {
-            bytes.len()
-        } else {
-            bytes.len().min(room.max(libc::PIPE_BUF))
-        };
-        pipe.bytes.extend(&bytes[..length]);
-        pipe.arrivals += 1;
-        value(length)
     }
 
     pub(super) fn seek(&mut self, number: u64, offset: i64, whence: i32) -> Answer {

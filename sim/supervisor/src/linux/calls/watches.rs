@@ -156,7 +156,7 @@ impl Machine {
                 event => event & !libc::IN_CREATE,
             };
             let mut instances = std::mem::take(&mut self.watches.instances);
-            instances.retain(|pipe, _| !self.objects.pipe(*pipe).reader_closed);
+            instances.retain(|pipe, _| self.objects.pipe(*pipe).readers > 0);
             for (pipe, watches) in &mut instances {
                 watches.retain(|number, (watched, wanted)| {
                     let (number, is_itself) = (*number as u32, *watched == path);

@@ -58,7 +58,7 @@ impl Journal {
         self.committed + last.map_or(0, |index| index as u64 + 1)
     }
 
-    /// The number of changes that must be on the disk for a file to have its present name.
+    /// The number of changes that must be on the disk for a file or a directory to have its present name.
     pub(super) fn end_for_file(&self, inode: u64, path: &Path) -> u64 {
         let last = self.pending.iter().rposition(|change| match change {
             NameChange::Create(_, _, note) => note.inode == inode,

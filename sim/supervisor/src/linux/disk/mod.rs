@@ -4,7 +4,11 @@
 //! the dirty pages when it begins, and adds them to the image when the caller says so. A power loss rebuilds the real files from it.
 
 mod contents;
+mod damage;
+mod extents;
+mod inode;
 mod journal;
+mod write_back;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fs::File;
@@ -14,7 +18,8 @@ use std::path::{Path, PathBuf};
 
 use nix::errno::Errno;
 
-use self::contents::{Inode, Update};
+use self::contents::{PAGE, Update, pages_of};
+use self::inode::Inode;
 use self::journal::Journal;
 use super::failure::{Result, fail};
 use super::ledger::Note;
@@ -22,7 +27,9 @@ use super::overlay::{Content, Overlay};
 use super::random::Random;
 use crate::{DiskAccess, DiskFault, SyncId};
 
+pub(crate) use contents::{SECTOR, WHOLE};
 pub(crate) use journal::{NameChange, Named};
+pub(crate) use write_back::WRITE_BACK_INTERVAL;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Disk {
@@ -32,8 +39,13 @@ pub(crate) struct Disk {
     /// The syncs that have begun, and are not on the disk. The guest may have been told otherwise.
     syncs: VecDeque<Sync>,
     last_sync: SyncId,
-    pub(crate) syncs_names_with_files: bool,
-    pub(crate) fault: Option<DiskFault>,
+    /// The rounds of write-back for which changes of names have waited.
+    names_age: u32,
+    pub(crate) is_ext4: bool,
+    fault: Option<DiskFault>,
+    /// The pages that a full disk still has.
+    spare_pages: u64,
+    random: Random,
     pub(crate) accesses: Vec<DiskAccess>,
 }
 
@@ -43,14 +55,24 @@ struct Sync {
     updates: Vec<(u64, Update)>,
     /// The number of changes of names that it needs on the disk.
     names: u64,
+    /// The number of changes of names from which on none reaches the disk without it.
+    needed_from: u64,
 }
 
 /// What a sync is for.
-#[derive(Clone, Copy)]
+#[derive(Clone)]
 pub(crate) enum Scope {
-    File(u64),
-    Folder,
+    /// These bytes of the file with this inode.
+    File(u64, Range<u64>),
+    /// The directory with this inode.
+    Folder(u64),
     All,
+}
+
+/// The updates of a file that have not reached the disk.
+fn coming(syncs: &VecDeque<Sync>, inode: u64) -> impl Iterator<Item = &Update> {
+    let updates = syncs.iter().flat_map(|it| &it.updates);
+    updates.filter(move |it| it.0 == inode).map(|it| &it.1)
 }
 
 impl Disk {
@@ -58,8 +80,41 @@ impl Disk {
     pub(super) fn blank(&self) -> Self {
         Self {
             last_sync: self.last_sync,
+            is_ext4: self.is_ext4,
             ..Self::default()
         }
+    }
+
+    /// Begins a life of the node. In half of them the cache has dropped its clean pages.
+    pub(crate) fn begin_life(&mut self, seed: u64) -> io::Result<()> {
+        self.random = Random::keyed(seed, "disk");
+        let inodes = self
+            .random
+            .once_in(2)
+            .then(|| Vec::from_iter(self.inodes.keys().copied()));
+        inodes
+            .into_iter()
+            .flatten()
+            .try_for_each(|inode| self.evict(inode, &WHOLE))
+    }
+
+    pub(super) fn set_fault(&mut self, fault: Option<DiskFault>) {
+        if std::mem::replace(&mut self.fault, fault) != fault {
+            self.spare_pages = self.random.below(2);
+        }
+    }
+
+    /// How many of these bytes of a file have space, or can get it.
+    pub(super) fn room(&mut self, inode: u64, bytes: &Range<u64>) -> u64 {
+        let (Some(DiskFault::Full), Some(inode)) = (self.fault, self.inodes.get(&inode)) else {
+            return bytes.end - bytes.start;
+        };
+        let pages = pages_of(bytes);
+        let mut hole = inode.allocated.first_hole(pages.start);
+        while hole < pages.end && self.spare_pages > 0 {
+            (hole, self.spare_pages) = (inode.allocated.first_hole(hole + 1), self.spare_pages - 1);
+        }
+        (hole * PAGE).clamp(bytes.start, bytes.end) - bytes.start
     }
 
     /// Counts a write, unless a fault refuses it.
@@ -92,14 +147,40 @@ impl Disk {
         (self.inodes.entry(inode)).and_modify(|it| it.mark_written(bytes));
     }
 
-    pub(super) fn mark_resized(&mut self, inode: u64, length: u64) {
-        (self.inodes.entry(inode)).and_modify(|it| it.mark_resized(length));
+    pub(super) fn mark_resized(&mut self, inode: u64, before: u64, length: u64) {
+        (self.inodes.entry(inode)).and_modify(|it| it.mark_resized(before, length));
+    }
+
+    pub(super) fn mark_allocated(&mut self, inode: u64, bytes: &Range<u64>) {
+        (self.inodes.entry(inode)).and_modify(|it| it.mark_allocated(bytes));
+    }
+
+    pub(super) fn mark_punched(&mut self, inode: u64, bytes: &Range<u64>) {
+        (self.inodes.entry(inode)).and_modify(|it| it.mark_punched(bytes));
     }
 
     pub(super) fn mark_mapped(&mut self, inode: u64) {
-        let updates = self.syncs.iter().flat_map(|it| &it.updates);
-        let coming = updates.filter(|it| it.0 == inode).map(|it| &it.1);
-        (self.inodes.entry(inode)).and_modify(|it| it.mark_mapped(coming));
+        (self.inodes.entry(inode)).and_modify(|it| it.mark_mapped(coming(&self.syncs, inode)));
+    }
+
+    /// Drops the clean pages among these bytes from the cache. That shows only after a failed sync.
+    pub(crate) fn evict(&mut self, inode: u64, bytes: &Range<u64>) -> io::Result<()> {
+        let file = self.inodes.get_mut(&inode);
+        file.map_or(Ok(()), |it| {
+            it.evict(bytes, &Vec::from_iter(coming(&self.syncs, inode)))
+        })
+    }
+
+    /// The errors of a file of which one that is opened now is not told.
+    pub(crate) fn reported_errors(&self, inode: u64) -> u64 {
+        self.inodes.get(&inode).map_or(0, |it| it.reported_errors)
+    }
+
+    /// The number of failed syncs of a file, for an open one that reports them now.
+    pub(crate) fn report_errors(&mut self, inode: u64) -> Option<u64> {
+        let inode = self.inodes.get_mut(&inode)?;
+        inode.reported_errors = inode.errors;
+        Some(inode.errors)
     }
 
     /// Keeps the last note on something that is removed, for a power loss that brings it back.
@@ -108,21 +189,50 @@ impl Disk {
     }
 
     pub(super) fn begin_sync(&mut self, path: &Path, scope: Scope) -> io::Result<SyncId> {
-        let (inodes, names) = match scope {
-            Scope::File(inode) if self.syncs_names_with_files => {
-                (inode..inode + 1, self.journal.end_for_file(inode, path))
+        let [committed, all] = self.journal.ends();
+        let (inodes, bytes, names) = match scope {
+            Scope::File(inode, bytes) => {
+                let has_grown = self.inodes.get(&inode).is_some_and(|it| it.has_grown);
+                let commits = self.is_ext4
+                    && (has_grown || self.journal.end_for_file(inode, path) > committed);
+                (vec![inode], bytes, if commits { all } else { 0 })
             }
-            Scope::File(inode) => (inode..inode + 1, 0),
-            Scope::Folder => (0..0, self.journal.end_for(path)),
-            Scope::All => (0..u64::MAX, self.journal.ends()[1]),
+            Scope::Folder(inode) => {
+                let (own, entries) = (
+                    self.journal.end_for_file(inode, path),
+                    self.journal.end_for(path),
+                );
+                let commits = self.is_ext4 && own.max(entries) > committed;
+                (Vec::new(), WHOLE, if commits { all } else { entries })
+            }
+            Scope::All => (self.inodes.keys().copied().collect(), WHOLE, all),
         };
-        let updates = self.inodes.range_mut(inodes);
-        let updates = updates.map(|(number, inode)| Ok((*number, inode.take_update()?)));
-        let (id, updates) = (self.last_sync + 1, updates.collect::<io::Result<_>>()?);
-        self.last_sync = id;
-        self.syncs.push_back(Sync { id, updates, names });
+        let id = self.begin_writing(&inodes, &bytes, names)?;
         self.accesses.push(DiskAccess::Sync(path.to_owned(), id));
         Ok(id)
+    }
+
+    /// Begins to write these bytes of some files, and so many changes of names.
+    fn begin_writing(
+        &mut self,
+        inodes: &[u64],
+        bytes: &Range<u64>,
+        names: u64,
+    ) -> io::Result<SyncId> {
+        let mut updates = Vec::new();
+        for number in inodes {
+            if let Some(inode) = self.inodes.get_mut(number) {
+                updates.push((*number, inode.take_update(bytes)?));
+            }
+        }
+        self.last_sync += 1;
+        self.syncs.push_back(Sync {
+            id: self.last_sync,
+            updates,
+            names,
+            needed_from: u64::MAX,
+        });
+        Ok(self.last_sync)
     }
 
     /// Puts the syncs up to this one on the disk.
@@ -143,7 +253,9 @@ impl Disk {
         let random = &mut Random::keyed(seed, "failed sync");
         for sync in self.syncs.iter_mut().take_while(|it| it.id <= last) {
             sync.names = 0;
-            (sync.updates.iter_mut()).for_each(|(_, update)| update.cut_short(random));
+            for (inode, update) in &mut sync.updates {
+                (self.inodes.entry(*inode)).and_modify(|it| it.fail(update, random));
+            }
         }
         self.persist(last);
     }
@@ -157,41 +269,20 @@ impl Disk {
     /// Decides what is on the disk after a power loss. Half of the time that is only what was synced.
     fn cut_power(&mut self, seed: u64) -> io::Result<()> {
         let random = &mut Random::keyed(seed, "power loss");
-        let syncs = std::mem::take(&mut self.syncs);
         if random.once_in(2) {
-            for (inode, update) in syncs.iter().flat_map(|it| &it.updates) {
+            let [least, most] = self.journal.ends();
+            let names = least + random.below(most - least + 1);
+            let needed = self.syncs.iter().rfind(|it| it.needed_from <= names);
+            self.persist(needed.map_or(0, |it| it.id));
+            for (inode, update) in self.syncs.iter().flat_map(|it| &it.updates) {
                 (self.inodes.entry(*inode)).and_modify(|it| it.mark_unsynced(update));
             }
-            let [least, most] = self.journal.ends();
-            self.journal.commit(least + random.below(most - least + 1));
+            self.journal.commit(names);
             (self.inodes.values_mut()).try_for_each(|inode| inode.tear(random))?;
         }
+        self.syncs.clear();
         self.journal.forget_pending();
         Ok(())
-    }
-
-    /// Damages one byte of a file that `may_hit` allows, and returns where. Larger files are hit more often.
-    pub(crate) fn corrupt(
-        &mut self,
-        seed: u64,
-        may_hit: &dyn Fn(&Path) -> bool,
-    ) -> io::Result<Option<(PathBuf, u64)>> {
-        let random = &mut Random::keyed(seed, "corruption");
-        let mut files = Vec::new();
-        let mut sum = 0;
-        for (path, (_, note)) in self.journal.names.iter().filter(|it| may_hit(it.0)) {
-            let inode = self.inodes.get(&note.inode);
-            sum += inode.map_or(0, |it| it.durable.used_bytes().count() as u64);
-            files.push((sum, path, note.inode));
-        }
-        let place = random.below(sum);
-        let Some((_, path, inode)) = files.into_iter().find(|it| it.0 > place) else {
-            return Ok(None);
-        };
-        let Some(Inode { durable, cache, .. }) = self.inodes.get_mut(&inode) else {
-            return Ok(None);
-        };
-        Ok((durable.corrupt(cache, random)?).map(|offset| (path.clone(), offset)))
     }
 }
 
@@ -219,11 +310,16 @@ impl Overlay {
                 Named::Link(target) => Content::Link(target.clone()),
             };
             let (real_inode, mut size) = (self.put(path, &content)?, 0);
-            if let Some(inode) = old.remove(&note.inode) {
+            if let Some(mut inode) = old.remove(&note.inode) {
                 let cache = self.open_real(path)?;
                 inode.durable.write_to(&cache)?;
-                size = inode.durable.length();
-                disk.inodes.insert(note.inode, Inode::new(cache)?);
+                size = inode.durable.length;
+                let mut new = Inode::new(cache)?;
+                // Space that was reserved stays, though its pages have only zeros.
+                for pages in inode.allocated.remove(0..size.div_ceil(PAGE)) {
+                    new.allocated.insert(pages);
+                }
+                disk.inodes.insert(note.inode, new);
             }
             let note = notes.get(&note.inode).unwrap_or(note);
             self.0.ledger().adopt(real_inode, *note, size);

@@ -5,12 +5,15 @@ use std::net::SocketAddrV4;
 use nix::errno::Errno;
 use nix::libc;
 
-use super::{Address, Packet, Peer, Socket, SocketId, Sockets, State, names, netlink};
+use super::{Address, Packet, Peer, Socket, SocketId, Sockets, State, names};
 use crate::linux::failure::{Result, fail};
 use crate::{Departure, WINDOW_BYTES};
 
 /// The most bytes in a datagram of UDP.
 const LONGEST: usize = 65_507;
+
+/// Beyond this, the oldest queries are forgotten while the name service is silent.
+const MOST_QUERIES: usize = 256;
 
 impl Sockets {
     /// Sets the only address that a socket sends to and hears from, or with [`Address::None`] takes it back.
@@ -84,7 +87,6 @@ impl Sockets {
         to: Option<Address>,
         mut packet: Packet,
     ) -> Result<()> {
-        let own_ip = self.own_ip();
         let socket = self.get_mut(id)?;
         packet.from = socket.local.clone();
         if socket.is_unix() {
@@ -92,8 +94,10 @@ impl Sockets {
         }
         match to.unwrap_or_else(|| socket.remote.clone()) {
             _ if socket.family == libc::AF_NETLINK => {
-                let answer = netlink::answer(packet.bytes.make_contiguous(), own_ip);
-                socket.push(Packet::new(answer, Address::None));
+                let protocol = socket.protocol;
+                for answer in self.answer_netlink(protocol, packet.bytes.make_contiguous()) {
+                    self.get_mut(id)?.push(Packet::new(answer, Address::None));
+                }
                 Ok(())
             }
             Address::Ip(to) if to.port() == 0 => fail(Errno::EINVAL),
@@ -106,10 +110,8 @@ impl Sockets {
                     let to = SocketAddrV4::new(ip, to.port());
                     let datagram = Departure::Datagram(from.port(), to, packet.bytes.into());
                     self.departures.push(datagram);
-                } else if let (names::NAME_SERVER, Some(network)) = (to, &self.network) {
-                    let answer = names::answer(packet.bytes.make_contiguous(), network);
-                    let answer = answer.map(|bytes| Packet::new(bytes, to.into()));
-                    answer.map(|it| self.queue_datagram(&from.into(), it));
+                } else if to == names::NAME_SERVER {
+                    self.ask_name_service(from.into(), packet.bytes.into());
                 } else if !self.queue_datagram(&to.into(), packet) {
                     // ICMP's "port unreachable", which only a connected socket hears.
                     let socket = self.get_mut(id)?;
@@ -119,6 +121,16 @@ impl Sockets {
                 Ok(())
             }
             _ => fail(Errno::EDESTADDRREQ),
+        }
+    }
+
+    /// Keeps a query until the caller answers. One lookup serves the queries of a step.
+    fn ask_name_service(&mut self, sender: Address, query: Vec<u8>) {
+        self.queries
+            .drain(..self.queries.len().saturating_sub(MOST_QUERIES));
+        self.queries.push_back((sender, query));
+        if !self.departures.contains(&Departure::Lookup) {
+            self.departures.push(Departure::Lookup);
         }
     }
 

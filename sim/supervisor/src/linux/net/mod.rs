@@ -9,8 +9,10 @@ mod names;
 mod netlink;
 mod socket;
 mod stream;
+pub(crate) mod tables;
+mod timeouts;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::rc::Rc;
 
@@ -24,6 +26,7 @@ use crate::{Arrival, Departure, Network};
 pub(crate) use address::Address;
 pub(crate) use names::{SERVER_USER, system_files};
 pub(crate) use socket::{Packet, Peer, Socket, State};
+pub(crate) use tables::socket_inode;
 
 /// Ids are never used twice. That of a connection to another node is its [`ConnectionId`](crate::ConnectionId).
 pub(crate) type SocketId = u64;
@@ -41,6 +44,10 @@ pub(crate) struct Sockets {
     ports: u64,
     /// No keepalive or timeout is due before this time.
     pub(crate) next_deadline: u64,
+    /// The sockets that have sent bytes which may not have arrived.
+    sending: BTreeSet<SocketId>,
+    /// The queries that wait for the name service, each with its sender.
+    queries: VecDeque<(Address, Vec<u8>)>,
     pub(crate) departures: Vec<Departure>,
     /// Objects that were on their way to a socket that is closed.
     pub(crate) undelivered: Vec<ObjectId>,
@@ -79,7 +86,7 @@ impl Sockets {
 
     fn is_own(&self, ip: IpAddr) -> bool {
         match ip {
-            IpAddr::V4(ip) => ip == self.own_ip() || ip.octets()[..2] == [127, 0],
+            IpAddr::V4(ip) => ip == self.own_ip() || ip.is_loopback(),
             IpAddr::V6(ip) => ip.is_loopback(),
         }
     }
@@ -89,11 +96,13 @@ impl Sockets {
         if self.is_own(to) {
             return Ok(None);
         }
-        let mut hosts = self.network.iter().flat_map(|it| &it.hosts);
-        let (ip, _) = hosts.find(|it| it.0 == to).ok_or(Errno::ENETUNREACH)?;
+        let ip = match to {
+            IpAddr::V4(ip) if ip.octets()[0] == self.own_ip().octets()[0] => ip,
+            _ => return fail(Errno::ENETUNREACH),
+        };
         match self.get(id)?.local.ip().map(|it| it.ip()) {
             Some(from) if !from.is_unspecified() && from != self.own_ip() => fail(Errno::EINVAL),
-            _ => Ok(Some(*ip)),
+            _ => Ok(Some(ip)),
         }
     }
 
@@ -103,7 +112,7 @@ impl Sockets {
         let ip = match to {
             _ if !bound.ip().is_unspecified() => bound.ip(),
             IpAddr::V6(_) => to,
-            IpAddr::V4(to) if to.octets()[..2] == [127, 0] => Ipv4Addr::LOCALHOST.into(),
+            IpAddr::V4(to) if to.is_loopback() => Ipv4Addr::LOCALHOST.into(),
             IpAddr::V4(_) => self.own_ip().into(),
         };
         Ok(SocketAddr::new(ip, bound.port()))
@@ -214,6 +223,16 @@ impl Sockets {
             Arrival::Connected(id) => self.end_connect(id, None, now),
             Arrival::Refused(id) => self.end_connect(id, Some(Errno::ECONNREFUSED), now),
             Arrival::Segment(id, segment) => self.receive(id, segment, now),
+            Arrival::Hosts(hosts) => {
+                for (sender, query) in std::mem::take(&mut self.queries) {
+                    if let Some(answer) = names::answer(&query, &hosts) {
+                        self.queue_datagram(
+                            &sender,
+                            Packet::new(answer, names::NAME_SERVER.into()),
+                        );
+                    }
+                }
+            }
             Arrival::Datagram(from, port, bytes) => {
                 let to = Address::Ip((self.own_ip(), port).into());
                 self.queue_datagram(&to, Packet::new(bytes, Address::Ip(from.into())));

@@ -8,7 +8,7 @@ use nix::libc;
 use super::SocketId;
 use super::address::{Address, covers};
 use crate::WINDOW_BYTES;
-use crate::linux::clocks::{NEVER, SECOND};
+
 use crate::linux::objects::{BROKEN, HUNG_UP, ObjectId, PEER_DONE, READABLE, Readiness, WRITABLE};
 
 #[derive(Clone, Default)]
@@ -16,6 +16,7 @@ pub(crate) struct Socket {
     pub(crate) family: i32,
     /// `SOCK_STREAM`, `SOCK_SEQPACKET` or `SOCK_DGRAM`.
     pub(crate) kind: i32,
+    pub(crate) protocol: i32,
     pub(crate) local: Address,
     /// The address that the guest has bound. It outlasts a failed `connect`.
     pub(super) bound: Address,
@@ -37,6 +38,10 @@ pub(crate) struct Socket {
     pub(super) reported_early: usize,
     /// The bytes that it has sent, and of whose reading it has not heard.
     pub(super) outstanding: usize,
+    /// When it last sent, and so since when its window is full if it is.
+    pub(super) full_since: u64,
+    /// The times and sizes of its writes that may not have arrived at another node.
+    pub(super) in_flight: VecDeque<(u64, usize)>,
     /// Whether the FIN of its peer has come.
     pub(crate) peer_finished: bool,
     pub(crate) reads_no_more: bool,
@@ -88,9 +93,6 @@ impl Packet {
         }
     }
 }
-
-/// Linux sends a SYN seven times, and gives up after this time.
-const CONNECT_TIMEOUT: u64 = 127 * SECOND;
 
 impl Socket {
     pub(crate) fn new(family: i32, kind: i32) -> Self {
@@ -187,26 +189,20 @@ impl Socket {
     /// Ends the connection with an error.
     pub(super) fn break_with(&mut self, error: Errno) {
         (self.state, self.peer, self.error) = (State::Broken, Peer::None, Some(error));
+        self.in_flight.clear();
         (self.reads_no_more, self.writes_no_more) = (true, true);
         self.version += 1;
     }
 
-    /// When its connect times out, or its next keepalive is due.
-    pub(super) fn deadline(&self) -> u64 {
-        let seconds = |name| self.number(libc::IPPROTO_TCP, name).max(1) as u64 * SECOND;
+    /// Its state in the numbers of TCP, which Linux uses for UDP too.
+    pub(crate) fn tcp_state(&self) -> u8 {
         match self.state {
-            State::Connecting => self.quiet_since + CONNECT_TIMEOUT,
-            State::Open
-                if self.peer == Peer::Remote
-                    && self.is_set(libc::SOL_SOCKET, libc::SO_KEEPALIVE) =>
-            {
-                self.quiet_since
-                    + seconds(match self.probes {
-                        0 => libc::TCP_KEEPIDLE,
-                        _ => libc::TCP_KEEPINTVL,
-                    })
-            }
-            _ => NEVER,
+            State::Open if self.peer_finished => 8,
+            State::Open if self.writes_no_more => 5,
+            State::Open => 1,
+            State::Connecting => 2,
+            State::Listening { .. } => 10,
+            State::Fresh | State::Broken => 7,
         }
     }
 

@@ -7,7 +7,7 @@ use nix::errno::Errno;
 use nix::libc;
 
 use super::{Address, Packet, Peer, Socket, SocketId, Sockets, State};
-use crate::linux::clocks::NEVER;
+
 use crate::linux::failure::{Result, fail};
 use crate::{Departure, Segment, WINDOW_BYTES};
 
@@ -136,7 +136,7 @@ impl Sockets {
     }
 
     /// Tells the other end of a connection.
-    fn tell(&mut self, id: SocketId, peer: Peer, segment: Segment) {
+    pub(super) fn tell(&mut self, id: SocketId, peer: Peer, segment: Segment) {
         match peer {
             Peer::None => {}
             // Its time matters to keepalives only.
@@ -146,9 +146,16 @@ impl Sockets {
     }
 
     /// Sends a packet, for which the caller has found room.
-    pub(crate) fn send(&mut self, id: SocketId, packet: Packet) -> Result<()> {
+    pub(crate) fn send(&mut self, id: SocketId, packet: Packet, now: u64) -> Result<()> {
         let socket = self.get_mut(id)?;
         socket.outstanding += packet.bytes.len();
+        socket.full_since = now;
+        if socket.peer == Peer::Remote {
+            socket.in_flight.push_back((now, packet.bytes.len()));
+            self.sending.insert(id);
+        }
+        self.watch(id);
+        let socket = self.get_mut(id)?;
         match socket.peer {
             Peer::Local(other) if socket.is_unix() => self.get_mut(other)?.push(packet),
             // TCP cannot tell a close from a shutdown until the peer answers bytes with a reset.
@@ -336,33 +343,5 @@ impl Sockets {
         self.tell(id, peer, Segment::Reset);
         self.refuse_backlog(state);
         Ok(())
-    }
-
-    /// Sends the keepalives that are due, and ends the connections whose time is up.
-    pub(crate) fn expire(&mut self, now: u64) {
-        if self.next_deadline > now {
-            return;
-        }
-        self.next_deadline = NEVER;
-        for (id, socket) in &mut self.all {
-            if socket.deadline() <= now {
-                let most = socket.number(libc::IPPROTO_TCP, libc::TCP_KEEPCNT).max(1) as u64;
-                let segment = if socket.state == State::Connecting || socket.probes >= most {
-                    socket.break_with(Errno::ETIMEDOUT);
-                    Segment::Reset
-                } else {
-                    (socket.quiet_since, socket.probes) = (now, socket.probes + 1);
-                    Segment::Probe
-                };
-                self.departures.push(Departure::Segment(*id, segment));
-            }
-            self.next_deadline = self.next_deadline.min(socket.deadline());
-        }
-    }
-
-    /// Notes that the deadline of a socket may have come closer.
-    pub(crate) fn watch(&mut self, id: SocketId) {
-        let deadline = self.all.get(&id).map_or(NEVER, Socket::deadline);
-        self.next_deadline = self.next_deadline.min(deadline);
     }
 }

@@ -3,8 +3,6 @@
 //! No kernel can trap `rdrand` and `rdseed`, but libraries ask for them first, as `std::random_device` of C++ does. Not every
 //! processor can trap `cpuid`. So an answer counts as no stop, and a program that needs neither runs alike on both kinds.
 
-use std::arch::x86_64::__cpuid_count;
-
 use nix::libc;
 
 use crate::linux::failure::{Failure, Result};
@@ -32,7 +30,7 @@ impl Tracee {
             return Ok(false);
         }
         let (leaf, part) = (all.rax as u32, all.rcx as u32);
-        let mut answer = __cpuid_count(leaf, part);
+        let mut answer = netsplit_raw::cpuid(leaf, part);
         match (leaf, part) {
             (1, _) => (answer.ebx, answer.ecx) = (answer.ebx & 0x00ff_ffff, answer.ecx & !RDRAND),
             (7, 0) => answer.ebx &= !RDSEED,

@@ -26,8 +26,12 @@ const INSTRUCTION_POINTER: u32 = 8;
 const ARGUMENTS: u32 = 16;
 
 const AUDIT_ARCH_X86_64: u32 = 0xc000_003e;
+/// The bit in the numbers of the calls of x32, which has the same architecture.
+const X32: u32 = 1 << 30;
 const ALLOW: u32 = libc::SECCOMP_RET_ALLOW;
 const TRACE: u32 = libc::SECCOMP_RET_TRACE;
+/// The kernel never runs the call, whatever the tracer does. The process stops for SIGSYS instead.
+const TRAP: u32 = libc::SECCOMP_RET_TRAP;
 const RETURN_ERRNO: u32 = libc::SECCOMP_RET_ERRNO;
 
 /// That a word of `seccomp_data`, under a mask, has a value.
@@ -71,6 +75,18 @@ impl Filter {
         filter.emit(libc::BPF_LD | libc::BPF_ABS, 0, 0, ARCHITECTURE);
         filter.emit(libc::BPF_JMP | libc::BPF_JEQ, 1, 0, AUDIT_ARCH_X86_64);
         filter.rule(&[], RETURN_ERRNO | libc::ENOSYS as u32);
+        let of_x32 = Condition {
+            offset: NUMBER,
+            mask: X32,
+            value: X32,
+        };
+        filter.rule(&[of_x32], RETURN_ERRNO | libc::ENOSYS as u32);
+        // These come before the supervisor's own calls, so not even a mistake of its own lets a guest reach a real socket.
+        filter.emit(libc::BPF_LD | libc::BPF_ABS, 0, 0, NUMBER);
+        for row in ROWS.iter().filter(|row| row.reaches_network()) {
+            filter.emit(libc::BPF_JMP | libc::BPF_JEQ, 0, 1, row.number as u32);
+            filter.rule(&[], TRAP);
+        }
         let from_gadget = [
             word(INSTRUCTION_POINTER, CALL_GADGET as i64 + 2),
             word(INSTRUCTION_POINTER + 4, CALL_GADGET as i64 >> 32),
@@ -142,5 +158,45 @@ impl Filter {
                 | (if_false as u64) << 24
                 | u64::from(operand) << 32,
         );
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::linux::launch;
+
+    /// The process has a network namespace of its own with nothing in it, where the machine allows one. No call names a socket or
+    /// an address, so that none could do harm elsewhere.
+    #[test]
+    fn socket_calls_never_reach_the_kernel_even_from_the_supervisor() {
+        let (tracee, ..) = launch::seize_shell().expect("a shell");
+        launch::confine(&tracee, false).expect("a filter");
+        let _ = tracee.inject(
+            libc::SYS_unshare,
+            &[(libc::CLONE_NEWUSER | libc::CLONE_NEWNET) as u64],
+        );
+        let descriptors = || {
+            std::fs::read_dir(format!("/proc/{}/fd", tracee.pid()))
+                .expect("a process")
+                .count()
+        };
+        let (before, rows) = (
+            descriptors(),
+            ROWS.iter().filter(|row| row.reaches_network()),
+        );
+        assert!(rows.clone().count() > 20);
+        for row in rows {
+            let first = if matches!(row.number, libc::SYS_socket | libc::SYS_socketpair) {
+                libc::AF_UNIX as u64
+            } else {
+                u64::MAX
+            };
+            let failure = tracee
+                .inject(row.number, &[first, libc::SOCK_STREAM as u64, 0, SCRATCH])
+                .expect_err("it is trapped");
+            assert!(failure.reason().contains("SIGSYS"), "call {}", row.number);
+        }
+        assert_eq!(descriptors(), before);
     }
 }

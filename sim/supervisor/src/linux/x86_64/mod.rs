@@ -1,12 +1,12 @@
 //! What is specific to x86-64: registers, machine code, and the layout of the pages that the supervisor adds to a process.
 
-mod counter;
 mod cpuid;
 pub(crate) mod filter;
 mod frame;
 mod instructions;
 mod rdrand;
 mod registers;
+
 mod vdso;
 
 use nix::libc;
@@ -15,7 +15,6 @@ use nix::sys::ptrace::{self, AddressType};
 use super::failure::{Failure, Result};
 use super::tracee::{Tracee, lost};
 
-pub(crate) use counter::{CounterTrap, forgo_clock_during_steps, with_clock};
 pub(crate) use frame::{Frame, SignalInfo};
 pub(crate) use instructions::Instruction;
 pub(crate) use rdrand::breakpoints_for;
@@ -45,7 +44,9 @@ pub(crate) const LAST_ANSWER_CELL: u64 = CLOCK_CELLS + 24;
 pub(crate) const SCRATCH: u64 = CLOCK_CELLS + 64;
 /// Room behind a path in [`SCRATCH`], for a list of up to [`SCRATCH_LIST_WORDS`].
 pub(crate) const SCRATCH_LIST: u64 = SCRATCH + PAGE_SIZE;
-pub(crate) const SCRATCH_LIST_WORDS: usize = 1000;
+pub(crate) const SCRATCH_LIST_WORDS: usize = 980;
+/// Room behind that list, for the first line of a script.
+pub(crate) const SCRATCH_LINE: u64 = SCRATCH_LIST + 8 * SCRATCH_LIST_WORDS as u64;
 const PAGES_SIZE: u64 = 4 * PAGE_SIZE;
 
 impl Tracee {

@@ -32,6 +32,11 @@ pub(crate) enum Vectors {
 }
 
 impl Registers {
+    /// All of them, in a form that has an order.
+    pub(crate) fn as_text(&self) -> String {
+        format!("{:?}", self.0)
+    }
+
     pub(crate) fn for_injection(number: i64, arguments: &[u64]) -> Self {
         Self::at(CALL_GADGET, number as u64, arguments)
     }

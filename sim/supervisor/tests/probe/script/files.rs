@@ -1,8 +1,9 @@
 //! The calls of a script on files, names and locks.
 
-use std::fs::{self, Metadata, Permissions};
+use std::fs::{self, FileTimes, Metadata, Permissions};
 use std::io::{Read, Write};
-use std::os::unix::fs::{FileExt, MetadataExt, PermissionsExt, symlink};
+use std::os::unix::fs::{DirEntryExt, FileExt, FileTypeExt, MetadataExt, PermissionsExt, symlink};
+use std::time::{Duration, UNIX_EPOCH};
 
 use nix::fcntl::{FallocateFlags, FcntlArg, OFlag, fallocate, fcntl, open};
 use nix::libc;
@@ -21,8 +22,15 @@ const OPEN_FLAGS: &[(&str, i32)] = &[
     ("trunc", libc::O_TRUNC),
     ("append", libc::O_APPEND),
     ("dsync", libc::O_DSYNC),
+    ("direct", libc::O_DIRECT),
+    ("nonblock", libc::O_NONBLOCK),
     ("directory", libc::O_DIRECTORY),
     ("nofollow", libc::O_NOFOLLOW),
+];
+
+const SPACE_FLAGS: &[(&str, i32)] = &[
+    ("keep", libc::FALLOC_FL_KEEP_SIZE),
+    ("punch", libc::FALLOC_FL_PUNCH_HOLE),
 ];
 
 /// File systems differ in the size and the links of a directory.
@@ -42,6 +50,7 @@ fn tree(folder: &str) -> Result {
         let contents = match fs::symlink_metadata(&entry)?.file_type() {
             kind if kind.is_dir() => tree(&entry.to_string_lossy())?,
             kind if kind.is_symlink() => format!("->{}", fs::read_link(entry)?.display()),
+            kind if kind.is_fifo() => "pipe".to_owned(),
             _ => show(&fs::read(entry)?),
         };
         entries.push(format!("{}={contents}", name.display()));
@@ -71,6 +80,38 @@ fn name_call(words: &[&str]) -> Result {
         ["cat", path] => Ok(show(&fs::read(path)?)),
         ["stat", path] => Ok(status(&fs::symlink_metadata(path)?)),
         ["tree", path] => tree(path),
+        ["times", path] => {
+            let shown = |time: i64| {
+                if time < 1_000_000 {
+                    time.to_string()
+                } else {
+                    "now".to_owned()
+                }
+            };
+            Ok(fs::metadata(path)
+                .map(|it| [it.atime(), it.mtime(), it.ctime()])?
+                .map(shown)
+                .join(" "))
+        }
+        ["times", path, accessed, modified] => {
+            let time = |word: &str| word.parse().map(|it| UNIX_EPOCH + Duration::from_secs(it));
+            let times = FileTimes::new()
+                .set_accessed(time(accessed)?)
+                .set_modified(time(modified)?);
+            done(fs::File::open(path)?.set_times(times))
+        }
+        ["inodes", path] => {
+            let is_same =
+                |entry: fs::DirEntry| entry.metadata().is_ok_and(|it| it.ino() == entry.ino());
+            Ok(format!(
+                "{:?}",
+                Vec::from_iter(fs::read_dir(path)?.flatten().map(is_same))
+            ))
+        }
+        ["script", path, ref words @ ..] => {
+            fs::write(path, format!("#!/bin/sh\n{}", words.join(" ")))?;
+            done(fs::set_permissions(path, Permissions::from_mode(0o755)))
+        }
         ["syncdir", path] => done(fs::File::open(path)?.sync_all()),
         ["sync"] => {
             unistd::sync();
@@ -91,6 +132,13 @@ impl Script {
             ["pwrite", name, text, at] => {
                 Ok((self.get(name)?.write_at(&bytes(text)?, at.parse()?)?).to_string())
             }
+            ["page", name, at] => {
+                #[repr(align(4096))]
+                struct Page([u8; 4096]);
+                let mut page = Page([0; 4096]);
+                let length = self.get(name)?.read_at(&mut page.0, at.parse()?)?;
+                Ok(show(&page.0[..length]))
+            }
             ["read", name, most, ref at @ ..] => {
                 let mut buffer = vec![0; most.parse()?];
                 let length = match at {
@@ -108,8 +156,11 @@ impl Script {
                 Ok(unistd::lseek(self.get(name)?, offset.parse()?, whence)?.to_string())
             }
             ["resize", name, length] => done(unistd::ftruncate(self.get(name)?, length.parse()?)),
-            ["allocate", name, at, length] => {
-                let (file, mode) = (self.get(name)?, FallocateFlags::empty());
+            ["allocate", name, at, length, ref words @ ..] => {
+                let (file, mode) = (
+                    self.get(name)?,
+                    FallocateFlags::from_bits_retain(flags(words, SPACE_FLAGS)?),
+                );
                 done(fallocate(file, mode, at.parse()?, length.parse()?))
             }
             ["fstat", name] => Ok(status(&self.get(name)?.metadata()?)),
@@ -120,6 +171,12 @@ impl Script {
                 let sent = sendfile(self.get(to)?, self.get(from)?, at.as_mut(), count.parse()?)?;
                 Ok(format!("{sent} {at:?}"))
             }
+            _ => self.lock_call(words),
+        }
+    }
+
+    fn lock_call(&self, words: &[&str]) -> Result {
+        match *words {
             ["flock", name, "r"] => Ok(self.get(name)?.try_lock_shared().is_ok().to_string()),
             ["flock", name, "w"] => Ok(self.get(name)?.try_lock().is_ok().to_string()),
             ["flock", name, "wait"] => done(self.get(name)?.lock()),

@@ -2,6 +2,7 @@
 //!
 //! A line is a verb and its arguments, such as `send c hello`. Descriptors have names, and `x*3` stands for the bytes `xxx`.
 
+mod copies;
 mod files;
 mod sockets;
 
@@ -92,7 +93,7 @@ impl Script {
             ["child", "begin", ref line @ ..] => self.tell_child(line),
             ["child", "end"] => self.hear_child(),
             ["child", ref line @ ..] => self.tell_child(line).and_then(|_| self.hear_child()),
-            _ => self.socket_call(words),
+            _ => self.copy_call(words),
         }
     }
 

@@ -3,10 +3,12 @@
 use std::io::{IoSlice, IoSliceMut};
 use std::net::{SocketAddr, TcpListener, ToSocketAddrs};
 use std::os::fd::{AsFd, AsRawFd, OwnedFd, RawFd};
+use std::os::unix::fs::MetadataExt;
 use std::os::unix::net::UnixListener;
 
 use nix::errno::Errno;
 use nix::fcntl::{FcntlArg, OFlag, fcntl};
+use nix::ifaddrs::{InterfaceAddress, getifaddrs};
 use nix::libc;
 use nix::poll::{PollFd, PollFlags, poll};
 use nix::sys::epoll::{Epoll, EpollCreateFlags, EpollEvent, EpollFlags};
@@ -142,6 +144,16 @@ impl Script {
                 ))
             }
             ["set", name, ref option @ ..] => self.set_option(name, option),
+            ["table", name] => self.table_row(name),
+            ["interfaces"] => {
+                let address = |it: InterfaceAddress| {
+                    Some((it.interface_name, it.address?.as_sockaddr_in()?.ip()))
+                };
+                Ok(format!(
+                    "{:?}",
+                    Vec::from_iter(getifaddrs()?.filter_map(address))
+                ))
+            }
             ["state", name] => self.state(name),
             ["edges", name] => self.edges(name),
             ["resolve", host] => {
@@ -205,6 +217,7 @@ impl Script {
             ["reuseport"] => done(setsockopt(socket, sockopt::ReusePort, &true)),
             ["nodelay"] => done(setsockopt(socket, sockopt::TcpNoDelay, &true)),
             ["v6only"] => done(setsockopt(socket, sockopt::Ipv6V6Only, &true)),
+            ["user_timeout", ms] => done(setsockopt(socket, sockopt::TcpUserTimeout, &ms.parse()?)),
             ["linger"] => {
                 let (l_onoff, l_linger) = (1, 0);
                 let linger = libc::linger { l_onoff, l_linger };
@@ -223,6 +236,24 @@ impl Script {
             }
             _ => Err("unknown option".into()),
         }
+    }
+
+    /// The state of a socket in the tables of `/proc/net`, and whether its port is there.
+    fn table_row(&self, name: &str) -> Result {
+        let inode = self.get(name)?.metadata()?.ino().to_string();
+        let port = socket::getsockname::<socket::SockaddrIn>(self.raw(name)?)?.port();
+        for table in ["tcp", "udp"] {
+            let text = std::fs::read_to_string(format!("/proc/net/{table}"))?;
+            let mut rows = text.lines().map(|it| Vec::from_iter(it.split_whitespace()));
+            if let Some(row) = rows.find(|it| it[9] == inode) {
+                return Ok(format!(
+                    "{table} {} {}",
+                    row[3],
+                    row[1].ends_with(&format!(":{port:04X}"))
+                ));
+            }
+        }
+        Ok("none".to_owned())
     }
 
     /// The events of a socket, and how many of the first 64 bytes have come. It changes nothing, so a caller can wait with it.

@@ -6,7 +6,7 @@ use crate::random::Stream;
 pub use crate::setup::resources::ClockSetup;
 
 /// Wall clock time at the start of a run, before offsets: large enough that no wall clock shows a time before zero.
-const EPOCH: Span = Span::secs(1_000_000_000);
+pub const EPOCH: Span = Span::secs(1_000_000_000);
 
 /// Clocks of one node.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -7,7 +7,7 @@
 //! A step is atomic: its datagrams are sent even if the host fails before that work is done. To their receivers they are
 //! late messages.
 
-use netsplit::Time;
+use netsplit::{MachineEvent, Time};
 
 use crate::random::Key;
 pub use crate::setup::resources::CpuSetup;
@@ -60,7 +60,7 @@ impl Environment<'_> {
     pub(crate) fn schedule_next_input(&mut self, nodes: &mut dyn Processes, slot: usize) {
         let machine = &mut self.machines[slot];
         if machine.cpu.next_input_at.is_some()
-            || machine.pause_faults > 0
+            || machine.is_frozen()
             || !nodes.has_queued_inputs(slot)
         {
             return;
@@ -82,7 +82,7 @@ impl Environment<'_> {
             return;
         }
         machine.cpu.next_input_at = None;
-        if machine.pause_faults > 0 {
+        if machine.is_frozen() {
             return;
         }
         if machine.cpu.busy_until <= self.now {
@@ -118,6 +118,7 @@ impl Environment<'_> {
             external.pause(slot, false);
         }
         nodes.resume(self, slot);
+        nodes.notify(self, slot, MachineEvent::Resumed);
         self.schedule_next_input(nodes, slot);
         self.trace_status(nodes, slot);
     }

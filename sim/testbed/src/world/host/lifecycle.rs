@@ -1,7 +1,7 @@
 //! Life cycle of a process: boot, stop, crash and restart.
 
 use netsplit::plural::counted;
-use netsplit::{NodeId, Now, SortedSet, Span, Time};
+use netsplit::{NodeId, SortedSet, Span, Time};
 use tracing::{debug, info, trace};
 
 use super::machine::Machine;
@@ -66,13 +66,8 @@ impl GracefulStops {
 }
 
 impl Environment<'_> {
-    /// Prepares a machine for the boot of its process; returns the time that its clocks show.
-    pub(crate) fn prepare_boot(
-        &mut self,
-        nodes: &mut dyn Processes,
-        slot: usize,
-        records: usize,
-    ) -> Now {
+    /// Prepares a machine for the boot of its process.
+    pub(crate) fn prepare_boot(&mut self, nodes: &mut dyn Processes, slot: usize, records: usize) {
         let machine = &mut self.machines[slot];
         debug!(target: "world", at = %self.now, node = %machine.id, started = true, "starts, incarnation {}, {}", machine.incarnation.0, counted(records, "record"));
         if machine.incarnation.0 == 0 || machine.powered_off {
@@ -93,7 +88,6 @@ impl Environment<'_> {
         machine.up = true;
         machine.started = self.now;
         machine.disk_damaged = false;
-        machine.clock.read(self.now)
     }
 
     /// Handles a process that stopped by itself. Its supervisor restarts it, unless it stopped during its boot.
@@ -218,6 +212,7 @@ impl Environment<'_> {
                 self.log_progress(nodes, &[slot], true);
             }
             nodes.boot(self, slot);
+            self.finish_boot(nodes, slot);
             // The recovery passes over a client while it is down.
             if slot >= self.servers && self.clients.workload.is_recovering() {
                 nodes.schedule(self.now, EnvEvent::CheckRecovery);

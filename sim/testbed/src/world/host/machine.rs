@@ -2,12 +2,15 @@
 
 use std::fmt::Display;
 
-use netsplit::{DiskError, FlushId, Host, Incarnation, NodeId, Span, StreamId, StreamIds, Time};
+use netsplit::{
+    DiskError, FlushId, Host, Incarnation, MachineEvent, NodeId, Span, StreamId, StreamIds, Time,
+};
 use tracing::debug;
 
-use super::clock::{Clock, ClockSetup};
+use super::clock::Clock;
 use crate::faults::CrashPoint;
 use crate::random::{Key, Purpose};
+use crate::setup::Setup;
 
 /// Machine of a process.
 #[derive(Clone)]
@@ -66,6 +69,12 @@ pub(crate) struct Machine {
     pub(crate) resumes: u64,
     /// What has happened to its power and its disk.
     pub(crate) history: Host,
+    /// The version with which its process has last booted.
+    pub(crate) booted_version: u32,
+    /// What its process is told behind its next boot.
+    pub(crate) after_boot: Vec<MachineEvent>,
+    /// Whether its process is a kernel, which goes on while a pause stops its program.
+    is_kernel: bool,
 }
 
 impl Machine {
@@ -75,14 +84,17 @@ impl Machine {
         !self.boot_failed && !self.broken
     }
 
-    pub(crate) fn new(seed: u64, slot: u32, id: NodeId, clock: ClockSetup) -> Machine {
+    pub(crate) fn new(seed: u64, slot: u32, id: NodeId, setup: &Setup) -> Machine {
         Machine {
             id,
             up: false,
             incarnation: Incarnation(0),
             down_faults: 0,
             pause_faults: 0,
-            clock: Clock::draw(clock, &mut Key::new(seed, Purpose::Clock(slot)).stream()),
+            clock: Clock::draw(
+                setup.clock,
+                &mut Key::new(seed, Purpose::Clock(slot)).stream(),
+            ),
             disk_faults: ActiveDiskFaults::default(),
             flush_ends_at: Time::NEVER,
             flush_ordinal: 0,
@@ -107,13 +119,30 @@ impl Machine {
             powered_off: false,
             resumes: 0,
             history: Host::default(),
+            booted_version: 0,
+            after_boot: Vec::new(),
+            is_kernel: setup.contract.hosts_programs && !id.is_client(),
         }
     }
 
+    /// Whether a pause holds the inputs of its process back.
+    #[inline]
+    pub(crate) fn is_frozen(&self) -> bool {
+        self.pause_faults > 0 && !self.is_kernel
+    }
+
     /// The machine as a process sees it that hosts a program.
-    pub(crate) fn host(&self) -> Host {
+    pub(crate) fn host(&self, now: Time) -> Host {
         let mut host = self.history;
         host.write_error = self.disk_faults.write_error(true);
+        host.is_paused = self.pause_faults > 0;
+        host.slowdown = self
+            .cpu
+            .slowdowns
+            .iter()
+            .filter(|it| it.1 > now)
+            .map(|it| it.0)
+            .max();
         host
     }
 

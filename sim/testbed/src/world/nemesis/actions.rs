@@ -34,7 +34,7 @@ impl FaultAction {
             Down(CrashKind::Stop) => Healing::Kills,
             Cut(_) | CutOneWay | LinkRule(_) | Clog | StallStreams(_) => Healing::Together,
             Down(_) | CrashTrigger(_) => Healing::Together,
-            ResetStreams | DropQueue(..) | Invoke(_) => Healing::Together,
+            ResetStreams | DropQueue(..) | Tell | Invoke(_) => Healing::Together,
             SlowCpu(_) | Disk(_) | Clock(_) | DnsRemove | Dns(_) => Healing::Ends,
             Pause => Healing::EndsLast,
         }
@@ -81,7 +81,7 @@ impl Environment<'_> {
                 (self.may_lose_disks(&groups[0]), BEYOND_FAULT_MODEL)
             }
             Cut(_) | CutOneWay | LinkRule(_) | Clog | Down(_) | CrashTrigger(_) => return Ok(()),
-            Pause | SlowCpu(_) | Disk(_) | Clock(_) | Dns(_) => return Ok(()),
+            Pause | SlowCpu(_) | Disk(_) | Clock(_) | Dns(_) | Tell => return Ok(()),
         };
         fits.then_some(()).ok_or(why)
     }
@@ -117,7 +117,9 @@ impl Environment<'_> {
             Dns(_) => Some(self.dns.lookups(&groups[0])),
             DnsRemove => Some(self.dns.lookups(&Vec::from_iter(0..self.ids.len()))),
             Cut(_) | CutOneWay | Clog | StallStreams(_) | ResetStreams | Down(_) => None,
-            CrashTrigger(_) | Pause | SlowCpu(_) | Clock(_) | DropQueue(..) | Invoke(_) => None,
+            CrashTrigger(_) | Pause | SlowCpu(_) | Clock(_) | DropQueue(..) | Tell | Invoke(_) => {
+                None
+            }
         }
     }
 
@@ -134,7 +136,7 @@ impl Environment<'_> {
                 [true, false] | [false, true] => with_all(),
             },
             Clog => with_all(),
-            Pause | SlowCpu(_) | Disk(_) | Clock(_) | DropQueue(..) | DnsRemove | Dns(_) => {
+            Pause | SlowCpu(_) | Disk(_) | Clock(_) | DropQueue(..) | DnsRemove | Dns(_) | Tell => {
                 let node = |slot: &usize| Scope::Node(self.ids[*slot]);
                 groups.iter().flatten().map(node).collect()
             }
@@ -174,6 +176,9 @@ impl Environment<'_> {
         self.log_progress_after(nodes, &action, groups, begin);
         let targets = groups.first().map_or(&[][..], |group| &group[..]);
         let each = targets.iter().copied();
+        if begin {
+            self.operate(nodes, part.0, targets);
+        }
         match action {
             Cut(pairs) => {
                 for (one, other) in pairs(groups) {
@@ -200,7 +205,7 @@ impl Environment<'_> {
             }
             Pause => each.for_each(|slot| self.pause(nodes, slot, begin)),
             SlowCpu(factor) if begin => self.slow_cpus(part, targets, factor),
-            SlowCpu(_) => {}
+            SlowCpu(_) | Tell => {}
             Disk(fault) => each.for_each(|slot| self.set_disk_fault(nodes, slot, fault, begin)),
             Clock(fault) => self.set_clock_fault(targets, fault, begin),
             ResetStreams => {
@@ -221,7 +226,9 @@ impl Environment<'_> {
             Invoke(action) => {
                 let client = targets[0] - self.servers;
                 let generated = self.clients.workload.op_of_step(client, &action);
-                nodes.invoke(self, client, generated, &action.servers);
+                let bound = groups[1..].iter().flatten().map(|slot| self.ids[*slot]);
+                let servers = Vec::from_iter(action.servers.iter().copied().chain(bound));
+                nodes.invoke(self, client, generated, &servers);
             }
             DropQueue(queue, share) => {
                 for slot in each {
@@ -338,7 +345,7 @@ impl Environment<'_> {
                 machine.disk_ordinal += 1;
                 let corrupted =
                     nodes.corrupt_record(slot, machine.disk_draws.draw(machine.disk_ordinal));
-                machine.history.corruptions += 1;
+
                 machine.disk_damaged |= corrupted;
                 machine.disk_ever_damaged |= corrupted;
             }

@@ -95,7 +95,7 @@ impl ScheduledFault {
             "the fault phase ended before it was due"
         } else if obstacle.is_none() {
             "the one before it was still waiting to begin"
-        } else if first.is_step() {
+        } else if first.is_step() && obstacle != Some(Obstacle::NoTarget) {
             "no client was free"
         } else if missed.clone().any(|fault| !fault.parts.is_empty()) {
             "no node came to the point at which it crashes"

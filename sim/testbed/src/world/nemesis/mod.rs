@@ -14,6 +14,7 @@ pub mod director;
 mod effects;
 mod log_fault;
 pub(super) mod log_terms;
+mod operations;
 mod record;
 pub mod recovery;
 mod starts;
@@ -378,7 +379,9 @@ impl Environment<'_> {
         let this = &mut self.schedule.faults[fault];
         this.obstacle = Some(Obstacle::NoTarget);
         let mut groups = this.kind.bind(&candidates, &mut this.draws)?;
-        let fit = self.fit(nodes, &self.schedule.faults[fault].action, &mut groups);
+        let fit = self
+            .fit_operation(fault, &mut groups)
+            .and_then(|()| self.fit(nodes, &self.schedule.faults[fault].action, &mut groups));
         self.schedule.faults[fault].obstacle = Some(Obstacle::Unfit(fit.err().unwrap_or_default()));
         fit.ok().map(|()| groups)
     }

@@ -5,7 +5,7 @@
 //! because a resolver is not part of the system's network; it has faults of its own. A server that was removed and stays
 //! broken in the recovery phase stays removed.
 
-use netsplit::{Incarnation, NodeId, SortedSet, Span, SpanRange};
+use netsplit::{Host, Incarnation, NodeId, SortedSet, Span, SpanRange};
 use tracing::{debug, trace};
 
 use crate::faults::DnsFault;
@@ -30,6 +30,8 @@ pub(crate) struct NameService {
     lookups: Vec<u64>,
     /// For each server, the servers that are missing in the list that it uses.
     missing: Vec<SortedSet<usize>>,
+    /// How often a server has got a new address.
+    pub(crate) moves: usize,
 }
 
 /// Active fault of the name service, with the affected slots and the directory as of its beginning.
@@ -39,6 +41,7 @@ struct ActiveFault {
     on: SortedSet<usize>,
     kind: DnsFault,
     directory: Vec<usize>,
+    moves: usize,
 }
 
 impl NameService {
@@ -48,6 +51,7 @@ impl NameService {
             faults: Vec::new(),
             lookups: vec![0; hosts],
             missing: vec![SortedSet::new(); servers],
+            moves: 0,
         }
     }
 
@@ -78,6 +82,7 @@ impl NameService {
             on: on.iter().copied().collect(),
             kind,
             directory: self.listed(),
+            moves: self.moves,
         });
     }
 
@@ -119,6 +124,18 @@ pub(crate) struct DnsResponse {
 }
 
 impl Environment<'_> {
+    /// The machine of a process that hosts a program.
+    pub(crate) fn host(&self, slot: usize) -> Host {
+        let mut host = self.machines[slot].host(self.now);
+        let mut stale = self
+            .dns
+            .faults
+            .iter()
+            .filter(|it| it.kind == DnsFault::Stale);
+        host.known_moves = stale.find(|it| it.on.contains(&slot)).map(|it| it.moves);
+        host
+    }
+
     /// Starts a lookup of a process.
     #[cold]
     pub(crate) fn resolve(&mut self, nodes: &mut dyn Processes, slot: usize) {

@@ -194,14 +194,20 @@ impl Environment<'_> {
     /// Sends the first segment of a direction again after its timeout.
     pub(crate) fn retransmit(&mut self, nodes: &mut dyn Processes, first: FirstSegment) {
         let (id, direction, version) = (first.stream, first.direction(), first.version);
+        let is_current = self
+            .streams
+            .all
+            .get(id)
+            .is_some_and(|it| it.directions[direction].version == version);
+        if !is_current || self.time_out(nodes, id, direction) {
+            return;
+        }
         let (streams, mut transport) = self.transport(nodes);
         let Some(stream) = streams.get_mut(id) else {
             return;
         };
         let this = &mut stream.directions[direction];
-        if this.version != version {
-            return;
-        }
+
         if this.sender_dead {
             this.truncate(0);
             stream.retry_open(&mut transport, id);
@@ -243,7 +249,7 @@ impl Environment<'_> {
         let number = (id.number << 1) | direction as u32;
         self.stats
             .add_to_digest(self.now, digest_tag::SEGMENT, number, to as u32);
-        let message = match segment {
+        let mut message = match segment {
             Segment::Data(message) if stream.open[1 - direction] => message,
             segment => {
                 self.receive(nodes, id, direction, segment);
@@ -255,7 +261,14 @@ impl Environment<'_> {
             return None;
         }
         self.stats.delivered += 1;
-        if machine.pause_faults > 0 || self.cpu_costs || self.traced {
+        if self.setup.contract.notices_damage
+            && let Some(bits) = self
+                .network
+                .damages_segment(from, to, message.kind as usize)
+        {
+            message = nodes.damage(message, bits);
+        }
+        if machine.is_frozen() || self.cpu_costs || self.traced {
             self.dispatch_message(nodes, (from, to), id, message);
             return None;
         }

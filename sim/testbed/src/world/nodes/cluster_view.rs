@@ -50,7 +50,7 @@ impl<M: Mode> View<'_, M> {
         let draws = Key::new(self.env.seed, Purpose::Process(slot as u32));
         *out.boot_seed() = draws.draw(life.0.into()).bits();
         *out.client_count() = self.clients().len() as u32;
-        *out.host() = machine.host();
+        *out.host() = machine.host(self.env.now);
         let (config, now) = (&self.scenario.config, machine.clock.read(self.env.now));
         let records = changed.as_deref().unwrap_or(durable);
         let process = M::Server::boot(config, server, life, now, records, &mut out);

@@ -32,7 +32,7 @@ impl<M: Mode> Nodes<'_, M> {
             return;
         }
         env.stats.delivered += 1;
-        if env.machines[slot].pause_faults == 0 && !self.is_busy(env, slot) {
+        if !env.machines[slot].is_frozen() && !self.is_busy(env, slot) {
             // The common case: it copies the message once less than `dispatch` does.
             env.work(slot, bytes);
             self.step(env, slot, Input::Delivered(env.ids[sender], message));
@@ -63,10 +63,10 @@ impl<M: Mode> Nodes<'_, M> {
         if machine.incarnation != incarnation || !machine.up {
             return;
         }
-        if machine.pause_faults == 0 && !self.is_busy(env, slot) {
+        if !machine.is_frozen() && !self.is_busy(env, slot) {
             self.handle_timer(env, slot, index);
         } else if self.all[slot].timers.defer(index, env.now) {
-            if machine.pause_faults > 0 {
+            if machine.is_frozen() {
                 self.all[slot].paused.push_back(QueuedInput::Timer(index));
             } else {
                 self.queue_for_cpu(env, slot, QueuedInput::Timer(index));
@@ -142,10 +142,7 @@ impl<M: Mode> Nodes<'_, M> {
         env.stats.flushes += 1;
         self.start_flush(env, slot);
         self.dispatch(env, slot, Input::Flushed(flush_id));
-        if self.rewrites.is_some()
-            && env.machines[slot].pause_faults == 0
-            && !self.is_busy(env, slot)
-        {
+        if self.rewrites.is_some() && !env.machines[slot].is_frozen() && !self.is_busy(env, slot) {
             self.check_rewrite(env, slot);
         }
         if let Some(late) = late.filter(|_| env.machines[slot].up) {
@@ -176,7 +173,7 @@ impl<M: Mode> Nodes<'_, M> {
     /// Hands an input to a process, or queues it while the host is paused or busy.
     #[inline]
     pub(crate) fn dispatch(&mut self, env: &mut Environment, slot: usize, input: Input<M>) {
-        if env.machines[slot].pause_faults > 0 {
+        if env.machines[slot].is_frozen() {
             self.all[slot].paused.push_back(QueuedInput::Input(input));
         } else if self.is_busy(env, slot) {
             self.queue_for_cpu(env, slot, QueuedInput::Input(input));

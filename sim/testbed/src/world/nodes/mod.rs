@@ -16,7 +16,8 @@ mod views;
 mod watched;
 
 use netsplit::{
-    Effect, Input, InvariantViolation, Invariants, LossyQueue, Mode, NodeId, Outbox, Outcome, Time,
+    Effect, Input, InvariantViolation, Invariants, LossyQueue, MachineEvent, Mode, NodeId, Now,
+    Outbox, Outcome, Process, Time,
 };
 
 use self::any_message::{AnyMessage, Boxes};
@@ -79,6 +80,21 @@ impl<M: Mode> Nodes<'_, M> {
         }
     }
 
+    /// Makes the outbox that of a process, and returns what its clocks show.
+    #[inline(always)]
+    fn prepare_step(&mut self, env: &mut Environment, slot: usize) -> Now {
+        if M::EXTRAS.hosts_programs {
+            *self.out.host() = env.host(slot);
+            env.list_undelivered(slot, self.out.undelivered());
+        }
+        let machine = &env.machines[slot];
+        self.stepping_node = Some(machine.id);
+        current_step::set(Some((env.now, machine.id)));
+        *self.out.last_flush() = machine.last_flush;
+        *self.out.stream_ids() = machine.stream_ids;
+        machine.clock.read(env.now)
+    }
+
     /// Hands an input to a process, and executes the effects of the step.
     #[inline]
     pub(crate) fn step(&mut self, env: &mut Environment, slot: usize, input: Input<M>) {
@@ -88,21 +104,16 @@ impl<M: Mode> Nodes<'_, M> {
         if env.traced {
             self.before_probed_step(env, slot, &input);
         }
+        if self.all[slot].process.is_none() {
+            return;
+        }
+        let now = self.prepare_step(env, slot);
         let node = &mut self.all[slot];
         let Some(process) = &mut node.process else {
             return;
         };
-        let machine = &mut env.machines[slot];
-        let now = machine.clock.read(env.now);
-        self.stepping_node = Some(machine.id);
-        current_step::set(Some((env.now, machine.id)));
-        *self.out.last_flush() = machine.last_flush;
-        *self.out.stream_ids() = machine.stream_ids;
-        if M::EXTRAS.hosts_programs {
-            *self.out.host() = machine.host();
-        }
         if let (Some(inspector), Some(server)) = (&mut self.inspector, process.server()) {
-            inspector.on_input(env.now, machine.id, server, &input);
+            inspector.on_input(env.now, env.ids[slot], server, &input);
         }
         process.step(&mut node.bug, now, input, &mut self.out);
         self.execute_effects(env, slot);
@@ -234,16 +245,12 @@ impl<M: Mode> Processes for Nodes<'_, M> {
             records
         });
         let count = changed.as_deref().unwrap_or(node.disk.view().records).len();
-        let now = env.prepare_boot(self, slot, count);
+        env.prepare_boot(self, slot, count);
+        let now = self.prepare_step(env, slot);
         let machine = &env.machines[slot];
-        self.stepping_node = Some(machine.id);
-        current_step::set(Some((env.now, machine.id)));
-        *self.out.last_flush() = machine.last_flush;
-        *self.out.stream_ids() = machine.stream_ids;
         let draws = Key::new(env.seed, Purpose::Process(slot as u32));
         *self.out.boot_seed() = draws.draw(machine.incarnation.0.into()).bits();
         *self.out.client_count() = (self.all.len() - env.servers) as u32;
-        *self.out.host() = machine.host();
         let (config, out) = (&self.scenario.config, &mut self.out);
         let node = &mut self.all[slot];
         let disk = changed.as_deref().unwrap_or(node.disk.view().records);
@@ -275,6 +282,27 @@ impl<M: Mode> Processes for Nodes<'_, M> {
             EnvInput::Closed(stream, why) => Input::Closed(stream, why),
         };
         self.dispatch(env, slot, input);
+    }
+
+    fn notify(&mut self, env: &mut Environment, slot: usize, event: MachineEvent) {
+        if M::EXTRAS.has_kernel && self.all[slot].process.is_some() {
+            let now = self.prepare_step(env, slot);
+            match &mut self.all[slot].process {
+                Some(Participant::Server(server)) => server.on_machine(now, event, &mut self.out),
+                Some(Participant::Client(client)) => client.on_machine(now, event, &mut self.out),
+                None => {}
+            }
+            self.execute_effects(env, slot);
+        }
+    }
+
+    fn damage(&mut self, message: AnyMessage, bits: u64) -> AnyMessage {
+        let Some(damage) = M::EXTRAS.damage else {
+            return message;
+        };
+        let mut message = message.unbox(&mut self.boxes);
+        damage(&mut message, bits);
+        AnyMessage::new(message, &mut self.boxes)
     }
 
     #[inline]

@@ -51,7 +51,7 @@ impl Machine {
         };
         if request.number == libc::SYS_sendto {
             let to = self.optional_destination(number, address, address_length)?;
-            return self.send(call, self.gather(&buffers)?, to, Vec::new());
+            return self.send_all(call, &buffers, to, Vec::new());
         }
         self.receive(call, &buffers, |machine, packet, _| {
             let from = machine.sender(number, &packet)?;
@@ -98,7 +98,7 @@ impl Machine {
         if matches!(request.number, libc::SYS_sendmsg | libc::SYS_sendmmsg) {
             let to = self.optional_destination(number, name, name_length)?;
             let rights = self.read_rights(control, control_length)?;
-            return self.send(call, self.gather(&buffers)?, to, rights);
+            return self.send_all(call, &buffers, to, rights);
         }
         self.receive(call, &buffers, |machine, packet, is_cut| {
             machine.write_sized(name, header + 8, &machine.sender(number, &packet)?)?;
@@ -176,6 +176,28 @@ impl Machine {
         Ok(!has(call.flags, libc::MSG_DONTWAIT) && flags & libc::O_NONBLOCK == 0)
     }
 
+    pub(in crate::linux::calls) fn send_all(
+        &mut self,
+        call: SocketCall,
+        buffers: &Buffers,
+        to: Option<Address>,
+        rights: Vec<ObjectId>,
+    ) -> Answer {
+        if self.socket(call.number)?.kind != libc::SOCK_STREAM {
+            return self.send(call, self.gather(buffers, 0, usize::MAX)?, to, rights);
+        }
+        self.write_in_parts(buffers, self.may_wait(call)?, |machine, part| match machine
+            .thread()
+            .written
+        {
+            0 => machine.send(call, part, None, rights.clone()),
+            // The call returns what it has written, and the next one gets the error.
+            _ if machine.socket(call.number)?.writes_no_more => fail(Errno::EPIPE),
+            _ => machine.send(call, part, None, Vec::new()),
+        })
+    }
+
+    /// Sends a message, or what a stream has room for.
     pub(in crate::linux::calls) fn send(
         &mut self,
         call: SocketCall,
@@ -184,7 +206,6 @@ impl Machine {
         rights: Vec<ObjectId>,
     ) -> Answer {
         let id = self.socket_id(call.number)?;
-        let waits = self.may_wait(call)?;
         let socket = self.objects.sockets.get_mut(id)?;
         let (is_datagram, is_stream) = (socket.is_datagram(), socket.kind == libc::SOCK_STREAM);
         let error = match socket.state {
@@ -206,8 +227,7 @@ impl Machine {
                 return self.broken_pipe();
             }
             Some(error) => return fail(error),
-            // A write that may wait is never short: the peer takes all of it, and the next one waits.
-            None if is_stream && !waits => bytes.truncate(socket.room()),
+            None if is_stream => bytes.truncate(socket.room()),
             None => {}
         }
         let length = bytes.len();
@@ -221,7 +241,7 @@ impl Machine {
         let passed = packet.rights.clone();
         let sent = match is_datagram {
             true => self.objects.sockets.send_datagram(id, to, packet),
-            false => self.objects.sockets.send(id, packet),
+            false => self.objects.sockets.send(id, packet, self.clocks.now),
         };
         while let Some(lost) = self.objects.sockets.undelivered.pop() {
             self.objects.release(lost);
@@ -231,17 +251,13 @@ impl Machine {
         value(length)
     }
 
-    /// Fills the buffers. `report` gets the packet, and whether its end did not fit.
-    pub(in crate::linux::calls) fn receive(
+    /// Returns how a reader waits, unless the socket has bytes for it or has come to its end.
+    pub(in crate::linux::calls) fn await_bytes(
         &mut self,
         call: SocketCall,
-        buffers: &Buffers,
-        report: impl FnOnce(&mut Self, Packet, bool) -> Result<()>,
-    ) -> Answer {
-        let (id, most) = (self.socket_id(call.number)?, total(buffers));
-        let peeks = has(call.flags, libc::MSG_PEEK);
+    ) -> Result<Option<Outcome>> {
         let waits = self.may_wait(call)?;
-        let socket = self.objects.sockets.get_mut(id)?;
+        let socket = self.socket_mut(call.number)?;
         let is_stream = socket.kind == libc::SOCK_STREAM;
         match socket.state {
             _ if has(call.flags, libc::MSG_ERRQUEUE) => return fail(Errno::EAGAIN),
@@ -259,8 +275,29 @@ impl Machine {
             State::Fresh | State::Listening { .. } if !socket.is_datagram() => {
                 return fail(Errno::ENOTCONN);
             }
-            _ => return self.socket_would_block(call.number, READABLE, call.deadline()),
+            _ => {
+                return self
+                    .socket_would_block(call.number, READABLE, call.deadline())
+                    .map(Some);
+            }
         }
+        Ok(None)
+    }
+
+    /// Fills the buffers. `report` gets the packet, and whether its end did not fit.
+    pub(in crate::linux::calls) fn receive(
+        &mut self,
+        call: SocketCall,
+        buffers: &Buffers,
+        report: impl FnOnce(&mut Self, Packet, bool) -> Result<()>,
+    ) -> Answer {
+        let (id, most) = (self.socket_id(call.number)?, total(buffers));
+        let peeks = has(call.flags, libc::MSG_PEEK);
+        if let Some(wait) = self.await_bytes(call)? {
+            return Ok(wait);
+        }
+        let socket = self.objects.sockets.get(id)?;
+        let is_stream = socket.kind == libc::SOCK_STREAM;
         let version = socket.readiness().version;
         if has(call.flags, libc::MSG_WAITALL)
             && is_stream

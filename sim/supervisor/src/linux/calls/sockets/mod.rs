@@ -107,7 +107,9 @@ impl Machine {
             }
             (libc::AF_INET | libc::AF_INET6, libc::SOCK_DGRAM, 0 | libc::IPPROTO_UDP)
             | (libc::AF_UNIX, libc::SOCK_DGRAM, _)
-            | (libc::AF_NETLINK, _, libc::NETLINK_ROUTE) => libc::SOCK_DGRAM,
+            | (libc::AF_NETLINK, _, libc::NETLINK_ROUTE | libc::NETLINK_SOCK_DIAG) => {
+                libc::SOCK_DGRAM
+            }
             // Runtimes try MPTCP, and fall back.
             (libc::AF_INET | libc::AF_INET6, libc::SOCK_STREAM, libc::IPPROTO_MPTCP) => {
                 return fail(Errno::EPROTONOSUPPORT);
@@ -118,6 +120,7 @@ impl Machine {
             _ => return self.refuse(request, Errno::EAFNOSUPPORT),
         };
         let id = self.objects.sockets.add(Socket::new(family, kind));
+        self.objects.sockets.get_mut(id)?.protocol = protocol;
         value(self.open_socket(id, flags)?)
     }
 

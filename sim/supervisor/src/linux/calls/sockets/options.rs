@@ -8,23 +8,11 @@ use crate::linux::calls::time::MICROSECOND;
 use crate::linux::calls::{Answer, DONE, Request};
 use crate::linux::clocks::{Deadline, SECOND};
 use crate::linux::failure::{Result, fail};
-use crate::linux::net::{Socket, State};
+use crate::linux::net::State;
 use crate::linux::objects::READABLE;
-use crate::linux::process::FIRST_PROCESS;
 
 /// No option is longer than a filter's description or the name of a congestion control.
 const LONGEST_OPTION: u64 = 256;
-
-/// The `tcpi_state` of `TCP_INFO`.
-fn tcp_state(socket: &Socket) -> u8 {
-    match socket.state {
-        State::Open if socket.reads_no_more => 8,
-        State::Open => 1,
-        State::Connecting => 2,
-        State::Listening { .. } => 10,
-        State::Fresh | State::Broken => 7,
-    }
-}
 
 impl Machine {
     pub(in crate::linux::calls) fn set_option(&mut self, request: &Request) -> Answer {
@@ -49,6 +37,7 @@ impl Machine {
     pub(in crate::linux::calls) fn get_option(&mut self, request: &Request) -> Answer {
         let [number, level, name, address, length, _] = request.arguments;
         let (key, [user, group]) = ((level as i32, name as i32), self.owner);
+        let first = self.first_id;
         let socket = self.socket_mut(number)?;
         let int = |value: i32| value.to_le_bytes().to_vec();
         let mut bytes = match key {
@@ -58,7 +47,7 @@ impl Machine {
             (libc::SOL_SOCKET, libc::SO_TYPE) => int(socket.kind),
             (libc::SOL_SOCKET, libc::SO_DOMAIN) => int(socket.family),
             (libc::SOL_SOCKET, libc::SO_PROTOCOL) => int(match socket.is_datagram() {
-                _ if socket.is_unix() => 0,
+                _ if socket.is_unix() || socket.family == libc::AF_NETLINK => socket.protocol,
                 true => libc::IPPROTO_UDP,
                 false => libc::IPPROTO_TCP,
             }),
@@ -66,12 +55,12 @@ impl Machine {
                 int(matches!(socket.state, State::Listening { .. }).into())
             }
             (libc::SOL_SOCKET, libc::SO_PEERCRED) => {
-                [FIRST_PROCESS, user as i32, group as i32].map(int).concat()
+                [first, user as i32, group as i32].map(int).concat()
             }
             (level, _) if socket.is_unix() && level != libc::SOL_SOCKET => {
                 return fail(Errno::EOPNOTSUPP);
             }
-            (libc::IPPROTO_TCP, libc::TCP_INFO) => [&[tcp_state(socket)][..], &[0; 231]].concat(),
+            (libc::IPPROTO_TCP, libc::TCP_INFO) => [&[socket.tcp_state()][..], &[0; 231]].concat(),
             (libc::IPPROTO_IP, libc::SO_ORIGINAL_DST) => return fail(Errno::ENOENT),
             _ if socket.options.contains_key(&key) => socket.options[&key].clone(),
             (libc::IPPROTO_IP, libc::IP_OPTIONS) => Vec::new(),

@@ -4,6 +4,9 @@ use netsplit::Time;
 
 use super::{Blocked, Chance, HEADERS, LinkFault, Network, PacketFaults, reorder_delay};
 
+/// Far more often than on a real link, where the checksum misses one corrupt segment in 65,536.
+const UNNOTICED_ONE_IN: u64 = 8;
+
 impl Network {
     /// Determines the arrival of a stream's segment that is sent now, if no random loss occurs.
     ///
@@ -80,6 +83,24 @@ impl Network {
     pub fn loses_segment(&mut self, from: usize, to: usize, kind: Option<usize>) -> bool {
         let has_faults = !self.rules.is_empty() || self.packet_faults != PacketFaults::default();
         has_faults && self.faults_lose_segment(from, to, kind)
+    }
+
+    /// The random bits with which a fault has damaged a segment that arrives now, unnoticed by the checksum of TCP.
+    #[inline]
+    pub fn damages_segment(&mut self, from: usize, to: usize, kind: usize) -> Option<u64> {
+        if self.rules.is_empty() {
+            return None;
+        }
+        let rules = self.rules_for(from, to, kind, LinkFault::affects_streams);
+        let chances = rules.filter_map(|rule| match rule.effect {
+            LinkFault::PacketFaults(it) => Some(it.corrupt),
+            _ => None,
+        });
+        let chance = chances.max().filter(|it| *it > Chance::default())?;
+        let index = self.links.index(from, to);
+        let draw = self.links.draw(index, kind);
+        (draw.also(7).hits(chance) && draw.also(8).below(UNNOTICED_ONE_IN) == 0)
+            .then(|| draw.also(9).bits())
     }
 
     fn faults_lose_segment(&mut self, from: usize, to: usize, kind: Option<usize>) -> bool {

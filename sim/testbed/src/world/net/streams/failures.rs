@@ -1,11 +1,20 @@
 //! Failures of streams: crashes of processes and machines, resets, stalls, and the end of the fault phase.
 
+use netsplit::{MachineEvent, Span};
+
 use super::*;
 use crate::world::net::network::Blocked;
+
+/// Linux gives up a connection that is not open after this time, and one whose segments do not arrive after that: see tcp(7).
+const CONNECT_TIMEOUT: Span = Span::secs(127);
+const DELIVERY_TIMEOUT: Span = Span::millis(924_600);
 
 impl Environment<'_> {
     /// Ends the streams of a process that crashed. A random prefix of its segments in flight arrives. Then its system
     /// resets the stream, unless the machine is off as well. A system that is on repeats segments after random loss, and no others.
+    ///
+    /// Linux closes the sockets of a killed process in order, unless input is unread. So a process with a kernel resets one in
+    /// four of the streams that have brought it bytes, and no others.
     pub(crate) fn end_streams(
         &mut self,
         nodes: &mut dyn Processes,
@@ -13,6 +22,7 @@ impl Environment<'_> {
         power_loss: bool,
         draw: Draw,
     ) {
+        let has_kernel = self.setup.contract.has_kernel;
         for id in std::mem::take(&mut self.machines[slot].streams) {
             let Some((stream, end)) = self.stream_at(slot, id) else {
                 continue;
@@ -22,16 +32,79 @@ impl Environment<'_> {
                 self.streams.all.remove(id);
                 continue;
             }
+            let (input, draw) = (
+                &stream.directions[1 - end],
+                draw.also(100 + u64::from(id.number)),
+            );
+            let is_unread = (input.unreturned_credit > 0 || !input.segments.is_empty())
+                && draw.also(1).below(4) == 0;
+            if has_kernel && !power_loss && !is_unread {
+                self.enqueue(
+                    nodes,
+                    id,
+                    end,
+                    self.now,
+                    Segment::End(CloseReason::Finished),
+                );
+                continue;
+            }
             stream.directions[end].sender_dead = true;
             if power_loss {
                 stream.directions[end].lose_power();
             }
-            self.lose_suffix(id, end, draw.also(100 + u64::from(id.number)));
+            self.lose_suffix(id, end, draw);
             if !power_loss {
                 self.enqueue(nodes, id, end, self.now, Segment::End(CloseReason::Reset));
             }
             self.retry_open(nodes, id);
             self.probe(nodes, id, 1 - end);
+        }
+    }
+
+    /// Ends a stream for a sender whose first segment is too old to be sent again, and returns whether it has. The supervisor of a
+    /// program does that itself, by the options of the socket.
+    #[cold]
+    pub(super) fn time_out(&mut self, nodes: &mut dyn Processes, id: StreamId, end: usize) -> bool {
+        let (now, contract) = (self.now, &self.setup.contract);
+        let Some(stream) = self.streams.all.get_mut(id).filter(|it| it.open[end]) else {
+            return false;
+        };
+        let timeout = if end == 0 && !stream.accepted {
+            CONNECT_TIMEOUT
+        } else {
+            DELIVERY_TIMEOUT
+        };
+        let is_due = stream.directions[end]
+            .segments
+            .front()
+            .is_some_and(|it| it.sent_at + timeout <= now);
+        if !is_due || !contract.has_kernel || contract.hosts_programs {
+            return false;
+        }
+        let slot = stream.ends[end];
+        stream.directions[end].truncate(0);
+        debug!(target: "world", at = %now, node = %self.ids[slot], "{id} times out");
+        self.close_end(nodes, slot, id, CloseReason::Reset);
+        nodes.notify(self, slot, MachineEvent::TimedOut(id));
+        self.notify_end(nodes, slot, id, EnvInput::Closed(id, CloseReason::Reset));
+        true
+    }
+
+    /// Lists the streams of a process with the bytes that it has pushed and that have not arrived.
+    pub(crate) fn list_undelivered(&self, slot: usize, list: &mut Vec<(StreamId, u32)>) {
+        list.clear();
+        for id in &self.machines[slot].streams {
+            let own = self
+                .streams
+                .all
+                .get(*id)
+                .map(|it| &it.directions[usize::from(it.ends[0] != slot)]);
+            let bytes: u64 = own
+                .iter()
+                .flat_map(|it| &it.segments)
+                .map(|it| it.segment.bytes())
+                .sum();
+            list.extend((bytes > 0).then_some((*id, bytes as u32)));
         }
     }
 

@@ -45,7 +45,7 @@ impl Segment {
 
     /// Size of the message in the segment.
     #[inline]
-    fn bytes(&self) -> u64 {
+    pub(super) fn bytes(&self) -> u64 {
         match self {
             Segment::Data(message) => message.bytes.into(),
             _ => 0,
@@ -74,7 +74,7 @@ impl FirstSegment {
 #[derive(Clone)]
 pub(super) struct QueuedSegment {
     /// Time at which it leaves the sender's processor. No transmission is earlier.
-    sent_at: Time,
+    pub(super) sent_at: Time,
     /// Time of arrival. If random loss affects the segment, the arrival of its next transmission.
     pub(super) at: Time,
     /// Time from that transmission to the one after it; zero if none can follow.
@@ -477,7 +477,10 @@ impl Stream {
             back.sender_dead = false;
             *forth = Direction {
                 version: forth.version,
-                segments: VecDeque::from([QueuedSegment::new(Segment::Open)]),
+                segments: VecDeque::from([QueuedSegment {
+                    sent_at: transport.now,
+                    ..QueuedSegment::new(Segment::Open)
+                }]),
                 blocked: Some(Blocked::Lost),
                 ..Direction::new(INITIAL_RTO)
             };

@@ -1,0 +1,146 @@
+//! How much a guest may do in one step, and what becomes of one that never waits.
+//!
+//! Calls take no time as a rule. On a slow processor they do, and so they do once a child spins: that would stop time otherwise, and
+//! on Linux the server beside it goes on.
+
+use super::Machine;
+use super::calls::Outcome;
+use super::clocks::{Deadline, MILLISECOND, SECOND};
+use super::failure::Result;
+use super::process::{Id, Reason};
+use super::tracee::TICK_MS;
+use crate::{Ending, Pace};
+
+/// The processor time that a call stands for, with the code before it.
+pub(crate) const CALL_NS: u64 = 10_000;
+
+/// After this many stops in one step, a millisecond passes.
+const STOPS_OF_A_STEP: u64 = 10_000;
+
+/// How much slower a processor is on which a child spins, and the time of a step there.
+const SATURATION: u64 = 10;
+const SATURATED_SLICE: u64 = 10 * MILLISECOND;
+
+/// The one processor of a guest.
+#[derive(Clone, Default)]
+pub(crate) struct Processor {
+    pub(super) pace: Pace,
+    /// No thread runs before this time.
+    pub(super) busy_until: u64,
+    /// The stops of the steps that were too short for their work, since all threads last waited: all, and those of the first process.
+    busy_stops: [u64; 2],
+    /// The thread that has used up the last step of a saturated processor. It runs when no other can.
+    pub(super) spinner: Option<Id>,
+    /// The real processor time of the turns that were ended by force.
+    forced_ms: u64,
+    /// How often a thread has gone round in a loop in this life. After four times it is held twice as long.
+    rounds: u32,
+}
+
+impl Machine {
+    /// [`Limits::busy_ms`](crate::Limits::busy_ms) in stops, so that this limit is the same on every machine.
+    fn most_busy_stops(&self) -> u64 {
+        self.limits.busy_ms * (MILLISECOND / CALL_NS)
+    }
+
+    fn is_saturated(&self) -> bool {
+        self.processor.busy_stops[0] >= self.most_busy_stops()
+    }
+
+    /// The time of a call, and the stops of a step.
+    pub(super) fn speed(&self) -> (u64, u64) {
+        let (factor, slice) = match self.processor.pace {
+            Pace::Slow(factor) => (u64::from(factor.max(1)), MILLISECOND),
+            _ if self.is_saturated() => (SATURATION, SATURATED_SLICE),
+            _ => return (0, STOPS_OF_A_STEP),
+        };
+        (factor * CALL_NS, (slice / (factor * CALL_NS)).max(1))
+    }
+
+    pub(super) fn on_idle(&mut self) {
+        (self.processor.busy_stops, self.processor.spinner) = ([0; 2], None);
+    }
+
+    /// Counts a step that has ended after so many stops although threads could run.
+    pub(super) fn on_busy_step(&mut self, stops: u64) {
+        if self.processor.pace != Pace::Full {
+            return;
+        }
+        let process = self.processes.get(self.current.0);
+        let is_first = process.is_some_and(|it| it.id == self.first_id);
+        let thread = process
+            .and_then(|it| it.threads.get(self.current.1))
+            .map(|it| it.id);
+        self.processor.busy_stops[0] += stops;
+        self.processor.busy_stops[1] += stops * u64::from(is_first);
+        if self.processor.busy_stops[1] >= self.most_busy_stops() {
+            self.ending = Some(Ending::BusyLimit);
+        } else if self.is_saturated() {
+            self.processor.spinner = thread;
+            self.refusals
+                .exceed(format!("{} calls without a wait", self.most_busy_stops()));
+        }
+    }
+
+    /// Checks the limits of a thread that has run for `busy_ms` without a stop. With `None` it runs on, and nothing has changed.
+    pub(super) fn on_tick(&mut self, busy_ms: u64) -> Result<Option<Outcome>> {
+        self.collect_output()?;
+        let (is_first, is_single) = (
+            self.process().id == self.first_id,
+            self.process().threads.len() == 1,
+        );
+        let is_alone = self.processes.len() == 1 && is_single && self.process().timers.is_empty();
+        let is_over = self.processor.forced_ms + busy_ms > self.limits.busy_ms;
+        if self.tracee().resident_bytes() > self.limits.memory_bytes {
+            self.ending = Some(Ending::MemoryLimit(self.limits.memory_bytes));
+            self.is_repeatable = false;
+        } else if is_over && is_first {
+            let ending = match is_alone && self.tracee().goes_round()? {
+                true => Ending::EndlessLoop,
+                false => Ending::BusyLimit,
+            };
+            self.ending.get_or_insert(ending);
+        }
+        if self.ending.is_some() {
+            return Ok(Some(Outcome::Gone));
+        }
+        // It may be spinning until another thread does something. A long computation looks the same, so a switch by force comes late.
+        let patience_ms = if self.is_repeatable {
+            self.limits.busy_ms / 5
+        } else {
+            0
+        };
+        let is_late = busy_ms >= patience_ms.max(2 * TICK_MS);
+        if is_alone
+            || !is_late
+                && !(self.processor.rounds > 0 && busy_ms.next_power_of_two() < busy_ms + TICK_MS)
+        {
+            return Ok(None);
+        }
+        let goes_round = self.tracee().goes_round()?;
+        if !goes_round && !is_late {
+            return Ok(None);
+        }
+        // Only a signal can end the loop of such a child.
+        let is_stuck = goes_round && !is_first && is_single && !self.tracee().shares_memory()?;
+        self.thread_mut().registers = self.tracee().registers()?;
+        self.hold_anywhere()?;
+        if is_stuck {
+            self.block(Reason::Held, Deadline::NEVER);
+        } else if goes_round {
+            let pause = MILLISECOND << (self.processor.rounds / 4).min(10);
+            self.processor.rounds += 1;
+            self.block(Reason::Held, Deadline::at(self.clocks.now + pause));
+        } else if is_over {
+            self.refusals.exceed(format!(
+                "{} ms of processor time without a wait",
+                self.limits.busy_ms
+            ));
+            self.block(Reason::Held, Deadline::at(self.clocks.now + SECOND));
+        } else {
+            self.processor.forced_ms += busy_ms;
+        }
+        self.is_repeatable &= goes_round;
+        Ok(Some(Outcome::Continue))
+    }
+}
