@@ -61,7 +61,8 @@ fn records_lead_to_the_files_that_were_shown_and_failed_writes_are_taken_back() 
             } = disk.take_batch().unwrap();
             let records: Vec<_> = records.map(Ok).collect();
             if random.one_in(4) {
-                disk.fail(DiskError::Full);
+                // A full disk would keep the part that fits.
+                disk.fail(DiskError::Write);
                 assert!(shown(&disk) == before);
                 continue;
             }
