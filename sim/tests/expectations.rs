@@ -39,6 +39,30 @@ fn exceeds(system: &str, faults: &str, limit: &str) -> bool {
 }
 
 #[test]
+fn outage_counts_while_a_majority_is_healthy_and_the_faults_stay_the_same() {
+    let is_violated = |faults: &str, limit: &str| {
+        let run = run(&scenario(
+            RAFT,
+            faults,
+            &format!("unavailable_with_majority = '{limit}'"),
+        ));
+        run.violations
+            .iter()
+            .any(|it| it.evidence.contains("were healthy and connected"))
+    };
+    let leader = "{ at = '2s', for = '3s', crash = 'leader' }";
+    assert!(is_violated(leader, "50ms") && !is_violated(leader, "2s"));
+    assert!(!is_violated(
+        "{ at = '2s', for = '4s', crash = 'majority' }",
+        "50ms"
+    ));
+    assert!(!is_violated(
+        "{ at = '2s', for = '4s', partition = ['n1', 'n2', 'n3'] }",
+        "50ms"
+    ));
+}
+
+#[test]
 fn client_waits_until_it_crashes() {
     let clients = "{ at = '3s', for = '3s', crash = 'clients' }";
     let both = format!("{{ at = '2s', for = '2s', crash = 'all' }}, {clients}");

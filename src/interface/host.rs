@@ -48,3 +48,12 @@ pub enum MachineEvent {
         truncates: bool,
     },
 }
+
+/// What a process does with its files, as faults can wait for it. See [`crate::Extras::has_kernel`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum FileEvent {
+    /// It has renamed a file.
+    Rename,
+    /// It has begun a sync of the file with this number.
+    Sync(u64),
+}

@@ -40,7 +40,7 @@ pub use failure_detector::Membership;
 pub use generator::GeneratorConfig;
 pub use host::Host;
 #[doc(hidden)]
-pub use host::MachineEvent;
+pub use host::{FileEvent, MachineEvent};
 pub use id::{FlushId, Incarnation, NodeId, OpId, ProcessId, StreamId, StreamIds};
 pub use injected_bug::{Bug, InjectedBug};
 pub use invariant::{Cluster, DiskView, InvariantViolation, Invariants, Violation};

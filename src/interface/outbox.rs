@@ -93,6 +93,7 @@ pub struct Outbox<P: Protocol> {
     client_count: u32,
     host: Host,
     undelivered: Vec<(StreamId, u32)>,
+    file_events: Vec<crate::FileEvent>,
     sources: Option<Vec<EffectSource>>,
     shared: Option<Rc<dyn Any>>,
 }
@@ -124,6 +125,7 @@ impl<P: Protocol> Default for Outbox<P> {
             client_count: 0,
             host: Host::default(),
             undelivered: Vec::new(),
+            file_events: Vec::new(),
             sources: None,
             shared: None,
         }
@@ -361,6 +363,12 @@ impl<P: Protocol> Outbox<P> {
     #[doc(hidden)]
     pub fn undelivered(&mut self) -> &mut Vec<(StreamId, u32)> {
         &mut self.undelivered
+    }
+
+    /// What it has done with its files in this step.
+    #[doc(hidden)]
+    pub fn file_events(&mut self) -> &mut Vec<crate::FileEvent> {
+        &mut self.file_events
     }
 
     /// State that the processes of the run share, if it has this type. Only modes that host other code have any.

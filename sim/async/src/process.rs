@@ -278,11 +278,17 @@ impl<S: Service> AsyncProcess<S> {
         if std::mem::take(&mut system.disk.wants_input) {
             out.arm(Wakeup::Written, Span::ZERO);
         }
+        out.file_events().append(&mut system.disk.events);
         let flushes = system.disk.take_batch().is_some_and(|batch| {
             if let Some(records) = batch.replacement {
                 out.rewrite(records);
             }
-            batch.records.for_each(|record| out.write(record));
+            for record in batch.records {
+                out.file_events().extend(
+                    matches!(record, Record::Rename { .. }).then_some(netsplit::FileEvent::Rename),
+                );
+                out.write(record);
+            }
             batch.flushes
         });
         if flushes {

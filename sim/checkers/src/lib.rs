@@ -14,6 +14,7 @@
 //!
 //! The list below gives each module that another package uses its one path.
 
+pub mod claims;
 mod faults;
 mod findings;
 mod guarantees;

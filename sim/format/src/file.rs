@@ -207,6 +207,9 @@ pub struct WorkloadFile {
     /// Number of clients, named `c1`, `c2` and so on; each has one operation at a time.
     #[schemars(with = "Count")]
     pub clients: Spanned<u32>,
+    /// How many of them, the last ones, only read. So they stay at a server that can no longer write. The first client is never one. Default 0.
+    #[serde(default)]
+    pub readers: u32,
     /// Operations a second over all clients. A client that is late does not catch up. Each also waits before its first operation,
     /// which costs a third of an operation.
     #[schemars(with = "Rate")]
@@ -236,6 +239,7 @@ impl WorkloadFile {
     fn absent() -> WorkloadFile {
         WorkloadFile {
             clients: Spanned::new(0..0, 0),
+            readers: 0,
             rate: Spanned::new(0..0, String::new()),
             keys: Spanned::new(0..0, 0),
             mix: Spanned::new(0..0, BTreeMap::new()),
@@ -300,6 +304,10 @@ pub struct ExpectFile {
     /// cache, such as that of `look`, is a success of that kind. Default: any.
     #[schemars(with = "Option<Length>")]
     pub unavailable: Option<Span>,
+    /// Longest time without a successful write, or read, while a majority of the servers is healthy and connected. It begins anew whenever a
+    /// fault begins or ends, so generated scenarios can keep it. Default: any.
+    #[schemars(with = "Option<Length>")]
+    pub unavailable_with_majority: Option<Span>,
     /// Recovery timeout, if it is to be shorter than the mode's.
     #[schemars(with = "Option<Length>")]
     pub recovers_within: Option<Spanned<Span>>,

@@ -34,6 +34,7 @@ mod known;
 mod maelstrom;
 mod named_files;
 mod output;
+mod pace;
 mod supervised;
 mod system;
 mod templates;

@@ -23,6 +23,9 @@ pub struct SeedCoverage {
     /// Why the scenario alone proves nothing, by the name with which `untested` would accept that.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub missing: BTreeMap<String, String>,
+    /// The user's events that have not occurred after the first fault.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub absent: Vec<String>,
 }
 
 impl SeedCoverage {
@@ -39,6 +42,7 @@ impl SeedCoverage {
                 .map(|it| (it.name.to_owned(), it.judged))
                 .collect(),
             struck,
+            absent: Vec::new(),
             missing: (tested.missing_evidence().into_iter())
                 .map(|gap| (gap.name.to_string(), gap.text))
                 .collect(),
@@ -70,6 +74,8 @@ pub struct Coverage {
     off: BTreeMap<String, (u64, String)>,
     /// The evidence that every scenario so far lacks.
     missing: BTreeMap<String, String>,
+    /// The events that none has had.
+    absent: Vec<String>,
 }
 
 impl Coverage {
@@ -77,7 +83,9 @@ impl Coverage {
     pub fn add(&mut self, seed: &SeedCoverage) {
         if self.scenarios == 0 {
             self.missing.clone_from(&seed.missing);
+            self.absent.clone_from(&seed.absent);
         }
+        self.absent.retain(|it| seed.absent.contains(it));
         self.missing
             .retain(|name, _| seed.missing.contains_key(name));
         self.scenarios += 1;
@@ -102,6 +110,11 @@ impl Coverage {
                 shortest.clone_from(why);
             }
         }
+    }
+
+    /// The user's events that have occurred in no scenario.
+    pub fn absent_events(&self) -> &[String] {
+        &self.absent
     }
 
     /// The reasons why all scenarios together prove nothing.

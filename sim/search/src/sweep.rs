@@ -3,7 +3,7 @@
 use std::ops::ControlFlow;
 
 use netsplit_checkers::usage::GuaranteeUsage;
-use netsplit_testbed::generate::{BlackBox, Overrides};
+use netsplit_testbed::generate::{BlackBox, Overrides, parts_of};
 use netsplit_testbed::modes::AnyMode;
 use netsplit_testbed::run::executed::Executed;
 use netsplit_testbed::run::{Run, Runnable, Verdict};
@@ -53,6 +53,12 @@ pub struct SeedResult {
     /// The longest time in which clients asked and no operation succeeded, in milliseconds.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub outage_ms: u64,
+    /// The same while a majority was healthy and connected, if the scenario bounds that.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub majority_outage_ms: Option<u64>,
+    /// The shape of its workload and the motifs of its faults.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub parts: Vec<String>,
     /// Progress towards each coverage goal of the mode, in steps.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub goals: Vec<usize>,
@@ -106,6 +112,8 @@ impl SeedResult {
             server_stopped: false,
             stopped_early: false,
             outage_ms: 0,
+            majority_outage_ms: None,
+            parts: Vec::new(),
             goals: Vec::new(),
             tested: None,
             event_pairs: EventPairs::default(),
@@ -155,8 +163,11 @@ impl SeedResult {
                 );
                 tested.missing.insert(format!("sometimes {event}"), why);
             }
-            tested
-        });
+            // A mode with goals says itself which of its events matter. Those that every system has are not the user's.
+            let (info, names) = (generator.mode, scenario.notes().iter().zip(&run.notes));
+            let is_own = |name| if scenario.is_described_by_options() { !info.events().contains(name) } else { info.goals().is_empty() };
+            tested.absent = names.filter(|it| *it.1 == 0 && is_own(it.0)).map(|it| it.0.to_string()).collect();
+            tested });
         let violated = run.violations.into_iter();
         SeedResult {
             black_box: generator.black_box,
@@ -185,6 +196,10 @@ impl SeedResult {
                 .outages
                 .longest
                 .map_or(0, |longest| longest.lasted.as_nanos() / 1_000_000),
+            majority_outage_ms: run
+                .majority_outage
+                .map(|it| it.lasted.as_nanos() / 1_000_000),
+            parts: parts_of(&scenario.source().text),
             goals: run.goals,
             executed: run.executed,
             event_pairs: run.event_pairs,

@@ -15,6 +15,8 @@ pub enum DiskAccess {
     RefusedWrite(PathBuf),
     /// A thread waits for the sync of this file or directory, until [`Guest::end_syncs`](crate::Guest::end_syncs).
     Sync(PathBuf, SyncId),
+    /// It has given a file this name.
+    Rename(PathBuf),
     /// The kernel writes to the disk unasked. That is a sync for which no thread waits.
     WriteBack(SyncId),
 }

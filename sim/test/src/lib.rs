@@ -24,6 +24,7 @@
 mod binaries;
 #[cfg(feature = "binaries")]
 mod bridge;
+mod claims;
 mod control;
 mod ending;
 mod kv;

@@ -15,6 +15,8 @@ pub struct Node {
     /// Those of its class.
     pub(crate) peers: Vec<String>,
     pub(crate) dir: PathBuf,
+    /// Its id in the world, and the number of its restarts.
+    pub(crate) life: (netsplit::NodeId, u32),
 }
 
 impl Node {

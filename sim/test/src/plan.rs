@@ -1,12 +1,12 @@
 //! The code of a test, and the mode by which the engine finds it.
 
 use std::pin::Pin;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use netsplit_async::Async;
-use netsplit_testbed::generate::{Overrides, ScenarioGenerator};
-use netsplit_testbed::run::Runnable;
+use netsplit_testbed::generate::{Overrides, Pace, ScenarioGenerator};
+use netsplit_testbed::run::{Runnable, measure_pace};
 use netsplit_testbed::scenario::document::{Document, merge};
 use netsplit_testbed::scenario::{ModeInfo, Scenario, ScenarioError};
 use netsplit_testbed::{AnyMode, Source};
@@ -19,7 +19,7 @@ use crate::service::{Options, Planned, TestRun};
 
 /// What the clients of binaries check.
 pub(crate) const GUARANTEES: [&str; 2] = ["linearizable", "durable"];
-/// The length of the generated scenarios of binaries.
+/// The length of the generated scenarios of binaries, and of the run that measures the pace.
 const BINARIES_DURATION: &str = "4s";
 
 /// The simulated time within which a test must end, unless it says otherwise.
@@ -47,6 +47,8 @@ pub(crate) struct Plan {
     /// Keys of the scenario that the user has set.
     pub(crate) settings: Document,
     pub(crate) excluded_faults: Vec<&'static str>,
+    /// It is measured for the first generated scenario.
+    pub(crate) pace: OnceLock<Pace>,
 }
 
 /// Sets keys of a scenario. Its lists of faults, steps and phases keep what they have.
@@ -171,16 +173,35 @@ impl TestMode {
         None
     }
 
-    /// The options that give the mode `system` a file to vary.
-    fn file_of_binaries(&self) -> Vec<String> {
+    /// A short scenario without faults.
+    fn at_rest(&self) -> Document {
         let mut file = self
             .script()
             .with(&["duration"], Some(BINARIES_DURATION.into()));
         merge(&mut file.0, self.plan.settings.0.clone());
-        let text = file
-            .with(&["fault"], None)
-            .with(&["step"], None)
-            .with(&["load"], None)
+        file.0
+            .retain(|key, _| !["fault", "step", "load"].contains(&key));
+        file
+    }
+
+    /// The code of a test that injects faults itself would disturb the measurement.
+    fn pace(&self) -> &Pace {
+        self.plan.pace.get_or_init(|| {
+            let scenario = self
+                .read(&Source::new("the test", self.at_rest().write("")))
+                .ok();
+            let scenario =
+                scenario.filter(|_| self.plan.clients.is_some() && self.plan.body.is_none());
+            scenario.map_or_else(Pace::default, |it| {
+                measure_pace(it.setup(), &|source| self.read(source))
+            })
+        })
+    }
+
+    /// The options that give the mode `system` a file to vary.
+    fn file_of_binaries(&self) -> Vec<String> {
+        let text = self
+            .at_rest()
             .with(&["options"], Some(self.options().into()))
             .write("");
         let text = format!("text = {}", Value::from(text));
@@ -217,6 +238,7 @@ impl AnyMode for TestMode {
         Ok(scenario.with_sessions(move |_, _, options| TestRun {
             mode: mode.clone(),
             orders: options.orders(),
+            reports: Default::default(),
         }))
     }
 
@@ -244,7 +266,9 @@ impl AnyMode for TestMode {
                     .with_system(plan.nodes().to_string(), operations)
             }
         };
-        let generator = generator.without_faults(&plan.excluded_faults);
+        let generator = generator
+            .without_faults(&plan.excluded_faults)
+            .paced(self.pace());
         Ok(generator.edited(move |document| {
             document.set(&["options"], None);
             apply(document, plan.settings.0.clone());

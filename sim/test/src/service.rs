@@ -3,15 +3,19 @@
 use std::ops::RangeInclusive;
 
 use netsplit::{
-    Extras, FaultModel, GeneratorConfig, Guarantee, Membership, Operation, Span, SpanRange, kv,
+    Cluster, Extras, FaultModel, GeneratorConfig, Guarantee, InvariantViolation, Membership,
+    NodeId, Operation, Span, SpanRange, kv,
 };
-use netsplit_async::{Async, AsyncProcess, Class, Operations, Service, spawn};
+use netsplit_async::{Async, AsyncProcess, Class, Memory, Operations, Service, spawn};
+use netsplit_checkers::claims;
 use netsplit_report::testing::SERVER_ERROR;
-use netsplit_testbed::run::Session;
+use netsplit_testbed::run::{Run, Session};
+use netsplit_testbed::scenario::Scenario;
 use netsplit_testbed::world::current_step;
 use netsplit_testbed::world::director::Orders;
 use serde::{Deserialize, Serialize};
 
+use crate::claims::Reports;
 use crate::control::Control;
 use crate::node::Node;
 use crate::plan::TestMode;
@@ -23,13 +27,20 @@ pub(crate) struct Planned;
 pub(crate) struct TestRun {
     pub(crate) mode: TestMode,
     pub(crate) orders: Orders,
+    pub(crate) reports: Reports,
 }
 
-impl Session<Async<Planned>> for TestRun {}
+impl Session<Async<Planned>> for TestRun {
+    fn complete(&mut self, _: &Scenario<Async<Planned>>, run: &mut Run) {
+        run.violations
+            .iter_mut()
+            .for_each(claims::name_disagreement);
+    }
+}
 
 impl TestRun {
     /// The run of the process that runs now.
-    fn current() -> TestRun {
+    pub(crate) fn current() -> TestRun {
         let shared = AsyncProcess::<Planned>::shared::<TestRun>();
         shared.expect("a test runs in a session").borrow().clone()
     }
@@ -54,6 +65,7 @@ impl Service for Planned {
     const ABOUT: &'static str = "the servers of a test";
     const SERVERS: RangeInclusive<u32> = 1..=100;
     const OPERATIONS: &'static [Operation<Async<Planned>>] = &kv::operations();
+    const INVARIANTS: &'static [&'static str] = claims::NAMES;
     // Tests are built without optimisation, and short runs find more for their time.
     const GENERATOR: GeneratorConfig = GeneratorConfig {
         storm: SpanRange::new(Span::secs(2), Span::secs(8)),
@@ -80,6 +92,7 @@ impl Service for Planned {
             return;
         };
         let node = Node {
+            life: (node.id(), node.restarts),
             number: node.id().number(),
             peers: node.servers_of(&class),
             name: node.name,
@@ -114,6 +127,19 @@ impl Service for Planned {
         while let Some(operation) = operations.next().await {
             operation.ok(kv::Response::Found(None, kv::Revision(0)));
         }
+    }
+
+    fn after_step(
+        cluster: &impl Cluster<Async<Self>>,
+        server: NodeId,
+        _: &mut Memory,
+        found: &mut Vec<InvariantViolation>,
+    ) {
+        found.extend(Reports::violations(cluster, server));
+    }
+
+    fn settled(cluster: &impl Cluster<Async<Self>>) -> Result<(), String> {
+        Reports::disagreement(cluster).map_or(Ok(()), Err)
     }
 
     fn classes(options: &Options) -> Vec<Class> {

@@ -18,7 +18,13 @@ const RESERVED: [(&str, &str); 5] = [
 ];
 
 /// Keys that are about the operations of clients.
-const OF_CLIENTS: [&str; 4] = ["workload", "load", "step", "expect.unavailable"];
+const OF_CLIENTS: [&str; 5] = [
+    "workload",
+    "load",
+    "step",
+    "expect.unavailable",
+    "expect.unavailable_with_majority",
+];
 /// Keys that are about the recovery.
 const OF_RECOVERY: [&str; 2] = ["heal", "expect.recovers_within"];
 

@@ -54,6 +54,7 @@ impl Sim {
             time_limit: None,
             settings: Document(toml::Table::new()),
             excluded_faults: Vec::new(),
+            pace: std::sync::OnceLock::new(),
         };
         Sim {
             plan,

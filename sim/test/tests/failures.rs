@@ -46,6 +46,24 @@ mod failing {
 
     #[test]
     #[ignore = "fails"]
+    fn term_is_forgotten() {
+        crate::claims::reporting(|node, life| node.never_less("term", "", 9 - life));
+    }
+
+    #[test]
+    #[ignore = "fails"]
+    fn servers_end_apart() {
+        let server = async |node: netsplit_test::Node| {
+            node.agree("name", "", &node.name);
+            std::future::pending::<()>().await;
+        };
+        let get = async |_, _| std::io::Result::Ok(None::<String>);
+        let put = async |_, _, _| std::io::Result::Ok(());
+        Sim::new().servers(2, server).kv_clients(get, put).sweep(1);
+    }
+
+    #[test]
+    #[ignore = "fails"]
     fn unknown_node() {
         cluster(true).test(async |sim| drop(sim.kill("n4")));
     }
@@ -126,6 +144,26 @@ pub(crate) fn expect_panic(test: impl FnOnce(), texts: &[&str]) -> String {
 fn after<'a>(printed: &'a str, label: &str) -> &'a str {
     let rest = printed.split_once(label).expect("the label is printed").1;
     rest.split_whitespace().next().expect("a word follows")
+}
+
+#[test]
+fn reports_that_break_their_rules_fail() {
+    let folder = TempDir::new().unwrap();
+    expect(
+        &folder,
+        "term_is_forgotten",
+        "",
+        &[
+            "never_less at",
+            "reports 7 for `term`, and it had reported 8",
+        ],
+    );
+    expect(
+        &folder,
+        "servers_end_apart",
+        "",
+        &["agree at", "`name` ends as n1 at n1, n2 at n2"],
+    );
 }
 
 #[test]

@@ -1,5 +1,6 @@
 //! Tests as users write them.
 
+mod claims;
 mod clusters;
 mod escapes;
 mod failures;

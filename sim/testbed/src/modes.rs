@@ -70,6 +70,15 @@ pub trait AnyMode: Sync {
     fn sweeps_files(&self) -> bool {
         false
     }
+    /// Names of the injected bugs of the system that these options describe.
+    fn bugs_with(&self, _options: &[String]) -> Vec<String> {
+        self.info()
+            .bugs
+            .iter()
+            .map(|(name, _)| (*name).to_owned())
+            .collect()
+    }
+
     /// A sentence for each setting of the swept file that the generated scenarios lack.
     fn left_out(&self, overrides: Overrides) -> Vec<String> {
         let generator = self.generator(0, overrides);

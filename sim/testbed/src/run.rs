@@ -9,8 +9,10 @@ pub mod export;
 mod hints;
 pub mod in_progress;
 mod judge;
+mod majority;
 mod measure;
 mod options;
+mod probe;
 mod runnable;
 mod session;
 mod simulation;
@@ -26,8 +28,10 @@ use netsplit_checkers::unchecked::Requirement;
 use netsplit_checkers::usage::GuaranteeUsage;
 use serde::{Deserialize, Serialize};
 
+pub use self::majority::MajorityOutage;
 pub use self::measure::Measured;
 pub use self::options::{Measures, RunOptions};
+pub use self::probe::measure_pace;
 pub use self::runnable::Runnable;
 pub use self::session::Session;
 pub use self::simulation::Simulation;
@@ -102,6 +106,8 @@ pub struct Run {
     pub latencies: Vec<Span>,
     /// Times in which no operation succeeded though clients asked.
     pub outages: Outages,
+    /// The longest of them while a majority was healthy and connected, if the scenario bounds that.
+    pub majority_outage: Option<MajorityOutage>,
     /// More about the service, if the run was made to measure it.
     pub service: Service,
     /// Result of [`Measures::Performance`] or [`Measures::Load`].

@@ -86,6 +86,8 @@ pub(crate) struct Disk {
     /// The first write of the last batch that had one, and the end of each that was short, by its batch and file.
     first_write: Option<ShortWrite>,
     short_writes: BTreeMap<(Batch, FileId), u64>,
+    /// The renames and syncs of this step.
+    pub(crate) events: Vec<netsplit::FileEvent>,
     /// Whether an operation waits to be confirmed, so that an input is needed.
     pub(crate) wants_input: bool,
     /// Running flushes, each with its batch.
@@ -395,6 +397,7 @@ impl Disk {
             self.change(Record::WriteBack { file, dirty });
             self.undo.push(Undo::WriteBack(file, dirty));
         }
+        self.events.push(netsplit::FileEvent::Sync(file));
         self.journal.on_sync(self.batch, file);
         self.wants_flush = true;
         self.batch

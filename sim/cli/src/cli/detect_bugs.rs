@@ -1,7 +1,7 @@
 //! `netsplit detect-bugs`: how soon a sweep finds each injected bug.
 
 use std::ops::Range;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
 use clap::Args;
@@ -13,7 +13,7 @@ use netsplit_testbed::modes::AnyMode;
 
 use super::exit_code::{SUCCESS, UNKNOWN, VIOLATION};
 use super::interrupt;
-use super::sweep::{BlackBoxArgs, known_bug};
+use super::sweep::{BlackBoxArgs, check_bug};
 use super::{Testbed, print, threads, write};
 use netsplit_report::counted;
 use netsplit_report::output::lock;
@@ -25,7 +25,7 @@ use netsplit_search::shrink::Shrinker;
 
 #[derive(Args)]
 pub(super) struct DetectBugsArgs {
-    /// Only this mode.
+    /// Only this mode, or the scenario file of real servers that lists their `bugs`.
     mode: Option<String>,
     /// Only this bug.
     #[arg(long, value_name = "NAME", requires = "mode")]
@@ -56,18 +56,51 @@ fn seed_count(text: &str) -> Result<u64, &'static str> {
     count.ok_or("expected a count of at least 1, such as 400; --first-seed sets the start")
 }
 
+/// A mode, or a file with the options that name it.
+struct Subject<'a> {
+    name: &'a str,
+    mode: &'a dyn AnyMode,
+    options: Vec<String>,
+    bugs: Vec<String>,
+}
+
+impl Subject<'_> {
+    /// Its bugs, or `only` one. Warns of what a search for them cannot test.
+    fn bugs_to_find(&self, only: Option<&str>) -> Vec<&str> {
+        if self.bugs.is_empty() {
+            let place = if self.mode.sweeps_files() {
+                "`bugs` under [options]"
+            } else {
+                "`Mode::BUGS`"
+            };
+            eprintln!("{} has no injected bugs ({place})", self.name);
+        }
+        super::sweep::warn_of_refused_choices(self.mode);
+        self.bugs
+            .iter()
+            .map(String::as_str)
+            .filter(|name| only.is_none_or(|only| only == *name))
+            .collect()
+    }
+}
+
 impl DetectBugsArgs {
-    fn generator<'a>(&self, mode: &'a dyn AnyMode) -> Generator<'a> {
+    fn generator<'a>(&self, subject: &'a Subject) -> Generator<'a> {
+        let overrides = Overrides {
+            bug: None,
+            options: &subject.options,
+        };
         Generator {
             black_box: self.black_box.checks(),
-            ..Generator::new(mode, Overrides::default())
+            ..Generator::new(subject.mode, overrides)
         }
     }
 
-    fn put_page(&self, mode: &dyn AnyMode, page: &str) -> Result<(), Report> {
+    fn put_page(&self, subject: &Subject, page: &str) -> Result<(), Report> {
+        let name = Path::new(subject.name).file_stem().unwrap_or_default();
         match &self.out {
             None => print(page),
-            Some(folder) => write(&folder.join(format!("{}.md", mode.name())), page)?,
+            Some(folder) => write(&folder.join(format!("{}.md", name.display())), page)?,
         }
         Ok(())
     }
@@ -75,7 +108,7 @@ impl DetectBugsArgs {
 
 /// Counts the convictions of each bug within a number of events, and prints or writes a page for each mode.
 fn count_convictions(
-    modes: &[&dyn AnyMode],
+    modes: &[Subject],
     only: Option<&str>,
     events: u64,
     args: &DetectBugsArgs,
@@ -84,25 +117,25 @@ fn count_convictions(
         let mut has_missed = false;
         for mode in modes {
             let mut trial = Trial {
-                generator: args.generator(*mode),
+                generator: args.generator(mode),
                 first_seed: args.first_seed.unwrap_or(*BUILD % 1_000_000 * 1_000_000),
                 events,
                 threads: threads(args.jobs),
                 controls: SortedMap::new(),
             };
             let mut bugs = Vec::new();
-            for bug in bugs_to_find(*mode, only) {
+            for bug in mode.bugs_to_find(only) {
                 let found = trial.run(bug)?;
                 let (count, seeds) = (
                     counted(found.count(), "conviction"),
                     counted(found.seeds, "seed"),
                 );
-                eprintln!("{} {bug}: {count} in {seeds}", mode.name());
+                eprintln!("{} {bug}: {count} in {seeds}", mode.name);
                 has_missed |= found.count() == 0;
                 bugs.push((bug, found));
             }
             args.put_page(
-                *mode,
+                mode,
                 &netsplit_report::convictions::render(&trial, only, &bugs),
             )?;
         }
@@ -116,38 +149,46 @@ fn count_convictions(
     })
 }
 
-/// The bugs of a mode, or `only` one. Warns of what a search for them cannot test.
-fn bugs_to_find(mode: &dyn AnyMode, only: Option<&str>) -> Vec<&'static str> {
-    let mut bugs = mode.bugs();
-    if bugs.is_empty() {
-        eprintln!("{} has no injected bugs (`Mode::BUGS`)", mode.name());
-    }
-    super::sweep::warn_of_refused_choices(mode);
-    bugs.retain(|name| only.is_none_or(|only| only == *name));
-    bugs
-}
-
 /// Results so far.
 #[derive(Default)]
-struct Found {
+struct Found<'a> {
     /// Mode in progress.
-    mode: &'static str,
+    mode: &'a str,
     /// Its bugs that have a result.
-    detections: Vec<(&'static str, Option<Detection>)>,
+    detections: Vec<(&'a str, Option<Detection>)>,
     /// Whether a bug of any mode was not found.
     has_missed: bool,
 }
 
 impl Testbed<'_> {
     pub(super) fn detect_bugs(&self, args: &DetectBugsArgs) -> Result<u8, Report> {
-        let one = args
-            .mode
-            .as_deref()
-            .map(|name| self.mode(name))
-            .transpose()?;
-        let bug = one.zip(args.bug.as_deref());
-        let bug = bug.map(|(mode, name)| known_bug(mode, name)).transpose()?;
-        let modes = self.chosen_modes(one, |mode| !mode.bugs().is_empty());
+        let (one, bug) = (
+            args.mode
+                .as_deref()
+                .map(|name| self.swept(name))
+                .transpose()?,
+            args.bug.as_deref(),
+        );
+        let options = one.as_ref().map_or(Vec::new(), |it| it.1.clone());
+        let modes = self.chosen_modes(one.map(|it| it.0), |mode| !mode.bugs().is_empty());
+        let modes = Vec::from_iter(modes.into_iter().map(|mode| {
+            Subject {
+                name: args
+                    .mode
+                    .as_deref()
+                    .filter(|_| mode.sweeps_files())
+                    .unwrap_or(mode.name()),
+                mode,
+                bugs: mode.bugs_with(&options),
+                options: options.clone(),
+            }
+        }));
+        for subject in &modes {
+            if !options.is_empty() {
+                args.generator(subject).read(0)?;
+            }
+            bug.map_or(Ok(()), |name| check_bug(subject.mode, &options, name))?;
+        }
         if let Some(folder) = &args.out {
             super::try_folder(folder)?;
         }
@@ -183,13 +224,13 @@ impl Testbed<'_> {
     }
 
     /// Searches for the bugs of these modes, and prints or writes a page for each.
-    fn detect_in(
+    fn detect_in<'a>(
         &self,
-        modes: &[&dyn AnyMode],
+        modes: &'a [Subject],
         bug: Option<&str>,
         seeds: &Range<u64>,
         args: &DetectBugsArgs,
-        found: &Mutex<Found>,
+        found: &Mutex<Found<'a>>,
     ) -> Result<(), Report> {
         let shrinker = Shrinker {
             modes: self.modes,
@@ -198,24 +239,24 @@ impl Testbed<'_> {
             enough: &|| false,
         };
         for mode in modes {
-            lock(found).mode = mode.name();
-            for bug in bugs_to_find(*mode, bug) {
+            lock(found).mode = mode.name;
+            for bug in mode.bugs_to_find(bug) {
                 let watch = ProgressBar::hidden();
                 let detection =
-                    bug_detection::detect(args.generator(*mode), bug, seeds.clone(), &shrinker)?;
+                    bug_detection::detect(args.generator(mode), bug, seeds.clone(), &shrinker)?;
                 let seconds = watch.elapsed().as_secs_f32();
                 let seeds = detection
                     .as_ref()
                     .map_or("not found".into(), |found| counted(found.seeds, "seed"));
-                eprintln!("{} {bug}: {seeds}, {seconds:.1} s", mode.name());
+                eprintln!("{} {bug}: {seeds}, {seconds:.1} s", mode.name);
                 let mut found = lock(found);
                 found.has_missed |= detection.is_none();
                 found.detections.push((bug, detection));
             }
             let detections = std::mem::take(&mut lock(found).detections);
-            let command = (mode.name(), &*flags(args.black_box.checks()));
+            let command = (mode.name, &*flags(args.black_box.checks()));
             let page = netsplit_report::bug_detection::render(command, bug, &detections, seeds, "");
-            args.put_page(*mode, &page)?;
+            args.put_page(mode, &page)?;
         }
         Ok(())
     }

@@ -1,6 +1,8 @@
 //! Summary of a sweep.
 
-use netsplit::SortedMap;
+use std::cmp::Reverse;
+
+use netsplit::{SortedMap, Span};
 use netsplit_testbed::run::Verdict;
 use netsplit_testbed::world::event_pairs::EventPairs;
 use netsplit_testbed::world::{GracefulStops, RECOVERS};
@@ -15,6 +17,45 @@ const SHOWN: usize = 3;
 
 /// Seeds that are listed for each result.
 const NAMED: usize = 10;
+
+/// The distribution of a length over seeds. Its size does not grow with them.
+#[derive(Default)]
+struct Outages {
+    /// Seeds by milliseconds, which are rounded to two digits.
+    seeds: SortedMap<u64, u64>,
+    /// The longest, with the first seed that has it.
+    worst: (u64, Reverse<u64>),
+}
+
+impl Outages {
+    fn add(&mut self, seed: u64, millis: u64) {
+        let digit = 10_u64.pow(millis.max(1).ilog10().saturating_sub(1));
+        *self.seeds.entry(millis / digit * digit).or_default() += 1;
+        self.worst = self.worst.max((millis, Reverse(seed)));
+    }
+
+    /// Empty if no seed has had one.
+    fn words(&self) -> String {
+        let at = |percent: u64| {
+            let mut left = (self.seeds.values().sum::<u64>() * percent).div_ceil(100);
+            let found = self.seeds.iter().find(|it| {
+                left = left.saturating_sub(*it.1);
+                left == 0
+            });
+            Span::millis(found.map_or(0, |it| *it.0))
+        };
+        match self.worst {
+            (0, _) => String::new(),
+            (most, Reverse(seed)) => format!(
+                "p50 {}, p90 {}, p99 {}, at most {} (seed {seed})",
+                at(50),
+                at(90),
+                at(99),
+                Span::millis(most)
+            ),
+        }
+    }
+}
 
 /// Summary of one or several sweeps.
 #[derive(Default)]
@@ -39,6 +80,10 @@ pub(super) struct SweepSummary {
     pub(super) coverage: Coverage,
     /// Graceful stops of all runs. Stored results have none.
     graceful_stops: GracefulStops,
+    /// The scenarios with each shape and motif.
+    parts: SortedMap<String, u64>,
+    /// The longest outage of each seed, and the same with a majority.
+    outages: [Outages; 2],
     /// Results that are shown.
     pub(super) shown: Vec<SeedResult>,
 }
@@ -58,6 +103,14 @@ impl SweepSummary {
             let seeds = self.warnings.entry(warning.into()).or_default();
             seeds.push(swept.seed);
         }
+        swept
+            .parts
+            .iter()
+            .for_each(|it| *self.parts.entry(it.clone()).or_default() += 1);
+        self.outages[0].add(swept.seed, swept.outage_ms);
+        swept
+            .majority_outage_ms
+            .inspect(|it| self.outages[1].add(swept.seed, *it));
         self.event_pairs.merge(&swept.event_pairs);
         if let Some(tested) = &swept.tested {
             self.coverage.add(tested);
@@ -184,6 +237,7 @@ impl SweepSummary {
         if let missed @ [_, ..] = &self.coverage.missed()[..] {
             lines.push(format!("  faults without effect: {}", missed.join(", ")));
         }
+        lines.extend(self.variety());
         for ((name, steps), (reached, furthest)) in goals.iter().zip(&self.goals) {
             lines.push(if *reached == 0 {
                 let events = counted(*steps, "event");
@@ -210,6 +264,34 @@ impl SweepSummary {
         let killed = GracefulStops::warning([self.graceful_stops]);
         lines.extend(killed.map(|warning| format!("  warning: {warning}")));
         lines.join("\n") + "\n"
+    }
+
+    /// Lines on the shapes and motifs that were run, on the events that never occurred, and on outages.
+    fn variety(&self) -> impl Iterator<Item = String> {
+        let of_kind = |kind: &str| {
+            let counts = self.parts.iter().filter_map(|(part, count)| {
+                Some(format!("{} in {count}", part.strip_prefix(kind)?.trim()))
+            });
+            Vec::from_iter(counts).join(", ")
+        };
+        let absent = Vec::from_iter(
+            self.coverage
+                .absent_events()
+                .iter()
+                .map(|it| format!("`{it}`")),
+        )
+        .join(", ");
+        let lines = [
+            ("shapes", of_kind("shape")),
+            ("motifs", of_kind("motif")),
+            ("events that never occurred under faults", absent),
+            ("longest outage of a seed", self.outages[0].words()),
+            ("the same with a healthy majority", self.outages[1].words()),
+        ];
+        lines
+            .into_iter()
+            .filter(|it| !it.1.is_empty())
+            .map(|(what, text)| format!("  {what}: {text}"))
     }
 
     /// The summary in Markdown: a section with a list.

@@ -171,9 +171,10 @@ impl Testbed<'_> {
     pub(super) fn sweep(&self, args: &SweepArgs) -> Result<u8, Report> {
         let (mode, mut options) = self.swept(&args.mode)?;
         options.extend_from_slice(&args.options);
-        let bug = args.bug.as_deref();
-        let bug = bug.map(|name| known_bug(mode, name)).transpose()?;
+
         let options = &parse_options(&options).map_err(|why| miette::miette!("--option: {why}"))?;
+        let bug = args.bug.as_deref();
+        bug.map_or(Ok(()), |name| check_bug(mode, options, name))?;
         let generator = Generator {
             black_box: args.black_box.checks(),
             ..Generator::new(mode, Overrides { bug, options })
@@ -193,7 +194,7 @@ impl Testbed<'_> {
     }
 
     /// The mode of this name; or that of this file, with the options that name the file.
-    fn swept(&self, name: &str) -> Result<(&dyn AnyMode, Vec<String>), Report> {
+    pub(super) fn swept(&self, name: &str) -> Result<(&dyn AnyMode, Vec<String>), Report> {
         let unknown = match self.mode(name) {
             Ok(mode) => return Ok((mode, Vec::new())),
             Err(unknown) => unknown,
@@ -406,13 +407,12 @@ impl Testbed<'_> {
     }
 }
 
-/// The injected bug of this name.
-pub(super) fn known_bug(mode: &dyn AnyMode, name: &str) -> Result<&'static str, Report> {
-    mode.bugs()
-        .into_iter()
-        .find(|bug| *bug == name)
-        .ok_or_else(|| {
-            let help = super::suggestion(name, &mode.bugs());
-            miette::miette!(help = help, "{} has no injected bug `{name}`", mode.name())
-        })
+/// Requires that the system which the options describe has an injected bug of this name.
+pub(super) fn check_bug(mode: &dyn AnyMode, options: &[String], name: &str) -> Result<(), Report> {
+    let bugs = mode.bugs_with(options);
+    if !bugs.iter().any(|bug| bug == name) {
+        let help = super::suggestion(name, &Vec::from_iter(bugs.iter().map(String::as_str)));
+        miette::bail!(help = help, "{} has no injected bug `{name}`", mode.name());
+    }
+    Ok(())
 }

@@ -142,7 +142,9 @@ impl Client {
             }
             Request::Call(call, server) => (call, server),
         };
-        if server.is_none() && self.draws.next_draw().below(OPERATIONS_AWAY) == 0 {
+        if server.is_none()
+            && (self.draws.next_draw().below(OPERATIONS_AWAY) == 0 || self.stays(run))
+        {
             self.server = own_server(&system, self.me);
         }
         self.asked = server.unwrap_or(self.server);
@@ -158,6 +160,11 @@ impl Client {
         }
         self.call(run, now, None, out);
         self.run_program(run, now, out);
+    }
+
+    /// Whether it is one of the readers, and has been served. They ask another server only after a failure.
+    fn stays(&self, run: &Run) -> bool {
+        self.me.number() > run.last_writer && !run.complaints.contains_key(&self.me)
     }
 
     /// Hands its client an input, or else the open operation. Returns whether its program has got something to read.

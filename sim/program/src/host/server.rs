@@ -1,5 +1,6 @@
 //! A real server as a process of the world: it is installed and started, tells its role by its log, and ends.
 
+mod checks;
 mod operations;
 
 use std::collections::BTreeMap;
@@ -84,6 +85,9 @@ impl Server {
         storage.catch_up(*out.host(), &mut self.draws)?;
         if self.system.options.file_system == FileSystem::Ext4 {
             storage.directory.follow_ext4();
+        }
+        if storage.is_damaged {
+            run.claims.forget(self.me);
         }
         if storage.damaged_exits >= MOST_DAMAGED_STARTS {
             out.stop("it does not start with its damaged disk");
@@ -247,6 +251,7 @@ impl Server {
                 if is_needless || !pattern.regex.is_match(&line) {
                     continue;
                 }
+                self.check_line(run, pattern, &line);
                 if let Some(role) = pattern.role {
                     let term = pattern
                         .regex

@@ -5,13 +5,15 @@
 
 use std::collections::VecDeque;
 use std::fmt;
+use std::hash::BuildHasher;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use netsplit::{DiskError, FlushId, Host, Outbox, Size};
+use netsplit::{DiskError, FileEvent, FlushId, Host, Outbox, Size};
 use netsplit_supervisor::{Directory, DiskAccess, DiskFault, Harm, SyncId};
 use netsplit_testbed::random::Stream;
+use rustc_hash::FxBuildHasher;
 use wildmatch::WildMatch;
 
 use super::programs::DIRECTORY;
@@ -215,8 +217,11 @@ impl Storage {
                 DiskAccess::RefusedWrite(path) => refused = Some(Written::new(&path, 0, true)),
                 DiskAccess::Sync(path, sync) => {
                     trace_disk(format_args!("syncs {}", shown(&path)));
+                    out.file_events()
+                        .push(FileEvent::Sync(FxBuildHasher.hash_one(shown(&path))));
                     self.flushes.push_back((out.flush(), sync));
                 }
+                DiskAccess::Rename(_) => out.file_events().push(FileEvent::Rename),
                 DiskAccess::WriteBack(sync) => {
                     trace_disk(format_args!("the kernel writes back"));
                     self.flushes.push_back((out.flush(), sync));

@@ -13,6 +13,9 @@ use super::options::Options;
 /// Faults that need not be named under `survives`.
 pub(super) const USUAL_FAULTS: [&str; 2] = ["partition", "slow_link"];
 
+/// The seed whose nodes, network and load are measured for the pace of all.
+const PACED_SEED: u64 = 0;
+
 /// The generator of a seed.
 pub(super) fn generator(
     seed: u64,
@@ -23,7 +26,16 @@ pub(super) fn generator(
     let scenario = Programs.read(&without_faults(seed, overrides, options.workload.0));
     let scenario = scenario.map_err(|error| error.within("scenario generated with --option"))?;
     let survives = [&USUAL_FAULTS[..], &options.survives.names()].concat();
-    ScenarioGenerator::of_file(Programs.info(), scenario.setup(), &survives, seed)
+    let generator = ScenarioGenerator::of_file(Programs.info(), scenario.setup(), &survives, seed)?;
+    let usual = Programs.read(&without_faults(
+        PACED_SEED,
+        Overrides {
+            bug: None,
+            ..overrides
+        },
+        options.workload.0,
+    ))?;
+    Ok(generator.paced(&crate::pace::of(&Programs, usual.setup())))
 }
 
 /// The nodes, the network and the load of a seed.

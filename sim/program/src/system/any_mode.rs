@@ -37,7 +37,11 @@ impl AnyMode for Systems {
         seed: u64,
         overrides: Overrides,
     ) -> Result<ScenarioGenerator, ScenarioError> {
-        sweep::generator(seed, overrides.options, self.0.clone())
+        sweep::generator(seed, overrides, self)
+    }
+
+    fn bugs_with(&self, options: &[String]) -> Vec<String> {
+        sweep::bugs(options, self.0.clone()).unwrap_or_default()
     }
 }
 

@@ -168,6 +168,7 @@ impl Description {
         variables.extend(fixed([
             ("nodes", list(nodes, servers.iter().copied())),
             ("peers", list(nodes, of(me.letter()).filter(|it| *it != me))),
+            ("bug", self.options.bug.as_str().into()),
             ("dir", DIRECTORY.into()),
             ("folder", self.folder.to_string_lossy().into()),
         ]));

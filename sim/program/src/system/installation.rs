@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use netsplit::NodeId;
+use netsplit_checkers::claims::Rule;
 use netsplit_testbed::Source;
 use netsplit_testbed::scenario::{ScenarioError, Vocabulary};
 use regex_lite::Regex;
@@ -35,6 +36,8 @@ pub(crate) struct Pattern {
     pub(crate) regex: Regex,
     pub(crate) event: Event,
     pub(crate) role: Option<usize>,
+    /// The rule of a check.
+    pub(crate) rule: Option<Rule>,
 }
 
 type Texts = Vec<(String, String)>;
@@ -140,17 +143,35 @@ impl Description {
             (class.roles.iter()).map(|(role, it)| (vec!["roles", role], it, event_of(role)));
         let others =
             (class.events.iter()).map(|(event, it)| (vec!["events", event], it, event.clone()));
+        let checks = class
+            .checks()
+            .map(|(key, _, name, it)| (vec![key, name], it, name.clone()));
         let pattern = |(path, text, event): (Vec<&str>, &String, String)| {
             let regex = Regex::new(text).map_err(|error| {
                 let help = format!("write a regular expression: {error}");
                 invalid(source, &[&["nodes", name], &path[..]].concat(), help)
             })?;
+            let rule = class
+                .checks()
+                .find(|it| path == [it.0, it.2])
+                .map(|it| it.1);
+            let needed =
+                1 + usize::from(rule.is_some()) + usize::from(rule == Some(Rule::OneOwnValue));
+            if regex.captures_len() < needed {
+                let help = r"put the key and then the value in groups, as in 'applied (\d+): (.*)'";
+                return Err(invalid(
+                    source,
+                    &[&["nodes", name], &path[..]].concat(),
+                    help,
+                ));
+            }
             let kind = events
                 .iter()
                 .position(|it| *it == event)
                 .unwrap_or_default();
             Ok(Pattern {
                 regex,
+                rule,
                 event: Event {
                     kind,
                     name: events[kind].clone(),
@@ -162,6 +183,7 @@ impl Description {
             .into_iter()
             .chain(of_roles)
             .chain(others)
+            .chain(checks)
             .map(pattern)
             .collect()
     }

@@ -166,7 +166,25 @@ impl Mode for System {
             cluster.is_sound(**id) && cluster.server(**id).is_none_or(Server::is_starting)
         };
         let late = cluster.servers().iter().find(is_late);
-        late.map_or(Ok(()), |id| Err(format!("{id} is not ready")))
+        let counts = |id| cluster.is_sound(id) && cluster.server(id).is_some_and(Server::is_member);
+        let disagreement = || cluster.up().next()?.1.disagreement(counts);
+        late.map(|id| format!("{id} is not ready"))
+            .or_else(disagreement)
+            .map_or(Ok(()), Err)
+    }
+
+    /// Only `heal = "core"` asks, so the scenario has said that a majority does.
+    fn can_make_progress(config: &Config<Self>, _: &impl Cluster<Self>, core: &[NodeId]) -> bool {
+        let count = |among: &[NodeId], like: &NodeId| {
+            among
+                .iter()
+                .filter(|it| it.letter() == like.letter())
+                .count()
+        };
+        config
+            .servers
+            .iter()
+            .all(|it| 2 * count(core, it) > count(&config.servers, it))
     }
 
     fn final_reads_delay(config: &Config<Self>) -> Option<Span> {
@@ -230,6 +248,10 @@ fn validate(options: &Options) -> Result<(), (&'static str, String)> {
 netsplit::invariants! {
     keeps_running as KEEPS_RUNNING: "a server with a sound disk does not exit with an error, crash or spin",
     valid_response as VALID_RESPONSE: "a client understands each response, and finds in it a value that the workload could have written",
+    one_leader as ONE_LEADER: "one server has the role `leader`, `primary` or `master` in a term, if the pattern of that role has the term",
+    one_value: "servers log one value for a key, in all lives: see `one_value` and `one_own_value` of a class",
+    never_less: "a restart does not lower a number that a server has logged: see `never_less` of a class",
+    agree: "the last values that the servers log are equal: see `agree` of a class",
 }
 
 /// The processes notice a failure, and leave it in the run.

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use netsplit::Span;
+use netsplit_checkers::claims::Rule;
 use serde::{Deserialize, Serialize};
 
 use crate::date::Date;
@@ -20,6 +21,12 @@ pub(crate) struct Options {
     pub(crate) workload: String,
     /// Faults that sweeps generate, such as `partition`, `crash` or `power_loss`.
     pub(crate) survives: Words,
+    /// Whether sweeps cut the power of one server only, for a system that relies on its replicas in place of syncs.
+    pub(crate) one_loses_power: bool,
+    /// Names of bugs that the servers can be started with, for `detect-bugs` and `sweep --bug`.
+    pub(crate) bugs: Words,
+    /// The one of them that templates get as `bug`.
+    pub(crate) bug: String,
     /// Time after the faults within which all servers are ready, and every client is served.
     pub(crate) recovery: Span,
     /// Time from then to the final reads, for guarantees that allow stale reads.
@@ -64,6 +71,14 @@ pub(crate) struct Class {
     pub(crate) roles: BTreeMap<String, String>,
     /// For each further event, the pattern of its line in the log.
     pub(crate) events: BTreeMap<String, String>,
+    /// Patterns by name, whose last group must have one value for the groups before it, on all servers and in all lives.
+    pub(crate) one_value: BTreeMap<String, String>,
+    /// The same for each server by itself, as for its vote in a term.
+    pub(crate) one_own_value: BTreeMap<String, String>,
+    /// Patterns by name, whose last group is a number that a restart does not lower.
+    pub(crate) never_less: BTreeMap<String, String>,
+    /// Patterns by name, whose last group ends with the same value on all servers.
+    pub(crate) agree: BTreeMap<String, String>,
     /// A name under `[options.commands]`: its servers start only when that command has succeeded, as new members do. Or a class: they
     /// start when its servers are ready.
     pub(crate) starts_after: String,
@@ -152,6 +167,23 @@ pub(crate) struct Origin {
     pub(crate) folder: String,
 }
 
+impl Class {
+    /// The key, the rule, the name and the pattern of each check on its log.
+    pub(crate) fn checks(&self) -> impl Iterator<Item = (&'static str, Rule, &String, &String)> {
+        let tables = [
+            ("one_value", Rule::OneValue, &self.one_value),
+            ("one_own_value", Rule::OneOwnValue, &self.one_own_value),
+            ("never_less", Rule::NeverLess, &self.never_less),
+            ("agree", Rule::Agree, &self.agree),
+        ];
+        tables.into_iter().flat_map(|(key, rule, table)| {
+            table
+                .iter()
+                .map(move |(name, text)| (key, rule, name, text))
+        })
+    }
+}
+
 impl Options {
     /// The class for which one waits, if it waits for a class.
     pub(crate) fn awaited_class(&self, class: &Class) -> Option<&Class> {
@@ -167,6 +199,9 @@ impl Default for Options {
             guarantees: Words::default(),
             workload: String::new(),
             survives: Words::List(vec!["partition".to_owned(), "crash".to_owned()]),
+            one_loses_power: false,
+            bugs: Words::default(),
+            bug: String::new(),
             recovery: Span::secs(60),
             convergence: Span::secs(10),
             file_system: FileSystem::Posix,

@@ -7,6 +7,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use netsplit::{OpKind, Span};
+use netsplit_checkers::claims::name_disagreement;
 use netsplit_testbed::Source;
 use netsplit_testbed::run::{Measures, Run, RunOptions, Runnable, Session};
 use netsplit_testbed::scenario::{Name, Scenario, ScenarioError, Setup};
@@ -95,6 +96,12 @@ impl SystemScenario {
         if scenario.waits_for_setup && system.is_driven {
             let help = "leave it out: the clients of a Rust test wait for the servers themselves";
             return Err(invalid(source, &["times_from"], help));
+        }
+        // A check whose pattern never matches has tested nothing.
+        for (_, _, name, _) in system.options.nodes.values().flat_map(|it| it.checks()) {
+            let kind = scenario.events.iter().position(|it| it == name);
+            let sees = &mut scenario.setup.expect.sees;
+            sees.extend(kind.filter(|it| !sees.contains(it)));
         }
         let (identity, setup) = (identity(&system), &mut scenario.setup);
         supervised::prepare(setup, describe(&system, &identity));
@@ -208,7 +215,10 @@ fn complete(scenario: &Scenario<System>, run: &mut Run, shared: &shared::Run) {
             Some(it) => {
                 (violation.broken, violation.evidence) = (it.invariant, it.evidence.clone())
             }
-            None => violation.evidence += &complaints,
+            None => {
+                violation.evidence += &complaints;
+                name_disagreement(violation);
+            }
         }
     }
     if run.violations.is_empty() && !run.tested.accepts(RECOVERS) {

@@ -28,6 +28,7 @@ fn complete(options: &mut Value) {
         some_of(&guarantees::ALL.map(|it| it.0)),
     );
     replace(&mut options["survives"], some_of(&sweep::fault_names()));
+    replace(&mut options["bugs"], words());
     replace(&mut options["setup"], list_of(&words()));
     replace(&mut options["commands"], table_of(&words()));
     options["commands"]["default"] = json!({});
@@ -52,6 +53,7 @@ fn class() -> Value {
         "properties": {
             "command": words(), "package": text, "init": list_of(&words()), "env": texts, "files": texts,
             "ready": text, "roles": texts, "events": texts, "starts_after": text, "stop_signal": text, "may_exit": { "type": "boolean" },
+            "one_value": texts, "one_own_value": texts, "never_less": texts, "agree": texts,
             "versions": words(), "commands": table_of(&words()), "signals": some_of(&SIGNALS.map(|it| it.0)), "damaged_files": words(),
         },
     });

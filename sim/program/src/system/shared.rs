@@ -7,6 +7,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 
 use netsplit::{InvariantViolation, NodeId, StreamId};
+use netsplit_checkers::claims::Claims;
 use netsplit_supervisor::Hosts;
 use netsplit_testbed::scenario::Setup;
 use netsplit_testbed::world::director::Orders;
@@ -39,6 +40,8 @@ pub(crate) struct Run {
     /// The servers that have got a new address, in order, each with the one before.
     moves: Vec<(NodeId, Ipv4Addr)>,
     pub(crate) calls: Calls,
+    /// The number of the last client that is no reader.
+    pub(crate) last_writer: u32,
     pub(crate) storages: BTreeMap<NodeId, Storage>,
     pub(crate) dials: BTreeMap<StreamId, Dial>,
     /// The servers whose first life is not ready, and not over.
@@ -56,6 +59,8 @@ pub(crate) struct Run {
     /// What the clients ask of the world.
     pub(crate) orders: Orders,
     pub(crate) evidence: Evidence,
+    /// What the servers have logged for its checks.
+    pub(crate) claims: Claims,
     /// Whether a step has begun a command, which may tell a server to leave.
     pub(crate) has_commanded: bool,
     /// The servers that have exited with 0 though nobody told them to, and have not started since.
@@ -102,6 +107,7 @@ impl Run {
         Run {
             seed,
             calls: Calls::new(&system.options, limits, seed),
+            last_writer: setup.workload.clients - setup.workload.readers,
             storages: BTreeMap::new(),
             dials: BTreeMap::new(),
             starting,
@@ -114,6 +120,7 @@ impl Run {
             is_setup_overdue: false,
             orders,
             evidence: Evidence::new(system.options.names_workload()),
+            claims: Claims::default(),
             has_commanded: false,
             quitters: BTreeSet::new(),
             starts: BTreeMap::new(),

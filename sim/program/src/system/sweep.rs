@@ -2,11 +2,12 @@
 
 use netsplit_histories::InputLimit;
 use netsplit_testbed::Source;
-use netsplit_testbed::generate::{ScenarioGenerator, survivable};
+use netsplit_testbed::generate::{Overrides, ScenarioGenerator, survivable};
 use netsplit_testbed::scenario::document::{Document, merge};
 use netsplit_testbed::scenario::{ModeInfo, ScenarioError};
 use toml::{Table, Value};
 
+use super::any_mode::Systems;
 use super::mode::System;
 use super::scenario::SystemScenario;
 use super::vocabulary;
@@ -17,19 +18,42 @@ pub(super) fn fault_names() -> Vec<&'static str> {
     survivable(&ModeInfo::of::<System>())
 }
 
-/// The generator of a seed, for the file that these lines of options name.
+/// The generator of a seed, for the file that the options name. The pace is that without the bug, so a control run has the same faults.
 pub(super) fn generator(
     seed: u64,
-    lines: &[String],
-    drivers: Option<Start>,
+    overrides: Overrides,
+    systems: &Systems,
 ) -> Result<ScenarioGenerator, ScenarioError> {
-    let original = SystemScenario::read(&original(lines)?, drivers)?;
+    let original = SystemScenario::read(&original(overrides.options)?, systems.0.clone())?;
     let (setup, options) = (original.setup(), original.options());
     if let Some(why) = &setup.missing {
         return Err(ScenarioError::new(&setup.source, None, why));
     }
     let mode = vocabulary::of(options).apply(ModeInfo::of::<System>());
-    ScenarioGenerator::of_file(mode, setup, &options.survives.names(), seed)
+    let mut generator = ScenarioGenerator::of_file(mode, setup, &options.survives.names(), seed)?;
+    // A test with its own clients measures the pace itself.
+    if systems.0.is_none() {
+        generator = generator.paced(&crate::pace::of(systems, setup));
+    }
+    if let Some(bug) = overrides.bug.map(Value::from) {
+        generator =
+            generator.edited(move |document| document.set(&["options", "bug"], Some(bug.clone())));
+    }
+    Ok(generator.with_one_losing_power(options.one_loses_power))
+}
+
+/// The bugs of the file that these lines of options name.
+pub(super) fn bugs(lines: &[String], drivers: Option<Start>) -> Option<Vec<String>> {
+    let scenario = SystemScenario::read(&original(lines).ok()?, drivers).ok()?;
+    Some(
+        scenario
+            .options()
+            .bugs
+            .names()
+            .into_iter()
+            .map(str::to_owned)
+            .collect(),
+    )
 }
 
 /// The file that the option `file` names, with the other options set in it. One that is not on disk comes as `text`.

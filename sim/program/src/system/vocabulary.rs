@@ -65,6 +65,9 @@ pub(super) fn check(options: &Options) -> Result<(), (Vec<&str>, String)> {
             }
         }
     }
+    if !options.bug.is_empty() && !options.bugs.names().contains(&&*options.bug) {
+        return Err((vec!["bug"], "name one of those under `bugs`".to_owned()));
+    }
     let samples = options.samples();
     for (place, name) in options.commands.keys().enumerate() {
         let help = match samples.iter().any(|it| it.name == name) {
@@ -123,7 +126,7 @@ pub(super) fn of(options: &Options) -> Vocabulary {
     let classes = options.nodes.values();
     let roles = BTreeSet::from_iter(classes.clone().flat_map(|it| it.roles.keys().cloned()));
     let mut events = Vec::from_iter(OWN_EVENTS.iter().map(|it| (*it).to_owned()));
-    let logged = classes.flat_map(|it| it.events.keys().cloned());
+    let logged = classes.flat_map(|it| it.events.keys().chain(it.checks().map(|it| it.2)).cloned());
     for event in roles.iter().map(|it| event_of(it)).chain(logged) {
         events.extend((!events.contains(&event)).then_some(event));
     }

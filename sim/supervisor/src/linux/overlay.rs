@@ -350,6 +350,9 @@ impl Overlay {
         self.vacate(to)?;
         fs::rename(self.prepare(from)?, self.prepare(to)?)?;
         let change = NameChange::Rename(from.to_owned(), to.to_owned(), self.hide(from));
+        if let Some(disk) = &mut self.0.ledger().disk {
+            disk.accesses.push(crate::DiskAccess::Rename(to.to_owned()));
+        }
         self.0.ledger().record(change);
         Ok(())
     }

@@ -316,8 +316,10 @@ impl Machine {
     fn publish_clock(&mut self) -> Result<()> {
         let [now, wall_lead] = [self.clocks.now, self.clocks.wall_lead];
         if self.process_mut().published.replace([now, wall_lead]) != Some([now, wall_lead]) {
+            // The lowest byte of the third cell counts the readings.
+            let used = self.processor_time() & !0xff;
             self.tracee()
-                .write_words(CLOCK_CELLS, &[now, wall_lead, 0])?;
+                .write_words(CLOCK_CELLS, &[now, wall_lead, used])?;
         }
         Ok(())
     }

@@ -14,6 +14,7 @@ use nix::sys::inotify::{AddWatchFlags, InitFlags, Inotify};
 use nix::sys::memfd::{MFdFlags, memfd_create};
 use nix::sys::prctl::set_pdeathsig;
 use nix::sys::signal::Signal;
+use rustix::time::{ClockId, clock_gettime};
 
 type Result = std::result::Result<(), Box<dyn std::error::Error>>;
 
@@ -27,6 +28,12 @@ pub(crate) fn run(behaviour: &str) -> Result {
             let mut bytes = [0; 2];
             one.read_exact_at(&mut bytes, 1)?;
             println!("{} {}", str::from_utf8(&bytes)?, other.metadata()?.len());
+        }
+        "processor_time" => {
+            let used = || clock_gettime(ClockId::ThreadCPUTime).tv_nsec;
+            let begun = used();
+            while used() < begun + 3_000_000 {}
+            println!("{}", clock_gettime(ClockId::ProcessCPUTime).tv_sec == 0);
         }
         "entropy" => println!(
             "{} {}",

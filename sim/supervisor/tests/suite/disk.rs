@@ -369,6 +369,7 @@ fn accesses_name_files_and_count_bytes() {
         write(t, 0),
         write(t, 3),
         write(f, 0),
+        DiskAccess::Rename(f.into()),
         write(f, 2),
         sync(f, 1),
         sync("/data", 2),

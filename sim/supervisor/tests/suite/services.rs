@@ -122,6 +122,11 @@ fn queue_of_a_socket_processor_time_and_a_sync_within_a_page() {
 }
 
 #[test]
+fn processor_time_is_small_and_grows_while_a_thread_works() {
+    assert_eq!(output("$0 service processor_time"), "true\n");
+}
+
+#[test]
 fn process_has_the_name_by_which_it_was_executed() {
     assert_eq!(
         output("ln -s /bin/sh /other; /other -c 'cat /proc/$$/comm; true'"),

@@ -97,9 +97,7 @@ fn links(sampler: &mut Sampler) -> String {
     ];
     let mut keys = sampler.rng.some(all, count);
     // No link leads from a node to itself.
-    let mut single = ["that_node"]
-        .into_iter()
-        .chain(sampler.system.mode.generator.target);
+    let mut single = ["that_node"].into_iter().chain(sampler.system.mode.chief());
     if from == to && !keys.contains(&message) && single.any(|it| quoted(it) == from) {
         keys.truncate(1);
     }

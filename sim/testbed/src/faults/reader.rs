@@ -36,6 +36,12 @@ pub struct ModeFacts {
     pub(crate) runs_programs: bool,
     /// Whether they are real servers, on machines that operators reach.
     pub(crate) hosts_programs: bool,
+    /// The role that one server has while nothing fails, if that was measured.
+    pub(crate) chief: Option<Name>,
+    /// The time of a failover, if that was measured.
+    pub(crate) failover: Option<Span>,
+    /// The only server whose power generated faults cut, if there is such a limit.
+    pub(crate) only_without_power: Option<NodeId>,
 }
 
 /// Limits of faults in this scenario.

@@ -26,6 +26,21 @@ pub(crate) struct System<'a> {
 }
 
 impl ModeFacts {
+    /// The role that matters most.
+    pub(crate) fn chief(&self) -> Option<&str> {
+        self.chief.as_deref().or(self.generator.target)
+    }
+
+    /// The time that the system needs to replace a leader, roughly, in a fault phase of this length.
+    pub(crate) fn beat(&self, length: Span) -> Span {
+        let assumed = if self.runs_programs {
+            length / 8
+        } else {
+            self.generator.storm.min / 10
+        };
+        self.failover.unwrap_or(assumed).max(Span::micros(1))
+    }
+
     /// Whether the mode excludes a fault. Without duplicates there are no late ones either.
     pub(crate) fn excludes(&self, key: &str) -> bool {
         let excluded = &self.excluded_faults;
@@ -49,16 +64,16 @@ impl Sampler<'_> {
         if self.after.is_some() && self.rng.often(AT_EVENT) {
             return "\"that_node\"".into();
         }
-        if let Some(role) = self.system.mode.generator.target
-            && self.rng.often(30)
+        if let Some(role) = self.system.mode.chief()
+            && self.rng.often(if self.system.mode.runs_programs {
+                50
+            } else {
+                30
+            })
         {
             return quoted(role);
         }
-        // A program does not say which of its roles matters most.
-        let mode = self.system.mode;
-        if mode.runs_programs && !mode.roles.is_empty() && self.rng.often(50) {
-            return quoted(self.rng.one(&crate::name::texts(&mode.roles)));
-        }
+
         let mut all = vec!["any"; 4];
         all.extend(self.system.mode.roles.iter().map(|role| &**role));
         if let [_, _, ..] = self.system.mode.servers[..] {

@@ -19,11 +19,15 @@ pub(crate) enum WorldEvent {
     RareArrival,
     /// It reports another role than before.
     RoleChange,
+    /// It has renamed a file.
+    Rename,
+    /// It has begun to sync a file that is seldom synced.
+    RareSync,
 }
 
 impl WorldEvent {
     /// Names behind `after =`, in the order of the variants.
-    pub(crate) const NAMES: [&str; 7] = [
+    pub(crate) const NAMES: [&str; 9] = [
         "a write",
         "a flush",
         "a rewrite",
@@ -31,6 +35,8 @@ impl WorldEvent {
         "a rare message",
         "a rare arrival",
         "a change of role",
+        "a rename",
+        "a rare sync",
     ];
 
     pub(crate) fn name(self) -> &'static str {

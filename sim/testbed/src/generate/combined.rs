@@ -81,7 +81,7 @@ fn instant_restarts(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup, events: &[
     if rng.often(50) && is_possible(mode, scenario, "slow_disk") {
         text += &slow_disks(rng, scenario);
     }
-    let target = rng.one(&["any", mode.generator.target.unwrap_or("any")]);
+    let target = rng.one(&["any", mode.chief().unwrap_or("any")]);
     let mut restarts = vec![format!("{end} = {}", quoted(target))];
     if !events.is_empty() {
         let event = quoted(rng.one(events));
@@ -107,7 +107,7 @@ fn isolation_with_late_copies(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) 
         return String::new();
     }
     let server = rng.one(&scenario.servers).to_string();
-    let server = quoted(mode.generator.target.unwrap_or(&server));
+    let server = quoted(mode.chief().unwrap_or(&server));
     let period = rng.span(scenario.length / 16, scenario.length / 4);
     let links = [("from", "to"), ("to", "from")].map(|(own, other)| {
         format!(
@@ -131,7 +131,7 @@ fn crashes_during_flushes(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> S
     let target = if rng.often(60) && allows("power_loss") {
         "all"
     } else {
-        mode.generator.target.unwrap_or("any")
+        mode.chief().unwrap_or("any")
     };
     let length = scenario.length;
     format!(
@@ -162,7 +162,7 @@ fn minority_with_clients(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> St
     if clients.len() < 2 || !is_possible(mode, scenario, "partition") {
         return String::new();
     }
-    let role = quoted(mode.generator.target.unwrap_or("any"));
+    let role = quoted(mode.chief().unwrap_or("any"));
     let with_it = clients[1..].iter().map(|client| format!(", \"{client}\""));
     let with_it = with_it.collect::<String>();
     let length = scenario.length;
@@ -195,7 +195,7 @@ fn successive_leaders(rng: &mut Rng, mode: &ModeInfo, scenario: &Setup) -> Strin
     if !is_possible(mode, scenario, "partition") {
         return String::new();
     }
-    let role = quoted(mode.generator.target.unwrap_or("any"));
+    let role = quoted(mode.chief().unwrap_or("any"));
     let clients = rng.one(&["", ", \"clients\""]);
     let clients = if mode.has_clients { clients } else { "" };
     let length = scenario.length;

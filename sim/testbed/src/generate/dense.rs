@@ -94,15 +94,12 @@ pub(super) struct DenseFaults<'a> {
 impl<'a> DenseFaults<'a> {
     /// Faults of which some wait for these events.
     pub(super) fn new(mode: &'a ModeInfo, setup: &'a Setup, events: &'a [&'a str]) -> Self {
-        let target = mode.generator.target;
+        let target = mode.chief();
         DenseFaults {
             mode,
             setup,
             possible: fault_kinds::possible_keys(mode, setup),
-            beat: match mode.runs_programs {
-                true => setup.length / 8,
-                false => mode.generator.storm.min / 10,
-            },
+            beat: mode.beat(setup.length),
             roles: target.map_or(texts(&mode.roles), |role| vec![role]),
             events,
         }
@@ -110,7 +107,7 @@ impl<'a> DenseFaults<'a> {
 
     pub(super) fn draw(&self, rng: &mut Rng) -> String {
         let mut text = String::new();
-        for _ in 0..rng.between(1, 3) {
+        for _ in 0..rng.between(1, if self.mode.runs_programs { 2 } else { 3 }) {
             text.extend(self.fault(rng, None));
         }
         for _ in 0..rng.between(0, 2) {
@@ -176,20 +173,28 @@ impl<'a> DenseFaults<'a> {
         if !self.events.is_empty() && rng.often(OWN_EVENTS) {
             return rng.one(self.events);
         }
+        let has_files = self.mode.has_disks && self.setup.contract.has_kernel;
+        // The world sees only segments of TCP of a real server.
+        let of_messages = 2 * usize::from(!self.mode.hosts_programs);
         let weights = [
             (WorldEvent::Write, usize::from(self.mode.has_disks)),
             (WorldEvent::Flush, usize::from(self.mode.has_disks)),
-            (WorldEvent::Rewrite, usize::from(self.mode.has_disks)),
+            (
+                WorldEvent::Rewrite,
+                usize::from(self.mode.has_disks && !has_files),
+            ),
             (
                 WorldEvent::Response,
                 2 * usize::from(self.setup.workload.clients > 0),
             ),
-            (WorldEvent::RareMessage, 2),
-            (WorldEvent::RareArrival, 2),
+            (WorldEvent::RareMessage, of_messages),
+            (WorldEvent::RareArrival, of_messages),
             (
                 WorldEvent::RoleChange,
                 2 * usize::from(!self.roles.is_empty()),
             ),
+            (WorldEvent::Rename, 2 * usize::from(has_files)),
+            (WorldEvent::RareSync, 2 * usize::from(has_files)),
         ];
         let event = rng.weighted(&weights);
         event.unwrap_or(WorldEvent::RareMessage).name()
@@ -211,7 +216,10 @@ impl<'a> DenseFaults<'a> {
         if pattern.contains("KIND") {
             fault = pattern.replace("KIND", &quoted(rng.one(self.mode.messages)));
         }
-        let period = rng.span(self.beat * 3 / 4, self.beat * 7 / 2);
+        // A real system needs more time to get going again, and without that there is nothing to lose.
+        let calmer = if self.mode.runs_programs { 3 } else { 1 };
+        let busy = rng.span(self.beat * 3 / 4, self.beat * 7 / 2);
+        let period = busy * calmer;
         let every = SpanRange::new(period / 2, period + period / 2);
         let half = self.setup.length / 2;
         let at = SpanRange::new(Span::ZERO, period.min(half));
@@ -225,7 +233,7 @@ impl<'a> DenseFaults<'a> {
         }
         let (least, most) = match lasts {
             Blink => (Span::millis(1), Span::millis(30)),
-            Outage => (period / 4, period),
+            Outage => (busy / 4, busy),
         };
         let lasts = SpanRange::new(least.min(half), most.min(half));
         Some(format!("{text}for = \"{lasts}\"\n{fault}\n"))

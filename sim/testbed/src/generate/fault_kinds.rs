@@ -52,7 +52,7 @@ pub(super) fn is_possible(mode: &ModeInfo, scenario: &Setup, key: &str) -> bool 
     possible_keys(mode, scenario).contains(&key)
 }
 
-fn can_affect(mode: &ModeInfo, kind: &FaultKind) -> bool {
+pub(super) fn can_affect(mode: &ModeInfo, kind: &FaultKind) -> bool {
     !mode.unaffected_by.contains(&kind.key) && (mode.has_disks || kind.needs != Facility::Disk)
 }
 

@@ -5,6 +5,7 @@ use netsplit::{Span, SpanRange};
 use netsplit_format::source::quoted;
 
 use super::dense::DenseFaults;
+use super::motifs::Stage;
 use super::outline::Shape;
 use super::scale::Scale;
 use super::theme::Themed;
@@ -34,21 +35,26 @@ const THEME_AMONG_DENSE: usize = 15;
 /// Percentage of scenarios whose fault phase ends with a power loss of all servers.
 const LAST_POWER_LOSS: usize = 25;
 
-/// The `[[fault]]`s of a scenario whose other parts are in `setup`. Every kind of system gets its faults here.
+/// The `[[fault]]`s of a scenario whose other parts are in `setup`, and the names of their motifs. Every kind of system gets its faults here.
 pub(super) fn of_scenario(
     mode: &ModeInfo,
     setup: &Setup,
     shape: Shape,
     themed: Option<Themed>,
     [mut rng, mut dense]: [Rng; 2],
-) -> String {
+) -> (String, Vec<&'static str>) {
     let theme = themed.as_ref().map_or(Theme::DEFAULT, |it| it.theme);
     let all = crate::name::texts(&mode.events);
     let events = match theme.after {
         [] => &all,
         events => events,
     };
+    let from = shape.motifs_from.filter(|_| shape.quiet_end.is_none());
+    let (of_motifs, motifs) = from
+        .map(|from| Stage::new(mode, setup, &mut dense).draw(from))
+        .unwrap_or_default();
     let mut text = match (themed, shape.quiet_end) {
+        _ if !motifs.is_empty() => of_motifs,
         (_, Some(quiet_end)) => {
             generate_once(&mut rng, mode, setup, theme.faults)
                 + &quiet_end::dead_client(mode, setup, quiet_end)
@@ -69,7 +75,10 @@ pub(super) fn of_scenario(
     if shape.has_hot_key {
         text += &hot_key::lossy_clients(mode, setup);
     }
-    text
+    (
+        text + &shape.load.phases(mode.beat(setup.length), setup.length),
+        motifs,
+    )
 }
 
 /// Faults for a scenario without a theme.

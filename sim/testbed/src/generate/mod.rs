@@ -3,7 +3,7 @@
 //! Each scenario has a few kinds of faults, a few operations and options, and goes to extremes in them: a fault that is
 //! always present hides the effects of others (swarm testing: Groce et al., ISSTA 2012). Most scenarios have a
 //! `theme`: some choices are fixed, and faults start right after the protocol events that matter. Most are short (`scale`), and many of
-//! these have `dense` faults. One in seven has inputs at their `edges`.
+//! these have `dense` faults, or `motifs` with a `load_shape`. One in seven has inputs at their `edges`.
 //!
 //! One scenario in sixteen has no faults. There the slightest delay shows, for which a fault is an excuse elsewhere.
 //! One in nine has limited `bandwidth`, if the mode declares limits. Up to one in 31 of the others has a `quiet_end`,
@@ -27,9 +27,13 @@ mod edges;
 mod fault_kinds;
 mod faults;
 mod hot_key;
+mod load_shape;
+mod motifs;
 mod option_lines;
 mod outline;
 mod overrides;
+mod pace;
+mod parts;
 mod quiet_end;
 mod refused;
 mod scale;
@@ -44,8 +48,11 @@ use netsplit_format::migrate;
 use self::bandwidth::Limited;
 pub(crate) use self::bandwidth::describe_limits;
 pub use self::black_box::BlackBox;
+pub(crate) use self::load_shape::MANY_KEYS;
 use self::outline::{Outline, Shape};
 pub use self::overrides::{Overrides, parse_options};
+pub use self::pace::Pace;
+pub use self::parts::parts_of;
 pub(crate) use self::refused::refused_choices;
 use self::scale::Scale;
 pub use self::survives::{check_survives, survivable};
@@ -73,6 +80,7 @@ pub struct ScenarioGenerator {
     nodes: Option<String>,
     /// File that gives all but the faults. Without one, that is drawn from the constants of the mode.
     file: Option<SweptFile>,
+    pace: Pace,
     edits: Vec<Edit>,
 }
 
@@ -87,6 +95,7 @@ impl ScenarioGenerator {
             mode,
             nodes: None,
             file: None,
+            pace: Pace::default(),
             edits: Vec::new(),
         }
     }
@@ -97,6 +106,18 @@ impl ScenarioGenerator {
         self.nodes = Some(nodes);
         let all = &mut self.mode.operations;
         all.retain(|operation| operations.contains(&&*operation.name));
+        self
+    }
+
+    /// Fits the faults to a system that has been measured.
+    #[must_use]
+    pub fn paced(mut self, pace: &Pace) -> ScenarioGenerator {
+        if pace.start.is_some() {
+            self.mode.facts.roles.clone_from(&pace.roles);
+        }
+        self.mode.facts.chief.clone_from(&pace.chief);
+        self.pace = pace.of_seed(self.seed);
+        self.mode.facts.failover = self.pace.failover;
         self
     }
 
@@ -121,14 +142,14 @@ impl ScenarioGenerator {
     /// its constants is.
     pub fn draw(&self) -> Result<Source, ScenarioError> {
         let (mut document, story) = match &self.file {
-            Some(file) => file.scenario(&self.mode, self.seed)?,
+            Some(file) => file.scenario(self.mode.clone(), &self.pace, self.seed)?,
             None => {
                 let source = self.first_accepted(&|it| (self.mode.read)(&it).map(|_| it))?;
                 if self.edits.is_empty() {
                     return Ok(source);
                 }
-                let story = source.text.lines().next().unwrap_or_default();
-                (Document::read(&source)?, story.replacen("# ", "", 1))
+                let story = source.text.lines().map_while(|it| it.strip_prefix("# "));
+                (Document::read(&source)?, Vec::from_iter(story).join("\n"))
             }
         };
         self.edits.iter().for_each(|edit| edit(&mut document));
@@ -198,6 +219,7 @@ fn candidate(generator: &ScenarioGenerator, attempt: u32) -> Result<Source, Scen
         scale: Scale::of(mode, seed, is_fault_free(seed)),
         ..Shape::default()
     };
+    shape.choose_motifs(generator);
     let mut outline = outline_of(shape);
     // The fault model and the targets depend on the configuration.
     let mut setup = (mode.read)(&outline.without_faults)?;
@@ -239,7 +261,15 @@ fn candidate(generator: &ScenarioGenerator, attempt: u32) -> Result<Source, Scen
         return Ok(source);
     }
     let dense = Rng::of_dense(seed, attempt);
-    source.text += &outline.faults(mode, &setup, Shape { quiet_end, ..shape }, dense);
+    let (faults, motifs) = outline.faults(mode, &setup, Shape { quiet_end, ..shape }, dense);
+    source.text += &faults;
+    if !motifs.is_empty() {
+        let story =
+            (parts::line(shape.load, &motifs) + &generator.pace.story()).replace('\n', "\n# ");
+        source
+            .text
+            .insert_str(source.text.find('\n').unwrap_or_default(), &story);
+    }
     // A random fault may find no target. The run then tests less, in a sweep and alone, and has passed all the same.
     source.text += "\n[expect]\nall_faults = false\n";
     if mode.has_disks {

@@ -6,6 +6,7 @@ use netsplit::{OpKind, Span};
 use netsplit_format::source::{key, quoted};
 
 use super::bandwidth::Limited;
+use super::load_shape::{Load, LoadShape, MANY_KEYS};
 use super::option_lines::{lines_of, set_option};
 use super::scale::Scale;
 use super::theme::Themed;
@@ -20,6 +21,14 @@ const OPTIONS: &str = "\n[options]\n";
 
 /// Largest number of clients.
 const MOST_CLIENTS: u32 = 8;
+/// A shape of the load has readers for so many servers.
+const SHAPED_SERVERS: u32 = 3;
+
+/// Percentage of the dense scenarios that have motifs, and the same in a mode whose themes aim at its own events.
+const MOTIFS: usize = 30;
+const MOTIFS_BESIDE_THEMES: usize = 15;
+/// A scenario with motifs has at least so many beats for them.
+const BEATS_OF_MOTIFS: u64 = 12;
 
 /// Choices for an outline. Some depend on the configuration, and so on a first outline.
 #[derive(Clone, Copy, PartialEq, Default)]
@@ -31,9 +40,35 @@ pub(super) struct Shape {
     pub(super) omits_admin: bool,
     pub(super) has_hot_key: bool,
     pub(super) omits_packet_faults: bool,
+    /// The time of its first motif, if it has motifs.
+    pub(super) motifs_from: Option<Span>,
+    pub(super) load: LoadShape,
 }
 
 impl Shape {
+    /// Gives some dense scenarios motifs and a shape of the load. Code that netsplit knows nothing of has more of them.
+    pub(super) fn choose_motifs(&mut self, generator: &ScenarioGenerator) {
+        let (mode, mut rng) = (&generator.mode, Rng::of_motifs(generator.seed));
+        if self.scale == Scale::Dense
+            && !self.has_hot_key
+            && rng.often(if mode.themes.is_empty() {
+                MOTIFS
+            } else {
+                MOTIFS_BESIDE_THEMES
+            })
+        {
+            let beat = mode.beat(mode.generator.storm.min);
+            self.motifs_from = Some(generator.pace.start.unwrap_or(beat) + beat / 2);
+            let has_reads = mode.operations.iter().any(|it| it.does == OpKind::Read);
+            self.load = LoadShape::choose(
+                &mut rng,
+                has_reads,
+                mode.generator.keys.iter().any(|it| *it >= MANY_KEYS)
+                    || generator.pace.takes_more_keys,
+            );
+        }
+    }
+
     pub(super) fn without_admin(self) -> Shape {
         Shape {
             omits_admin: true,
@@ -69,7 +104,19 @@ impl Outline {
         };
         let mut rng = Rng::new(seed, attempt);
         let duration = rng.span(mode.generator.storm.min, mode.generator.storm.max);
-        let duration = shape.scale.duration(duration) + shape.quiet_end.unwrap_or(Span::ZERO);
+        let duration = match shape.motifs_from {
+            Some(from) => {
+                (shape.scale.duration(duration)).max(from + mode.beat(duration) * BEATS_OF_MOTIFS)
+            }
+            None => {
+                generator
+                    .pace
+                    .start
+                    .map_or(Span::ZERO, |it| it - it.min(duration / 8))
+                    + shape.scale.duration(duration)
+            }
+        };
+        let duration = duration + shape.quiet_end.unwrap_or(Span::ZERO);
         let limited =
             Limited::choose(mode, seed).filter(|it| !overrides.contradict(it.limit.options));
         let themed = Themed::choose(mode, seed, attempt, limited.as_ref());
@@ -129,8 +176,14 @@ impl Outline {
         }
     }
 
-    /// The `[[fault]]`s of the scenario, whose other parts are in `setup`.
-    pub(super) fn faults(self, mode: &ModeInfo, setup: &Setup, shape: Shape, dense: Rng) -> String {
+    /// The `[[fault]]`s of the scenario, whose other parts are in `setup`, and the names of their motifs.
+    pub(super) fn faults(
+        self,
+        mode: &ModeInfo,
+        setup: &Setup,
+        shape: Shape,
+        dense: Rng,
+    ) -> (String, Vec<&'static str>) {
         let mode = self.narrowed.as_ref().unwrap_or(mode);
         faults::of_scenario(mode, setup, shape, self.themed, [self.rng, dense])
     }
@@ -231,29 +284,8 @@ fn workload(
     let (slow, fast) = (*mode.generator.rate.start(), *mode.generator.rate.end());
     let mut rate = shape.scale.rate(rng, slow, fast);
     let mut keys = edge_keys.unwrap_or(shape.scale.keys(rng, mode.generator.keys));
-    let mut mix: Vec<(&str, u32)> = Vec::new();
-    // The mix has a write, or the nearest to one that the mode has.
-    let has = |kind: &OpKind| mode.operations.iter().any(|it| it.does == *kind);
-    let mut kinds = [OpKind::Write, OpKind::ReadWrite, OpKind::Read].into_iter();
-    let needed = kinds.find(has).unwrap_or(OpKind::Admin);
-    loop {
-        let mut has_needed = false;
-        mix.clear();
-        for operation in &mode.operations {
-            if !rng.often(70) {
-                continue;
-            }
-            has_needed |= operation.does == needed;
-            let weight = match operation.does {
-                OpKind::Admin => shape.scale.admin_weight(rng),
-                _ => rng.one(&[3, 20, 50, 80]),
-            };
-            mix.push((&operation.name, weight));
-        }
-        if has_needed {
-            break;
-        }
-    }
+
+    let mut mix = draw_mix(mode, rng, shape);
     if shape.has_hot_key {
         (clients, rate) = (MOST_CLIENTS, fast);
         keys = mode.generator.keys.iter().copied().fold(keys, u32::min);
@@ -272,6 +304,24 @@ fn workload(
             mix.retain(|(name, _)| *name != admin.name);
         }
     }
+    let load = Load {
+        clients,
+        readers: 0,
+        keys,
+        faster: 1,
+    };
+    let Load {
+        clients,
+        readers,
+        keys,
+        faster,
+    } = shape.load.apply(load, SHAPED_SERVERS);
+    let rate = (rate * faster).min(fast.max(rate));
+    let readers = if readers > 0 {
+        format!("readers = {readers}\n")
+    } else {
+        String::new()
+    };
     let mix = mix
         .iter()
         .map(|(name, weight)| format!("{} = {weight}", key(name)));
@@ -279,7 +329,39 @@ fn workload(
     let value = rng.one(mode.generator.values);
     let value = limited.map_or(value, |it| it.limit.value);
     format!(
-        "\n[workload]\nclients = {clients}\nrate = \"{rate}/s\"\nkeys = {keys}\nmix = {{ {} }}\nvalue = \"{value}\"\n",
+        "\n[workload]\nclients = {clients}\n{readers}rate = \"{rate}/s\"\nkeys = {keys}\nmix = {{ {} }}\nvalue = \"{value}\"\n",
         mix.join(", ")
     )
+}
+
+/// Weights of some operations. They have a write, or the nearest to one that the mode has, and a read for readers.
+fn draw_mix<'a>(mode: &'a ModeInfo, rng: &mut Rng, shape: Shape) -> Vec<(&'a str, u32)> {
+    let has = |kind: &OpKind| mode.operations.iter().any(|it| it.does == *kind);
+    let mut kinds = [OpKind::Write, OpKind::ReadWrite, OpKind::Read].into_iter();
+    let needed = kinds.find(has).unwrap_or(OpKind::Admin);
+    loop {
+        let (mut mix, mut has_needed, mut lacks_read) = (
+            Vec::new(),
+            false,
+            matches!(
+                shape.load,
+                LoadShape::Readers | LoadShape::ReadersOfManyKeys
+            ),
+        );
+        for operation in &mode.operations {
+            if !rng.often(70) {
+                continue;
+            }
+            has_needed |= operation.does == needed;
+            lacks_read &= operation.does != OpKind::Read;
+            let weight = match operation.does {
+                OpKind::Admin => shape.scale.admin_weight(rng),
+                _ => rng.one(&[3, 20, 50, 80]),
+            };
+            mix.push((&*operation.name, weight));
+        }
+        if has_needed && !lacks_read {
+            return mix;
+        }
+    }
 }

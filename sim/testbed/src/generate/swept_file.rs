@@ -1,24 +1,30 @@
 //! Scenarios that keep the system, the settings and the expectations of a file, and have generated faults.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
-use netsplit::{GeneratorConfig, NodeId, Span, SpanRange};
+use netsplit::{GeneratorConfig, NodeId, OpKind, Span, SpanRange};
 use netsplit_format::document::Document;
 use toml::{Table, Value};
 
+use super::load_shape::{Load, LoadShape};
 use super::outline::Shape;
 use super::scale::Scale;
 use super::theme::Themed;
-use super::{Overrides, ScenarioGenerator, fault_kinds, faults, is_fault_free, path_of, survives};
+use super::{
+    Overrides, Pace, ScenarioGenerator, fault_kinds, faults, is_fault_free, parts, path_of,
+    survives,
+};
 use crate::faults::kinds;
 use crate::random::rng::Rng;
 use crate::scenario::{ModeInfo, ScenarioError, Setup, Source};
 
-/// Every so many seeds one has dense faults. They are rarer than in other modes, since each restart of a program is costly.
-const DENSE: u64 = 3;
+/// Percentage of the scenarios that have motifs, and of the others that have dense faults. The rest have a few random ones.
+const MOTIFS: usize = 75;
+const DENSE: usize = 33;
 
-/// The start of the fault phase that has no faults, as a part of it. There the system starts, and each kind of operation can succeed.
-const CALM_START: u64 = 4;
+/// A bound on outages that is at least so long does not depend on the latency.
+const LONG_OUTAGE: Span = Span::secs(1);
 
 /// Limit for the difference between wall clocks. A program declares none, and few are made for steps of an hour.
 const CLOCKS_APART: Span = Span::secs(12);
@@ -42,8 +48,8 @@ const DEPEND_ON_DELAYS: [&[&str]; 5] = [
 pub(super) struct SweptFile {
     /// The file as its faults see it.
     setup: Setup,
-    /// Time before the first fault.
-    calm: Span,
+    /// Whether only one server loses power.
+    one_loses_power: bool,
     document: Document,
     /// Names under `survives` of the faults that its servers cannot have.
     unfit: Vec<String>,
@@ -61,14 +67,14 @@ impl ScenarioGenerator {
         seed: u64,
     ) -> Result<ScenarioGenerator, ScenarioError> {
         mode.has_disks = survives::has_disks(&mode);
-        mode.events.clear();
+        // A server that exits is down already.
+        mode.events.retain(|it| it != "exits");
         let facts = &mut mode.facts;
         facts.excluded_faults.extend(survives::excluded(survives));
         (facts.runs_programs, facts.generator, facts.messages) = (true, &GENERATOR, &[]);
         // Faults break the streams of clients, but put none of them on a side of a partition.
         (facts.has_clients, facts.client_streams) = (false, facts.streams);
-        let (mut setup, calm) = (setup.clone(), setup.length / CALM_START);
-        (setup.length, setup.workload.clients) = (setup.length - calm, 1);
+        let mut setup = setup.clone();
         setup.contract.fault_model.clocks_apart = Some(CLOCKS_APART);
         setup.clock.offset = Span::ZERO;
 
@@ -89,12 +95,21 @@ impl ScenarioGenerator {
             unfit: unfit.map(ToString::to_string).collect(),
             document: Document::read(&setup.source)?,
             setup,
-            calm,
+            one_loses_power: false,
         };
         Ok(ScenarioGenerator {
             file: Some(file),
             ..ScenarioGenerator::new(mode, seed, Overrides::default())
         })
+    }
+
+    /// Cuts the power of one server only, if a file is swept.
+    #[must_use]
+    pub fn with_one_losing_power(mut self, is_limited: bool) -> ScenarioGenerator {
+        self.file
+            .iter_mut()
+            .for_each(|it| it.one_loses_power = is_limited);
+        self
     }
 
     /// A sentence for each setting of the swept file that the generated scenarios lack.
@@ -139,46 +154,180 @@ impl SweptFile {
     /// The scenario of a seed and its story. It has no `violated`, which is about the faults of the file.
     pub(super) fn scenario(
         &self,
-        mode: &ModeInfo,
+        mut mode: ModeInfo,
+        pace: &Pace,
         seed: u64,
     ) -> Result<(Document, String), ScenarioError> {
         let mut document = self.document.with_faults(Vec::new());
         let (mut setup, mut rng) = (self.setup.clone(), Rng::of_scale(seed));
-        vary_delays(&mut document, &mut setup, mode, &mut rng);
+        vary_delays(&mut document, &mut setup, &mode, &mut rng);
         if document.at(&["expect", "violated"]).is_some() {
             document.set(&["expect", "violated"], None);
             document.set(&["expect", "beyond_fault_model"], Some(true.into()));
         }
-        let seeds = format!("{seed}..{}", seed.saturating_add(1));
-        document.set(&["seeds"], Some(seeds.into()));
-        if !is_fault_free(seed) {
-            let mut faults = draw_faults(mode, &setup, seed)?;
-            let has_patterns = |id: &NodeId| {
-                mode.servers
-                    .iter()
-                    .any(|it| it.letter == id.letter() && !it.operable.damaged_files.is_empty())
-            };
-            let chosen = Vec::from_iter(setup.servers.iter().copied().filter(has_patterns));
-            let victim = rng
-                .one(if chosen.is_empty() {
-                    &setup.servers
-                } else {
-                    &chosen
-                })
-                .to_string();
-            for fault in &mut faults {
-                fit(fault, self.calm, &victim);
-            }
-            give_ids(&mut faults, &document);
-            document = document.with_faults(faults);
-            document.set(&["expect", "all_faults"], Some(false.into()));
-        }
-        let story = match &setup.source.path {
-            path if *path == path_of(mode, seed) => format!("Generated from seed {seed}."),
+        document.set(
+            &["seeds"],
+            Some(format!("{seed}..{}", seed.saturating_add(1)).into()),
+        );
+        let mut story = match &setup.source.path {
+            path if *path == path_of(&mode, seed) => format!("Generated from seed {seed}."),
             path => format!("Generated from {path} with seed {seed}."),
         };
+        if is_fault_free(seed) {
+            return Ok((document, story));
+        }
+        let (calm, duration) = pace.times(setup.length);
+        let duration =
+            duration.max(calm + setup.expect.unavailable_with_majority.unwrap_or_default() * 2);
+        document.set(&["duration"], Some(duration.to_string().into()));
+        let mut choices = Rng::of_motifs(seed);
+        let mut shape = Shape {
+            load: shape_load(&mut document, &setup, pace, &mut choices),
+            ..Shape::default()
+        };
+        match (choices.often(MOTIFS), choices.often(DENSE)) {
+            (true, _) => shape.motifs_from = Some(Span::ZERO),
+            (false, is_dense) => shape.scale = if is_dense { Scale::Dense } else { Scale::Full },
+        }
+        move_steps(&mut document, calm..duration, &mut choices);
+        // Faults see one client, and count from the end of the calm start.
+        (setup.length, setup.workload.clients) = (duration - calm, 1);
+        let victim = choose_victim(&mode, &setup, &mut rng);
+        mode.facts.only_without_power = self.one_loses_power.then_some(victim);
+        let (drawn, motifs) = draw_faults(&mode, &setup, shape, seed)?;
+        for list in ["step", "load", "fault"] {
+            let mut tables = tables(&drawn, list);
+            tables.iter_mut().for_each(|it| self.fit(it, calm, victim));
+            if list == "fault" {
+                give_ids(&mut tables, &document);
+            }
+            let all = Vec::from_iter(
+                self::tables(&document, list)
+                    .into_iter()
+                    .chain(tables)
+                    .map(Value::Table),
+            );
+            document.set(&[list], (!all.is_empty()).then(|| all.into()));
+        }
+        document.set(&["expect", "all_faults"], Some(false.into()));
+        story += &(parts::line(shape.load, &motifs) + &pace.story());
         Ok((document, story))
     }
+
+    /// Moves a fault, a step or a load behind the calm start. Only the `victim` loses what is on its disk.
+    fn fit(&self, table: &mut Table, calm: Span, victim: NodeId) {
+        delay(table, calm);
+        for kind in kinds()
+            .filter(|kind| kind.loses_data || self.one_loses_power && kind.key == "power_loss")
+        {
+            match table.get_mut(kind.key) {
+                Some(Value::Table(table)) => {
+                    drop(table.insert("on".into(), victim.to_string().into()))
+                }
+                Some(target) => *target = victim.to_string().into(),
+                None => {}
+            }
+        }
+    }
+}
+
+fn tables(document: &Document, list: &str) -> Vec<Table> {
+    let all = document
+        .at(&[list])
+        .and_then(Value::as_array)
+        .into_iter()
+        .flatten();
+    all.filter_map(Value::as_table).cloned().collect()
+}
+
+fn time_of(table: &Table) -> Option<SpanRange> {
+    table.get("at")?.as_str()?.parse().ok()
+}
+
+fn delay(table: &mut Table, by: Span) {
+    if let Some(SpanRange { min, max }) = time_of(table) {
+        table.insert(
+            "at".into(),
+            SpanRange::new(min + by, max + by).to_string().into(),
+        );
+    }
+}
+
+/// Moves the file's steps later, all by the same time, so that they meet other faults. Those of the calm start may be what makes the
+/// system serve, and stay.
+fn move_steps(document: &mut Document, phase: Range<Span>, rng: &mut Rng) {
+    let mut steps = tables(document, "step");
+    let Some(last) = steps.iter().filter_map(time_of).map(|it| it.max).max() else {
+        return;
+    };
+    let by = Span::millis(
+        (phase.end - last.min(phase.end)).as_nanos() / 1_000_000 * rng.below(75) as u64 / 100,
+    );
+    let is_later = |step: &&mut Table| time_of(step).is_some_and(|it| it.min >= phase.start);
+    steps
+        .iter_mut()
+        .filter(is_later)
+        .for_each(|it| delay(it, by));
+    document.set(
+        &["step"],
+        Some(Vec::from_iter(steps.into_iter().map(Value::Table)).into()),
+    );
+}
+
+/// The server that loses data. It is of a class that names files to damage, if one does.
+fn choose_victim(mode: &ModeInfo, setup: &Setup, rng: &mut Rng) -> NodeId {
+    let has_patterns = |id: &NodeId| {
+        mode.servers
+            .iter()
+            .any(|it| it.letter == id.letter() && !it.operable.damaged_files.is_empty())
+    };
+    let chosen = Vec::from_iter(setup.servers.iter().copied().filter(has_patterns));
+    rng.one(if chosen.is_empty() {
+        &setup.servers
+    } else {
+        &chosen
+    })
+}
+
+/// Gives the workload a shape, unless the file has phases of its own, or bounds that depend on its load.
+fn shape_load(document: &mut Document, setup: &Setup, pace: &Pace, rng: &mut Rng) -> LoadShape {
+    let workload = &setup.workload;
+    let is_fixed = DEPEND_ON_DELAYS
+        .iter()
+        .any(|path| document.at(path).is_some());
+    if is_fixed || document.at(&["load"]).is_some() || workload.clients == 0 {
+        return LoadShape::Usual;
+    }
+    let has_reads = workload
+        .kinds
+        .iter()
+        .zip(&workload.mix)
+        .any(|(kind, weight)| *kind == OpKind::Read && *weight > 0);
+    let shape = LoadShape::choose(rng, has_reads, pace.takes_more_keys);
+    let usual = Load {
+        clients: workload.clients,
+        readers: workload.readers,
+        keys: workload.keys,
+        faster: 1,
+    };
+    let load = shape.apply(usual, setup.servers.len() as u32);
+    if load != usual {
+        let rate = (Span::secs(60) * u64::from(usual.clients * load.faster)).as_nanos()
+            / workload.interval.as_nanos().max(1);
+        let rate = if rate >= 600 {
+            format!("{}/s", rate / 60)
+        } else {
+            format!("{}/min", rate.max(1))
+        };
+        document.set(&["workload", "rate"], Some(rate.into()));
+        document.set(&["workload", "clients"], Some(load.clients.into()));
+        document.set(
+            &["workload", "readers"],
+            (load.readers > 0).then(|| load.readers.into()),
+        );
+        document.set(&["workload", "keys"], Some(load.keys.into()));
+    }
+    shape
 }
 
 /// What a system needs for the faults with this name under `survives`.
@@ -188,45 +337,55 @@ fn lacks(name: &str) -> &'static str {
         .map_or("more servers", |it| it.lacks)
 }
 
-/// The faults of a seed. A draw can come out empty, for example if no dense fault is of a kind that the system survives.
-fn draw_faults(mode: &ModeInfo, setup: &Setup, seed: u64) -> Result<Vec<Table>, ScenarioError> {
+/// The faults of a seed, and the names of their motifs. A draw can come out empty, for example if no dense fault is of a kind that the
+/// system survives.
+fn draw_faults(
+    mode: &ModeInfo,
+    setup: &Setup,
+    shape: Shape,
+    seed: u64,
+) -> Result<(Document, Vec<&'static str>), ScenarioError> {
     let draw = |attempt| {
-        let mut shape = Shape::default();
-        if seed % DENSE == 1 && attempt == 0 {
-            shape.scale = Scale::Dense;
-        }
+        let shape = if attempt == 0 {
+            shape
+        } else {
+            Shape {
+                load: shape.load,
+                ..Shape::default()
+            }
+        };
         let themed = Themed::choose(mode, seed, attempt, None);
         let sources = [Rng::new(seed, attempt), Rng::of_dense(seed, attempt)];
-        faults::of_scenario(mode, setup, shape, themed, sources)
+        let (text, mut motifs) = faults::of_scenario(mode, setup, shape, themed, sources);
+        motifs.extend(motifs.is_empty().then_some(if shape.scale == Scale::Dense {
+            "dense faults"
+        } else {
+            "random faults"
+        }));
+        (text, motifs)
     };
-    let text = (0..super::ATTEMPTS).map(draw).find(|text| !text.is_empty());
-    let source = Source::new(path_of(mode, seed), text.unwrap_or_default());
-    Ok(Document::read(&source)?.faults())
-}
-
-/// Moves a fault behind the calm start. Only the `victim` loses what is on its disk.
-fn fit(fault: &mut Table, calm: Span, victim: &str) {
-    let at = fault.get("at").and_then(|at| at.as_str()?.parse().ok());
-    if let Some(SpanRange { min, max }) = at {
-        let at = SpanRange::new(min + calm, max + calm);
-        fault.insert("at".into(), at.to_string().into());
-    }
-    for kind in kinds().filter(|kind| kind.loses_data) {
-        match fault.get_mut(kind.key) {
-            Some(Value::Table(table)) => drop(table.insert("on".into(), victim.into())),
-            Some(target) => *target = victim.into(),
-            None => {}
-        }
-    }
+    let (text, motifs) = (0..super::ATTEMPTS)
+        .map(draw)
+        .find(|it| it.0.contains("[[fault]]") || it.0.contains("[[step]]"))
+        .unwrap_or_default();
+    Ok((
+        Document::read(&Source::new(path_of(mode, seed), text))?,
+        motifs,
+    ))
 }
 
 /// Varies the latency and the time of a sync, unless the file sets them or depends on them.
 fn vary_delays(document: &mut Document, setup: &mut Setup, mode: &ModeInfo, rng: &mut Rng) {
     let latency = rng.one(&["100us..1ms", "1ms..5ms", "1ms..5ms", "5ms..20ms"]);
     let flush = rng.one(&["200us..1ms", "1ms..5ms", "5ms..30ms"]);
-    if DEPEND_ON_DELAYS
-        .iter()
-        .any(|path| document.at(path).is_some())
+    let is_tight = setup
+        .expect
+        .unavailable_with_majority
+        .is_some_and(|it| it < LONG_OUTAGE);
+    if is_tight
+        || DEPEND_ON_DELAYS
+            .iter()
+            .any(|path| document.at(path).is_some())
     {
         return;
     }
@@ -297,7 +456,7 @@ mod tests {
             } else {
                 name
             };
-            assert!(keys(&[name], 4).contains(&key.to_owned()), "{name}");
+            assert!(keys(&[name], 12).contains(&key.to_owned()), "{name}");
         }
     }
 
@@ -310,6 +469,17 @@ mod tests {
         assert_eq!(keys(&["partition", "crash"], 40), usual);
         assert_eq!(keys(&["partition"], 40), ["partition"]);
         assert!(keys(&[], 2).is_empty());
+    }
+
+    #[test]
+    fn scenarios_have_every_shape_and_motif_that_fits() {
+        let all = scenarios(&survivable(&mode()), 200);
+        let parts = BTreeSet::from_iter(all.iter().flat_map(|it| parts::parts_of(&it.source.text)));
+        let motifs = "aimed strikes, blackout, dense faults, handover, lasting one-way partition, late links and a pause, random faults, \
+            second power loss, two faults on one target";
+        let expected = motifs.split(", ").map(|it| format!("motif {it}"));
+        let shapes = ["hot key", "quiet moments", "usual"].map(|it| format!("shape {it}"));
+        assert_eq!(parts, BTreeSet::from_iter(expected.chain(shapes)));
     }
 
     #[test]

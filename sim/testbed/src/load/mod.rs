@@ -22,6 +22,8 @@ const EDGE_DRAWS: u64 = 0x6564_6765 << 32;
 pub struct WorkloadConfig {
     /// The number of clients.
     pub clients: u32,
+    /// How many of them, the last ones, only read.
+    pub readers: u32,
     /// The mean time from one operation of a client to its next. A client has one operation open at a time, so the next
     /// one is delayed if the last has not ended.
     pub interval: Span,
@@ -230,12 +232,16 @@ impl Workload {
         let (phase, _) = self.config.phase(now);
         let mix = phase.and_then(|phase| phase.mix.as_ref());
         let mix = mix.unwrap_or(&self.config.mix);
+        let is_read = |(weight, kind): (&u32, &OpKind)| *weight > 0 && *kind == OpKind::Read;
+        let mix = || mix.iter().zip(&self.config.kinds);
+        let is_reader =
+            client as u32 + self.config.readers >= self.config.clients && mix().any(is_read);
+        let weights = || mix().map(|it| u64::from(*it.0) * u64::from(!is_reader || is_read(it)));
         let stream = &mut self.clients[client];
-        let total: u64 = mix.iter().map(|weight| u64::from(*weight)).sum();
-        let mut sample = stream.next_draw().below(total);
-        let operation = mix.iter().position(|weight| {
-            let is_chosen = sample < u64::from(*weight);
-            sample = sample.saturating_sub(u64::from(*weight));
+        let mut sample = stream.next_draw().below(weights().sum());
+        let operation = weights().position(|weight| {
+            let is_chosen = sample < weight;
+            sample = sample.saturating_sub(weight);
             is_chosen
         });
         let key = Key(stream.next_draw().below(u64::from(self.config.keys)) as u32);
@@ -320,6 +326,7 @@ mod tests {
     pub(super) fn config() -> WorkloadConfig {
         WorkloadConfig {
             clients: 3,
+            readers: 0,
             interval: Span::secs(1),
             keys: 5,
             kinds: vec![OpKind::Read, OpKind::Write],
@@ -331,6 +338,20 @@ mod tests {
 
     fn at(secs: u64) -> Time {
         Time::ZERO + Span::secs(secs)
+    }
+
+    #[test]
+    fn last_clients_only_read() {
+        let mut workload = Workload::new(
+            1,
+            &WorkloadConfig {
+                readers: 2,
+                ..config()
+            },
+        );
+        let writes =
+            [0, 1, 2].map(|client| (0..40).any(|_| workload.next_op(client, at(0)).operation == 1));
+        assert_eq!(writes, [true, false, false]);
     }
 
     #[test]

@@ -28,6 +28,16 @@ impl Rng {
         Rng::of_theme(seed, u32::MAX)
     }
 
+    /// Source for the choice of motifs and of a shape of the load.
+    pub(crate) fn of_motifs(seed: u64) -> Rng {
+        Rng::of_theme(seed, u32::MAX - 1)
+    }
+
+    /// Source for the pace of a scenario.
+    pub(crate) fn of_pace(seed: u64) -> Rng {
+        Rng::of_theme(seed, u32::MAX - 2)
+    }
+
     /// Source for the dense faults of a scenario.
     pub(crate) fn of_dense(seed: u64, attempt: u32) -> Rng {
         Rng::new(seed, u32::MAX - attempt)

@@ -250,6 +250,12 @@ fn check(
     };
     let (outages, mut waits) = requests.outages();
     violations.extend(requests.long_outage(&outages));
+    let majority_outage = requests.majority_outage(waits.first_success, &result.faults);
+    violations.extend(
+        majority_outage
+            .as_ref()
+            .and_then(|it| it.beyond(setup.expect.unavailable_with_majority?)),
+    );
     // Without the expected violation, those beside it are what is wrong with the run.
     if violations.is_empty() {
         violations.clone_from(&tested.also_violated);
@@ -288,6 +294,7 @@ fn check(
         open,
         latencies: latencies_before(history.headers(), phase_end),
         outages,
+        majority_outage,
         service: service.unwrap_or_default(),
         converged,
         messages: result.guest_messages + result.messages.iter().map(|it| it.messages).sum::<u64>(),

@@ -49,6 +49,7 @@ impl Validator<'_> {
         let interval = self.interval(&file.rate, clients)?;
         Ok(WorkloadConfig {
             clients,
+            readers: file.readers.min(clients - 1),
             interval,
             keys,
             kinds: operations.iter().map(|operation| operation.does).collect(),
@@ -82,6 +83,7 @@ impl Validator<'_> {
         let operations = &self.mode.operations;
         Ok(WorkloadConfig {
             clients: 0,
+            readers: 0,
             interval: Span::secs(1),
             keys: 0,
             kinds: operations.iter().map(|operation| operation.does).collect(),

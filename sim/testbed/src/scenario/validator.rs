@@ -357,6 +357,7 @@ impl<'a> Validator<'a> {
             never,
             ignores_invariants: ignored.is_some(),
             unavailable: file.unavailable,
+            unavailable_with_majority: file.unavailable_with_majority,
             within: file.recovers_within.map(Spanned::into_inner),
             performance,
             untested: self.untested(file.untested, names)?,

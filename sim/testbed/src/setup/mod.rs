@@ -258,6 +258,8 @@ pub struct Expect {
     pub ignores_invariants: bool,
     /// Longest outage.
     pub unavailable: Option<Span>,
+    /// The same while a majority is healthy and connected.
+    pub unavailable_with_majority: Option<Span>,
     /// Recovery timeout, if it is shorter than the mode's.
     #[doc(alias = "recovers_within")]
     pub within: Option<Span>,

@@ -8,6 +8,7 @@ mod operators;
 mod scenario;
 mod stopped;
 mod supervision;
+mod sweeps;
 mod systems;
 mod workloads;
 
@@ -48,6 +49,7 @@ fn main() -> ExitCode {
         commands::all,
         stopped::all,
         supervision::all,
+        sweeps::all,
         systems::all,
     ];
     let trials = modules

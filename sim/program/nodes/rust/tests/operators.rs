@@ -5,7 +5,7 @@ use libtest_mimic::Trial;
 use crate::folder::Folder;
 use crate::systems::{NO_FAULTS, RUN, SERVE, TRACE, fault, store};
 
-const ANY_READ: (&str, &str) = ("\"linearizable\"", "\"no_phantom_reads\"");
+pub(crate) const ANY_READ: (&str, &str) = ("\"linearizable\"", "\"no_phantom_reads\"");
 
 /// It is valid for 30 days from 5 January 2027.
 const CERTIFICATE: &str = "\
@@ -26,7 +26,7 @@ fn operated(class: &str, faults: &str) -> Folder {
 }
 
 /// The keys of a class whose server runs behind a script.
-fn behind(script: &str) -> String {
+pub(crate) fn behind(script: &str) -> String {
     format!(
         "command = './start'\ninit = ['chmod +x start']\nfiles.start = '''#!/bin/sh\n{script}\nexec {{{{ folder }}}}/server serve'''"
     )
@@ -139,8 +139,11 @@ fn sweep_generates_each_operation() {
     ] {
         let survives = format!("survives = ['{kind}']\nrecovery");
         let folder = store(&[ANY_READ, (SERVE, &class), ("recovery", &survives)]);
-        folder.expect("sweep store.toml --print-scenario 1", 0, &[kind]);
-        folder.expect("sweep store.toml --seeds 1..3", 0, &["2 pass"]);
+        folder.expect(
+            "sweep store.toml --seeds 1..3 --verbose",
+            0,
+            &["2 pass", &format!("fault {kind}")],
+        );
     }
 }
 

@@ -438,7 +438,7 @@ fn times_can_count_from_the_end_of_the_setup() {
         "times_from = 'setup'\nsurvives = 'power_loss'\nrecovery",
     );
     let folder = store(&[&changes[..], &[key]].concat());
-    folder.expect("sweep store.toml --seeds 0..3", 1, &["linearizable"]);
+    folder.expect("sweep store.toml --seeds 0..6", 1, &["linearizable"]);
     folder.expect("shrink store.toml --events 400000 --out small.toml", 0, &[]);
     assert!(folder.read("small.toml").contains("times_from"));
     let load = "load = [{ at = '0s', for = '1s', rate = '0/s' }]\nstep = [{ at = '500ms', do = 'put k0' }]\nexpect.rate = '15/s'";

@@ -40,6 +40,7 @@ impl Server {
                 } else {
                     Harm::FlippedBit
                 };
+                run.claims.forget(me);
                 let storage = run.storages.get_mut(&me);
                 match (
                     storage.map_or(Ok(false), |it| {

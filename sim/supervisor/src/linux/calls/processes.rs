@@ -148,6 +148,7 @@ impl Machine {
             timers: BTreeMap::new(),
             orphan_signal: 0,
             stops: 0,
+            published: None,
             ..parent.clone()
         };
         child

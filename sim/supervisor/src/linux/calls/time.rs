@@ -95,7 +95,7 @@ impl Machine {
     }
 
     /// What the current process is said to have used. Its threads and other processes are told the same.
-    pub(super) fn processor_time(&self) -> u64 {
+    pub(in crate::linux) fn processor_time(&self) -> u64 {
         self.process().stops * CALL_NS
     }
 

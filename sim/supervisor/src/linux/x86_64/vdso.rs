@@ -1,7 +1,5 @@
 //! The shared object that takes the place of the kernel's vDSO, so that a guest reads the simulated clock without a stop.
 
-use nix::libc;
-
 use super::CLOCK_CELLS;
 use crate::linux::tracee::bytes_of;
 
@@ -62,19 +60,19 @@ fn clock_gettime() -> Vec<u8> {
         &[0x0f, 0xa3, 0xf9],                                // bt ecx, edi
         &[0x73, ADD_WALL_LEAD.len() as u8], &ADD_WALL_LEAD, // jnc over the addition
     ].concat();
-    // The supervisor knows the processor time: the clocks 2 and 3, and those with a negative id.
-    let ask = [
-        &[0xb8][..], &(libc::SYS_clock_gettime as u32).to_le_bytes(), // mov eax, SYS_clock_gettime
-        &[0x0f, 0x05, 0xc3],                                          // syscall; ret
-    ].concat();
+    // The clocks 2 and 3, and those with a negative id, show the processor time at the start of this step.
+    let used = [
+        0x49, 0x8b, 0x40, 16, // mov rax, [r8 + reads]
+        0x30, 0xc0,           // xor al, al
+    ];
     [
-        &[0x83, 0xff, 31][..],                          // cmp edi, 31
-        &[0x77, 8],                                     // ja to the call
-        &[0x8d, 0x47, 0xfe],                            // lea eax, [rdi - 2]
-        &[0x83, 0xf8, 1],                               // cmp eax, 1
-        &[0x77, ask.len() as u8], &ask,                 // ja over the call
-        &read_clock(),
+        &read_clock()[..],
         &add_if_wall,
+        &[0x83, 0xff, 31],                              // cmp edi, 31
+        &[0x77, 8],                                     // ja to `used`
+        &[0x8d, 0x4f, 0xfe],                            // lea ecx, [rdi - 2]
+        &[0x83, 0xf9, 1],                               // cmp ecx, 1
+        &[0x77, used.len() as u8], &used,               // ja over it
         &divide(1_000_000_000),
         &[0x48, 0x89, 0x06],                            // mov [rsi], rax
         &[0x48, 0x89, 0x56, 8],                         // mov [rsi + 8], rdx

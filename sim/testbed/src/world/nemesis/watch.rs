@@ -56,6 +56,7 @@ pub(crate) struct Watch {
     is_wanted: [bool; WorldEvent::NAMES.len()],
     sent: Rarity,
     arrived: Rarity,
+    synced: Rarity,
     /// The last role of each server.
     roles: Vec<Option<usize>>,
 }
@@ -73,6 +74,7 @@ impl Watch {
                 is_wanted,
                 sent: Rarity::default(),
                 arrived: Rarity::default(),
+                synced: Rarity::default(),
                 roles: vec![None; setup.servers.len()],
             })
         })
@@ -95,7 +97,7 @@ impl Environment<'_> {
         }
     }
 
-    /// Counts a message that a server sends or handles, and starts the faults that wait for it if it is rare.
+    /// Counts a message that a server sends or handles, or a file that it syncs, and starts the faults that wait for it if it is rare.
     pub(crate) fn saw_message(
         &mut self,
         nodes: &mut dyn Processes,
@@ -106,6 +108,7 @@ impl Environment<'_> {
         let Some(watch) = &mut self.watch else { return };
         let rarity = match event {
             WorldEvent::RareArrival => &mut watch.arrived,
+            WorldEvent::RareSync => &mut watch.synced,
             _ => &mut watch.sent,
         };
         if rarity.strikes(kind, is_awaited) {

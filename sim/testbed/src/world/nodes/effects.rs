@@ -51,6 +51,9 @@ impl<M: Mode> Nodes<'_, M> {
         if env.setup.membership.is_some() {
             self.log_view(env, slot);
         }
+        if M::EXTRAS.has_kernel {
+            self.watch_files(env, slot);
+        }
         if env.watches(slot, WorldEvent::RoleChange) {
             let is_boot = self.booting;
             env.saw_step(self, slot, is_boot);

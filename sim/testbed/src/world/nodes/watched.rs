@@ -1,6 +1,6 @@
 //! Reports of what servers do, for faults that wait for a [`WorldEvent`].
 
-use netsplit::{Input, Kinds, Mode, NodeId};
+use netsplit::{FileEvent, Input, Kinds, Mode, NodeId};
 
 use super::Nodes;
 use crate::faults::world_event::WorldEvent;
@@ -16,6 +16,19 @@ impl<M: Mode> Nodes<'_, M> {
                 self.watch_kind(env, slot, WorldEvent::RareArrival, message);
             }
             _ => {}
+        }
+    }
+
+    /// Reports what a step has done with files.
+    pub(super) fn watch_files(&mut self, env: &mut Environment, slot: usize) {
+        while let Some(event) = self.out.file_events().pop() {
+            match event {
+                FileEvent::Rename => env.saw(self, slot, WorldEvent::Rename),
+                FileEvent::Sync(file) if env.watches(slot, WorldEvent::RareSync) => {
+                    env.saw_message(self, slot, (WorldEvent::RareSync, &file.to_string()));
+                }
+                FileEvent::Sync(_) => {}
+            }
         }
     }
 

@@ -1,0 +1,198 @@
+//! Checks on what servers say of themselves, across servers and lives. Most bugs act without any client seeing it, and show here.
+
+use netsplit::{InvariantViolation, NodeId, SortedMap};
+
+/// All servers, in all lives, report one value for a key.
+pub const ONE_VALUE: &str = "one_value";
+/// What a server reports first after a restart is no less than what it reported last before.
+pub const NEVER_LESS: &str = "never_less";
+/// In the end, the last reports of all servers are equal.
+pub const AGREE: &str = "agree";
+/// The invariants that claims can violate.
+pub const NAMES: &[&str] = &[ONE_VALUE, NEVER_LESS, AGREE];
+
+/// What must hold of the values that are reported for one key.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Rule {
+    /// See [`ONE_VALUE`].
+    OneValue,
+    /// The same for each server by itself.
+    OneOwnValue,
+    /// See [`NEVER_LESS`]. The values are whole numbers.
+    NeverLess,
+    /// See [`AGREE`].
+    Agree,
+}
+
+/// One report of a server.
+pub struct Claim<'a> {
+    /// The rule of its check.
+    pub rule: Rule,
+    /// The name of its check.
+    pub check: &'a str,
+    /// What it is about; may be empty.
+    pub key: String,
+    /// What the server says of that.
+    pub value: String,
+    /// The server.
+    pub server: NodeId,
+    /// A number that differs between its lives.
+    pub life: u32,
+}
+
+/// The name of a check, and a key.
+type Subject = (String, String);
+
+/// The reports of one run.
+#[derive(Default)]
+pub struct Claims {
+    /// The value that was reported first, and by whom.
+    first: SortedMap<Subject, (String, NodeId)>,
+    /// The last value of each server, with its life and its rule.
+    last: SortedMap<Subject, SortedMap<NodeId, (String, u32, Rule)>>,
+}
+
+fn name((check, key): &Subject) -> String {
+    match key.is_empty() {
+        true => format!("`{check}`"),
+        false => format!("`{check}` of {key}"),
+    }
+}
+
+impl Claims {
+    /// Takes a report.
+    ///
+    /// # Errors
+    /// If it contradicts an earlier one.
+    pub fn add(
+        &mut self,
+        Claim {
+            rule,
+            check,
+            key,
+            value,
+            server,
+            life,
+        }: Claim<'_>,
+    ) -> Result<(), InvariantViolation> {
+        let subject = (check.to_owned(), key);
+        let violation = |invariant, before: String| {
+            Err(InvariantViolation::new(
+                invariant,
+                format!(
+                    "{server} reports {value} for {}, and {before}",
+                    name(&subject)
+                ),
+            ))
+        };
+        if rule == Rule::OneValue {
+            return match self
+                .first
+                .entry(subject.clone())
+                .or_insert((value.clone(), server))
+            {
+                (first, by) if *first != value => {
+                    violation(ONE_VALUE, format!("{by} has reported {first}"))
+                }
+                _ => Ok(()),
+            };
+        }
+        let before = self
+            .last
+            .entry(subject.clone())
+            .or_default()
+            .insert(server, (value.clone(), life, rule));
+        match (rule, before) {
+            (Rule::OneOwnValue, Some((before, ..))) if before != value => {
+                violation(ONE_VALUE, format!("it has reported {before}"))
+            }
+            (Rule::NeverLess, Some((before, then, _)))
+                if then != life && value.parse::<i128>().ok() < before.parse().ok() =>
+            {
+                violation(
+                    NEVER_LESS,
+                    format!("it had reported {before} before its restart"),
+                )
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Forgets what a server has said of itself, since a fault has taken what was on its disk.
+    pub fn forget(&mut self, server: NodeId) {
+        self.last
+            .values_mut()
+            .for_each(|it| drop(it.remove(&server)));
+    }
+
+    /// How the last reports of the servers that `count` differ, if they do. It begins with [`AGREE`].
+    pub fn disagreement(&self, counts: impl Fn(NodeId) -> bool) -> Option<String> {
+        self.last.iter().find_map(|(subject, last)| {
+            let values = Vec::from_iter(
+                last.iter()
+                    .filter(|(server, it)| it.2 == Rule::Agree && counts(**server)),
+            );
+            let each = || {
+                Vec::from_iter(
+                    values
+                        .iter()
+                        .map(|(server, it)| format!("{} at {server}", it.0)),
+                )
+                .join(", ")
+            };
+            values
+                .iter()
+                .any(|it| it.1.0 != values[0].1.0)
+                .then(|| format!("{AGREE}: {} ends as {}", name(subject), each()))
+        })
+    }
+}
+
+/// Gives a failed recovery the name [`AGREE`] if a [disagreement](Claims::disagreement) is all that it has waited for.
+pub fn name_disagreement(violation: &mut netsplit::Violation) {
+    if let Some((_, evidence)) = violation.evidence.split_once(&format!(": {AGREE}: ")) {
+        (violation.broken, violation.evidence) = (AGREE, evidence.to_owned());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The invariant that these reports violate. Each has a server, a life and a value.
+    fn violated(rule: Rule, reports: &[(u32, u32, i32)]) -> Option<&'static str> {
+        let mut claims = Claims::default();
+        let claim = |&(server, life, value): &(u32, u32, i32)| Claim {
+            rule,
+            check: "c",
+            key: "k".into(),
+            value: value.to_string(),
+            server: NodeId::server(server),
+            life,
+        };
+        let found = reports.iter().find_map(|it| claims.add(claim(it)).err());
+        found
+            .map(|it| it.invariant)
+            .or(claims.disagreement(|_| true).map(|_| AGREE))
+    }
+
+    #[test]
+    fn each_rule_compares_the_servers_and_lives_that_it_names() {
+        for (rule, reports, expected) in [
+            (Rule::OneValue, &[(1, 0, 7), (2, 0, 7), (1, 1, 7)][..], None),
+            (Rule::OneValue, &[(1, 0, 7), (2, 0, 8)], Some(ONE_VALUE)),
+            (Rule::OneOwnValue, &[(1, 0, 7), (2, 0, 8)], None),
+            (Rule::OneOwnValue, &[(1, 0, 7), (1, 1, 8)], Some(ONE_VALUE)),
+            (
+                Rule::NeverLess,
+                &[(1, 0, 11), (1, 0, 9), (2, 1, 1), (1, 1, 10)],
+                None,
+            ),
+            (Rule::NeverLess, &[(1, 0, 10), (1, 1, 9)], Some(NEVER_LESS)),
+            (Rule::Agree, &[(1, 0, 7), (2, 0, 8), (1, 1, 8)], None),
+            (Rule::Agree, &[(1, 0, 8), (2, 0, 8), (1, 0, 7)], Some(AGREE)),
+        ] {
+            assert_eq!(violated(rule, reports), expected, "{rule:?} {reports:?}");
+        }
+    }
+}

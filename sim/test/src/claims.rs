@@ -1,0 +1,78 @@
+//! What the servers of a test report of themselves.
+
+use std::cell::RefCell;
+use std::fmt::Display;
+use std::rc::Rc;
+
+use netsplit::{Cluster, InvariantViolation, NodeId};
+use netsplit_async::{Async, expose};
+use netsplit_checkers::claims::{Claim, Claims, Rule};
+
+use crate::node::Node;
+use crate::service::{Planned, TestRun};
+
+/// The reports of one run, and the violations that the world has not taken yet.
+#[derive(Clone, Default)]
+pub(crate) struct Reports(Rc<RefCell<(Claims, Vec<InvariantViolation>)>>);
+
+impl Reports {
+    pub(crate) fn violations(
+        cluster: &impl Cluster<Async<Planned>>,
+        server: NodeId,
+    ) -> Vec<InvariantViolation> {
+        let reports = cluster
+            .server(server)
+            .and_then(|it| it.exposed::<Reports>());
+        reports.map_or(Vec::new(), |it| std::mem::take(&mut it.0.borrow_mut().1))
+    }
+
+    pub(crate) fn disagreement(cluster: &impl Cluster<Async<Planned>>) -> Option<String> {
+        let reports = cluster.up().find_map(|it| it.1.exposed::<Reports>())?;
+        reports
+            .0
+            .borrow()
+            .0
+            .disagreement(|server| cluster.is_sound(server))
+    }
+}
+
+/// Checks on what a server reports, across servers and restarts. They find bugs that no client sees. Each check has a name, and keys
+/// that are judged apart.
+///
+/// They panic outside of the `main` of a server.
+impl Node {
+    /// Requires that all servers report one value for this key, in all their lives: the entry at an index, or the leader of a term.
+    pub fn one_value(&self, check: &str, key: impl Display, value: impl Display) {
+        self.report(Rule::OneValue, check, &key, &value);
+    }
+
+    /// The same for this server by itself, as for its vote in a term.
+    pub fn one_own_value(&self, check: &str, key: impl Display, value: impl Display) {
+        self.report(Rule::OneOwnValue, check, &key, &value);
+    }
+
+    /// Requires that the first number after a restart is no less than the last before it. Report it when it is on the disk.
+    pub fn never_less(&self, check: &str, key: impl Display, number: u64) {
+        self.report(Rule::NeverLess, check, &key, &number);
+    }
+
+    /// Requires that the last values of all servers become equal after the faults.
+    pub fn agree(&self, check: &str, key: impl Display, value: impl Display) {
+        self.report(Rule::Agree, check, &key, &value);
+    }
+
+    fn report(&self, rule: Rule, check: &str, key: &dyn Display, value: &dyn Display) {
+        let (reports, (server, life)) = (TestRun::current().reports, self.life);
+        let claim = Claim {
+            rule,
+            check,
+            key: key.to_string(),
+            value: value.to_string(),
+            server,
+            life,
+        };
+        let violation = reports.0.borrow_mut().0.add(claim).err();
+        reports.0.borrow_mut().1.extend(violation);
+        expose(reports);
+    }
+}

@@ -1,0 +1,64 @@
+//! Two faults on one target: one that dulls its sense of time or keeps its writes back, and one that takes it from the others. So a
+//! chief goes on for longer than its lease, or with entries that only it has.
+
+use netsplit::Span;
+use netsplit_format::source::quoted;
+
+use super::{AWAY, Motif, Stage};
+use crate::generate::clocks;
+
+const DULLING: &[&str] = &[
+    "step_clock",
+    "step_clock",
+    "pause",
+    "pause",
+    "slow_disk",
+    "stall_disk",
+    "slow_cpu",
+    "clog",
+];
+
+pub(super) const MOTIF: Motif = Motif {
+    name: "two faults on one target",
+    weight: |stage| 3 * usize::from(stage.has_any(AWAY)),
+    play,
+};
+
+fn play(stage: &mut Stage) {
+    let (first, second) = (
+        stage.kind(DULLING),
+        stage.kind(&["partition", "partition", "partition", "clog", "power_loss"]),
+    );
+    let rounds = stage.rounds(5);
+    let most_step = clocks::margin(stage.setup).unwrap_or(Span::secs(3600)) / rounds.len() as u64;
+    for at in rounds {
+        let (target, lasts) = (stage.target(), stage.beats(200, 350));
+        let later = if stage.rng.often(50) {
+            Span::ZERO
+        } else {
+            stage.beats(1, 50)
+        };
+        // The second outlasts a pause, so that the server wakes up alone.
+        let dulled = if first == "pause" {
+            lasts * 2 / 3
+        } else {
+            lasts
+        };
+        match first {
+            "step_clock" => {
+                let by = stage.beats(200, 600).min(most_step);
+                let (on, sign) = (quoted(&target), stage.rng.one(&["", "-", "-"]));
+                stage.write(
+                    at + later,
+                    dulled,
+                    &format!("step_clock = {{ on = {on}, by = \"{sign}{by}\" }}"),
+                );
+                stage.add((second, &target), at, lasts, "");
+            }
+            _ => {
+                stage.add((first, &target), at, dulled, "");
+                stage.add((second, &target), at + later, lasts, "");
+            }
+        }
+    }
+}

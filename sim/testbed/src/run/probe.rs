@@ -1,0 +1,226 @@
+//! Runs that measure the [`Pace`] of a system: one without faults, and others in which servers are paused.
+
+use std::sync::{Mutex, PoisonError};
+
+use netsplit::{NodeId, OpKind, SortedMap, Span, Time};
+use netsplit_format::document::Document;
+use toml::{Table, Value};
+
+use super::{Observation, Observed, Progress, Run, RunOptions, Runnable, Stop};
+use crate::generate::{MANY_KEYS, Pace};
+use crate::scenario::{ScenarioError, Setup, Source};
+use crate::world::runtime::Backend;
+
+/// A failover may take so long, or as long as the file lasts.
+const PATIENCE: Span = Span::secs(20);
+/// A pause outlasts the usual timeouts of clients.
+const LEAST_PAUSE: Span = Span::secs(5);
+/// In a system without a chief, so many servers are paused in turn.
+const TURNS: usize = 3;
+/// Shorter waits are round trips, and no failover.
+const SHORTEST_FAILOVER: Span = Span::millis(50);
+
+type Read<'a> = &'a dyn Fn(&Source) -> Result<Box<dyn Runnable>, ScenarioError>;
+
+/// A server has taken a role, or has none.
+type Change = (Time, NodeId, Option<usize>);
+
+/// Rounds up to two digits.
+fn rounded(span: Span) -> Span {
+    let digit = 10_u64.pow(span.as_nanos().max(1).ilog10().saturating_sub(1));
+    Span::nanos(span.as_nanos().next_multiple_of(digit))
+}
+
+/// Makes a run, unless its changes of roles are `enough` before its end.
+fn observe(
+    scenario: &dyn Runnable,
+    enough: &dyn Fn(&[Change]) -> bool,
+) -> (Option<Run>, Vec<Change>) {
+    let changes = Mutex::new(Vec::new());
+    let seen = || changes.lock().unwrap_or_else(PoisonError::into_inner);
+    let mut observer = |Observation { at, what, .. }| {
+        if let Observed::Role { node, role } = what {
+            seen().push((at, node, role));
+        }
+    };
+    let options = RunOptions {
+        observer: Some(&mut observer),
+        ..RunOptions::on(Backend::Inline)
+    };
+    let (mut simulation, mut until) = (scenario.start(0, options), Time::ZERO);
+    while !enough(&seen())
+        && matches!(
+            simulation.advance(Stop::Time(until)),
+            Progress::Stopped { .. }
+        )
+    {
+        until += Span::secs(1);
+    }
+    let is_enough = enough(&seen());
+    let run = (!is_enough).then(|| simulation.finish());
+    (run, std::mem::take(&mut *seen()))
+}
+
+struct Probe<'a> {
+    /// The file without faults.
+    document: Document,
+    setup: &'a Setup,
+    read: Read<'a>,
+}
+
+impl Probe<'_> {
+    fn scenario(&self, document: &Document) -> Option<Box<dyn Runnable>> {
+        (self.read)(&Source::new(
+            self.setup.source.path.clone(),
+            document.write(""),
+        ))
+        .ok()
+    }
+
+    /// The start and the roles, if the system passes with so many keys.
+    fn at_rest(&self, keys: u32) -> Option<Pace> {
+        let scenario =
+            self.scenario(&self.document.with(&["workload", "keys"], Some(keys.into())))?;
+        let (run, changes) = observe(&*scenario, &|_| false);
+        let run = run.filter(|it| {
+            keys == self.setup.workload.keys || it.verdict() == super::Verdict::Holds
+        })?;
+        let early = changes
+            .iter()
+            .take_while(|it| it.0 < run.origin + self.setup.length);
+        let last = SortedMap::from_iter(early.map(|(at, node, role)| (*node, (*at, *role))));
+        let holders =
+            |role| Vec::from_iter(last.values().filter(|it| it.1 == Some(role)).map(|it| it.0));
+        let roles = Vec::from_iter(
+            (0..self.setup.roles.len()).map(|it| (self.setup.roles[it].clone(), holders(it))),
+        );
+        let chief = roles
+            .iter()
+            .find(|it| it.1.len() == 1 && self.setup.servers.len() > 1);
+        let start =
+            (Time::ZERO + run.waits.first_success?).max(chief.map_or(Time::ZERO, |it| it.1[0]));
+        Some(Pace {
+            start: Some(rounded(start.since(run.origin))),
+            failover: None,
+            outage: None,
+            origin: run.origin.since(Time::ZERO),
+            chief: chief.map(|it| it.0.clone()),
+            roles: roles
+                .iter()
+                .filter(|it| !it.1.is_empty())
+                .map(|it| it.0.clone())
+                .collect(),
+            takes_more_keys: keys > self.setup.workload.keys,
+        })
+    }
+
+    /// The scenario in which these targets are paused in turn. Its clients only write, since reads may go on without a failover.
+    fn with_pauses(
+        &self,
+        targets: &[String],
+        (from, lasts): (Span, Span),
+    ) -> Option<Box<dyn Runnable>> {
+        let at = |turn: usize| from + lasts * 3 / 2 * turn as u64;
+        let pause = |(turn, target): (usize, &String)| {
+            let keys = [
+                ("at", at(turn).to_string()),
+                ("for", lasts.to_string()),
+                ("pause", target.clone()),
+            ];
+            Table::from_iter(keys.map(|(key, value)| (key.to_owned(), value.into())))
+        };
+        let mut document = self
+            .document
+            .with_faults(targets.iter().enumerate().map(pause).collect());
+        document.set(
+            &["duration"],
+            Some(at(targets.len()).max(self.setup.length).to_string().into()),
+        );
+        if let Some(Value::Table(mut mix)) = document.at(&["workload", "mix"]).cloned() {
+            let mut kinds = self.setup.operations.iter().zip(&self.setup.workload.kinds);
+            mix.retain(|name, _| {
+                kinds
+                    .clone()
+                    .any(|it| it.0 == name && *it.1 != OpKind::Read)
+            });
+            if kinds.any(|it| mix.contains_key(&**it.0)) {
+                document.set(&["workload", "mix"], Some(mix.into()));
+            }
+        }
+        self.scenario(&document)
+    }
+
+    /// The time of the first pause. Some systems take long to learn who could take over.
+    fn first_pause(&self, pace: &Pace) -> Option<Span> {
+        Some((pace.start? * 2).max(self.setup.length / 2))
+    }
+
+    /// The longest outage while the chief is paused, or else some servers in turn, unless it lasts as long as the pause.
+    fn outage(&self, pace: &Pace) -> Option<Span> {
+        let targets = match &pace.chief {
+            Some(chief) => vec![chief.to_string()],
+            None => Vec::from_iter(self.setup.servers.iter().take(TURNS).map(NodeId::to_string)),
+        };
+        let lasts = pace
+            .failover
+            .map_or(PATIENCE.min(self.setup.length), |it| it * 2)
+            .max(LEAST_PAUSE);
+        let run = self
+            .with_pauses(&targets, (self.first_pause(pace)?, lasts))?
+            .run_unconfirmed(0);
+        Some(run.outages.longest?.lasted).filter(|it| *it < lasts - lasts / 10)
+    }
+
+    /// The time until another server has the role of the chief.
+    fn succession(&self, pace: &Pace) -> Option<Span> {
+        let (chief, from) = (pace.chief.as_ref()?, self.first_pause(pace)?);
+        let scenario = self.with_pauses(
+            &[chief.to_string()],
+            (from, PATIENCE.max(self.setup.length)),
+        )?;
+        let (role, paused) = (
+            self.setup.roles.iter().position(|it| it == chief),
+            Time::ZERO + from + pace.origin,
+        );
+        let successor = |changes: &[Change]| {
+            changes
+                .iter()
+                .find(|it| it.0 > paused && it.2 == role)
+                .map(|it| it.0.since(paused))
+        };
+        let (_, changes) = observe(&*scenario, &|changes| successor(changes).is_some());
+        successor(&changes).filter(|it| *it < PATIENCE.max(self.setup.length))
+    }
+}
+
+/// Measures the system of a scenario, whose own faults and expectations play no part. `read` reads variants of it.
+pub fn measure_pace(setup: &Setup, read: Read<'_>) -> Pace {
+    let Ok(mut document) = Document::read(&setup.source) else {
+        return Pace::default();
+    };
+    document
+        .0
+        .retain(|key, _| !["fault", "load", "expect", "heal", "bug"].contains(&key));
+    let document = document
+        .with(&["expect", "all_faults"], Some(false.into()))
+        .with(&["expect", "beyond_fault_model"], Some(true.into()));
+    let probe = Probe {
+        document,
+        setup,
+        read,
+    };
+    let keys = [MANY_KEYS, setup.workload.keys]
+        .into_iter()
+        .filter(|it| *it >= setup.workload.keys);
+    let mut pace = keys
+        .filter(|_| setup.workload.clients > 0)
+        .find_map(|it| probe.at_rest(it))
+        .unwrap_or_default();
+    if setup.servers.len() > 1 {
+        let fitted = |it: Span| rounded(it.max(SHORTEST_FAILOVER));
+        pace.failover = probe.succession(&pace).map(fitted);
+        pace.outage = probe.outage(&pace).map(fitted);
+        pace.failover = pace.failover.or(pace.outage);
+    }
+    pace
+}
