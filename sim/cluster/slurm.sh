@@ -3,7 +3,9 @@
 #
 #   sim/cluster/slurm.sh FOLDER PARTS MODE SEEDS
 #   sim/cluster/slurm.sh /shared/raft-0.2 64 raft 0..1000000
+#   sim/cluster/slurm.sh /shared/etcd-3.5 64 /shared/etcd.toml 0..10000
 #
+# MODE can be a file of real servers, which all nodes must have installed. That file and
 # FOLDER must be on a file system that all nodes share. The command waits for the report and prints it; if it is interrupted, the
 # jobs go on, and the report will be in FOLDER/report.txt. A part that is killed or whose node is lost starts again, and goes on
 # behind the last seed that it wrote; so does the whole sweep if the command is given again.
@@ -22,6 +24,9 @@ if [ $# -ne 4 ] || ! [[ "$2" =~ ^[1-9][0-9]*$ ]]; then
 fi
 mkdir -p "$1"
 folder=$(realpath "$1") parts=$2 mode=$3 seeds=$4
+name=$(basename "$mode" .toml)
+# Results name the file, and the job of the report reads it again.
+[ ! -f "$mode" ] || mode=$(realpath "$mode")
 printf -v program %q "${NETSPLIT:-netsplit}"
 printf -v results %q "$folder/part-"
 printf -v report %q "$folder/report.md"
@@ -48,11 +53,11 @@ done
 part+="; [ \$status -le 2 ] || touch $results\$SLURM_ARRAY_TASK_ID.failed; exit \$status"
 printf -v check 'for marker in %s*.failed; do [ ! -e "$marker" ] || { tail -v "${marker%%.failed}.log"; exit 3; }; done' "$results"
 
-array=$(sbatch --parsable --job-name="netsplit-$mode" --array="1-$parts" --requeue \
+array=$(sbatch --parsable --job-name="netsplit-$name" --array="1-$parts" --requeue \
   --open-mode=append --output="$folder/part-%a.log" --wrap="$part") || exit 3
 
 # `sbatch --wait` exits with 1 if its job is killed or refused, so the job leaves its exit code in a file.
-sbatch --wait --job-name="netsplit-$mode-report" --dependency="afterany:${array%%;*}" --output="$folder/report.txt" \
+sbatch --wait --job-name="netsplit-$name-report" --dependency="afterany:${array%%;*}" --output="$folder/report.txt" \
   --wrap="$check; $merge $results*.jsonl --summary $report --shrink $failures; status=\$?; echo \$status > $verdict; exit \$status" \
   > /dev/null || true
 cat "$folder/report.txt" || exit 3

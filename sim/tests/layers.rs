@@ -17,7 +17,7 @@ const ENGINE: [&str; 5] = [
 ];
 
 /// Folders of the packages in `sim/`, from the bottom up.
-const PACKAGES: &str = "format raw supervisor checkers histories workloads testbed program search report async test madsim cli .";
+const PACKAGES: &str = "format raw supervisor checkers histories workloads testbed program search report cli async test tokio madsim .";
 
 /// Modules of the testbed, from the bottom up.
 const LAYERS: &str = "debug_text name random panics load faults setup world performance scenario quality generate model_check run modes";
@@ -123,4 +123,15 @@ fn only_faults_name_the_variants_of_fault() {
     let variants: Vec<String> = variants.into_iter().flatten().collect();
     let variants: Vec<&str> = variants.iter().map(String::as_str).collect();
     assert_only_in(&ENGINE, &variants, Some("src/faults/"));
+}
+
+#[test]
+fn first_build_of_a_test_has_no_command_line() {
+    let manifest: toml::Value =
+        toml::from_str(include_str!("../test/Cargo.toml")).expect("it is TOML");
+    assert_eq!(
+        manifest["dependencies"]["netsplit-cli"]["optional"].as_bool(),
+        Some(true)
+    );
+    assert!(manifest["features"].get("default").is_none());
 }

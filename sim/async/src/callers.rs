@@ -4,6 +4,7 @@
 
 use std::backtrace::Backtrace;
 use std::cell::RefCell;
+use std::path::Path;
 
 use netsplit::outbox::EffectSource;
 
@@ -11,6 +12,9 @@ thread_local! {
     /// The calls of the running step, if the trace wants them.
     static CALLS: RefCell<Option<Vec<(&'static str, String)>>> = const { RefCell::new(None) };
 }
+
+/// The sources of this crate.
+const OURS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/src/");
 
 /// Notes the calls from now on.
 #[cold]
@@ -30,7 +34,14 @@ pub(crate) fn note(kind: &'static str) {
 
 #[cold]
 fn add(calls: &mut Vec<(&'static str, String)>, kind: &'static str) {
-    let call = caller(&Backtrace::force_capture().to_string()).map(|place| (kind, place));
+    let folder = std::env::current_dir().unwrap_or_default();
+    let shortened = |place: String| {
+        Path::new(&place)
+            .strip_prefix(&folder)
+            .map_or(place.clone(), |it| it.display().to_string())
+    };
+    let call = caller(&format!("{:#}", Backtrace::force_capture()), OURS)
+        .map(|place| (kind, shortened(place)));
     calls.extend(call.filter(|call| !calls.contains(call)));
 }
 
@@ -46,25 +57,23 @@ pub(crate) fn end(sources: &mut Vec<EffectSource>) {
 }
 
 /// File and line of the innermost frame of the task that is in the code under test, or else in one of its dependencies.
-fn caller(backtrace: &str) -> Option<String> {
-    let places = backtrace
-        .lines()
-        .filter_map(|it| it.trim().strip_prefix("at "));
-    let places = places.map(|it| it.replace('\\', "/"));
-    let places = Vec::from_iter(places.filter(|it| !it.starts_with("/rustc/")));
-    let (ours, _) = places.iter().find_map(|it| it.split_once("/callers.rs:"))?;
-    let is_ours = |place: &str, file: &str| {
-        place
-            .strip_prefix(ours)
-            .is_some_and(|it| it.starts_with(file))
+///
+/// A profile may leave out the lines of dependencies, and so those of this crate. Its frames are then known by their names.
+fn caller(backtrace: &str, ours: &str) -> Option<String> {
+    let (backtrace, ours) = (backtrace.replace('\\', "/"), ours.replace('\\', "/"));
+    let is_executor = |line: &&str| {
+        ["executor", "process"].iter().any(|it| {
+            line.contains(&format!("{ours}{it}.rs"))
+                || line.contains(&format!("netsplit_async::{it}::"))
+        })
     };
-    let of_task = places
-        .iter()
-        .take_while(|it| !is_ours(it, "/executor.rs") && !is_ours(it, "/process.rs"));
-    let others = of_task.filter(|it| !is_ours(it, "/"));
+    let of_task = backtrace.lines().take_while(|it| !is_executor(it));
+    let places = of_task.filter_map(|it| it.trim().strip_prefix("at "));
+    let others = places.filter(|it| {
+        !it.starts_with("/rustc/") && !it.contains("/rustlib/src/") && !it.starts_with(&ours)
+    });
     let place = others.min_by_key(|it| it.contains("/registry/src/"))?;
-    let (place, _column) = place.rsplit_once(':')?;
-    Some(place.trim_start_matches("./").to_owned())
+    Some(place.rsplit_once(':')?.0.to_owned())
 }
 
 #[cfg(test)]
@@ -73,20 +82,24 @@ mod tests {
 
     #[test]
     fn caller_is_the_innermost_frame_of_the_user_within_the_task() {
-        let backtrace = |user: &str| {
-            format!(
-                "0: add\n at /rustc/1/backtrace.rs:1:1\n at ./async/src/callers.rs:3:1\n at ./async/src/fs/file.rs:9:1\n \
-                 at /c/registry/src/tokio/write_all.rs:7:1\n {user}\n at ./async/src/executor.rs:5:1\n at ./src/main.rs:1:1"
-            )
-        };
-        assert_eq!(
-            caller(&backtrace("at ./src/store.rs:42:17")).unwrap(),
-            "src/store.rs:42"
-        );
-        assert_eq!(
-            caller(&backtrace("")).unwrap(),
-            "/c/registry/src/tokio/write_all.rs:7"
-        );
-        assert_eq!(caller("0: <unknown>"), None);
+        let with_lines = [
+            "at /async/src/fs/file.rs:9:1",
+            "at /async/src/executor.rs:5:1",
+        ];
+        let without = [
+            "1: netsplit_async::fs::file::write",
+            "5: netsplit_async::executor::Executor::run",
+        ];
+        for [call, executor] in [with_lines, without] {
+            let found = |user: &str| {
+                let backtrace = format!(
+                    "0: add\n at /rustc/1/backtrace.rs:1:1\n {call}\n at /c/registry/src/tokio/write_all.rs:7:1\n {user}\n {executor}\n at /src/main.rs:1:1"
+                );
+                caller(&backtrace, "/async/src/").unwrap()
+            };
+            assert_eq!(found("at /src/store.rs:42:17"), "/src/store.rs:42");
+            assert_eq!(found(""), "/c/registry/src/tokio/write_all.rs:7");
+        }
+        assert_eq!(caller("0: <unknown>", "/async/src/"), None);
     }
 }

@@ -15,6 +15,7 @@ use crate::executor::Executor;
 use crate::fs::disk::Disk;
 use crate::members::Members;
 use crate::net::network::Network;
+use crate::reports::Reports;
 use crate::splitmix::Random;
 use crate::timers::Timers;
 
@@ -29,6 +30,7 @@ pub(crate) struct Context {
     /// State for the checks of the service.
     pub(crate) exposed: RefCell<Option<Rc<dyn Any>>>,
     pub(crate) members: RefCell<Option<Rc<Members>>>,
+    pub(crate) reports: RefCell<Reports>,
     pub(crate) me: NodeId,
     pub(crate) hosts: Rc<Hosts>,
     /// State that the processes of the run share.

@@ -116,6 +116,7 @@ pub mod net;
 pub mod operations;
 mod process;
 pub mod random;
+mod reports;
 mod select;
 mod service;
 pub mod signal;
@@ -137,6 +138,11 @@ pub use self::service::{Async, KeyValue, Node, Operation, Operations, Service};
 pub use self::service::{hosts, server_operations};
 pub use self::task::spawn;
 
+/// For the services of tests.
+#[doc(hidden)]
+pub use self::{
+    embedding::first_letter, fs::disk::ROOT, reports::Backlog, reports::Event, reports::Reports,
+};
 /// For another host than the world.
 #[doc(hidden)]
 pub use self::{message::Message, process::Wakeup};

@@ -8,8 +8,8 @@ use std::rc::Rc;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use netsplit::{
-    Config, Damage, DiskError, Effect, FlushId, Incarnation, Input, MachineEvent, NodeId, Now,
-    OpId, Outbox, Outcome, Process, Role, Span, SpanRange, Time,
+    Config, Damage, DiskError, Effect, FlushId, Incarnation, Input, LossyQueue, MachineEvent,
+    NodeId, Now, OpId, Outbox, Outcome, Process, Role, Span, SpanRange, Time,
 };
 use rustc_hash::FxHasher;
 
@@ -22,6 +22,7 @@ use crate::fs::disk::Disk;
 use crate::message::Message;
 use crate::net::network::{Call, Network};
 use crate::operations::OperationQueue;
+use crate::reports::Channels;
 use crate::service::{Async, Node, Service};
 use crate::splitmix::Random;
 
@@ -61,6 +62,8 @@ pub struct AsyncProcess<S: Service> {
     pub(crate) ended: Option<&'static str>,
     /// Hash of all effects. The digest of a run contains it, and so every byte that the process has sent or written.
     trace: FxHasher,
+    /// Its queues, while the world looks at them.
+    queues: Vec<(&'static str, Channels)>,
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -88,6 +91,7 @@ impl<S: Service> Process for AsyncProcess<S> {
             system: RefCell::new(system),
             exposed: RefCell::default(),
             members: RefCell::default(),
+            reports: RefCell::default(),
             me,
             hosts: Rc::new(Hosts::new(&S::classes(&config.options), &config.servers)),
             shared: out.shared_any(),
@@ -103,6 +107,7 @@ impl<S: Service> Process for AsyncProcess<S> {
             armed: UNARMED,
             ended: None,
             trace: FxHasher::default(),
+            queues: Vec::new(),
         };
         let node = Node::new(me, config, life, &process.context.hosts);
         let outcomes = Arc::clone(&process.outcomes);
@@ -144,6 +149,15 @@ impl<S: Service> Process for AsyncProcess<S> {
 
     fn role(&self) -> Option<Role> {
         self.ended.is_none().then(|| S::role(self))?
+    }
+
+    fn queues(&mut self) -> Vec<(&'static str, &mut dyn LossyQueue)> {
+        self.queues
+            .clone_from(&self.context.reports.borrow().queues);
+        self.queues
+            .iter_mut()
+            .map(|(name, it)| (*name, it as _))
+            .collect()
     }
 }
 
@@ -244,6 +258,7 @@ impl<S: Service> AsyncProcess<S> {
     fn add_effects(&mut self, out: &mut Outbox<Async<S>>) {
         let mut system = self.context.system.borrow_mut();
         let system = &mut *system;
+        (self.context.reports.borrow_mut().events.drain(..)).for_each(|event| out.note(event));
         // Taken one by one, since a call may need the network.
         system.network.calls.reverse();
         while let Some(call) = system.network.calls.pop() {
@@ -316,6 +331,7 @@ impl<S: Service> Drop for AsyncProcess<S> {
         self.context.executor.clear();
         let _ = catch_unwind(AssertUnwindSafe(|| drop(self.context.exposed.take())));
         let _ = catch_unwind(AssertUnwindSafe(|| drop(self.context.members.take())));
+        let _ = catch_unwind(AssertUnwindSafe(|| drop(self.context.reports.take())));
     }
 }
 
@@ -327,7 +343,12 @@ impl<S: Service> Hash for AsyncProcess<S> {
 
 impl<S: Service> fmt::Debug for AsyncProcess<S> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "async process with trace {:016x}", self.trace.finish())
+        let reports = self.context.reports.borrow();
+        write!(
+            f,
+            "async process with trace {:016x}{reports:?}",
+            self.trace.finish()
+        )
     }
 }
 

@@ -9,8 +9,8 @@ use std::rc::Rc;
 use netsplit::generator::{BandwidthLimit, Theme};
 use netsplit::{
     Cluster, Config, CustomGuarantee, Extras, FaultModel, GeneratorConfig, Guarantee, Incarnation,
-    InjectedBug, InvariantViolation, Membership, Mode, Never, NodeClass, NodeId, Protocol, Role,
-    Site, Span, kv,
+    InjectedBug, InvariantViolation, Membership, Mode, NodeClass, NodeId, Protocol, Role, Site,
+    Span, kv,
 };
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -23,6 +23,7 @@ use crate::inspect::{Memory, ServiceInvariants};
 use crate::message::Message;
 use crate::operations;
 use crate::process::{AsyncProcess, Wakeup, skip_sync};
+use crate::reports::Event;
 
 /// A service of async code: its server, its client, and what it guarantees.
 ///
@@ -41,7 +42,7 @@ pub trait Service: Sized + 'static {
     const EXCLUDED_FAULTS: &'static [&'static str] = &[];
     /// Faults that cannot affect it, as in [`Mode::UNAFFECTED_BY`]: those of disks if it has no files, for example.
     const UNAFFECTED_BY: &'static [&'static str] = &[];
-    /// Operations that a workload can mix. Default none: it has no clients, and [`Never`] will do for its requests and responses.
+    /// Operations that a workload can mix. Default none: it has no clients, and [`netsplit::Never`] will do for its requests and responses.
     const OPERATIONS: &'static [netsplit::Operation<Async<Self>>] = &[];
     /// Order in which the ready tasks of a process run.
     const TASK_ORDER: TaskOrder = TaskOrder::Random;
@@ -111,6 +112,11 @@ pub trait Service: Sized + 'static {
     /// Guarantees that bring their own checker, as in [`Mode::custom_guarantees`]: sets, counters, transactions. Default none.
     fn custom_guarantees(_options: &Self::Options) -> Vec<CustomGuarantee<Async<Self>>> {
         Vec::new()
+    }
+
+    /// [`Service::FINAL_READS_DELAY`], if it depends on the options.
+    fn final_reads_delay(_options: &Self::Options) -> Option<Span> {
+        Self::FINAL_READS_DELAY
     }
 
     /// The value of a key that a response shows, for operations that compare with it.
@@ -401,7 +407,7 @@ impl<S: Service> Protocol for Async<S> {
     type Record = Record;
     type Request = S::Request;
     type Response = S::Response;
-    type Note = Never;
+    type Note = Event;
     type Options = S::Options;
 }
 
@@ -481,8 +487,8 @@ impl<S: Service> Mode for Async<S> {
         S::RECOVERY
     }
 
-    fn final_reads_delay(_: &Config<Self>) -> Option<Span> {
-        S::FINAL_READS_DELAY
+    fn final_reads_delay(config: &Config<Self>) -> Option<Span> {
+        S::final_reads_delay(&config.options)
     }
 
     fn settled(cluster: &impl Cluster<Self>) -> Result<(), String> {

@@ -24,6 +24,7 @@ mod experiment;
 mod files;
 #[cfg(feature = "help-files")]
 mod help_files;
+mod in_test;
 mod interrupt;
 mod maelstrom;
 mod merge;
@@ -51,6 +52,7 @@ use netsplit_testbed::scenario::{Source, scenario_seeds};
 
 use self::exit_code::{INVALID, SUCCESS};
 use self::files::{file, try_reports};
+pub use self::in_test::{TestHost, run_in_test};
 use netsplit_report::escapes;
 use netsplit_report::output::stdout::{self, print};
 use netsplit_report::output::{create, replaced, try_folder, try_target, write, wrong};
@@ -145,8 +147,10 @@ pub fn run(
     let testbed = Testbed {
         modes,
         shipped: scenarios,
-        program: program.map_or("netsplit".into(), |name| {
-            name.to_string_lossy().into_owned()
+        program: in_test::program().unwrap_or_else(|| {
+            program.map_or("netsplit".into(), |name| {
+                name.to_string_lossy().into_owned()
+            })
         }),
     };
     let cli = match Cli::try_parse_from(&args) {

@@ -5,4 +5,4 @@
 pub mod cli;
 mod experiment;
 
-pub use cli::main;
+pub use cli::{TestHost, main, run_in_test};

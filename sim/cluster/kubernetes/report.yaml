@@ -8,6 +8,8 @@ spec:
   template:
     spec:
       restartPolicy: Never
+      # Real servers run without address randomisation, which the default profile of some runtimes forbids. They need this line:
+      # securityContext: { seccompProfile: { type: Unconfined } }
       containers:
         - name: netsplit
           image: netsplit # an image with the program `netsplit`

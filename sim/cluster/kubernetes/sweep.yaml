@@ -30,12 +30,14 @@ spec:
   template:
     spec:
       restartPolicy: Never
+      # Real servers run without address randomisation, which the default profile of some runtimes forbids. They need this line:
+      # securityContext: { seccompProfile: { type: Unconfined } }
       containers:
         - name: netsplit
           image: netsplit # an image with the program `netsplit`
           env:
             - { name: PARTS, value: "64" }
-            - { name: MODE, value: raft }
+            - { name: MODE, value: raft } # or the path of a file of real servers in the image
             - { name: SEEDS, value: 0..1000000 }
           command: [sh, -c]
           # Exit codes 1 and 2 are verdicts, which the report tells.

@@ -12,7 +12,7 @@ use crate::source::key;
 const LONGEST_INLINE_TABLE: usize = 200;
 
 /// Content of a scenario file without comments. It is validated when it is read again.
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Debug, Default)]
 pub struct Document(pub Table);
 
 /// Sets the entries of `changes` in a table, and in the tables within it.
@@ -32,6 +32,15 @@ impl Document {
     /// If it is not TOML.
     pub fn read(source: &Source) -> Result<Document, ScenarioError> {
         deserializer::read(source).map(Document)
+    }
+
+    /// The text of a file after a change, with the comment at its top. A file that is no TOML stays as it is.
+    pub fn rewrite(source: &Source, change: impl FnOnce(&mut Document)) -> String {
+        let story = Vec::from_iter(source.text.lines().map_while(|it| it.strip_prefix("# ")));
+        Document::read(source).map_or(source.text.clone(), |mut document| {
+            change(&mut document);
+            document.write(&story.join("\n"))
+        })
     }
 
     /// Faults, in order.

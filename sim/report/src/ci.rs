@@ -122,11 +122,7 @@ pub fn junit(
     }
     for (scenario, summary) in rows {
         let (folder, name) = folder_and_name(scenario.source());
-        let element = match summary.verdict {
-            Verdict::Holds => None,
-            Verdict::Violated => Some("failure"),
-            Verdict::Unknown => Some("error"),
-        };
+        let element = element_of(summary.verdict);
         suites.entry(folder).or_default().push(Case {
             name,
             seconds: summary.took.as_secs_f64(),
@@ -137,6 +133,42 @@ pub fn junit(
         });
     }
     write_suites(program, &suites)
+}
+
+/// JUnit XML of a sweep: a case for all of it with its summary, and one for each failure that it shows, by its seed.
+pub fn junit_of_sweep(
+    name: &str,
+    (verdict, summary, seconds): (Verdict, &str, f64),
+    failures: &[(u64, String)],
+) -> Result<String, fmt::Error> {
+    let case = |name: &str, element: Option<&'static str>, text: &str| Case {
+        fault: element.map(|it| (it, text.to_owned())),
+        ..Case::not_run(name, "")
+    };
+    let all = Case {
+        seconds,
+        properties: vec![(
+            "summary",
+            summary.lines().next().unwrap_or_default().to_owned(),
+        )],
+        ..case("sweep", element_of(verdict), summary)
+    };
+    let failures = failures
+        .iter()
+        .map(|(seed, text)| case(&format!("seed {seed}"), Some("failure"), text.trim_start()));
+    write_suites(
+        name,
+        &[(name.to_owned(), [all].into_iter().chain(failures).collect())].into(),
+    )
+}
+
+/// The element that a case with this verdict has.
+fn element_of(verdict: Verdict) -> Option<&'static str> {
+    match verdict {
+        Verdict::Holds => None,
+        Verdict::Violated => Some("failure"),
+        Verdict::Unknown => Some("error"),
+    }
 }
 
 /// JUnit XML of a command that ran nothing: a case for each error in its input.

@@ -2,6 +2,7 @@
 
 mod evidence;
 mod place;
+mod saved;
 mod trial;
 
 use std::io::{self, Write as _};
@@ -14,7 +15,7 @@ use netsplit_testbed::world::runtime::Backend;
 
 use self::place::Place;
 #[doc(hidden)]
-pub use self::trial::Trial;
+pub use self::trial::{Trial, note};
 use crate::terminal::for_log;
 use crate::{diagnostic, verdict};
 

@@ -238,18 +238,33 @@ pub fn replay(program: &str, source: &Source, seed: u64, backend: Backend) -> St
     format!("replay: {command}    # {}", identity(source))
 }
 
+/// A program with its arguments. That of a test has `{}` in their place.
+pub fn invocation(program: &str, arguments: &str) -> String {
+    match program.contains("{}") {
+        true => program.replacen("{}", arguments, 1),
+        false => format!("{program} {arguments}"),
+    }
+}
+
 /// The command alone.
 pub fn command(program: &str, source: &Source, seed: u64, backend: Backend) -> String {
     let flags = backend.flags().iter().map(|flag| format!(" {flag}"));
     let flags: String = flags.collect();
-    format!(
-        "{program} replay {} --seed {seed} --trace{flags}",
-        file_and_options(source)
+    invocation(
+        program,
+        &format!(
+            "replay {} --seed {seed} --trace{flags}",
+            file_and_options(source)
+        ),
     )
 }
 
 /// The command that makes a page of the run, to which `--from` and `--until` can be added.
 pub fn page_command(program: &str, source: &Source, seed: u64) -> String {
+    let program = match program.contains("{}") {
+        true => &format!("sh -c '{}' -", invocation(program, "$*")),
+        false => program,
+    };
     format!(
         "{program} replay {} --seed {seed} --html part.html",
         file_and_options(source)

@@ -6,9 +6,11 @@ use std::path::Path;
 use std::process::Command;
 
 use netsplit_testbed::AnyMode;
+use netsplit_testbed::scenario::document::merge;
 use toml::Table;
 
 use crate::bridge::Bridge;
+use crate::clients::Clients;
 use crate::node::Node;
 use crate::plan::{GUARANTEES, TestMode};
 use crate::service::PLAIN;
@@ -75,16 +77,39 @@ fn class(commands: &[(u32, Command)]) -> Result<Table, String> {
 }
 
 /// The table `[options]` for a class.
-pub(crate) fn options(class: &Table, excluded_faults: &[&str]) -> Table {
-    let faults = FAULTS.split(' ').filter(|it| !excluded_faults.contains(it));
+pub(crate) fn options(class: &Table, mode: &TestMode) -> Table {
+    let (plan, chosen) = (&mode.plan, mode.service_options());
+    let faults = FAULTS
+        .split(' ')
+        .filter(|it| !plan.excluded_faults.contains(it));
     let faults = faults.map(|it| it.replace("flaky_link", "loss"));
-    let survives = Vec::from_iter(faults.filter(|it| !excluded_faults.contains(&it.as_str())));
-    let classes = Table::from_iter([("server".to_owned(), class.clone().into())]);
+    let survives = Vec::from_iter(faults.filter(|it| !plan.excluded_faults.contains(&it.as_str())));
+    let mut class = class.clone();
+    merge(&mut class, plan.log_patterns.clone());
+    let classes = Table::from_iter([("server".to_owned(), class.into())]);
+    let mut client = match &plan.clients {
+        Some(Clients::Ready(table)) => table.clone(),
+        _ => Table::new(),
+    };
+    client
+        .entry("timeout")
+        .or_insert(format!("{}ms", plan.patience().as_millis()).into());
+    let guarantees = if plan.clients.is_some() {
+        chosen.guarantees
+    } else {
+        GUARANTEES.map(str::to_owned).to_vec()
+    };
     Table::from_iter([
-        ("guarantees".to_owned(), GUARANTEES.to_vec().into()),
+        ("guarantees".to_owned(), guarantees.into()),
+        ("workload".to_owned(), chosen.workload.into()),
+        (
+            "convergence".to_owned(),
+            format!("{}ms", chosen.convergence_ms).into(),
+        ),
         ("survives".to_owned(), survives.into()),
         ("recovery".to_owned(), "30s".into()),
         ("nodes".to_owned(), classes.into()),
+        ("client".to_owned(), client.into()),
     ])
 }
 
@@ -115,6 +140,7 @@ impl Sim {
                     peers: servers.clone(),
                     servers,
                     dir,
+                    life: (netsplit::NodeId::server(number), 0),
                 }),
             )
         };
@@ -123,6 +149,52 @@ impl Sim {
             Ok(class) => self.plan.binaries = Some(class),
             Err(error) => panic!("`binaries`: {error}"),
         }
+        self
+    }
+
+    /// Gives a binary this role from each line of its log that matches a regular expression. A number in the first group is its term.
+    pub fn log_role(self, name: &str, pattern: &str) -> Sim {
+        self.with_pattern("roles", name, pattern)
+    }
+
+    /// The same for an event.
+    pub fn log_event(self, name: &str, pattern: &str) -> Sim {
+        self.with_pattern("events", name, pattern)
+    }
+
+    fn with_pattern(mut self, key: &str, name: &str, pattern: &str) -> Sim {
+        let patterns = Table::from_iter([(name.to_owned(), pattern.into())]);
+        merge(
+            &mut self.plan.log_patterns,
+            Table::from_iter([(key.to_owned(), patterns.into())]),
+        );
+        self
+    }
+
+    /// Adds clients of binaries that need no code, by the keys under `[options.client]` of a scenario file:
+    ///
+    /// ```toml
+    /// http = 8080
+    /// get = "GET /{{ key }}"
+    /// put = { request = "PUT /{{ key }}", body = "{{ value }}" }
+    /// ```
+    ///
+    /// A further key `workload = "list-append"` chooses another workload than keys with values.
+    ///
+    /// # Panics
+    /// If the text is no TOML.
+    #[track_caller]
+    pub fn ready_clients(mut self, keys: &str) -> Sim {
+        let mut table: Table = match keys.parse() {
+            Ok(table) => table,
+            Err(error) => panic!("the keys of these clients are no TOML: {error}"),
+        };
+        if let Some(name) = table.remove("workload") {
+            self.plan.workload = name
+                .as_str()
+                .map_or_else(|| name.to_string(), str::to_owned);
+        }
+        self.plan.clients = Some(Clients::Ready(table));
         self
     }
 }

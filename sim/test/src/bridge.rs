@@ -14,7 +14,8 @@ use netsplit::{
 };
 use netsplit_async::{Async, AsyncProcess, Message, Wakeup};
 use netsplit_program::driver::{
-    Arrival, ConnectionId, Departure, Driver, DriverInput, DriverOutput, DriverStart, Segment,
+    Arrival, ConnectionId, Departure, Driver, DriverInput, DriverOutput, DriverStart,
+    FIRST_CONNECTION, Segment,
 };
 
 use crate::plan::TestMode;
@@ -30,7 +31,7 @@ pub(crate) struct Bridge {
     process: AsyncProcess<Planned>,
     out: Outbox<Inner>,
     addresses: BTreeMap<NodeId, Ipv4Addr>,
-    /// Each connection at the index that is its number.
+    /// Each connection, in the order of their numbers.
     streams: Vec<StreamId>,
     /// The number of each connection that is not over, and whether its data has ended.
     open: BTreeMap<StreamId, (ConnectionId, bool)>,
@@ -44,7 +45,12 @@ impl Bridge {
     pub(crate) fn start(start: DriverStart, mode: TestMode) -> Bridge {
         let (clients, servers): (Vec<_>, _) = start.addresses.keys().partition(|it| it.is_client());
         let (mut out, options, orders) = (Outbox::new(), mode.service_options(), start.orders);
-        out.share(Some(Rc::new(RefCell::new(TestRun { mode, orders }))));
+        out.share(Some(Rc::new(RefCell::new(TestRun::new(
+            mode,
+            orders,
+            start.seed,
+            Default::default(),
+        )))));
         (*out.boot_seed(), *out.client_count()) = (start.seed, clients.len() as u32);
         *out.stream_ids() = StreamIds::new(start.me);
         let (config, life) = (
@@ -81,7 +87,8 @@ impl Bridge {
             }
             _ => return,
         };
-        let arrived = |message| Input::Arrived(self.streams[id as usize], message);
+        let arrived =
+            |message| Input::Arrived(self.streams[(id - FIRST_CONNECTION) as usize], message);
         match segment {
             Segment::Data(bytes) => {
                 let room = Segment::Window(bytes.len() as u32);
@@ -99,7 +106,7 @@ impl Bridge {
     }
 
     fn connect(&mut self, id: ConnectionId) {
-        let stream = self.streams[id as usize];
+        let stream = self.streams[(id - FIRST_CONNECTION) as usize];
         if let Some((_, port)) = self.process.ports(stream) {
             self.inputs.extend([
                 Input::Opened {
@@ -112,7 +119,7 @@ impl Bridge {
     }
 
     fn end(&mut self, id: ConnectionId, why: CloseReason) {
-        let stream = self.streams[id as usize];
+        let stream = self.streams[(id - FIRST_CONNECTION) as usize];
         self.inputs.extend(
             self.open
                 .remove(&stream)
@@ -148,7 +155,7 @@ impl Bridge {
             Effect::Open(stream) => {
                 let ((from, port), id) = (
                     self.process.ports(stream)?,
-                    self.streams.len() as ConnectionId,
+                    FIRST_CONNECTION + self.streams.len() as ConnectionId,
                 );
                 self.streams.push(stream);
                 self.open.insert(stream, (id, false));

@@ -1,36 +1,35 @@
 //! What the servers of a test report of themselves.
 
-use std::cell::RefCell;
 use std::fmt::Display;
-use std::rc::Rc;
 
 use netsplit::{Cluster, InvariantViolation, NodeId};
-use netsplit_async::{Async, expose};
+use netsplit_async::Async;
 use netsplit_checkers::claims::{Claim, Claims, Rule};
 
 use crate::node::Node;
 use crate::service::{Planned, TestRun};
 
 /// The reports of one run, and the violations that the world has not taken yet.
-#[derive(Clone, Default)]
-pub(crate) struct Reports(Rc<RefCell<(Claims, Vec<InvariantViolation>)>>);
+#[derive(Default)]
+pub(crate) struct Reports(Claims, Vec<InvariantViolation>);
 
 impl Reports {
     pub(crate) fn violations(
         cluster: &impl Cluster<Async<Planned>>,
         server: NodeId,
     ) -> Vec<InvariantViolation> {
-        let reports = cluster
+        let run = cluster
             .server(server)
-            .and_then(|it| it.exposed::<Reports>());
-        reports.map_or(Vec::new(), |it| std::mem::take(&mut it.0.borrow_mut().1))
+            .and_then(|it| it.shared_with::<TestRun>());
+        run.map_or(Vec::new(), |it| {
+            std::mem::take(&mut it.borrow_mut().reports.1)
+        })
     }
 
     pub(crate) fn disagreement(cluster: &impl Cluster<Async<Planned>>) -> Option<String> {
-        let reports = cluster.up().find_map(|it| it.1.exposed::<Reports>())?;
-        reports
-            .0
-            .borrow()
+        let run = cluster.up().find_map(|it| it.1.shared_with::<TestRun>())?;
+        run.borrow()
+            .reports
             .0
             .disagreement(|server| cluster.is_sound(server))
     }
@@ -62,7 +61,7 @@ impl Node {
     }
 
     fn report(&self, rule: Rule, check: &str, key: &dyn Display, value: &dyn Display) {
-        let (reports, (server, life)) = (TestRun::current().reports, self.life);
+        let (run, (server, life)) = (TestRun::current(), self.life);
         let claim = Claim {
             rule,
             check,
@@ -71,8 +70,7 @@ impl Node {
             server,
             life,
         };
-        let violation = reports.0.borrow_mut().0.add(claim).err();
-        reports.0.borrow_mut().1.extend(violation);
-        expose(reports);
+        let Reports(claims, violations) = &mut run.borrow_mut().reports;
+        violations.extend(claims.add(claim).err());
     }
 }

@@ -15,7 +15,6 @@ use netsplit_testbed::{AnyMode, Source};
 use toml::{Table, Value};
 
 use crate::plan::TestMode;
-use crate::service::TestRun;
 
 /// The time that servers have for their start before the test begins.
 const HEAD_START: Duration = Duration::from_millis(100);
@@ -28,7 +27,7 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 /// A fault without an end lasts for so long.
 const FOR_EVER: Span = Span::secs(1 << 30);
 
-/// One name or several, of servers and classes, or as scenario files have them: `"n1"`, `"db-2"`, `["n1", "n2"]`, `"any"`, `"majority"`, `"others"`, `"all"`.
+/// One name or several, of servers, classes and roles, or as scenario files have them: `"n1"`, `"db-2"`, `["n1", "n2"]`, `"any"`, `"majority"`, `"others"`, `"all"`.
 pub trait Names {
     /// The names.
     fn names(&self) -> Vec<String>;
@@ -113,7 +112,7 @@ struct State {
 pub struct Control(Rc<State>);
 
 impl Control {
-    pub(crate) fn new(TestRun { mode, orders }: TestRun, servers: Vec<String>) -> Control {
+    pub(crate) fn new(mode: TestMode, orders: Orders, servers: Vec<String>) -> Control {
         Control(Rc::new(State {
             mode,
             servers,
@@ -242,6 +241,16 @@ impl Control {
     #[track_caller]
     pub fn kill(&self, servers: impl Names) -> Fault {
         self.strike_one("crash", list(&servers))
+    }
+
+    /// The servers lose the items that wait in their [queues](crate::queue) of this name, as soon as there are any.
+    #[track_caller]
+    pub fn drop_queue(&self, servers: impl Names, queue: &str) {
+        let keys = [
+            ("on".to_owned(), list(&servers)),
+            ("queue".to_owned(), queue.into()),
+        ];
+        self.strike_one("drop_queue", Table::from_iter(keys).into());
     }
 
     /// Ends all faults. Servers that are down start again.

@@ -1,18 +1,10 @@
-//! Clients that do the operations of a workload by functions of the user.
+//! The functions by which clients read and write keys.
 
-use std::time::Duration;
-
-use netsplit::kv::{Request, Response, Revision, Value};
-use netsplit_async::time::{sleep, timeout};
-use netsplit_async::{Operations, random};
+use netsplit::Outcome;
+use netsplit::kv::{Request, Value};
+use netsplit_workloads::calls::Response;
 
 use crate::plan::Task;
-use crate::service::Planned;
-
-/// Time from an operation without success to the next request.
-const BACKOFF: Duration = Duration::from_millis(10);
-/// A client goes back to its own server once in so many operations: one that is cut off must still be asked.
-const OPERATIONS_AWAY: u64 = 8;
 
 /// A request to a server for a key, with further arguments. `None` is an error.
 pub(crate) type Call<A, T> = Box<dyn Fn(String, String, A) -> Task<Option<T>> + Send + Sync>;
@@ -46,65 +38,33 @@ fn value(text: &str) -> Value {
 }
 
 impl KvClients {
-    pub(crate) fn operations(&self) -> &'static [&'static str] {
-        match self.cas {
-            Some(_) => &["get", "put", "cas"],
-            None => &["get", "put"],
-        }
-    }
-
-    /// The outer `None` is an error, and the inner one a `cas` that has not written.
-    async fn ask(&self, server: String, request: Request) -> Option<Option<Response>> {
-        let written = Response::Written(Revision(0));
-        Some(match (request, &self.cas) {
+    /// `None` is an error.
+    pub(crate) async fn ask(&self, server: String, request: Request) -> Option<Outcome<Response>> {
+        let response = match (request, &self.cas) {
             (Request::Get(key), _) => {
-                let found = (self.get)(server, key.to_string(), ()).await?;
-                Some(Response::Found(found.as_deref().map(value), Revision(0)))
+                let found = (self.get)(server, key.to_string(), ())
+                    .await?
+                    .as_deref()
+                    .map(value);
+                Response::Found {
+                    value: found.map(|it| it.name).into(),
+                    bytes: found.map_or(0, |it| it.bytes),
+                    events: Vec::new(),
+                }
             }
             (Request::Put(key, new), _) => {
                 (self.put)(server, key.to_string(), text(new)).await?;
-                Some(written)
+                Response::Done
             }
             (Request::Cas(key, old, new), Some(cas)) => {
-                let values = (old.map(text), text(new));
-                cas(server, key.to_string(), values)
-                    .await?
-                    .then_some(written)
-            }
-            (request, _) => panic!("the clients have no function for `{request}`"),
-        })
-    }
-
-    /// The `main` of the client with this number.
-    pub(crate) async fn serve(
-        &self,
-        (number, servers): (u32, &[String]),
-        patience: Duration,
-        mut operations: Operations<Planned>,
-    ) {
-        let own = (number as usize - 1) % servers.len();
-        let mut asked = own;
-        while let Some(operation) = operations.next().await {
-            if random::below(OPERATIONS_AWAY) == 0 {
-                asked = own;
-            }
-            let answer = timeout(
-                patience,
-                self.ask(servers[asked].clone(), operation.request),
-            );
-            match answer.await.ok().flatten() {
-                Some(Some(response)) => operation.ok(response),
-                Some(None) => operation.failed(),
-                None => {
-                    sleep(BACKOFF).await;
-                    asked = random::below(servers.len() as u64) as usize;
-                    match operation.request {
-                        Request::Get(_) => operation.failed(),
-                        _ => operation.unknown(),
-                    }
+                match cas(server, key.to_string(), (old.map(text), text(new))).await? {
+                    true => Response::Done,
+                    false => return Some(Outcome::Failed),
                 }
             }
-        }
+            (request, _) => panic!("the clients have no function for `{request}`"),
+        };
+        Some(Outcome::Ok(response))
     }
 }
 

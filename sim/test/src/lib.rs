@@ -12,6 +12,7 @@
 //! | [`Sim`] | describes the servers, and runs a [test](Sim::test) or a [sweep](Sim::sweep) of generated faults |
 //! | [`Control`] | what a test injects faults with |
 //! | [`Sweep`] | sweeps a state machine, or any other mode |
+//! | [`queue`], [`role`], [`event`], [`show`] | what a service lets faults hit, and reports of itself; `netsplit-tokio` has them for production |
 //! | [`net`], [`fs`], [`time`], [`task`], [`signal`], [`io`], [`sync`], [`select!`] | what a service uses in place of tokio's modules |
 //!
 //! The tutorial is `docs/tutorial/first-test.md` in the repository. Each test is a scenario of the same engine that the command line has.
@@ -25,14 +26,19 @@ mod binaries;
 #[cfg(feature = "binaries")]
 mod bridge;
 mod claims;
+mod clients;
 mod control;
 mod ending;
 mod kv;
 mod node;
 mod plan;
+pub mod queue;
+mod reported;
 mod service;
 mod settings;
 mod sim;
+mod tools;
+mod workload;
 
 use std::time::Duration;
 
@@ -45,7 +51,9 @@ pub use tokio::{io, join, pin, sync, try_join};
 pub use self::control::{Control, Fault, Names};
 pub use self::ending::Ending;
 pub use self::node::Node;
+pub use self::reported::{event, role, show};
 pub use self::sim::Sim;
+pub use self::workload::{Answer, Op};
 
 /// So many seconds.
 #[must_use]

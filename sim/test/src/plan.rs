@@ -4,20 +4,23 @@ use std::pin::Pin;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use netsplit_async::Async;
+use netsplit_async::{Async, AsyncProcess};
 use netsplit_testbed::generate::{Overrides, Pace, ScenarioGenerator};
 use netsplit_testbed::run::{Runnable, measure_pace};
 use netsplit_testbed::scenario::document::{Document, merge};
-use netsplit_testbed::scenario::{ModeInfo, Scenario, ScenarioError};
+use netsplit_testbed::scenario::{ModeInfo, OperationInfo, Scenario, ScenarioError, Vocabulary};
 use netsplit_testbed::{AnyMode, Source};
+use netsplit_workloads::Limits;
+use netsplit_workloads::calls::{Choice, REPLICAS_AGREE};
 use toml::{Table, Value};
 
+use crate::clients::Clients;
 use crate::control::Control;
-use crate::kv::KvClients;
 use crate::node::Node;
+use crate::reported::Reported;
 use crate::service::{Options, Planned, TestRun};
 
-/// What the clients of binaries check.
+/// What clients of keys check, unless the test says otherwise.
 pub(crate) const GUARANTEES: [&str; 2] = ["linearizable", "durable"];
 /// The length of the generated scenarios of binaries, and of the run that measures the pace.
 const BINARIES_DURATION: &str = "4s";
@@ -26,12 +29,15 @@ const BINARIES_DURATION: &str = "4s";
 const TIME_LIMIT: Duration = Duration::from_secs(600);
 /// The same for an operation of a client.
 const PATIENCE: Duration = Duration::from_secs(1);
+/// The same for the convergence of a workload with final reads.
+const CONVERGENCE: Duration = Duration::from_secs(10);
 
 pub(crate) type Task<T> = Pin<Box<dyn Future<Output = T>>>;
 
 /// A function of the user that gives the `main` of a process, which may end with an error.
 pub(crate) type Main<A> = Box<dyn Fn(A) -> Task<Option<String>> + Send + Sync>;
 
+#[derive(Default)]
 pub(crate) struct Plan {
     /// The classes of servers, in order, with their numbers.
     pub(crate) classes: Vec<(String, u32)>,
@@ -39,7 +45,14 @@ pub(crate) struct Plan {
     pub(crate) servers: Vec<Main<Node>>,
     /// In their place, the class of the mode `system` that the servers are of.
     pub(crate) binaries: Option<Table>,
-    pub(crate) clients: Option<KvClients>,
+    /// The roles and events of that class.
+    pub(crate) log_patterns: Table,
+    pub(crate) clients: Option<Clients>,
+    /// The name of their workload; empty for keys with values.
+    pub(crate) workload: String,
+    pub(crate) guarantees: Option<Vec<String>>,
+    pub(crate) convergence: Option<Duration>,
+    pub(crate) reported: Reported,
     pub(crate) membership: Option<Duration>,
     pub(crate) body: Option<Main<Control>>,
     pub(crate) patience: Option<Duration>,
@@ -77,6 +90,21 @@ impl Plan {
         self.clients.is_some() || self.membership.is_some()
     }
 
+    /// The names of what its clients check, if they read and write keys.
+    fn guarantees(&self) -> Vec<String> {
+        let usual = match self.convergence {
+            _ if self.clients.is_none() || !self.workload.is_empty() => return Vec::new(),
+            Some(_) => &["no_phantom_reads"][..],
+            None => &GUARANTEES,
+        };
+        let mut names = (self.guarantees.clone())
+            .unwrap_or_else(|| usual.iter().map(ToString::to_string).collect());
+        if self.convergence.is_some() && names.iter().all(|it| it != REPLICAS_AGREE) {
+            names.push(REPLICAS_AGREE.to_owned());
+        }
+        names
+    }
+
     /// The value of `nodes` in its scenarios.
     fn nodes(&self) -> Value {
         let entry = |(name, count): &(String, u32)| (name.clone(), Value::from(*count));
@@ -91,6 +119,8 @@ impl Plan {
 #[derive(Clone)]
 pub(crate) struct TestMode {
     pub(crate) plan: Arc<Plan>,
+    /// Whether its runs only collect the names that the service reports, without the code of the test.
+    pub(crate) is_trial: bool,
 }
 
 impl TestMode {
@@ -101,7 +131,10 @@ impl TestMode {
         } = &*self.plan;
         let workload = match clients {
             Some(clients) => {
-                let mix = clients.operations().iter().map(|it| format!("{it} = 1"));
+                let mix = clients
+                    .operations(&self.service_options())
+                    .into_iter()
+                    .map(|it| format!("{it} = 1"));
                 let mix = Vec::from_iter(mix).join(", ");
                 format!(
                     "clients = {}, rate = '50/s', keys = 4, mix = {{ {mix} }}",
@@ -146,13 +179,29 @@ impl TestMode {
             membership_ms: (self.plan.membership).map_or(0, |it| it.as_millis().max(1) as u64),
             has_clients: self.plan.clients.is_some(),
             is_scripted: self.plan.body.is_some(),
+            workload: self.plan.workload.clone(),
+            guarantees: self.plan.guarantees(),
+            convergence_ms: self.plan.convergence.unwrap_or(CONVERGENCE).as_millis() as u64,
         }
+    }
+
+    /// The names that its scenarios have in place of the constants of the mode.
+    fn vocabulary(&self) -> Vocabulary {
+        let (mut vocabulary, options) = (Vocabulary::default(), self.service_options());
+        let named = options.operations().filter(|_| options.names_workload());
+        vocabulary.operations = Vec::from_iter(named.map(|(name, it)| OperationInfo {
+            name: name.into(),
+            about: it.about,
+            does: it.kind,
+        }));
+        self.add_reported(&mut vocabulary);
+        vocabulary
     }
 
     fn options(&self) -> Table {
         #[cfg(feature = "binaries")]
         if let Some(class) = &self.plan.binaries {
-            let mut options = crate::binaries::options(class, &self.plan.excluded_faults);
+            let mut options = crate::binaries::options(class, self);
             let settings = self
                 .plan
                 .settings
@@ -174,7 +223,7 @@ impl TestMode {
     }
 
     /// A short scenario without faults.
-    fn at_rest(&self) -> Document {
+    pub(crate) fn at_rest(&self) -> Document {
         let mut file = self
             .script()
             .with(&["duration"], Some(BINARIES_DURATION.into()));
@@ -234,11 +283,17 @@ impl AnyMode for TestMode {
         if let Some(system) = self.system() {
             return system.read(&source);
         }
-        let scenario = Scenario::<Async<Planned>>::read(&source)?;
-        Ok(scenario.with_sessions(move |_, _, options| TestRun {
-            mode: mode.clone(),
-            orders: options.orders(),
-            reports: Default::default(),
+        let mut scenario = Scenario::<Async<Planned>>::read_with(&source, &self.vocabulary())?;
+        scenario.request = Some(TestRun::request);
+        scenario.role = Some(AsyncProcess::reported_role);
+        let limits = Limits {
+            clients: scenario.workload.clients as usize,
+            nodes: self.plan.classes[0].1 as usize,
+            key_count: scenario.workload.keys.min(Limits::default().key_count),
+            ..Limits::default()
+        };
+        Ok(scenario.with_sessions(move |_, seed, options| {
+            TestRun::new(mode.clone(), options.orders(), seed, limits)
         }))
     }
 
@@ -248,6 +303,20 @@ impl AnyMode for TestMode {
         overrides: Overrides,
     ) -> Result<ScenarioGenerator, ScenarioError> {
         let (plan, system) = (self.plan.clone(), self.system());
+        let refusal = match overrides.options {
+            _ if plan.body.is_some() => Some(
+                "the code of this test injects its faults: try more seeds with `run --seeds 0..1000`",
+            ),
+            [] => None,
+            _ => Some("a test has no options: change its code, or its `settings`"),
+        };
+        if let Some(message) = refusal {
+            return Err(ScenarioError::new(
+                &Source::new("the test", ""),
+                None,
+                message,
+            ));
+        }
         let line = |(key, value)| format!("{key} = {value}");
         let options = &match system {
             Some(_) => self.file_of_binaries(),
@@ -261,9 +330,10 @@ impl AnyMode for TestMode {
             Some(system) => system.generator(seed, overrides)?,
             None => {
                 let clients = plan.clients.as_ref();
-                let operations = clients.map_or(&["get"][..], KvClients::operations);
-                ScenarioGenerator::new(self.info(), seed, overrides)
-                    .with_system(plan.nodes().to_string(), operations)
+                let operations =
+                    clients.map_or(vec!["get"], |it| it.operations(&self.service_options()));
+                ScenarioGenerator::new(self.vocabulary().apply(self.info()), seed, overrides)
+                    .with_system(plan.nodes().to_string(), &operations)
             }
         };
         let generator = generator

@@ -1,18 +1,24 @@
 //! The one service behind all tests. The session of a run says whose code it runs.
 
+use std::cell::RefCell;
 use std::ops::RangeInclusive;
+use std::rc::Rc;
 
 use netsplit::{
-    Cluster, Extras, FaultModel, GeneratorConfig, Guarantee, InvariantViolation, Membership,
-    NodeId, Operation, Span, SpanRange, kv,
+    Cluster, CustomGuarantee, Extras, FaultModel, GeneratorConfig, Guarantee, InvariantViolation,
+    Membership, NodeId, Operation, Span, SpanRange, kv,
 };
 use netsplit_async::{Async, AsyncProcess, Class, Memory, Operations, Service, spawn};
 use netsplit_checkers::claims;
 use netsplit_report::testing::SERVER_ERROR;
+use netsplit_testbed::random::{Key, Purpose, Stream};
+use netsplit_testbed::run::export::Exported;
 use netsplit_testbed::run::{Run, Session};
-use netsplit_testbed::scenario::Scenario;
-use netsplit_testbed::world::current_step;
+use netsplit_testbed::scenario::{Invocation, Scenario};
 use netsplit_testbed::world::director::Orders;
+use netsplit_testbed::world::{RunResult, current_step};
+use netsplit_workloads::Limits;
+use netsplit_workloads::calls::{self, Calls, Choice, Request, Response};
 use serde::{Deserialize, Serialize};
 
 use crate::claims::Reports;
@@ -23,14 +29,26 @@ use crate::plan::TestMode;
 pub(crate) struct Planned;
 
 /// What the processes of a run share.
-#[derive(Clone)]
 pub(crate) struct TestRun {
     pub(crate) mode: TestMode,
     pub(crate) orders: Orders,
     pub(crate) reports: Reports,
+    pub(crate) changes_of_roles: u64,
+    calls: (Calls, Stream),
 }
 
 impl Session<Async<Planned>> for TestRun {
+    fn export(
+        &mut self,
+        scenario: &Scenario<Async<Planned>>,
+        result: &RunResult<Async<Planned>>,
+    ) -> Option<String> {
+        Some(scenario.export(&result.history, |request, response| {
+            let (name, key, value) = request.recorded(response)?;
+            Some(Exported::named(name, key, serde_json::json!(value)))
+        }))
+    }
+
     fn complete(&mut self, _: &Scenario<Async<Planned>>, run: &mut Run) {
         run.violations
             .iter_mut()
@@ -39,10 +57,41 @@ impl Session<Async<Planned>> for TestRun {
 }
 
 impl TestRun {
-    /// The run of the process that runs now.
-    pub(crate) fn current() -> TestRun {
-        let shared = AsyncProcess::<Planned>::shared::<TestRun>();
-        shared.expect("a test runs in a session").borrow().clone()
+    pub(crate) fn new(mode: TestMode, orders: Orders, seed: u64, limits: Limits) -> TestRun {
+        // The world has the purposes from 0 on, one for each client.
+        let draws = Key::new(seed, Purpose::Workload(u32::MAX)).stream();
+        TestRun {
+            calls: (Calls::new(&mode.service_options(), limits), draws),
+            mode,
+            orders,
+            reports: Reports::default(),
+            changes_of_roles: 0,
+        }
+    }
+
+    /// The run of the process that runs now, if one does.
+    pub(crate) fn running() -> Option<Rc<RefCell<TestRun>>> {
+        AsyncProcess::<Planned>::shared()
+    }
+
+    pub(crate) fn current() -> Rc<RefCell<TestRun>> {
+        TestRun::running().expect("only the servers of a `Sim` and its test can call this")
+    }
+
+    /// The request for an operation of the workload.
+    pub(crate) fn request(
+        client: &mut AsyncProcess<Planned>,
+        asked: Invocation<'_>,
+    ) -> Option<Request> {
+        let run = client.shared_with::<TestRun>()?;
+        let (calls, draws) = &mut run.borrow_mut().calls;
+        let call = calls.next(
+            asked.name,
+            asked.args,
+            client.id().number() as usize - 1,
+            &mut || draws.next_draw().bits(),
+        )?;
+        Some(Request::Call(call, None))
     }
 }
 
@@ -55,6 +104,20 @@ pub(crate) struct Options {
     pub(crate) has_clients: bool,
     /// Whether code injects the faults, which may then be any.
     pub(crate) is_scripted: bool,
+    pub(crate) workload: String,
+    pub(crate) guarantees: Vec<String>,
+    /// Time from the recovery to the final reads, if reads may be stale.
+    pub(crate) convergence_ms: u64,
+}
+
+impl Choice for Options {
+    fn workload_name(&self) -> &str {
+        &self.workload
+    }
+
+    fn guarantees(&self) -> Vec<&str> {
+        self.guarantees.iter().map(String::as_str).collect()
+    }
 }
 
 /// The class of the servers that have no host names.
@@ -64,7 +127,7 @@ impl Service for Planned {
     const NAME: &'static str = "test";
     const ABOUT: &'static str = "the servers of a test";
     const SERVERS: RangeInclusive<u32> = 1..=100;
-    const OPERATIONS: &'static [Operation<Async<Planned>>] = &kv::operations();
+    const OPERATIONS: &'static [Operation<Async<Planned>>] = &calls::operations();
     const INVARIANTS: &'static [&'static str] = claims::NAMES;
     // Tests are built without optimisation, and short runs find more for their time.
     const GENERATOR: GeneratorConfig = GeneratorConfig {
@@ -81,12 +144,12 @@ impl Service for Planned {
         ..Extras::DEFAULT
     };
 
-    type Request = kv::Request;
-    type Response = kv::Response;
+    type Request = Request;
+    type Response = Response;
     type Options = Options;
 
     async fn server(node: netsplit_async::Node<Options>) {
-        let (plan, class) = (TestRun::current().mode.plan, node.class());
+        let (plan, class) = (TestRun::current().borrow().mode.plan.clone(), node.class());
         let index = node.options.classes.iter().position(|it| it.0 == class);
         let Some(main) = index.and_then(|index| plan.servers.get(index)) else {
             return;
@@ -97,7 +160,7 @@ impl Service for Planned {
             peers: node.servers_of(&class),
             name: node.name,
             servers: node.servers,
-            dir: "/".into(),
+            dir: netsplit_async::ROOT.into(),
         };
         if let Some((error, (at, node))) = main(node).await.zip(current_step::get()) {
             tracing::info!(target: "note", %at, %node, "{SERVER_ERROR} {error}");
@@ -106,13 +169,14 @@ impl Service for Planned {
 
     async fn client(node: netsplit_async::Node<Options>, mut operations: Operations<Planned>) {
         let (run, number) = (TestRun::current(), node.id().number());
-        let plan = run.mode.plan.clone();
-        if plan.body.is_some() && number == 1 {
+        let (mode, orders) = (run.borrow().mode.clone(), run.borrow().orders.clone());
+        let plan = mode.plan.clone();
+        if plan.body.is_some() && number == 1 && !mode.is_trial {
             assert!(
                 node.restarts == 0,
                 "a fault has restarted c1, on which the test runs"
             );
-            spawn(Control::new(run, node.servers.clone()).run_test());
+            spawn(Control::new(mode, orders, node.servers.clone()).run_test());
         }
         if let Some(clients) = &plan.clients {
             let asked = match plan.binaries {
@@ -125,7 +189,11 @@ impl Service for Planned {
         }
         // The client of a test exists through a workload, which it need not do.
         while let Some(operation) = operations.next().await {
-            operation.ok(kv::Response::Found(None, kv::Revision(0)));
+            operation.ok(Response::Found {
+                value: None::<u64>.into(),
+                bytes: 0,
+                events: Vec::new(),
+            });
         }
     }
 
@@ -156,18 +224,27 @@ impl Service for Planned {
     }
 
     fn guarantees(options: &Options) -> Vec<Guarantee<Async<Planned>>> {
-        let all = [
-            Guarantee::Linearizable(kv::view),
-            Guarantee::Durable(kv::view),
-        ];
-        all.into_iter().filter(|_| options.has_clients).collect()
+        calls::built_in(options)
+    }
+
+    fn custom_guarantees(options: &Options) -> Vec<CustomGuarantee<Async<Planned>>> {
+        let classes = Planned::classes(options);
+        calls::custom(
+            options,
+            &Vec::from_iter(netsplit_async::first_letter(&classes)),
+        )
+    }
+
+    fn final_reads_delay(options: &Options) -> Option<Span> {
+        (options.has_clients && options.allows_stale_reads())
+            .then_some(Span::millis(options.convergence_ms))
     }
 
     fn observed_value(
-        request: &kv::Request,
-        response: &kv::Response,
+        request: &Request,
+        response: &Response,
     ) -> Option<(kv::Key, Option<kv::Value>)> {
-        kv::observed_value(request, response)
+        request.observed_value(response)
     }
 
     fn fault_model(options: &Options, _: usize) -> FaultModel {

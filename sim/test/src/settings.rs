@@ -2,19 +2,20 @@
 
 use netsplit_testbed::faults::{self, PACKET_FAULTS};
 use netsplit_testbed::performance::PerformanceBounds;
+use netsplit_workloads::calls::GUARANTEES;
+use netsplit_workloads::find_generated;
 
+use crate::clients::Clients;
 use crate::plan::Plan;
 
 /// Keys of scenarios that `Sim` sets by itself, each with the way to change it.
-const RESERVED: [(&str, &str); 5] = [
+const RESERVED: [(&str, &str); 3] = [
     ("mode", "`servers` or `binaries` chooses it"),
     ("seeds", "call `seeds`"),
     (
         "expect.violated",
         "a violation always fails a test, so mark it `#[should_panic]`",
     ),
-    ("expect.sometimes", "the servers of a test report no events"),
-    ("expect.never", "the servers of a test report no events"),
 ];
 
 /// Keys that are about the operations of clients.
@@ -43,7 +44,7 @@ impl Plan {
             ),
             (
                 is_sweep && !self.is_checked(),
-                "a sweep needs something to check: call `kv_clients` or `membership`",
+                "a sweep needs something to check: call `kv_clients`, `workload` or `membership`",
             ),
             (
                 is_sweep && self.time_limit.is_some(),
@@ -52,6 +53,12 @@ impl Plan {
             (
                 self.patience.is_some() && self.clients.is_none(),
                 "`client_timeout` has no effect without `kv_clients`",
+            ),
+            (
+                self.binaries.is_none()
+                    && (!self.log_patterns.is_empty()
+                        || matches!(self.clients, Some(Clients::Ready(_)))),
+                "`log_role`, `log_event` and `ready_clients` are for `binaries`",
             ),
         ];
         if let Some((_, message)) = wrong.iter().find(|(is_wrong, _)| *is_wrong) {
@@ -64,7 +71,39 @@ impl Plan {
                 "`without_faults`: there is no fault `{name}`, only {known}"
             ));
         }
+        self.check_guarantees()?;
         self.check_keys()
+    }
+
+    fn check_guarantees(&self) -> Result<(), String> {
+        if self.clients.is_none() && (self.guarantees.is_some() || self.convergence.is_some()) {
+            return Err(
+                "`guarantees` and `converges_within` need clients: call `kv_clients`".to_owned(),
+            );
+        }
+        if !self.workload.is_empty() {
+            let workload =
+                find_generated(&self.workload).map_err(|why| format!("`workload`: {why}"))?;
+            return match (&self.guarantees, self.convergence) {
+                (Some(_), _) => Err(format!(
+                    "`guarantees` is for `kv_clients`: `{workload}` has its own"
+                )),
+                (_, Some(_)) if !workload.has_final_reads() => Err(format!(
+                    "`converges_within` has no effect: `{workload}` allows no stale reads"
+                )),
+                _ => Ok(()),
+            };
+        }
+        let known = Vec::from_iter(GUARANTEES.iter().filter(|it| it.1 == "kv").map(|it| it.0));
+        match &self.guarantees {
+            Some(names) if names.is_empty() || names.iter().any(|it| !known.contains(&&**it)) => {
+                Err(format!(
+                    "`guarantees` has {names:?}: name one or more of {}, or call `workload`",
+                    known.join(", ")
+                ))
+            }
+            _ => Ok(()),
+        }
     }
 
     fn check_keys(&self) -> Result<(), String> {

@@ -5,16 +5,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use netsplit_report::testing::Trial;
-use netsplit_testbed::scenario::document::Document;
 use netsplit_testbed::world::runtime::Backend;
 use netsplit_testbed::{AnyMode, Source};
 
+use crate::clients::Clients;
 use crate::control::Control;
 use crate::ending::Ending;
 use crate::kv::KvClients;
 use crate::node::Node;
 use crate::plan::{Plan, TestMode, apply};
 use crate::service::PLAIN;
+use crate::tools;
 
 /// The seeds of a test that names none.
 const SEEDS: Range<u64> = 0..32;
@@ -22,7 +23,8 @@ const SEEDS: Range<u64> = 0..32;
 /// A system under test: its servers, and maybe clients. [`test`](Sim::test) or [`sweep`](Sim::sweep) runs it.
 ///
 /// Both run the failures that are saved below `netsplit-regressions/` first, then their seeds, and the first seed once more to see that
-/// it repeats. The variable `NETSPLIT_SEED` replaces all that by one seed, or by a range such as `0..1000`.
+/// it repeats. The variable `NETSPLIT_SEED` replaces all that by one seed, or by a range such as `0..1000`. The variable `NETSPLIT` replaces
+/// it by a command of the program, such as `replay --why` or `sweep --minutes 10`.
 ///
 /// On Linux for x86-64, code that uses a real clock, file, socket, thread or process fails: see [`allow_escapes`](Sim::allow_escapes).
 ///
@@ -43,21 +45,8 @@ impl Default for Sim {
 impl Sim {
     /// A system without servers.
     pub fn new() -> Sim {
-        let plan = Plan {
-            classes: Vec::new(),
-            servers: Vec::new(),
-            membership: None,
-            binaries: None,
-            clients: None,
-            body: None,
-            patience: None,
-            time_limit: None,
-            settings: Document(toml::Table::new()),
-            excluded_faults: Vec::new(),
-            pace: std::sync::OnceLock::new(),
-        };
         Sim {
-            plan,
+            plan: Plan::default(),
             seeds: None,
             allowed_escapes: Vec::new(),
         }
@@ -99,7 +88,8 @@ impl Sim {
     }
 
     /// Adds clients that read and write keys all the time. Each key must be a linearizable register, no acknowledged write may be
-    /// lost, and all clients must be served within 30 s after the last fault.
+    /// lost, and all clients must be served within 30 s after the last fault. [`converges_within`](Sim::converges_within) and
+    /// [`guarantees`](Sim::guarantees) ask for something else.
     ///
     /// `get` takes the name of a server of the first class and a key, and `put` also a value. Keys and values are letters and digits. After an error or a
     /// [timeout](Sim::client_timeout), a write may or may not have happened.
@@ -112,7 +102,12 @@ impl Sim {
         G: Future<Output = Result<Option<String>, E1>> + 'static,
         P: Future<Output = Result<T, E2>> + 'static,
     {
-        self.plan.clients = Some(KvClients {
+        let cas = match self.plan.clients.take() {
+            Some(Clients::Kv(clients)) => clients.cas,
+            _ => None,
+        };
+        self.plan.workload.clear();
+        self.plan.clients = Some(Clients::Kv(KvClients {
             get: Box::new(move |server, key, ()| {
                 let future = get(server, key);
                 Box::pin(async { future.await.ok() })
@@ -121,8 +116,8 @@ impl Sim {
                 let future = put(server, key, value);
                 Box::pin(async { future.await.ok().map(drop) })
             }),
-            cas: self.plan.clients.and_then(|clients| clients.cas),
-        });
+            cas,
+        }));
         self
     }
 
@@ -139,12 +134,29 @@ impl Sim {
     where
         C: Future<Output = Result<bool, E>> + 'static,
     {
-        let clients = self.plan.clients.as_mut();
-        clients.expect("call `kv_clients` before `kv_cas`").cas =
-            Some(Box::new(move |server, key, (old, new)| {
-                let future = cas(server, key, old, new);
-                Box::pin(async { future.await.ok() })
-            }));
+        let Some(Clients::Kv(clients)) = &mut self.plan.clients else {
+            panic!("call `kv_clients` before `kv_cas`");
+        };
+        clients.cas = Some(Box::new(move |server, key, (old, new)| {
+            let future = cas(server, key, old, new);
+            Box::pin(async { future.await.ok() })
+        }));
+        self
+    }
+
+    /// Requires that the replicas agree, this long after the faults have ended and all clients have been served again. Each key is then
+    /// read at every server. Until then a read may be stale, but must return what some client has written.
+    ///
+    /// For a [`workload`](Sim::workload) of sets or counters it is the time until their final reads, by default 10 s.
+    pub fn converges_within(mut self, time: Duration) -> Sim {
+        self.plan.convergence = Some(time);
+        self
+    }
+
+    /// What the clients of keys check, of `linearizable`, `durable`, `no_phantom_reads` and `replicas_agree`. Default: the first two, or
+    /// with [`converges_within`](Sim::converges_within) the last two.
+    pub fn guarantees(mut self, names: &[&str]) -> Sim {
+        self.plan.guarantees = Some(names.iter().map(ToString::to_string).collect());
         self
     }
 
@@ -241,7 +253,10 @@ impl Sim {
             panic!("{message}");
         }
         let plan = Arc::new(self.plan);
-        let mode = &TestMode { plan };
+        let mode = &TestMode {
+            plan,
+            is_trial: false,
+        };
         let script = Source::new("the test", mode.script().write(""));
         let (written, generated) = (|_| Ok(script.clone()), |seed| mode.draw(seed, None));
         let trial = match mode.plan.body {
@@ -249,7 +264,16 @@ impl Sim {
             None => Trial::sweep(mode, &generated),
         };
         // A madsim runtime would answer reads of the real clock, so that the verdict would depend on `--cfg madsim`.
-        let trial = trial.on(Backend::Plain);
-        trial.allow_escapes(&self.allowed_escapes).assert(seeds);
+        let trial = trial
+            .on(Backend::Plain)
+            .allow_escapes(&self.allowed_escapes)
+            .of_code();
+        if !tools::serve(mode, &trial, seeds.start) {
+            trial.assert(seeds);
+            mode.plan
+                .reported
+                .note()
+                .inspect(|it| netsplit_report::testing::note(it));
+        }
     }
 }

@@ -21,7 +21,7 @@ pub(crate) fn reporting(report: fn(&Node, u64)) {
     };
     Sim::new().servers(2, server).seeds(0..1).test(async |sim| {
         sleep(secs(1)).await;
-        sim.kill("all").await;
+        sim.crash("all").await;
         sleep(millis(100)).await;
     });
 }

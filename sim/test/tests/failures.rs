@@ -64,6 +64,22 @@ mod failing {
 
     #[test]
     #[ignore = "fails"]
+    fn lost_update() {
+        let is_fixed = env::var_os("IS_FIXED").is_some();
+        crate::convergence::converging(is_fixed).sweep(40);
+    }
+
+    #[test]
+    #[ignore = "fails"]
+    fn sets_stay_apart() {
+        crate::reports::sets(2)
+            .settings("workload.keys = 1")
+            .without_crashes()
+            .sweep(8);
+    }
+
+    #[test]
+    #[ignore = "fails"]
     fn unknown_node() {
         cluster(true).test(async |sim| drop(sim.kill("n4")));
     }
@@ -225,6 +241,7 @@ fn other_failures_are_explained() {
     for (name, texts) in [
         ("clients_beside_a_script", &["wipe", "linearizable"][..]),
         ("members_never_die", &["dead_detected", "shrunk from"]),
+        ("sets_stay_apart", &["g-set at", "final read"]),
         ("unknown_node", &["n4", "failures.rs"]),
         ("endless", &["has not ended within 600s"]),
         (
@@ -242,4 +259,22 @@ fn other_failures_are_explained() {
     ] {
         expect(&TempDir::new().unwrap(), name, "", texts);
     }
+}
+
+#[test]
+fn lost_queue_breaks_convergence_and_the_twin_guards_against_it() {
+    let folder = TempDir::new().unwrap();
+    let texts = [
+        "replicas_agree",
+        "of the queue `outbox`",
+        "NETSPLIT=\"replay --why\" cargo test",
+    ];
+    let printed = expect(&folder, "lost_update", "", &texts);
+    let twin = fs::read_to_string(after(&printed, "twin:")).unwrap();
+    assert!(
+        twin.contains("seeds violated `replicas_agree`") && !twin.contains("options"),
+        "{twin}"
+    );
+    fs::remove_file(after(&printed, "saved:")).unwrap();
+    expect(&folder, "lost_update", "", &[".wide.toml still fails"]);
 }

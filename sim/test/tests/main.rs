@@ -2,11 +2,15 @@
 
 mod claims;
 mod clusters;
+mod convergence;
 mod escapes;
 mod failures;
 mod faults;
+mod reports;
 mod settings;
 #[path = "../src/smallest.rs"]
 mod smallest;
 mod store;
+#[cfg(feature = "tools")]
+mod tools;
 mod tutorial;

@@ -61,13 +61,14 @@ fn sweep_runs_its_seeds_and_needs_evidence() {
             store::run(node.peers(8080), node.dir(), true).await
         })
     };
+    let short = || slow().settings("duration = '8900ms'");
     let nothing = "no operation succeeds in the fault phase";
     expect_panic(
-        || sweep(slow().seeds(70..73)),
+        || sweep(short().seeds(70..73)),
         &["seeds 70..73 prove nothing", nothing],
     );
     expect_panic(
-        || sweep(slow().seeds(70..71)),
+        || sweep(short().seeds(70..71)),
         &["seeds 70..72 prove nothing"],
     );
     expect_panic(|| test(with_clients(slow())), &[nothing]);

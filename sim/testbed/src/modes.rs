@@ -207,7 +207,7 @@ fn describe(mode: &ModeInfo) -> Sections {
             "messages",
             kind_docs::describe(mode.messages, mode.message_docs),
         ),
-        ("queues", words(mode.queues)),
+        ("queues", words(&mode.queues)),
         (
             "events",
             kind_docs::describe(&texts(&mode.events), mode.event_docs),

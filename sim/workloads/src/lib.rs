@@ -9,8 +9,10 @@
 //! | `generator` | the operations of a run |
 //! | `check/` | [`check()`] of a history file: finds its workload and its keys, and makes the report |
 //! | `run` | the same check as the guarantee of a mode |
+//! | [`calls`] | any workload as the requests and responses of a mode, for real servers and tests |
 //! | [`typed`] | workloads with requests and responses in Rust, for the modes and services of users |
 
+pub mod calls;
 mod check;
 mod generator;
 mod list;

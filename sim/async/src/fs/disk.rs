@@ -103,10 +103,13 @@ pub(crate) struct Disk {
     has_tried_repair: bool,
 }
 
+/// Another name of the root. No machine has it, so a real call with such a path finds nothing.
+pub const ROOT: &str = "/netsplit-simulated-disk";
+
 /// A path without `.` and `..`. The working directory is the root.
 pub(crate) fn normalized(path: &Path) -> PathBuf {
     let mut normalized = PathBuf::new();
-    for component in path.components() {
+    for component in path.strip_prefix(ROOT).unwrap_or(path).components() {
         match component {
             Component::Normal(name) => normalized.push(name),
             Component::ParentDir => drop(normalized.pop()),

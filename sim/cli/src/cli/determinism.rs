@@ -5,14 +5,14 @@ use std::ffi::OsString;
 use std::io::{Read, Write};
 use std::ops::ControlFlow;
 use std::process::{Child, Command, Output, Stdio};
-use std::{env, io, thread};
+use std::{io, thread};
 
 use netsplit_report::output::lock;
 use netsplit_testbed::run::{Run, Runnable};
 use netsplit_testbed::world::runtime::Backend;
 
 use super::escapes::{self, Found, Kind};
-use super::interrupt;
+use super::{in_test, interrupt};
 use netsplit_report::fresh_thread::on_fresh_thread;
 use netsplit_report::trace::{self, TraceFilter};
 use netsplit_search::{Job, in_order};
@@ -195,10 +195,7 @@ fn difference(scenario: &dyn Runnable, seed: u64, backend: Backend) -> String {
 
 /// This program, and the arguments with which it replays the scenario on its standard input.
 fn replay_command(seed: u64, flags: &[&str]) -> io::Result<Vec<OsString>> {
-    let mut command = vec![env::current_exe()?.into()];
-    command.extend(["replay", "-", "--seed", &seed.to_string()].map(OsString::from));
-    command.extend(flags.iter().map(OsString::from));
-    Ok(command)
+    in_test::own_command(&[&["replay", "-", "--seed", &seed.to_string()], flags].concat())
 }
 
 /// Runs `netsplit replay` on the scenario's text in a fresh process, and returns its output.
@@ -225,15 +222,17 @@ fn replay(scenario: &dyn Runnable, seed: u64, flags: &[&str]) -> io::Result<Stri
 
 /// What a fresh process has printed.
 fn printed(scenario: &dyn Runnable, seed: u64, output: &Output) -> io::Result<String> {
+    let text = String::from_utf8_lossy(&output.stdout);
+    let text = in_test::own_output(&text);
     // A process that was killed or refused the scenario says nothing about determinism.
-    if output.status.code().is_none() || output.stdout.is_empty() {
+    if output.status.code().is_none() || text.is_empty() {
         let (path, status) = (&scenario.source().path, output.status);
         let cause = String::from_utf8_lossy(&output.stderr);
         let text =
             format!("{path}, seed {seed}: the fresh process gave no result ({status})\n{cause}");
         return Err(io::Error::other(text.trim_end()));
     }
-    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+    Ok(text.to_owned())
 }
 
 /// Waits for a process, which ends with this one if that is interrupted.

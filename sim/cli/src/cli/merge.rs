@@ -353,9 +353,10 @@ impl Testbed<'_> {
         };
         let file = files.iter().find(has_it);
         let file = file.map_or("FILE.jsonl".into(), |it| shell_word(&it.to_string_lossy()));
+        let arguments = format!("replay {file} --seed {} --trace", result.seed);
         format!(
-            "  replay: {} replay {file} --seed {} --trace\n",
-            self.program, result.seed
+            "  replay: {}\n",
+            netsplit_report::verdict::invocation(&self.program, &arguments)
         )
     }
 
@@ -403,7 +404,7 @@ impl Testbed<'_> {
         let source = self.scenario_of(&group.smallest)?;
         match self.smallest(&source, group.smallest.seed, limit, threads(None), &|_| {})? {
             Some(text) => {
-                write(&path, &text)?;
+                super::shrink::save(&path, &text)?;
                 print(&format!("  shrunk: {}\n", path.display()));
             }
             None => print(

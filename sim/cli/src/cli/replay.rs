@@ -187,6 +187,9 @@ impl Testbed<'_> {
                 failure.print_causes(args.verbose);
             }
             if args.html.is_none() {
+                if let Some(node) = state {
+                    explain::print_state(scenario, &failure.run, node, explain.at)?;
+                }
                 return Ok((failure.run, None));
             }
         }

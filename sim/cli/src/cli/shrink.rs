@@ -1,8 +1,8 @@
 //! `netsplit shrink`: makes a failing scenario smaller.
 
 use std::ops::Range;
-use std::path::PathBuf;
-use std::sync::Mutex;
+use std::path::{Path, PathBuf};
+use std::sync::{Mutex, OnceLock};
 use std::time::Duration;
 
 use clap::Args;
@@ -18,7 +18,7 @@ use super::exit_code::{INVALID, SUCCESS, UNKNOWN};
 use super::{Testbed, interrupt, print, threads, write};
 use netsplit_report::counted;
 use netsplit_report::fresh_thread::on_fresh_thread;
-use netsplit_search::shrink::{Failure, Shrinker, USUAL_EVENTS};
+use netsplit_search::shrink::{Failure, Shrinker, USUAL_EVENTS, portable, twin_path};
 
 /// Time for which a run is repeated to check its determinism.
 const REPEAT_TIME: Duration = Duration::from_secs(1);
@@ -33,7 +33,7 @@ pub(super) struct ShrinkArgs {
     #[arg(long, value_parser = |text: &str| super::one_seed(text).or(Err("write one number, as in 17")))]
     seed: Option<u64>,
     /// Where to write the smaller scenario. Default: standard output. A former file is kept as `FILE.1`, or under the next
-    /// free number.
+    /// free number. A widened twin, with ranges of times and many seeds, is written beside it as `NAME.wide.toml`.
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
     /// Budget of the search in simulation events, with which the result is the same on every machine. An event of a slow mode
@@ -46,6 +46,28 @@ pub(super) struct ShrinkArgs {
     /// Number of threads. Default: all cores.
     #[arg(long, value_parser = clap::value_parser!(u16).range(1..))]
     jobs: Option<u16>,
+}
+
+impl ShrinkArgs {
+    fn limits(&self) -> Limits {
+        Limits {
+            events: self.events,
+            time: self.seconds.map(Duration::from_secs),
+        }
+    }
+}
+
+/// Writes a scenario into a file, with paths that begin there.
+pub(super) fn save(path: &Path, text: &str) -> Result<(), Report> {
+    let folder = path
+        .parent()
+        .filter(|_| path != Path::new("-") && (path.is_file() || !path.exists()));
+    write(
+        path,
+        &folder.map_or(text.to_owned(), |it| {
+            portable(&Source::new("shrunk.toml", text), it)
+        }),
+    )
 }
 
 /// Limits of shrinking. Without any, the budget of events is one that suits the failure.
@@ -137,12 +159,16 @@ impl Testbed<'_> {
             super::try_target(path)?;
         }
         let so_far = Mutex::new(None);
-        let note = |failure: &Failure| *lock(&so_far) = Some(failure.source().text);
+        let first = OnceLock::new();
+        let note = |failure: &Failure| {
+            first.get_or_init(|| failure.clone());
+            *lock(&so_far) = Some(failure.clone());
+        };
         interrupt::abandonable(
             || self.search_smallest(&source, args, &note),
             |ended| {
                 let found = ended.transpose()?.unwrap_or_else(|| {
-                    let text = lock(&so_far).take();
+                    let text = lock(&so_far).as_ref().map(|it| it.source().text);
                     match text {
                         Some(_) => eprintln!("interrupted: this is the smallest scenario so far"),
                         None => eprintln!("interrupted before a run has failed"),
@@ -152,11 +178,43 @@ impl Testbed<'_> {
                 match (found, &args.out) {
                     (Err(code), _) => return Ok(code),
                     (Ok(text), None) => print(&text),
-                    (Ok(text), Some(path)) => write(path, &text)?,
+                    (Ok(text), Some(path)) => {
+                        save(path, &text)?;
+                        let small = lock(&so_far)
+                            .clone()
+                            .filter(|_| path.is_file() && !interrupt::asked());
+                        if let Some((first, small)) = first.get().zip(small) {
+                            self.write_twin(path, (first, &small), args)?;
+                        }
+                    }
                 }
                 Ok(SUCCESS)
             },
         )
+    }
+
+    /// Writes the twin of a failure that has been shrunk into a file.
+    fn write_twin(
+        &self,
+        path: &Path,
+        (first, small): (&Failure, &Failure),
+        args: &ShrinkArgs,
+    ) -> Result<(), Report> {
+        let (watch, limits) = (ProgressBar::hidden(), args.limits());
+        let shrinker = Shrinker {
+            modes: self.modes,
+            threads: threads(args.jobs),
+            events: limits.events_or(first.usual_budget()),
+            enough: &|| limits.is_time_up(&watch) || interrupt::asked(),
+        };
+        if let Some(twin) = shrinker.widen(first, small).filter(|_| !interrupt::asked()) {
+            save(&twin_path(path), &twin.source.text)?;
+            eprintln!(
+                "the widened twin is in {}: {twin}",
+                twin_path(path).display()
+            );
+        }
+        Ok(())
     }
 
     /// The smallest scenario of the first failing seed; without one, the exit code.
@@ -166,10 +224,7 @@ impl Testbed<'_> {
         args: &ShrinkArgs,
         note: &(dyn Fn(&Failure) + Sync),
     ) -> Result<Result<String, u8>, Report> {
-        let limits = Limits {
-            events: args.events,
-            time: args.seconds.map(Duration::from_secs),
-        };
+        let limits = args.limits();
         let scenario = modes::read(self.modes, source)?;
         let seeds = args.seed.map_or(scenario.seeds(), |seed| seed..seed + 1);
         let seed = match seeds.end - seeds.start {

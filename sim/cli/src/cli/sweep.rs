@@ -12,7 +12,7 @@ use std::time::Duration;
 use clap::Args;
 use miette::Report;
 use netsplit_format::source::{quoted, shell_word};
-use netsplit_report::output::lock;
+use netsplit_report::output::{lock, write, write_placeholder};
 use netsplit_testbed::generate::{BlackBox, Overrides, parse_options};
 use netsplit_testbed::modes::AnyMode;
 use netsplit_testbed::run::{Runnable, Verdict};
@@ -26,7 +26,7 @@ use super::exit_code::{SUCCESS, UNKNOWN, VIOLATION};
 use super::summary::SweepSummary;
 use super::{Testbed, event_pairs, find_mode, interrupt, print, progress, threads};
 use netsplit_report::steps::brief::Brief;
-use netsplit_report::{list_item, tested};
+use netsplit_report::{ci, list_item, tested, verdict};
 use netsplit_search::generator::{Generator, flags};
 use netsplit_search::plan::Plan;
 use netsplit_search::seeds::{Seeds, Shard};
@@ -86,6 +86,12 @@ pub(super) struct SweepArgs {
     /// Write the scenario, the trace and an HTML page of each failure that is shown into this folder.
     #[arg(long, value_name = "FOLDER")]
     artifacts: Option<PathBuf>,
+    /// Write the verdict as JUnit XML: a test case for the sweep, and one for each failure that is shown.
+    #[arg(long, value_name = "FILE", conflicts_with = "print_scenario")]
+    junit: Option<PathBuf>,
+    /// With --junit, leave out `disabled` and `properties`, which the schema of Jenkins' xunit plugin refuses.
+    #[arg(long, requires = "junit")]
+    junit_plain: bool,
     /// Print the scenario of this seed instead of running any.
     #[arg(long, value_name = "SEED", value_parser = clap::value_parser!(u64).range(..u64::MAX), conflicts_with_all = ["seeds", "minutes", "shard", "json", "resume", "event_pairs"])]
     print_scenario: Option<u64>,
@@ -113,6 +119,28 @@ impl BlackBoxArgs {
 }
 
 impl SweepArgs {
+    /// Writes JUnit XML, if it is asked for.
+    fn write_junit(
+        &self,
+        outcome: (u8, &str, f64),
+        failures: &[(u64, String)],
+        write: fn(&Path, &str) -> Result<(), Report>,
+    ) -> Result<(), Report> {
+        let verdict = match outcome.0 {
+            SUCCESS => Verdict::Holds,
+            VIOLATION => Verdict::Violated,
+            _ => Verdict::Unknown,
+        };
+        let xml = ci::junit_of_sweep(&self.mode, (verdict, outcome.1, outcome.2), failures)
+            .unwrap_or_default();
+        let xml = if self.junit_plain {
+            ci::plain_junit(&xml)
+        } else {
+            xml
+        };
+        self.junit.iter().try_for_each(|path| write(path, &xml))
+    }
+
     fn seeds(&self, before_fix: Option<&EarlierSweep>) -> Range<u64> {
         let new = before_fix.map(|it| it.seeds.end..u64::MAX);
         let endless = self.minutes.map(|_| 0..u64::MAX);
@@ -169,6 +197,17 @@ fn print_event_pairs(mode: &dyn AnyMode, sum: &SweepSummary, resumed: usize) {
 
 impl Testbed<'_> {
     pub(super) fn sweep(&self, args: &SweepArgs) -> Result<u8, Report> {
+        super::try_reports(&args.junit)?;
+        // Otherwise a sweep that aborts would leave the passing report of an earlier one.
+        args.write_junit(
+            (
+                UNKNOWN,
+                "the sweep has not finished: see the output of the command",
+                0.0,
+            ),
+            &[],
+            write_placeholder,
+        )?;
         let (mode, mut options) = self.swept(&args.mode)?;
         options.extend_from_slice(&args.options);
 
@@ -226,8 +265,7 @@ impl Testbed<'_> {
     }
 
     fn run_sweep(&self, args: &SweepArgs, generator: Generator) -> Result<u8, Report> {
-        let mode = generator.mode;
-        let goals = mode.goals();
+        let (mode, goals) = (generator.mode, generator.mode.goals());
         let before_fix = args.verify_fix.as_ref();
         let before_fix = before_fix
             .map(|it| EarlierSweep::read(it, mode.name()))
@@ -235,15 +273,15 @@ impl Testbed<'_> {
         if let Some(before_fix) = &before_fix
             && before_fix.fails_again(generator)?
         {
+            let text = "a failure from before the fix fails again";
+            args.write_junit((VIOLATION, text, 0.0), &[], write)?;
             return Ok(VIOLATION);
         }
         let seeds = args.seeds(before_fix.as_ref());
         let needed = before_fix.as_ref().map(EarlierSweep::needed);
         warn_of_empty_part(&seeds, args.shard);
         warn_of_refused_choices(mode);
-        if let Some(folder) = &args.artifacts {
-            super::try_folder(folder)?;
-        }
+        (args.artifacts.iter()).try_for_each(|folder| super::try_folder(folder))?;
         let Earlier { sum, done, lines } = earlier(args, generator)?;
         let bar =
             progress(((seeds.end - seeds.start) / args.shard.of).min(needed.unwrap_or(u64::MAX)));
@@ -286,14 +324,20 @@ impl Testbed<'_> {
                 bar.finish_and_clear();
                 return Err(miette::miette!("the results could not be written: {error}"));
             }
-            let code = self.report_sweep(args, generator, sum, &done, &bar)?;
-            Ok(before_fix
+            let (code, failures) = self.report_sweep(args, generator, sum, &done, &bar)?;
+            let code = before_fix
                 .as_ref()
-                .map_or(code, |it| it.conclude(sum.held(), code)))
+                .map_or(code, |it| it.conclude(sum.held(), code));
+            args.write_junit(
+                (code, &sum.words(&goals), bar.elapsed().as_secs_f64()),
+                &failures,
+                write,
+            )?;
+            Ok(code)
         })
     }
 
-    /// Prints and writes what a sweep has found.
+    /// Prints and writes what a sweep has found. Returns the exit code, and the text of each failure by its seed.
     fn report_sweep(
         &self,
         args: &SweepArgs,
@@ -301,7 +345,7 @@ impl Testbed<'_> {
         sum: &SweepSummary,
         done: &ResumedSeeds,
         bar: &indicatif::ProgressBar,
-    ) -> Result<u8, Report> {
+    ) -> Result<(u8, Vec<(u64, String)>), Report> {
         let mode = generator.mode;
         let (goals, rate, seconds) = (mode.goals(), bar.per_sec(), bar.elapsed().as_secs());
         bar.finish_and_clear();
@@ -340,10 +384,18 @@ impl Testbed<'_> {
                 self.keep_generated_run(folder, &*generator.read(swept.seed)?, swept.seed)?;
             }
         }
-        Ok(match code {
-            SUCCESS if interrupt::asked() => UNKNOWN,
-            code => code,
-        })
+        let failures = sum
+            .shown
+            .iter()
+            .map(|it| (it.seed, violations(it, None) + &self.replay_line(it)));
+        Ok((
+            if code == SUCCESS && interrupt::asked() {
+                UNKNOWN
+            } else {
+                code
+            },
+            failures.collect(),
+        ))
     }
 
     /// Repeats failures in fresh processes, and prints how to replay them.
@@ -392,6 +444,12 @@ impl Testbed<'_> {
     /// Command that shows the run of a result.
     pub(super) fn replay_line(&self, swept: &SeedResult) -> String {
         let (program, mode, seed) = (&self.program, &swept.mode, swept.seed);
+        if super::in_test::program().is_some() && swept.bug.is_none() && swept.black_box.is_none() {
+            return format!(
+                "  replay: {}\n",
+                verdict::invocation(program, &format!("replay --seed {seed} --why"))
+            );
+        }
         let bug = swept.bug.iter().map(|name| format!(" --bug {name}"));
         let option = |line: &String| format!(" --option {}", shell_word(line));
         let overrides: String = bug.chain(swept.options.iter().map(option)).collect();

@@ -75,3 +75,30 @@ fn store_is_linearizable() {
     );
     sim.sweep(4);
 }
+
+const CLIENT: &str = r#"
+http = 8080
+get = "GET /kv/{{ key }}"
+put = { request = "PUT /kv/{{ key }}", body = "{{ value }}" }
+"#;
+
+#[test]
+fn ready_clients_sweep_it() {
+    cluster(&[]).ready_clients(CLIENT).sweep(4);
+}
+
+#[test]
+fn fault_hits_a_role_from_the_log_while_ready_clients_work() {
+    let sim = cluster(&[])
+        .ready_clients(CLIENT)
+        .log_role("listener", "listening on");
+    sim.seeds(0..2).test(async |sim| {
+        netsplit_test::time::sleep(secs(1)).await;
+        sim.kill("listener");
+        let mut refusals = 0;
+        for server in sim.servers() {
+            refusals += u8::from(TcpStream::connect((&**server, 8080)).await.is_err());
+        }
+        assert_eq!(refusals, 1);
+    });
+}

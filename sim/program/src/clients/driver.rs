@@ -4,14 +4,19 @@ use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
-use netsplit::{NodeId, Now, OpId, Outcome, Span, kv};
+use netsplit::{NodeId, Now, OpId, Outcome, Span, Time};
 use netsplit_histories::{Datum, Op};
 pub use netsplit_supervisor::{Arrival, ConnectionId, Departure, Segment};
 use netsplit_testbed::AnyMode;
 use netsplit_testbed::world::director::Orders;
 
-use super::{Answer, Call, Client, Input, Io};
+use netsplit_workloads::calls::{Request, Response};
+
+use super::{Answer, Call, Client, Input, Io, Start};
 use crate::system::Systems;
+
+/// A driver numbers its connections from here on. Those below are of the client beside it.
+pub const FIRST_CONNECTION: ConnectionId = 1 << 32;
 
 /// What a driver is told.
 #[derive(Debug)]
@@ -22,7 +27,7 @@ pub enum DriverInput {
     /// Something has come for one of its sockets.
     Arrival(Arrival),
     /// It has an operation to do.
-    Request(OpId, kv::Request),
+    Request(OpId, Request),
 }
 
 /// What a driver does in a step.
@@ -32,7 +37,7 @@ pub struct DriverOutput {
     /// What it sends.
     pub departures: Vec<Departure>,
     /// The operations that have ended.
-    pub outcomes: Vec<(OpId, Outcome<kv::Response>)>,
+    pub outcomes: Vec<(OpId, Outcome<Response>)>,
     /// The time until it wants to be woken. It replaces that of the step before.
     pub wake_in: Option<Span>,
 }
@@ -75,26 +80,44 @@ impl DriverStart {
     }
 }
 
+/// Starts a life of a driver.
+pub(crate) type Drivers = Arc<dyn Fn(DriverStart) -> Box<dyn Driver> + Send + Sync>;
+
+/// The clients that are these drivers. With a client of a protocol `beside` it, that one does the operations.
+pub(super) fn start(drivers: Drivers, beside: Option<Start>) -> Start {
+    Arc::new(move |start| {
+        Box::new(Driven {
+            beside: beside.as_ref().map(|it| it(start.clone())),
+            wake_at: Some(start.now.mono),
+            driver: drivers(start),
+        })
+    })
+}
+
 /// A driver as a client. It is the one client that cannot be cloned, since it may be async code.
-struct Driven(Box<dyn Driver>);
+struct Driven {
+    driver: Box<dyn Driver>,
+    beside: Option<Box<dyn Client>>,
+    wake_at: Option<Time>,
+}
 
 impl Driven {
     fn step(&mut self, input: DriverInput, io: &mut Io<'_>) {
-        let output = self.0.step(io.now, input);
-        (io.effects.departures, io.effects.wake_in) = (output.departures, output.wake_in);
+        let output = self.driver.step(io.now, input);
+        self.wake_at = output.wake_in.map(|it| io.now.mono + it);
+        io.effects.departures = output.departures;
         for (_, outcome) in output.outcomes {
             let answer = match outcome {
-                Outcome::Ok(kv::Response::Found(value, _)) => {
-                    io.effects.found_bytes = value.map(|it| it.bytes);
-                    let value = Datum::from(value.map(|it| it.name));
+                Outcome::Ok(Response::Found { value, bytes, .. }) => {
+                    io.effects.found_bytes = Some(bytes);
                     match io.call().is_some_and(Call::is_cas) {
                         true => Answer::Mismatch(Some(value)),
                         false => Answer::Done(value),
                     }
                 }
-                Outcome::Ok(kv::Response::Written(_)) => Answer::Done(Datum::Nil),
+                Outcome::Ok(Response::Done) => Answer::Done(Datum::Nil),
                 Outcome::Failed => Answer::Failed,
-                Outcome::Unknown => Answer::Unknown,
+                _ => Answer::Unknown,
             };
             io.end(answer, "");
         }
@@ -102,29 +125,39 @@ impl Driven {
 }
 
 impl Client for Driven {
-    fn invoke(&mut self, _: &Op, io: &mut Io<'_>) {
-        match io.open.and_then(|(id, call)| Some((id, call.stored()?))) {
-            Some((id, request)) => self.step(DriverInput::Request(id, request), io),
-            None => io.end(
-                Answer::Unsupported,
-                "a driver does only those of a key-value store",
-            ),
+    fn invoke(&mut self, op: &Op, io: &mut Io<'_>) {
+        match (&mut self.beside, io.open) {
+            (Some(client), _) => client.invoke(op, io),
+            (None, Some((id, call))) => {
+                let request = Request::Call(call.clone(), io.named_server);
+                self.step(DriverInput::Request(id, request), io);
+            }
+            (None, None) => {}
         }
+        io.effects.wake_in = self.wake_at.map(|it| it.since(io.now.mono));
     }
 
     fn on_input(&mut self, input: Input, io: &mut Io<'_>) {
-        match input {
-            Input::Arrival(arrival) => self.step(DriverInput::Arrival(arrival), io),
-            _ => self.step(DriverInput::Wake, io),
+        let is_own = |arrival: &Arrival| match arrival {
+            Arrival::Connected(id) | Arrival::Refused(id) | Arrival::Segment(id, _) => {
+                *id >= FIRST_CONNECTION
+            }
+            _ => true,
+        };
+        match (input, &mut self.beside) {
+            (Input::Arrival(arrival), _) if is_own(&arrival) => {
+                self.step(DriverInput::Arrival(arrival), io)
+            }
+            (Input::Wake, _) | (_, None) => self.step(DriverInput::Wake, io),
+            (input, Some(client)) => client.on_input(input, io),
         }
+        io.effects.wake_in = self.wake_at.map(|it| it.since(io.now.mono));
     }
 }
 
-/// The mode `system` with these clients, in place of those under `[options.client]`.
+/// The mode `system` with these clients, which also do the operations unless `[options.client]` names a protocol.
 pub fn system_with(
     drivers: impl Fn(DriverStart) -> Box<dyn Driver> + Send + Sync + 'static,
 ) -> impl AnyMode + Send {
-    Systems(Some(Arc::new(move |start| {
-        Box::new(Driven(drivers(start)))
-    })))
+    Systems(Some(Arc::new(drivers)))
 }

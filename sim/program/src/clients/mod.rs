@@ -24,8 +24,11 @@ use std::sync::Arc;
 use netsplit_histories::Op;
 use netsplit_testbed::scenario::ScenarioError;
 
-pub use self::io::{Answer, Input, Io};
-pub(crate) use self::io::{Call, Effects, PADDING, sized};
+pub use netsplit_workloads::calls::Answer;
+pub(crate) use netsplit_workloads::calls::{Call, PADDING};
+
+pub(crate) use self::io::Effects;
+pub use self::io::{Input, Io};
 pub(crate) use self::requests::steps;
 use self::table::{Key, Table};
 pub use self::tcp::{Received, Tcp};

@@ -9,7 +9,7 @@ use netsplit_testbed::world::director::Orders;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
 
-use super::driver::DriverStart;
+use super::driver::{self, DriverStart, Drivers};
 use super::{ALL, Answer, Call, Effects, Entry, Io, Start, requests};
 use crate::file::{error_at, invalid};
 use crate::templates::Node;
@@ -122,6 +122,8 @@ pub(crate) struct Table<'a> {
 /// The client of a scenario.
 pub(crate) struct Chosen {
     pub(crate) start: Start,
+    /// Whether a driver does the operations. It chooses its servers and its times.
+    pub(crate) is_driver: bool,
     pub(crate) port: Option<u16>,
     /// The key of its program, and the command.
     pub(crate) program: Option<(&'static str, Words)>,
@@ -158,6 +160,7 @@ impl Table<'_> {
             now: Now { wall, mono },
             me: NodeId::client(1),
             server,
+            named_server: None,
             nodes: self.nodes,
             asked: self.asked,
             open: Some((OpId(0), call)),
@@ -165,20 +168,21 @@ impl Table<'_> {
         }
     }
 
-    /// Checks the table, and reads the client that it chooses. A driver stands in for that. `options` are all defaults.
+    /// Checks the table, and reads the client that it chooses. A driver stands in for that, or runs beside it. `options` are all defaults.
     pub(crate) fn choose(
         &self,
-        driver: Option<Start>,
+        drivers: Option<Drivers>,
         options: &Value,
     ) -> Result<Chosen, ScenarioError> {
         self.check_types(options)?;
         let mut chosen = ALL.iter().filter(|client| self.has(&client.keys[0]));
-        let client = match (driver, chosen.next(), chosen.next()) {
-            (None, Some(client), None) => client,
-            (Some(start), None, _) => {
+        let client = match (&drivers, chosen.next(), chosen.next()) {
+            (_, Some(client), None) => client,
+            (Some(drivers), None, _) => {
                 let (port, program) = (None, None);
                 return Ok(Chosen {
-                    start,
+                    start: driver::start(drivers.clone(), None),
+                    is_driver: true,
                     port,
                     program,
                 });
@@ -199,7 +203,10 @@ impl Table<'_> {
         self.try_samples(client, &start)?;
         let key = |kind| client.keys.iter().find(|key| key.kind == kind);
         Ok(Chosen {
-            start,
+            start: drivers
+                .into_iter()
+                .fold(start, |start, it| driver::start(it, Some(start))),
+            is_driver: false,
             port: key(Kind::Port).map(|key| self.get(key.name)),
             program: key(Kind::Program).map(|key| (key.name, self.get(key.name))),
         })

@@ -19,6 +19,8 @@ use netsplit_testbed::scenario::Invocation;
 use netsplit_testbed::world::director::Order;
 
 use self::commands::Running;
+use netsplit_workloads::calls::{self, Request, Response};
+
 use super::hosted::{Hosted, clock};
 use super::links::{Links, Owner};
 use super::storage::Written;
@@ -27,7 +29,6 @@ use crate::clients::{self, Answer, Call, Effects, Io};
 use crate::output::trace_exchange;
 use crate::system::description::{Description, Nodes};
 use crate::system::mode::{System, Timer, VALID_RESPONSE};
-use crate::system::operation::{self, Request, Response};
 use crate::system::options::TimesFrom;
 use crate::system::shared::{Run, Shared};
 use crate::text::{joined, printable};
@@ -49,6 +50,7 @@ fn io<'a>(system: &'a Description, nodes: &'a Nodes, me: NodeId, now: Now) -> Io
         now,
         me,
         server: own_server(system, me),
+        named_server: None,
         nodes,
         asked: &system.asked,
         open: None,
@@ -65,6 +67,8 @@ pub(crate) struct Client {
     server: NodeId,
     /// The server of its last operation.
     asked: NodeId,
+    /// The same, if that operation is for no other.
+    named_server: Option<NodeId>,
     /// An operation that waits for the start of the servers.
     held: Option<(OpId, Request)>,
     open: Option<(OpId, Call)>,
@@ -90,11 +94,8 @@ impl Client {
         if self.system.options.commands.contains_key(name) {
             return Some(Request::Command(name.to_owned(), asked.servers.to_vec()));
         }
-        let call = self
-            .shared
-            .borrow_mut()
-            .calls
-            .next(name, asked.args, client)?;
+        let (calls, draws) = &mut self.shared.borrow_mut().calls;
+        let call = calls.next(name, asked.args, client, &mut || draws.next_draw().bits())?;
         Some(Request::Call(call, None))
     }
 
@@ -147,10 +148,10 @@ impl Client {
         {
             self.server = own_server(&system, self.me);
         }
-        self.asked = server.unwrap_or(self.server);
+        (self.asked, self.named_server) = (server.unwrap_or(self.server), server);
         run.evidence.begin(&call);
         self.open = Some((op, call));
-        if !system.is_driven {
+        if !system.client.is_driver {
             out.arm(Timer::Timeout, system.options.client.timeout);
         }
         if let (None, Some((_, command))) = (&self.program, &system.client.program) {
@@ -177,6 +178,7 @@ impl Client {
     ) -> bool {
         let mut io = io(&self.system, &run.nodes, self.me, now);
         (io.server, io.open) = (self.asked, self.open.as_ref().map(|(op, call)| (*op, call)));
+        io.named_server = self.named_server;
         match (input, io.op()) {
             (Some(input), _) => {
                 if let clients::Input::Timeout(why) = &input {
@@ -242,7 +244,7 @@ impl Client {
             }
             (Answer::Invalid, _) => Err(text.clone()),
             (answer, Some(call)) => {
-                operation::outcome(call, answer).map_err(|why| format!("{text}, and {why}"))
+                calls::outcome(call, answer).map_err(|why| format!("{text}, and {why}"))
             }
             (_, None) => return,
         };
@@ -261,8 +263,7 @@ impl Client {
             }
             match &mut outcome {
                 Outcome::Ok(response) => self.succeed(run, call, response, effects.found_bytes),
-                // A driver chooses its servers and its times.
-                _ if self.system.is_driven => {}
+                _ if self.system.client.is_driver => {}
                 _ => self.back_off(run, &asked(), &text, out),
             }
             out.disarm(Timer::Timeout);
@@ -445,6 +446,7 @@ impl Process for Client {
             links: Links::new(me, of_links),
             server: own_server(&system, me),
             asked: own_server(&system, me),
+            named_server: None,
             held: None,
             open: None,
             is_backing_off: false,

@@ -17,6 +17,7 @@ pub(crate) struct Programs;
 impl AnyMode for Programs {
     fn info(&self) -> ModeInfo {
         let mut info = ModeInfo::of::<Maelstrom>();
+        info.is_supervised = true;
         info.refuses_bench = Some("the steps of a program take no simulated time");
         (info.amend_schema, info.amend_description) = (amend_schema, amend_description);
         info

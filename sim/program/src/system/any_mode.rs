@@ -9,16 +9,17 @@ use netsplit_testbed::{AnyMode, Source};
 use super::mode::{OWN_EVENTS, System};
 use super::options::Options;
 use super::scenario::SystemScenario;
-use super::{guarantees, schema, sweep};
-use crate::clients::Start;
+use super::{schema, sweep};
+use crate::clients::driver::Drivers;
 use crate::values::Words;
 
 /// With the clients that stand in for those of each scenario, if there are any.
-pub(crate) struct Systems(pub(crate) Option<Start>);
+pub(crate) struct Systems(pub(crate) Option<Drivers>);
 
 impl AnyMode for Systems {
     fn info(&self) -> ModeInfo {
         let mut info = ModeInfo::of::<System>();
+        info.is_supervised = true;
         info.refuses_bench = Some("the steps of a real server take no simulated time");
         (info.amend_schema, info.amend_description) = (schema::amend, amend_description);
         info
@@ -48,7 +49,7 @@ impl AnyMode for Systems {
 fn amend_description(sections: &mut Sections) {
     let words = |words: &[&str]| Vec::from_iter(words.iter().map(|word| (*word).to_owned()));
     let options = Options {
-        guarantees: Words::List(words(&guarantees::ALL.map(|it| it.0))),
+        guarantees: Words::List(words(&netsplit_workloads::calls::GUARANTEES.map(|it| it.0))),
         ..Options::default()
     };
     let servers = vec![NodeId::server(1)];

@@ -14,7 +14,7 @@ use toml::Spanned;
 
 use super::installation::Installation;
 use super::options::{Class, Options};
-use crate::clients::Start;
+use crate::clients::driver::Drivers;
 use crate::clients::table::{Chosen, Table};
 use crate::file::{error_at, folder_of, invalid};
 use crate::host::programs::{Command, DIRECTORY};
@@ -78,7 +78,7 @@ impl Description {
         options: Options,
         vocabulary: Vocabulary,
         (setup, used): (&Setup, Vec<&'static str>),
-        drivers: Option<Start>,
+        drivers: Option<Drivers>,
     ) -> Result<Description, ScenarioError> {
         let node = |id: &NodeId| {
             let mut classes = (1..).zip(&vocabulary.servers);
@@ -97,7 +97,7 @@ impl Description {
                 },
             )
         };
-        let origin = Some(PathBuf::from(&options.origin.folder)).filter(|it| it.is_dir());
+        let origin = Some(folder_of(source).join(&options.origin.folder)).filter(|it| it.is_dir());
         let folder = origin.unwrap_or_else(|| folder_of(source));
         let nodes = BTreeMap::from_iter(setup.nodes().iter().map(node));
         let (asked, is_driven) = (asked_servers(source, &options, &nodes)?, drivers.is_some());

@@ -6,7 +6,8 @@ use netsplit::{NodeId, Outcome};
 use netsplit_histories::Datum;
 use netsplit_workloads::Keys;
 
-use super::operation::Response;
+use netsplit_workloads::calls::Response;
+
 use crate::clients::{Call, steps};
 
 /// A server in one of its lives.

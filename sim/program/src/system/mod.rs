@@ -3,7 +3,7 @@
 //! | module | holds |
 //! |---|---|
 //! | `options`, `vocabulary`, `description`, `installation` | what a scenario says, and its checks |
-//! | `operation`, `guarantees` | the workload and its checkers |
+//! | `workload` | the workload and its checkers |
 //! | `evidence`, `trial`, `setup` | whether the requests do what their names say, and the setup has left time for a test |
 //! | `shared` | what the processes of a run share |
 //! | `mode`, `scenario`, `sweep`, `any_mode` | the mode; reading, running and generating its scenarios |
@@ -11,10 +11,8 @@
 mod any_mode;
 pub(crate) mod description;
 mod evidence;
-mod guarantees;
 pub(crate) mod installation;
 pub(crate) mod mode;
-pub(crate) mod operation;
 pub(crate) mod options;
 mod scenario;
 mod schema;
@@ -23,5 +21,6 @@ pub(crate) mod shared;
 mod sweep;
 mod trial;
 mod vocabulary;
+mod workload;
 
 pub(crate) use any_mode::Systems;

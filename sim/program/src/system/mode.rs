@@ -2,19 +2,16 @@
 
 use std::fmt;
 
-use netsplit::OpKind::{Read, Write};
 use netsplit::{
     Cluster, Config, CustomGuarantee, Extras, FaultModel, Guarantee, InvariantViolation,
-    Invariants, Kinds, Mode, NodeClass, NodeId, OpArgs, Operation, Protocol, Span, kv,
+    Invariants, Kinds, Mode, NodeClass, NodeId, Operation, Protocol, Span, kv,
 };
 use netsplit_testbed::generate::check_survives;
 use netsplit_testbed::scenario::{ModeInfo, Name};
-use netsplit_workloads::{Keys, Limits};
+use netsplit_workloads::calls::{self, Choice, Request, Response};
 
-use super::guarantees;
-use super::operation::{Calls, Request, Response};
 use super::options::Options;
-use crate::clients::sized;
+use super::workload;
 use crate::host::client::Client;
 use crate::host::links::Owner;
 use crate::host::message::Message;
@@ -82,50 +79,12 @@ impl Protocol for System {
     type Options = Options;
 }
 
-/// A request of an operation, or of the first one if the workload has no such. A run takes its own from its session.
-fn sample(config: &Config<System>, name: &str, args: OpArgs) -> Request {
-    let mut calls = Calls::new(&config.options, Limits::default(), args.value.name);
-    let mut names = [name]
-        .into_iter()
-        .chain(config.options.operations().map(|it| it.0));
-    let call = names.find_map(|name| calls.next(name, args, 0));
-    Request::Call(
-        call.expect("a workload with a generator has an operation"),
-        None,
-    )
-}
-
-/// Those of a scenario with `guarantees`.
-const OPERATIONS: &[Operation<System>] = &[
-    Operation::new("get", "read a key", Read, |it, args| {
-        sample(it, "get", args)
-    }),
-    Operation::new("put", "write a key", Write, |it, args| {
-        sample(it, "put", args)
-    }),
-    Operation::new("delete", "delete a key", Write, |it, args| {
-        sample(it, "delete", args)
-    }),
-    Operation::new(
-        "cas",
-        "compare and set: write a key if it still holds what was seen last",
-        Write,
-        |it, args| sample(it, "cas", args),
-    ),
-    Operation::new(
-        "add",
-        "add an element to a set, or an amount to a counter",
-        Write,
-        |it, args| sample(it, "add", args),
-    ),
-];
-
 impl Mode for System {
     const NAME: &'static str = "system";
     const ABOUT: &'static str =
         "unchanged servers, such as etcd, Redis or your own, with their sockets and files";
     const SERVERS: &'static [NodeClass] = &[NodeClass::alike(1..=250)];
-    const OPERATIONS: &'static [Operation<Self>] = OPERATIONS;
+    const OPERATIONS: &'static [Operation<Self>] = &calls::operations();
     const STREAMS: bool = true;
     const HOLDS_EFFECTS: bool = false;
     const READS_SYSTEM_CLOCK: bool = false;
@@ -146,11 +105,11 @@ impl Mode for System {
     type Invariants = Failures;
 
     fn promises(config: &Config<Self>) -> Vec<Guarantee<Self>> {
-        guarantees::built_in(&config.options)
+        calls::built_in(&config.options)
     }
 
     fn custom_guarantees(config: &Config<Self>) -> Vec<CustomGuarantee<Self>> {
-        guarantees::custom(config)
+        workload::custom_guarantees(config)
     }
 
     fn uses_dns(_: &Config<Self>) -> bool {
@@ -196,15 +155,7 @@ impl Mode for System {
         request: &Request,
         response: &Response,
     ) -> Option<(kv::Key, Option<kv::Value>)> {
-        let call = request
-            .call()
-            .filter(|it| it.workload.keys == Keys::Required)?;
-        let value = match response {
-            Response::Found { value, bytes, .. } => sized(value, *bytes),
-            Response::Done => sized(call.values().1, call.bytes),
-            _ => return None,
-        };
-        Some((kv::Key(call.op.key? as u32), value))
+        request.observed_value(response)
     }
 
     fn refusal(response: &Response) -> Option<String> {
@@ -226,7 +177,7 @@ impl Mode for System {
 }
 
 fn validate(options: &Options) -> Result<(), (&'static str, String)> {
-    guarantees::check(options)?;
+    calls::check_choice(options)?;
     check_survives(&ModeInfo::of::<System>(), &options.survives.names())
         .map_err(|help| ("survives", help))?;
     let spans = [

@@ -163,7 +163,7 @@ pub(crate) struct Client {
 #[derive(Clone, PartialEq, Eq, Hash, Debug, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(crate) struct Origin {
-    /// The folder in which relative paths begin.
+    /// The folder in which relative paths begin. Its own path begins at the file.
     pub(crate) folder: String,
 }
 

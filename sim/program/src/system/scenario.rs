@@ -12,14 +12,15 @@ use netsplit_testbed::Source;
 use netsplit_testbed::run::{Measures, Run, RunOptions, Runnable, Session};
 use netsplit_testbed::scenario::{Name, Scenario, ScenarioError, Setup};
 use netsplit_testbed::world::{RECOVERS, RunResult};
+use netsplit_workloads::calls::Choice;
 use rustc_hash::FxBuildHasher;
 
 use super::description::Description;
 use super::evidence::{Evidence, Examples};
 use super::mode::{NAMES, System};
 use super::options::{Options, TimesFrom};
-use super::{operation, setup, shared, trial, vocabulary};
-use crate::clients::Start;
+use super::{setup, shared, trial, vocabulary, workload};
+use crate::clients::driver::Drivers;
 use crate::file::{self, invalid};
 use crate::host::client::Client;
 use crate::identity::Identity;
@@ -80,7 +81,7 @@ fn used(setup: &Setup, options: &Options) -> Result<Vec<&'static str>, ScenarioE
 impl SystemScenario {
     pub(super) fn read(
         source: &Source,
-        drivers: Option<Start>,
+        drivers: Option<Drivers>,
     ) -> Result<SystemScenario, ScenarioError> {
         let (file, mut table) = netsplit_format::file::read(source)?;
         let options = netsplit_format::options::read::<System>(table.as_mut())?;
@@ -177,7 +178,7 @@ impl Session<System> for shared::Run {
         scenario: &Scenario<System>,
         result: &RunResult<System>,
     ) -> Option<String> {
-        Some(scenario.export(&result.history, operation::exported))
+        Some(scenario.export(&result.history, workload::exported))
     }
 
     fn complete(&mut self, scenario: &Scenario<System>, run: &mut Run) {
@@ -241,20 +242,10 @@ fn complete(scenario: &Scenario<System>, run: &mut Run, shared: &shared::Run) {
             ))
         }));
     }
-    let (date, mut files) = (
-        shared.system.options.date,
-        shared
-            .system
-            .servers
-            .values()
-            .flatten()
-            .flat_map(|it| &it.files),
-    );
-    shared.reports.blame_date(
-        run,
-        date,
-        files.find_map(|(path, text)| date.refuses(path, text)),
-    );
+    let (date, installations) = (shared.system.options.date, shared.system.servers.values());
+    let mut files = installations.flatten().flat_map(|it| &it.files);
+    let refused = files.find_map(|(path, text)| date.refuses(path, text));
+    shared.reports.blame_date(run, date, refused);
     let (trouble, interruption) = (shared.trouble.as_deref(), &shared.interruption);
     (shared.reports).qualify(run, trouble, interruption.is_none());
     run.unknown

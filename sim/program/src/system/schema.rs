@@ -6,7 +6,7 @@ use netsplit_format::words::SIGNALS;
 use serde_json::{Map, Value, json};
 
 use super::options::Class;
-use super::{guarantees, sweep};
+use super::sweep;
 use crate::clients::table;
 
 /// The keys that stand for the name of any class and of any operation in the list of options.
@@ -25,7 +25,7 @@ pub(super) fn amend(all: &mut Map<String, Value>) {
 fn complete(options: &mut Value) {
     replace(
         &mut options["guarantees"],
-        some_of(&guarantees::ALL.map(|it| it.0)),
+        some_of(&netsplit_workloads::calls::GUARANTEES.map(|it| it.0)),
     );
     replace(&mut options["survives"], some_of(&sweep::fault_names()));
     replace(&mut options["bugs"], words());

@@ -9,15 +9,17 @@ use std::sync::Arc;
 use netsplit::{InvariantViolation, NodeId, StreamId};
 use netsplit_checkers::claims::Claims;
 use netsplit_supervisor::Hosts;
+use netsplit_testbed::random::Stream;
 use netsplit_testbed::scenario::Setup;
 use netsplit_testbed::world::director::Orders;
 use netsplit_workloads::Limits;
+use netsplit_workloads::calls::{Calls, Choice};
 use rustc_hash::FxHasher;
 use tracing::{Level, enabled};
 
 use super::description::{Description, Nodes};
 use super::evidence::Evidence;
-use super::operation::Calls;
+use super::workload;
 use crate::host::message::Payload;
 use crate::host::storage::Storage;
 use crate::supervised::Reports;
@@ -39,7 +41,7 @@ pub(crate) struct Run {
     pub(crate) nodes: Nodes,
     /// The servers that have got a new address, in order, each with the one before.
     moves: Vec<(NodeId, Ipv4Addr)>,
-    pub(crate) calls: Calls,
+    pub(crate) calls: (Calls, Stream),
     /// The number of the last client that is no reader.
     pub(crate) last_writer: u32,
     pub(crate) storages: BTreeMap<NodeId, Storage>,
@@ -106,7 +108,7 @@ impl Run {
         let starting = servers.filter(|it| !needs_step(it)).collect();
         Run {
             seed,
-            calls: Calls::new(&system.options, limits, seed),
+            calls: (Calls::new(&system.options, limits), workload::draws(seed)),
             last_writer: setup.workload.clients - setup.workload.readers,
             storages: BTreeMap::new(),
             dials: BTreeMap::new(),

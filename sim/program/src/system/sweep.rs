@@ -11,7 +11,7 @@ use super::any_mode::Systems;
 use super::mode::System;
 use super::scenario::SystemScenario;
 use super::vocabulary;
-use crate::clients::Start;
+use crate::clients::driver::Drivers;
 
 /// Names that `survives` can have.
 pub(super) fn fault_names() -> Vec<&'static str> {
@@ -43,7 +43,7 @@ pub(super) fn generator(
 }
 
 /// The bugs of the file that these lines of options name.
-pub(super) fn bugs(lines: &[String], drivers: Option<Start>) -> Option<Vec<String>> {
+pub(super) fn bugs(lines: &[String], drivers: Option<Drivers>) -> Option<Vec<String>> {
     let scenario = SystemScenario::read(&original(lines).ok()?, drivers).ok()?;
     Some(
         scenario

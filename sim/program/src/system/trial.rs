@@ -13,6 +13,7 @@ use netsplit_testbed::run::Run;
 use netsplit_testbed::scenario::Scenario;
 use netsplit_testbed::scenario::document::{Document, merge};
 use netsplit_testbed::world::{RECOVERS, SHORT_OUTAGES, WORLD_GUARANTEES};
+use netsplit_workloads::calls::Choice;
 use toml::{Table, Value};
 
 use super::description::Description;
@@ -77,7 +78,7 @@ pub(super) fn judge(scenario: &Scenario<System>, run: &mut Run, shared: &shared:
     let is_proved = writes(system).iter().all(|it| evidence.proves(it))
         && !(broken.clone()).any(|it| it == VALID_RESPONSE || Some(it) == doubted(system));
     // The clients of a Rust test have no description.
-    let needs_none = system.is_driven || evidence.examples.is_some();
+    let needs_none = system.client.is_driver || evidence.examples.is_some();
     if is_decided || is_proved || !shared.is_open() || needs_none {
         return;
     }

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use netsplit_format::words::SIGNALS;
 use netsplit_testbed::scenario::{Class, Name, Operable, OperationInfo, Vocabulary};
 use netsplit_workloads::Operation;
+use netsplit_workloads::calls::Choice;
 
 use super::mode::OWN_EVENTS;
 use super::options::{self, Options};

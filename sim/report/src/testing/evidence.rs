@@ -6,6 +6,7 @@ use netsplit::Membership;
 use netsplit_testbed::run::Run;
 use netsplit_testbed::world::RECOVERS;
 
+use crate::counted;
 use netsplit_search::coverage::{Coverage, SeedCoverage};
 
 /// The name under `untested` of a scenario that needs no operation to succeed.
@@ -15,7 +16,10 @@ const WORKLOAD: &str = "workload";
 #[derive(Default)]
 pub(super) struct Evidence {
     coverage: Coverage,
-    runs: usize,
+    pub(super) runs: usize,
+    /// Faults that struck, and operations or views that the busiest guarantee of each run has judged.
+    struck: u64,
+    judged: u64,
     /// The number of runs whose verdict is unknown, and the reason of the first.
     unknown: Option<(usize, String)>,
     /// The first server with a sound disk that never came back, in words. Other seeds do not make up for it.
@@ -32,6 +36,13 @@ impl Evidence {
         let tested = &run.tested;
         let counts = |name: &str| !tested.accepts(name);
         self.runs += 1;
+        self.struck += tested.faults.iter().map(|it| it.struck).sum::<u64>();
+        self.judged += tested
+            .guarantees
+            .iter()
+            .map(|it| it.judged)
+            .max()
+            .unwrap_or_default();
         self.coverage.add(&SeedCoverage::of(tested));
         let faults = tested.faults.iter().take(fixed_faults).enumerate();
         for (index, fault) in faults.filter(|(_, fault)| counts(&fault.key)) {
@@ -74,6 +85,29 @@ impl Evidence {
             format!("the `{key}` of the scenario never struck: the run ends before it, or it has no target")
         }));
         reasons
+    }
+
+    /// What a passing sweep has done.
+    pub(super) fn counts(&self) -> String {
+        let absent = self.coverage.absent_events();
+        let absent = if absent.is_empty() {
+            String::new()
+        } else {
+            format!("; never occurred: {}", absent.join(", "))
+        };
+        let judged = counted(
+            self.judged,
+            if self.views.is_some() {
+                "view"
+            } else {
+                "operation"
+            },
+        );
+        format!(
+            "{} passed, {} struck, {judged} judged{absent}",
+            counted(self.runs, "scenario"),
+            counted(self.struck, "fault")
+        )
     }
 
     /// Says how many runs prove nothing, if any does.

@@ -7,6 +7,7 @@
 use std::ops::Range;
 use std::panic::Location;
 use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
 use std::{env, fs, thread};
 
 /// The variable that names one seed, or a range such as `0..1000`.
@@ -32,7 +33,7 @@ pub(super) fn asked_seeds() -> Option<Range<u64>> {
 
 pub(super) struct Place {
     /// `None` under a harness that does not name its threads.
-    test: Option<String>,
+    pub(super) test: Option<String>,
     pub(super) folder: PathBuf,
 }
 
@@ -63,17 +64,23 @@ impl Place {
         self.folder.join(format!("{kind}_{seed}.toml"))
     }
 
-    /// The seeds for which a [`file`](Place::file) of this kind exists, in order.
-    pub(super) fn saved(&self, kind: &str) -> Vec<u64> {
+    /// The [files](Place::file) of this kind and their twins, in the order of their seeds, each with that seed.
+    pub(super) fn saved(&self, kind: &str) -> Vec<(u64, PathBuf)> {
         let entries = fs::read_dir(&self.folder).into_iter().flatten().flatten();
-        let seed = |entry: fs::DirEntry| {
+        let with_seed = |entry: fs::DirEntry| {
             let name = entry.file_name().into_string().ok()?;
-            let seed = name.strip_suffix(".toml")?.strip_prefix(kind)?;
-            seed.strip_prefix('_')?.parse().ok()
+            let seed = name
+                .strip_suffix(".toml")?
+                .strip_prefix(kind)?
+                .strip_prefix('_')?;
+            Some((
+                seed.strip_suffix(".wide").unwrap_or(seed).parse().ok()?,
+                entry.path(),
+            ))
         };
-        let mut seeds = Vec::from_iter(entries.filter_map(seed));
-        seeds.sort_unstable();
-        seeds
+        let mut files = Vec::from_iter(entries.filter_map(with_seed));
+        files.sort_unstable();
+        files
     }
 
     /// Writes a file into the folder, and returns its path for a message, or why that failed.
@@ -90,5 +97,35 @@ impl Place {
             Ok(()) => path.display().to_string(),
             Err(error) => format!("{} cannot be written: {error}", path.display()),
         }
+    }
+}
+
+/// The real time of a test's runs.
+pub(super) struct Stopwatch {
+    start: Instant,
+    next_word: Duration,
+}
+
+impl Stopwatch {
+    const SILENCE: Duration = Duration::from_secs(10);
+
+    pub(super) fn start() -> Stopwatch {
+        Stopwatch {
+            start: Instant::now(),
+            next_word: Stopwatch::SILENCE,
+        }
+    }
+
+    pub(super) fn seconds(&self) -> f32 {
+        self.start.elapsed().as_secs_f32()
+    }
+
+    /// Whether it is time to say again how far the runs are.
+    pub(super) fn is_progress_due(&mut self) -> bool {
+        let is_due = self.start.elapsed() >= self.next_word;
+        if is_due {
+            self.next_word = self.start.elapsed() + Stopwatch::SILENCE;
+        }
+        is_due
     }
 }

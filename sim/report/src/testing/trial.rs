@@ -2,14 +2,13 @@
 //!
 //! All runs are [watched](escapes::watch), also those of shrinking, so that none changes a real file.
 
-use netsplit_histories::InputLimit;
 use std::fmt::Write as _;
 use std::io::Write as _;
 use std::ops::{ControlFlow, Range};
 use std::path::Path;
 use std::sync::Once;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::{fs, io, thread};
+use std::{io, thread};
 
 use netsplit_testbed::modes::AnyMode;
 use netsplit_testbed::run::{Run, Runnable};
@@ -18,14 +17,14 @@ use netsplit_testbed::scenario::{ScenarioError, Source};
 use netsplit_testbed::world::runtime::Backend;
 
 use super::evidence::Evidence;
-use super::place::{self, Place};
+use super::place::{self, Place, Stopwatch};
 use crate::escapes::{self, Kind};
 use crate::steps::brief::Brief;
 use crate::terminal::for_log;
 use crate::trace::{self, TraceFilter};
 use crate::{counted, diagnostic, list_item, timeline, verdict};
 use netsplit_search::seeds::Seeds;
-use netsplit_search::shrink::Shrinker;
+use netsplit_search::shrink::{Shrinker, twin_path};
 
 /// Budget of weighted events for shrinking: some seconds, also without optimisation.
 const SHRINK_EVENTS: u64 = 3_000_000;
@@ -40,28 +39,30 @@ type Scenarios<'a> = &'a (dyn Fn(u64) -> Result<Source, ScenarioError> + Sync);
 /// The runs of a test.
 #[must_use = "nothing runs before `assert`"]
 pub struct Trial<'a> {
-    mode: &'a dyn AnyMode,
-    scenarios: Scenarios<'a>,
+    pub(super) mode: &'a dyn AnyMode,
+    pub(super) scenarios: Scenarios<'a>,
     /// Whether the scenarios are generated. Otherwise code decides what happens, so only a seed can be kept.
-    is_sweep: bool,
+    pub(super) is_sweep: bool,
     /// What tells the files of this trial from those of another in the same test.
-    kind: String,
-    place: Place,
+    pub(super) kind: String,
+    pub(super) place: Place,
     /// Escapes that fail nothing.
     allowed: Vec<Kind>,
-    backend: Backend,
+    pub(super) backend: Backend,
+    /// Whether code describes the system. Then the tools run from the test, and a saved file has no options.
+    is_of_code: bool,
 }
 
-fn threads() -> usize {
+pub(super) fn threads() -> usize {
     thread::available_parallelism().map_or(1, usize::from)
 }
 
 /// Prints a line. The test harness would hide an `eprintln!` of a test that passes.
-fn note(text: &str) {
+pub fn note(text: &str) {
     let _ = writeln!(io::stderr(), "{}", for_log(text));
 }
 
-fn plain(error: ScenarioError) -> String {
+pub(super) fn plain(error: ScenarioError) -> String {
     diagnostic::plain(&error)
 }
 
@@ -88,6 +89,7 @@ impl<'a> Trial<'a> {
             // Randomness that decides anything shows in the second run of a seed.
             allowed: vec![Kind::Random, Kind::HashSeed],
             backend: Backend::Default,
+            is_of_code: false,
         }
     }
 
@@ -111,6 +113,43 @@ impl<'a> Trial<'a> {
         Trial { backend, ..self }
     }
 
+    /// Says that the code of the test describes the system, and serves the variable `NETSPLIT`.
+    pub fn of_code(self) -> Trial<'a> {
+        Trial {
+            is_of_code: true,
+            ..self
+        }
+    }
+
+    /// The name of the test, if its harness tells it.
+    pub fn test_name(&self) -> Option<&str> {
+        self.place.test.as_deref()
+    }
+
+    /// The command that runs the tools, in which `{}` stands for their arguments.
+    pub fn tool_command(&self) -> String {
+        format!("NETSPLIT=\"{{}}\" {}", self.place.command(None))
+    }
+
+    /// The line of a message that names such a command.
+    fn tool_line(&self, label: &str, arguments: &str) -> String {
+        let line = || {
+            format!(
+                "\n  {label:<7} {}",
+                verdict::invocation(&self.tool_command(), arguments)
+            )
+        };
+        self.is_of_code.then(line).unwrap_or_default()
+    }
+
+    /// The text under which a scenario is saved. The options of code hold paths of this machine, and are added when the file is read.
+    fn storable(&self, source: &Source) -> String {
+        match self.is_of_code {
+            true => Document::rewrite(source, |it| it.set(&["options"], None)),
+            false => netsplit_search::shrink::portable(source, &self.place.folder),
+        }
+    }
+
     /// Makes all runs.
     ///
     /// # Panics
@@ -126,15 +165,16 @@ impl<'a> Trial<'a> {
         }
     }
 
-    /// Makes runs of scenarios like this one, and fails if one leaves the simulation. `saved` is the file that the scenario is from.
-    fn watched(
+    /// Makes runs, and fails if one leaves the simulation. `saved` is the file that their scenario is from. A scenario is read in here
+    /// too, since that may take trial runs.
+    pub(super) fn watched(
         &self,
-        (scenario, saved): (&dyn Runnable, Option<&Path>),
+        saved: Option<&Path>,
         runs: impl Fn(&AtomicBool) -> Result<(), String> + Sync,
     ) -> Result<(), String> {
         static SAY_UNWATCHED: Once = Once::new();
         // The supervisor simulates every call of a program, and makes real ones for that.
-        if scenario.program().is_some() {
+        if self.mode.info().is_supervised {
             return runs(&AtomicBool::new(false));
         }
         let (result, found) = escapes::watch(&self.allowed, runs);
@@ -155,44 +195,14 @@ impl<'a> Trial<'a> {
         let command = self.place.command(saved.is_none().then_some(seed));
         let failure = result.err().map(|it| format!("\n{it}")).unwrap_or_default();
         Err(format!(
-            "{run} leaves the simulation: the code under test\n{calls}\n  replay: {command}{failure}"
+            "{run} leaves the simulation: the code under test\n{calls}\n  replay: {command}{}{failure}",
+            self.tool_line("trace:", &format!("replay --seed {seed} --trace"))
         ))
     }
 
-    fn read(&self, seed: u64) -> Result<Box<dyn Runnable>, String> {
+    pub(super) fn read(&self, seed: u64) -> Result<Box<dyn Runnable>, String> {
         let source = (self.scenarios)(seed).map_err(plain)?;
         self.mode.read(&source).map_err(plain)
-    }
-
-    fn run_saved(&self) -> Result<(), String> {
-        for found_by in self.place.saved(&self.kind) {
-            let file = self.place.file(&self.kind, found_by);
-            let (scenario, seed) = match self.is_sweep {
-                true => self.read_saved(&file)?,
-                false => (self.read(found_by)?, found_by),
-            };
-            self.watched((&*scenario, Some(&file)), |has_escaped| {
-                let run = scenario.run(seed, self.backend);
-                if run.violations.is_empty() || has_escaped.load(Ordering::Relaxed) {
-                    return Ok(());
-                }
-                let command = self.place.command((!self.is_sweep).then_some(seed));
-                let report = self.report(&*scenario, seed, &file, &command);
-                Err(format!("{} still fails\n{report}", file.display()))
-            })?;
-        }
-        Ok(())
-    }
-
-    fn read_saved(&self, file: &Path) -> Result<(Box<dyn Runnable>, u64), String> {
-        let name = file.display().to_string();
-        let mut saved = fs::File::open(file).map_err(|error| format!("{name}: {error}"))?;
-        let source = (InputLimit::SCENARIO.read(&name, None, &mut saved)).map_err(plain)?;
-        let scenario = self.mode.read(&source).map_err(|error| {
-            plain(error) + "\nThis is a saved failure of the test: correct it, or delete it."
-        })?;
-        let seed = scenario.seeds().start;
-        Ok((scenario, seed))
     }
 
     fn run_seeds(&self, seeds: Range<u64>) -> Result<(), String> {
@@ -201,13 +211,16 @@ impl<'a> Trial<'a> {
                 "the seeds {seeds:?} are none, so nothing is tested"
             ));
         }
-        let first = self.read(seeds.start)?;
-        let fixed_faults = if self.is_sweep {
-            0
-        } else {
-            first.fault_specs().len()
-        };
-        self.watched((&*first, None), |has_escaped| {
+        self.watched(None, |has_escaped| {
+            let first = self.read(seeds.start)?;
+            if has_escaped.load(Ordering::Relaxed) {
+                return Ok(());
+            }
+            let fixed_faults = if self.is_sweep {
+                0
+            } else {
+                first.fault_specs().len()
+            };
             self.run_each(&seeds, fixed_faults, has_escaped)
         })
     }
@@ -222,6 +235,10 @@ impl<'a> Trial<'a> {
         let run = |seed| self.read(seed).map(|it| it.run(seed, self.backend));
         let has_escaped = || has_escaped.load(Ordering::Relaxed);
         let (mut failure, mut first, mut evidence) = (None, None, Evidence::default());
+        let (mut watch, name) = (
+            Stopwatch::start(),
+            self.test_name().unwrap_or(self.mode.name()),
+        );
         let ended = Seeds::new(seeds.clone(), threads()).run(run, |run: Run| {
             if !run.violations.is_empty() || has_escaped() {
                 failure = Some(run.seed);
@@ -229,6 +246,14 @@ impl<'a> Trial<'a> {
             }
             first.get_or_insert(run.digest);
             evidence.add(&run, fixed_faults);
+            if watch.is_progress_due() {
+                note(&format!(
+                    "{name}: {} of {} runs after {:.0} s",
+                    evidence.runs,
+                    seeds.end - seeds.start,
+                    watch.seconds()
+                ));
+            }
             ControlFlow::Continue(())
         });
         if has_escaped() {
@@ -245,7 +270,22 @@ impl<'a> Trial<'a> {
         if !missing.is_empty() {
             let reasons = missing.join("\n  ");
             return Err(format!(
-                "the runs of the seeds {seeds:?} prove nothing:\n  {reasons}"
+                "the runs of the seeds {seeds:?} prove nothing:\n  {reasons}{}",
+                self.tool_line(
+                    "counts:",
+                    if self.is_sweep {
+                        "sweep --verbose"
+                    } else {
+                        "run --verbose"
+                    }
+                )
+            ));
+        }
+        if self.is_sweep {
+            note(&format!(
+                "{name}: {}; {:.1} s",
+                evidence.counts(),
+                watch.seconds()
             ));
         }
         evidence.note().as_deref().into_iter().for_each(note);
@@ -268,8 +308,18 @@ impl<'a> Trial<'a> {
         let Some(first) = shrinker.first(&source, seed).map_err(plain)? else {
             return self.difference(seed);
         };
+        let mut twin = String::new();
         let (head, kept, seed) = if self.is_sweep {
-            let (before, small) = (first.faults_struck(), shrinker.shrink(first, |_| {}));
+            let (before, small) = (
+                first.faults_struck(),
+                shrinker.shrink(first.clone(), |_| {}),
+            );
+            if let Some(wide) = shrinker.widen(&first, &small) {
+                let path = self
+                    .place
+                    .write(&twin_path(&file), &self.storable(&wide.source));
+                twin = format!("\n  twin:   {path} ({wide}: commit it too)");
+            }
             let faults = counted(before, "fault");
             let head = format!(
                 "seed {seed} fails; shrunk from {faults} to {}",
@@ -283,7 +333,7 @@ impl<'a> Trial<'a> {
                 .write("A seed with which the test has failed. The test runs it first.");
             (format!("seed {seed} fails"), Source::new("", text), seed)
         };
-        let kept = Source::new(file.display().to_string(), kept.text);
+        let kept = Source::new(file.display().to_string(), self.storable(&kept));
         let saved = self.place.write(&file, &kept.text);
         let report = self.report(
             &*self.mode.read(&kept).map_err(plain)?,
@@ -292,12 +342,18 @@ impl<'a> Trial<'a> {
             &command,
         );
         Ok(format!(
-            "{head}\n{report}\n  saved:  {saved} (it runs first from now on: commit it)"
+            "{head}\n{report}\n  saved:  {saved} (it runs first from now on: commit it){twin}"
         ))
     }
 
     /// Writes the page and the trace of a failing run beside a file, and tells what has happened.
-    fn report(&self, scenario: &dyn Runnable, seed: u64, file: &Path, command: &str) -> String {
+    pub(super) fn report(
+        &self,
+        scenario: &dyn Runnable,
+        seed: u64,
+        file: &Path,
+        command: &str,
+    ) -> String {
         let (run, page) = timeline::of(scenario, seed, PROGRAM);
         let replay = verdict::command(PROGRAM, scenario.source(), seed, Backend::Default);
         let of_part = verdict::page_command(PROGRAM, scenario.source(), seed);
@@ -333,7 +389,15 @@ impl<'a> Trial<'a> {
         }
         let page = self.place.write(&file.with_extension("html"), &page);
         let trace = self.place.write(&file.with_extension("txt"), &trace);
-        format!("{text}  replay: {command}\n  page:   {page}\n  trace:  {trace}")
+        let of_twin = file
+            .to_string_lossy()
+            .ends_with(".wide.toml")
+            .then(|| format!(" {} --seed {seed}", file.display()));
+        let why = self.tool_line(
+            "why:",
+            &format!("replay{} --why", of_twin.unwrap_or_default()),
+        );
+        format!("{text}  replay: {command}{why}\n  page:   {page}\n  trace:  {trace}")
     }
 
     /// The message for a seed that does not repeat.
@@ -344,9 +408,10 @@ impl<'a> Trial<'a> {
         let lines = pair.map(|(one, other)| format!("  first:  {one}\n  second: {other}\n"));
         Ok(format!(
             "two runs of seed {seed} differ\n{}The usual causes: the order of a `HashMap`, the real clock, random numbers that are not from the \
-            seed, `tokio::select!`, or a `static` that outlasts a run.\n  replay: {}",
+            seed, `tokio::select!`, or a `static` that outlasts a run.\n  replay: {}{}",
             lines.unwrap_or_default(),
-            self.place.command(Some(seed))
+            self.place.command(Some(seed)),
+            self.tool_line("check:", &format!("run --seed {seed} --check-determinism"))
         ))
     }
 }

@@ -14,6 +14,7 @@
 
 mod identities;
 mod nearest;
+mod portable;
 mod renumber;
 mod resolve;
 mod search;
@@ -21,6 +22,7 @@ pub(super) mod steps;
 mod story;
 mod strikes;
 mod trial;
+mod widen;
 
 use netsplit_testbed::modes::AnyMode;
 use netsplit_testbed::run::Run;
@@ -28,8 +30,10 @@ use netsplit_testbed::scenario::document::Document;
 use netsplit_testbed::scenario::{ScenarioError, Source};
 use toml::Value;
 
+pub use self::portable::portable;
 use self::search::Search;
 use self::trial::Trial;
+pub use self::widen::{Twin, twin_path};
 
 /// Least budget of weighted events if the user names none.
 pub const USUAL_EVENTS: u64 = 60_000_000;

@@ -111,10 +111,8 @@ impl Machine {
             0
         };
         let is_late = busy_ms >= patience_ms.max(2 * TICK_MS);
-        if is_alone
-            || !is_late
-                && !(self.processor.rounds > 0 && busy_ms.next_power_of_two() < busy_ms + TICK_MS)
-        {
+        let is_due = self.processor.rounds > 0 && busy_ms.next_power_of_two() < busy_ms + TICK_MS;
+        if is_alone || !(is_late || is_due) {
             return Ok(None);
         }
         let goes_round = self.tracee().goes_round()?;

@@ -11,7 +11,7 @@ kinds! {
 }
 
 fn read(reader: &Reader, file: &DropQueueFile) -> Read {
-    let (queue, known) = (&file.queue, reader.mode.queues);
+    let (queue, known) = (&file.queue, &reader.mode.queues);
     let queue = known[reader.find(queue.get_ref(), queue.span(), "queue", known)?];
     let share = match &file.share {
         None => Chance(1_000_000),
@@ -27,7 +27,7 @@ fn read(reader: &Reader, file: &DropQueueFile) -> Read {
 }
 
 fn generate(sampler: &mut Sampler) -> String {
-    let queue = quoted(sampler.rng.one(sampler.system.mode.queues));
+    let queue = quoted(sampler.rng.one(&sampler.system.mode.queues));
     let share = sampler.rng.one(&["", ", share = 0.5"]);
     format!("{{ on = \"any\", queue = {queue}{share} }}")
 }

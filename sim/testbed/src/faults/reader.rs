@@ -18,7 +18,7 @@ pub struct ModeFacts {
     pub(crate) name: &'static str,
     pub(crate) servers: Vec<Class>,
     pub(crate) roles: Vec<Name>,
-    pub(crate) queues: &'static [&'static str],
+    pub(crate) queues: Vec<&'static str>,
     pub(crate) has_clients: bool,
     /// Whether its processes open streams.
     pub(crate) streams: bool,

@@ -78,8 +78,8 @@ mod tests {
     /// The largest difference between wall clocks that 500 scenarios allow, for a mode with a limit in microseconds.
     fn furthest_apart<const LIMIT: u64>() -> Span {
         let mode = ModeInfo {
-            read: |source| {
-                let mut setup = (ModeInfo::of::<KvMode>().read)(source)?;
+            reader: |source, _| {
+                let mut setup = ModeInfo::of::<KvMode>().read(source)?;
                 setup.contract.fault_model.clocks_apart = Some(Span::micros(LIMIT));
                 Ok(setup)
             },
@@ -87,7 +87,7 @@ mod tests {
         };
         let sources = (0..500).filter_map(|seed| candidate(&mode, seed).ok());
         let apart = sources
-            .filter_map(|source| (mode.read)(&source).ok())
+            .filter_map(|source| mode.read(&source).ok())
             .map(|setup| {
                 let of_faults = setup.faults.iter().map(|spec| match spec.kind {
                     Fault::Clock { fault, .. } => {

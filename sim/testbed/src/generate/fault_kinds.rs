@@ -97,8 +97,8 @@ mod tests {
     /// The texts of 300 scenarios, for a mode with messages and a name service.
     fn generated_without(excluded: &[&'static str]) -> String {
         let mode = ModeInfo {
-            read: |source| {
-                let mut setup = (ModeInfo::of::<KvMode>().read)(source)?;
+            reader: |source, _| {
+                let mut setup = ModeInfo::of::<KvMode>().read(source)?;
                 setup.contract.uses_dns = true;
                 Ok(setup)
             },

@@ -144,7 +144,7 @@ impl ScenarioGenerator {
         let (mut document, story) = match &self.file {
             Some(file) => file.scenario(self.mode.clone(), &self.pace, self.seed)?,
             None => {
-                let source = self.first_accepted(&|it| (self.mode.read)(&it).map(|_| it))?;
+                let source = self.first_accepted(&|it| self.mode.read(&it).map(|_| it))?;
                 if self.edits.is_empty() {
                     return Ok(source);
                 }
@@ -222,14 +222,16 @@ fn candidate(generator: &ScenarioGenerator, attempt: u32) -> Result<Source, Scen
     shape.choose_motifs(generator);
     let mut outline = outline_of(shape);
     // The fault model and the targets depend on the configuration.
-    let mut setup = (mode.read)(&outline.without_faults)?;
+    let mut setup = mode.read(&outline.without_faults)?;
     let suspends_membership = setup.network.packet_faults != PacketFaults::default()
         && (setup.membership.as_ref()).is_some_and(|it| !it.tolerates_network);
-    shape.has_hot_key &= setup.workload.clients > 0;
+    if setup.workload.clients == 0 {
+        (shape.has_hot_key, shape.load) = Default::default();
+    }
     if suspends_membership && (setup.workload.clients == 0 || !seed.is_multiple_of(4)) {
         shape.omits_packet_faults = true;
         outline = outline_of(shape);
-        setup = (mode.read)(&outline.without_faults)?;
+        setup = mode.read(&outline.without_faults)?;
     }
     // Requests of operators that do not fit the options test nothing, and still loosen `available` and `prompt`. Values that the
     // mode warns of break its guarantees.
@@ -239,7 +241,7 @@ fn candidate(generator: &ScenarioGenerator, attempt: u32) -> Result<Source, Scen
             continue;
         }
         let other = outline_of(plain);
-        if let Ok(read) = (mode.read)(&other.without_faults)
+        if let Ok(read) = mode.read(&other.without_faults)
             && read.warnings.len() < setup.warnings.len()
         {
             (shape, outline, setup) = (plain, other, read);

@@ -69,6 +69,16 @@ impl Shape {
         }
     }
 
+    /// The duration of its fault phase, for one that was drawn for the full scale.
+    fn duration(self, generator: &ScenarioGenerator, full: Span) -> Span {
+        let (usual, start) = (self.scale.duration(full), generator.pace.start);
+        let duration = match self.motifs_from {
+            Some(from) => usual.max(from + generator.mode.beat(full) * BEATS_OF_MOTIFS),
+            None => usual + start.map_or(Span::ZERO, |it| it - it.min(full / 8)),
+        };
+        duration + self.quiet_end.unwrap_or(Span::ZERO)
+    }
+
     pub(super) fn without_admin(self) -> Shape {
         Shape {
             omits_admin: true,
@@ -104,19 +114,7 @@ impl Outline {
         };
         let mut rng = Rng::new(seed, attempt);
         let duration = rng.span(mode.generator.storm.min, mode.generator.storm.max);
-        let duration = match shape.motifs_from {
-            Some(from) => {
-                (shape.scale.duration(duration)).max(from + mode.beat(duration) * BEATS_OF_MOTIFS)
-            }
-            None => {
-                generator
-                    .pace
-                    .start
-                    .map_or(Span::ZERO, |it| it - it.min(duration / 8))
-                    + shape.scale.duration(duration)
-            }
-        };
-        let duration = duration + shape.quiet_end.unwrap_or(Span::ZERO);
+        let duration = shape.duration(generator, duration);
         let limited =
             Limited::choose(mode, seed).filter(|it| !overrides.contradict(it.limit.options));
         let themed = Themed::choose(mode, seed, attempt, limited.as_ref());

@@ -41,7 +41,7 @@ pub(crate) fn refused_choices(mode: &ModeInfo) -> Vec<String> {
         } else if !unaccepted.iter().any(occurs) {
             continue;
         }
-        let Err(error) = (mode.read)(&source) else {
+        let Err(error) = mode.read(&source) else {
             unaccepted.retain(|choice| !occurs(choice));
             continue;
         };

@@ -434,7 +434,7 @@ mod tests {
     fn scenarios(survives: &[&str], seeds: u64) -> Vec<Setup> {
         let text = "mode = 'kv'\nnodes = 3\nseeds = '0..1'\nduration = '8s'\nexpect.beyond_fault_model = true\n\
                     workload = { clients = 3, rate = '10/s', keys = 1, mix = { put = 1 } }";
-        let read = |source: Source| (mode().read)(&source);
+        let read = |source: Source| mode().read(&source);
         let mut file = read(Source::new("file.toml", text)).unwrap();
         file.contract.fault_model.lost_servers = u32::MAX;
         file.contract.fault_model.lying_flushes = true;

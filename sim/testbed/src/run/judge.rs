@@ -233,10 +233,9 @@ fn check(
     mut result: RunFacts,
     mode: &ModeCode<'_>,
 ) -> Run {
-    let missed = result.unknown.len();
+    let (missed, phase_end) = (result.unknown.len(), Time::ZERO + setup.length);
     let (usage, tested) = judge(setup, history, &mut result, mode);
-    let (mut violations, mut unknown) = (result.violations, result.unknown);
-    let (log, converged) = (result.log, result.converged);
+    let (mut violations, mut unknown, log) = (result.violations, result.unknown, result.log);
     // Views and sequential models are code of the mode, and the service is measured through the same views.
     let is_measured = mode.is_measured && usage.is_some();
     let (latencies, failed, open) = outcomes_of(&mut history.headers());
@@ -251,16 +250,13 @@ fn check(
     let (outages, mut waits) = requests.outages();
     violations.extend(requests.long_outage(&outages));
     let majority_outage = requests.majority_outage(waits.first_success, &result.faults);
-    violations.extend(
-        majority_outage
-            .as_ref()
-            .and_then(|it| it.beyond(setup.expect.unavailable_with_majority?)),
-    );
+    let bound = setup.expect.unavailable_with_majority;
+    violations.extend(majority_outage.iter().filter_map(|it| it.beyond(bound?)));
     // Without the expected violation, those beside it are what is wrong with the run.
     if violations.is_empty() {
         violations.clone_from(&tested.also_violated);
     }
-    unknown.extend(late_convergence(converged, setup.expect.within));
+    unknown.extend(late_convergence(result.converged, setup.expect.within));
     unknown.extend(missing_server(setup, &result.stopped_servers));
     if ok == 0 && setup.workload.clients > 0 && violations.is_empty() {
         unknown.push("no operation completed, so nothing was checked".into());
@@ -269,7 +265,6 @@ fn check(
         waits.of_some_clients = requests.of_some_clients(seed, outages);
         Service::of(setup, history, (&log, fault_times), outages)
     });
-    let phase_end = Time::ZERO + setup.length;
     result.stopped_servers.retain(|it| !it.has_damaged_disk);
     Run {
         seed,
@@ -296,7 +291,7 @@ fn check(
         outages,
         majority_outage,
         service: service.unwrap_or_default(),
-        converged,
+        converged: result.converged,
         messages: result.guest_messages + result.messages.iter().map(|it| it.messages).sum::<u64>(),
         sent_bytes: result.messages.iter().map(|sent| sent.bytes).sum(),
         events: result.events,

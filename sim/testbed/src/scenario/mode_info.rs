@@ -8,7 +8,7 @@ use netsplit::{
 };
 use serde_json::{Map, Value};
 
-use super::{Contract, Scenario, ScenarioError, Setup, Source, disabled_guarantees};
+use super::{Contract, Scenario, ScenarioError, Setup, Source, Vocabulary, disabled_guarantees};
 use crate::faults::ModeFacts;
 use crate::name::{Class, Name, names};
 use crate::panics;
@@ -33,6 +33,8 @@ type ClusterShape = (&'static [NodeClass], bool);
 pub struct ModeInfo {
     /// Reason why its steps tell nothing about performance, if there is one.
     pub refuses_bench: Option<&'static str>,
+    /// Whether its nodes are programs under the supervisor.
+    pub is_supervised: bool,
     /// Corrects the definitions of its schema, which follow from its default options.
     pub amend_schema: fn(&mut Map<String, Value>),
     /// Corrects its description.
@@ -83,7 +85,9 @@ pub struct ModeInfo {
     /// Its classes, and whether it has clients, under the options in these lines of TOML; `None` if they are invalid.
     pub(crate) cluster: fn(&str) -> Option<ClusterShape>,
     /// Reads a scenario of this mode for the generator, which needs no disabled guarantees.
-    pub(crate) read: fn(&Source) -> Result<Setup, ScenarioError>,
+    pub(crate) reader: fn(&Source, Option<&Vocabulary>) -> Result<Setup, ScenarioError>,
+    /// The names that it has in place of its constants.
+    pub(crate) vocabulary: Option<Vocabulary>,
 }
 
 impl Deref for ModeInfo {
@@ -226,6 +230,28 @@ fn mentions(options: &serde_json::Value, guarantee: &str) -> bool {
     }
 }
 
+fn facts_of<M: Mode>() -> ModeFacts {
+    let has_clients = (M::EXTRAS.has_clients)(&M::Options::default());
+    ModeFacts {
+        name: M::NAME,
+        servers: Class::all(default_classes::<M>()),
+        has_clients,
+        roles: names(M::ROLES),
+        queues: M::EXTRAS.queues.to_vec(),
+        streams: M::STREAMS,
+        client_streams: M::CLIENT_STREAMS && has_clients,
+        compares_flushes: M::EXTRAS.compares_flushes,
+        messages: <M::Message as Kinds>::KINDS,
+        excluded_faults: M::EXCLUDED_FAULTS.to_vec(),
+        generator: &M::GENERATOR,
+        runs_programs: false,
+        chief: None,
+        failover: None,
+        only_without_power: None,
+        hosts_programs: M::EXTRAS.hosts_programs,
+    }
+}
+
 impl ModeInfo {
     /// The constants of a mode.
     pub fn of<M: Mode>() -> ModeInfo {
@@ -235,30 +261,13 @@ impl ModeInfo {
             does: operation.does,
         });
         let bugs = M::BUGS.iter();
-        let has_clients = (M::EXTRAS.has_clients)(&M::Options::default());
         ModeInfo {
             refuses_bench: None,
+            is_supervised: false,
             amend_schema: |_| {},
             amend_description: |_| {},
             bench: &M::EXTRAS.bench,
-            facts: ModeFacts {
-                name: M::NAME,
-                servers: Class::all(default_classes::<M>()),
-                has_clients,
-                roles: names(M::ROLES),
-                queues: M::EXTRAS.queues,
-                streams: M::STREAMS,
-                client_streams: M::CLIENT_STREAMS && has_clients,
-                compares_flushes: M::EXTRAS.compares_flushes,
-                messages: <M::Message as Kinds>::KINDS,
-                excluded_faults: M::EXCLUDED_FAULTS.to_vec(),
-                generator: &M::GENERATOR,
-                runs_programs: false,
-                chief: None,
-                failover: None,
-                only_without_power: None,
-                hosts_programs: M::EXTRAS.hosts_programs,
-            },
+            facts: facts_of::<M>(),
             about: M::ABOUT,
             numbers_from_zero: M::EXTRAS.numbers_from_zero,
             operations: operations.collect(),
@@ -300,8 +309,16 @@ impl ModeInfo {
                     (M::EXTRAS.has_clients)(&options),
                 ))
             },
-            read: |source| Ok(Scenario::<M>::read_as(source, None, Contract::of_enabled)?.setup),
+            reader: |source, names| {
+                Ok(Scenario::<M>::read_as(source, names, Contract::of_enabled)?.setup)
+            },
+            vocabulary: None,
         }
+    }
+
+    /// Reads a scenario for the generator.
+    pub(crate) fn read(&self, source: &Source) -> Result<Setup, ScenarioError> {
+        (self.reader)(source, self.vocabulary.as_ref())
     }
 
     /// Takes the classes, and whether there are clients, from other options than the default ones.

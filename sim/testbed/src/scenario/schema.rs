@@ -32,7 +32,7 @@ pub(crate) fn of_mode(mode: &ModeInfo) -> Map<String, Value> {
         ),
         ("Message", one_of(mode.messages)),
         ("Event", one_of(&WorldEvent::after(&mode.events))),
-        ("Queue", one_of(mode.queues)),
+        ("Queue", one_of(&mode.queues)),
         ("BugName", one_of(&bugs)),
         ("Promises", one_or_more_of(&violable)),
         ("Notes", one_or_more_of(&texts(&mode.events))),

@@ -9,10 +9,12 @@ use super::{Class, ModeInfo, Name, OperationInfo};
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
 pub struct Vocabulary {
-    /// In place of [`Mode::SERVERS`](netsplit::Mode::SERVERS).
+    /// In place of [`Mode::SERVERS`](netsplit::Mode::SERVERS), unless it is empty.
     pub servers: Vec<Class>,
     /// In place of [`Mode::ROLES`](netsplit::Mode::ROLES). [`Scenario::role`](super::Scenario::role) says which one a server has.
     pub roles: Vec<Name>,
+    /// In place of [`Extras::queues`](netsplit::Extras::queues).
+    pub queues: Vec<&'static str>,
     /// In place of the kinds of its events.
     pub events: Vec<Name>,
     /// In place of [`Mode::OPERATIONS`](netsplit::Mode::OPERATIONS), unless it is empty. Those that only read are the final reads.
@@ -25,7 +27,11 @@ pub struct Vocabulary {
 impl Vocabulary {
     /// A mode with these names.
     pub fn apply(&self, mut mode: ModeInfo) -> ModeInfo {
-        mode.facts.servers.clone_from(&self.servers);
+        if !self.servers.is_empty() {
+            mode.facts.servers.clone_from(&self.servers);
+        }
+        mode.vocabulary = Some(self.clone());
+        mode.facts.queues.clone_from(&self.queues);
         mode.facts.roles.clone_from(&self.roles);
         mode.events.clone_from(&self.events);
         if !self.operations.is_empty() {

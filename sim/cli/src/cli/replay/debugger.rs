@@ -17,7 +17,7 @@ use tracing_subscriber::Layer;
 use tracing_subscriber::layer::Context;
 
 use crate::cli::exit_code::SUCCESS;
-use crate::cli::{interrupt, print, write};
+use crate::cli::{in_test, interrupt, print, write};
 use netsplit_report::fields::Fields;
 use netsplit_report::fresh_thread::on_fresh_thread;
 use netsplit_report::steps::{self, Step, Steps};
@@ -85,14 +85,15 @@ fn chosen_step(run: &Run, steps: &Steps, asked: Option<u64>) -> Result<u64, Repo
 }
 
 fn program_arguments(file: &Path, seed: u64, step: u64) -> Result<Vec<PathBuf>, Report> {
-    let program = std::env::current_exe()
+    let words = [
+        "replay",
+        &file.to_string_lossy(),
+        &format!("--seed={seed}"),
+        &format!("--trap-at={step}"),
+    ];
+    let command = in_test::own_command(&words)
         .map_err(|error| miette::miette!("this program cannot find its own file: {error}"))?;
-    let flags = [format!("--seed={seed}"), format!("--trap-at={step}")];
-    Ok(Vec::from_iter(
-        [program, "replay".into(), file.into()]
-            .into_iter()
-            .chain(flags.map(PathBuf::from)),
-    ))
+    Ok(command.into_iter().map(PathBuf::from).collect())
 }
 
 /// The commands that start the program, and go on from its trap to a place in the code.

@@ -29,7 +29,7 @@ pub(super) struct ExplainArgs {
     #[arg(long, requires = "when", value_parser = clap::value_parser!(u64).range(20..))]
     runs: Option<u64>,
     /// Show the process of a node and its disk, at the violation or else at the end. In a trace, show what each of its steps has changed.
-    #[arg(long, value_name = "NODE", conflicts_with_all = ["html", "host", "why", "when"])]
+    #[arg(long, value_name = "NODE", conflicts_with_all = ["html", "host"])]
     pub(super) state: Option<String>,
     /// With --state, the instant: 2.5s.
     #[arg(long, value_name = "TIME", requires = "state", conflicts_with_all = ["trace", "payloads", "from", "until", "node", "key", "source"])]

@@ -65,6 +65,7 @@ impl<C: Client> Host<C> {
             now: Now { wall, mono },
             me: NodeId::client(1),
             server: id,
+            named_server: None,
             nodes: &BTreeMap::from([(id, Node { id, address, class })]),
             asked: &[id],
             open: self.open.as_ref().map(|(id, call)| (*id, call)),

@@ -3,12 +3,12 @@
 use netsplit::{NodeId, Now, OpId, Outbox, Outcome, Span};
 use netsplit_supervisor::Ending;
 use netsplit_testbed::world::director::Order;
+use netsplit_workloads::calls::{Request, Response};
 
 use super::{Client, POLL_INTERVAL};
 use crate::host::hosted::Hosted;
 use crate::host::links::Owner;
 use crate::system::mode::{System, Timer};
-use crate::system::operation::{Request, Response};
 use crate::system::options::TimesFrom;
 use crate::system::shared::Run;
 use crate::values::Words;

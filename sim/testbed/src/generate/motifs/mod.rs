@@ -9,6 +9,7 @@ mod aimed;
 mod blackout;
 mod handover;
 mod late_links;
+mod lost_backlog;
 mod one_way;
 mod operation;
 mod second_loss;
@@ -27,7 +28,7 @@ use crate::faults::world_event::WorldEvent;
 use crate::random::rng::Rng;
 use crate::scenario::{ModeInfo, Setup};
 
-const ALL: [Motif; 10] = [
+const ALL: [Motif; 11] = [
     short_reigns::MOTIF,
     split_election::MOTIF,
     blackout::MOTIF,
@@ -38,6 +39,7 @@ const ALL: [Motif; 10] = [
     late_links::MOTIF,
     aimed::MOTIF,
     operation::MOTIF,
+    lost_backlog::MOTIF,
 ];
 
 /// Faults that keep a server from the others.
@@ -229,6 +231,13 @@ impl<'a> Stage<'a> {
                 self.text,
                 "\n[[fault]]\nat = \"{at}\"\nfor = \"{lasts}\"\n{lines}\n"
             );
+        }
+    }
+
+    /// The same for a fault that takes no time.
+    fn strike(&mut self, at: Span, lines: &str) {
+        if at < self.setup.length {
+            let _ = write!(self.text, "\n[[fault]]\nat = \"{at}\"\n{lines}\n");
         }
     }
 

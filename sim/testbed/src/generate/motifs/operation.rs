@@ -73,7 +73,7 @@ fn operate(stage: &mut Stage, at: netsplit::Span, operations: &[&'static FaultKi
         stage.write(at, lasts, &format!("{key} = {value}"));
     }
     match kind.timing {
-        Timing::Instant => drop(write!(stage.text, "\n[[fault]]\nat = \"{at}\"\n{effect}\n")),
+        Timing::Instant => stage.strike(at, &effect),
         _ => stage.write(at, lasts, &effect),
     }
 }

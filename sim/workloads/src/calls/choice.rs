@@ -3,24 +3,28 @@
 use std::collections::BTreeMap;
 
 use netsplit::kv::{self, KvCall, Revision};
-use netsplit::{ClientHistory, Config, CustomGuarantee, Guarantee, Judgement, NodeId, OpArgs};
+use netsplit::{
+    ClientHistory, Config, CustomGuarantee, Guarantee, Judgement, NodeId, OpArgs, Protocol,
+};
 use netsplit_histories::{Datum, Op};
-use netsplit_workloads::{CheckOptions, Keys, Limits, Operation, Workload, find_generated};
 
-use super::mode::System;
-use super::operation::{Calls, Request, Response, seen};
-use super::options::Options;
-use super::vocabulary;
-use crate::clients::{Call, sized};
-use crate::values::Words;
+use super::call::{Call, sized};
+use super::exchange::{Calls, Request, Response, seen};
+use crate::{CheckOptions, Keys, Limits, Operation, Workload, find_generated};
 
-const REPLICAS_AGREE: &str = "replicas_agree";
+/// A protocol whose clients do calls.
+pub trait Calling: Protocol<Request = Request, Response = Response> {}
+
+impl<P: Protocol<Request = Request, Response = Response>> Calling for P {}
+
+/// The guarantee that the servers end with the same values.
+pub const REPLICAS_AGREE: &str = "replicas_agree";
 
 /// The workload whose guarantees have checkers of their own, which also see the faults.
 const STORE: &str = "kv";
 
 /// Each name under `guarantees`, and the workload that it stands for.
-pub(super) const ALL: [(&str, &str); 6] = [
+pub const GUARANTEES: [(&str, &str); 6] = [
     ("linearizable", STORE),
     ("durable", STORE),
     ("no_phantom_reads", STORE),
@@ -30,23 +34,32 @@ pub(super) const ALL: [(&str, &str); 6] = [
 ];
 
 fn workload_of(guarantee: &str) -> Option<&'static str> {
-    Some(ALL.iter().find(|it| it.0 == guarantee)?.1)
+    Some(GUARANTEES.iter().find(|it| it.0 == guarantee)?.1)
 }
 
-impl Options {
-    pub(super) fn names_workload(&self) -> bool {
-        !self.workload.is_empty()
+/// Options that choose a workload, by its name or by some of the [`GUARANTEES`].
+pub trait Choice {
+    /// The name of the workload; empty if the guarantees imply it.
+    fn workload_name(&self) -> &str;
+
+    /// The names of the guarantees.
+    fn guarantees(&self) -> Vec<&str>;
+
+    /// Whether it has a name in place of guarantees.
+    fn names_workload(&self) -> bool {
+        !self.workload_name().is_empty()
     }
 
-    pub(super) fn workload(&self) -> &'static Workload {
-        let implied = self.guarantees.names().into_iter().find_map(workload_of);
-        let names = [self.workload.as_str(), implied.unwrap_or(STORE)];
+    /// The workload.
+    fn workload(&self) -> &'static Workload {
+        let implied = self.guarantees().into_iter().find_map(workload_of);
+        let names = [self.workload_name(), implied.unwrap_or(STORE)];
         let found = names.into_iter().find_map(|name| find_generated(name).ok());
         found.expect("the list has the workload of each guarantee")
     }
 
     /// The operations of its workload, with their names in the scenario. With `guarantees`, each read is called `get`.
-    pub(super) fn operations(&self) -> impl Iterator<Item = (&'static str, &'static Operation)> {
+    fn operations(&self) -> impl Iterator<Item = (&'static str, &'static Operation)> {
         let all = self.workload().generated_operations();
         all.map(|operation| match operation.name {
             "read" if !self.names_workload() => ("get", operation),
@@ -54,31 +67,9 @@ impl Options {
         })
     }
 
-    /// Each operation that can have a request, in the forms that a template may tell apart. A file with `guarantees` may have requests
-    /// for the operations of all of them.
-    pub(super) fn samples(&self) -> Vec<Call> {
-        let others = ALL.iter().filter(|_| !self.names_workload());
-        let others = others.map(|(name, _)| Options {
-            guarantees: Words::Text((*name).to_owned()),
-            ..Options::default()
-        });
-        let (key, value) = (kv::Key(0), kv::Value { name: 1, bytes: 1 });
-        let mut samples = Vec::<Call>::new();
-        for options in [self].into_iter().chain(&Vec::from_iter(others)) {
-            let mut calls = Calls::new(options, Limits::default(), 0);
-            for (name, _) in options.operations() {
-                if samples.iter().all(|sample| sample.name != name) {
-                    let args = [None, Some(value)].map(|known| OpArgs { key, value, known });
-                    samples.extend(args.into_iter().filter_map(|it| calls.next(name, it, 0)));
-                }
-            }
-        }
-        samples
-    }
-
     /// Whether the final reads wait for `convergence`.
-    pub(super) fn allows_stale_reads(&self) -> bool {
-        let names = self.guarantees.names();
+    fn allows_stale_reads(&self) -> bool {
+        let names = self.guarantees();
         match self.names_workload() {
             true => self.workload().has_final_reads(),
             false => names.contains(&REPLICAS_AGREE) || !names.contains(&"linearizable"),
@@ -87,10 +78,10 @@ impl Options {
 }
 
 /// Checks `workload` and `guarantees`. The error has the key, and what would be right.
-pub(super) fn check(options: &Options) -> Result<(), (&'static str, String)> {
-    let names = options.guarantees.names();
+pub fn check_choice(options: &impl Choice) -> Result<(), (&'static str, String)> {
+    let names = options.guarantees();
     if options.names_workload() {
-        find_generated(&options.workload).map_err(|help| ("workload", help))?;
+        find_generated(options.workload_name()).map_err(|help| ("workload", help))?;
         let help = "leave it out: a `workload` has its own";
         return names
             .is_empty()
@@ -102,7 +93,7 @@ pub(super) fn check(options: &Options) -> Result<(), (&'static str, String)> {
         .find(|it| workload_of(it) != workload_of(names[0]));
     let help = match other {
         _ if names.is_empty() || names.iter().any(|it| workload_of(it).is_none()) => {
-            let all = ALL.map(|it| it.0).join(", ");
+            let all = GUARANTEES.map(|it| it.0).join(", ");
             format!("name one or more of {all}, or else a `workload`")
         }
         Some(other) => format!(
@@ -115,7 +106,7 @@ pub(super) fn check(options: &Options) -> Result<(), (&'static str, String)> {
 }
 
 /// Real servers name no revisions, so only values are compared.
-pub(super) fn view(request: &Request, response: Option<&Response>) -> Option<KvCall> {
+pub fn kv_view(request: &Request, response: Option<&Response>) -> Option<KvCall> {
     let response = match response {
         None | Some(Response::Accepted) => None,
         Some(Response::Found { value, bytes, .. }) => {
@@ -127,23 +118,27 @@ pub(super) fn view(request: &Request, response: Option<&Response>) -> Option<KvC
     Some(KvCall::new(request.call()?.stored()?, response))
 }
 
-pub(super) fn built_in(options: &Options) -> Vec<Guarantee<System>> {
+/// The chosen guarantees that have checkers of their own.
+pub fn built_in<P: Calling>(options: &impl Choice) -> Vec<Guarantee<P>> {
     let all = [
-        Guarantee::Linearizable(view),
-        Guarantee::Durable(view),
-        Guarantee::Genuine(view),
+        Guarantee::Linearizable(kv_view),
+        Guarantee::Durable(kv_view),
+        Guarantee::Genuine(kv_view),
     ];
-    let names = options.guarantees.names();
+    let names = options.guarantees();
     all.into_iter()
         .filter(|it| names.contains(&it.name()))
         .collect()
 }
 
-/// The others. Those about the state on which the replicas end read every key at every server that clients ask.
-pub(super) fn custom(config: &Config<System>) -> Vec<CustomGuarantee<System>> {
-    let (options, names) = (&config.options, config.options.guarantees.names());
-    let mut check = CheckOptions::default();
-    check.replicas_agree = true;
+/// The others. Those about the state on which the replicas end read every key at every server with one of the `asked` letters, or at
+/// all if there are none.
+pub fn custom<P: Calling>(options: &impl Choice, asked: &[char]) -> Vec<CustomGuarantee<P>> {
+    let names = options.guarantees();
+    let check = CheckOptions {
+        replicas_agree: true,
+        ..CheckOptions::default()
+    };
     let of_guarantee = |&(name, workload): &(&'static str, &str)| match name {
         REPLICAS_AGREE => {
             let about = "in the end every server returns the same value for each key";
@@ -156,34 +151,30 @@ pub(super) fn custom(config: &Config<System>) -> Vec<CustomGuarantee<System>> {
                 .guarantee(name, check.clone(), seen),
         ),
     };
-    let chosen = ALL.iter().filter(|it| names.contains(&it.0));
-    let named = find_generated(&options.workload)
+    let chosen = GUARANTEES.iter().filter(|it| names.contains(&it.0));
+    let named = find_generated(options.workload_name())
         .ok()
         .map(|it| it.guarantee(it.name, check.clone(), seen));
     let all = chosen
         .filter_map(of_guarantee)
         .chain(named.map(CustomGuarantee::essential));
-    let with_reads = |guarantee: CustomGuarantee<System>| match guarantee.is_eventual() {
-        true => guarantee.with_final_reads(final_read(options)),
+    let with_reads = |guarantee: CustomGuarantee<P>| match guarantee.is_eventual() {
+        true => guarantee.with_final_reads(final_read(options, asked.to_vec())),
         false => guarantee,
     };
     all.map(with_reads).collect()
 }
 
 /// Makes the final read of a key at a server.
-fn final_read(options: &Options) -> impl Fn(kv::Key, NodeId) -> Option<Request> + use<> {
-    let classes = vocabulary::of(options).servers;
-    let asks = options.client.asks.names();
-    let asked = classes.iter().filter(|it| asks.contains(&&*it.name));
-    let (letters, workload) = (
-        Vec::from_iter(asked.map(|it| it.letter)),
-        options.workload(),
-    );
+type FinalRead = dyn Fn(kv::Key, NodeId) -> Option<Request> + Send + Sync;
+
+fn final_read(options: &impl Choice, letters: Vec<char>) -> Box<FinalRead> {
+    let workload = options.workload();
     let last = workload.final_reads(None).first().map(|op| op.f);
     let read = options
         .operations()
         .find(|(name, it)| last.unwrap_or("get") == it.name || *name == "get");
-    move |key, server| {
+    Box::new(move |key, server| {
         let (name, operation) =
             read.filter(|_| letters.is_empty() || letters.contains(&server.letter()))?;
         let op = Op {
@@ -192,10 +183,10 @@ fn final_read(options: &Options) -> impl Fn(kv::Key, NodeId) -> Option<Request> 
             value: Datum::Nil,
         };
         Some(Request::Call(Call::new(name, workload, op), Some(server)))
-    }
+    })
 }
 
-fn replicas_agree(history: &ClientHistory<'_, System>) -> Judgement {
+fn replicas_agree<P: Calling>(history: &ClientHistory<'_, P>) -> Judgement {
     let mut first = BTreeMap::new();
     let mut judged = 0;
     for read in history.operations.iter().filter(|it| it.is_final_read) {
@@ -217,4 +208,48 @@ fn replicas_agree(history: &ClientHistory<'_, System>) -> Judgement {
         }
     }
     Judgement::holds(judged)
+}
+
+/// A request of an operation, or of the first one if the workload has no such. A run takes its own from its session.
+fn sample<P: Calling<Options: Choice>>(config: &Config<P>, name: &str, args: OpArgs) -> Request {
+    let mut calls = Calls::new(&config.options, Limits::default());
+    let mut names = [name]
+        .into_iter()
+        .chain(config.options.operations().map(|it| it.0));
+    let call = names
+        .find_map(|name| calls.next(name, args, 0, &mut || netsplit::hash::mix(args.value.name)));
+    Request::Call(
+        call.expect("a workload with a generator has an operation"),
+        None,
+    )
+}
+
+/// The operations of a mode whose options name guarantees.
+pub const fn operations<P: Calling<Options: Choice> + netsplit::Mode>()
+-> [netsplit::Operation<P>; 5] {
+    use netsplit::OpKind::{Read, Write};
+    use netsplit::Operation;
+    [
+        Operation::new("get", "read a key", Read, |it, args| {
+            sample(it, "get", args)
+        }),
+        Operation::new("put", "write a key", Write, |it, args| {
+            sample(it, "put", args)
+        }),
+        Operation::new("delete", "delete a key", Write, |it, args| {
+            sample(it, "delete", args)
+        }),
+        Operation::new(
+            "cas",
+            "compare and set: write a key if it still holds what was seen last",
+            Write,
+            |it, args| sample(it, "cas", args),
+        ),
+        Operation::new(
+            "add",
+            "add an element to a set, or an amount to a counter",
+            Write,
+            |it, args| sample(it, "add", args),
+        ),
+    ]
 }

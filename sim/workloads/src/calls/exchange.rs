@@ -4,27 +4,28 @@ use std::fmt;
 
 use netsplit::{NodeId, OpArgs, OpKind, Outcome, kv};
 use netsplit_histories::{Datum, Op};
-use netsplit_testbed::random::{Key, Purpose, Stream};
-use netsplit_testbed::run::export::Exported;
-use netsplit_workloads::{Generator, Limits, Seen, Workload};
 
-use super::options::Options;
-use crate::clients::{Answer, Call, PADDING};
-use crate::text::{joined, printable};
+use super::call::{Answer, Call, PADDING, sized};
+use super::choice::Choice;
+use crate::{Generator, Keys, Limits, Seen, Workload};
 
+/// What a client is asked for.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(crate) enum Request {
+pub enum Request {
     /// An operation of the workload. With a server, it is for that one and no other.
     Call(Call, Option<NodeId>),
     /// Runs the command of this name, for these servers.
     Command(String, Vec<NodeId>),
 }
 
+/// What it has been told.
 #[derive(Clone, PartialEq, Eq, Hash, Debug)]
-pub(crate) enum Response {
+pub enum Response {
+    /// A write is done.
     Done,
     /// What an operation has returned. To a `cas` it says that nothing was written.
     Found {
+        /// The result.
         value: Datum,
         /// The size of the value of a register.
         bytes: u32,
@@ -40,30 +41,33 @@ pub(crate) enum Response {
 }
 
 /// The source of the operations of a workload.
-pub(crate) struct Calls {
+pub struct Calls {
     workload: &'static Workload,
     /// The name of each operation in the scenario, and in the workload.
     names: Vec<(&'static str, &'static str)>,
     generator: Generator,
-    draws: Stream,
 }
 
 impl Calls {
-    pub(super) fn new(options: &Options, limits: Limits, seed: u64) -> Calls {
+    /// The source for one run.
+    pub fn new(options: &impl Choice, limits: Limits) -> Calls {
         let names = options.operations().map(|(name, it)| (name, it.name));
         Calls {
             workload: options.workload(),
             names: names.collect(),
             generator: Generator::new(options.workload(), limits),
-            // The world has the purposes from 0 on, one for each client.
-            draws: Key::new(seed, Purpose::Workload(u32::MAX)).stream(),
         }
     }
 
     /// The next operation of this name; none if the workload has no such operation.
-    pub(crate) fn next(&mut self, name: &str, args: OpArgs, client: usize) -> Option<Call> {
+    pub fn next(
+        &mut self,
+        name: &str,
+        args: OpArgs,
+        client: usize,
+        draws: &mut dyn FnMut() -> u64,
+    ) -> Option<Call> {
         let &(name, f) = self.names.iter().find(|(own, _)| *own == name)?;
-        let draws = &mut || self.draws.next_draw().bits();
         let op = self.generator.named(f, args, client, draws)?;
         Some(Call {
             bytes: args.value.bytes,
@@ -74,7 +78,38 @@ impl Calls {
 }
 
 impl Request {
-    pub(crate) fn call(&self) -> Option<&Call> {
+    /// The name, the key and the value under which `netsplit check` reads it.
+    pub fn recorded<'a>(
+        &'a self,
+        response: Option<&'a Response>,
+    ) -> Option<(&'static str, Option<kv::Key>, &'a Datum)> {
+        let Op { f, key, value } = &self.call()?.op;
+        let value = match response {
+            Some(Response::Found { value, .. }) => value,
+            _ => value,
+        };
+        Some((
+            if *f == "get" { "read" } else { f },
+            key.map(|it| kv::Key(it as u32)),
+            value,
+        ))
+    }
+
+    /// The value of a key that its response shows.
+    pub fn observed_value(&self, response: &Response) -> Option<(kv::Key, Option<kv::Value>)> {
+        let call = self
+            .call()
+            .filter(|it| it.workload.keys == Keys::Required)?;
+        let value = match response {
+            Response::Found { value, bytes, .. } => sized(value, *bytes),
+            Response::Done => sized(call.values().1, call.bytes),
+            _ => return None,
+        };
+        Some((kv::Key(call.op.key? as u32), value))
+    }
+
+    /// Its operation, unless it is a command.
+    pub fn call(&self) -> Option<&Call> {
         match self {
             Request::Call(call, _) => Some(call),
             Request::Command(..) => None,
@@ -83,7 +118,7 @@ impl Request {
 }
 
 /// The outcome of an operation that a client has ended so. The error says what the workload cannot understand.
-pub(crate) fn outcome(call: &Call, answer: Answer) -> Result<Outcome<Response>, String> {
+pub fn outcome(call: &Call, answer: Answer) -> Result<Outcome<Response>, String> {
     let found = |value| {
         let (value, bytes, events) = (understood(call, value)?, 0, Vec::new());
         Ok::<_, String>(Response::Found {
@@ -128,7 +163,10 @@ fn understood(call: &Call, found: Datum) -> Result<Datum, String> {
         .or_else(|| read(list()))
         .or_else(|| read(Datum::Int(0)).filter(|_| numbers.is_nil()))
         .ok_or_else(|| {
-            let (found, expected) = (printable(found.json(), 100), reply.expected);
+            let (found, expected) = (
+                String::from_iter(found.json().chars().take(100)),
+                reply.expected,
+            );
             format!("`{found}` is not a value of the workload, which expects {expected}")
         })
 }
@@ -171,28 +209,15 @@ pub(super) fn seen<'a>(request: &'a Request, response: Option<&'a Response>) -> 
     Some(seen)
 }
 
-/// An operation as `netsplit check` reads it.
-pub(super) fn exported(request: &Request, response: Option<&Response>) -> Option<Exported> {
-    let Op { f, key, value } = &request.call()?.op;
-    let value = match response {
-        Some(Response::Found { value, .. }) => value,
-        _ => value,
-    };
-    let (name, key) = (
-        if *f == "get" { "read" } else { f },
-        key.map(|it| kv::Key(it as u32)),
-    );
-    let exported = Exported::named(name, key, serde_json::json!(value));
-    Some(exported.with_unknown_outcome(response == Some(&Response::Accepted)))
-}
-
 impl fmt::Display for Request {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Request::Call(call, None) => write!(f, "{call}"),
             Request::Call(call, Some(server)) => write!(f, "{call} at {server}"),
-            Request::Command(name, servers) if servers.is_empty() => f.write_str(name),
-            Request::Command(name, servers) => write!(f, "{name} {}", joined(servers, " ")),
+            Request::Command(name, servers) => {
+                f.write_str(name)?;
+                servers.iter().try_for_each(|server| write!(f, " {server}"))
+            }
         }
     }
 }

@@ -1,0 +1,71 @@
+//! The workload of a system of real servers.
+
+use netsplit::{Config, CustomGuarantee, OpArgs, kv};
+use netsplit_testbed::random::{Key, Purpose, Stream};
+use netsplit_testbed::run::export::Exported;
+use netsplit_workloads::Limits;
+use netsplit_workloads::calls::{self, Call, Calls, Choice, GUARANTEES, Request, Response};
+
+use super::mode::System;
+use super::options::Options;
+use super::vocabulary;
+use crate::values::Words;
+
+/// The draws for the operations of a run. The world has the purposes from 0 on, one for each client.
+pub(super) fn draws(seed: u64) -> Stream {
+    Key::new(seed, Purpose::Workload(u32::MAX)).stream()
+}
+
+impl Choice for Options {
+    fn workload_name(&self) -> &str {
+        &self.workload
+    }
+
+    fn guarantees(&self) -> Vec<&str> {
+        self.guarantees.names()
+    }
+}
+
+impl Options {
+    /// Each operation that can have a request, in the forms that a template may tell apart. A file with `guarantees` may have requests
+    /// for the operations of all of them.
+    pub(super) fn samples(&self) -> Vec<Call> {
+        let others = GUARANTEES.iter().filter(|_| !self.names_workload());
+        let others = others.map(|(name, _)| Options {
+            guarantees: Words::Text((*name).to_owned()),
+            ..Options::default()
+        });
+        let (key, value) = (kv::Key(0), kv::Value { name: 1, bytes: 1 });
+        let mut draws = draws(0);
+        let mut samples = Vec::<Call>::new();
+        for options in [self].into_iter().chain(&Vec::from_iter(others)) {
+            let mut calls = Calls::new(options, Limits::default());
+            for (name, _) in options.operations() {
+                if samples.iter().all(|sample| sample.name != name) {
+                    let args = [None, Some(value)].map(|known| OpArgs { key, value, known });
+                    samples.extend(args.into_iter().filter_map(|it| {
+                        calls.next(name, it, 0, &mut || draws.next_draw().bits())
+                    }));
+                }
+            }
+        }
+        samples
+    }
+}
+
+/// The guarantees without a checker of their own. Their final reads go to the servers that clients ask.
+pub(super) fn custom_guarantees(config: &Config<System>) -> Vec<CustomGuarantee<System>> {
+    let (classes, asks) = (
+        vocabulary::of(&config.options).servers,
+        config.options.client.asks.names(),
+    );
+    let asked = classes.iter().filter(|it| asks.contains(&&*it.name));
+    calls::custom(&config.options, &Vec::from_iter(asked.map(|it| it.letter)))
+}
+
+/// An operation as `netsplit check` reads it.
+pub(super) fn exported(request: &Request, response: Option<&Response>) -> Option<Exported> {
+    let (name, key, value) = request.recorded(response)?;
+    let exported = Exported::named(name, key, serde_json::json!(value));
+    Some(exported.with_unknown_outcome(response == Some(&Response::Accepted)))
+}

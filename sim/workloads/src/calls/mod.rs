@@ -1,0 +1,12 @@
+//! Any workload of the list as the requests, responses and guarantees of a mode. Real servers and the services of tests have these.
+
+mod call;
+mod choice;
+mod exchange;
+
+pub use self::call::{Answer, Call, PADDING, sized};
+pub use self::choice::{
+    Calling, Choice, GUARANTEES, REPLICAS_AGREE, built_in, check_choice, custom, kv_view,
+    operations,
+};
+pub use self::exchange::{Calls, Request, Response, outcome};
