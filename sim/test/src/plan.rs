@@ -4,6 +4,7 @@ use std::pin::Pin;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use netsplit::Span;
 use netsplit_async::{Async, AsyncProcess};
 use netsplit_testbed::generate::{Overrides, Pace, ScenarioGenerator};
 use netsplit_testbed::run::{Runnable, measure_pace};
@@ -284,6 +285,10 @@ impl AnyMode for TestMode {
             return system.read(&source);
         }
         let mut scenario = Scenario::<Async<Planned>>::read_with(&source, &self.vocabulary())?;
+        scenario.setup.contract.converges_within = self
+            .plan
+            .convergence
+            .map(|it| Span::millis(it.as_millis() as u64));
         scenario.request = Some(TestRun::request);
         scenario.role = Some(AsyncProcess::reported_role);
         let limits = Limits {

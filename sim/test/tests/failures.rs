@@ -71,6 +71,21 @@ mod failing {
 
     #[test]
     #[ignore = "fails"]
+    fn repair_comes_too_late() {
+        // The last loss comes right after a repair, and the next repair two seconds after the bound.
+        let sim = crate::convergence::converging(true).converges_within(secs(1));
+        sim.settings("workload.keys = 64")
+            .seeds(0..2)
+            .test(async |sim| {
+                sim.partition("n1", ["n2", "n3"]);
+                sleep(secs(3)).await;
+                sim.drop_queue("n1", "outbox");
+                sleep(netsplit_test::millis(10)).await;
+            });
+    }
+
+    #[test]
+    #[ignore = "fails"]
     fn sets_stay_apart() {
         crate::reports::sets(2)
             .settings("workload.keys = 1")
@@ -241,6 +256,7 @@ fn other_failures_are_explained() {
     for (name, texts) in [
         ("clients_beside_a_script", &["wipe", "linearizable"][..]),
         ("members_never_die", &["dead_detected", "shrunk from"]),
+        ("repair_comes_too_late", &["replicas_agree at "]),
         ("sets_stay_apart", &["g-set at", "final read"]),
         ("unknown_node", &["n4", "failures.rs"]),
         ("endless", &["has not ended within 600s"]),

@@ -12,7 +12,7 @@ use netsplit_testbed::Source;
 use netsplit_testbed::run::{Measures, Run, RunOptions, Runnable, Session};
 use netsplit_testbed::scenario::{Name, Scenario, ScenarioError, Setup};
 use netsplit_testbed::world::{RECOVERS, RunResult};
-use netsplit_workloads::calls::Choice;
+use netsplit_workloads::calls::{Choice, REPLICAS_AGREE};
 use rustc_hash::FxBuildHasher;
 
 use super::description::Description;
@@ -97,6 +97,9 @@ impl SystemScenario {
         if scenario.waits_for_setup && system.is_driven {
             let help = "leave it out: the clients of a Rust test wait for the servers themselves";
             return Err(invalid(source, &["times_from"], help));
+        }
+        if system.is_driven && system.options.guarantees().contains(&REPLICAS_AGREE) {
+            scenario.setup.contract.converges_within = Some(system.options.convergence);
         }
         // A check whose pattern never matches has tested nothing.
         for (_, _, name, _) in system.options.nodes.values().flat_map(|it| it.checks()) {

@@ -6,6 +6,7 @@
 //! Several ways to widen are tried. Each also runs with all its times a quarter shorter and a third longer, which to the system is much
 //! like a change of its timeouts. The one whose worst case fails most often for its cost is the twin.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::ops::{ControlFlow, Range};
 use std::path::{Path, PathBuf};
@@ -50,8 +51,10 @@ pub fn twin_path(file: &Path) -> PathBuf {
     file.with_extension("wide.toml")
 }
 
-#[derive(Clone, Copy, Default)]
+#[derive(Default)]
 struct Tally {
+    /// All that its runs have violated.
+    violated: BTreeSet<&'static str>,
     runs: u64,
     failing: u64,
     cost: u64,
@@ -65,7 +68,7 @@ struct Candidate {
 impl Candidate {
     /// Failures for the cost. The worst pace counts most, and a few lucky runs little.
     fn score(&self) -> u128 {
-        let failing = self.by_pace.map(|it| u128::from(it.failing));
+        let failing = self.by_pace.each_ref().map(|it| u128::from(it.failing));
         let weighted = 8 * failing.iter().min().unwrap_or(&0) + failing.iter().sum::<u128>();
         let [runs, cost] = [|it: &Tally| it.runs, |it: &Tally| it.cost]
             .map(|of| u128::from(self.by_pace.iter().map(of).sum::<u64>()).max(1));
@@ -208,12 +211,9 @@ fn widenings(original: &Failure, small: &Failure) -> Vec<Document> {
 }
 
 impl Shrinker<'_> {
-    /// The twin of a failure that was shrunk from the `original`, within about as many events again as half the budget. There is none for a
-    /// file that expects a violation, or if no wider scenario fails.
+    /// The twin of a failure that was shrunk from the `original`, within about as many events again as half the budget. It expects its
+    /// violations if the shrunk file does. There is none if no wider scenario fails.
     pub fn widen(&self, original: &Failure, small: &Failure) -> Option<Twin> {
-        if small.document.at(&["expect", "violated"]).is_some() {
-            return None;
-        }
         let broken = small.run.violations.first()?.broken;
         // A warning says that the file goes beyond what the system is made for, so that it may fail after the fix.
         let warnings = |document: &Document| {
@@ -256,11 +256,16 @@ impl Shrinker<'_> {
         candidates
             .iter()
             .take(2)
-            .find_map(|best| self.measured(best, budget, broken))
+            .find_map(|best| self.measured(best, budget, (broken, small)))
     }
 
     /// A candidate as a twin, if one of its seeds fails.
-    fn measured(&self, best: &Candidate, budget: u64, broken: &str) -> Option<Twin> {
+    fn measured(
+        &self,
+        best: &Candidate,
+        budget: u64,
+        (broken, small): (&str, &Failure),
+    ) -> Option<Twin> {
         let needed = best
             .by_pace
             .iter()
@@ -277,10 +282,16 @@ impl Shrinker<'_> {
         let story = format!(
             "The widened twin of a shrunk failure, which still fails when times in the system change a little.\nWhen it was saved, {failing} of its {seeds} seeds violated `{broken}`."
         );
-        let text = best
+        let mut document = best
             .document
-            .with(&["seeds"], Some(format!("0..{seeds}").into()))
-            .write(&story);
+            .with(&["seeds"], Some(format!("0..{seeds}").into()));
+        if small.document.at(&["expect", "violated"]).is_some() && !small.is_unexpected() {
+            document.set(
+                &["expect", "violated"],
+                Some(Vec::from_iter(tally.violated).into()),
+            );
+        }
+        let text = document.write(&story);
         (failing > 0).then(|| Twin {
             source: Source::new("wide.toml", text),
             failing,
@@ -305,15 +316,13 @@ impl Shrinker<'_> {
             let run = scenario.run_unconfirmed(seed);
             Ok::<_, ()>((
                 run.cost.max(1),
-                run.violations.iter().any(|it| it.broken == broken),
+                Vec::from_iter(run.violations.iter().map(|it| it.broken)),
             ))
         };
-        let _ = Seeds::new(seeds, self.threads).run(run, |(cost, has_failed)| {
-            *tally = Tally {
-                runs: tally.runs + 1,
-                failing: tally.failing + u64::from(has_failed),
-                cost: tally.cost.saturating_add(cost),
-            };
+        let _ = Seeds::new(seeds, self.threads).run(run, |(cost, violated)| {
+            (tally.runs, tally.cost) = (tally.runs + 1, tally.cost.saturating_add(cost));
+            tally.failing += u64::from(violated.contains(&broken));
+            tally.violated.extend(violated);
             if tally.cost >= limit || (self.enough)() {
                 ControlFlow::Break(())
             } else {

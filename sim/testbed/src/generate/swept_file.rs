@@ -432,10 +432,25 @@ mod tests {
 
     /// Some scenarios for three servers, each of which must be valid.
     fn scenarios(survives: &[&str], seeds: u64) -> Vec<Setup> {
+        scenarios_of(3, survives, seeds)
+    }
+
+    #[test]
+    fn scenarios_of_small_systems_are_valid() {
+        for servers in [1, 2] {
+            assert_eq!(scenarios_of(servers, &survivable(&mode()), 300).len(), 300);
+        }
+    }
+
+    fn scenarios_of(servers: u32, survives: &[&str], seeds: u64) -> Vec<Setup> {
         let text = "mode = 'kv'\nnodes = 3\nseeds = '0..1'\nduration = '8s'\nexpect.beyond_fault_model = true\n\
                     workload = { clients = 3, rate = '10/s', keys = 1, mix = { put = 1 } }";
         let read = |source: Source| mode().read(&source);
-        let mut file = read(Source::new("file.toml", text)).unwrap();
+        let mut file = read(Source::new(
+            "file.toml",
+            text.replace("nodes = 3", &format!("nodes = {servers}")),
+        ))
+        .unwrap();
         file.contract.fault_model.lost_servers = u32::MAX;
         file.contract.fault_model.lying_flushes = true;
         let generator = |seed| ScenarioGenerator::of_file(mode(), &file, survives, seed).unwrap();

@@ -172,6 +172,7 @@ impl Contract {
             spares_keys: needs_last_reads(Property::JudgesFinalState),
             final_reads_delay: M::final_reads_delay(config)
                 .or_else(|| is_eventual.then(|| M::calm_budget(config))),
+            converges_within: None,
             uses_dns: M::uses_dns(config),
             hosts_programs: M::EXTRAS.hosts_programs,
             has_kernel: M::EXTRAS.has_kernel,

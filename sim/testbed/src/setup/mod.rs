@@ -201,6 +201,8 @@ pub struct Contract {
     pub named_guarantees: Vec<&'static str>,
     /// Time from convergence to the final reads, if they wait for it.
     pub final_reads_delay: Option<Span>,
+    /// Time after the fault phase by which reads must show no loss, if that is less than the recovery and that delay together.
+    pub converges_within: Option<Span>,
     /// Whether its processes use the name service.
     pub uses_dns: bool,
     /// [`Extras::hosts_programs`](netsplit::Extras::hosts_programs).

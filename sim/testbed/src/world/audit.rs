@@ -91,7 +91,10 @@ impl Environment<'_> {
     fn end_audit_round(&mut self, nodes: &mut dyn Processes, begun: Begun, from: Time) -> bool {
         let contract = &self.setup.contract;
         let patience = contract.recovery_timeout + contract.final_reads_delay.unwrap_or_default();
-        let (took, end) = (self.now.since(begun.at), begun.at + patience);
+        let end = contract
+            .converges_within
+            .map_or(begun.at + patience, |it| self.phase_end() + it);
+        let took = self.now.since(begun.at);
         let is_last = from >= end;
         // Replicas that still differ have lost nothing yet. If they stay so, the recovery fails.
         let has_diverged = is_last && nodes.check_convergence(self).is_err();

@@ -23,10 +23,9 @@ fn play(stage: &mut Stage) {
     for at in stage.rounds(5) {
         let lead = stage.beats(5, 50);
         if !delays.is_empty() && stage.rng.often(75) {
-            let (kind, slow) = (
-                stage.rng.one(&delays),
-                stage.rng.one(&["all", "majority", "majority", "minority"]),
-            );
+            let targets = &["all", "majority", "majority", "minority"]
+                [..if stage.setup.servers.len() > 2 { 4 } else { 1 }];
+            let (kind, slow) = (stage.rng.one(&delays), stage.rng.one(targets));
             stage.add((kind, slow), at, stage.beat, "");
         }
         let at = at + lead;
